@@ -11,7 +11,7 @@ import (
 var (
 	// ErrNotInHandler means that the context's handler does not hold the input gate: it has
 	// returned, is at a yield point, or belongs to another object.
-	ErrNotInHandler = errors.New("actor: not in a running handler of this object; use the current handler's context, and not within Outside or Yield")
+	ErrNotInHandler = errors.New("actor: the context's handler is not running: it has returned, has yielded, or belongs to another object")
 	// ErrEnded means that the activation has ended. Its handlers can have no further effect.
 	ErrEnded = errors.New("actor: the activation has ended")
 	// ErrInTransaction rejects an operation, such as a yield point, during a transaction or

@@ -71,14 +71,15 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 		names = append(names, m.name)
 	}
 	slices.Sort(names)
-	return Class{internalMethods: internal, methodsErr: errors.Join(errs...), New: func(ctx context.Context, state State) (http.Handler, error) {
+	construct := func(ctx context.Context, state State) (http.Handler, error) {
 		object, err := start(ctx, state)
 		if err != nil {
 			return nil, err
 		}
 		handler, _ := any(object).(http.Handler)
 		return &methodHandler[T]{object: object, state: state, methods: table, names: names, fallback: handler}, nil
-	}}
+	}
+	return Class{New: construct, internalMethods: internal, methodsErr: errors.Join(errs...)}
 }
 
 var methodName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)
@@ -236,7 +237,8 @@ func (e *Error) encode() (status int, body []byte) {
 func decodeError(status int, body []byte) *Error {
 	var b errorBody
 	if json.Unmarshal(body, &b) != nil || b.Error.Code == "" {
-		return &Error{Status: status, Code: fmt.Sprintf("status_%d", status), Message: "The object responded with " + http.StatusText(status) + "."}
+		message := "The object responded with " + http.StatusText(status) + "."
+		return &Error{Status: status, Code: fmt.Sprintf("status_%d", status), Message: message}
 	}
 	return &Error{Status: status, Code: b.Error.Code, Message: b.Error.Message, ID: b.Error.ID}
 }

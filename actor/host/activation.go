@@ -49,7 +49,10 @@ type activation struct {
 }
 
 func newActivation(h *Host, t record.Target, class *registeredClass, ownership uint64) *activation {
-	act := &activation{host: h, target: t, class: class, ownership: ownership, name: t.Name, lifecycle: newLifecycle(), writes: writebuffer.New(h.budget)}
+	act := &activation{
+		host: h, target: t, class: class, ownership: ownership, name: t.Name,
+		lifecycle: newLifecycle(), writes: writebuffer.New(h.budget),
+	}
 	act.state.act = act
 	act.lru.act = act
 	act.gate.watchdog.fire = act.onWatchdog

@@ -51,7 +51,7 @@ func TestInvocationOutcome(t *testing.T) {
 	}{
 		"nothing was written":              {invocation{}, fault, commitFailure{}, actor.ErrRejected},
 		"the cause says that nothing ran":  {invocation{}, actor.ErrNotOwner, commitFailure{}, actor.ErrNotOwner},
-		"a batch is under way":             {invocation{firstBatch: 2}, fault, commitFailure{}, actor.ErrOutcomeUnknown},
+		"a batch is in flight":             {invocation{firstBatch: 2}, fault, commitFailure{}, actor.ErrOutcomeUnknown},
 		"all its batches are lost":         {invocation{firstBatch: 3}, fault, lostThird, actor.ErrRejected},
 		"a batch before the loss is there": {invocation{firstBatch: 2}, fault, lostThird, actor.ErrOutcomeUnknown},
 		"something left":                   {invocation{escaped: true}, actor.ErrNotOwner, commitFailure{}, actor.ErrOutcomeUnknown},

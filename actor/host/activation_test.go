@@ -54,14 +54,13 @@ func TestBusyObjectIsNotEvicted(t *testing.T) {
 		b.Committer.Hold()
 		b.begin("/put?key=k", "v")
 		advance(time.Hour)
-		want(t, "activations while a batch is under way", b.Host.Stats().Activations, 1)
+		want(t, "activations while a batch is in flight", b.Host.Stats().Activations, 1)
 		b.Committer.Release()
 		advance(3 * time.Minute)
 		want(t, "activations in the end", b.Host.Stats().Activations, 0)
 	})
 }
 
-// Conformance case 33
 func TestObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 	g := (*actortest.Gateway)(nil)
 	class := behavior{serve: routes{
@@ -357,7 +356,7 @@ func TestCloseWaitsForRunningEvents(t *testing.T) {
 		b.wantErr(b.StartCall(b.Target("Thing", "new"), "GET", "/", ""), "a call of a new object", actor.ErrClosing)
 		wantErr(t, "a message", s.Send("x"), actor.ErrClosing)
 		wantErr(t, "Close", <-closed, nil)
-		b.wantBody(slow, "the call that was under way", "helped 200")
+		b.wantBody(slow, "the call that was in flight", "helped 200")
 		d.want(t, "help")
 		want(t, "what it wrote", b.stored("k"), "v")
 		wantErr(t, "a second Close", b.Host.Close(context.Background()), nil)

@@ -63,7 +63,6 @@ func alarmClass(d *traceLog, f func(ctx context.Context, s actor.State, info act
 	}.class()
 }
 
-// Conformance case 19
 func TestSettingTheAlarm(t *testing.T) {
 	var d traceLog
 	inBubble(t, alarmClass(&d, nil), func(b *testNode) {
@@ -89,7 +88,6 @@ func TestSettingTheAlarm(t *testing.T) {
 	})
 }
 
-// Conformance case 19
 func TestInvalidAlarms(t *testing.T) {
 	var f func(ctx context.Context, s actor.State)
 	inBubble(t, scripted(&f), func(b *testNode) {
@@ -116,7 +114,7 @@ func TestInvalidAlarms(t *testing.T) {
 			t.Error("an alarm without an Alarm method was not dropped")
 		}
 		if log := b.Log.String(); !strings.Contains(log, "no Alarm method") {
-			t.Errorf("the log does not tell of the dropped alarm:\n%s", log)
+			t.Errorf("the log does not mention the dropped alarm:\n%s", log)
 		}
 	})
 }
@@ -159,7 +157,6 @@ func checkNeverEarly(t *testing.T, broken bool) (err error) {
 	return err
 }
 
-// Conformance case 20
 func TestAlarmStateDuringHandler(t *testing.T) {
 	var d traceLog
 	runs := 0
@@ -217,7 +214,6 @@ func TestAlarmChangeRolledBack(t *testing.T) {
 	})
 }
 
-// Conformance case 21
 func TestAlarmThatFailsIsRetriedSixTimes(t *testing.T) {
 	failures := map[string]func(ctx context.Context, s actor.State) error{
 		"an error": func(context.Context, actor.State) error { return errors.New("no") },
@@ -287,7 +283,6 @@ func TestAlarmSuccessEndsRetries(t *testing.T) {
 	})
 }
 
-// Conformance case 32
 func TestAbortedAlarmMayBeDropped(t *testing.T) {
 	var d traceLog
 	class := alarmClass(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
@@ -332,7 +327,6 @@ func TestAlarmTimeout(t *testing.T) {
 	}
 }
 
-// Conformance case 22
 func TestAlarmOutlivesACrashOfItsNode(t *testing.T) {
 	var d traceLog
 	gate := newLatch()

@@ -21,6 +21,8 @@ const (
 	clientWindowBytes    = 256 << 10
 	// queuedMessageBytes estimates the memory that a queued message uses besides its data.
 	queuedMessageBytes = 64
+
+	diallerEnded = "the dialling object's activation has ended" // a close reason
 )
 
 // ClientSocket implements actor.ClientSocket.
@@ -313,7 +315,7 @@ func (c *ClientSocket) receive(m actor.Message) {
 
 // lost closes the socket because its activation has ended.
 func (c *ClientSocket) lost() {
-	c.shutdown(actor.CloseInfo{Code: closeLost, Reason: "the dialling object's activation has ended"})
+	c.shutdown(actor.CloseInfo{Code: closeLost, Reason: diallerEnded})
 	c.flush(false)
 }
 
@@ -321,7 +323,7 @@ func (c *ClientSocket) lost() {
 func (c *ClientSocket) shutdown(info actor.CloseInfo) {
 	c.mu.Lock()
 	if c.closed == nil {
-		c.closed, c.closing = &actor.SocketClosedError{info.Code, info.Reason}, &info
+		c.closed, c.closing = &actor.SocketClosedError{Code: info.Code, Reason: info.Reason}, &info
 		c.change.broadcast()
 	}
 	c.mu.Unlock()
@@ -339,7 +341,7 @@ func (c *ClientSocket) evict() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queue.takeAll()
-	c.closed = &actor.SocketClosedError{closeTryLater, "memory budget exceeded"}
+	c.closed = &actor.SocketClosedError{Code: closeTryLater, Reason: "memory budget exceeded"}
 }
 
 // release ends the socket, once. If report is set, the other object gets a SocketClose.
@@ -404,7 +406,7 @@ func (g *objectGateway) Deliver(object actor.ID, f record.Frame) {
 	}
 	if f.Kind == record.FrameOpen && len(receivers) == 0 {
 		// The dialling object gave up before the target accepted.
-		g.host.network.SocketClosed(object, f.Socket, actor.CloseInfo{Code: closeLost, Reason: "the dialling object's activation has ended"}, nil)
+		g.host.network.SocketClosed(object, f.Socket, actor.CloseInfo{Code: closeLost, Reason: diallerEnded}, nil)
 	}
 }
 

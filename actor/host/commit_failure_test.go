@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// Conformance case 4
 func TestLostBatchIsInvisible(t *testing.T) {
 	var d traceLog
 	class := behavior{
@@ -42,7 +41,7 @@ func TestLostBatchIsInvisible(t *testing.T) {
 type outcomeCase struct {
 	name string
 	path string
-	// lose is the number of the batch that meets the fate, counted from 1.
+	// lose is the number of the batch that meets the outcome, counted from 1.
 	lose    int
 	refused error // the caller's error if the batch is rejected
 	unknown error // and if its outcome is unknown
@@ -95,12 +94,12 @@ func TestOutcomeOfLostBatch(t *testing.T) {
 		{"the batch after an outside function", "/outside", 1, unknown, unknown},
 		{"the batch after a call", "/call", 1, unknown, unknown},
 	} {
-		for fate, want := range map[actortest.CommitOutcome]error{
+		for outcome, want := range map[actortest.CommitOutcome]error{
 			actortest.Reject: c.refused, actortest.UnknownDropped: c.unknown, actortest.UnknownApplied: c.unknown,
 		} {
 			inBubble(t, class, func(b *testNode) {
 				b.Committer.Hold()
-				b.Committer.SetOutcome(loseBatch(c.lose, fate))
+				b.Committer.SetOutcome(loseBatch(c.lose, outcome))
 				call := b.begin(c.path, "v")
 				reader := b.begin("/read?key=k", "")
 				b.Committer.Release()
@@ -111,9 +110,9 @@ func TestOutcomeOfLostBatch(t *testing.T) {
 				synctest.Wait()
 				switch {
 				case want == nil && call.Err() == nil:
-					t.Errorf("%s, fate %d: the answer that broke off ended well", c.name, fate)
+					t.Errorf("%s, outcome %d: the response that was interrupted ended well", c.name, outcome)
 				case want != nil:
-					b.wantErr(call, fmt.Sprintf("%s, fate %d", c.name, fate), want)
+					b.wantErr(call, fmt.Sprintf("%s, outcome %d", c.name, outcome), want)
 				}
 				if c.path == "/put?key=k" {
 					// It changed nothing, so trying it again is safe, whatever became of the write.
@@ -127,11 +126,11 @@ func TestOutcomeOfLostBatch(t *testing.T) {
 	}
 }
 
-func loseBatch(number int, fate actortest.CommitOutcome) func(*actortest.PendingCommit) actortest.CommitOutcome {
+func loseBatch(number int, outcome actortest.CommitOutcome) func(*actortest.PendingCommit) actortest.CommitOutcome {
 	seen := 0
 	return func(*actortest.PendingCommit) actortest.CommitOutcome {
 		if seen++; seen == number {
-			return fate
+			return outcome
 		}
 		return actortest.Apply
 	}
@@ -153,7 +152,7 @@ func TestWriterBehindLostBatchGetsUnknown(t *testing.T) {
 		other := b.begin("/put?key=k", "v") // its batch is sealed while the first one syncs
 		b.Committer.SetOutcome(loseBatch(2, actortest.Reject))
 		b.Committer.Step(2)
-		b.wantErr(other, "the refused write", actor.ErrRejected)
+		b.wantErr(other, "the rejected write", actor.ErrRejected)
 		// The synced write is committed, and the answer came after the other's batch.
 		b.wantErr(syncing, "the call with a committed write", actor.ErrOutcomeUnknown)
 		if v := b.stored("a"); v != "v" {
@@ -192,8 +191,8 @@ func TestLostOwnership(t *testing.T) {
 		b.Committer.FailOwnership(actor.ErrNotOwner)
 		own(0)
 		// Its batch was handed over and has no answer yet: nobody can tell.
-		b.wantErr(write, "the write under way", actor.ErrOutcomeUnknown)
-		b.wantErr(read, "the read under way", actor.ErrNotOwner)
+		b.wantErr(write, "the write in flight", actor.ErrOutcomeUnknown)
+		b.wantErr(read, "the read in flight", actor.ErrNotOwner)
 		b.wantErr(waiting, "the call that waits outside", actor.ErrOutcomeUnknown)
 		b.wantErr(b.begin("/value?key=k", ""), "a call without an owner", actor.ErrNotOwner)
 		b.Committer.Release()
@@ -241,17 +240,17 @@ func TestQueuedRequestsSurviveEpochChange(t *testing.T) {
 // The loss of ownership and the outcomes of batches can arrive in any order. A rejection is always
 // accurate, and if the outcomes arrive first, each caller gets that of its own batch.
 func TestOwnershipLossRacesWithCommits(t *testing.T) {
-	// The fate of the second of three batches, and what its caller is told if the answer comes first.
-	fates := map[actortest.CommitOutcome]error{
+	// The outcome of the second of three batches, and what its caller is told if the answer comes first.
+	outcomes := map[actortest.CommitOutcome]error{
 		actortest.Apply: nil, actortest.Reject: actor.ErrRejected,
 		actortest.UnknownApplied: actor.ErrOutcomeUnknown, actortest.UnknownDropped: actor.ErrOutcomeUnknown,
 	}
-	for fate, notify := range fates {
+	for outcome, reported := range outcomes {
 		for _, answersFirst := range []bool{true, false} {
-			t.Run(fmt.Sprintf("fate %d, answers first %t", fate, answersFirst), func(t *testing.T) {
+			t.Run(fmt.Sprintf("outcome %d, responses first %t", outcome, answersFirst), func(t *testing.T) {
 				inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *testNode) {
 					b.Committer.Hold()
-					b.Committer.SetOutcome(loseBatch(2, fate))
+					b.Committer.SetOutcome(loseBatch(2, outcome))
 					var calls []*actortest.Call
 					for i := range 3 {
 						calls = append(calls, b.begin(fmt.Sprintf("/put?key=%d", i), "v"))
@@ -268,8 +267,8 @@ func TestOwnershipLossRacesWithCommits(t *testing.T) {
 						answer()
 						end()
 						b.wantErr(calls[0], "the batch before", nil)
-						b.wantErr(calls[1], "the batch itself", notify)
-						b.wantErr(calls[2], "the batch behind", notify)
+						b.wantErr(calls[1], "the batch itself", reported)
+						b.wantErr(calls[2], "the batch behind", reported)
 					} else {
 						end()
 						answer()

@@ -247,7 +247,7 @@ func TestSentFrameIsAnEffect(t *testing.T) {
 		}
 		synctest.Wait()
 		if got := s.Received(); len(got) != 1 || !errors.Is(c.Err(), actor.ErrOutcomeUnknown) {
-			t.Errorf("received %v, answer %v, want one frame and ErrOutcomeUnknown", got, c.Err())
+			t.Errorf("received %v, response %v, want one frame and ErrOutcomeUnknown", got, c.Err())
 		}
 		dr.open()
 		synctest.Wait()
@@ -282,7 +282,7 @@ func TestQueuedCallIsAnEffect(t *testing.T) {
 		c := b.begin("/call", "")
 		b.begin("/panic", "")
 		if !errors.Is(c.Err(), actor.ErrOutcomeUnknown) {
-			t.Errorf("answer %v, want ErrOutcomeUnknown", c.Err())
+			t.Errorf("response %v, want ErrOutcomeUnknown", c.Err())
 		}
 		d.want(t, "")
 		b.Committer.Release()
@@ -307,7 +307,7 @@ func TestTaskIsAnEffect(t *testing.T) {
 		c := b.begin("/body", "") // waits for the batch before it; the task runs meanwhile
 		b.begin("/panic", "")
 		if !errors.Is(c.Err(), actor.ErrOutcomeUnknown) {
-			t.Errorf("answer %v, want ErrOutcomeUnknown", c.Err())
+			t.Errorf("response %v, want ErrOutcomeUnknown", c.Err())
 		}
 		b.Committer.Release()
 		synctest.Wait()
@@ -345,7 +345,7 @@ func TestRejectionLeavesEarlierWritesAlone(t *testing.T) {
 		b.Committer.Release()
 		synctest.Wait()
 		if one.Err() != nil || b.stored("one") != "1" {
-			t.Errorf("the write under way: %v, stored %q, want success", one.Err(), b.stored("one"))
+			t.Errorf("the write in flight: %v, stored %q, want success", one.Err(), b.stored("one"))
 		}
 		if !errors.Is(two.Err(), actor.ErrStorageFull) || b.stored("two") != "-" {
 			t.Errorf("the write on a full disk: %v, stored %q, want ErrStorageFull and nothing", two.Err(), b.stored("two"))

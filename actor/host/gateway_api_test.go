@@ -76,13 +76,13 @@ func TestSocketsOfAMissingGateway(t *testing.T) {
 		second.Close(actor.CloseInfo{Code: 4000}, nil)
 		synctest.Wait()
 		if got := l.heard(); !slices.Equal(got, []string{"4000"}) {
-			t.Errorf("the object heard %q, want 4000", got)
+			t.Errorf("the object received %q, want 4000", got)
 		}
 		b.Host.Sockets().RemoveGateway(start, g)
 		over.Store(true)
 		time.Sleep(2 * time.Second)
 		if got := l.heard(); !slices.Equal(got, []string{"4000", "1006"}) {
-			t.Errorf("the object heard %q, want 4000 and 1006", got)
+			t.Errorf("the object received %q, want 4000 and 1006", got)
 		}
 		if got := b.get("/count"); got != "0" {
 			t.Errorf("%s sockets after their gateway was over, want 0", got)
@@ -108,7 +108,7 @@ func TestCloseThatIsLostDuringALoad(t *testing.T) {
 		b.get("/count")
 		time.Sleep(10 * time.Minute)
 		if got := b.get("/count"); got != "0" || !slices.Equal(l.heard(), []string{"4000"}) {
-			t.Errorf("%s sockets, the object heard %q, want none, and 4000", got, l.heard())
+			t.Errorf("%s sockets, the object received %q, want none, and 4000", got, l.heard())
 		}
 	})
 }
@@ -124,7 +124,7 @@ func TestGatewayThatWasReplacedIsRemoved(t *testing.T) {
 		now.Dial(b.thing, "/")
 		time.Sleep(10 * time.Second)
 		if got := l.heard(); len(got) > 0 {
-			t.Errorf("the object heard %q, want nothing", got)
+			t.Errorf("the object received %q, want nothing", got)
 		}
 	})
 }
@@ -144,7 +144,7 @@ func TestAcceptForAMissingGateway(t *testing.T) {
 			t.Fatal(err)
 		}
 		if status, body := call.Received(); status != http.StatusInternalServerError {
-			t.Errorf("the object answered %d %q, want the error of AcceptSocket", status, body)
+			t.Errorf("the object responded %d %q, want the error of AcceptSocket", status, body)
 		}
 		if got := b.get("/count"); got != "1" {
 			t.Errorf("%s sockets, want 1", got)
@@ -206,7 +206,7 @@ func TestCloseIsAcknowledgedWhenItIsDurable(t *testing.T) {
 		}
 		synctest.Wait()
 		if gone() != 2 || len(l.heard()) != 1 {
-			t.Errorf("told again: FrameGone came %d times, the object heard %q, want 2 and one close", gone(), l.heard())
+			t.Errorf("redelivered: FrameGone came %d times, the object received %q, want 2 and one close", gone(), l.heard())
 		}
 		b.Committer.FailOwnership(actor.ErrNotOwner)
 		if err := b.Host.Sockets().CloseSocket(closing); err == nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// Conformance case 11. A Go handler reports an ordinary failure with a status, not with a panic.
+// A Go handler reports an ordinary failure with a status, not with a panic.
 func TestErrorStatusKeepsTheWritesAndTheObject(t *testing.T) {
 	var d traceLog
 	class := behavior{
@@ -87,12 +87,12 @@ func TestPanicDropsTheWritesSinceTheLastYield(t *testing.T) {
 		d.want(t, "start")
 		b.Committer.Release()
 		b.wantFault(panicking, "the panicking call")
-		b.wantBody(inFlight, "the write under way", "")
+		b.wantBody(inFlight, "the write in flight", "")
 		for i, want := range []string{"v", "-", "v", "v"} {
 			b.wantBody(queued[i], "the queued call", want)
 		}
 		d.want(t, "start sealed unsealed earlier in-flight")
-		if log := b.Log.String(); !strings.Contains(log, "on purpose") || !strings.Contains(log, "fault_test.go") {
+		if log := b.Log.String(); !strings.Contains(log, "on purpose") || !strings.Contains(log, "handler_failure_test.go") {
 			t.Errorf("the log has no cause or stack of the panic:\n%s", log)
 		}
 	})
@@ -239,7 +239,7 @@ func TestPanicInAQueuedActivationDoesNotStopTheNode(t *testing.T) {
 			b.wantFault(c, "a call")
 		}
 		if want := len(calls) - 10; quarantined != want {
-			t.Errorf("%d calls were refused by a quarantine, want %d: ten panics in a minute are two strikes", quarantined, want)
+			t.Errorf("%d calls were rejected by a quarantine, want %d: ten panics in a minute are two strikes", quarantined, want)
 		}
 	})
 }

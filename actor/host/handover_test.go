@@ -36,7 +36,7 @@ func TestLeave(t *testing.T) {
 		ran  time.Duration // before Leave
 		took time.Duration // Leave
 	}{
-		{"nothing is under way", "/", 0, 0},
+		{"nothing is in flight", "/", 0, 0},
 		{"a call that is outside", "/outside?for=300ms", 100 * time.Millisecond, 200 * time.Millisecond},
 		{"a call that holds the gate", "/inside?for=300ms", 100 * time.Millisecond, 200 * time.Millisecond},
 		{"a call that is young by then, and takes long", "/outside?for=3s", 100 * time.Millisecond, 2900 * time.Millisecond},
@@ -77,7 +77,7 @@ func TestLeave(t *testing.T) {
 					t.Errorf("Leave took %v, want %v", took, tt.took)
 				}
 				synctest.Wait()
-				want(t, "the call is over", call.Done(), tt.path != "/outside?for=1h")
+				want(t, "the call has ended", call.Done(), tt.path != "/outside?for=1h")
 			})
 		})
 	}
@@ -94,13 +94,13 @@ func TestRequestsWaitForHandover(t *testing.T) {
 		}{
 			{"the shard stays", func() { b.Host.Shards().Stay(shard) }, nil},
 			{"it has a new ownership here", func() { b.Committer.NextOwnership(); b.Host.Shards().SetOwnership(shard, 2) }, nil},
-			{"it is given away", func() { b.Committer.FailOwnership(actor.ErrNotOwner); b.Host.Shards().SetOwnership(shard, 0) }, actor.ErrNotOwner},
+			{"the shard moves", func() { b.Committer.FailOwnership(actor.ErrNotOwner); b.Host.Shards().SetOwnership(shard, 0) }, actor.ErrNotOwner},
 		} {
 			b.leave(b.t.Context())
 			ctx, leave := context.WithCancel(b.t.Context())
 			left := b.StartRequest(b.thing, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
 			waits := b.begin("/", "")
-			want(t, "a call is over before "+tt.end, waits.Done(), false)
+			want(t, "a call has ended before "+tt.end, waits.Done(), false)
 			leave()
 			b.wantErr(left, "a call whose client leaves", actor.ErrCallerLeft)
 			tt.do()
@@ -176,7 +176,7 @@ func TestLeaveWaitsForDependentCalls(t *testing.T) {
 				}
 				if tt.stays {
 					sleep(run)
-					want(t, "the call from another shard is over", calls[len(calls)-1].Done(), false)
+					want(t, "the call from another shard has ended", calls[len(calls)-1].Done(), false)
 					b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
 					sleep(2 * run)
 				}
@@ -236,7 +236,7 @@ func TestLeaveWaitsForOutputs(t *testing.T) {
 				want(t, "calls over before the release", read.Done(), false)
 				release()
 				if took := <-left; took < 100*time.Millisecond || took > 102*time.Millisecond {
-					t.Errorf("Leave took %v, want until the answers could leave", took)
+					t.Errorf("Leave took %v, want until the responses were sent", took)
 				}
 				synctest.Wait()
 				want(t, "calls over when Leave is", wrote.Done() && read.Done(), true)

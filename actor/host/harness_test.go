@@ -165,7 +165,7 @@ func (b *testNode) wantErr(c *actortest.Call, what string, want error) {
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
-		b.t.Fatalf("%s is not over, want %v", what, want)
+		b.t.Fatalf("%s has not finished, want %v", what, want)
 	}
 	if err := c.Err(); !errors.Is(err, want) {
 		b.t.Errorf("%s = %v, want %v", what, err, want)
@@ -177,7 +177,7 @@ func (b *testNode) wantBody(c *actortest.Call, what, want string) {
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
-		b.t.Fatalf("%s is not over, want %q", what, want)
+		b.t.Fatalf("%s has not finished, want %q", what, want)
 	}
 	if resp, body, err := c.Wait(); err != nil || body != want {
 		b.t.Errorf("%s = %d %q, %v, want %q", what, resp.StatusCode, body, err, want)

@@ -146,8 +146,8 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.sockets.AddGateway(h.sockets.ObjectGateway())
 	h.shards = &Shards{
-		shardOf: cfg.ShardOf, activations: h.activations, alarms: alarms, keys: expiries, gateways: h.gateways, undelivered: h.sockets.undelivered,
-		fault: cfg.fault,
+		shardOf: cfg.ShardOf, activations: h.activations, alarms: alarms, keys: expiries, gateways: h.gateways,
+		undelivered: h.sockets.undelivered, fault: cfg.fault,
 	}
 	h.alarms.start()
 	classes.changed, classes.host = h.alarms.retry, h

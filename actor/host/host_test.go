@@ -49,7 +49,7 @@ func counter(tb testing.TB) (*actortest.Node, record.Target) {
 	return node, node.Target("Counter", "a")
 }
 
-// Conformance case 6: a read and a write that follows it need no lock.
+// A read and a write that follows it need no lock.
 func TestParallelIncrementsGiveEachNumberOnce(t *testing.T) {
 	node, a := counter(t)
 	const calls = 100
@@ -82,18 +82,18 @@ func TestParallelIncrementsGiveEachNumberOnce(t *testing.T) {
 func TestRejectedBatchHasNoEffect(t *testing.T) {
 	node, a := counter(t)
 	node.MustCall(a, "POST", "/increment", "")
-	for fate, want := range map[actortest.CommitOutcome]error{
+	for outcome, want := range map[actortest.CommitOutcome]error{
 		actortest.Reject:         actor.ErrRejected,
 		actortest.UnknownDropped: actor.ErrOutcomeUnknown,
 	} {
-		node.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return fate })
+		node.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return outcome })
 		if _, err := node.Call(a, "POST", "/increment", ""); !errors.Is(err, want) {
-			t.Errorf("Call with fate %d = %v, want %v", fate, err, want)
+			t.Errorf("Call with outcome %d = %v, want %v", outcome, err, want)
 		}
 		node.Committer.SetOutcome(nil)
 		node.Committer.NextOwnership()
 		if n := node.MustCall(a, "GET", "/", ""); n != "1" {
-			t.Errorf("after fate %d the counter is %s, want 1", fate, n)
+			t.Errorf("after outcome %d the counter is %s, want 1", outcome, n)
 		}
 	}
 }

@@ -319,7 +319,9 @@ func (k *idempotencySweeper) swept(shard uint32, err error) {
 }
 
 // clear durably deletes the object's records that forget returns.
-func (k *idempotencySweeper) clear(ctx context.Context, object actor.ID, forget func([]record.IdempotencyChange) []record.IdempotencyChange) error {
+func (k *idempotencySweeper) clear(
+	ctx context.Context, object actor.ID, forget func([]record.IdempotencyChange) []record.IdempotencyChange,
+) error {
 	ownership, err := k.committer.Ownership(object)
 	if err != nil {
 		return err

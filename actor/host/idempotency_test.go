@@ -90,7 +90,7 @@ func (b *testNode) wantAnswerOf(c *actortest.Call, what, wantBody string, wantRe
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
-		b.t.Fatalf("%s is not over, want %q", what, wantBody)
+		b.t.Fatalf("%s has not finished, want %q", what, wantBody)
 	}
 	resp, body, err := c.Wait()
 	if replayed := resp.Header.Get("Idempotency-Replayed") == "true"; err != nil || body != wantBody || replayed != wantReplayed {
@@ -106,7 +106,7 @@ func TestRetryGetsTheResponse(t *testing.T) {
 		b.wantResponse(`"k"`, "/add", "1", true) // the same key in the form of RFC 8941
 		b.wantResponse("k2", "/add", "2", false)
 		resp, _, _ := b.beginKeyed("k", http.MethodPost, "/add", "").Wait()
-		want(t, "the status of the answer again", resp.StatusCode, http.StatusCreated)
+		want(t, "the status of the response again", resp.StatusCode, http.StatusCreated)
 		want(t, "its header", resp.Header.Get("X-Count"), "1")
 		for what, life := range map[string]func(){
 			"another owner": func() { b.Committer.NextOwnership() },
@@ -236,7 +236,7 @@ func TestRetryWhileTheCallRuns(t *testing.T) {
 
 // A stored response is replayed only after its commit and an ownership proof.
 func TestRetryWaitsForItsProof(t *testing.T) {
-	for name, broken := range map[string]bool{"sound": false, "an answer that waits for nothing": true} {
+	for name, broken := range map[string]bool{"sound": false, "a response that waits for nothing": true} {
 		t.Run(name, func(t *testing.T) {
 			if broken {
 				needsFaults(t)
@@ -250,7 +250,7 @@ func TestRetryWaitsForItsProof(t *testing.T) {
 				again := b.beginKeyed("k", http.MethodPost, "/add", "")
 				var err error
 				if first.Done() || again.Done() {
-					err = fmt.Errorf("%w: an answer left before its batch", errVariant)
+					err = fmt.Errorf("%w: a response was sent before its batch", errVariant)
 				}
 				b.Committer.Release()
 				b.wantAnswerOf(first, "the call", "1", false)
@@ -259,7 +259,7 @@ func TestRetryWaitsForItsProof(t *testing.T) {
 				late := b.beginKeyed("k", http.MethodPost, "/add", "")
 				reused := b.beginKeyed("k", http.MethodPost, "/two", "")
 				if late.Done() || reused.Done() {
-					err = errors.Join(err, fmt.Errorf("%w: an answer left without a proof", errVariant))
+					err = errors.Join(err, fmt.Errorf("%w: a response was sent without a proof", errVariant))
 				}
 				b.Committer.FailProofs(actor.ErrNotOwner)
 				b.Committer.ReleaseProofs()
@@ -281,7 +281,7 @@ func TestIdempotentRequestTakesEffectOnce(t *testing.T) {
 		broken func(h *host.Host)
 	}{
 		{"sound", nil},
-		{"the answer is recorded first", func(h *host.Host) { h.InjectBug(fault.EarlyResponse) }},
+		{"the response is recorded first", func(h *host.Host) { h.InjectBug(fault.EarlyResponse) }},
 		{"a call that has started runs again", func(h *host.Host) { h.InjectBug(fault.Rerun) }},
 	} {
 		t.Run(variant.name, func(t *testing.T) {
@@ -303,18 +303,18 @@ func TestIdempotentRequestTakesEffectOnce(t *testing.T) {
 
 // lossCase says which batch of a call is lost, and how.
 type lossCase struct {
-	path  string
-	batch int                     // 1-based; may exceed the number of batches
-	crash bool                    // the node crashes before it is applied
-	fate  actortest.CommitOutcome // otherwise
+	path    string
+	batch   int                     // 1-based; may exceed the number of batches
+	crash   bool                    // the node crashes before it is applied
+	outcome actortest.CommitOutcome // otherwise
 }
 
 func lossCases() (all []lossCase) {
 	for _, path := range []string{"/add", "/two"} {
 		for batch := 1; batch <= 4; batch++ {
 			all = append(all, lossCase{path: path, batch: batch, crash: true})
-			for _, fate := range []actortest.CommitOutcome{actortest.Reject, actortest.UnknownDropped, actortest.UnknownApplied} {
-				all = append(all, lossCase{path: path, batch: batch, fate: fate})
+			for _, outcome := range []actortest.CommitOutcome{actortest.Reject, actortest.UnknownDropped, actortest.UnknownApplied} {
+				all = append(all, lossCase{path: path, batch: batch, outcome: outcome})
 			}
 		}
 	}
@@ -340,7 +340,7 @@ func (c lossCase) check(b *testNode, breaks func(h *host.Host)) (err error) {
 			breaks(b.Host)
 		}
 	} else {
-		b.Committer.SetOutcome(loseBatch(c.batch, c.fate))
+		b.Committer.SetOutcome(loseBatch(c.batch, c.outcome))
 		b.Committer.Release()
 		synctest.Wait()
 		b.Committer.SetOutcome(nil)
@@ -358,11 +358,11 @@ func (c lossCase) check(b *testNode, breaks func(h *host.Host)) (err error) {
 	case !errors.Is(last, retry):
 		broken("the retries differ: %v", outcomes)
 	case first == nil && retry != nil:
-		broken("an answer was given, and not again: %v", outcomes)
+		broken("a response was given, and not again: %v", outcomes)
 	case errors.Is(first, actor.ErrRejected) && retry != nil:
-		broken("after a refusal: %v", outcomes)
+		broken("after a rejection: %v", outcomes)
 	case retry == nil && (b.stored("a") != "1" || c.path == "/two" && b.stored("b") != "1"):
-		broken("an answer without its writes: a is %s, b %s", b.stored("a"), b.stored("b"))
+		broken("a response without its writes: a is %s, b %s", b.stored("a"), b.stored("b"))
 	case retry != nil && (!errors.Is(retry, actor.ErrPartiallyApplied) || c.path == "/add" || b.stored("b") != "-"):
 		broken("a is %s, b %s after %v", b.stored("a"), b.stored("b"), outcomes)
 	}
@@ -493,13 +493,13 @@ func TestResponseTooLargeToStore(t *testing.T) {
 		for range 2 {
 			b.wantErr(
 				b.beginKeyed("more", http.MethodPost, fmt.Sprint("/body?n=", idempotency.MaxResponseBytes+1), ""),
-				"an answer with a byte more", actor.ErrResponseTooLarge,
+				"a response with a byte more", actor.ErrResponseTooLarge,
 			)
-			b.wantErr(b.beginKeyed("header", http.MethodPost, "/header", ""), "an answer with a long header", actor.ErrResponseTooLarge)
+			b.wantErr(b.beginKeyed("header", http.MethodPost, "/header", ""), "a response with a long header", actor.ErrResponseTooLarge)
 		}
 		want(t, "the count", b.stored("a"), "1")
 		late := fmt.Sprint("/body?late&n=", idempotency.MaxResponseBytes+1)
-		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "a long answer after a batch", actor.ErrResponseTooLarge)
+		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "a long response after a batch", actor.ErrResponseTooLarge)
 		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "its retry", actor.ErrPartiallyApplied)
 		want(t, "the count", b.stored("a"), "2")
 	})
@@ -676,7 +676,7 @@ func TestIdempotencyKeyLimit(t *testing.T) {
 		advance(time.Hour + time.Second)
 		b.wantResponse("more", "/add", "5", false)
 		b.Host.LimitIdempotencyKeys(3, 10)
-		b.wantErr(b.beginKeyed("bytes", http.MethodPost, "/add", ""), "a key beyond the bound of bytes", actor.ErrTooManyIdempotencyKeys)
+		b.wantErr(b.beginKeyed("bytes", http.MethodPost, "/add", ""), "a key beyond the byte limit", actor.ErrTooManyIdempotencyKeys)
 		b.wantResponse("more", "/add", "5", true)
 	})
 }

@@ -17,13 +17,13 @@ import (
 // Each central guarantee has a checker, which must detect an injected bug that violates it.
 
 // errVariant marks a violation found by a checker.
-var errVariant = errors.New("promise broken")
+var errVariant = errors.New("guarantee violated")
 
 // needsFaults skips the test unless it was built with the faults tag.
 func needsFaults(t *testing.T) {
 	t.Helper()
 	if !fault.Enabled {
-		t.Skip("a broken variant needs -tags=faults")
+		t.Skip("an injected bug needs -tags=faults")
 	}
 }
 
@@ -68,13 +68,13 @@ func checkOutputGate(b *testNode) (err error) {
 	return err
 }
 
-// Conformance case 1: after a crash, a batch is applied entirely or not at all.
+// After a crash, a batch is applied entirely or not at all.
 func TestBatchIsAtomic(t *testing.T) {
-	for fate, broken := range map[actortest.CommitOutcome]bool{
+	for outcome, broken := range map[actortest.CommitOutcome]bool{
 		actortest.UnknownDropped: false, actortest.UnknownApplied: false, actortest.TornWrite: true,
 	} {
-		t.Run(fmt.Sprintf("fate %d", fate), func(t *testing.T) {
-			wantVariant(t, checkAtomic(t, fate), broken)
+		t.Run(fmt.Sprintf("outcome %d", outcome), func(t *testing.T) {
+			wantVariant(t, checkAtomic(t, outcome), broken)
 		})
 	}
 }
@@ -117,16 +117,16 @@ func checkAtomic(t *testing.T, last actortest.CommitOutcome) (err error) {
 
 // The committed batches form a prefix that includes every acknowledged write.
 func TestNothingCommitsOnTopOfALostBatch(t *testing.T) {
-	for fate, broken := range map[actortest.CommitOutcome]bool{
+	for outcome, broken := range map[actortest.CommitOutcome]bool{
 		actortest.Reject: false, actortest.UnknownDropped: false, actortest.UnknownApplied: false, actortest.AckUnapplied: true,
 	} {
-		t.Run(fmt.Sprintf("fate %d", fate), func(t *testing.T) {
-			wantVariant(t, checkSuccessors(t, fate), broken)
+		t.Run(fmt.Sprintf("outcome %d", outcome), func(t *testing.T) {
+			wantVariant(t, checkSuccessors(t, outcome), broken)
 		})
 	}
 }
 
-func checkSuccessors(t *testing.T, fate actortest.CommitOutcome) (err error) {
+func checkSuccessors(t *testing.T, outcome actortest.CommitOutcome) (err error) {
 	t.Helper()
 	const writes = 10
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
@@ -136,7 +136,7 @@ func checkSuccessors(t *testing.T, fate actortest.CommitOutcome) (err error) {
 	}}.class()
 	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
-		b.Committer.SetOutcome(loseBatch(5, fate))
+		b.Committer.SetOutcome(loseBatch(5, outcome))
 		var calls []*actortest.Call
 		for i := range writes {
 			calls = append(calls, b.begin(fmt.Sprintf("/%02d", i), ""))
@@ -162,7 +162,7 @@ func wantVariant(t *testing.T, err error, broken bool) {
 	t.Helper()
 	switch {
 	case broken && !errors.Is(err, errVariant):
-		t.Errorf("the checker did not catch the broken variant: %v", err)
+		t.Errorf("the checker did not catch the injected bug: %v", err)
 	case !broken && err != nil:
 		t.Error(err)
 	}

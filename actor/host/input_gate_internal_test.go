@@ -53,7 +53,7 @@ func TestGateIsHeldByOneEventAtATime(t *testing.T) {
 		t.Error("the gate was not released by the event that held it")
 	}
 	g.finish(first)
-	wantEnter(t, "an event that is over", g, first, actor.ErrNotInHandler)
+	wantEnter(t, "an event that has ended", g, first, actor.ErrNotInHandler)
 	grantNext(t, g, second, true)
 	if g.idle() {
 		t.Error("the gate is idle while an event runs")
@@ -84,7 +84,7 @@ func TestGateAfterAYield(t *testing.T) {
 	select {
 	case <-resume:
 	default:
-		t.Error("the event that has the gate again is not told so")
+		t.Error("the event that has the gate again was not woken")
 	}
 	wantEnter(t, "back again", g, waits, nil)
 }
@@ -160,9 +160,9 @@ func TestWatchdogActions(t *testing.T) {
 func TestGateFailsOpenEventsOnce(t *testing.T) {
 	g := newTestGate(t)
 	cause := errors.New("a fault")
-	notify := make(map[string]error)
+	reported := make(map[string]error)
 	open := func(name string, kind events.Kind, batch uint64) *event {
-		ev := newEvent(kind, func(err error) { notify[name] = err })
+		ev := newEvent(kind, func(err error) { reported[name] = err })
 		ev.firstBatch = batch
 		g.open.add(ev)
 		return ev
@@ -175,12 +175,12 @@ func TestGateFailsOpenEventsOnce(t *testing.T) {
 	for _, tell := range g.failures(cause, blames, commitFailure{}) {
 		tell()
 	}
-	if len(notify) != 3 || !errors.Is(notify["culprit"], cause) || !errors.Is(notify["wrote nothing"], actor.ErrRejected) ||
-		!errors.Is(notify["wrote"], actor.ErrOutcomeUnknown) {
-		t.Errorf("callers are told %v", notify)
+	if len(reported) != 3 || !errors.Is(reported["culprit"], cause) || !errors.Is(reported["wrote nothing"], actor.ErrRejected) ||
+		!errors.Is(reported["wrote"], actor.ErrOutcomeUnknown) {
+		t.Errorf("callers got %v", reported)
 	}
 	if again := g.failures(cause, blames, commitFailure{}); len(again) > 0 {
-		t.Errorf("%d callers are told twice", len(again))
+		t.Errorf("%d callers were notified twice", len(again))
 	}
 }
 
@@ -253,7 +253,7 @@ func TestWatchdogTimer(t *testing.T) {
 		time.Sleep(time.Minute)
 		mu.Lock()
 		if want := []time.Duration{markAfter, reportAfter, 30 * time.Second}; !slices.Equal(looks, want) {
-			t.Errorf("looks at %v, want %v", looks, want)
+			t.Errorf("fired at %v, want %v", looks, want)
 		}
 		looks = nil
 		w.start(time.Since(began), time.Second)
@@ -263,7 +263,7 @@ func TestWatchdogTimer(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		if len(looks) > 0 || w.on {
-			t.Errorf("looks at %v while the watch pauses", looks)
+			t.Errorf("fired at %v while the watchdog is paused", looks)
 		}
 	})
 }

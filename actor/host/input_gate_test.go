@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// Conformance case 7
 func TestYieldOpensInputGate(t *testing.T) {
 	gate := newLatch()
 	class := behavior{serve: routes{
@@ -45,7 +44,6 @@ func TestYieldOpensInputGate(t *testing.T) {
 	})
 }
 
-// Conformance case 7
 func TestReentrantCallsDoNotDeadlock(t *testing.T) {
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		left := strings.TrimPrefix(r.URL.Path, "/")
@@ -146,7 +144,7 @@ func TestMethodsRequireInputGate(t *testing.T) {
 			return nil
 		},
 		"/try": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
-			wantAll(t, "with the context of an event that is over", gated(old, s, socket), actor.ErrNotInHandler)
+			wantAll(t, "with the context of an event that has ended", gated(old, s, socket), actor.ErrNotInHandler)
 			wantAll(t, "without a context of an event", gated(context.Background(), s, socket), actor.ErrNotInHandler)
 			wantAll(t, "with another object's context", gated(r.Context(), other, nil), actor.ErrNotInHandler)
 			err := s.Outside(r.Context(), func(ctx context.Context) error {
@@ -203,7 +201,7 @@ func TestTransactionRejectsYields(t *testing.T) {
 	}}.class()
 	inBubble(t, class, func(b *testNode) {
 		if n := len(b.get("/")); n != 200<<10 {
-			t.Errorf("the answer has %d bytes, want %d", n, 200<<10)
+			t.Errorf("the response has %d bytes, want %d", n, 200<<10)
 		}
 		if v := b.stored("k"); v != "v" {
 			t.Errorf("stored %q, want v", v)
@@ -211,7 +209,6 @@ func TestTransactionRejectsYields(t *testing.T) {
 	})
 }
 
-// Conformance case 9
 func TestBlockConcurrencyWhileHoldsEventsBackInOrder(t *testing.T) {
 	var d traceLog
 	gate := newLatch()
@@ -244,7 +241,6 @@ func TestBlockConcurrencyWhileHoldsEventsBackInOrder(t *testing.T) {
 	})
 }
 
-// Conformance case 9
 func TestBlockConcurrencyWhileThatFailsEndsTheActivation(t *testing.T) {
 	var d traceLog
 	gate := newLatch()
@@ -283,7 +279,7 @@ func TestBlockConcurrencyWhileThatFailsEndsTheActivation(t *testing.T) {
 		b.wantBody(next, "the next call", "")
 		d.want(t, "start /error start /next")
 		if v := b.stored("k"); v != "v" {
-			t.Errorf("what was sealed by the outside wait is %q, want v", v)
+			t.Errorf("what was sealed by the yield point is %q, want v", v)
 		}
 
 		b.wantFault(b.begin("/panic", ""), "the panicking call")
@@ -293,7 +289,7 @@ func TestBlockConcurrencyWhileThatFailsEndsTheActivation(t *testing.T) {
 			advance(30*time.Second - 1)
 			synctest.Wait()
 			if slow.Done() {
-				t.Fatalf("%s is over before 30 s", path)
+				t.Fatalf("%s has ended before 30 s", path)
 			}
 			advance(1)
 			b.wantErr(slow, path, actor.ErrHandlerTimeout)
@@ -303,7 +299,6 @@ func TestBlockConcurrencyWhileThatFailsEndsTheActivation(t *testing.T) {
 	})
 }
 
-// Conformance case 10
 func TestHandlersStartAfterTheConstructor(t *testing.T) {
 	var d traceLog
 	class := behavior{
@@ -418,7 +413,6 @@ func TestPerClassHandlerTimeout(t *testing.T) {
 	})
 }
 
-// Conformance case 31
 func TestWaitUntilDoesNotDelayTheResponse(t *testing.T) {
 	var d traceLog
 	long, tooLong := 5*time.Minute, time.Hour
@@ -477,7 +471,6 @@ func TestWaitUntilDoesNotDelayTheResponse(t *testing.T) {
 	})
 }
 
-// Conformance case 32
 func TestAbortCannotBeCaught(t *testing.T) {
 	var d traceLog
 	gate := newLatch()
@@ -516,7 +509,7 @@ func TestAbortCannotBeCaught(t *testing.T) {
 		b.wantErr(aborting, "the aborted call", actor.ErrAborted)
 		synctest.Wait()
 		if !waiting.Done() {
-			t.Error("another call of the aborted activation is not over")
+			t.Error("another call of the aborted activation has not finished")
 		}
 		d.want(t, "start")
 		if v := b.get("/value?key=unsealed"); v != "-" {
@@ -527,7 +520,7 @@ func TestAbortCannotBeCaught(t *testing.T) {
 		}
 		d.want(t, "start")
 		if log := b.Log.String(); !strings.Contains(log, "reason=enough") {
-			t.Errorf("the log does not tell the reason:\n%s", log)
+			t.Errorf("the log does not contain the reason:\n%s", log)
 		}
 	})
 }

@@ -143,7 +143,7 @@ func TestMethodErrorsAreNotLeaked(t *testing.T) {
 	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
 		answer := call("POST", "/broken", "")
 		if !strings.HasPrefix(answer, `500 {"error":{"code":"method_failed"`) || strings.Contains(answer, "password") {
-			t.Errorf("a method's own error is answered by %s", answer)
+			t.Errorf("a method's own error produced %s", answer)
 		}
 		if log := n.Log.String(); !strings.Contains(log, "the password is x") {
 			t.Errorf("the log does not have the error:\n%s", log)
@@ -161,7 +161,7 @@ func TestClassOfKeepsOptionalHandlers(t *testing.T) {
 	})
 }
 
-// page has a typed method and is also an http.Handler.
+// hybridObject has a typed method and is also an http.Handler.
 type page struct{}
 
 func (page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -184,6 +184,6 @@ func TestInvalidMethodsFailStartup(t *testing.T) {
 	class := actor.ClassOf(start, actor.Method("title", page.title), actor.Method("title", page.title), actor.Method("a/b", page.title))
 	_, err := host.New(host.Config{Classes: map[string]actor.Class{"Page": class}, Secret: make([]byte, record.IDSecretBytes)})
 	if err == nil || !strings.Contains(err.Error(), `"title" is declared twice`) || !strings.Contains(err.Error(), `"a/b"`) {
-		t.Errorf("NewHost = %v, want both mistakes", err)
+		t.Errorf("New = %v, want both errors", err)
 	}
 }

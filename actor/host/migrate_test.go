@@ -113,9 +113,9 @@ func TestEmptyObjectIsNotMigrated(t *testing.T) {
 func TestFailedMigrationChangesNothing(t *testing.T) {
 	slept := false
 	for name, fail := range map[string]func(ctx context.Context, s actor.State) error{
-		"an error":        func(context.Context, actor.State) error { return errors.New("no") },
-		"a panic":         func(context.Context, actor.State) error { panic("no") },
-		"an outside wait": func(ctx context.Context, s actor.State) error { return s.Storage().Sync(ctx) },
+		"an error":      func(context.Context, actor.State) error { return errors.New("no") },
+		"a panic":       func(context.Context, actor.State) error { panic("no") },
+		"a yield point": func(ctx context.Context, s actor.State) error { return s.Storage().Sync(ctx) },
 		"a slow migration": func(ctx context.Context, _ actor.State) error {
 			if !slept {
 				slept = true

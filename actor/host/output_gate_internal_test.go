@@ -29,7 +29,7 @@ func TestOutputsAreReleasedInOrder(t *testing.T) {
 	wantStep("an output that reads", 2, commitFailure{}, outputProve)
 	g.proving = 1
 	g.queue.push(gatedOutput{dep: 2, ev: ev})
-	wantStep("while a proof is under way", 2, commitFailure{}, outputWait)
+	wantStep("while a proof is in flight", 2, commitFailure{}, outputWait)
 	g.proofDone(true)
 	wantStep("after the proof", 2, commitFailure{}, outputSend)
 	if all := g.queue.all(); all[1].proved {

@@ -14,8 +14,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/fault"
 )
 
-// Conformance case 2
-
 func TestOutputsWaitForEarlierWrites(t *testing.T) {
 	var d traceLog
 	class := behavior{
@@ -86,10 +84,10 @@ func TestOutputsWaitForEarlierWrites(t *testing.T) {
 		b.Committer.Hold()
 		call := b.begin("/answer", "")
 		if call.Done() {
-			t.Error("the answer left before the write was committed")
+			t.Error("the response was sent before the write was committed")
 		}
 		b.Committer.Step(1)
-		b.wantBody(call, "the answer", "ok")
+		b.wantBody(call, "the response", "ok")
 
 		call = b.begin("/stream", "")
 		if status, body := call.Received(); status != 0 {
@@ -101,7 +99,7 @@ func TestOutputsWaitForEarlierWrites(t *testing.T) {
 			t.Errorf("seen after the first write was committed: %d %q, want 200 head", status, body)
 		}
 		b.Committer.Step(1)
-		b.wantBody(call, "the whole answer", "head-tail")
+		b.wantBody(call, "the whole response", "head-tail")
 
 		g := b.NewGateway()
 		socket, call := g.StartDial(b.thing, "/socket", nil)
@@ -149,15 +147,13 @@ func TestOutputsWaitForEarlierWrites(t *testing.T) {
 		// whatever reads that waits, and a crash would run it again.
 		call = b.begin("/has-alarm", "")
 		if call.Done() {
-			t.Error("an answer left that shows an end which is not durable")
+			t.Error("a response was sent that shows an end which is not durable")
 		}
 		b.Crash(nil)
 		d.want(t, "alarm-0")
 		b.wantBody(b.begin("/has-alarm", ""), "an alarm after its run was committed", "false")
 	})
 }
-
-// Conformance case 3
 
 func TestOutputWaitsForNoLaterWrite(t *testing.T) {
 	class := behavior{serve: routes{
@@ -202,12 +198,12 @@ func TestOutputWaitsForNoLaterWrite(t *testing.T) {
 		b.Committer.Hold()
 		first, second := b.begin("/?v=1", ""), b.begin("/?v=2", "")
 		b.Committer.Step(1)
-		b.wantBody(first, "the answer that waits for the first write", "")
+		b.wantBody(first, "the response that waits for the first write", "")
 		if second.Done() {
-			t.Error("the answer of the second write left with the first")
+			t.Error("the response of the second write left with the first")
 		}
 		b.Committer.Step(1)
-		b.wantBody(second, "the second answer", "")
+		b.wantBody(second, "the second response", "")
 
 		call := b.begin("/stream", "")
 		b.Committer.Step(1)
@@ -225,7 +221,7 @@ func TestOutputWaitsForNoLaterWrite(t *testing.T) {
 			t.Fatalf("%d batches wait, want 1", n)
 		}
 		if call.Done() {
-			t.Error("the answer left before b was committed")
+			t.Error("the response was sent before b was committed")
 		}
 		b.Committer.Step(1)
 		b.wantBody(call, "the call", "answered")
@@ -239,7 +235,7 @@ func TestReadThatSawAnUncommittedWriteWaitsForIt(t *testing.T) {
 		write := b.begin("/put?key=k", "v")
 		read, other := b.begin("/value?key=k", ""), b.begin("/value?key=other", "")
 		if read.Done() || other.Done() {
-			t.Error("a read was answered before the write that it followed")
+			t.Error("a read completed before the write that it followed")
 		}
 		b.Committer.Release()
 		b.wantBody(write, "the write", "")
@@ -247,8 +243,6 @@ func TestReadThatSawAnUncommittedWriteWaitsForIt(t *testing.T) {
 		b.wantBody(other, "the read of another key", "-")
 	})
 }
-
-// Conformance case 34
 
 func TestSyncWaitsForEarlierWritesOnly(t *testing.T) {
 	var d traceLog
@@ -275,7 +269,7 @@ func TestSyncWaitsForEarlierWritesOnly(t *testing.T) {
 		b.Committer.Step(1)
 		d.want(t, "synced:<nil>")
 		if later.Done() {
-			t.Error("the later write was answered before it was committed")
+			t.Error("the later write completed before it was committed")
 		}
 		b.Committer.Release()
 		b.wantBody(syncing, "the call that syncs", "")
@@ -353,11 +347,11 @@ func TestLargeWriteIsNotSplit(t *testing.T) {
 		b.Committer.HoldProofs() // the commit is a proof; a second chunk would need another
 		call := b.begin("/", "")
 		synctest.Wait()
-		want(t, "the call is over", call.Done(), true)
+		want(t, "the call has ended", call.Done(), true)
 		b.Committer.ReleaseProofs()
 		resp, body, err := call.Wait()
 		if err != nil || len(body) != size || resp.Header.Get("Content-Length") != fmt.Sprint(size) {
-			t.Errorf("answer = %d bytes of %d, %v, header %v, want all of them with their length", len(body), size, err, resp.Header)
+			t.Errorf("response = %d bytes of %d, %v, header %v, want all of them with their length", len(body), size, err, resp.Header)
 		}
 	})
 }
@@ -491,14 +485,14 @@ func TestProofAfterTheEnd(t *testing.T) {
 					for shard := range uint32(4) {
 						b.Host.Shards().SetOwnership(shard, 2)
 					}
-					b.wantErr(read, "a read of an ownership that is over", actor.ErrNotOwner)
+					b.wantErr(read, "a read of an ownership that has ended", actor.ErrNotOwner)
 				} else {
 					b.wantFault(b.begin("/panic", ""), "the panicking call")
-					want(t, "the read is over", read.Done(), false)
+					want(t, "the read has ended", read.Done(), false)
 				}
 				next := b.begin("/read", "")
 				advance(time.Second)
-				want(t, "the next read is over before its proof", next.Done(), false)
+				want(t, "the next read has ended before its proof", next.Done(), false)
 				b.Committer.ReleaseProofs()
 				if !lost {
 					b.wantBody(read, "the read", "")

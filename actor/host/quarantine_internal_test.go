@@ -18,7 +18,7 @@ func (s *crashTracker) store(t *testing.T, outcome error) record.QuarantineState
 	}
 	p := s.save()
 	if wait, err := s.stored(); wait == nil || err != nil || s.dirty() {
-		t.Errorf("stored = %v, %v while a batch is under way, want a channel", wait, err)
+		t.Errorf("stored = %v, %v while a batch is in flight, want a channel", wait, err)
 	}
 	s.saveDone(outcome)
 	return p

@@ -85,7 +85,7 @@ func checkQuarantine(b *testNode, dr *latch, breaks func(h *host.Host)) error {
 		}
 		if want > 0 {
 			if got := quarantine(b.begin("/", "").Err()); got != want {
-				return fmt.Errorf("%w: after %d crashes the object is refused for %v, want %v", errVariant, crash, got, want)
+				return fmt.Errorf("%w: after %d crashes the object is rejected for %v, want %v", errVariant, crash, got, want)
 			}
 			advance(want)
 		}
@@ -147,7 +147,7 @@ func TestMarkEndsWithItsRun(t *testing.T) {
 			outside.open()
 			synctest.Wait()
 			if !c.Done() {
-				t.Errorf("%s is not over", path)
+				t.Errorf("%s has not finished", path)
 			}
 		}
 		if keys, err := b.Store().KeyCount(); err != nil || keys != 0 {
@@ -231,7 +231,7 @@ func checkFailures(b *testNode) error {
 		return err
 	}
 	if p, wait := b.quarantineState(), quarantine(b.begin("/", "").Err()); p.Strikes != 2 || wait != 30*time.Second {
-		return fmt.Errorf("%w: 10 panics: %d strikes, refused for %v, want 2 and 30 s", errVariant, p.Strikes, wait)
+		return fmt.Errorf("%w: 10 panics: %d strikes, rejected for %v, want 2 and 30 s", errVariant, p.Strikes, wait)
 	}
 	return nil
 }
@@ -256,7 +256,7 @@ func TestQuarantinedObjectsAlarmWaits(t *testing.T) {
 		b.crashIn(dr, time.Second)
 		d.take()
 		if wait := quarantine(b.begin("/slow", "").Err()); wait != 30*time.Second {
-			t.Fatalf("refused for %v, want 30 s", wait)
+			t.Fatalf("rejected for %v, want 30 s", wait)
 		}
 		advance(29 * time.Second)
 		d.want(t, "")
@@ -278,7 +278,7 @@ func TestClearQuarantine(t *testing.T) {
 		b.crashIn(dr, time.Second)
 		b.crashIn(dr, time.Second)
 		if wait := quarantine(b.begin("/", "").Err()); wait != 30*time.Second {
-			t.Fatalf("refused for %v, want 30 s", wait)
+			t.Fatalf("rejected for %v, want 30 s", wait)
 		}
 		all, err := b.Host.Quarantined()
 		if err != nil || len(all) != 1 || all[0].ID != b.thing.ID || all[0].Class != "Thing" || all[0].Name != "a" ||
@@ -410,10 +410,10 @@ func TestOverloadIsNoStrike(t *testing.T) {
 						}
 					}
 					if crash == 0 && (strikes != tt.strikes || rejected != 0) {
-						t.Errorf("after one loss: %d strikes, %d objects refused, want %d, 0", strikes, rejected, tt.strikes)
+						t.Errorf("after one loss: %d strikes, %d objects rejected, want %d, 0", strikes, rejected, tt.strikes)
 					}
 					if crash == 1 && rejected != tt.refused || crash > 1 && tt.refused == 0 && strikes+rejected > 0 {
-						t.Errorf("after %d losses: %d strikes, %d objects refused, want %d refused", crash+1, strikes, rejected, tt.refused)
+						t.Errorf("after %d losses: %d strikes, %d objects rejected, want %d rejected", crash+1, strikes, rejected, tt.refused)
 					}
 					synctest.Wait()
 					if tt.refused > 0 && crash == 1 {

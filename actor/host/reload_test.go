@@ -89,17 +89,17 @@ func TestReload(t *testing.T) {
 		_, closed := hibernates.Closed()
 		want(t, "the socket is closed", closed, false)
 		info, _ := bound.Closed()
-		want(t, "the bound socket's code", info.Code, 1012)
+		want(t, "the NoHibernate socket's code", info.Code, 1012)
 
 		advance(30 * time.Second) // now new events wait
 		next := b.StartCall(busy, "GET", "/", "")
 		advance(time.Second)
-		want(t, "a new call is over while the old one runs", next.Done(), false)
+		want(t, "a new call has ended while the old one runs", next.Done(), false)
 		gate.open()
 		b.wantBody(waiting, "the call that ran on", "")
 		advance(time.Second)
 		b.wantBody(next, "the call that waited", "2")
-		wantErr(t, "Renew", <-over, nil)
+		wantErr(t, "Reload", <-over, nil)
 
 		gate = newLatch()
 		set("3")
@@ -114,7 +114,7 @@ func TestReloadInterruptsSlowHandlers(t *testing.T) {
 		began := time.Now()
 		ctx, cancel := context.WithCancel(b.t.Context())
 		cancel()
-		wantErr(t, "Renew", b.Host.Reload(ctx, "Thing", func(actor.ID) bool { return true }), nil)
+		wantErr(t, "Reload", b.Host.Reload(ctx, "Thing", func(actor.ID) bool { return true }), nil)
 		want(t, "what runs had 10 s", time.Since(began).Round(time.Second), 10*time.Second)
 		b.wantErr(waiting, "the call that did not end", actor.ErrOutcomeUnknown) // it had a side effect
 		gate.open()

@@ -111,7 +111,7 @@ func TestBodyOfKnownLengthIsReadBeforeTheEventStarts(t *testing.T) {
 		d.want(t, "start 10:<nil>")
 		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 		if err != nil || resp.StatusCode != http.StatusOK {
-			t.Errorf("the answer is %v, %v, want 200", resp, err)
+			t.Errorf("the response is %v, %v, want 200", resp, err)
 		}
 	})
 }
@@ -128,10 +128,10 @@ func TestBodyTimeout(t *testing.T) {
 		s.errs.want(t, actor.ErrBodyTimeout.Error())
 		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 		if err != nil || resp.StatusCode != http.StatusInternalServerError || !resp.Close {
-			t.Errorf("the answer is %v, %v, want 500 and the end of the connection", resp, err)
+			t.Errorf("the response is %v, %v, want 500 and the end of the connection", resp, err)
 		}
 		if n, err := c.Read(make([]byte, 1)); n != 0 || err == nil {
-			t.Errorf("Read after the answer = %d, %v, want an end: nobody waits for the rest", n, err)
+			t.Errorf("Read after the response = %d, %v, want an end: nobody waits for the rest", n, err)
 		}
 		d.want(t, "")
 
@@ -140,7 +140,7 @@ func TestBodyTimeout(t *testing.T) {
 		_ = c.Close()
 		synctest.Wait()
 		if got := s.errs.take(); !strings.HasPrefix(got, actor.ErrBody.Error()) {
-			t.Errorf("Dispatch of a body that broke off = %q, want %v", got, actor.ErrBody)
+			t.Errorf("Dispatch of a body that was interrupted = %q, want %v", got, actor.ErrBody)
 		}
 		d.want(t, "")
 	})
@@ -185,7 +185,7 @@ func TestChunkedBody(t *testing.T) {
 		_ = c.Close()
 		synctest.Wait()
 		if got := d.take(); !strings.HasPrefix(got, "1:") || got == "1:<nil>" {
-			t.Errorf("a body that broke off: %q, want an error after one byte", got)
+			t.Errorf("a body that was interrupted: %q, want an error after one byte", got)
 		}
 	})
 }
@@ -423,7 +423,7 @@ func TestBudgetEvictsBodiesOfLargestConsumer(t *testing.T) {
 			if err := c.Err(); errors.Is(err, actor.ErrOverloaded) {
 				gone++
 			} else if err != nil {
-				t.Errorf("a call of who holds most = %v, want an answer or ErrOverloaded", err)
+				t.Errorf("a request of the largest consumer = %v, want a response or ErrOverloaded", err)
 			}
 		}
 		if gone == 0 || gone == len(greedy) || ran+gone != len(greedy)+1 {
@@ -462,7 +462,7 @@ func TestBudgetEvictsResponsesOfLargestConsumer(t *testing.T) {
 			}
 		}
 		if whole == 0 || whole > 4 {
-			t.Errorf("%d of %d answers came whole, want some and at most 4", whole, len(conns))
+			t.Errorf("%d of %d responses came whole, want some and at most 4", whole, len(conns))
 		}
 		synctest.Wait()
 		want(t, "bytes", b.Host.BudgetUsed(), int64(0))
@@ -495,7 +495,7 @@ func TestBodyAndCallerOutsideOfTheEvent(t *testing.T) {
 		cancel()
 		synctest.Wait()
 		if left.Err() == nil {
-			t.Error("the handler is not told that its caller has left")
+			t.Error("the handler is not notified that its caller has left")
 		}
 	})
 }

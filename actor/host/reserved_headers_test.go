@@ -50,16 +50,16 @@ func TestReservedHeaders(t *testing.T) {
 		}
 		for name := range resp.Header {
 			if strings.Contains(strings.ToLower(name), "holdfast") {
-				t.Errorf("an object answers with %s", name)
+				t.Errorf("an object responds with %s", name)
 			}
 		}
 		for name := range resp.Trailer {
 			if strings.Contains(strings.ToLower(name), "holdfast") {
-				t.Errorf("an object answers with the trailer %s", name)
+				t.Errorf("an object responds with the trailer %s", name)
 			}
 		}
 		if resp.Header.Get("X-Mine") != "1" {
-			t.Errorf("answer = %v, want X-Mine", resp.Header)
+			t.Errorf("response = %v, want X-Mine", resp.Header)
 		}
 	})
 }

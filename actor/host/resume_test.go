@@ -253,15 +253,15 @@ func TestSessionsEnd(t *testing.T) {
 		b.Host.Sockets().RemoveGateway(100, first)
 		time.Sleep(2 * time.Second)
 		if _, ends, _ := h.told(); !slices.Equal(ends, []string{"1006"}) {
-			t.Errorf("after 2 s the object heard %q, want one 1006", ends)
+			t.Errorf("after 2 s the object received %q, want one 1006", ends)
 		}
 		time.Sleep(27 * time.Second)
 		if _, ends, _ := h.told(); len(ends) != 1 {
-			t.Errorf("after 29 s the object heard %q, want nothing of the session", ends)
+			t.Errorf("after 29 s the object received %q, want nothing of the session", ends)
 		}
 		time.Sleep(3 * time.Second)
 		if _, ends, _ := h.told(); !slices.Equal(ends, []string{"1006", "1006"}) {
-			t.Errorf("after 32 s the object heard %q, want two 1006", ends)
+			t.Errorf("after 32 s the object received %q, want two 1006", ends)
 		}
 		if got := b.get("/list"); got != "" {
 			t.Errorf("sockets %q, want none", got)
@@ -282,11 +282,11 @@ func TestSessionsEndAfterALoad(t *testing.T) {
 		}
 		time.Sleep(32 * time.Second)
 		if _, ends, _ := h.told(); !slices.Equal(ends, []string{"1006"}) {
-			t.Errorf("the object heard %q, want 1006", ends)
+			t.Errorf("the object received %q, want 1006", ends)
 		}
 		_, call := second.StartDial(b.thing, sessionPath, nil)
 		if err := call.Err(); err != nil || header(call).Get(actor.SessionHeader) != "new" {
-			t.Errorf("a session that is over: %v, %s %q, want a new one", err, actor.SessionHeader, header(call).Get(actor.SessionHeader))
+			t.Errorf("a session that has ended: %v, %s %q, want a new one", err, actor.SessionHeader, header(call).Get(actor.SessionHeader))
 		}
 	})
 }
@@ -307,7 +307,7 @@ func TestResumeTakesOver(t *testing.T) {
 			t.Errorf("received %q, want hello", got)
 		}
 		if _, ends, _ := h.told(); len(ends) > 0 {
-			t.Errorf("the object heard %q, want no end", ends)
+			t.Errorf("the object received %q, want no end", ends)
 		}
 	})
 }
@@ -362,7 +362,7 @@ func TestNoResumeAfterOutboxOverrun(t *testing.T) {
 				time.Sleep(5 * time.Second)
 				// The earlier owner may have told it, too: to no effect.
 				if _, ends, _ := h.told(); len(ends) != 1 && (!next || len(ends) != 2) {
-					t.Errorf("the object heard the ends %v, want one", ends)
+					t.Errorf("the object received the closes %v, want one", ends)
 				}
 			})
 		})

@@ -55,7 +55,7 @@ func TestLeaveClosesBarrierWhileDraining(t *testing.T) {
 func TestHandoverBarriers(t *testing.T) {
 	var d handoverBarriers
 	if !d.allOpen() || d.blocked(1, true) != nil {
-		t.Error("a door is shut from the beginning")
+		t.Error("a barrier is closed from the beginning")
 	}
 	d.close(1, true)
 	clients := d.blocked(1, true)
@@ -77,7 +77,7 @@ func TestHandoverBarriers(t *testing.T) {
 	d.open(1)
 	<-all
 	if d.open(1); !d.allOpen() {
-		t.Error("a door is shut in the end")
+		t.Error("a barrier is closed in the end")
 	}
 }
 
@@ -105,10 +105,10 @@ func TestClosesWaitForTheirObject(t *testing.T) {
 	u.add(actor.ID{2}, first, actor.CloseInfo{}, no)
 	u.add(actor.ID{3}, first, actor.CloseInfo{}, yes)
 	if got := u.count(); got != 3 {
-		t.Errorf("%d closes are to be told, want 3: another node owns object 2", got)
+		t.Errorf("%d closes are undelivered, want 3: another node owns object 2", got)
 	}
 	if got := u.take(actor.ID{1}); len(got) != 2 || got[second].Code != 1001 {
-		t.Errorf("object 1 is told %v, want both closes", got)
+		t.Errorf("object 1 got %v, want both closes", got)
 	}
 	u.forget(func(object actor.ID) bool { return object == actor.ID{3} })
 	if got := u.count(); got != 0 {

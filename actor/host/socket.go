@@ -76,7 +76,8 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 		return nil, actor.ErrSocketClosed
 	}
 	socket := &Socket{
-		act: act, id: rw.upgrade, conn: rw.upgrade, tags: tags, protocol: opt.Protocol, transient: opt.NoHibernate, attachment: bytes.Clone(opt.Attachment),
+		act: act, id: rw.upgrade, conn: rw.upgrade, tags: tags, protocol: opt.Protocol,
+		transient: opt.NoHibernate, attachment: bytes.Clone(opt.Attachment),
 	}
 	open := record.SocketChange{Op: record.SocketOpen, Socket: socket.id, Tags: tags, Protocol: opt.Protocol}
 	attach := record.SocketChange{Op: record.SocketAttach, Socket: socket.id, Attachment: socket.attachment}
@@ -208,7 +209,7 @@ func (s *State) AutoReply(ctx context.Context) (*actor.AutoReply, error) {
 	}
 	stored := s.act.writes.AutoReply()
 	if stored == nil {
-		return nil, nil //nolint:nilnil // no automatic reply is an answer, not a failure
+		return nil, nil //nolint:nilnil // nil means that none is set
 	}
 	reply := *stored
 	return &reply, nil

@@ -34,7 +34,7 @@ func TestFailureAfterAcceptIsSeenByTheClient(t *testing.T) {
 		b.wantFault(call, "the panicking request")
 		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.Reject })
 		_, call = g.StartDial(b.thing, "/socket", nil)
-		b.wantErr(call, "a request whose accept is refused", actor.ErrRejected)
+		b.wantErr(call, "a request whose accept is rejected", actor.ErrRejected)
 		b.Committer.SetOutcome(nil)
 		b.Committer.NextOwnership()
 		want(t, "frames", len(g.Frames()), 0)
@@ -120,7 +120,8 @@ func TestFailedSocketEventIsNotRedelivered(t *testing.T) {
 }
 
 func TestMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
-	for fate, code := range map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011, actortest.UnknownApplied: 1011} {
+	codes := map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011, actortest.UnknownApplied: 1011}
+	for outcome, code := range codes {
 		var d traceLog
 		class := socketClass(&d, behavior{message: func(ctx context.Context, s actor.State, socket actor.Socket, text string) error {
 			if text == "write" {
@@ -134,7 +135,7 @@ func TestMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 			b.Committer.Hold()
 			b.send(writer, "write")
 			b.send(reader, "read") // it saw the lost write
-			b.Committer.SetOutcome(loseBatch(1, fate))
+			b.Committer.SetOutcome(loseBatch(1, outcome))
 			b.Committer.Release()
 			synctest.Wait()
 			b.Committer.NextOwnership()
@@ -143,58 +144,58 @@ func TestMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 				want(t, name+": acknowledged", fmt.Sprint(s.Acked()), "[]")
 				info, ok := s.Closed()
 				wanted := map[bool]int{true: code, false: 1013}[name == "writer"]
-				want(t, fmt.Sprintf("fate %d, %s: closed", fate, name), fmt.Sprint(ok, info.Code), fmt.Sprint(true, wanted))
+				want(t, fmt.Sprintf("outcome %d, %s: closed", outcome, name), fmt.Sprint(ok, info.Code), fmt.Sprint(true, wanted))
 			}
 			if _, closed := idle.Closed(); closed {
-				t.Errorf("fate %d: a socket without a lost message was closed", fate)
+				t.Errorf("outcome %d: a socket without a lost message was closed", outcome)
 			}
 			b.get("/")
 			// Each is told until its end is committed, which the lost ownership refuses.
 			if n := strings.Count(d.take(), "closed:"); n < 2 {
-				t.Errorf("fate %d: %d closes were told to the object, want 2 or more", fate, n)
+				t.Errorf("outcome %d: %d closes were delivered to the object, want 2 or more", outcome, n)
 			}
 			if sockets, _ := b.Store().Sockets(b.thing.ID); len(sockets) != 1 {
-				t.Errorf("fate %d: the Store has %d sockets, want 1", fate, len(sockets))
+				t.Errorf("outcome %d: the Store has %d sockets, want 1", outcome, len(sockets))
 			}
 		})
 	}
 }
 
 func TestLostFailureBatch(t *testing.T) {
-	for fate, code := range map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011} {
+	for outcome, code := range map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011} {
 		var d traceLog
 		class := socketClass(&d, behavior{message: func(context.Context, actor.State, actor.Socket, string) error {
 			panic("on purpose")
 		}}).class()
 		inBubble(t, class, func(b *testNode) {
 			s := b.NewGateway().Dial(b.thing, "/socket")
-			b.Committer.SetOutcome(loseBatch(1, fate))
+			b.Committer.SetOutcome(loseBatch(1, outcome))
 			b.send(s, "bad")
 			b.Committer.NextOwnership()
 			info, ok := s.Closed()
-			want(t, fmt.Sprintf("fate %d: closed", fate), fmt.Sprint(ok, info.Code), fmt.Sprint(true, code))
-			want(t, fmt.Sprintf("fate %d: acknowledged", fate), fmt.Sprint(s.Acked()), "[]")
+			want(t, fmt.Sprintf("outcome %d: closed", outcome), fmt.Sprint(ok, info.Code), fmt.Sprint(true, code))
+			want(t, fmt.Sprintf("outcome %d: acknowledged", outcome), fmt.Sprint(s.Acked()), "[]")
 			b.get("/")
 			if sockets, _ := b.Store().Sockets(b.thing.ID); len(sockets) != 0 {
-				t.Errorf("fate %d: the Store has %d sockets, want none", fate, len(sockets))
+				t.Errorf("outcome %d: the Store has %d sockets, want none", outcome, len(sockets))
 			}
 		})
 	}
 }
 
 func TestCloseWhoseBatchIsLost(t *testing.T) {
-	for _, fate := range []actortest.CommitOutcome{actortest.Reject, actortest.UnknownDropped} {
+	for _, outcome := range []actortest.CommitOutcome{actortest.Reject, actortest.UnknownDropped} {
 		var d traceLog
 		inBubble(t, socketClass(&d, behavior{}).class(), func(b *testNode) {
 			s := b.NewGateway().Dial(b.thing, "/socket")
-			b.Committer.SetOutcome(loseBatch(1, fate))
+			b.Committer.SetOutcome(loseBatch(1, outcome))
 			s.Close(actor.CloseInfo{Code: 1001, Reason: "away", Clean: true}, nil)
 			synctest.Wait()
 			b.Committer.NextOwnership()
 			b.get("/")
 			d.want(t, "start closed:1001:away:true start closed:1001:away:true")
 			if sockets, _ := b.Store().Sockets(b.thing.ID); len(sockets) != 0 {
-				t.Errorf("fate %d: the Store has %d sockets, want none", fate, len(sockets))
+				t.Errorf("outcome %d: the Store has %d sockets, want none", outcome, len(sockets))
 			}
 		})
 	}

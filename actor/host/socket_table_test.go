@@ -61,7 +61,7 @@ func TestGatewaysAreToldWhichSocketsAreGone(t *testing.T) {
 func TestGatewaysWaitUntilTheSocketsAreLoaded(t *testing.T) {
 	var table socketTable
 	if table.attach(attachRequest{gateway: 1}) {
-		t.Error("a gateway is answered before the sockets are known")
+		t.Error("a gateway got a response before the sockets are known")
 	}
 	if waiting := table.load(); len(waiting) != 1 || !table.attach(attachRequest{gateway: 2}) || len(table.load()) != 0 {
 		t.Errorf("%d gateways have waited, want 1 and no other afterwards", len(waiting))

@@ -89,7 +89,7 @@ func TestAcceptingASocket(t *testing.T) {
 		}
 		if r.URL.Path == "/late" {
 			w.WriteHeader(http.StatusTeapot)
-			wantErr(t, "AcceptSocket after the head", acceptErr(actor.SocketOptions{}), actor.ErrNotUpgrade)
+			wantErr(t, "AcceptSocket after the headers", acceptErr(actor.SocketOptions{}), actor.ErrNotUpgrade)
 			return
 		}
 		socket, err := s.AcceptSocket(w, r, actor.SocketOptions{
@@ -113,7 +113,7 @@ func TestAcceptingASocket(t *testing.T) {
 		s, call := g.StartDial(b.thing, "/socket", header)
 		resp, _, err := call.Wait()
 		if err != nil || resp.StatusCode != http.StatusSwitchingProtocols || resp.Header.Get("Sec-Websocket-Protocol") != "chat.v2" {
-			t.Errorf("the answer is %d %v, %v, want 101 with chat.v2", resp.StatusCode, resp.Header, err)
+			t.Errorf("the response is %d %v, %v, want 101 with chat.v2", resp.StatusCode, resp.Header, err)
 		}
 		frames := g.Frames()
 		if len(frames) != 1 || frames[0].Kind != record.FrameOpen || frames[0].Socket != s.ID() || frames[0].Protocol != "chat.v2" {
@@ -126,8 +126,6 @@ func TestAcceptingASocket(t *testing.T) {
 		}
 	})
 }
-
-// Conformance case 27
 
 func TestCloseCodes(t *testing.T) {
 	long := strings.Repeat("r", 124)
@@ -174,8 +172,6 @@ func TestCloseCodes(t *testing.T) {
 	})
 }
 
-// Conformance case 27
-
 func TestHowASocketEnds(t *testing.T) {
 	var d traceLog
 	class := socketClass(&d, behavior{
@@ -218,8 +214,6 @@ func TestHowASocketEnds(t *testing.T) {
 		}
 	})
 }
-
-// Conformance case 28
 
 func TestSocketsOutliveHibernation(t *testing.T) {
 	var d traceLog
@@ -312,8 +306,6 @@ func TestAutomaticReply(t *testing.T) {
 		want(t, "acknowledged", fmt.Sprint(s.Acked()), "[1]")
 	})
 }
-
-// Conformance case 29
 
 func TestMessagesOfOneSocketComeOneByOne(t *testing.T) {
 	var d traceLog

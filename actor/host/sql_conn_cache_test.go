@@ -25,21 +25,21 @@ func TestConnCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	}
 	for i, want := range []int{0, 1, 0} {
 		if got := len(lodgers[i].freed); got != want {
-			t.Errorf("resident %d was freed %d times, want %d", i, got, want)
+			t.Errorf("connection %d was freed %d times, want %d", i, got, want)
 		}
 	}
 	if held := l.Held(membudget.Databases); held != 2*size {
-		t.Errorf("the ledger has %d bytes, want %d", held, 2*size)
+		t.Errorf("the budget has %d bytes, want %d", held, 2*size)
 	}
 	if r.getOrAdd(acts[2], new(fakeConn)) != lodgers[2] {
-		t.Error("an activation got a second resident")
+		t.Error("an activation got a second connection")
 	}
 	for i, act := range acts {
 		if r.remove(act) == nil || r.remove(act) != nil {
-			t.Errorf("activation %d does not have one resident at its end", i)
+			t.Errorf("activation %d does not have one connection at its end", i)
 		}
 	}
 	if held := l.Held(membudget.Databases); held != 0 {
-		t.Errorf("the ledger has %d bytes after all have left", held)
+		t.Errorf("the budget has %d bytes after all have left", held)
 	}
 }

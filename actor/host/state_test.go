@@ -48,7 +48,7 @@ func TestPendingWorkEndsInAnEventOfItsOwn(t *testing.T) {
 		d.want(t, "held held resumed")
 		want(t, "what the end wrote", b.get("/value?key=k"), "v")
 		advance(2 * time.Minute)
-		want(t, "activations when it is over", b.Host.Stats().Activations, 0)
+		want(t, "activations when it has ended", b.Host.Stats().Activations, 0)
 
 		b.get("/begin")
 		b.Host.Disown(b.thing.ID)
@@ -170,7 +170,7 @@ func TestSectionSpansEvents(t *testing.T) {
 		b.begin("/block", "")
 		other = b.begin("/other", "")
 		advance(29 * time.Second)
-		want(t, "a call is over while the section is open", other.Done(), false)
+		want(t, "a call has ended while the section is open", other.Done(), false)
 		advance(2 * time.Second)
 		b.wantBody(other, "a call that waited for a section that took too long", "")
 	})
@@ -278,7 +278,7 @@ func TestAfterCommitWaitsForWrites(t *testing.T) {
 	var d traceLog
 	class := behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		wantErr(t, "Put", s.Storage().Put(r.Context(), "k", []byte("v")), nil)
-		wantErr(t, "Emit", s.Storage().AfterCommit(r.Context(), func(err error) { d.add("refused:%t", errors.Is(err, actor.ErrRejected)) }), nil)
+		wantErr(t, "AfterCommit", s.Storage().AfterCommit(r.Context(), func(err error) { d.add("refused:%t", errors.Is(err, actor.ErrRejected)) }), nil)
 	}}.class()
 	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
@@ -355,8 +355,8 @@ func TestResetFromAnyGoroutine(t *testing.T) {
 		want(t, "what it wrote", b.get("/value?key=k"), "v")
 		waits = b.begin("/wait", "")
 		b.state().Reset(fmt.Errorf("of another object: %w", actor.ErrOverloaded))
-		b.wantErr(waits, "a call, for a reason that is a refusal elsewhere", actor.ErrAborted)
-		want(t, "the call counts as refused", errors.Is(waits.Err(), actor.ErrOverloaded), false)
+		b.wantErr(waits, "a call, for a reason that is a rejection elsewhere", actor.ErrAborted)
+		want(t, "the call counts as rejected", errors.Is(waits.Err(), actor.ErrOverloaded), false)
 		gate.open()
 	})
 }

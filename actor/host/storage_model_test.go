@@ -129,7 +129,6 @@ func (r *modelRun) list(ctx context.Context, kv actor.KV, o actor.ListOptions) {
 	}
 }
 
-// Conformance case 15
 func TestStorageBehavesLikeAMap(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -40,8 +40,6 @@ func wantErr(t *testing.T, what string, got, want error) {
 	}
 }
 
-// Conformance case 18
-
 func TestLimitsOfStorage(t *testing.T) {
 	keys := func(n int) (keys []string, values map[string][]byte) {
 		values = make(map[string][]byte, n)
@@ -139,8 +137,6 @@ func TestBatchSizeLimit(t *testing.T) {
 	})
 }
 
-// Conformance case 14
-
 func TestKeysAreOrderedByTheirBytes(t *testing.T) {
 	order := []string{"a", "é", "\uFFFD", "😀"}
 	var f func(ctx context.Context, s actor.State)
@@ -179,8 +175,6 @@ func TestKeysAreOrderedByTheirBytes(t *testing.T) {
 	})
 }
 
-// Conformance case 15
-
 func TestListRejectsContradictions(t *testing.T) {
 	inEvent(t, func(ctx context.Context, s actor.State) {
 		for _, o := range []actor.ListOptions{{Start: "a", StartAfter: "a"}, {Limit: -1}} {
@@ -218,7 +212,7 @@ func TestListSizeLimit(t *testing.T) {
 	})
 }
 
-// Conformance case 23. DeleteAll also deletes the alarm, as on Cloudflare since 2026-02-24, and
+// DeleteAll also deletes the alarm, as on Cloudflare since 2026-02-24, and
 // fails in a transaction.
 
 func TestDeleteAllDeletesAlarm(t *testing.T) {

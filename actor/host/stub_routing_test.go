@@ -79,7 +79,7 @@ func TestStubsReachObjectsOfOtherNodes(t *testing.T) {
 				return err
 			}
 			body, err := io.ReadAll(resp.Body)
-			want(t, "the length of a short answer", resp.ContentLength, int64(len(body)))
+			want(t, "the length of a short response", resp.ContentLength, int64(len(body)))
 			fmt.Fprintf(w, "%d %s %s", resp.StatusCode, resp.Header.Get("X-A"), body)
 			return err
 		},
@@ -98,7 +98,7 @@ func TestStubsReachObjectsOfOtherNodes(t *testing.T) {
 			var fault *actor.FaultError
 			want(t, "a panic of the callee is a fault", errors.As(err, &fault), true)
 			resp, err := stub(t, s, "callee").Do(r.Context(), request("GET", "/break-off", nil))
-			wantErr(t, "Do of a call that breaks off later", err, nil)
+			wantErr(t, "Do of a call that is interrupted later", err, nil)
 			_, err = io.ReadAll(resp.Body)
 			wantErr(t, "reading it", err, actor.ErrOutcomeUnknown)
 			return nil
@@ -161,7 +161,6 @@ func TestCallToAnotherNodeIsCancelled(t *testing.T) {
 	})
 }
 
-// Conformance case 25
 func TestRemoteCallsKeepOrder(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "without numbers": true} {
 		if !broken || fault.Enabled {
@@ -209,7 +208,9 @@ func checkRemoteOrder(t *testing.T, broken bool) (err error) {
 		if broken {
 			near.Host.InjectBug(fault.NoCallOrder)
 		}
-		near.network.Router = remoteRouter{far.Host, func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
+		near.network.Router = remoteRouter{far.Host, func(
+			w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
+		) error {
 			sleep(time.Duration(len(r.URL.Query().Get("n"))*37%3+1) * time.Millisecond)
 			if n := r.URL.Query().Get("n"); n == "3" || n == "14" {
 				sleep(50 * time.Millisecond)

@@ -42,7 +42,6 @@ func request(method, path string, body io.Reader) *http.Request {
 	return r
 }
 
-// Conformance case 25
 func TestCallsOfOneStubKeepTheirOrder(t *testing.T) {
 	var d traceLog
 	class := behavior{serve: routes{
@@ -85,7 +84,6 @@ func TestCallsOfOneStubKeepTheirOrder(t *testing.T) {
 	})
 }
 
-// Conformance case 25
 func TestStubOfABrokenActivationFails(t *testing.T) {
 	var kept actor.Stub
 	class := behavior{serve: routes{
@@ -96,7 +94,7 @@ func TestStubOfABrokenActivationFails(t *testing.T) {
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 		"/use": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			_, err := kept.Do(r.Context(), request("GET", "/ok", nil))
-			wantErr(t, "Do of a stub of an activation that is over", err, actor.ErrNotInHandler)
+			wantErr(t, "Do of a stub of an activation that has ended", err, actor.ErrNotInHandler)
 			_, err = stub(t, s, "callee").Do(r.Context(), request("GET", "/ok", nil))
 			return err
 		},
@@ -109,7 +107,6 @@ func TestStubOfABrokenActivationFails(t *testing.T) {
 	})
 }
 
-// Conformance case 26
 func TestStubsOfNamesAndIDs(t *testing.T) {
 	class := behavior{serve: routes{
 		"/who": func(s actor.State, w http.ResponseWriter, _ *http.Request) error {
@@ -200,7 +197,7 @@ func TestCallCarriesTheWholeRequest(t *testing.T) {
 		},
 	}.serve}.class()
 	inBubble(t, class, func(b *testNode) {
-		want(t, "the answer", b.get("/ask"), "418 no PATCH /a%2Fb/c?q=1 host yes body")
+		want(t, "the response", b.get("/ask"), "418 no PATCH /a%2Fb/c?q=1 host yes body")
 	})
 }
 
@@ -311,7 +308,7 @@ func TestErrorsOfCalls(t *testing.T) {
 			want(t, "a panic of the callee is a fault", errors.As(err, &fault), true)
 
 			resp, err := stub(t, s, "callee").Do(ctx, request("GET", "/break-off", nil))
-			wantErr(t, "Do of a call that breaks off later", err, nil)
+			wantErr(t, "Do of a call that is interrupted later", err, nil)
 			_, err = io.ReadAll(resp.Body)
 			want(t, "reading it ends with a fault", errors.As(err, &fault), true)
 
@@ -435,7 +432,7 @@ func TestSocketsBetweenObjects(t *testing.T) {
 		b.wantBody(b.begin("/dial?say=ping&say=bye", ""), "the call", "")
 		server.want(t, "bye")
 		d.want(t, "got:pong end:4000:bye")
-		want(t, "the status of a refused dial", b.get("/refused"), "404")
+		want(t, "the status of a rejected dial", b.get("/refused"), "404")
 		b.wantFault(b.begin("/dial?say=one&panic=", ""), "a dialler that panics")
 		synctest.Wait()
 		// Frames that no write protects had left already; the socket ends with its activation.

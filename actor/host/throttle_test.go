@@ -27,22 +27,22 @@ func TestLargeEventsAreThrottled(t *testing.T) {
 		}
 		synctest.Wait()
 		if n := b.Committer.Pending(); n != 1 {
-			t.Errorf("%d large batches are under way, want 1", n)
+			t.Errorf("%d large batches are in flight, want 1", n)
 		}
 		calls = append(calls, b.begin("/put?key=a", "small"))
 		synctest.Wait()
 		if n := b.Committer.Pending(); n != 2 {
-			t.Errorf("%d batches are under way, want the large and the small one", n)
+			t.Errorf("%d batches are in flight, want the large and the small one", n)
 		}
 		time.Sleep(3500 * time.Millisecond)
 		if n := b.Committer.Pending(); n < 3 || n > 6 {
-			t.Errorf("%d batches are under way after seconds without a commit, want a few more", n)
+			t.Errorf("%d batches are in flight after seconds without a commit, want a few more", n)
 		}
 		b.Committer.Release()
 		synctest.Wait()
 		for i, call := range calls {
 			if !call.Done() {
-				t.Fatalf("call %d is not over", i)
+				t.Fatalf("call %d has not finished", i)
 			}
 			b.wantBody(call, "a call", "")
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Conformance case 12
 func TestTransactionThatFailsUndoesItsOwnWritesOnly(t *testing.T) {
 	broken := errors.New("broken")
 	starts := 0
@@ -101,7 +100,6 @@ func TestTransactionThatPanicsEndsTheActivation(t *testing.T) {
 	})
 }
 
-// Conformance case 13
 func TestRollback(t *testing.T) {
 	inEvent(t, func(ctx context.Context, s actor.State) {
 		var old actor.Transaction

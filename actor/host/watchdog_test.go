@@ -58,8 +58,8 @@ func innocentHandler(d *latch) { d.wait() }
 // Eight stuck handlers trigger OnUnhealthy once.
 func TestStuckHandlersMakeNodeUnhealthy(t *testing.T) {
 	dr := newLatch()
-	notify := 0
-	cfg := host.Config{Classes: map[string]actor.Class{"Thing": slow(dr)}, OnUnhealthy: func(string) { notify++ }}
+	reports := 0
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": slow(dr)}, OnUnhealthy: func(string) { reports++ }}
 	inBubbleWith(t, cfg, func(b *testNode) {
 		start := func(first, last int) {
 			for i := first; i <= last; i++ {
@@ -72,12 +72,12 @@ func TestStuckHandlersMakeNodeUnhealthy(t *testing.T) {
 		synctest.Wait()
 		dr.shut()
 		start(8, 14) // the earlier ones have returned
-		if notify != 0 {
-			t.Fatalf("with 7 handlers that do not end it was told %d times", notify)
+		if reports != 0 {
+			t.Fatalf("with 7 stuck handlers OnUnhealthy was called %d times", reports)
 		}
 		start(15, 18)
-		if notify != 1 {
-			t.Errorf("with 11 handlers that do not end it was told %d times, want 1", notify)
+		if reports != 1 {
+			t.Errorf("with 11 stuck handlers OnUnhealthy was called %d times, want 1", reports)
 		}
 		dr.open()
 	})

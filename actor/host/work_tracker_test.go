@@ -50,15 +50,15 @@ func TestWorkTrackerShutdown(t *testing.T) {
 func TestWorkTrackerDropsUnstartedEvents(t *testing.T) {
 	w := newWorkTracker()
 	var held int64
-	var notify error
-	ev := newEvent(events.Message, func(err error) { notify = err })
+	var reported error
+	ev := newEvent(events.Message, func(err error) { reported = err })
 	ev.size, ev.charge = 7, func(n int64) { held += n }
 	w.count(ev, 1)
 	if held != 7 || w.pending.Load() != 1 {
 		t.Errorf("a posted message counts as %d events with %d bytes, want 1 with 7", w.pending.Load(), held)
 	}
 	w.drop(ev, actor.ErrClosing)
-	if held != 0 || w.pending.Load() != 0 || !errors.Is(notify, actor.ErrClosing) {
-		t.Errorf("a dropped message counts as %d events with %d bytes, and its caller was told %v", w.pending.Load(), held, notify)
+	if held != 0 || w.pending.Load() != 0 || !errors.Is(reported, actor.ErrClosing) {
+		t.Errorf("a dropped message counts as %d events with %d bytes, and its caller got %v", w.pending.Load(), held, reported)
 	}
 }

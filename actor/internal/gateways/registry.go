@@ -101,15 +101,15 @@ func (r *Registry) NeedsRetention(start uint64, sessions bool) bool {
 
 // OwnershipEnded notifies the gateways that the ownership epoch of the selected objects has ended.
 func (r *Registry) OwnershipEnded(of func(actor.ID) bool) {
-	var notify []record.Attacher
+	var attachers []record.Attacher
 	r.mu.RLock()
 	for _, gateway := range r.byStart {
 		if attacher, ok := gateway.(record.Attacher); ok {
-			notify = append(notify, attacher)
+			attachers = append(attachers, attacher)
 		}
 	}
 	r.mu.RUnlock()
-	for _, attacher := range notify {
+	for _, attacher := range attachers {
 		attacher.OwnershipEnded(of)
 	}
 }
