@@ -24,15 +24,15 @@ func TestInterruptedAlarmUsesNoRetries(t *testing.T) {
 			return ctx.Err()
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=1s")
 		for range interruptions {
-			if pass(5 * time.Second); t.Failed() {
+			if advance(5 * time.Second); t.Failed() {
 				return
 			}
 			b.Host.State(b.thing.ID).Interrupt(errors.New("a neighbor is stuck"))
 		}
-		pass(time.Hour)
+		advance(time.Hour)
 		want(t, "runs", runs.Load(), interruptions+1)
 	})
 }

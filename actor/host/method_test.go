@@ -162,17 +162,17 @@ func TestClassOfKeepsOptionalHandlers(t *testing.T) {
 }
 
 // hybridObject has a typed method and is also an http.Handler.
-type page struct{}
+type hybridObject struct{}
 
-func (page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (hybridObject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprint(w, r.Method, " ", r.URL.Path)
 }
 
-func (page) title(context.Context, struct{}) (string, error) { return "<b>", nil }
+func (hybridObject) title(context.Context, struct{}) (string, error) { return "<b>", nil }
 
 func TestClassOfFallsBackToServeHTTP(t *testing.T) {
-	start := func(context.Context, actor.State) (page, error) { return page{}, nil }
-	inBubble(t, actor.ClassOf(start, actor.Method("title", page.title)), func(b *testNode) {
+	start := func(context.Context, actor.State) (hybridObject, error) { return hybridObject{}, nil }
+	inBubble(t, actor.ClassOf(start, actor.Method("title", hybridObject.title)), func(b *testNode) {
 		want(t, "the method", b.MustCall(b.thing, "POST", "/title", ""), `"<b>"`+"\n")
 		want(t, "its path with GET", b.get("/title"), "GET /title")
 		want(t, "another path", b.MustCall(b.thing, "POST", "/other", ""), "POST /other")
@@ -180,8 +180,8 @@ func TestClassOfFallsBackToServeHTTP(t *testing.T) {
 }
 
 func TestInvalidMethodsFailStartup(t *testing.T) {
-	start := func(context.Context, actor.State) (page, error) { return page{}, nil }
-	class := actor.ClassOf(start, actor.Method("title", page.title), actor.Method("title", page.title), actor.Method("a/b", page.title))
+	start := func(context.Context, actor.State) (hybridObject, error) { return hybridObject{}, nil }
+	class := actor.ClassOf(start, actor.Method("title", hybridObject.title), actor.Method("title", hybridObject.title), actor.Method("a/b", hybridObject.title))
 	_, err := host.New(host.Config{Classes: map[string]actor.Class{"Page": class}, Secret: make([]byte, record.IDSecretBytes)})
 	if err == nil || !strings.Contains(err.Error(), `"title" is declared twice`) || !strings.Contains(err.Error(), `"a/b"`) {
 		t.Errorf("New = %v, want both errors", err)

@@ -292,13 +292,13 @@ func TestAfterCommitWaitsForWrites(t *testing.T) {
 	})
 }
 
-type ending struct {
+type deactivatingObject struct {
 	http.Handler
 
 	end func(cause error)
 }
 
-func (e *ending) Deactivate(cause error) { e.end(cause) }
+func (e *deactivatingObject) Deactivate(cause error) { e.end(cause) }
 
 func TestDeactivateWaitsForHandlers(t *testing.T) {
 	var d traceLog
@@ -314,7 +314,7 @@ func TestDeactivateWaitsForHandlers(t *testing.T) {
 			"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 		}
 		handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve.serve(s, w, r) })
-		return &ending{handler, func(cause error) { d.add("end:%v", cause); panic("in End") }}, nil
+		return &deactivatingObject{handler, func(cause error) { d.add("end:%v", cause); panic("in End") }}, nil
 	}}
 	inBubble(t, class, func(b *testNode) {
 		b.get("/")

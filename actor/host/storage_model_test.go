@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-type model map[string]string
+type storageModel map[string]string
 
-func (m model) list(o actor.ListOptions) []actor.Entry {
+func (m storageModel) list(o actor.ListOptions) []actor.Entry {
 	var entries []actor.Entry
 	keys := slices.Sorted(maps.Keys(m))
 	if o.Reverse {
@@ -63,7 +63,7 @@ type modelRun struct {
 	t    *testing.T
 	rng  *rand.Rand
 	keys []string
-	m    model
+	m    storageModel
 }
 
 func (r *modelRun) key() string { return r.keys[r.rng.IntN(len(r.keys))] }
@@ -132,7 +132,7 @@ func (r *modelRun) list(ctx context.Context, kv actor.KV, o actor.ListOptions) {
 func TestStorageBehavesLikeAMap(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r := &modelRun{t: t, rng: rand.New(rand.NewPCG(seed, 0)), keys: universe(), m: model{}}
+			r := &modelRun{t: t, rng: rand.New(rand.NewPCG(seed, 0)), keys: universe(), m: storageModel{}}
 			var f func(ctx context.Context, s actor.State)
 			inBubble(t, scripted(&f), func(b *testNode) {
 				for range 40 {

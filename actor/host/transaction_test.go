@@ -149,7 +149,7 @@ func usesOf(ctx context.Context, tx actor.Transaction) map[string]error {
 func TestTransactionsBehaveLikeCopiesOfAMap(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r := &modelRun{t: t, rng: rand.New(rand.NewPCG(seed, 1)), keys: universe(), m: model{}}
+			r := &modelRun{t: t, rng: rand.New(rand.NewPCG(seed, 1)), keys: universe(), m: storageModel{}}
 			var f func(ctx context.Context, s actor.State)
 			inBubble(t, scripted(&f), func(b *testNode) {
 				for range 30 {
