@@ -20,7 +20,8 @@ var (
 // The identifiers that the guides mention exist.
 func TestNamesInPages(t *testing.T) {
 	known := make(map[string]bool)
-	for _, folder := range []string{"../..", "../../actor", "../../cmd", "../../actor/actortest", "../../cluster/clustertest", "auctionhouse"} {
+	folders := []string{"../..", "../../actor", "../../cmd", "../../actor/actortest", "../../cluster/clustertest", "auctionhouse"}
+	for _, folder := range folders {
 		declared(t, folder, known)
 	}
 	seen := 0

@@ -80,7 +80,10 @@ func thrownOf(err error) *thrownError {
 
 // unavailable returns the exception for a Cloudflare API that Holdfast does not implement.
 func unavailable(what string) error {
-	return &engine.Error{Name: "Error", Message: what + " is not available yet in this version of Holdfast: docs/guides/javascript.md lists the supported APIs"}
+	return &engine.Error{
+		Name:    "Error",
+		Message: what + " is not available yet in this version of Holdfast: docs/reference/compatibility.md lists the supported APIs",
+	}
 }
 
 // Limits of the history of uncaught exceptions.

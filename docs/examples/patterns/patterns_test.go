@@ -30,7 +30,8 @@ func want(t *testing.T, what, got, want string) {
 }
 
 func TestLeaderboard(t *testing.T) {
-	board := actortest.NewObject(t, actor.ClassOf(NewLeaderboard, actor.Method("set", (*Leaderboard).Set), actor.Method("top", (*Leaderboard).Top)), nil)
+	board := actortest.NewObject(t,
+		actor.ClassOf(NewLeaderboard, actor.Method("set", (*Leaderboard).Set), actor.Method("top", (*Leaderboard).Top)), nil)
 	for _, score := range []string{`{"player":"ada","points":9}`, `{"player":"bob","points":10}`, `{"player":"ada","points":11}`} {
 		call(t, board, "set", score)
 	}

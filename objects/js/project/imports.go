@@ -142,7 +142,7 @@ func loadUnsupported(args api.OnLoadArgs) (api.OnLoadResult, error) {
 	source := fmt.Sprintf(`const name = %q;
 module.exports = Object.create(new Proxy({}, { get(_, key) {
 	if (typeof key === "symbol" || key === "__esModule" || key === "then") return undefined;
-	throw new Error(name + " is not available in Holdfast, and this code uses its " + key + ": see docs/guides/javascript.md");
+	throw new Error(name + " is not available in Holdfast, and this code uses its " + key + ": see docs/reference/compatibility.md");
 } }));`, args.Path)
 	return api.OnLoadResult{Contents: &source, Loader: api.LoaderJS}, nil
 }

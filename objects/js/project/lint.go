@@ -31,7 +31,7 @@ func lint(b *bundle.Bundle) (warnings []string) {
 		}
 		for _, file := range slices.Sorted(maps.Keys(sources())) {
 			if before, _, found := strings.Cut(sources()[file], api); found {
-				warnings = append(warnings, fmt.Sprintf("%s:%d mentions %s, which Holdfast does not support: see docs/guides/javascript.md",
+				warnings = append(warnings, fmt.Sprintf("%s:%d mentions %s, which Holdfast does not support: see docs/reference/compatibility.md",
 					file, 1+strings.Count(before, "\n"), strings.TrimRight(api, ".(")))
 				break
 			}

@@ -79,7 +79,10 @@ func outgoingRequest(method, address string, header http.Header, body Body) (*ht
 		return nil, engine.TypeError("Fetch API cannot load: %s", address)
 	}
 	if strings.EqualFold(header.Get("Upgrade"), "websocket") {
-		return nil, &engine.Error{Name: "Error", Message: "fetch with Upgrade: websocket is not available in Holdfast. See docs/guides/javascript.md."}
+		return nil, &engine.Error{
+			Name:    "Error",
+			Message: "fetch with Upgrade: websocket is not available in Holdfast. See docs/reference/compatibility.md.",
+		}
 	}
 	for _, name := range []string{
 		"Host", "Connection", "Keep-Alive", "Proxy-Connection", "Te", "Transfer-Encoding", "Upgrade", "Content-Length",

@@ -38,7 +38,7 @@ function requireArguments(count, wanted, call) {
 }
 
 // unsupportedError returns the error for an API that Holdfast does not implement.
-const unsupportedError = (name) => new Error(`${name} is not available in Holdfast. See docs/guides/javascript.md.`);
+const unsupportedError = (name) => new Error(`${name} is not available in Holdfast. See docs/reference/compatibility.md.`);
 
 // toUSVString converts to a string and replaces lone surrogates with U+FFFD.
 const toUSVString = (value) => `${value}`.toWellFormed();
