@@ -156,7 +156,7 @@ func (h webHost) Begin(what string) (web.AsyncOp, error) {
 func (h webHost) AfterCommit(f func(err error)) {
 	if t := h.vm.turn; t != nil {
 		if _, gated := t.tenant.(*object); gated {
-			t.emitted = append(t.emitted, f)
+			t.emitted = append(t.emitted, streamChunk{t.scope, f})
 			return
 		}
 	}

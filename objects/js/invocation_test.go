@@ -167,6 +167,36 @@ func TestSharedTurnConsumesOnlyTheWriter(t *testing.T) {
 	})
 }
 
+// The writes and chunks of a streaming request are not effects of a message in the same turn.
+func TestStreamDoesNotConsumeMessage(t *testing.T) {
+	for name, tt := range map[string]struct{ effect, stored string }{
+		"chunk": {`controller.enqueue(new Uint8Array(1))`, "message=1"},
+		"write": {`this.increment()`, "message=1 n=1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `async webSocketMessage() {
+				await (this.ready = scheduler.wait(10));
+				for (let i = 0; i < 50; i++) await null; // be the last to run in the turn
+				await scheduler.wait(1500);
+				this.increment("message");
+			}
+			stream() {
+				const start = (controller) => void this.ready.then(() => { `+tt.effect+`; controller.close() });
+				return new Response(new ReadableStream({ start }));
+			}`, func(n *roomNode) {
+				socket := n.dial()
+				n.deliver(socket, "", 0)
+				if err := n.start("a", "/stream").Err(); err != nil {
+					t.Error(err)
+				}
+				n.failover()
+				n.deliver(socket, "", 5*time.Second)
+				n.expect("a", "/dump", tt.stored)
+			})
+		})
+	}
+}
+
 func TestInterruptedCloseIsRedelivered(t *testing.T) {
 	withRoom(t, `async webSocketClose() { await scheduler.wait(1500); this.increment() }`, func(n *roomNode) {
 		closing := record.InboundClose{Object: n.Target("Room", "a").ID, Socket: n.dial().ID()}

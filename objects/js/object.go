@@ -127,18 +127,23 @@ func (o *object) Deactivate(error) {
 	o.vm.removeTenant(o)
 }
 
+// A consumeFunc reads a handler's result and reports whether it streams. The invocation then lasts
+// until the stream ends, so that what the producer does is not attributed to other invocations.
+type consumeFunc func(result engine.Value) (streams bool, err error)
+
 // handle runs start, which calls a handler, as a turn, and waits with the input gate open until the
 // handler has finished. consume, if not nil, reads the result in the turn that produces it. After
 // ErrBusy the handler has not run.
-func (o *object) handle(ctx context.Context, event string, start func(settleFunc) error, consume func(engine.Value) error) error {
+func (o *object) handle(ctx context.Context, event string, start func(settleFunc) error, consume consumeFunc) error {
 	c, own := &handlerResult{}, o.state.Scope(ctx)
 	err := o.try(ctx, func() error {
 		o.usage.reset(event)
 		return start(func(value engine.Value, err error) {
+			streams := false
 			if err == nil && consume != nil {
-				err = consume(value)
+				streams, err = consume(value)
 			}
-			if t := o.vm.turn; t.tenant == tenant(o) { // a hung handler may be detected in any turn
+			if t := o.vm.turn; !streams && t.tenant == tenant(o) { // a hung handler may be detected in any turn
 				t.completed = append(t.completed, own)
 			}
 			c.settle(err)
@@ -355,20 +360,27 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 	return promise, err
 }
 
-// emit passes the turn's stream chunks to the output gate.
+// emit passes the turn's stream chunks to the output gate, as effects of the invocations that wrote
+// them. Consecutive chunks of one invocation are a single output.
 func (o *object) emit() {
 	t := o.vm.turn
-	if len(t.emitted) == 0 {
-		return
-	}
-	all := t.emitted
-	release := func(err error) {
-		for _, f := range all {
-			f(err)
+	defer t.enter(t.scope)
+	for rest := t.emitted; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && rest[n].scope == rest[0].scope {
+			n++
 		}
-	}
-	if err := o.state.Storage().AfterCommit(t.ctx, release); err != nil {
-		release(err)
+		chunks := rest[:n]
+		rest = rest[n:]
+		release := func(err error) {
+			for _, chunk := range chunks {
+				chunk.release(err)
+			}
+		}
+		t.enter(chunks[0].scope)
+		if err := o.state.Storage().AfterCommit(t.ctx, release); err != nil {
+			release(err)
+		}
 	}
 }
 

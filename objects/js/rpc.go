@@ -48,9 +48,10 @@ func (o *object) serveRPC(caller context.Context, w http.ResponseWriter, r *http
 	}
 	var head []byte
 	var stream io.ReadCloser
-	err = o.callMethod(r.Context(), method, func() (engine.Value, error) { return o.vm.unpack(args) }, func(value engine.Value) (err error) {
+	unpack := func() (engine.Value, error) { return o.vm.unpack(args) }
+	err = o.callMethod(r.Context(), method, unpack, func(value engine.Value) (streams bool, err error) {
 		head, stream, err = o.vm.pack(value)
-		return err
+		return stream != nil, err
 	})
 	if err != nil {
 		return err
@@ -82,7 +83,7 @@ func (o *object) readArguments(r *http.Request) (*rpcPayload, error) {
 
 // callMethod calls an RPC method. args creates the array of arguments, and consume reads the
 // result.
-func (o *object) callMethod(ctx context.Context, method string, args func() (engine.Value, error), consume func(engine.Value) error) error {
+func (o *object) callMethod(ctx context.Context, method string, args func() (engine.Value, error), consume consumeFunc) error {
 	return o.handle(ctx, method, func(settled settleFunc) error {
 		list, err := args()
 		if err != nil {
@@ -141,9 +142,9 @@ func (o *object) serveTyped(w http.ResponseWriter, r *http.Request, method strin
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRPC))
 	if err == nil {
 		args := func() (engine.Value, error) { return o.vm.parseJSON("[" + string(body) + "]") }
-		err = o.callMethod(r.Context(), method, args, func(value engine.Value) (err error) {
+		err = o.callMethod(r.Context(), method, args, func(value engine.Value) (streams bool, err error) {
 			reply, err = o.vm.toJSON(value)
-			return err
+			return false, err
 		})
 	}
 	switch rejection := rejectionOf(err); {

@@ -63,9 +63,9 @@ func (o *object) fetch(caller context.Context, w http.ResponseWriter, r *http.Re
 		o.sockets.fetching.Add(1)
 		request, err := o.vm.web.NewRequest(incoming(caller, r, scheme, web.Body{Bytes: whole, Stream: stream}))
 		return []engine.Value{request}, err
-	}), func(value engine.Value) (err error) {
+	}), func(value engine.Value) (streams bool, err error) {
 		response, err = o.vm.web.ReadResponse(value)
-		return err
+		return err == nil && response.Body.Stream != nil, err
 	})
 	switch {
 	case err != nil:

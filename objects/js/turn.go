@@ -48,11 +48,17 @@ type turn struct {
 	yielded time.Duration   // the VM's CPU time at the last yield
 	ended   error           // why it was interrupted
 
-	emitted   []func(error)  // see webHost.Emit
+	emitted   []streamChunk  // see webHost.AfterCommit
 	unhandled []engine.Value // reasons of unhandled rejections
 
 	failedWrites []failedWrite
 	completed    []host.Scope // invocations whose handlers have finished
+}
+
+// streamChunk is stream output that waits for the end of the turn.
+type streamChunk struct {
+	scope   *continuationScope // of the code that wrote it
+	release func(error)
 }
 
 // failedWrite is a storage write whose promise was rejected.
