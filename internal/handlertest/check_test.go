@@ -16,7 +16,7 @@ const (
 	ruleDurable   rule = "output gate"     // every write that precedes an output is stored
 	ruleOnce      rule = "at most once"    // at most one run of a request or message has effects
 	ruleDelivered rule = "delivery"        // no message or alarm is dropped; messages keep their order
-	ruleFrames    rule = "retained frames" // frames that follow a write arrive once, in order
+	ruleFrames    rule = "retained frames" // frames that follow a write or call arrive once, in order
 	ruleSection   rule = "critical section"
 	ruleResponse  rule = "response"   // a response agrees with what happened
 	ruleComplete  rule = "completion" // a handler that nothing interrupts has all its effects
@@ -35,25 +35,25 @@ type plannedStep struct {
 
 	batch     int
 	discarded bool // this batch or an earlier one fails
-	retained  bool // an earlier step of this batch writes
+	retained  bool // an earlier step writes or calls
 }
 
 // plan divides a run of the handler into batches.
 func (t target) plan(h handler, retry bool) []plannedStep {
 	steps := make([]plannedStep, len(h.Steps))
-	batch, failing, written := 0, len(steps)+1, false
+	batch, failing, applied := 0, len(steps)+1, false
 	for i, s := range h.Steps {
 		if retry && s.fails() {
 			s = ""
 		}
 		if s.yields() || t == targetGo && s == stepStream { // Flush commits
-			batch, written = batch+1, false
+			batch++
 		}
 		if s.resets() {
 			failing = batch
 		}
-		steps[i] = plannedStep{step: s, batch: batch, retained: written}
-		written = written || s.writes() > 0
+		steps[i] = plannedStep{step: s, batch: batch, retained: applied}
+		applied = applied || s.writes() > 0 || s.calls()
 	}
 	for i := range steps {
 		steps[i].discarded = steps[i].batch >= failing
