@@ -41,7 +41,12 @@ func (documentWorkload) Run(ctx context.Context, c *workload.Client) {
 }
 
 func (documentWorkload) Read(ctx context.Context, c *workload.Client) error {
-	return readAll(ctx, c, "DocumentEditor", documentObjects, "/document")
+	for _, object := range c.Objects() {
+		if o := c.DoWithRetry(ctx, object, get, "/document", ""); !o.OK() {
+			return opError(o)
+		}
+	}
+	return nil
 }
 
 func (documentWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
@@ -54,7 +59,8 @@ func (documentWorkload) Check(recorded []workload.Op) (found []workload.Anomaly)
 			}
 		}
 		if !read {
-			continue // Read covers only the first set of documents
+			found = append(found, unreadable(object))
+			continue
 		}
 		wrong := func(o workload.Op, format string, args ...any) {
 			found = append(found, workload.Anomaly{Object: object, Ops: []int{o.Number}, Text: fmt.Sprintf(format, args...)})

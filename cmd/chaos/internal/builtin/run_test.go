@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,5 +78,39 @@ func TestMissingClass(t *testing.T) {
 	}
 	if run.Missing("alarms") == nil || run.Missing("counter") != nil {
 		t.Errorf("skipped: alarms %v, counter %v; want only alarms", run.Missing("alarms"), run.Missing("counter"))
+	}
+}
+
+// lostLateEdit records an acknowledged edit, without sending it, for a document that clients use
+// only after editsPerDocument edits.
+type lostLateEdit struct{ documentWorkload }
+
+func (lostLateEdit) Run(ctx context.Context, c *workload.Client) {
+	if object, err := c.Object(ctx, "DocumentEditor", documentObjects); err == nil {
+		c.Record(workload.Op{Object: object, Request: "POST /operations", Body: `{"content":"<1>"}`, Outcome: workload.Done, Status: 200})
+	}
+}
+
+func TestLaterDocumentsAreChecked(t *testing.T) {
+	node, err := holdfast.Start(t.Context(), holdfast.Config{
+		Dir: t.TempDir(), HTTPAddr: "127.0.0.1:0", AdminAddr: "127.0.0.1:0", Classes: objects.Classes(), Log: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer node.Close()
+	workloads := []workload.Workload{lostLateEdit{}}
+	run := workload.NewRun(workload.Config{
+		Workloads: workloads, Clients: 1, Every: time.Millisecond, Timeout: 10 * time.Second,
+		Endpoints: func() []workload.Endpoint {
+			return []workload.Endpoint{{Node: "node", URL: "http://" + node.HTTPAddr().String()}}
+		},
+	})
+	run.RunClients(t.Context())
+	if err := run.Read(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if found := workload.Check(workloads, run.History()); len(found) != 1 || !strings.Contains(found[0].Text, "is lost") {
+		t.Errorf("Check = %+v, want one lost edit", found)
 	}
 }
