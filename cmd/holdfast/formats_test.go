@@ -24,11 +24,11 @@ func TestFormatsAreListed(t *testing.T) {
 	}
 	found := versions(t)
 	if len(found) < 10 {
-		t.Fatalf("the code has %d versions of formats, want at least 10: the test finds nothing", len(found))
+		t.Fatalf("found %d format versions in the code, want at least 10", len(found))
 	}
 	for name, version := range found {
 		if listed[name] != version {
-			t.Errorf("docs/reference/formats.md says %q of %s, whose version is %s", listed[name], name, version)
+			t.Errorf("docs/reference/formats.md has version %q for %s, want %s", listed[name], name, version)
 		}
 	}
 	for name := range listed {
@@ -43,7 +43,7 @@ func versions(t *testing.T) map[string]string {
 	t.Helper()
 	found := make(map[string]string)
 	name := regexp.MustCompile(`[vV]ersion[0-9]*$`)
-	for _, folder := range []string{"actor", "cluster", "transport", "objects/js"} {
+	for _, folder := range []string{"actor", "cluster", "transport", "objects/js", "internal"} {
 		err := filepath.WalkDir("../../"+folder, func(path string, _ os.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

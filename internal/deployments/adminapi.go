@@ -141,13 +141,13 @@ func (c *Controller) createVersion(r *http.Request) (any, error) {
 		return nil, err
 	}
 	recorded := Version{ID: version, Created: time.Now().UTC(), Message: message}
-	forgotten := ""
+	removed := ""
 	_, err = c.registry.update(r.Context(), project, func(p *Project) error {
-		forgotten = p.addVersion(recorded)
-		return nil
+		removed = p.addVersion(recorded)
+		return pinBundle(r.Context(), c.registry.bundle(version), version, p.revision)
 	})
-	if err == nil && forgotten != "" {
-		c.registry.deleteUnused(r.Context(), project, forgotten)
+	if err == nil && removed != "" {
+		c.registry.deleteUnused(r.Context(), project, removed)
 	}
 	return recorded, err
 }

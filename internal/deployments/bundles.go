@@ -46,7 +46,7 @@ func newBundleClass() actor.Class {
 			return &bundleObject{state.Storage(), state.Name()}, nil
 		},
 		actor.Method("put", (*bundleObject).Put), actor.Method("get", (*bundleObject).Get),
-		actor.Method("delete", (*bundleObject).Delete),
+		actor.Method("pin", (*bundleObject).Pin), actor.Method("delete", (*bundleObject).Delete),
 		actor.Method("report", (*bundleObject).Report), actor.Method("reports", (*bundleObject).Reports),
 	)
 }
@@ -56,7 +56,10 @@ type bundleObject struct {
 	id      string
 }
 
-const reportPrefix = "report/"
+const (
+	reportPrefix = "report/"
+	pinKey       = "pin" // the highest revision passed to Pin
+)
 
 func partKey(number int) string { return "part/" + strconv.Itoa(number) }
 
@@ -69,7 +72,7 @@ func (s *bundleObject) Put(ctx context.Context, p bundlePart) (struct{}, error) 
 			Message: fmt.Sprintf("The part number must be 0 to %d, and a part at most %d bytes.", maxParts-1, PartBytes),
 		}
 	}
-	if _, err := assemble(s.id, func(number int) (bundlePart, error) { return s.Get(ctx, number) }); err == nil {
+	if s.verify(ctx) == nil {
 		return struct{}{}, nil // a complete bundle may be deployed, so a repeated upload must not touch it
 	}
 	had, _, err := s.storage.Get(ctx, partKey(p.Number))
@@ -107,8 +110,39 @@ func (s *bundleObject) Get(ctx context.Context, number int) (bundlePart, error) 
 	return bundlePart{Number: number, Of: of, Body: body}, err
 }
 
-// Delete removes the bundle and its reports.
-func (s *bundleObject) Delete(ctx context.Context, _ struct{}) (struct{}, error) {
+// projectRevision is the revision of the project's metadata that a caller has read.
+type projectRevision struct {
+	Revision uint64 `json:"revision"`
+}
+
+// Pin announces a compare-and-swap on the given revision that adds the bundle to its project. It
+// reports false if the bundle is missing or incomplete.
+func (s *bundleObject) Pin(ctx context.Context, base projectRevision) (bool, error) {
+	if err := s.verify(ctx); errors.Is(err, errNoBundle) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	pinned, _, err := actor.Get[uint64](ctx, s.storage, pinKey)
+	if err != nil {
+		return false, err
+	}
+	return true, actor.Put(ctx, s.storage, pinKey, max(pinned, base.Revision))
+}
+
+// verify returns nil if the stored bundle is complete and has the right hash.
+func (s *bundleObject) verify(ctx context.Context) error {
+	_, err := assemble(s.id, func(number int) (bundlePart, error) { return s.Get(ctx, number) })
+	return err
+}
+
+// Delete removes the bundle and its reports, given a revision that does not list the bundle. It
+// does nothing unless that revision is later than every pin, and so reflects their outcome.
+func (s *bundleObject) Delete(ctx context.Context, seen projectRevision) (struct{}, error) {
+	pinned, ok, err := actor.Get[uint64](ctx, s.storage, pinKey)
+	if err != nil || ok && seen.Revision <= pinned {
+		return struct{}{}, err
+	}
 	return struct{}{}, s.storage.DeleteAll(ctx)
 }
 
@@ -127,6 +161,18 @@ func (s *bundleObject) Reports(ctx context.Context, trial int) ([]TrialReport, e
 		}
 	}
 	return reports, err
+}
+
+// pinBundle protects a bundle from deletion by nodes that have seen no later revision of its project.
+func pinBundle(ctx context.Context, object actor.Caller, id string, revision uint64) error {
+	found, err := actor.Invoke[bool](ctx, object, "pin", projectRevision{revision})
+	if methodErr, ok := errors.AsType[*actor.Error](err); ok && methodErr.Status == http.StatusNotFound {
+		return nil // during a rolling upgrade, the owner may not have the method yet
+	}
+	if err == nil && !found {
+		return fmt.Errorf("deployment: version %s was deleted concurrently; deploy it again: %w", id, errNoBundle)
+	}
+	return err
 }
 
 // fetchBundle reads a bundle from its object and verifies its hash.

@@ -96,3 +96,60 @@ func TestBundles(t *testing.T) {
 		t.Errorf("reports = %v, %v", reports, err)
 	}
 }
+
+func TestStaleNodeCannotDeleteRecordedBundle(t *testing.T) {
+	b := &bundle.Bundle{
+		Script: "a", Main: "a.js", CompatibilityDate: "2026-12-01", Modules: []bundle.Module{{Name: "a.js", Kind: bundle.ModuleJS}},
+	}
+	id, hashErr := b.Hash()
+	packed, packErr := b.Pack()
+	if err := errors.Join(hashErr, packErr); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		name string
+		pins []uint64
+		seen uint64 // by the deleting node
+		want error
+	}{
+		{"never recorded", nil, 0, errNoBundle},
+		{"first version", []uint64{0}, 0, nil},
+		{"stale deletion", []uint64{7}, 5, nil},
+		{"concurrent update", []uint64{7}, 7, nil},
+		{"stale pin", []uint64{7, 3}, 5, nil},
+		{"removed later", []uint64{7}, 8, errNoBundle},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": newBundleClass()}})
+			ctx, object := t.Context(), objectCaller{node, node.Target("Bundle", id)}
+			if _, err := actor.Invoke[struct{}](ctx, object, "put", bundlePart{Of: 1, Body: packed}); err != nil {
+				t.Fatal(err)
+			}
+			for _, revision := range test.pins {
+				if err := pinBundle(ctx, object, id, revision); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if _, err := actor.Invoke[struct{}](ctx, object, "delete", projectRevision{test.seen}); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := fetchBundle(ctx, object, id); !errors.Is(err, test.want) {
+				t.Errorf("fetchBundle after the deletion = %v, want %v", err, test.want)
+			}
+			if err := pinBundle(ctx, object, id, 9); !errors.Is(err, test.want) {
+				t.Errorf("pinBundle after the deletion = %v, want %v", err, test.want)
+			}
+		})
+	}
+}
+
+func TestPinToleratesOlderOwner(t *testing.T) {
+	older := actor.ClassOf(
+		func(context.Context, actor.State) (*bundleObject, error) { return new(bundleObject), nil },
+		actor.Method("get", (*bundleObject).Get),
+	)
+	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": older}})
+	if err := pinBundle(t.Context(), objectCaller{node, node.Target("Bundle", "a")}, "a", 1); err != nil {
+		t.Errorf("pinBundle = %v, want nil", err)
+	}
+}

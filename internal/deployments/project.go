@@ -17,7 +17,7 @@ const (
 	MaxMessageBytes = 500
 )
 
-const projectFormat = 1
+const formatVersion = 1
 
 var (
 	errNoVersion        = errors.New("no such version")
@@ -35,6 +35,8 @@ type Project struct {
 	// Previous is the version that was fully deployed before the current one, if any.
 	Previous string  `json:"before,omitempty"`
 	Secrets  Secrets `json:"secrets,omitzero"`
+
+	revision uint64 // of the metadata entry that the registry read
 }
 
 // Version is an uploaded and validated bundle.
@@ -144,7 +146,7 @@ func (p *Project) encode() ([]byte, error) {
 	if err := p.validate(); err != nil {
 		return nil, err
 	}
-	return json.Marshal(storedProject{*p, projectFormat})
+	return json.Marshal(storedProject{*p, formatVersion})
 }
 
 // decodeProject reverses encode. Empty data is a new project.
@@ -156,8 +158,8 @@ func decodeProject(data []byte) (*Project, error) {
 	if err := json.Unmarshal(data, p); err != nil {
 		return nil, fmt.Errorf("deployment: decode: %w", err)
 	}
-	if p.Format != projectFormat {
-		return nil, fmt.Errorf("deployment: the project has format %d, but this node reads format %d: upgrade the node", p.Format, projectFormat)
+	if p.Format != formatVersion {
+		return nil, fmt.Errorf("deployment: the project has format %d, but this node reads format %d: upgrade the node", p.Format, formatVersion)
 	}
 	return &p.Project, p.validate()
 }

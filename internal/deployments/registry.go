@@ -26,7 +26,16 @@ const projectPrefix = "project/"
 
 func (r registry) project(name string) (*Project, error) {
 	metadata, _ := r.host.node.Metadata()
-	return decodeProject(metadata[projectPrefix+name].Body)
+	return projectOf(metadata[projectPrefix+name])
+}
+
+func projectOf(item holdfast.Metadata) (*Project, error) {
+	p, err := decodeProject(item.Body)
+	if err != nil {
+		return nil, err
+	}
+	p.revision = item.Revision
+	return p, nil
 }
 
 // names returns the sorted names of all projects.
@@ -48,7 +57,7 @@ func (r registry) update(ctx context.Context, name string, change func(p *Projec
 	for {
 		metadata, _ := r.host.node.Metadata()
 		item := metadata[projectPrefix+name]
-		p, err := decodeProject(item.Body)
+		p, err := projectOf(item)
 		if err != nil {
 			return nil, err
 		}
@@ -155,13 +164,13 @@ func (r registry) fetchByPrefix(ctx context.Context, project, version string) (*
 	return r.fetch(ctx, v.ID)
 }
 
-// deleteUnused deletes a bundle unless it is a version of the project. A failure only wastes disk
-// space.
+// deleteUnused deletes a bundle unless it is, or may be about to become, a version of the project.
+// A failure only wastes disk space.
 func (r registry) deleteUnused(ctx context.Context, project, version string) {
 	p, err := r.project(project)
 	if err == nil {
 		if _, err = p.Find(version); errors.Is(err, errNoVersion) {
-			_, err = actor.Invoke[struct{}](ctx, r.bundle(version), "delete", struct{}{})
+			_, err = actor.Invoke[struct{}](ctx, r.bundle(version), "delete", projectRevision{p.revision})
 		}
 	}
 	if err != nil {
