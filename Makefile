@@ -189,7 +189,7 @@ failover: ## SIGKILL and SIGSTOP cluster nodes under load, ROUNDS times
 
 .PHONY: sockets
 sockets: ## kill and freeze the owner of objects with 1,000 relayed WebSockets
-	$(GO) test -count=1 -timeout=30m -run=TestSocketsOutliveTheOwner ./cmd/holdfast -sockets=1000 -v
+	$(GO) test -count=1 -timeout=30m -run=TestSocketsSurviveFailover ./cmd/holdfast -sockets=1000 -v
 
 .PHONY: maintenance
 maintenance: ## rolling restart, resize and key rotation under load, with no failed request

@@ -252,7 +252,7 @@ func hostNodeName() string {
 }
 
 // Key is the credential with which nodes authenticate each other and encrypt their traffic. Create
-// one with [NewKey], or with [link.LoadKey] to reload it from a file.
+// one with [NewKey], or with [link.LoadCredentials] to reload it from a file.
 type Key = link.Credentials
 
 // NewKey derives a key from a shared secret of at least 32 bytes. For key rotation, secret may hold

@@ -144,14 +144,14 @@ func TestObjectDoAbortedResponse(t *testing.T) {
 
 // A canceled request has an unknown outcome.
 func TestObjectDoCanceled(t *testing.T) {
-	begun, done := make(chan struct{}), make(chan struct{})
+	started, done := make(chan struct{}), make(chan struct{})
 	wait := func(context.Context, actor.State) (http.Handler, error) {
-		return http.HandlerFunc(func(http.ResponseWriter, *http.Request) { close(begun); <-done }), nil
+		return http.HandlerFunc(func(http.ResponseWriter, *http.Request) { close(started); <-done }), nil
 	}
 	node := startEcho(t, func(c *Config) { c.Classes["Wait"] = actor.Class{New: wait} })
 	defer close(done)
 	ctx, cancel := context.WithCancel(t.Context())
-	go func() { <-begun; cancel() }()
+	go func() { <-started; cancel() }()
 	if resp, err := node.Object("Wait", "a").Do(ctx,
 		newRequest(t, "POST", "/", "")); !errors.Is(err, actor.ErrOutcomeUnknown) || !errors.Is(err, context.Canceled) {
 		t.Errorf("canceled Do = %v, %v, want %v and %v", resp, err, actor.ErrOutcomeUnknown, context.Canceled)
@@ -188,7 +188,7 @@ func TestMounted(t *testing.T) {
 	defer resp.Body.Close()
 	if text, err := io.ReadAll(resp.Body); err != nil || !strings.HasPrefix(string(text),
 		"POST /b") || !strings.HasSuffix(string(text), " hi") {
-		t.Errorf("answer = %q, %v", text, err)
+		t.Errorf("response = %q, %v", text, err)
 	}
 	families, err := registry.Gather()
 	if err != nil || len(families) < 50 {

@@ -58,7 +58,7 @@ func TestDirectoryLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	if line, err := bufio.NewReader(stdout).ReadString('\n'); err != nil || line != "held\n" {
-		t.Fatalf("the second process said %q, %v", line, err)
+		t.Fatalf("the second process printed %q, %v", line, err)
 	}
 	_, err = Open(t.Context(), Config{Dir: path, Name: "a"})
 	if !errors.Is(err, datadir.ErrDirectoryInUse) || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(),
@@ -196,7 +196,7 @@ func TestDamagedFiles(t *testing.T) {
 			}
 			n.stop(t)
 			before := tree(t, dir)
-			refused := map[string]error{}
+			rejected := map[string]error{}
 			for path, data := range before {
 				if data == "directory" || len(data) == 0 || strings.HasPrefix(path, filepath.Join(dir, datadir.StateDir)) {
 					continue
@@ -204,11 +204,11 @@ func TestDamagedFiles(t *testing.T) {
 				if err := damage(path, []byte(data)); err != nil {
 					t.Fatal(err)
 				}
-				refused[path] = startDamaged(t, cfg, path)
+				rejected[path] = startDamaged(t, cfg, path)
 				restoreTree(t, dir, before)
 			}
 			for _, path := range []string{"holdfast.json", "control/raft.db"} {
-				if refused[filepath.Join(dir, path)] == nil {
+				if rejected[filepath.Join(dir, path)] == nil {
 					t.Errorf("a node with a damaged %s started", path)
 				}
 			}
@@ -221,9 +221,9 @@ func startDamaged(t *testing.T, cfg Config, path string) error {
 	t.Helper()
 	n, err := tryStart(t, cfg)
 	if err != nil {
-		told := errors.Is(err, codec.ErrCorrupt) || errors.Is(err, codec.ErrDataLoss) || errors.Is(err,
+		notified := errors.Is(err, codec.ErrCorrupt) || errors.Is(err, codec.ErrDataLoss) || errors.Is(err,
 			datadir.ErrForeignDirectory) || errors.Is(err, codec.ErrUnknownVersion)
-		if !told || !strings.Contains(err.Error(), cfg.Dir) {
+		if !notified || !strings.Contains(err.Error(), cfg.Dir) {
 			t.Errorf("with %s damaged: %v, want an error with cause and path", path, err)
 		}
 		return err

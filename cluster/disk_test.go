@@ -131,7 +131,7 @@ func TestFailedSyncIsFatal(t *testing.T) {
 			}
 			if text := string(out); !strings.Contains(text, "fatal") || !strings.Contains(text,
 				cause.Error()) || strings.Contains(text, "acknowledged") {
-				t.Errorf("the process said %q, want the cause %q and no answer", text, cause)
+				t.Errorf("the process printed %q, want the cause %q and no response", text, cause)
 			}
 			n := startNode(t, Config{Dir: dir, FS: vfs.Default})
 			defer n.stop(t)

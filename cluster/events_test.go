@@ -153,17 +153,17 @@ func TestReplicationStatus(t *testing.T) {
 		}
 		m.eventually("shards are reduced", time.Minute, func() error { return m.checkUnderReplicated(reduced) })
 		m.eventually("shards have no owner", time.Minute, func() error {
-			var told []string
+			var notified []string
 			for _, n := range m.up() {
 				s := n.Status()
 				if s.LeadsControl != s.Rebalance.Leading || s.LeadsControl != (s.ControlLeader == n.name) {
 					return fmt.Errorf("%s: LeadsControl %t, Leading %t, leader %s", n.name, s.LeadsControl, s.Rebalance.Leading, s.ControlLeader)
 				}
 				if s.LeadsControl {
-					told = append(told, fmt.Sprint(s.Rebalance.Ownerless))
+					notified = append(notified, fmt.Sprint(s.Rebalance.Ownerless))
 				}
 			}
-			if got := strings.Join(told, " "); got != fmt.Sprint(lost) {
+			if got := strings.Join(notified, " "); got != fmt.Sprint(lost) {
 				return fmt.Errorf("control leaders say %q, want %d", got, lost)
 			}
 			return nil

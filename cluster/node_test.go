@@ -112,14 +112,14 @@ func TestManyWriters(t *testing.T) {
 				t.Errorf("Ownership(%d): %v", shard, err)
 				return
 			}
-			var answers sync.WaitGroup
+			var responses sync.WaitGroup
 			for i := range 2000 {
 				batch := fmt.Sprint(shard, "-", i)
 				note := h.Record(number, batch)
-				answers.Add(1)
-				n.Propose(shard, number, []byte(batch), func(err error) { note(err); answers.Done() })
+				responses.Add(1)
+				n.Propose(shard, number, []byte(batch), func(err error) { note(err); responses.Done() })
 			}
-			answers.Wait()
+			responses.Wait()
 		})
 	}
 	running.Wait()
@@ -171,7 +171,7 @@ func TestProposeRejections(t *testing.T) {
 		t.Errorf("InFlightBytes = %d with nothing in flight", used)
 	}
 	if got, _ := n.state.List(0); len(got) != 2 {
-		t.Errorf("list(0) = %d batches, want the 2 that were not refused", len(got))
+		t.Errorf("list(0) = %d batches, want the 2 that were not rejected", len(got))
 	}
 }
 
@@ -394,9 +394,9 @@ func TestInFlightLimits(t *testing.T) {
 			t.Fatal(err)
 		}
 		big := make([]byte, 5<<20)
-		answers := make(chan error, 10)
+		responses := make(chan error, 10)
 		for range 3 {
-			n.Propose(0, number, big, func(err error) { answers <- err })
+			n.Propose(0, number, big, func(err error) { responses <- err })
 		}
 		if err := n.writeAs(0, number, string(big)); !errors.Is(err, group.ErrOverloaded) || !errors.Is(err, group.ErrRejected) {
 			t.Errorf("write beyond the shard's bytes in flight = %v, want ErrOverloaded", err)
@@ -412,7 +412,7 @@ func TestInFlightLimits(t *testing.T) {
 		}
 		close(hold)
 		for range 3 {
-			if err := <-answers; err != nil {
+			if err := <-responses; err != nil {
 				t.Errorf("held write = %v", err)
 			}
 		}

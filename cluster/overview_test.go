@@ -42,10 +42,10 @@ func TestOverview(t *testing.T) {
 		began := time.Now()
 		o := a.Overview(t.Context())
 		if took := time.Since(began); took > viewTimeout+100*time.Millisecond {
-			t.Errorf("Overview took %v with a silent node, want %v at most", took, viewTimeout)
+			t.Errorf("Overview took %v with an unreachable node, want %v at most", took, viewTimeout)
 		}
 		if d := o.Nodes[3]; d.Name != "d" || !d.Alive || d.Responded || d.Owned != nil || d.Draining != nil {
-			t.Errorf("a silent node: %+v, want alive, not answered, and nothing more known", d)
+			t.Errorf("an unreachable node: %+v, want alive, no response, and nothing more known", d)
 		}
 		cut(false)
 		m.eventually("overview of all again", 20*time.Second, func() error { return checkHealthyOverview(a.Overview(t.Context()), 4) })
@@ -62,8 +62,8 @@ func TestOverview(t *testing.T) {
 			return nil
 		})
 		m.eventually("overview of three", 20*time.Second, func() error { return checkHealthyOverview(a.Overview(t.Context()), 3) })
-		if refused, ok := errors.AsType[*DecommissionError](a.Decommission(t.Context(), "nobody", false)); !ok || refused.Node != "nobody" {
-			t.Errorf("Decommission of an unknown node = %v, want a DecommissionError", refused)
+		if rejected, ok := errors.AsType[*DecommissionError](a.Decommission(t.Context(), "nobody", false)); !ok || rejected.Node != "nobody" {
+			t.Errorf("Decommission of an unknown node = %v, want a DecommissionError", rejected)
 		}
 		m.nodes["c"].halt()
 		m.nodes["d"].halt()

@@ -11,11 +11,11 @@ import (
 
 func TestStartingNodeRejectsRPCs(t *testing.T) {
 	c := &rpcHandler{}
-	nobody := func(replica.DirectoryID) bool { return false }
+	never := func(replica.DirectoryID) bool { return false }
 	for name, req := range map[string]peerRequest{
 		"promise": {Promise: &promiseRequest{}}, "owned": {Report: &group.Round{}}, "nothing": {},
 	} {
-		if a := c.handle(t.Context(), req, nobody); a.Rejected != "the node is starting" {
+		if a := c.handle(t.Context(), req, never); a.Rejected != "the node is starting" {
 			t.Errorf("%s = %+v, want that it is starting", name, a)
 		}
 	}

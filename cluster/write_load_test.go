@@ -112,7 +112,7 @@ func (l *writeLoad) try(shard placement.ShardID, batch string) error {
 		}
 		waitFor(changed, 25*time.Millisecond)
 	}
-	return fmt.Errorf("shard %d refuses %q for 10 s, at %v: %w", shard, batch, time.Since(l.cluster.start), err)
+	return fmt.Errorf("shard %d rejects %q for 10 s, at %v: %w", shard, batch, time.Since(l.cluster.start), err)
 }
 
 func (l *writeLoad) halt() {

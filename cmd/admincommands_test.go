@@ -168,7 +168,7 @@ func TestDecommissionCommands(t *testing.T) {
 	}
 	for _, tc := range []struct {
 		args     []string
-		answer   any
+		response any
 		requests string
 		want     string
 	}{
@@ -189,7 +189,7 @@ func TestDecommissionCommands(t *testing.T) {
 		},
 		{[]string{"drain"}, admin.DrainStatus{Draining: true}, "POST /drain", "drained"},
 	} {
-		node := newFakeNode(t, http.StatusOK, tc.answer)
+		node := newFakeNode(t, http.StatusOK, tc.response)
 		environment := map[string]string{"HOLDFAST_ADMIN_TOKEN_FILE": file, "HOLDFAST_FORCE": "true", "HOLDFAST_OUTPUT": "json"}
 		code, stdout, stderr := runCommand(t, environment, append(tc.args, "--admin", node.address())...)
 		if want := tc.requests + " Bearer " + token; code != 0 || !strings.Contains(stdout,
@@ -204,21 +204,21 @@ func TestAdminCommandErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nobody := closed.Addr().String()
+	closedAddr := closed.Addr().String()
 	closed.Close()
 	short := filepath.Join(t.TempDir(), "short")
 	if err := os.WriteFile(short, []byte("too short"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	refuses := newFakeNode(t, http.StatusConflict,
-		map[string]any{"error": map[string]string{"code": "refused", "message": "Refused: there are only three.", "id": "abc"}})
+	rejecting := newFakeNode(t, http.StatusConflict,
+		map[string]any{"error": map[string]string{"code": "rejected", "message": "Rejected: there are only three.", "id": "abc"}})
 	unrelated := newFakeNode(t, http.StatusNotFound, "hello")
 	for _, tc := range []struct {
 		args []string
 		code int
 		want []string
 	}{
-		{[]string{"status", "--admin", nobody}, exitFailure, []string{nobody, "refused", "--admin"}},
+		{[]string{"status", "--admin", closedAddr}, exitFailure, []string{closedAddr, "connection refused", "--admin"}},
 		{[]string{"status", "--admin", "nowhere"}, exitUsage, []string{"--admin"}},
 		{[]string{"status", "-o", "xml"}, exitUsage, []string{"--output"}},
 		{[]string{"status", "now"}, exitUsage, []string{"now"}},
@@ -227,7 +227,7 @@ func TestAdminCommandErrors(t *testing.T) {
 		{[]string{"decommission"}, exitUsage, []string{"name of one node"}},
 		{[]string{"decommission", "a/b"}, exitUsage, []string{"a/b"}},
 		{[]string{"recommission", "a", "b"}, exitUsage, []string{"name of one node"}},
-		{[]string{"decommission", "n2", "--admin", refuses.address()}, exitFailure, []string{"there are only three", "refused", "abc"}},
+		{[]string{"decommission", "n2", "--admin", rejecting.address()}, exitFailure, []string{"there are only three", "rejected", "abc"}},
 		{[]string{"drain", "--admin", unrelated.address()}, exitFailure, []string{unrelated.address(), "--admin"}},
 	} {
 		code, stdout, stderr := runCommand(t, nil, tc.args...)

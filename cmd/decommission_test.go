@@ -44,11 +44,11 @@ func TestDecommissionWaiter(t *testing.T) {
 		err  error
 	}
 	for _, tc := range []struct {
-		name    string
-		waitFor string
-		answers []response // the last one repeats
-		want    error      // nil: all have left
-		lines   int        // of progress
+		name      string
+		waitFor   string
+		responses []response // the last one repeats
+		want      error      // nil: all have left
+		lines     int        // of progress
 	}{
 		{"left", "n", []response{{leaving(3), nil}, {leaving(3), nil}, {leaving(1), nil}, {left, nil}}, nil, 2},
 		{"forgotten", "n", []response{{leaving(3), nil}, {forgotten, nil}}, nil, 1},
@@ -65,9 +65,9 @@ func TestDecommissionWaiter(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var out bytes.Buffer
 				f := decommissionWaiter{progress: &out, clusterPoller: testPoller(func(context.Context) (cluster.Overview, error) {
-					now := tc.answers[0]
-					if len(tc.answers) > 1 {
-						tc.answers = tc.answers[1:]
+					now := tc.responses[0]
+					if len(tc.responses) > 1 {
+						tc.responses = tc.responses[1:]
 					}
 					return now.seen, now.err
 				})}

@@ -27,12 +27,13 @@ func injectBug(cfg *holdfast.Config, s IOStreams) error {
 		return nil
 	}
 	ofActor := map[string]actorfault.Fault{
-		"ungated": actorfault.NoOutputGate, "unproved": actorfault.NoOwnershipProof, "rerun": actorfault.Rerun, "early-answer": actorfault.EarlyResponse,
-		"early-alarm": actorfault.EarlyAlarm, "no-replay": actorfault.NoReplay, "no-filter": actorfault.NoDeduplication,
+		"ungated": actorfault.NoOutputGate, "unproved": actorfault.NoOwnershipProof, "rerun": actorfault.Rerun,
+		"early-response": actorfault.EarlyResponse,
+		"early-alarm":    actorfault.EarlyAlarm, "no-replay": actorfault.NoReplay, "no-filter": actorfault.NoDeduplication,
 	}
 	ofCluster := map[string]clusterfault.Fault{
 		"no-fence": clusterfault.NoFence, "own-before-open": clusterfault.OwnBeforeOpen, "vote-empty": clusterfault.VoteEmpty,
-		"ack-before-sync": clusterfault.AckBeforeSync, "never-silent": clusterfault.IgnoreStall,
+		"ack-before-sync": clusterfault.AckBeforeSync, "ignore-stall": clusterfault.IgnoreStall,
 	}
 	hooks := &cfg.Platform.Hooks
 	if bug, ok := ofActor[name]; ok {

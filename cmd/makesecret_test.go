@@ -35,7 +35,7 @@ type fakeKubernetes struct {
 
 	mu      sync.Mutex // guards the following fields
 	secrets map[string]kube.Secret
-	refuse  []int // status codes of the next responses
+	reject  []int // status codes of the next responses
 	posts   int
 }
 
@@ -82,9 +82,9 @@ func (k *fakeKubernetes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodPost {
 		k.posts++
 	}
-	if len(k.refuse) > 0 {
-		code := k.refuse[0]
-		k.refuse = k.refuse[1:]
+	if len(k.reject) > 0 {
+		code := k.reject[0]
+		k.reject = k.reject[1:]
 		status(code, "not now")
 		return
 	}
@@ -142,19 +142,19 @@ func TestMakeSecret(t *testing.T) {
 	if _, err := admin.ParseToken([]byte(token)); err != nil {
 		t.Errorf("invalid admin token: %v", err)
 	}
-	said := stdout + stderr
+	output := stdout + stderr
 
 	// A second run changes nothing, and succeeds even without read permission.
 	for _, forbidden := range []bool{false, true} {
 		if forbidden {
-			k.refuse = []int{http.StatusConflict, http.StatusForbidden}
+			k.reject = []int{http.StatusConflict, http.StatusForbidden}
 		}
 		code, stdout, stderr = k.makeSecret(t, "-o", "json")
 		var created makeSecretResult
 		if err := json.Unmarshal([]byte(stdout), &created); code != 0 || err != nil || created != (makeSecretResult{Namespace: "there", Name: "keys"}) {
 			t.Errorf("make-secret once more = %d, %q, %q", code, stdout, stderr)
 		}
-		said += stdout + stderr
+		output += stdout + stderr
 	}
 	if now := k.secrets["there/keys"]; string(now.Data["cluster.key"]) != key {
 		t.Error("the second run has changed the Secret")
@@ -165,7 +165,7 @@ func TestMakeSecret(t *testing.T) {
 		t.Errorf("make-secret in another namespace = %d, %q, %q, %+v, want other values", code, stdout, stderr, other)
 	}
 	for _, value := range []string{key, token} {
-		if strings.Contains(said+stdout+stderr, strings.TrimSpace(value)) {
+		if strings.Contains(output+stdout+stderr, strings.TrimSpace(value)) {
 			t.Error("make-secret printed a secret")
 		}
 	}
@@ -173,11 +173,11 @@ func TestMakeSecret(t *testing.T) {
 
 func TestMakeSecretErrors(t *testing.T) {
 	k := newFakeKubernetes(t)
-	k.refuse = []int{http.StatusInternalServerError}
+	k.reject = []int{http.StatusInternalServerError}
 	if code, stdout, stderr := k.makeSecret(t); code != 0 || k.posts != 2 || !strings.Contains(stdout, "was created") {
 		t.Errorf("make-secret when the API server is busy = %d, %q, %q after %d tries", code, stdout, stderr, k.posts)
 	}
-	k.refuse, k.posts = []int{http.StatusForbidden}, 0
+	k.reject, k.posts = []int{http.StatusForbidden}, 0
 	if code, _, stderr := k.makeSecret(t, "--namespace",
 		"b"); code != exitFailure || !strings.Contains(stderr, "not now (status 403)") || k.posts != 1 {
 		t.Errorf("make-secret that is not allowed = %d, %q after %d tries, want %d at once", code, stderr, k.posts, exitFailure)

@@ -17,7 +17,7 @@ func TestUnquarantine(t *testing.T) {
 	}}}
 	done := admin.ObjectRef{Class: "ChatRoom", Name: "a/b", ID: "c0ffee"}
 	for args, tc := range map[string]struct {
-		answer     any
+		response   any
 		path, want string
 	}{
 		"":              {view, "GET /quarantine", "a/b"},
@@ -31,7 +31,7 @@ func TestUnquarantine(t *testing.T) {
 		" ChatRoom größe --id=":    {done, "POST /objects/ChatRoom/gr%C3%B6%C3%9Fe/clear-quarantine", "no strikes"},
 		" ChatRoom a/b -o table -": {nil, "", ""},
 	} {
-		node := newFakeNode(t, http.StatusOK, tc.answer)
+		node := newFakeNode(t, http.StatusOK, tc.response)
 		code, stdout, stderr := runCommand(t, nil, append([]string{"unquarantine", "--admin", node.address()}, strings.Fields(args)...)...)
 		if tc.path == "" {
 			if code != exitUsage {

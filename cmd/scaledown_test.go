@@ -25,7 +25,7 @@ type fakeStatefulSet struct {
 	nodes      []cluster.NodeOverview
 	requests   int      // selects the responding node
 	log        []string // membership changes
-	refuse     string   // node whose decommission is rejected
+	reject     string   // node whose decommission is rejected
 	failures   int      // number of upcoming requests that fail
 	maxLeaving int      // maximum number of nodes leaving at once
 	frozen     bool     // decommissions make no progress
@@ -75,8 +75,8 @@ func (r *fakeStatefulSet) overview(context.Context) (cluster.Overview, error) {
 func (r *fakeStatefulSet) set(name placement.NodeID, verb, state string) (admin.DecommissionStatus, error) {
 	for i := range r.nodes {
 		if n := &r.nodes[i]; n.Name == name && n.State != "left" {
-			if string(name) == r.refuse && state == "leaving" {
-				return admin.DecommissionStatus{}, &adminclient.ResponseError{Status: http.StatusConflict, Code: "refused", Message: "Refused: not this one."}
+			if string(name) == r.reject && state == "leaving" {
+				return admin.DecommissionStatus{}, &adminclient.ResponseError{Status: http.StatusConflict, Code: "rejected", Message: "Rejected: not this one."}
 			}
 			r.log = append(r.log, verb+" "+string(name))
 			n.State = state
@@ -132,9 +132,9 @@ func TestScaleDown(t *testing.T) {
 		},
 		{name: "nobody would be left", nodes: []string{"h-1", "h-2"}, replicas: 1, force: true, want: "no node would be left", fails: true},
 		{
-			name: "a later one is refused", nodes: five, replicas: 3, prepare: func(r *fakeStatefulSet) { r.refuse = "h-3" },
+			name: "a later one is rejected", nodes: five, replicas: 3, prepare: func(r *fakeStatefulSet) { r.reject = "h-3" },
 			log:  []string{"decommission h-4", "recommission h-4"},
-			want: "not this one. (refused, status 409, id ); rolled back: h-4", fails: true,
+			want: "not this one. (rejected, status 409, id ); rolled back: h-4", fails: true,
 		},
 		{
 			name: "again after a time-out", nodes: five, replicas: 3, prepare: func(r *fakeStatefulSet) { r.nodes[4].State = "leaving" },

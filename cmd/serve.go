@@ -142,7 +142,7 @@ func printBanner(w io.Writer, cfg holdfast.Config, node *holdfast.Node) error {
 	}
 	clients := "http://" + dialable(node.HTTPAddr().String())
 	_, err = fmt.Fprintf(w, `Holdfast node %s is up. Stop it with Ctrl-C.
-  operators  http://%s
+  admin      http://%s
   clients    %s
   data       %s
   try        curl %s

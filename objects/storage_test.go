@@ -131,7 +131,7 @@ func TestAlarmClearedAfterExpiry(t *testing.T) {
 		const day = 24 * time.Hour
 		tests := []struct {
 			class, path, body string
-			life              time.Duration
+			ttl               time.Duration
 			rest              bool // something else remains
 		}{
 			{"UserSession", "/session", `{}`, day, false},
@@ -142,10 +142,10 @@ func TestAlarmClearedAfterExpiry(t *testing.T) {
 			target := l.node.Target(test.class, "ends")
 			l.node.MustCall(target, "POST", test.path, test.body)
 			record, ok, err := l.node.Store().Alarm(target.ID)
-			if want := time.Now().Add(test.life).UnixMilli(); err != nil || !ok || record.Due != want {
+			if want := time.Now().Add(test.ttl).UnixMilli(); err != nil || !ok || record.Due != want {
 				t.Errorf("%s: Alarm() = %+v, %v, %v, want one at %d", test.class, record, ok, err, want)
 			}
-			time.Sleep(test.life + time.Millisecond)
+			time.Sleep(test.ttl + time.Millisecond)
 			synctest.Wait()
 			if record, ok, err := l.node.Store().Alarm(target.ID); err != nil || ok {
 				t.Errorf("%s: Alarm() after all has expired = %+v, %v, %v, want none", test.class, record, ok, err)

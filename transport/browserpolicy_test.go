@@ -137,7 +137,7 @@ func TestPreflight(t *testing.T) {
 		{browserRequest{"any preflight", "OPTIONS", evil + asks, 204}, anybody, "/", "*", ""},
 		{browserRequest{"no preflight", "OPTIONS", trusted, 200}, x, "/", "https://app.example.com", "OPTIONS"},
 		{browserRequest{"the object's own", "OPTIONS", "", 200}, x, "/", "", "OPTIONS"},
-		{browserRequest{"answer", "GET", trusted, 200}, x, "/", "https://app.example.com", "GET"},
+		{browserRequest{"response", "GET", trusted, 200}, x, "/", "https://app.example.com", "GET"},
 		{browserRequest{"error", "GET", trusted, 503}, x, "/full", "https://app.example.com", "mailbox_full"},
 		{browserRequest{"response to anybody", "GET", evil, 200}, anybody, "/", "*", "GET"},
 	} {
@@ -157,7 +157,7 @@ func TestPreflight(t *testing.T) {
 			t.Errorf("%s = %v, want method and headers allowed", tc.name, h)
 		}
 		if exposed := strings.Join(h.Values("Access-Control-Expose-Headers"),
-			","); tc.name == "answer" && (!strings.Contains(exposed, "X-Total") || !strings.Contains(exposed, "Idempotency-Replayed")) {
+			","); tc.name == "response" && (!strings.Contains(exposed, "X-Total") || !strings.Contains(exposed, "Idempotency-Replayed")) {
 			t.Errorf("%s exposes %q, want what the object and the runtime say", tc.name, exposed)
 		}
 	}
@@ -239,7 +239,7 @@ func TestTunnels(t *testing.T) {
 			continue // it may stay open
 		}
 		if more, err := io.ReadAll(br); err != nil || len(more) > 0 {
-			t.Errorf("%s: what follows it is answered: %q, %v", method, more, err)
+			t.Errorf("%s: the next request got a response: %q, %v", method, more, err)
 		}
 	}
 }

@@ -83,7 +83,7 @@ func (c *ServerConfig) Validate() error {
 		connlimit.Default(&c.IdleTimeout, 2*time.Minute, "IdleTimeout"),
 		connlimit.Default(&c.BodyStall, 30*time.Second, "BodyStall"),
 		connlimit.Default(&c.WriteStall, 30*time.Second, "WriteStall"),
-		connlimit.Default(&c.DrainWait, 2*time.Second, "FarewellWait"),
+		connlimit.Default(&c.DrainWait, 2*time.Second, "DrainWait"),
 	)
 }
 

@@ -79,10 +79,10 @@ func TestFaultKeepsItsID(t *testing.T) {
 func TestRejectionLogIsRateLimited(t *testing.T) {
 	var logs bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&logs, nil))
-	refused := connlimit.NewRejectionLog(log, slog.LevelWarn, "request rejected or failed", nil)
+	rejected := connlimit.NewRejectionLog(log, slog.LevelWarn, "request rejected or failed", nil)
 	for _, err := range []error{actor.ErrStorageFull, actor.ErrMailboxFull, actor.ErrOutcomeUnknown} {
 		for range 100 {
-			writeError(httptest.NewRecorder(), httptest.NewRequest("POST", "/", nil), log, refused, err)
+			writeError(httptest.NewRecorder(), httptest.NewRequest("POST", "/", nil), log, rejected, err)
 		}
 	}
 	if lines := strings.Count(logs.String(), "\n"); lines != 1 {
@@ -90,7 +90,7 @@ func TestRejectionLogIsRateLimited(t *testing.T) {
 	}
 	logs.Reset()
 	for range 3 {
-		writeError(httptest.NewRecorder(), httptest.NewRequest("POST", "/", nil), log, refused, &actor.FaultError{ID: "abc123"})
+		writeError(httptest.NewRecorder(), httptest.NewRequest("POST", "/", nil), log, rejected, &actor.FaultError{ID: "abc123"})
 	}
 	if lines := strings.Count(logs.String(), "error_id=abc123"); lines != 3 {
 		t.Errorf("3 failures of an object's code have %d lines, want all\n%s", lines, &logs)

@@ -286,15 +286,15 @@ func TestNoReorderingAfterLoss(t *testing.T) {
 		say("first")
 		f.own("a")
 		say("second") // dropped, because its stream has ended
-		answered := make(chan struct{})
+		responded := make(chan struct{})
 		go func() {
-			defer close(answered)
+			defer close(responded)
 			_, _, _ = b.tryOpen("r", "") // the object accepts it even if the handshake fails
 		}()
 		time.Sleep(100 * time.Millisecond)
 		say("third")
 		b.stall(false)
-		<-answered
+		<-responded
 		time.Sleep(5 * time.Second)
 		if got, want := f.saw("got "), []string{"got first", "got second", "got third"}; !slices.Equal(got, want) {
 			t.Errorf("the object saw %q, want %q", got, want)

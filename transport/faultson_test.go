@@ -8,4 +8,4 @@ import (
 )
 
 // withBug injects a bug into the relay.
-func withBug(cfg relay.Config, mistake fault.Fault) relay.Config { return cfg.WithFaults(mistake) }
+func withBug(cfg relay.Config, bug fault.Fault) relay.Config { return cfg.WithFaults(bug) }

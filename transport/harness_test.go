@@ -257,10 +257,10 @@ func newTestServer(
 		DisableCompression: true,
 	}
 	x := &testServer{fakeDispatcher: s, server: srv, dial: dial, client: &http.Client{Transport: transport}, log: logs}
-	begun, stopped := make(chan struct{}, 1), make(chan struct{}) // blocking on a sync.Once would stall the fake clock
+	started, stopped := make(chan struct{}, 1), make(chan struct{}) // blocking on a sync.Once would stall the fake clock
 	x.stop = func() {
 		select {
-		case begun <- struct{}{}:
+		case started <- struct{}{}:
 			defer close(stopped)
 		default:
 			<-stopped

@@ -40,7 +40,7 @@ func TestIndexPage(t *testing.T) {
 		{browserRequest{"its head", "HEAD", "", 200}, "/", "application/json", ""},
 		{browserRequest{"the classes", "GET", browser, 200}, "/objects", "application/json", `{"classes":["ChatRoom","Counter"]}`},
 		{browserRequest{"the classes", "GET", "", 200}, "/objects/", "application/json", `{"classes":["ChatRoom","Counter"]}`},
-		{browserRequest{"a mistake", "POST", "", 405}, "/", "application/json", "method_not_allowed"},
+		{browserRequest{"wrong method", "POST", "", 405}, "/", "application/json", "method_not_allowed"},
 		{browserRequest{"no such class", "GET", "", 404}, "/objects/Chatroom/lobby", "application/json", "Available classes: ChatRoom, Counter."},
 		{browserRequest{"no such class", "POST", "", 404}, "/ids/Chatroom", "application/json", "Available classes: ChatRoom, Counter."},
 	} {

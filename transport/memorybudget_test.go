@@ -136,7 +136,7 @@ func TestStalledMessage(t *testing.T) {
 		go drip(steady.NetConn(), size/64)
 		time.Sleep(2 * time.Minute)
 		if end := s.end(t, 0); end.socket != s.socket(t, 0) || end.info.Code != websocket.CloseTryAgainLater || stalled != 1 {
-			t.Errorf("close = %+v, told %d times, want that of the slow one with 1013, once", end, stalled)
+			t.Errorf("close = %+v, notified %d times, want that of the slow one with 1013, once", end, stalled)
 		}
 		time.Sleep(10 * time.Minute)
 		s.until(t, "the steady one is heard", func() bool { return len(s.in) == 1 })

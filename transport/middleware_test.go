@@ -48,7 +48,7 @@ func TestMiddleware(t *testing.T) {
 	}
 	x := newTestServer(t, s, loopback, ServerConfig{Middleware: front}, gateway.Config{}, Events{})
 	if resp, body := x.do(t, "POST", "/worker/a%2Fb//c?d", strings.NewReader("text")); body != "/worker/a%2Fb//c?d text" {
-		t.Errorf("the middleware answers %d %q", resp.StatusCode, body)
+		t.Errorf("the middleware responds with %d %q", resp.StatusCode, body)
 	}
 	c := x.open(t, "/worker/pass", nil)
 	if err := c.WriteMessage(websocket.TextMessage, []byte("hello")); err != nil {
@@ -63,13 +63,13 @@ func TestMiddleware(t *testing.T) {
 	if _, _, err := c.ReadMessage(); !websocket.IsCloseError(err, websocket.CloseAbnormalClosure) {
 		t.Errorf("a socket that the object breaks off ends with %v, want 1006", err)
 	}
-	for path, want := range map[string]int{"/worker/refuses": http.StatusOK, "/worker/lies": http.StatusInternalServerError} {
+	for path, want := range map[string]int{"/worker/rejects": http.StatusOK, "/worker/lies": http.StatusInternalServerError} {
 		if _, resp, err := x.tryOpen(t, path, nil); err == nil || resp.StatusCode != want {
 			t.Errorf("a socket at %s: %v, %v, want %d", path, resp, err, want)
 		}
 	}
 	if resp, _ := x.do(t, "GET", "/worker/lies", nil); resp.StatusCode < http.StatusInternalServerError {
-		t.Errorf("101 without a request for a socket is answered %d, want an error", resp.StatusCode)
+		t.Errorf("101 without a request for a socket got response %d, want an error", resp.StatusCode)
 	}
 }
 
@@ -87,13 +87,13 @@ func TestMiddlewareReceivesCrossOriginRequests(t *testing.T) {
 	}
 	cfg := ServerConfig{Middleware: front, Origins: []string{"https://trusted.example"}}
 	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, Events{})
-	const stranger = "Sec-Fetch-Site: cross-site\nOrigin: https://page.example\nAccess-Control-Request-Method: POST\n"
+	const crossSite = "Sec-Fetch-Site: cross-site\nOrigin: https://page.example\nAccess-Control-Request-Method: POST\n"
 	for _, method := range []string{"OPTIONS", "POST", "GET"} {
-		resp, _ := x.browse(t, browserRequest{method: method, header: stranger}, "/worker")
+		resp, _ := x.browse(t, browserRequest{method: method, header: crossSite}, "/worker")
 		if got := resp.Header.Get("Access-Control-Allow-Origin"); resp.StatusCode != http.StatusAccepted || got != "https://page.example" {
-			t.Errorf("%s of a page of another origin = %d, which %q may read; want the middleware's answer", method, resp.StatusCode, got)
+			t.Errorf("%s of a page of another origin = %d, which %q may read; want the middleware's response", method, resp.StatusCode, got)
 		}
-		resp, _ = x.browse(t, browserRequest{method: method, header: stranger}, "/objects/ChatRoom/lobby/")
+		resp, _ = x.browse(t, browserRequest{method: method, header: crossSite}, "/objects/ChatRoom/lobby/")
 		if resp.StatusCode != http.StatusForbidden {
 			t.Errorf("%s for an object by such a page = %d, want 403", method, resp.StatusCode)
 		}

@@ -16,8 +16,8 @@ import (
 
 // Excess requests are rejected immediately, and all admitted requests complete.
 func TestFloodOfRequests(t *testing.T) {
-	const bound, flood = 8, 200
-	var underWay, most, ran atomic.Int32
+	const limit, flood = 8, 200
+	var inFlight, most, ran atomic.Int32
 	release := make(chan struct{})
 	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		ran.Add(1)
@@ -28,17 +28,17 @@ func TestFloodOfRequests(t *testing.T) {
 		}
 		_, err := io.WriteString(w, "done")
 		return err
-	}}, loopback, ServerConfig{Requests: bound}, gateway.Config{}, Events{
+	}}, loopback, ServerConfig{Requests: limit}, gateway.Config{}, Events{
 		Requests: func(change int) {
-			n := underWay.Add(int32(change))
+			n := inFlight.Add(int32(change))
 			for m := most.Load(); n > m && !most.CompareAndSwap(m, n); m = most.Load() {
 			}
 		},
 	})
-	var refused sync.WaitGroup
-	refused.Add(flood - bound)
+	var rejected sync.WaitGroup
+	rejected.Add(flood - limit)
 	var clients sync.WaitGroup
-	var answered atomic.Int32
+	var responded atomic.Int32
 	for range flood {
 		clients.Go(func() {
 			resp, err := x.client.Get("http://node/objects/ChatRoom/x")
@@ -52,32 +52,32 @@ func TestFloodOfRequests(t *testing.T) {
 			case err != nil:
 				t.Error(err)
 			case resp.StatusCode == http.StatusOK && string(body) == "done":
-				answered.Add(1)
+				responded.Add(1)
 			case resp.StatusCode == http.StatusServiceUnavailable && resp.Header.Get("Retry-After") != "" &&
 				strings.Contains(string(body), "overloaded"):
-				refused.Done()
+				rejected.Done()
 			default:
 				t.Errorf("response = %d %v %q, want 200 or 503 with Retry-After", resp.StatusCode, resp.Header, body)
 			}
 		})
 	}
-	refused.Wait() // before any admitted request has finished
-	if n := ran.Load(); n != bound {
-		t.Errorf("%d requests run, want %d", n, bound)
+	rejected.Wait() // before any admitted request has finished
+	if n := ran.Load(); n != limit {
+		t.Errorf("%d requests run, want %d", n, limit)
 	}
 	close(release)
 	clients.Wait()
-	if a, m, u := answered.Load(), most.Load(), underWay.Load(); a != bound || m != bound || u != 0 {
-		t.Errorf("answered %d, at most %d in flight, %d at the end, want %d, %d and none", a, m, u, bound, bound)
+	if a, m, u := responded.Load(), most.Load(), inFlight.Load(); a != limit || m != limit || u != 0 {
+		t.Errorf("served %d, at most %d in flight, %d at the end, want %d, %d and none", a, m, u, limit, limit)
 	}
 }
 
 // Excess connections get a 503 or are closed, and existing ones keep working.
 func TestFloodOfConnections(t *testing.T) {
-	const bound, flood = 4, 150
-	var refused atomic.Int32
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Connections: bound}, gateway.Config{}, Events{
-		ConnRejected: func() { refused.Add(1) },
+	const limit, flood = 4, 150
+	var rejected atomic.Int32
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Connections: limit}, gateway.Config{}, Events{
+		ConnRejected: func() { rejected.Add(1) },
 	})
 	const request = "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: node\r\n\r\n"
 	ask := func(r *bufio.Reader) int {
@@ -94,7 +94,7 @@ func TestFloodOfConnections(t *testing.T) {
 		r *bufio.Reader
 	}
 	var taken []open
-	for range bound {
+	for range limit {
 		c, r := x.raw(t, request)
 		if status := ask(r); status != http.StatusOK {
 			t.Fatalf("response = %d, want 200", status)
@@ -117,8 +117,8 @@ func TestFloodOfConnections(t *testing.T) {
 		}
 		c.Close()
 	}
-	if n := refused.Load(); n != flood || events == 0 {
-		t.Errorf("%d connections were refused and %d told so, want %d and some", n, events, flood)
+	if n := rejected.Load(); n != flood || events == 0 {
+		t.Errorf("%d connections were rejected and %d got an error response, want %d and some", n, events, flood)
 	}
 	for _, c := range taken {
 		if _, err := io.WriteString(c.w, request); err != nil {

@@ -110,7 +110,7 @@ func TestPendingBodyQuota(t *testing.T) {
 			}
 		}
 		if resp, got := x.do(t, http.MethodGet, "/objects/ChatRoom/x", nil); resp.StatusCode != http.StatusOK {
-			t.Errorf("a call of somebody else = %d %s, want 200", resp.StatusCode, got)
+			t.Errorf("a request from another client = %d %s, want 200", resp.StatusCode, got)
 		}
 	})
 }

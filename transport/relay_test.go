@@ -151,7 +151,7 @@ func TestIdleLinkIsClosed(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 		b := f.nodes["b"]
 		c := b.open("r", "")
-		go c.ReadMessage() // answers pings
+		go c.ReadMessage() // responds to pings
 		time.Sleep(10 * time.Minute)
 		if b.links() != 1 {
 			t.Fatalf("%d links with a socket open, want 1", b.links())

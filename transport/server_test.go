@@ -138,18 +138,18 @@ func TestStreaming(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answered := make(chan *http.Response, 1)
+	responded := make(chan *http.Response, 1)
 	go func() {
 		resp, err := x.client.Do(r)
 		if err != nil {
 			t.Errorf("Do = %v", err)
 		}
-		answered <- resp
+		responded <- resp
 	}()
 	if _, err := io.WriteString(pw, "one"); err != nil {
 		t.Fatal(err)
 	}
-	resp := <-answered
+	resp := <-responded
 	if resp == nil {
 		return
 	}
@@ -188,7 +188,7 @@ func TestBodyTooLarge(t *testing.T) {
 func TestDispatchFailures(t *testing.T) {
 	s := &fakeDispatcher{call: func(w http.ResponseWriter, _ *http.Request, target record.Target, _ actor.SocketID) error {
 		switch target.Name {
-		case "refused":
+		case "rejected":
 			w.Header().Set("X-Object", "1")
 			return fmt.Errorf("run: %w", actor.ErrMailboxFull)
 		case "switch":
@@ -218,10 +218,10 @@ func TestDispatchFailures(t *testing.T) {
 			seen <- fmt.Sprintf("%d %s", status, problem)
 		},
 	})
-	resp, body := x.do(t, http.MethodGet, "/objects/ChatRoom/refused", nil)
+	resp, body := x.do(t, http.MethodGet, "/objects/ChatRoom/rejected", nil)
 	if resp.StatusCode != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") != "1" ||
 		resp.Header.Get("X-Object") != "" || !strings.Contains(body, "mailbox_full") {
-		t.Errorf("refused = %d %v %q", resp.StatusCode, resp.Header, body)
+		t.Errorf("rejected = %d %v %q", resp.StatusCode, resp.Header, body)
 	}
 	if resp, _ := x.do(t, http.MethodGet, "/objects/ChatRoom/switch", nil); resp.StatusCode != http.StatusInternalServerError {
 		t.Errorf("101 without a handshake = %d, want 500", resp.StatusCode)
@@ -281,7 +281,7 @@ func TestConnectionTimeouts(t *testing.T) {
 			return actor.ErrBodyTimeout
 		}, 3 * time.Second, "body_timeout"},
 		{
-			"body of a refused request",
+			"body of a rejected request",
 			strings.Replace(strings.Replace(head, "2000000", "2000", 1), "ChatRoom", "Nothing", 1) + "abc",
 			nil, httpio.DiscardTimeout, "unknown_class",
 		},
@@ -379,7 +379,7 @@ func TestShutdownFinishesRequests(t *testing.T) {
 		resp.Body.Close()
 		x.stop()
 		if _, err := x.dial(t.Context()); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("dial after Shutdown = %v, want a refusal", err)
+			t.Errorf("dial after Shutdown = %v, want connection refused", err)
 		}
 	})
 }
@@ -402,7 +402,7 @@ func TestShutdownDeadline(t *testing.T) {
 			t.Errorf("Shutdown = %v, want a deadline error", err)
 		}
 		if took := time.Since(began); took > 4*time.Second {
-			t.Errorf("Shutdown took %v, want its bound of 3s", took)
+			t.Errorf("Shutdown took %v, want its limit of 3s", took)
 		}
 		c.Close()
 		x.stop()
@@ -418,11 +418,11 @@ func TestConnectionLimit(t *testing.T) {
 		})
 		first, _ := x.raw(t, "")
 		second, _ := x.raw(t, "")
-		refused, err := x.dial(t.Context())
+		rejected, err := x.dial(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		resp, err := http.ReadResponse(bufio.NewReader(refused), nil)
+		resp, err := http.ReadResponse(bufio.NewReader(rejected), nil)
 		if err != nil {
 			t.Fatalf("response to a third connection: %v", err)
 		}
@@ -433,7 +433,7 @@ func TestConnectionLimit(t *testing.T) {
 				resp.StatusCode, resp.Header, body, err, want)
 		}
 		resp.Body.Close()
-		refused.Close()
+		rejected.Close()
 		first.Close()
 		synctest.Wait()
 		third, _ := x.raw(t, "")
@@ -477,7 +477,7 @@ func TestUnreadBodyClosesConnection(t *testing.T) {
 	}
 	_, br := x.raw(t, "GET /objects/ChatRoom/x/gone HTTP/1.1\r\nHost: n\r\n\r\n")
 	if resp, err := http.ReadResponse(br, nil); err == nil {
-		t.Errorf("a call that nobody waits for = %d, want no answer", resp.StatusCode)
+		t.Errorf("a call that nobody waits for = %d, want no response", resp.StatusCode)
 		resp.Body.Close()
 	}
 }

@@ -568,7 +568,7 @@ func TestMessageRejected(t *testing.T) {
 		}
 		x.stop()
 		if len(s.in) != 1 {
-			t.Errorf("messages after %v = %d, want no more than the refused one", tc.err, len(s.in))
+			t.Errorf("messages after %v = %d, want no more than the rejected one", tc.err, len(s.in))
 		}
 	}
 }

@@ -25,10 +25,10 @@ func TestDiskHang(t *testing.T) {
 					t.Fatal(err)
 				}
 				d.Hang()
-				begun := time.Now()
+				started := time.Now()
 				time.AfterFunc(time.Second, func() { end.do(d) })
-				if _, err := f.Write([]byte("x")); err != nil || time.Since(begun) != time.Second {
-					t.Errorf("Write() = %v after %v, want no error after a second", err, time.Since(begun))
+				if _, err := f.Write([]byte("x")); err != nil || time.Since(started) != time.Second {
+					t.Errorf("Write() = %v after %v, want no error after a second", err, time.Since(started))
 				}
 			})
 		})

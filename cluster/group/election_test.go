@@ -33,15 +33,15 @@ func (q *testShard) proven(except int) bool {
 		}
 		proof := make(chan error, 1)
 		n.group.Load().Prove(epoch, func(err error) { proof <- err })
-		patience := time.NewTimer(5 * time.Millisecond)
+		waitTimeout := time.NewTimer(5 * time.Millisecond)
 		select {
 		case err := <-proof:
 			if err == nil {
 				return true
 			}
-		case <-patience.C:
+		case <-waitTimeout.C:
 		}
-		patience.Stop()
+		waitTimeout.Stop()
 	}
 	return false
 }

@@ -86,7 +86,7 @@ func TestHandoverOfStaleEpoch(t *testing.T) {
 			lost := &handoverRequest{to: "n9/0900000000000000/9", epoch: before, result: make(chan error, 1)}
 			g.handovers.requests <- lost
 			if err := <-lost.result; err == nil {
-				t.Error("transfer to nobody = nil")
+				t.Error("transfer to an unknown replica = nil")
 			}
 			for now, err := g.Ownership(); err != nil || now == before; now, err = g.Ownership() {
 				time.Sleep(time.Millisecond)
@@ -96,7 +96,7 @@ func TestHandoverOfStaleEpoch(t *testing.T) {
 			t.Errorf("handover of an earlier ownership = %v, want ErrNotOwner", err)
 		}
 		if now, err := g.Ownership(); err != nil || now <= before || over != 1 {
-			t.Errorf("ownership = %d, %v, told that it is over %d times; want more than %d, and once", now, err, over, before)
+			t.Errorf("ownership = %d, %v, HandoverDone called %d times; want more than %d, and once", now, err, over, before)
 		}
 	})
 }
@@ -151,7 +151,7 @@ func TestAbortedHandoverKeepsEpoch(t *testing.T) {
 					t.Errorf("handover = %v, want an error", err)
 				}
 				if now, err := g.Ownership(); err != nil || now != before || over != 1 {
-					t.Errorf("ownership = %d, %v, told that it is over %d times, want %d, once", now, err, over, before)
+					t.Errorf("ownership = %d, %v, HandoverDone called %d times, want %d, once", now, err, over, before)
 				}
 			})
 		})

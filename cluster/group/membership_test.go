@@ -160,18 +160,18 @@ func TestChangeGuard(t *testing.T) {
 
 // Replayed configurations are ignored, and the callback fires when there are other voters.
 func TestMembership(t *testing.T) {
-	told := 0
-	m := newMembership("me", func() { told++ })
+	notified := 0
+	m := newMembership("me", func() { notified++ })
 	alone := raft.Configuration{Servers: []raft.Server{{ID: "me"}}}
 	two := raft.Configuration{Servers: []raft.Server{{ID: "me"}, {ID: "other"}}}
 	m.update(alone, 1)
-	if !m.current().Alone || told != 0 {
-		t.Errorf("alone = %v, told %d times, want alone", m.current().Alone, told)
+	if !m.current().Alone || notified != 0 {
+		t.Errorf("alone = %v, notified %d times, want alone", m.current().Alone, notified)
 	}
 	m.update(two, 5)
 	m.update(alone, 1)
-	if now := m.current(); now.Alone || !now.Peers || now.Index != 5 || told != 1 {
-		t.Errorf("now = %+v, told %d times, want the newer one, and once", now, told)
+	if now := m.current(); now.Alone || !now.Peers || now.Index != 5 || notified != 1 {
+		t.Errorf("now = %+v, notified %d times, want the newer one, and once", now, notified)
 	}
 }
 

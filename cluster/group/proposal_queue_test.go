@@ -10,7 +10,7 @@ func TestQueueGather(t *testing.T) {
 	}{
 		{"one", []int{10}, []int{1}},
 		{"all that wait", []int{10, 20, 0, 30}, []int{4}},
-		{"closed at the bound", []int{maxEntryBytes / 2, maxEntryBytes / 2, 1}, []int{2, 1}},
+		{"closed at the limit", []int{maxEntryBytes / 2, maxEntryBytes / 2, 1}, []int{2, 1}},
 		{"a large one alone", []int{1, 3 * maxEntryBytes, 1, 1}, []int{1, 1, 2}},
 		{"a large one first", []int{3 * maxEntryBytes, 1}, []int{1, 1}},
 	} {
@@ -48,9 +48,9 @@ func TestQueueReady(t *testing.T) {
 		{"alone, nothing in flight", 1, 0, true, true},
 		{"alone, one in flight", 1, 1, true, false},
 		{"alone, one in flight, a full entry", maxEntryBytes, 1, true, true},
-		{"alone, at the bound", maxEntryBytes, maxInflight, true, false},
+		{"alone, at the limit", maxEntryBytes, maxInflight, true, false},
 		{"with followers", 1, maxInflight - 1, false, true},
-		{"with followers, at the bound", maxEntryBytes, maxInflight, false, false},
+		{"with followers, at the limit", maxEntryBytes, maxInflight, false, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var q proposalQueue

@@ -127,9 +127,9 @@ const liveCheckInterval = 5 * time.Second
 // checkLive checks the history during the run, and saves the nodes' metrics at the first violation.
 func (r *runner) checkLive(ctx context.Context) {
 	for pause := liveCheckInterval; loadclient.Pause(ctx, pause); {
-		begun := time.Now()
+		started := time.Now()
 		found := r.load.CheckLive()
-		pause = max(liveCheckInterval, 9*time.Since(begun))
+		pause = max(liveCheckInterval, 9*time.Since(started))
 		var texts []string
 		for _, a := range found {
 			texts = append(texts, a.Workload+": "+a.Text)

@@ -72,7 +72,7 @@ func TestLoad(t *testing.T) {
 	}
 	bad := httpLoad{addresses: []string{address}, clients: 1, path: func(int, int) string { return "/bad" }}
 	if _, err := bad.run(t.Context(), time.Minute); err == nil || !strings.Contains(err.Error(), "503") {
-		t.Errorf("load that is refused = %v, want an error with the status", err)
+		t.Errorf("load that is rejected = %v, want an error with the status", err)
 	}
 	bad.unavailable = 3
 	if _, err := bad.run(t.Context(), time.Minute); err == nil {
@@ -80,7 +80,7 @@ func TestLoad(t *testing.T) {
 	}
 	bad.unavailable = 1 << 30
 	if result, err := bad.run(t.Context(), 20*time.Millisecond); err != nil || result.unavailable == 0 || len(result.latencies) != 0 {
-		t.Errorf("load that may be refused: %d refused, %d done, %v", result.unavailable, len(result.latencies), err)
+		t.Errorf("load that may be rejected: %d rejected, %d done, %v", result.unavailable, len(result.latencies), err)
 	}
 }
 

@@ -18,8 +18,8 @@ import (
 
 // Labels of the lines in which a server prints its addresses.
 const (
-	clientsLine   = "clients"
-	operatorsLine = "operators"
+	clientsLine = "clients"
+	adminLine   = "admin"
 )
 
 const startTimeout = 30 * time.Second
@@ -60,7 +60,7 @@ func start(ctx context.Context, environment []string, path string, args ...strin
 			continue
 		}
 		switch address := strings.TrimPrefix(fields[1], "http://"); fields[0] {
-		case operatorsLine:
+		case adminLine:
 			p.adminAddr = address
 		case clientsLine:
 			p.httpAddr = address

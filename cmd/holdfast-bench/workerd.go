@@ -54,12 +54,12 @@ func startWorkerd(ctx context.Context, o options, dir, template string, module [
 		return nil, err
 	}
 	for lines.Scan() {
-		var said struct {
+		var message struct {
 			Event string `json:"event"`
 			Port  int    `json:"port"`
 		}
-		if json.Unmarshal(lines.Bytes(), &said) == nil && said.Event == "listen" {
-			p.httpAddr = net.JoinHostPort("127.0.0.1", strconv.Itoa(said.Port))
+		if json.Unmarshal(lines.Bytes(), &message) == nil && message.Event == "listen" {
+			p.httpAddr = net.JoinHostPort("127.0.0.1", strconv.Itoa(message.Port))
 			return p, nil
 		}
 	}

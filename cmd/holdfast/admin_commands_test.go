@@ -199,7 +199,7 @@ func TestScaleDownCommand(t *testing.T) {
 
 	code, stdout, stderr := command(t, environment, "scale-down", "--prefix", "node-", "--replicas", "2")
 	if code != exitFailure || !strings.Contains(stderr, "1 of 5 nodes would be left") {
-		t.Errorf("scale-down to one = %d, %q, %q, want it refused", code, stdout, stderr)
+		t.Errorf("scale-down to one = %d, %q, %q, want it rejected", code, stdout, stderr)
 	}
 	code, stdout, stderr = command(t, environment, "scale-down", "--prefix", "node-", "--replicas", "4")
 	if code != 0 || !strings.Contains(stdout, "node-5, node-4: left the cluster") {

@@ -73,7 +73,7 @@ func runAttacks(t *testing.T, memory int, all []clusterAttack) {
 		l.latencies.reset()
 	}
 	l.stop()
-	t.Logf("%d writes, %d unknown, %d refused", len(l.history.Copy()), l.unknown.Load(), l.refused.Load())
+	t.Logf("%d writes, %d unknown, %d rejected", len(l.history.Copy()), l.unknown.Load(), l.rejected.Load())
 }
 
 // sleepRealTime sleeps for d or until the test ends.
@@ -394,13 +394,13 @@ func exhaustIdempotencyKeys(ctx context.Context, a *attacker) {
 	const connections = 32
 	var key atomic.Int64
 	a.each(ctx, "http", connections, func(conn net.Conn) error {
-		answers := make([]byte, 4<<10)
+		responses := make([]byte, 4<<10)
 		for {
 			if err := sendHeaders(conn, http.MethodPost, "/objects/Counter/keys/increment",
 				fmt.Sprint("Idempotency-Key: attack-", key.Add(1)), "Content-Length: 0"); err != nil {
 				return err
 			}
-			if _, err := conn.Read(answers); err != nil {
+			if _, err := conn.Read(responses); err != nil {
 				return err
 			}
 		}

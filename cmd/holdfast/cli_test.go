@@ -49,7 +49,7 @@ func TestStartupErrors(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			p, err := tryProcess(t, append([]string{"--http", "127.0.0.1:0", "--admin", "127.0.0.1:0"}, test.args...)...)
 			if err == nil {
-				t.Fatalf("the binary started with %v, want it to refuse", test.args)
+				t.Fatalf("the binary started with %v, want it to fail", test.args)
 			}
 			if code := p.cmd.ProcessState.ExitCode(); code != exitFailure {
 				t.Errorf("exit code = %d, want %d", code, exitFailure)

@@ -35,12 +35,12 @@ type counterLoad struct {
 	objects []string      // hexadecimal IDs
 	history *history.History
 
-	gateways         atomic.Pointer[[]string] // base URLs of the nodes that clients talk to
-	strict           atomic.Bool              // no request may fail
-	unknown, refused atomic.Int64
-	firsts           firstWrites
-	gaps             writeGaps
-	latencies        latencyRecorder
+	gateways          atomic.Pointer[[]string] // base URLs of the nodes that clients talk to
+	strict            atomic.Bool              // no request may fail
+	unknown, rejected atomic.Int64
+	firsts            firstWrites
+	gaps              writeGaps
+	latencies         latencyRecorder
 
 	cancel  context.CancelFunc
 	clients sync.WaitGroup
@@ -115,7 +115,7 @@ func (l *counterLoad) done(gateway string, w int, number int64, err error) {
 		l.t.Errorf("a client of %s: %v, want no failure", gateway, err)
 	case isStatus && status.status == http.StatusServiceUnavailable:
 		l.history.Reject(w)
-		l.refused.Add(1)
+		l.rejected.Add(1)
 	case isStatus && status.status == http.StatusGatewayTimeout && strings.Contains(status.body, "outcome_unknown"):
 		l.unknown.Add(1)
 	default:

@@ -36,8 +36,8 @@ func TestFailover(t *testing.T) {
 				f.round(how, round%len(f.cluster.nodes))
 			}
 			f.stop()
-			t.Logf("%s, %d rounds: the longest time between two acknowledged writes of a counter: %s; %d writes, %d unknown, %d refused",
-				how.name, how.rounds, summary(f.longest), len(f.history.Copy()), f.unknown.Load(), f.refused.Load())
+			t.Logf("%s, %d rounds: the longest time between two acknowledged writes of a counter: %s; %d writes, %d unknown, %d rejected",
+				how.name, how.rounds, summary(f.longest), len(f.history.Copy()), f.unknown.Load(), f.rejected.Load())
 			for i, step := range electionSteps {
 				t.Logf("until %q: %s", step, summary(f.steps[i]))
 			}
@@ -72,7 +72,7 @@ func (f *failoverTest) round(how failureMode, victim int) {
 	lost := f.settled(3, victim)
 	objects := slices.DeleteFunc(slices.Clone(f.objects), func(object string) bool { return !slices.Contains(lost, shardOfHex(object)) })
 	p := f.cluster.nodes[victim]
-	said := f.logs(victim)
+	output := f.logs(victim)
 	began := time.Now()
 	f.firsts.watch(objects, began)
 	f.gaps.reset()
@@ -84,7 +84,7 @@ func (f *failoverTest) round(how failureMode, victim int) {
 	f.longest = append(f.longest, f.gaps.reset())
 	words := f.logs(victim)
 	for node := range words {
-		words[node] = words[node][len(said[node]):]
+		words[node] = words[node][len(output[node]):]
 	}
 	for object, took := range took {
 		f.recordTimeline(how, victim, shardOfHex(object), took, began, words)

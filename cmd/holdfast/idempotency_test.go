@@ -52,10 +52,10 @@ func (l *keyedLoad) run(t *testing.T, counters, calls int, half func()) {
 			}
 		})
 	}
-	look := time.NewTicker(time.Millisecond)
-	defer look.Stop()
+	poll := time.NewTicker(time.Millisecond)
+	defer poll.Stop()
 	for done := 0; done < counters*calls/2 && ctx.Err() == nil; {
-		<-look.C
+		<-poll.C
 		l.mu.Lock()
 		done = len(l.numbers)
 		l.mu.Unlock()

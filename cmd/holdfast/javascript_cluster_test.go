@@ -247,17 +247,17 @@ func TestJavaScriptChatUnderFaults(t *testing.T) {
 func readChat(t *testing.T, socket *websocket.Conn, count int) (senders []string) {
 	t.Helper()
 	_ = socket.SetReadDeadline(time.Now().Add(2 * time.Minute))
-	said := make(map[string]int)
+	counts := make(map[string]int)
 	for number := 1; number <= count; number++ {
 		var m struct {
 			Number     int
 			Name, Text string
 		}
-		if err := socket.ReadJSON(&m); err != nil || m.Number != number || m.Text != strconv.Itoa(said[m.Name]) {
-			t.Errorf("message %d is %+v, %v, want the text %d", number, m, err, said[m.Name])
+		if err := socket.ReadJSON(&m); err != nil || m.Number != number || m.Text != strconv.Itoa(counts[m.Name]) {
+			t.Errorf("message %d is %+v, %v, want the text %d", number, m, err, counts[m.Name])
 			break
 		}
-		said[m.Name]++
+		counts[m.Name]++
 		senders = append(senders, m.Name)
 	}
 	return senders

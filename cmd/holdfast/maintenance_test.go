@@ -43,7 +43,7 @@ func (l *counterLoad) slowest(since time.Time, kind func(shard int) bool) []time
 	longest := make(map[int]time.Duration)
 	for _, w := range l.history.Copy() {
 		if shard := shardOfHex(w.Object); w.Acknowledged() && w.Ended.After(since) && kind(shard) {
-			longest[shard] = max(longest[shard], w.Ended.Sub(w.Begun))
+			longest[shard] = max(longest[shard], w.Ended.Sub(w.Started))
 		}
 	}
 	return slices.Collect(maps.Values(longest))

@@ -117,7 +117,7 @@ func TestClusterMetrics(t *testing.T) {
 		if !parked {
 			t.Error("the socket was never parked")
 		}
-		err = s.Eventually("the room answers again", time.Minute, func() error {
+		err = s.Eventually("the room responds again", time.Minute, func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
 			_, err := tryHTTP(ctx, client, http.MethodGet, messages, "")

@@ -158,16 +158,16 @@ func parseScrape(text string) (*metricsScrape, error) {
 		line = strings.TrimSuffix(line, "\n")
 		if comment, ok := strings.CutPrefix(line, "# "); ok {
 			what, rest, _ := strings.Cut(comment, " ")
-			name, said, _ := strings.Cut(rest, " ")
+			name, field, _ := strings.Cut(rest, " ")
 			f := s.families[name]
 			if f == nil {
 				f = &metricFamily{labels: make(map[string]map[string]bool)}
 				s.families[name] = f
 			}
 			if what == "HELP" {
-				f.help = said
+				f.help = field
 			} else {
-				f.kind = said
+				f.kind = field
 			}
 			continue
 		}

@@ -101,7 +101,7 @@ func runProcess(t *testing.T, cmd *exec.Cmd) (*nodeProcess, error) {
 		switch value = strings.TrimSpace(value); key {
 		case "clients":
 			p.url = value
-		case "operators":
+		case "admin":
 			p.adminURL = value
 		case "data":
 			p.data = value

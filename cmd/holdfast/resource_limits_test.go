@@ -214,7 +214,7 @@ func startBackgroundClient(t *testing.T, p *nodeProcess) func() {
 		cancel()
 		running.Wait()
 		if calls < 10 {
-			t.Errorf("%d calls of another client were answered meanwhile, want more", calls)
+			t.Errorf("%d calls of another client got a response meanwhile, want more", calls)
 		}
 	}
 }

@@ -51,14 +51,14 @@ func TestGracefulStop(t *testing.T) {
 		defer socket.Close()
 		closed := make(chan error, 1)
 		go func() {
-			_, _, err := socket.ReadMessage() // answers pings, too
+			_, _, err := socket.ReadMessage() // responds to pings, too
 			closed <- err
 		}()
 
-		answered := make(chan error, 1)
+		responded := make(chan error, 1)
 		go func() {
 			_, err := tryHTTP(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
-			answered <- err
+			responded <- err
 		}()
 		synctest.Wait()
 		started := time.Now()
@@ -78,7 +78,7 @@ func TestGracefulStop(t *testing.T) {
 		if _, err := tryHTTP(t.Context(), client, http.MethodPost, m.object("Slow", "c"), ""); err == nil {
 			t.Error("a node that stops took a new call")
 		}
-		if err := <-answered; err != nil {
+		if err := <-responded; err != nil {
 			t.Errorf("call that was running: %v, want it to end", err)
 		}
 		if took := time.Since(started); took < 59*time.Second {
@@ -99,10 +99,10 @@ func TestShutdownDeadline(t *testing.T) {
 		m.cfg.Classes = map[string]actor.Class{"Slow": {New: newSlowObject}}
 		m.start()
 		client := newClient(t, m.dial())
-		answered := make(chan error, 1)
+		responded := make(chan error, 1)
 		go func() {
 			_, err := tryHTTP(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
-			answered <- err
+			responded <- err
 		}()
 		synctest.Wait()
 		node := m.node
@@ -116,8 +116,8 @@ func TestShutdownDeadline(t *testing.T) {
 		if took := time.Since(started); took > 20*time.Second {
 			t.Errorf("Close() took %v, want about the 10 s that it was given", took)
 		}
-		if err := <-answered; err == nil {
-			t.Error("a call that was cut off was answered with 200")
+		if err := <-responded; err == nil {
+			t.Error("a call that was cut off got status 200")
 		}
 		client.CloseIdleConnections()
 		time.Sleep(time.Minute) // let the aborted handler return
@@ -134,10 +134,10 @@ func TestShutdownPhaseTimeouts(t *testing.T) {
 		m.cfg.Limits.StopTimeout, m.cfg.Limits.CloseSpread = 20*time.Second, 30*time.Second
 		m.start()
 		client := newClient(t, m.dial())
-		answered := make(chan error, 1)
+		responded := make(chan error, 1)
 		go func() {
 			_, err := tryHTTP(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
-			answered <- err
+			responded <- err
 		}()
 		dialer := websocket.Dialer{NetDialContext: m.dial()}
 		var began time.Time
@@ -163,12 +163,12 @@ func TestShutdownPhaseTimeouts(t *testing.T) {
 			t.Errorf("Close() = %v, want %v: a call was cut off", err, context.DeadlineExceeded)
 		}
 		took := time.Since(began)
-		bound := 10*time.Second + m.cfg.Limits.StopTimeout + m.cfg.Limits.CloseSpread + 10*time.Second // the documented limit
-		if took < m.cfg.Limits.StopTimeout+m.cfg.Limits.CloseSpread*2/3 || took > bound {
-			t.Errorf("Close() took %v, want %v and the closes, and at most %v", took, m.cfg.Limits.StopTimeout, bound)
+		limit := 10*time.Second + m.cfg.Limits.StopTimeout + m.cfg.Limits.CloseSpread + 10*time.Second // the documented limit
+		if took < m.cfg.Limits.StopTimeout+m.cfg.Limits.CloseSpread*2/3 || took > limit {
+			t.Errorf("Close() took %v, want %v and the closes, and at most %v", took, m.cfg.Limits.StopTimeout, limit)
 		}
-		if err := <-answered; err == nil {
-			t.Error("a call that was cut off was answered with 200")
+		if err := <-responded; err == nil {
+			t.Error("a call that was cut off got status 200")
 		}
 		for i := range sockets {
 			want := m.cfg.Limits.StopTimeout + m.cfg.Limits.CloseSpread*time.Duration(i)/sockets

@@ -80,8 +80,8 @@ func (r *roomObject) SocketClose(ctx context.Context, socket actor.Socket, _ act
 
 func (r *roomObject) log(ctx context.Context) (roomLog, error) {
 	log := roomLog{Left: make(map[string]int)}
-	said, err := actor.List[string](ctx, r.storage, actor.ListOptions{Prefix: "said/"})
-	for _, e := range said {
+	lines, err := actor.List[string](ctx, r.storage, actor.ListOptions{Prefix: "said/"})
+	for _, e := range lines {
 		log.Messages = append(log.Messages, e.Value)
 	}
 	left, err2 := actor.List[int](ctx, r.storage, actor.ListOptions{Prefix: "left/"})

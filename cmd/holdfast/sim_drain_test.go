@@ -108,11 +108,11 @@ func drainUnderLoad(t *testing.T, s *simulation) error {
 	defer client.CloseIdleConnections()
 	var began []<-chan error
 	call := func(gateway, name, path string) {
-		answered := make(chan error, 1)
-		began = append(began, answered)
+		responded := make(chan error, 1)
+		began = append(began, responded)
 		go func() {
 			_, err := tryHTTP(t.Context(), client, http.MethodPost, "http://"+gateway+":80/objects/Caller/"+name+path, "")
-			answered <- err
+			responded <- err
 		}()
 	}
 	for shard, these := range names {
@@ -138,8 +138,8 @@ func drainUnderLoad(t *testing.T, s *simulation) error {
 		}
 	}
 	var errs []error
-	for _, answered := range began {
-		if err := <-answered; err != nil {
+	for _, responded := range began {
+		if err := <-responded; err != nil {
 			errs = append(errs, fmt.Errorf("%w: %w", errAborted, err))
 		}
 	}

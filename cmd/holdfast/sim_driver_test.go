@@ -35,7 +35,7 @@ const (
 )
 
 func (p *simDriver) logf(format string, args ...any) {
-	p.log = append(p.log, fmt.Sprintf("%8.3f  ", time.Since(p.sim.begun).Seconds())+fmt.Sprintf(format, args...))
+	p.log = append(p.log, fmt.Sprintf("%8.3f  ", time.Since(p.sim.started).Seconds())+fmt.Sprintf(format, args...))
 }
 
 func (p *simDriver) String() string { return strings.Join(p.log, "\n") }
@@ -52,10 +52,10 @@ func (p *simDriver) between(least, most time.Duration) time.Duration {
 // the seed.
 func (p *simDriver) pause(d time.Duration) {
 	p.now += d
-	if now := time.Since(p.sim.begun); p.now < now {
+	if now := time.Since(p.sim.started); p.now < now {
 		p.now = now.Truncate(scheduleQuantum) + scheduleQuantum
 	}
-	time.Sleep(p.now - time.Since(p.sim.begun))
+	time.Sleep(p.now - time.Since(p.sim.started))
 }
 
 // startedNodes includes nodes that are still starting, since startup time does not depend on the
@@ -66,11 +66,11 @@ func (p *simDriver) startedNodes(except string) []string {
 
 // pick returns a random started node, or "".
 func (p *simDriver) pick() string {
-	begun := p.startedNodes("")
-	if len(begun) == 0 {
+	started := p.startedNodes("")
+	if len(started) == 0 {
 		return ""
 	}
-	return begun[p.sim.Random.IntN(len(begun))]
+	return started[p.sim.Random.IntN(len(started))]
 }
 
 // runFaults runs count rounds of possibly overlapping faults.

@@ -23,7 +23,7 @@ var onePlan = flag.String("plan", "", "plan for TestClusterPlan to replay, as pr
 type explorer struct {
 	random   *rand.Rand // guarded by mu
 	unguided bool       // consecutive seeds only, as a baseline
-	begun    time.Time
+	started  time.Time
 	used     time.Duration // CPU time at the start
 
 	mu      sync.Mutex // guards the following fields
@@ -45,7 +45,7 @@ type corpusEntry struct {
 
 func newExplorer(first uint64) *explorer {
 	return &explorer{
-		random: rand.New(rand.NewPCG(first, 1)), next: first, seen: make(map[eventPair]bool), begun: time.Now(), used: cpuTime(),
+		random: rand.New(rand.NewPCG(first, 1)), next: first, seen: make(map[eventPair]bool), started: time.Now(), used: cpuTime(),
 	}
 }
 
@@ -86,7 +86,7 @@ func (e *explorer) learn(p simPlan, took time.Duration, met map[eventPair]int) (
 func (e *explorer) String() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	took, used := time.Since(e.begun), cpuTime()-e.used
+	took, used := time.Since(e.started), cpuTime()-e.used
 	return fmt.Sprintf("%d runs in %v: %.2f simulated hours, %.2f per minute, %.2f per CPU minute; "+
 		"%d distinct event pairs, the newest in run %d; %d plans added coverage", e.runs, took.Round(time.Second),
 		e.virtual.Hours(), e.virtual.Hours()/took.Minutes(), e.virtual.Hours()/used.Minutes(), len(e.seen), e.newest, len(e.corpus))

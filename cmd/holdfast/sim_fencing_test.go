@@ -57,7 +57,7 @@ func TestIsolatedOwnerIsFenced(t *testing.T) {
 		must(loc.others[0], opInput{"put", "a", "after"})
 		must(loc.others[1], opInput{verb: "get", key: "a"})
 		if f := c.do(loc.owner, loc.object, opInput{verb: "get", key: "a"}); f == outcomeOK {
-			t.Error("an owner that is cut off answered a read")
+			t.Error("a partitioned owner served a read")
 		}
 		if f := <-put; f == outcomeOK {
 			t.Error("an owner that is cut off acknowledged a write")
@@ -71,8 +71,8 @@ func TestIsolatedOwnerIsFenced(t *testing.T) {
 		if err := s.finish(l); err != nil {
 			t.Error(err)
 		}
-		if said := s.messages(t, c, loc.others[0], room); slices.Contains(said, "lost") && len(said) != 2 || said[0] != "before" {
-			t.Errorf("the room has %q, want the first message and the second at most once", said)
+		if output := s.messages(t, c, loc.others[0], room); slices.Contains(output, "lost") && len(output) != 2 || output[0] != "before" {
+			t.Errorf("the room has %q, want the first message and the second at most once", output)
 		}
 	})
 }
@@ -109,9 +109,9 @@ func (s *simulation) messages(t *testing.T, c *simClient, gateway, room string) 
 	if err := c.fetch(gateway, http.MethodGet, room+"/messages", "", &result); err != nil {
 		t.Fatal(err)
 	}
-	var said []string
+	var output []string
 	for _, m := range result.Messages {
-		said = append(said, strings.TrimSpace(m.Text))
+		output = append(output, strings.TrimSpace(m.Text))
 	}
-	return append(said, "")[:max(1, len(said))]
+	return append(output, "")[:max(1, len(output))]
 }

@@ -104,16 +104,16 @@ func (c *simClient) sendKeyed(ctx context.Context, gateway string, k keyedExchan
 func (l *simLoad) checkReplays(c *simClient, random *rand.Rand) error {
 	const most = 20
 	l.mu.Lock()
-	answered := slices.Clone(l.completed)
+	responded := slices.Clone(l.completed)
 	l.mu.Unlock()
-	random.Shuffle(len(answered), func(i, j int) { answered[i], answered[j] = answered[j], answered[i] })
+	random.Shuffle(len(responded), func(i, j int) { responded[i], responded[j] = responded[j], responded[i] })
 	up := l.sim.Up()
 	var errs []error
-	for i, k := range answered[:min(most, len(answered))] {
+	for i, k := range responded[:min(most, len(responded))] {
 		errs = append(errs, l.sim.Eventually("replay of key "+k.key, 5*time.Second, func() error {
 			result, replayed, err := c.sendKeyed(l.sim.t.Context(), up[i%len(up)], k)
 			if err == nil && (result != k.response || !replayed) {
-				err = fmt.Errorf("%s was answered %q, and is now %q, replayed: %v", k.path, k.response, result, replayed)
+				err = fmt.Errorf("%s got response %q, and is now %q, replayed: %v", k.path, k.response, result, replayed)
 			}
 			return err
 		}))
@@ -149,8 +149,8 @@ func (p *twoStepObject) serve(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	if r.URL.Path == "/log" {
 		var log roomLog
-		said, err := actor.List[string](ctx, p.state.Storage(), actor.ListOptions{Prefix: "said/"})
-		for _, e := range said {
+		lines, err := actor.List[string](ctx, p.state.Storage(), actor.ListOptions{Prefix: "said/"})
+		for _, e := range lines {
 			log.Messages = append(log.Messages, e.Value)
 		}
 		return errors.Join(err, json.NewEncoder(w).Encode(log))

@@ -40,7 +40,7 @@ type opRecord struct {
 	input   opInput
 	output  opOutput
 	outcome opOutcome
-	begun   int64 // logical timestamps, all distinct
+	started int64 // logical timestamps, all distinct
 	ended   int64
 }
 
@@ -56,7 +56,7 @@ func (l *opHistory) begin(client int, object string, a opInput) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.clock++
-	l.ops = append(l.ops, opRecord{client: client, object: object, input: a, begun: l.clock})
+	l.ops = append(l.ops, opRecord{client: client, object: object, input: a, started: l.clock})
 	return len(l.ops) - 1
 }
 
@@ -70,7 +70,7 @@ func (l *opHistory) end(at int, result opOutput, f opOutcome) {
 }
 
 // counts returns the number of operations by outcome.
-func (l *opHistory) counts() (known, refused, unknown int) {
+func (l *opHistory) counts() (known, rejected, unknown int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, entry := range l.ops {
@@ -78,12 +78,12 @@ func (l *opHistory) counts() (known, refused, unknown int) {
 		case outcomeOK:
 			known++
 		case outcomeRejected:
-			refused++
+			rejected++
 		case outcomeUnknown, outcomeApplied:
 			unknown++
 		}
 	}
-	return known, refused, unknown
+	return known, rejected, unknown
 }
 
 // resolveUnknown uses an object's final write log, whose values are unique, to decide which unknown
@@ -128,7 +128,7 @@ func (l *opHistory) check() error {
 	defer l.mu.Unlock()
 	histories := make(map[string][]porcupine.Operation)
 	for _, entry := range l.ops {
-		op := porcupine.Operation{ClientId: entry.client, Input: entry.input, Call: entry.begun, Output: entry.output, Return: entry.ended}
+		op := porcupine.Operation{ClientId: entry.client, Input: entry.input, Call: entry.started, Output: entry.output, Return: entry.ended}
 		switch {
 		case entry.outcome == outcomeRejected, entry.outcome == outcomeUnknown && entry.input.isRead():
 			continue
@@ -248,13 +248,13 @@ func TestLinearizabilityChecker(t *testing.T) {
 	put, other := opInput{"put", "a", "x"}, opInput{"put", "b", "y"}
 	increment, get := opInput{verb: "increment"}, opInput{verb: "get", key: "a"}
 	add, list := opInput{verb: "append", value: "x"}, opInput{verb: "list"}
-	call := func(object string, a opInput, begun, ended, number int64, text string) opRecord {
-		return opRecord{object: object, input: a, output: opOutput{number, text}, outcome: outcomeOK, begun: begun, ended: ended}
+	call := func(object string, a opInput, started, ended, number int64, text string) opRecord {
+		return opRecord{object: object, input: a, output: opOutput{number, text}, outcome: outcomeOK, started: started, ended: ended}
 	}
-	unknown := func(object string, a opInput, begun int64) opRecord {
-		return opRecord{object: object, input: a, begun: begun}
+	unknown := func(object string, a opInput, started int64) opRecord {
+		return opRecord{object: object, input: a, started: started}
 	}
-	refused := opRecord{object: "Counter/c", input: increment, outcome: outcomeRejected, begun: 1, ended: 2}
+	rejected := opRecord{object: "Counter/c", input: increment, outcome: outcomeRejected, started: 1, ended: 2}
 	tests := []struct {
 		name string
 		ops  []opRecord
@@ -275,7 +275,7 @@ func TestLinearizabilityChecker(t *testing.T) {
 			[]opRecord{unknown("Counter/c", increment, 1), call("Counter/c", get, 2, 3, 1, ""), call("Counter/c", get, 4, 5, 0, "")},
 			"Counter/c",
 		},
-		{"refused, and seen", []opRecord{refused, call("Counter/c", get, 4, 5, 1, "")}, "Counter/c"},
+		{"rejected, and seen", []opRecord{rejected, call("Counter/c", get, 4, 5, 1, "")}, "Counter/c"},
 		{"unknown read", []opRecord{unknown("Counter/c", get, 1), call("Counter/c", increment, 2, 3, 1, "")}, ""},
 		{"stale read", []opRecord{
 			call("Probe/p", put, 1, 2, 1, ""), call("Probe/p", other, 3, 4, 2, ""),

@@ -31,7 +31,7 @@ const (
 type simLoad struct {
 	sim     *simulation
 	cancel  context.CancelFunc
-	ctx     context.Context //nolint:containedctx // canceled by stop; calls under way may end
+	ctx     context.Context //nolint:containedctx // canceled by stop; calls in flight may end
 	stopped chan struct{}
 	running sync.WaitGroup
 
@@ -204,7 +204,7 @@ func (c *simClient) classify(err error) opOutcome {
 	c.load.mu.Lock()
 	defer c.load.mu.Unlock()
 	if !fine || c.load.strict {
-		c.load.errs = append(c.load.errs, fmt.Errorf("after %v a client received: %w", time.Since(c.load.sim.begun), err))
+		c.load.errs = append(c.load.errs, fmt.Errorf("after %v a client received: %w", time.Since(c.load.sim.started), err))
 	}
 	return f
 }

@@ -159,15 +159,15 @@ func (r *sessionClient) compare(with roomLog) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	errs := slices.Clone(r.errs)
-	said := r.sent
+	sentBefore := r.sent
 	for _, line := range with.Messages {
 		if word, mine := strings.CutPrefix(line, r.name+" "); mine {
-			at := slices.Index(said, word)
+			at := slices.Index(sentBefore, word)
 			if at < 0 {
 				errs = append(errs, fmt.Errorf("the room has %q, which was not sent or is out of order", word))
 				break
 			}
-			said = said[at+1:]
+			sentBefore = sentBefore[at+1:]
 		}
 	}
 	if with.Left[r.name] > 0 {

@@ -49,7 +49,7 @@ func TestSQLOperationsReachTheOwner(t *testing.T) {
 		post(t, client, follower.URL()+"/objects/Table/x/?dropped")
 		_, err = tryHTTP(t.Context(), client, http.MethodPost, database+"import", string(file))
 		if !strings.Contains(fmt.Sprint(err), "--replace") {
-			t.Errorf("an import over a database = %v, want the owner's refusal", err)
+			t.Errorf("an import over a database = %v, want the owner's rejection", err)
 		}
 		slow, _ := http.NewRequest(http.MethodPost, database+"import?replace=true", slowReader{bytes.NewReader(file)})
 		slow.ContentLength = int64(len(file))

@@ -30,7 +30,7 @@ type simulation struct {
 
 	// Immutable.
 	t           *testing.T
-	begun       time.Time
+	started     time.Time
 	history     *opHistory
 	watch       *singleOwnerChecker
 	generations *hostGenerations
@@ -65,7 +65,7 @@ func (f *injectedBugs) requireBuildTag(t *testing.T) {
 func newSimulation(t *testing.T, seed uint64, f injectedBugs) *simulation {
 	t.Helper()
 	s := &simulation{
-		t: t, begun: time.Now(), history: &opHistory{}, watch: newSingleOwnerChecker(), generations: newHostGenerations(), bugs: f,
+		t: t, started: time.Now(), history: &opHistory{}, watch: newSingleOwnerChecker(), generations: newHostGenerations(), bugs: f,
 		trace: &simLog{}, coverage: newCoverage(),
 	}
 	s.Cluster = clustertest.New(t, seed, s.configure)
@@ -171,13 +171,13 @@ func runPlan(t *testing.T, plan simPlan, f injectedBugs, script func(*simDriver)
 		if p.load != nil {
 			err = errors.Join(err, s.finish(p.load))
 		}
-		known, refused, unknown := s.history.counts()
+		known, rejected, unknown := s.history.counts()
 		t.Logf("fault log:\n%s", p)
-		t.Logf("%d operations succeeded, %d were rejected, %d are unknown", known, refused, unknown)
+		t.Logf("%d operations succeeded, %d were rejected, %d are unknown", known, rejected, unknown)
 		if err != nil {
 			err = &runError{fmt.Errorf("plan %s: %w\n%s", plan, err, p), s.trace}
 		}
-		r = runResult{err: err, took: time.Since(s.begun), pairs: s.coverage.pairs()}
+		r = runResult{err: err, took: time.Since(s.started), pairs: s.coverage.pairs()}
 	})
 	return r
 }
@@ -284,6 +284,6 @@ func TestClusterGrowth(t *testing.T) {
 		if err = errors.Join(err, s.finish(p.load)); err != nil {
 			t.Errorf("%v\n%s", err, p)
 		}
-		t.Log("took", time.Since(s.begun))
+		t.Log("took", time.Since(s.started))
 	})
 }

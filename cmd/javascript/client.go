@@ -41,7 +41,7 @@ func (pc *projectClient) call(ctx context.Context, method, what string, query ur
 func retryOnFailover(operation func() error) (err error) {
 	for range 3 {
 		err = operation()
-		if response, ok := errors.AsType[*adminclient.ResponseError](err); !ok || response.Code != "unknown" && response.Code != "later" {
+		if response, ok := errors.AsType[*adminclient.ResponseError](err); !ok || response.Code != "unknown" && response.Code != "unavailable" {
 			break
 		}
 	}
@@ -116,27 +116,27 @@ func (pc *projectClient) deploy(ctx context.Context, version string, percent int
 // runTrial asks all nodes to load a version. It fails if a node cannot, and warns about nodes that
 // do not report.
 func (pc *projectClient) runTrial(ctx context.Context, version string) error {
-	var begun deployments.Trial
-	if err := pc.call(ctx, http.MethodPost, "/trial", url.Values{"version": {version}}, &begun); err != nil {
+	var started deployments.Trial
+	if err := pc.call(ctx, http.MethodPost, "/trial", url.Values{"version": {version}}, &started); err != nil {
 		return err
 	}
-	var silent []string
+	var pending []string
 	err := pc.pollTrial(ctx, trialTimeout, func(now deployments.TrialStatus) (bool, error) {
-		silent = now.Silent
+		pending = now.Pending
 		switch failed := slices.IndexFunc(now.Reports, func(r deployments.TrialReport) bool { return r.Error != "" }); {
-		case now.Number < begun.Number: // the node has not seen our trial yet
+		case now.Number < started.Number: // the node has not seen our trial yet
 			return false, nil
-		case now.Number > begun.Number:
+		case now.Number > started.Number:
 			return false, errors.New("another deployment is in progress; nothing has changed. Check 'holdfast versions' and try again")
 		case failed >= 0:
 			r := now.Reports[failed]
 			return false, fmt.Errorf("node %s cannot run version %s: %s\nnothing has changed", r.Node, version[:12], r.Error)
 		}
-		return len(now.Silent) == 0, nil
+		return len(now.Pending) == 0, nil
 	})
 	if errors.Is(err, errPollTimeout) {
 		printf(pc.progress, "warning: no report after %v from %s; deploying anyway. A node switches once it has loaded the version. "+
-			"Nodes with --script, or without JavaScript, never do.\n", trialTimeout, strings.Join(silent, ", "))
+			"Nodes with --script, or without JavaScript, never do.\n", trialTimeout, strings.Join(pending, ", "))
 		return nil
 	}
 	return err

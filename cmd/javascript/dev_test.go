@@ -79,7 +79,7 @@ func awaitPrefix(t *testing.T, url, word string) string {
 			return response
 		}
 	}
-	t.Fatalf("no answer of %s begins with %q, the last one is %q", url, word, get(t, url))
+	t.Fatalf("no response of %s begins with %q, the last one is %q", url, word, get(t, url))
 	return ""
 }
 
@@ -126,7 +126,7 @@ func TestDevReloads(t *testing.T) {
 	expectLine(t, output, "clicks runs")
 	for want := range 3 {
 		if got := get(t, address+"/?id=a"); got != fmt.Sprint("first ", want+1) {
-			t.Fatalf("call %d is answered %q", want+1, got)
+			t.Fatalf("call %d got response %q", want+1, got)
 		}
 	}
 	writeProject(t, dir, counterSource("second "))
@@ -138,7 +138,7 @@ func TestDevReloads(t *testing.T) {
 	expectLine(t, output, "index.js:1:16")
 	expectLine(t, output, "waiting for a change")
 	if got := get(t, address+"/?id=b"); got != "second 1" {
-		t.Errorf("with a mistake in the sources the response is %q, want that of the last version", got)
+		t.Errorf("with an error in the sources the response is %q, want that of the last version", got)
 	}
 	writeProject(t, dir, counterSource("third "))
 	expectLine(t, output, "clicks runs")

@@ -61,7 +61,7 @@ func (g *socketClient) roundTrip() error {
 	}
 	var number, total int
 	if _, err := fmt.Sscan(string(response), &g.last, &number, &total); err != nil || number != g.sent {
-		return fmt.Errorf("the answer to message %d is %q", g.sent, response)
+		return fmt.Errorf("the response to message %d is %q", g.sent, response)
 	}
 	return nil
 }
@@ -138,12 +138,12 @@ func TestDeployKeepsSockets(t *testing.T) {
 			break
 		}
 		if time.Since(began) > time.Minute {
-			t.Fatalf("%d of %d sockets are still answered by an earlier version", old, len(clients))
+			t.Fatalf("%d of %d sockets are still served by an earlier version", old, len(clients))
 		}
 	}
-	said := make(map[int]int)
+	totals := make(map[int]int)
 	for _, g := range clients {
-		said[g.room] += g.sent
+		totals[g.room] += g.sent
 	}
 	// One more message to each room returns its count.
 	for i := 0; i < len(clients); i += perRoom {
@@ -153,7 +153,7 @@ func TestDeployKeepsSockets(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, response, err := g.conn.ReadMessage()
-		if want := fmt.Sprint(newest, " ", g.sent, " ", said[g.room]+1); err != nil || string(response) != want {
+		if want := fmt.Sprint(newest, " ", g.sent, " ", totals[g.room]+1); err != nil || string(response) != want {
 			t.Errorf("room %d responds %q, %v, want %q", g.room, response, err, want)
 		}
 	}

@@ -43,7 +43,7 @@ log level. Press Ctrl-C to stop.`,
 		}
 		err := p.tail(ctx, s, query)
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // it was told to end
+			return nil //nolint:nilerr // interrupted by the user
 		}
 		return err
 	})

@@ -86,8 +86,8 @@ func (a *API) changeMembership(node placement.NodeID, change func() error) (admi
 	err := change()
 	if rejected, ok := errors.AsType[*cluster.DecommissionError](err); ok {
 		return admin.DecommissionStatus{}, &admin.Error{
-			Status: http.StatusConflict, Code: "refused",
-			Message: "Refused: " + rejected.Reason + ".", Err: err,
+			Status: http.StatusConflict, Code: "rejected",
+			Message: "Rejected: " + rejected.Reason + ".", Err: err,
 		}
 	}
 	if err != nil {

@@ -78,12 +78,12 @@ func toAdminError(err error) error {
 	}{
 		{errNoVersion, http.StatusNotFound, "no_version"},
 		{errAmbiguous, http.StatusConflict, "ambiguous"},
-		{errConcurrentDeploy, http.StatusConflict, "overtaken"},
+		{errConcurrentDeploy, http.StatusConflict, "concurrent_deploy"},
 		{errPercent, http.StatusConflict, "percent"},
 		{ErrOrphanedObjects, http.StatusConflict, "lost_objects"},
 		{errNoBundle, http.StatusNotFound, "no_bundle"},
-		{holdfast.ErrMetadataRejected, http.StatusConflict, "refused"},
-		{actor.ErrNotOwner, http.StatusServiceUnavailable, "later"},
+		{holdfast.ErrMetadataRejected, http.StatusConflict, "rejected"},
+		{actor.ErrNotOwner, http.StatusServiceUnavailable, "unavailable"},
 		{actor.ErrOutcomeUnknown, http.StatusServiceUnavailable, "unknown"},
 		{context.DeadlineExceeded, http.StatusServiceUnavailable, "unknown"},
 	} {
@@ -209,7 +209,7 @@ type TrialStatus struct {
 	Trial
 
 	Reports []TrialReport `json:"reports"`
-	Silent  []string      `json:"silent"` // live nodes that have not reported
+	Pending []string      `json:"pending"` // live nodes that have not reported
 }
 
 func (c *Controller) getTrial(r *http.Request) (any, error) {
@@ -217,7 +217,7 @@ func (c *Controller) getTrial(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := TrialStatus{Trial: p.Trial, Reports: []TrialReport{}, Silent: []string{}}
+	t := TrialStatus{Trial: p.Trial, Reports: []TrialReport{}, Pending: []string{}}
 	if t.Version == "" {
 		return t, nil
 	}
@@ -228,7 +228,7 @@ func (c *Controller) getTrial(r *http.Request) (any, error) {
 	for _, node := range c.host.node.Overview(r.Context()).Nodes {
 		name := string(node.Name)
 		if node.Alive && !slices.ContainsFunc(t.Reports, func(r TrialReport) bool { return r.Node == name }) {
-			t.Silent = append(t.Silent, name)
+			t.Pending = append(t.Pending, name)
 		}
 	}
 	return t, nil

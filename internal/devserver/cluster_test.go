@@ -27,35 +27,35 @@ func TestClusterTogglesNodeByNumber(t *testing.T) {
 	read, write := io.Pipe()
 	f, started := sleepingCluster(t, write)
 	f.started = true
-	said := make(chan string)
+	output := make(chan string)
 	go func() {
-		defer close(said)
+		defer close(output)
 		buffer := make([]byte, 1024)
 		for {
 			n, err := read.Read(buffer)
 			if err != nil {
 				return
 			}
-			said <- string(buffer[:n])
+			output <- string(buffer[:n])
 		}
 	}()
 	go f.readCommands(strings.NewReader("2\nx\n"))
 	for _, want := range []string{"starting node 2", "node number from 1 to 2"} {
-		if got := <-said; !strings.Contains(got, want) {
+		if got := <-output; !strings.Contains(got, want) {
 			t.Errorf("the cluster printed %q, want %q", got, want)
 		}
 	}
 	go f.readCommands(strings.NewReader("2\n"))
-	if got := <-said; !strings.Contains(got, "node 2 exited: signal: killed") {
+	if got := <-output; !strings.Contains(got, "node 2 exited: signal: killed") {
 		t.Errorf("the cluster printed %q, want that node 2 was killed", got)
 	}
 	go f.readCommands(strings.NewReader("2\n"))
-	if got := <-said; !strings.Contains(got, "starting node 2") {
+	if got := <-output; !strings.Contains(got, "starting node 2") {
 		t.Errorf("the cluster printed %q, want that node 2 starts again", got)
 	}
 	f.close()
 	write.Close()
-	<-said
+	<-output
 	if n := started.Load(); n != 2 {
 		t.Errorf("%d processes were started, want 2", n)
 	}

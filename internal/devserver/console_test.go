@@ -32,12 +32,12 @@ func TestChildLogWriter(t *testing.T) {
 	}
 	var got []string
 	for line := range strings.Lines(out.String()) {
-		if _, said, ok := strings.Cut(line, "  "); ok {
-			line = said
+		if _, output, ok := strings.Cut(line, "  "); ok {
+			line = output
 		}
 		got = append(got, line)
 	}
-	want := "node 2 chat/Room 01234567  hello\nnode 2  WARN  peer does not answer  peer=node-1  tries=3\npanic: oh\n"
+	want := "node 2 chat/Room 01234567  hello\nnode 2  WARN  peer does not respond  peer=node-1  tries=3\npanic: oh\n"
 	if strings.Join(got, "") != want {
 		t.Errorf("the developer sees %q, want %q", got, want)
 	}

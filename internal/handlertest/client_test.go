@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// patience is how long a client waits for progress. It allows for several stepTimeout in a row.
-const patience = 4 * time.Minute
+// waitTimeout is how long a client waits for progress. It allows for several stepTimeout in a row.
+const waitTimeout = 4 * time.Minute
 
 // A response is the result of one HTTP request.
 type response struct {
@@ -99,9 +99,9 @@ func (c *client) fail(r rule, format string, args ...any) {
 
 func millis(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// poll calls done with growing pauses, and reports whether it returned true within patience.
+// poll calls done with growing pauses, and reports whether it returned true within waitTimeout.
 func poll(done func() bool) bool {
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for pause := 50 * time.Millisecond; !done(); pause = min(2*pause, 5*time.Second) {
 		if time.Now().After(deadline) {
 			return false
@@ -112,7 +112,7 @@ func poll(done func() bool) bool {
 }
 
 func do(ctx context.Context, client *http.Client, method, url, key string, body []byte) response {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	request := must(http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body)))
 	if key != "" {

@@ -88,7 +88,7 @@ func CheckCounter(ops []Op, value int64) Violations {
 // inOrder sorts operations into their only possible linearization: by number, writes before reads.
 func inOrder(done []Op) []Op {
 	slices.SortStableFunc(done, func(a, b Op) int {
-		return cmp.Or(cmp.Compare(a.Number, b.Number), cmp.Compare(readsLast(a), readsLast(b)), a.Begun.Compare(b.Begun))
+		return cmp.Or(cmp.Compare(a.Number, b.Number), cmp.Compare(readsLast(a), readsLast(b)), a.Started.Compare(b.Started))
 	})
 	return done
 }
@@ -166,7 +166,7 @@ func checkOrder(done []Op) Violations {
 	var earliestEnd *Op // among the operations after done[i]
 	for i := len(done) - 1; i >= 0; i-- {
 		o := &done[i]
-		if earliestEnd != nil && earliestEnd.Ended.Before(o.Begun) {
+		if earliestEnd != nil && earliestEnd.Ended.Before(o.Started) {
 			switch {
 			case o.Read:
 				found.add(Stale, *o, "%s: a read saw %d when %d had been acknowledged before it began", o.Object, o.Number, earliestEnd.Number)

@@ -9,9 +9,9 @@ import (
 func at(second int) time.Time { return time.Unix(1_000_000+int64(second), 0) }
 
 func TestCheckCounter(t *testing.T) {
-	first := Op{Object: "c", Begun: at(1), Ended: at(2), Number: 1}
-	second := Op{Object: "c", Begun: at(3), Ended: at(4), Number: 2}
-	unknown := Op{Object: "c", Begun: at(1)}
+	first := Op{Object: "c", Started: at(1), Ended: at(2), Number: 1}
+	second := Op{Object: "c", Started: at(3), Ended: at(4), Number: 2}
+	unknown := Op{Object: "c", Started: at(1)}
 	tests := []struct {
 		name       string
 		increments []Op
@@ -22,23 +22,23 @@ func TestCheckCounter(t *testing.T) {
 		{"in turn", []Op{first, second}, 2, ""},
 		{"unknown that took effect", []Op{first, second, unknown}, 3, ""},
 		{"unknown that did not", []Op{first, second, unknown}, 2, ""},
-		{"unknown in between", []Op{first, {Object: "c", Begun: at(3), Ended: at(4), Number: 3}, unknown}, 3, ""},
-		{"at the same time", []Op{first, {Object: "c", Begun: at(1), Ended: at(5), Number: 2}}, 2, ""},
+		{"unknown in between", []Op{first, {Object: "c", Started: at(3), Ended: at(4), Number: 3}, unknown}, 3, ""},
+		{"at the same time", []Op{first, {Object: "c", Started: at(1), Ended: at(5), Number: 2}}, 2, ""},
 		{"lost", []Op{first, second}, 1, "lost"},
-		{"given twice", []Op{first, {Object: "c", Begun: at(3), Ended: at(4), Number: 1}}, 2, "twice"},
+		{"given twice", []Op{first, {Object: "c", Started: at(3), Ended: at(4), Number: 1}}, 2, "twice"},
 		{"counted too far", []Op{first, second}, 3, "counter is at 3"},
-		{"number that nobody can have", []Op{first, {Object: "c", Begun: at(3), Ended: at(4), Number: 9}}, 9, "number 9"},
-		{"number 0", []Op{{Object: "c", Begun: at(3), Ended: at(4)}}, 1, "number 0"},
+		{"number that nobody can have", []Op{first, {Object: "c", Started: at(3), Ended: at(4), Number: 9}}, 9, "number 9"},
+		{"number 0", []Op{{Object: "c", Started: at(3), Ended: at(4)}}, 1, "number 0"},
 		{"back in time", []Op{
-			{Object: "c", Begun: at(1), Ended: at(2), Number: 2},
-			{Object: "c", Begun: at(3), Ended: at(4), Number: 1},
+			{Object: "c", Started: at(1), Ended: at(2), Number: 2},
+			{Object: "c", Started: at(3), Ended: at(4), Number: 1},
 		}, 2, "took effect after"},
 		{
 			"back in time, not next to each other",
 			[]Op{
-				{Object: "c", Begun: at(1), Ended: at(2), Number: 3},
-				{Object: "c", Begun: at(1), Ended: at(9), Number: 2},
-				{Object: "c", Begun: at(3), Ended: at(4), Number: 1},
+				{Object: "c", Started: at(1), Ended: at(2), Number: 3},
+				{Object: "c", Started: at(1), Ended: at(9), Number: 2},
+				{Object: "c", Started: at(3), Ended: at(4), Number: 1},
 			},
 			3, "took effect after",
 		},
@@ -49,9 +49,9 @@ func TestCheckCounter(t *testing.T) {
 }
 
 func TestCheckLog(t *testing.T) {
-	a := Op{Object: "l", Token: "a", Begun: at(1), Ended: at(2), Number: 1}
-	b := Op{Object: "l", Token: "b", Begun: at(3), Ended: at(4), Number: 2}
-	unknown := Op{Object: "l", Token: "u", Begun: at(1)}
+	a := Op{Object: "l", Token: "a", Started: at(1), Ended: at(2), Number: 1}
+	b := Op{Object: "l", Token: "b", Started: at(3), Ended: at(4), Number: 2}
+	unknown := Op{Object: "l", Token: "u", Started: at(1)}
 	tests := []struct {
 		name    string
 		appends []Op
@@ -70,7 +70,7 @@ func TestCheckLog(t *testing.T) {
 		{"from nowhere", []Op{a}, []Entry{{"a", 1}, {"x", 2}}, "never appended"},
 		{
 			"back in time",
-			[]Op{{Token: "a", Begun: at(1), Ended: at(2)}, {Token: "b", Begun: at(3), Ended: at(4)}},
+			[]Op{{Token: "a", Started: at(1), Ended: at(2)}, {Token: "b", Started: at(3), Ended: at(4)}},
 			[]Entry{{"b", 0}, {"a", 0}},
 			"took effect after",
 		},
@@ -82,10 +82,10 @@ func TestCheckLog(t *testing.T) {
 
 // A read sees everything acknowledged or read before it began, and no write sent after it ended.
 func TestCheckCounterReads(t *testing.T) {
-	first := Op{Object: "c", Begun: at(1), Ended: at(2), Number: 1}
-	second := Op{Object: "c", Begun: at(5), Ended: at(6), Number: 2}
-	read := func(begun, ended int, saw int64) Op {
-		return Op{Object: "c", Read: true, Begun: at(begun), Ended: at(ended), Number: saw}
+	first := Op{Object: "c", Started: at(1), Ended: at(2), Number: 1}
+	second := Op{Object: "c", Started: at(5), Ended: at(6), Number: 2}
+	read := func(started, ended int, saw int64) Op {
+		return Op{Object: "c", Read: true, Started: at(started), Ended: at(ended), Number: saw}
 	}
 	tests := []struct {
 		name string
@@ -94,11 +94,11 @@ func TestCheckCounterReads(t *testing.T) {
 	}{
 		{"in turn", []Op{read(0, 1, 0), first, read(3, 4, 1), second, read(7, 8, 2)}, ""},
 		{"at the same time", []Op{first, second, read(5, 7, 1), read(5, 7, 2)}, ""},
-		{"after an unknown write", []Op{first, {Object: "c", Begun: at(3)}, read(4, 5, 1)}, ""},
-		{"read with unknown outcome", []Op{first, second, {Object: "c", Read: true, Begun: at(7)}}, ""},
+		{"after an unknown write", []Op{first, {Object: "c", Started: at(3)}, read(4, 5, 1)}, ""},
+		{"read with unknown outcome", []Op{first, second, {Object: "c", Read: true, Started: at(7)}}, ""},
 		{"stale", []Op{first, second, read(7, 8, 1)}, "a read saw 1 when 2"},
 		{"back behind another read", []Op{first, second, read(5, 6, 2), read(7, 8, 1)}, "a read saw 1 when 2"},
-		{"back behind a read of an unknown write", []Op{first, {Object: "c", Begun: at(3)}, read(4, 5, 2), read(6, 7, 1)}, "a read saw 1 when 2"},
+		{"back behind a read of an unknown write", []Op{first, {Object: "c", Started: at(3)}, read(4, 5, 2), read(6, 7, 1)}, "a read saw 1 when 2"},
 		{"too early", []Op{first, read(3, 4, 2), second}, "before it was asked for"},
 	}
 	for _, test := range tests {
@@ -113,10 +113,10 @@ func TestCheckCounterReads(t *testing.T) {
 }
 
 func TestCheckLogReads(t *testing.T) {
-	a := Op{Object: "l", Token: "a", Begun: at(1), Ended: at(2), Number: 1}
-	b := Op{Object: "l", Token: "b", Begun: at(3)} // unknown outcome
-	read := func(begun, ended int, saw int64) Op {
-		return Op{Object: "l", Read: true, Begun: at(begun), Ended: at(ended), Number: saw}
+	a := Op{Object: "l", Token: "a", Started: at(1), Ended: at(2), Number: 1}
+	b := Op{Object: "l", Token: "b", Started: at(3)} // unknown outcome
+	read := func(started, ended int, saw int64) Op {
+		return Op{Object: "l", Read: true, Started: at(started), Ended: at(ended), Number: saw}
 	}
 	both := []Entry{{"a", 1}, {"b", 2}}
 	tests := []struct {
@@ -137,13 +137,13 @@ func TestCheckLogReads(t *testing.T) {
 
 // A violation names its operation, so that reports can place it in time.
 func TestViolations(t *testing.T) {
-	first := Op{Object: "c", Begun: at(1), Ended: at(2), Number: 1}
-	second := Op{Object: "c", Begun: at(3), Ended: at(4), Number: 1}
+	first := Op{Object: "c", Started: at(1), Ended: at(2), Number: 1}
+	second := Op{Object: "c", Started: at(3), Ended: at(4), Number: 1}
 	got := CheckCounter([]Op{first, second}, 2)
-	if len(got) != 1 || got[0].Kind != Duplicate || !got[0].Op.Begun.Equal(at(3)) {
+	if len(got) != 1 || got[0].Kind != Duplicate || !got[0].Op.Started.Equal(at(3)) {
 		t.Errorf("CheckCounter() of a number given twice = %+v, want one violation by the second call", got)
 	}
-	got = CheckLog([]Op{{Object: "l", Token: "a", Begun: at(1), Ended: at(2), Number: 1}}, nil)
+	got = CheckLog([]Op{{Object: "l", Token: "a", Started: at(1), Ended: at(2), Number: 1}}, nil)
 	if len(got) != 1 || got[0].Kind != Lost || got[0].Op.Token != "a" {
 		t.Errorf("CheckLog() of a lost write = %+v, want one violation by that write", got)
 	}
@@ -152,10 +152,10 @@ func TestViolations(t *testing.T) {
 // Copy includes rejected operations, and ByObject omits them.
 func TestHistory(t *testing.T) {
 	var h History
-	done, refused := h.Begin("c", ""), h.Begin("c", "")
+	done, rejected := h.Begin("c", ""), h.Begin("c", "")
 	unknown, read := h.Begin("l", "a"), h.BeginRead("l")
 	h.End(done, 7)
-	h.Reject(refused)
+	h.Reject(rejected)
 	h.End(read, 3)
 	ops := h.Copy()
 	if len(ops) != 4 || ops[unknown].Acknowledged() || !ops[done].Acknowledged() || ops[done].Number != 7 || !ops[read].Read {

@@ -10,7 +10,7 @@ import (
 type Op struct {
 	Object   string
 	Token    string // identifies a write; empty for increments and reads
-	Begun    time.Time
+	Started  time.Time
 	Ended    time.Time // zero if the outcome is unknown
 	Number   int64     // assigned to the write, or the newest seen by the read; 0 if unknown
 	Read     bool
@@ -40,7 +40,7 @@ func (h *History) BeginRead(object string) int {
 func (h *History) begin(o Op) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	o.Begun = time.Now()
+	o.Started = time.Now()
 	h.ops = append(h.ops, o)
 	return len(h.ops) - 1
 }

@@ -138,7 +138,7 @@ func commitOutcome(err error) string {
 func rejectReasons() []string {
 	return []string{
 		"quarantined", "class_outdated", "object_damaged", "mailbox_full", "stuck", "class_missing", "not_owner", "overloaded",
-		"storage_full", "closing", "refused", "other",
+		"storage_full", "closing", "rejected", "other",
 	}
 }
 
@@ -162,7 +162,7 @@ func rejectReason(err error) string {
 		{actor.ErrOverloaded, "overloaded"},
 		{actor.ErrStorageFull, "storage_full"},
 		{actor.ErrClosing, "closing"},
-		{actor.ErrRejected, "refused"},
+		{actor.ErrRejected, "rejected"},
 	} {
 		if errors.Is(err, r.is) {
 			return r.name
@@ -175,7 +175,7 @@ func rejectReason(err error) string {
 func endCauses() []string {
 	return []string{
 		"fault", "handler_timeout", "aborted", "response_too_large", "outcome_unknown",
-		"quarantined", "class_outdated", "object_damaged", "not_owner", "overloaded", "storage_full", "closing", "refused", "other",
+		"quarantined", "class_outdated", "object_damaged", "not_owner", "overloaded", "storage_full", "closing", "rejected", "other",
 	}
 }
 

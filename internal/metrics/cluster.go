@@ -23,7 +23,7 @@ func (m *Registry) ClusterEvents() cluster.Events {
 func (m *Registry) addOwnership(e *cluster.Events) {
 	won := m.counter("elections_won_total", "Shard leader elections won by this node.")
 	lost := m.counter("leaderships_lost_total", "Shard leaderships that this node lost or transferred.")
-	begun := m.counter("ownerships_acquired_total", "Shard ownerships acquired by this node.")
+	acquired := m.counter("ownerships_acquired_total", "Shard ownerships acquired by this node.")
 	ended := m.counters("ownerships_ended_total", "Shard ownerships that ended on this node, by cause.", "cause",
 		labelValues(group.EndCauses()))
 	steps := m.counters2("rebalance_steps_total",
@@ -39,7 +39,7 @@ func (m *Registry) addOwnership(e *cluster.Events) {
 	}
 	e.OwnershipChanged = func(_ placement.ShardID, ownership uint64) {
 		if ownership != 0 {
-			begun.Inc()
+			acquired.Inc()
 		}
 	}
 	e.OwnershipEnded = func(_ placement.ShardID, cause group.EndCause) { ended.of(cause.String()).Inc() }

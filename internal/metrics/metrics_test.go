@@ -48,22 +48,22 @@ func TestEventsDoNotAllocate(t *testing.T) {
 	f, g := m.ForwardEvents(), m.GatewayEvents()
 	const some = 3 * time.Millisecond
 	for name, report := range map[string]func(){
-		"EventDone":   func() { a.EventDone(events.Request, some, some) },
-		"BatchDone":   func() { a.BatchDone(100, some, nil) },
-		"Frames":      func() { a.Frames(record.FrameMessage) },
-		"Broadcast":   func() { a.Broadcast("ChatRoom") },
-		"Keyed":       func() { a.Idempotency(events.IdempotencyRun) },
-		"Activated":   func() { a.Activated("Counter") },
-		"Evicted":     func() { a.Evicted("Counter", true) },
-		"Refused":     func() { a.Rejected(actor.ErrMailboxFull) },
-		"Requests":    func() { w.Requests(1) },
-		"RequestDone": func() { w.RequestDone("Counter", http.StatusOK, "", some) },
-		"refusal":     func() { w.RequestDone("", http.StatusNotFound, "not_found", some) },
-		"Forwarded":   func() { f.Forwarded(forward.Responded, some) },
-		"MessageIn":   func() { g.MessageIn(10) },
-		"FramesOut":   func() { g.FramesOut(2, 100) },
-		"Answered":    func() { c.EntryResolved(1, 2, 100, some, nil) },
-		"LogStored":   func() { c.LogStored(2, 100, some) },
+		"EventDone":     func() { a.EventDone(events.Request, some, some) },
+		"BatchDone":     func() { a.BatchDone(100, some, nil) },
+		"Frames":        func() { a.Frames(record.FrameMessage) },
+		"Broadcast":     func() { a.Broadcast("ChatRoom") },
+		"Keyed":         func() { a.Idempotency(events.IdempotencyRun) },
+		"Activated":     func() { a.Activated("Counter") },
+		"Evicted":       func() { a.Evicted("Counter", true) },
+		"Rejected":      func() { a.Rejected(actor.ErrMailboxFull) },
+		"Requests":      func() { w.Requests(1) },
+		"RequestDone":   func() { w.RequestDone("Counter", http.StatusOK, "", some) },
+		"rejection":     func() { w.RequestDone("", http.StatusNotFound, "not_found", some) },
+		"Forwarded":     func() { f.Forwarded(forward.Responded, some) },
+		"MessageIn":     func() { g.MessageIn(10) },
+		"FramesOut":     func() { g.FramesOut(2, 100) },
+		"EntryResolved": func() { c.EntryResolved(1, 2, 100, some, nil) },
+		"LogStored":     func() { c.LogStored(2, 100, some) },
 	} {
 		if n := testing.AllocsPerRun(1000, report); n != 0 {
 			t.Errorf("%s allocates %v times", name, n)
@@ -83,7 +83,7 @@ func TestLabelsOfEvents(t *testing.T) {
 		actor.ErrMailboxFull, actor.ErrStuck, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRejected,
 		&host.QuarantineError{}, &host.VersionError{}, actor.ErrDamaged, actor.ErrClassMissing, actor.ErrOutcomeUnknown, errors.New("anything"),
 	} {
-		in("refusal", rejectReasons(), rejectReason(err))
+		in("rejection", rejectReasons(), rejectReason(err))
 		in("commit", commitOutcomes(), commitOutcome(err))
 		in("proposal", commitOutcomes(), proposalOutcome(err))
 	}

@@ -84,17 +84,17 @@ func (n *leaselessNode) Prove(_ placement.ShardID, _ uint64, done func(error)) {
 
 func TestCommitterWithoutALeaseWaitsForAProof(t *testing.T) {
 	node := &leaselessNode{}
-	var answers []error
+	var responses []error
 	for range 2 {
-		committer{node: node, shards: 4}.Prove(actor.ID{}, 7, func(err error) { answers = append(answers, err) })
+		committer{node: node, shards: 4}.Prove(actor.ID{}, 7, func(err error) { responses = append(responses, err) })
 	}
-	if len(answers) != 0 || len(node.asked) != 2 {
-		t.Fatalf("answers %v after %d proofs, want none after 2", answers, len(node.asked))
+	if len(responses) != 0 || len(node.asked) != 2 {
+		t.Fatalf("responses %v after %d proofs, want none after 2", responses, len(node.asked))
 	}
 	node.asked[0](nil)
 	node.asked[1](group.ErrRejected)
-	if len(answers) != 2 || answers[0] != nil || !errors.Is(answers[1], actor.ErrRejected) {
-		t.Errorf("answers %v, want nil and ErrRefused", answers)
+	if len(responses) != 2 || responses[0] != nil || !errors.Is(responses[1], actor.ErrRejected) {
+		t.Errorf("responses %v, want nil and ErrRejected", responses)
 	}
 }
 

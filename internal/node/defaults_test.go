@@ -23,8 +23,8 @@ func TestDefaultLimitsFitChartMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	found := regexp.MustCompile(`limits:\s+memory: "?(\d+)Gi`).FindSubmatch(manifest)
-	said := regexp.MustCompile(`HOLDFAST_MAX_MEMORY_BYTES\s+value: "(\d+)"`).FindSubmatch(manifest)
-	if found == nil || said == nil {
+	documented := regexp.MustCompile(`HOLDFAST_MAX_MEMORY_BYTES\s+value: "(\d+)"`).FindSubmatch(manifest)
+	if found == nil || documented == nil {
 		t.Fatal("the manifest has no memory limit, or no HOLDFAST_MAX_MEMORY_BYTES")
 	}
 	gib, _ := strconv.ParseInt(string(found[1]), 10, 64)
@@ -34,7 +34,7 @@ func TestDefaultLimitsFitChartMemory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if chart := string(said[1]); limit == gib<<30 && strconv.FormatInt(budget, 10) != chart {
+		if chart := string(documented[1]); limit == gib<<30 && strconv.FormatInt(budget, 10) != chart {
 			t.Errorf("Limits.MemoryBytes is %d by default, and %s in the chart", budget, chart)
 		}
 		const collected = 95        // percentage of the container limit that serve sets as GOMEMLIMIT

@@ -3,4 +3,4 @@
 package node
 
 // openFileLimit returns 0, meaning unlimited.
-func openFiles() int { return 0 }
+func openFileLimit() int { return 0 }

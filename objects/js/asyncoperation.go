@@ -25,7 +25,7 @@ type asyncOperation struct {
 // operationSet holds the unfinished operations of an activation. Each is finished exactly once: in
 // a turn of the object or, to free its values, after the activation has ended.
 type operationSet struct {
-	life   context.Context // done when the activation has ended
+	ctx    context.Context // done when the activation has ended
 	cancel context.CancelFunc
 
 	mu    sync.Mutex // guards the following fields
@@ -34,8 +34,8 @@ type operationSet struct {
 }
 
 func newOperationSet() operationSet {
-	life, cancel := context.WithCancel(context.Background())
-	return operationSet{life: life, cancel: cancel}
+	ctx, cancel := context.WithCancel(context.Background())
+	return operationSet{ctx: ctx, cancel: cancel}
 }
 
 func (ws *operationSet) add(w *asyncOperation) {
@@ -104,7 +104,7 @@ func (o *object) begin(ctx context.Context, what string) (web.AsyncOp, error) {
 }
 
 // Context implements web.AsyncOp.
-func (w *asyncOperation) Context() context.Context { return w.object.operations.life }
+func (w *asyncOperation) Context() context.Context { return w.object.operations.ctx }
 
 // AfterCommit implements web.AsyncOp. It is called in the turn in which the work began.
 func (w *asyncOperation) AfterCommit(f func(err error)) {

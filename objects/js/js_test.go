@@ -240,7 +240,7 @@ func TestBlockConcurrencyWhile(t *testing.T) {
 		calls.Wait()
 		expectResponse(t, o, "/", "ready ()()()")
 		if _, _, err := o.Call("GET", "/fails", ""); err == nil {
-			t.Error("a call whose section failed was answered")
+			t.Error("a call whose section failed got a response")
 		}
 		expectResponse(t, o, "/", "ready ")
 	})
@@ -253,7 +253,7 @@ func TestAbort(t *testing.T) {
 		return Response.json([this.calls, (await this.storage.get("k")) ?? null]);`))
 	expectResponse(t, o, "/", `[1,null]`)
 	if _, _, err := o.Call("GET", "/abort", ""); err == nil {
-		t.Error("a call that aborted was answered")
+		t.Error("a call that aborted got a response")
 	}
 	expectResponse(t, o, "/", `[1,null]`)
 }
@@ -370,10 +370,10 @@ func TestCopiedRequestKeepsBody(t *testing.T) {
 
 // Console output goes to the script log, not the node log.
 func TestConsoleUsesScriptLog(t *testing.T) {
-	var said strings.Builder
-	log := slog.New(slog.NewTextHandler(&said, nil))
+	var output strings.Builder
+	log := slog.New(slog.NewTextHandler(&output, nil))
 	expectResponse(t, startObject(t, Config{Log: log}, classWithFetch(`console.log("hello", path); return new Response("")`)), "/x", "")
-	if !strings.Contains(said.String(), `msg="hello /x" class=Thing object=`) {
-		t.Errorf("the log has %q", said.String())
+	if !strings.Contains(output.String(), `msg="hello /x" class=Thing object=`) {
+		t.Errorf("the log has %q", output.String())
 	}
 }

@@ -26,21 +26,21 @@ func TestCPULimit(t *testing.T) {
 		t.Errorf("the object ends with %v, want ErrCPU", err)
 	}
 	if got := workerResponse(t, script, "/"); !strings.Contains(got, "CPU time limit") {
-		t.Errorf("the Worker answers %q", got)
+		t.Errorf("the Worker responds with %q", got)
 	}
 }
 
 func TestConsoleLimit(t *testing.T) {
-	var said actortest.LogBuffer
-	o := startObject(t, Config{Log: slog.New(slog.NewTextHandler(&said, nil))}, classWithFetch(`for (let i = 0; i < 300; i++) console.log("line"); return new Response("")`))
+	var output actortest.LogBuffer
+	o := startObject(t, Config{Log: slog.New(slog.NewTextHandler(&output, nil))}, classWithFetch(`for (let i = 0; i < 300; i++) console.log("line"); return new Response("")`))
 	expectResponse(t, o, "/", "")
 	expectResponse(t, o, "/", "")
-	if lines, notes := strings.Count(said.String(), "msg=line"), strings.Count(said.String(), "console output limit"); lines != 2*maxLines || notes != 2 {
+	if lines, notes := strings.Count(output.String(), "msg=line"), strings.Count(output.String(), "console output limit"); lines != 2*maxLines || notes != 2 {
 		t.Errorf("two events have logged %d lines and %d notes, want %d and 2", lines, notes, 2*maxLines)
 	}
 }
 
-// slowServer answers each request after a second.
+// slowServer responds to each request after a second.
 type slowServer struct{}
 
 func (slowServer) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -100,7 +100,7 @@ func TestAnExhaustedVMIsReplaced(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		if got := n.MustCall(n.Target("Thing", "good"), "GET", "/0", ""); got != "[1,2]" {
-			t.Errorf("the other object answers %s, want a new VM and its data: [1,2]", got)
+			t.Errorf("the other object responds with %s, want a new VM and its data: [1,2]", got)
 		}
 	})
 }
@@ -132,7 +132,7 @@ func TestBusyVM(t *testing.T) {
 		err := socket.Send("kept")
 		time.Sleep(20 * time.Second)
 		if !slices.Equal(socket.Received(), []string{"kept"}) {
-			t.Errorf("a message is answered by %q, %v", socket.Received(), err)
+			t.Errorf("a message got response %q, %v", socket.Received(), err)
 		}
 		occupy(time.Hour)
 		time.Sleep(time.Minute)
@@ -141,7 +141,7 @@ func TestBusyVM(t *testing.T) {
 	})
 }
 
-func TestBadScriptsAreRefused(t *testing.T) {
+func TestBadScriptsAreRejected(t *testing.T) {
 	for source, want := range map[string]string{
 		"export class Thing {":                                   "does not compile: SyntaxError",
 		"\n\nthrow new RangeError('at load');":                   "RangeError: at load",

@@ -138,22 +138,22 @@ export default function (host) {
 	}
 
 	class DurableObjectTransaction extends Operations {
-		#life;
+		#txnState;
 
-		constructor(object, life) {
+		constructor(object, txnState) {
 			super((method) => {
-				if (life.rolledBack) throw new Error(`Cannot ${method} on rolled back transaction`);
-				if (life.over) {
+				if (txnState.rolledBack) throw new Error(`Cannot ${method} on rolled back transaction`);
+				if (txnState.over) {
 					throw new Error(`Cannot call ${method} on transaction that has already committed: ` +
 						"did you move `txn` outside of the closure?");
 				}
 				return object;
 			});
-			this.#life = life;
+			this.#txnState = txnState;
 		}
 
 		rollback() {
-			if (!this.#life.over) this.#life.rollback();
+			if (!this.#txnState.over) this.#txnState.rollback();
 		}
 
 		deleteAll() {
@@ -182,21 +182,21 @@ export default function (host) {
 		);
 	}
 
-	function transact(object, callback, refuse) {
-		const transaction = host.begin(object, refuse);
-		const life = {
+	function transact(object, callback, onError) {
+		const transaction = host.begin(object, onError);
+		const txnState = {
 			over: false,
 			rolledBack: false,
 			rollback() {
-				life.over = life.rolledBack = true;
+				txnState.over = txnState.rolledBack = true;
 				host.end(object, transaction, false);
 			},
 		};
-		const txn = new DurableObjectTransaction(object, life);
+		const txn = new DurableObjectTransaction(object, txnState);
 		return section(() => callback(txn), (ok) => {
-			if (life.over) return;
-			life.over = true;
-			life.rolledBack = !ok;
+			if (txnState.over) return;
+			txnState.over = true;
+			txnState.rolledBack = !ok;
 			host.end(object, transaction, ok);
 		});
 	}

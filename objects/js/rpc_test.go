@@ -32,12 +32,12 @@ func TestRPCValues(t *testing.T) {
 			map: new Map([[1n, headers]]), get again() { return headers },
 			request: new Request("https://a/b", { method: "PUT", body: "in" }), response: new Response("out", { status: 201, statusText: "Made" }),
 		});
-		const stream = (text) => new Response(text).body, refused = (value) => stub.echo(value).catch((e) => e.name);
+		const stream = (text) => new Response(text).body, rejected = (value) => stub.echo(value).catch((e) => e.name);
 		return [
 			back.again.get("a"), back.again === back.map.get(1n), back.request.url, await back.request.text(),
 			back.response.statusText, await back.response.text(), await new Response(await stub.echo(stream("flows"))).text(),
 			await stub.read(stream("x".repeat(2 << 20))), (await stub.echo("x".repeat(2 << 20))).length,
-			await refused(stub), await refused(new URL("http://a")), await refused(new ArrayBuffer(33 << 20)), await refused([stream("a"), stream("b")]),
+			await rejected(stub), await rejected(new URL("http://a")), await rejected(new ArrayBuffer(33 << 20)), await rejected([stream("a"), stream("b")]),
 			await this.storage.put("k", { headers }).catch((e) => e.name),
 		]`,
 		`["é",true,"https://a/b","in","Made","out","flows",2097152,2097152,"DataCloneError","DataCloneError","RangeError","Error","DataCloneError"]`)

@@ -134,8 +134,8 @@ func copyStream(caller context.Context, w http.ResponseWriter, stream io.ReadClo
 	for taken := true; taken && err == nil; {
 		_ = control.Flush() // flushing is optional
 		if taken = wait(func() { n, err = stream.Read(chunk) }) == nil; taken {
-			_, refused := w.Write(chunk[:n])
-			taken = refused == nil
+			_, writeErr := w.Write(chunk[:n])
+			taken = writeErr == nil
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) && caller.Err() == nil {

@@ -99,12 +99,12 @@ func TestAResetConsumesOnlyTheMessageThatCausedIt(t *testing.T) {
 			o := startObject(t, Config{}, echoRoom+`export class Thing extends Room {
 				async webSocketMessage(ws, delay) { await scheduler.wait(Number(delay)); `+reset+` }
 			}`)
-			innocent, guilty := o.Dial("/"), o.Dial("/")
-			if err := errors.Join(innocent.Send("100"), guilty.Send("1")); err != nil {
+			innocent, offender := o.Dial("/"), o.Dial("/")
+			if err := errors.Join(innocent.Send("100"), offender.Send("1")); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
-			for socket, want := range map[*actortest.Socket]bool{innocent: true, guilty: false} {
+			for socket, want := range map[*actortest.Socket]bool{innocent: true, offender: false} {
 				if _, lost := socket.Closed(); lost != want { // this gateway sends nothing again
 					t.Errorf("%s: a message is lost: %v, want %v; acknowledged: %v", reset, lost, want, socket.Acked())
 				}

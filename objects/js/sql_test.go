@@ -148,7 +148,7 @@ func TestSQLOutlivesTheObject(t *testing.T) {
 	o.Crash()
 	expectResponse(t, o, "/b", `[2,"/a","/b"]`)
 	if _, _, err := o.Call("POST", "/abort", ""); err == nil {
-		t.Error("a call that aborted was answered")
+		t.Error("a call that aborted got a response")
 	}
 	expectResponse(t, o, "/c", `[3,"/a","/b","/c"]`)
 }
@@ -157,7 +157,7 @@ func TestSQLOutlivesTheObject(t *testing.T) {
 func TestSQLCountsAsCPUTime(t *testing.T) {
 	b := bundleOf(classWithFetch(`try { this.storage.sql.exec("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT count(*) FROM n") } catch {}
 		return new Response()`), "Thing")
-	b.CPUMillis = 200 // Config.CPU would bound the load, too
+	b.CPUMillis = 200 // Config.CPU would limit the load, too
 	o := actortest.NewObject(t, loadBundle(t, Config{}, b).Classes()["Thing"], nil)
 	if _, _, err := o.Call("POST", "/", ""); !errors.Is(err, ErrCPU) {
 		t.Errorf("an endless statement = %v, want ErrCPU", err)

@@ -302,8 +302,8 @@ type callResult struct {
 }
 
 // readCallResult reads as much of the response to r as JavaScript needs to continue. A remaining
-// stream is closed when life ends.
-func readCallResult(life context.Context, r *http.Request, response *http.Response, err error) callResult {
+// stream is closed when lifetime ends.
+func readCallResult(lifetime context.Context, r *http.Request, response *http.Response, err error) callResult {
 	a := callResult{response: response, err: err}
 	if err != nil {
 		return a
@@ -311,7 +311,7 @@ func readCallResult(life context.Context, r *http.Request, response *http.Respon
 	switch kind := response.Header.Get(headerResult); {
 	case kind == resultValue:
 		if a.payload, a.err = readPayload(response.Body); a.err == nil && a.payload.streams() {
-			a.payload.stream = closeWithContext(life, response.Body)
+			a.payload.stream = closeWithContext(lifetime, response.Body)
 			return a
 		}
 	case slices.Contains([]int{http.StatusSwitchingProtocols, http.StatusNoContent, http.StatusResetContent, http.StatusNotModified},
@@ -323,7 +323,7 @@ func readCallResult(life context.Context, r *http.Request, response *http.Respon
 	case kind == resultException || r.Host == methodHost:
 		a.body.Bytes, a.err = io.ReadAll(io.LimitReader(response.Body, maxRPC))
 	default:
-		a.body.Stream = closeWithContext(life, response.Body)
+		a.body.Stream = closeWithContext(lifetime, response.Body)
 		return a
 	}
 	_ = response.Body.Close()

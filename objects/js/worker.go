@@ -53,10 +53,10 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 		s.background.Done()
 		return err
 	}
-	client, answered := context.WithCancelCause(r.Context())
+	client, cancelClient := context.WithCancelCause(r.Context())
 	defer func() {
 		left := client.Err() != nil
-		answered(web.ErrResponded)
+		cancelClient(web.ErrResponded)
 		c.linger(left)
 	}()
 	response, err := c.respond(incoming(client, r, setClientHeaders(r), body))

@@ -51,7 +51,7 @@ func TestWaitUntilOfAWorker(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := script.serveWorker(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil), nil, nil); err == nil {
-			t.Error("a client that left was answered")
+			t.Error("a client that left got a response")
 		}
 		time.Sleep(time.Minute)
 		if got := workerResponse(t, script, "/seen"); got != "left,20" {
@@ -79,7 +79,7 @@ func TestWorker(t *testing.T) {
 		w := httptest.NewRecorder()
 		script.ServeWorker(w, httptest.NewRequestWithContext(context.Background(), "POST", "/x", strings.NewReader("ada")), nil)
 		if w.Code != http.StatusAccepted || w.Body.String() != "hello ada" {
-			t.Errorf("the Worker answers %d %s", w.Code, w.Body)
+			t.Errorf("the Worker responds with %d %s", w.Code, w.Body)
 		}
 		runtime.Close()
 	}
@@ -98,7 +98,7 @@ func TestWorkerClientDisconnect(t *testing.T) {
 	time.AfterFunc(10*time.Millisecond, leave)
 	defer func() {
 		if p := recover(); p != http.ErrAbortHandler || log.Len() > 0 { //nolint:errorlint // as net/http compares it
-			t.Errorf("the call ends with %v, and the log says %s", p, &log)
+			t.Errorf("the call ends with %v, and the log contains %s", p, &log)
 		}
 	}()
 	script.ServeWorker(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil), nil)

@@ -136,7 +136,7 @@ func (s Stream) serve(w http.ResponseWriter, r *http.Request, log *slog.Logger) 
 	_ = t.conn.SetWriteDeadline(time.Time{}) // a failure shows up in the next write
 	defer t.allowWrite()                     // for the final flush
 	switch err := s(t, r); {
-	case err != nil && t.begun:
+	case err != nil && t.started:
 		log.Warn("admin response aborted", "path", r.URL.Path, "remote", r.RemoteAddr, "error", err)
 		panic(http.ErrAbortHandler)
 	case err != nil:
@@ -149,9 +149,9 @@ type streamIO struct {
 	http.ResponseWriter
 	io.ReadCloser
 
-	conn  *http.ResponseController
-	begun bool // the response has begun
-	eof   bool // a read deadline would now cancel the request
+	conn    *http.ResponseController
+	started bool // the response has begun
+	eof     bool // a read deadline would now cancel the request
 }
 
 // Read implements io.Reader.
@@ -167,13 +167,13 @@ func (t *streamIO) Read(p []byte) (int, error) {
 
 // WriteHeader implements http.ResponseWriter.
 func (t *streamIO) WriteHeader(status int) {
-	t.begun = true
+	t.started = true
 	t.ResponseWriter.WriteHeader(status)
 }
 
 // Write implements http.ResponseWriter.
 func (t *streamIO) Write(p []byte) (int, error) {
-	t.begun = true
+	t.started = true
 	t.allowWrite()
 	return t.ResponseWriter.Write(p)
 }

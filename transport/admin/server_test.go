@@ -46,7 +46,7 @@ func newTestServer(t *testing.T, where network, token string) *testServer {
 		Operations: map[string]Operation{
 			"GET /show":          func(*http.Request) (any, error) { return map[string]int{"answer": 42}, nil },
 			"POST /do/{name}/it": func(r *http.Request) (any, error) { return r.PathValue("name"), nil },
-			"POST /refuse": func(*http.Request) (any, error) {
+			"POST /reject": func(*http.Request) (any, error) {
 				return nil, &Error{Status: http.StatusServiceUnavailable, Code: "later", Message: "Try again.", Err: errors.New("detail for the log")}
 			},
 			"POST /fail": func(*http.Request) (any, error) { return nil, errors.New("detail for the log") },
@@ -107,10 +107,10 @@ func TestAdmin(t *testing.T) {
 		{"GET", "/metrics", 200, "holdfast_test_total 3"},
 		{"GET", "/show", 200, `"answer": 42`},
 		{"POST", "/do/a%20b/it", 200, `"a b"`},
-		{"POST", "/refuse", 503, `"code": "later"`},
+		{"POST", "/reject", 503, `"code": "later"`},
 		{"POST", "/fail", 500, `"code": "internal"`},
 		{"POST", "/livez", 405, `supports GET, HEAD only`},
-		{"GET", "/refuse", 405, `supports POST only`},
+		{"GET", "/reject", 405, `supports POST only`},
 		{"GET", "/", 404, `"code": "not_found"`},
 		{"GET", "/debug/pprof/", 200, "goroutine"},
 		{"GET", "/debug/pprof/heap?debug=1", 200, "heap profile"},

@@ -56,7 +56,7 @@ func readCall(t *testing.T, r *bufio.Reader) bool {
 	return err == nil
 }
 
-const plainAnswer = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
+const plainResponse = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
 
 // idempotentCalls returns requests that net/http's client would retry by itself.
 func idempotentCalls() map[string]*http.Request {
@@ -84,7 +84,7 @@ func TestForwardNeverSendsTwice(t *testing.T) {
 							runs++
 							return // the call has run, and the connection drops
 						}
-						io.WriteString(conn, plainAnswer)
+						io.WriteString(conn, plainResponse)
 					}
 				})
 				warm := httptest.NewRequest("GET", "/", http.NoBody)
@@ -113,7 +113,7 @@ func TestForwardOverConnectionsThatWereClosed(t *testing.T) {
 				router, target := rawOwner(t, func(_ int, conn net.Conn, r *bufio.Reader) {
 					if readCall(t, r) {
 						runs++
-						io.WriteString(conn, plainAnswer)
+						io.WriteString(conn, plainResponse)
 					}
 				})
 				began := time.Now()
@@ -135,12 +135,12 @@ func TestForwardOverConnectionsThatWereClosed(t *testing.T) {
 // deadConn is a connection on which nothing can be sent after the first call.
 type deadConn struct {
 	net.Conn
-	answered chan struct{} // closed after the first answer
+	responded chan struct{} // closed after the first response
 }
 
 func (c *deadConn) Write(p []byte) (int, error) {
 	select {
-	case <-c.answered:
+	case <-c.responded:
 		return 0, net.ErrClosed
 	default:
 		return c.Conn.Write(p)
@@ -158,7 +158,7 @@ func TestForwardOverADeadConnection(t *testing.T) {
 			go func() {
 				defer theirs.Close()
 				for r := bufio.NewReader(theirs); readCall(t, r); {
-					io.WriteString(theirs, plainAnswer)
+					io.WriteString(theirs, plainResponse)
 				}
 			}()
 			return &deadConn{mine, responded}, nil

@@ -84,7 +84,7 @@ func FuzzRequestSmuggling(f *testing.F) {
 }
 
 func TestInvalidRequestIsRejected(t *testing.T) {
-	for name, spoil := range map[string]func(r *http.Request){
+	for name, corrupt := range map[string]func(r *http.Request){
 		"a value with a line break":    func(r *http.Request) { r.Header["X"] = []string{"p\r\nHoldfast-Name: forged"} },
 		"a field name with a colon":    func(r *http.Request) { r.Header["X:"] = []string{"p"} },
 		"a method with a space":        func(r *http.Request) { r.Method = "GET /" },
@@ -92,15 +92,15 @@ func TestInvalidRequestIsRejected(t *testing.T) {
 		"an address with a line break": func(r *http.Request) { r.RemoteAddr = "a\nb" },
 	} {
 		r := httptest.NewRequest("GET", "/", nil)
-		spoil(r)
+		corrupt(r)
 		if _, sent := encodeAndParse(t, r); sent {
-			t.Errorf("%s is sent, want ErrRefused", name)
+			t.Errorf("%s is sent, want ErrRejected", name)
 		}
 	}
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("X-Ä", "ü\tü") // non-ASCII bytes are valid in values but not in names
 	if _, sent := encodeAndParse(t, r); sent {
-		t.Error("a field name beyond ASCII is sent, want ErrRefused")
+		t.Error("a field name beyond ASCII is sent, want ErrRejected")
 	}
 	delete(r.Header, "X-Ä")
 	r.Header.Set("X", "ü\tü")

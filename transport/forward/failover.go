@@ -74,12 +74,12 @@ func (m *failoverMonitor) check() {
 	m.mu.Lock()
 	waiting := slices.Collect(maps.Keys(m.requests))
 	m.mu.Unlock()
-	silent := make(map[string]bool)
+	down := make(map[string]bool)
 	for _, call := range waiting {
-		if _, asked := silent[call.node]; !asked {
-			silent[call.node] = m.peers.unresponsive(call.node, false)
+		if _, asked := down[call.node]; !asked {
+			down[call.node] = m.peers.unresponsive(call.node, false)
 		}
-		if m.replaced(call, silent[call.node]) {
+		if m.replaced(call, down[call.node]) {
 			call.cancel(errOwnerChanged)
 		}
 	}
@@ -93,10 +93,10 @@ func (m *failoverMonitor) check() {
 // replaced reports whether the request should be canceled. A retry may have found an owner that
 // this node's resolver does not know yet, so a different owner counts only if its epoch is newer
 // than the request or the contacted node is unresponsive.
-func (m *failoverMonitor) replaced(call *inFlightRequest, silent bool) bool {
+func (m *failoverMonitor) replaced(call *inFlightRequest, down bool) bool {
 	owner, ok, _ := m.resolver.Owner(call.object)
 	newer := m.newest(call.object) > call.newest
-	if !ok || !owner.Local && owner.Node == call.node || !newer && !silent {
+	if !ok || !owner.Local && owner.Node == call.node || !newer && !down {
 		call.replaced = 0
 		return false
 	}
@@ -104,7 +104,7 @@ func (m *failoverMonitor) replaced(call *inFlightRequest, silent bool) bool {
 		return newer && m.peers.unresponsive(call.node, true)
 	}
 	call.replaced++
-	return newer && silent || call.replaced >= ownerChecks
+	return newer && down || call.replaced >= ownerChecks
 }
 
 // newest returns the newest known ownership epoch of the object's shard.

@@ -104,11 +104,11 @@ func (s *Server) useHints(h link.Hints) { s.hints = h }
 func newHop(t *testing.T) *hop {
 	t.Helper()
 	ids := record.NewIDSource([]byte("secret"), "C")
-	refuse := func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
+	reject := func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 		return actor.ErrNotOwner
 	}
 	h := &hop{
-		here: &funcLocal{ids, refuse}, there: &funcLocal{ids, refuse},
+		here: &funcLocal{ids, reject}, there: &funcLocal{ids, reject},
 		owners: &fixedResolver{owner: link.Owner{Node: "b"}, ok: true, changed: make(chan struct{})},
 	}
 	server := NewServer(h.there, nil, slog.New(slog.DiscardHandler))
@@ -249,10 +249,10 @@ func TestForwardStreamsBothWays(t *testing.T) {
 func TestRejectedRequestIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
-		refusals := 3
+		rejections := 3
 		h.there.dispatch = func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 			io.ReadAll(r.Body)
-			if refusals--; refusals == 0 {
+			if rejections--; rejections == 0 {
 				h.owners.set(link.Owner{Node: "a", Local: true}, true)
 			}
 			return actor.ErrNotOwner
@@ -265,8 +265,8 @@ func TestRejectedRequestIsRetried(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if body, _ := io.ReadAll(resp.Body); string(body) != "once" || refusals != 0 {
-			t.Errorf("body = %q after %d refusals left, want once, 0", body, refusals)
+		if body, _ := io.ReadAll(resp.Body); string(body) != "once" || rejections != 0 {
+			t.Errorf("body = %q after %d rejections left, want once, 0", body, rejections)
 		}
 	})
 }

@@ -68,11 +68,11 @@ func TestHintsThatPointAtEachOther(t *testing.T) {
 		h.router.useHints(&mapHints{own: "a"})
 		h.server.useHints(&mapHints{own: "b", hint: link.Hint{Node: "a", Ownership: 7}})
 		tries := 0
-		refuse := func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
+		reject := func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 			tries++
 			return actor.ErrNotOwner
 		}
-		h.here.dispatch, h.there.dispatch = refuse, refuse
+		h.here.dispatch, h.there.dispatch = reject, reject
 		began := time.Now()
 		_, err := h.call(httptest.NewRequest("GET", "/", nil))
 		if !errors.Is(err, actor.ErrNotOwner) || time.Since(began) != link.OwnerWait {
@@ -105,7 +105,7 @@ func FuzzPeerHeaders(f *testing.F) {
 				t.Errorf("parsePlace(formatPlace(%+v)) = %+v, %v", p, again, err)
 			}
 		} else if !errors.Is(err, actor.ErrRejected) {
-			t.Errorf("parsePlace(%q) = %v, want ErrRefused", text, err)
+			t.Errorf("parsePlace(%q) = %v, want ErrRejected", text, err)
 		}
 		if h, ok := parseHint(text); ok {
 			if again, ok := parseHint(formatHint(h)); !ok || again != h {

@@ -66,7 +66,7 @@ func (f *freezablePeer) serve(conn net.Conn) {
 		switch {
 		case !f.frozen.Load():
 			time.Sleep(time.Millisecond)
-			io.WriteString(conn, plainAnswer)
+			io.WriteString(conn, plainResponse)
 		case req.Method != http.MethodOptions:
 			f.sent.Add(1)
 		}
@@ -193,7 +193,7 @@ func TestThawedNodeGetsRequests(t *testing.T) {
 		var lost sync.WaitGroup
 		lost.Go(func() {
 			if err := f.call(); !errors.Is(err, actor.ErrOutcomeUnknown) {
-				t.Errorf("call to a node that is frozen = %v, want ErrOutcomeUnknown: nobody doubted it yet", err)
+				t.Errorf("call to a node that is frozen = %v, want ErrOutcomeUnknown: it has not been probed yet", err)
 			}
 		})
 		time.Sleep(2 * probeWait)

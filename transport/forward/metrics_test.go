@@ -60,9 +60,9 @@ func TestForwardEvents(t *testing.T) {
 		there func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
 		want  []string
 	}{
-		"answered": {run(nil), []string{"responded 3s"}},
-		"failed":   {run(actor.ErrOverloaded), []string{"failed 3s"}},
-		"unknown":  {run(actor.ErrOutcomeUnknown), []string{"unknown 3s"}},
+		"responded": {run(nil), []string{"responded 3s"}},
+		"failed":    {run(actor.ErrOverloaded), []string{"failed 3s"}},
+		"unknown":   {run(actor.ErrOutcomeUnknown), []string{"unknown 3s"}},
 		"cut": {func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 			io.WriteString(w, "some")
 			w.(http.Flusher).Flush() //nolint:forcetypeassert // the assertion is the test

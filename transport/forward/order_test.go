@@ -199,13 +199,13 @@ var errOrder = errors.New("calls of a stub passed each other")
 
 // check verifies that successful calls took effect in order. Rejected attempts may have run
 // earlier.
-func (m *movingCluster) check(answers string) error {
+func (m *movingCluster) check(responses string) error {
 	last := make(map[int]int) // the last run of a call, in the list of runs
 	for i, run := range m.runs {
 		last[run.call] = i
 	}
 	before, responded := -1, 0
-	for line := range strings.Lines(answers) {
+	for line := range strings.Lines(responses) {
 		var n int
 		var ok bool
 		if _, err := fmt.Sscanf(line, "%d:%t", &n, &ok); err != nil {
@@ -222,7 +222,7 @@ func (m *movingCluster) check(answers string) error {
 		responded++
 	}
 	if responded < 30 {
-		return fmt.Errorf("only %d of 60 calls were answered", responded)
+		return fmt.Errorf("only %d of 60 calls got a response", responded)
 	}
 	return nil
 }
@@ -241,11 +241,11 @@ func TestStubsKeepTheirOrderWhileTheObjectMoves(t *testing.T) {
 						time.Sleep(5 * m.delay())
 						m.move([]string{"c", "b"}[i%2])
 					}
-					_, answers, err := call.Wait()
+					_, responses, err := call.Wait()
 					if err != nil {
 						t.Fatal(err)
 					}
-					err = m.check(answers)
+					err = m.check(responses)
 					if errors.Is(err, errOrder) {
 						caught++
 					}

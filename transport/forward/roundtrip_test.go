@@ -162,7 +162,7 @@ func TestLargeBodyWaitsForContinue(t *testing.T) {
 		h.here.dispatch = func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) (err error) {
 			synctest.Wait()
 			if text.Len() != 3*replayBytes {
-				t.Errorf("%d bytes of the body were taken for an owner that refused", 3*replayBytes-text.Len())
+				t.Errorf("%d bytes of the body were taken for an owner that rejected", 3*replayBytes-text.Len())
 			}
 			got, err = io.Copy(io.Discard, r.Body)
 			return err
@@ -186,10 +186,10 @@ func (failingWriter) Write([]byte) (int, error) { return 0, net.ErrClosed }
 
 // A connection is not reused if it has unread data or the owner is about to close it.
 func TestDirtyConnectionIsNotReused(t *testing.T) {
-	for name, answer := range map[string]string{
+	for name, response := range map[string]string{
 		"a part is to come":       "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\npart",
 		"the owner will close it": "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n",
-		"more than was asked for": plainAnswer + "HTTP/1.1 ",
+		"more than was asked for": plainResponse + "HTTP/1.1 ",
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -200,10 +200,10 @@ func TestDirtyConnectionIsNotReused(t *testing.T) {
 						return
 					}
 					if n > 0 {
-						io.WriteString(conn, plainAnswer)
+						io.WriteString(conn, plainResponse)
 						return
 					}
-					io.WriteString(conn, answer)
+					io.WriteString(conn, response)
 					if readCall(t, r) {
 						t.Error("the connection carried another call")
 					}
@@ -294,7 +294,7 @@ func rawSecureOwner(t *testing.T, runs *atomic.Int64, closed chan<- struct{}) *C
 	peerLink.Handle(link.ProtocolHTTP, func(conn net.Conn) {
 		if readCall(t, bufio.NewReader(conn)) {
 			runs.Add(1)
-			io.WriteString(conn, plainAnswer)
+			io.WriteString(conn, plainResponse)
 		}
 		conn.Close()
 		closed <- struct{}{}

@@ -130,9 +130,9 @@ func (rt *Router) checkAlive(ctx context.Context, owner link.Owner, rejected boo
 func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID, owner link.Owner) error {
 	var responded func()
 	if !owner.Local {
-		ctx, begun, done := rt.failovers.watch(r.Context(), target.ID, owner.Node)
+		ctx, started, done := rt.failovers.watch(r.Context(), target.ID, owner.Node)
 		defer done()
-		responded = begun
+		responded = started
 		r = r.WithContext(ctx)
 	}
 	if socket != (actor.SocketID{}) && rt.Relay != nil {

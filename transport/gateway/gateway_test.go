@@ -52,7 +52,7 @@ func TestGatewayForgetsSockets(t *testing.T) {
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if g.groups.get(actor.ID{}) != nil || g.find(actor.ID{}, s.id) != nil || g.pinger.open != 0 || g.pinger.active {
-			t.Errorf("the gateway keeps %d sockets, or looks after some, want none", g.pinger.open)
+			t.Errorf("the gateway keeps %d sockets, or still pings some, want none", g.pinger.open)
 		}
 		if len(*observer) != 1 || (*observer)[0] != s.id {
 			t.Errorf("the object hears of the ends of %v, want %v", *observer, s.id)

@@ -19,7 +19,7 @@ func TestPingerStopsWhenIdle(t *testing.T) {
 			time.Sleep(time.Minute)
 			synctest.Wait()
 			if !p.active {
-				t.Error("nobody looks at the socket that is left")
+				t.Error("the remaining socket is not checked")
 			}
 			p.closed()
 			time.Sleep(time.Second)

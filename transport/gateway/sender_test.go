@@ -72,7 +72,7 @@ func TestSenderEndsWithItsCloseFrame(t *testing.T) {
 		synctest.Wait()
 		s.ping()
 		if got := all(); got != "abclose" || !observer.sent || observer.gone {
-			t.Errorf("sent %q, told %+v, want abclose, and that it was sent", got, *observer)
+			t.Errorf("sent %q, reported %+v, want abclose, and that it was sent", got, *observer)
 		}
 	})
 }
@@ -106,7 +106,7 @@ func TestSenderStopsAfterWriteError(t *testing.T) {
 		s.send(frame{bytes: []byte("a")})
 		synctest.Wait()
 		if !observer.gone || s.state != sendStopped || s.writing {
-			t.Errorf("after a failed write: told %+v, state %d, writing %t", *observer, s.state, s.writing)
+			t.Errorf("after a failed write: reported %+v, state %d, writing %t", *observer, s.state, s.writing)
 		}
 		near.Close()
 	})

@@ -48,28 +48,28 @@ func TestSendQueueOrder(t *testing.T) {
 
 func TestLiveness(t *testing.T) {
 	var p liveness
-	look := func(want livenessResult, when string) {
+	expect := func(want livenessResult, when string) {
 		t.Helper()
 		if got := p.check(); got != want {
-			t.Errorf("%s: look = %d, want %d", when, got, want)
+			t.Errorf("%s: liveness = %d, want %d", when, got, want)
 		}
 	}
-	look(alive, "at first")
-	look(silent, "without a response to the ping")
+	expect(alive, "at first")
+	expect(silent, "without a response to the ping")
 	p.touch()
-	look(alive, "after a response")
+	expect(alive, "after a response")
 	p.pause()
 	p.resume()
-	look(alive, "after the object was awaited")
+	expect(alive, "after the object was awaited")
 	p.touch()
 	p.messageProgressed()
-	look(alive, "with a message that has begun")
+	expect(alive, "with a message that has begun")
 	p.touch()
-	look(stalled, "with one that has not grown")
+	expect(stalled, "with one that has not grown")
 	p.messageProgressed()
 	p.touch()
-	look(alive, "with one that has")
+	expect(alive, "with one that has")
 	p.messageDone()
 	p.touch()
-	look(alive, "after its end")
+	expect(alive, "after its end")
 }

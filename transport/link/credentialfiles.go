@@ -125,8 +125,8 @@ func parseAuthorities(text string) (*x509.CertPool, error) {
 		pool.AddCert(authority)
 		found++
 	}
-	if begun := strings.Count(text, "-----BEGIN"); begun != found { // Decode skips malformed blocks
-		return nil, fmt.Errorf("%d of %d PEM blocks are malformed", begun-found, begun)
+	if total := strings.Count(text, "-----BEGIN"); total != found { // Decode skips malformed blocks
+		return nil, fmt.Errorf("%d of %d PEM blocks are malformed", total-found, total)
 	}
 	if found == 0 {
 		return nil, errors.New("no PEM certificate found")

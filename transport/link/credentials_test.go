@@ -113,7 +113,7 @@ func TestClusterKeyRotation(t *testing.T) {
 				n.write(t, step)
 				time.Sleep(reloadWait)
 				if !a.reaches(t, b) || !b.reaches(t, a) {
-					t.Fatalf("two nodes refuse each other in step %.3q…", step)
+					t.Fatalf("two nodes reject each other in step %.3q…", step)
 				}
 			}
 		}
@@ -127,7 +127,7 @@ func TestClusterKeyRotation(t *testing.T) {
 		a.write(t, "too short")
 		time.Sleep(reloadWait)
 		if !a.key.ReloadFailed() || !b.reaches(t, a) {
-			t.Error("a file that holds no key has to be refused, and the old one kept")
+			t.Error("a file that holds no key has to be rejected, and the old one kept")
 		}
 	})
 }

@@ -22,13 +22,13 @@ func TestGossipStreamSizeLimit(t *testing.T) {
 			return stream
 		},
 	}
-	for name, bound := range read {
+	for name, limited := range read {
 		out, in := net.Pipe()
 		go func() {
 			defer out.Close()
 			out.Write(make([]byte, maxGossipStream+1)) // the end is cut off
 		}()
-		stream := bound(in)
+		stream := limited(in)
 		if n, err := io.Copy(io.Discard, stream); n != maxGossipStream || !errors.Is(err, errGossipStream) {
 			t.Errorf("read %d bytes of a stream that was %s, %v, want %d and %v", n, name, err, maxGossipStream, errGossipStream)
 		}

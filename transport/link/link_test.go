@@ -114,7 +114,7 @@ func TestLinkRejects(t *testing.T) {
 			<-log.wrote
 			text := log.String()
 			if !strings.Contains(text, "peer connection rejected") {
-				t.Errorf("log is %q, want the refusal", text)
+				t.Errorf("log is %q, want the rejection", text)
 			}
 			if strings.Contains(text, string(clusterKey(1))) || strings.Contains(text, string(clusterKey(2))) {
 				t.Errorf("the log has a key in it: %q", text)

@@ -117,8 +117,8 @@ func TestCertificateReload(t *testing.T) {
 		// Nothing changes: nothing is renewed.
 		time.Sleep(time.Minute)
 		n.wantConnect(t, 101, 102)
-		if said := n.server.log.String() + n.client.log.String(); said != "" {
-			t.Errorf("the log says %q of files that did not change", said)
+		if logged := n.server.log.String() + n.client.log.String(); logged != "" {
+			t.Errorf("the log contains %q of files that did not change", logged)
 		}
 
 		// Certificates are renewed, one node after the other, with the clock near their end.
@@ -159,8 +159,8 @@ func TestCertificateReload(t *testing.T) {
 
 		// Certificates from the old CA are now rejected.
 		cert7, key7 := issue(first, 107)
-		stranger := newSecretVolume(t, cert7, key7, both)
-		n.client.link.credentials = stranger.load(t)
+		untrusted := newSecretVolume(t, cert7, key7, both)
+		n.client.link.credentials = untrusted.load(t)
 		if conn, _, _, err := n.connect(t); err == nil {
 			conn.Close()
 			t.Error("a certificate of the old authority is accepted, want an error")
@@ -170,9 +170,9 @@ func TestCertificateReload(t *testing.T) {
 		if err := ping(old); err != nil {
 			t.Errorf("the connection from before the renewals: %v", err)
 		}
-		if said, want := strings.Count(n.client.log.String(),
-			"peer certificate reloaded"), 4; said != want || strings.Contains(n.client.log.String(), "keeping") {
-			t.Errorf("the log tells of %d renewals, want %d:\n%s", said, want, n.client.log.String())
+		if logged, want := strings.Count(n.client.log.String(),
+			"peer certificate reloaded"), 4; logged != want || strings.Contains(n.client.log.String(), "keeping") {
+			t.Errorf("the log tells of %d renewals, want %d:\n%s", logged, want, n.client.log.String())
 		}
 	})
 }
@@ -186,9 +186,9 @@ type badFilesFixture struct {
 
 func TestInvalidFilesAreIgnored(t *testing.T) {
 	for _, tc := range []struct {
-		name  string
-		spoil func(s badFilesFixture)
-		want  string // in the log
+		name    string
+		corrupt func(s badFilesFixture)
+		want    string // in the log
 	}{
 		{"a key that does not fit", func(s badFilesFixture) {
 			certificate, _ := s.own.issue(s.t, 2, nil)
@@ -250,12 +250,12 @@ func TestInvalidFilesAreIgnored(t *testing.T) {
 		}, "more than"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { checkInvalidFiles(t, tc.spoil, tc.want) })
+			synctest.Test(t, func(t *testing.T) { checkInvalidFiles(t, tc.corrupt, tc.want) })
 		})
 	}
 }
 
-func checkInvalidFiles(t *testing.T, spoil func(badFilesFixture), want string) {
+func checkInvalidFiles(t *testing.T, corrupt func(badFilesFixture), want string) {
 	t.Helper()
 	a, other := newAuthority(t, "nodes"), newAuthority(t, "other")
 	certificate, key := a.issue(t, 1, nil)
@@ -264,7 +264,7 @@ func checkInvalidFiles(t *testing.T, spoil func(badFilesFixture), want string) {
 	n := linkNodes(t, newSecretVolume(t, peer, peerKey, a.pem), v)
 	expires := n.client.key.Expires()
 
-	spoil(badFilesFixture{t, v, a, other})
+	corrupt(badFilesFixture{t, v, a, other})
 	if _, err := LoadCredentials(v.files()); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("LoadCredentials = %v, want an error with %q", err, want)
 	}
@@ -274,9 +274,9 @@ func checkInvalidFiles(t *testing.T, spoil func(badFilesFixture), want string) {
 		t.Errorf("ReloadFailed() = %v, Expires() = %v, want true and what it was, %v",
 			n.client.key.ReloadFailed(), n.client.key.Expires(), expires)
 	}
-	if said := n.client.log.String(); strings.Count(said, "\n") != 1 || !strings.Contains(said,
-		"keeping the previous") || !strings.Contains(said, want) {
-		t.Errorf("the log is %q, want one line with %q", said, want)
+	if logged := n.client.log.String(); strings.Count(logged, "\n") != 1 || !strings.Contains(logged,
+		"keeping the previous") || !strings.Contains(logged, want) {
+		t.Errorf("the log is %q, want one line with %q", logged, want)
 	}
 
 	// Repaired files are loaded, and a repeated error is logged again.
@@ -293,11 +293,11 @@ func checkInvalidFiles(t *testing.T, spoil func(badFilesFixture), want string) {
 	if n.client.key.ReloadFailed() {
 		t.Error("ReloadFailed() = true of files that are in use")
 	}
-	spoil(badFilesFixture{t, v, a, other})
+	corrupt(badFilesFixture{t, v, a, other})
 	time.Sleep(reloadWait)
 	n.wantConnect(t, 9, 4)
-	if said := strings.Count(n.client.log.String(), "keeping the previous"); said != 2 {
-		t.Errorf("the log tells %d times of what cannot be used, want 2", said)
+	if logged := strings.Count(n.client.log.String(), "keeping the previous"); logged != 2 {
+		t.Errorf("the log tells %d times of what cannot be used, want 2", logged)
 	}
 }
 

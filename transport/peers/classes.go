@@ -92,18 +92,18 @@ func (c *Classes) others() []Member {
 // Find returns the ID source of a class that a peer has. It returns ErrUnknownClass only if no
 // running node has the class, and ErrClassMissing if a peer did not respond.
 func (c *Classes) Find(ctx context.Context, class string) (record.IDSource, error) {
-	var silent error
+	var unreachable error
 	for _, r := range fanOut(c.others(), func(m Member) ([]record.ClassInfo, error) { return c.classesOf(ctx, m) }) {
 		for _, info := range r.value {
 			if info.Name == class {
 				return c.host.IDsFrom(info.IDName), nil
 			}
 		}
-		silent = cmp.Or(silent, r.err)
+		unreachable = cmp.Or(unreachable, r.err)
 	}
-	if silent != nil {
+	if unreachable != nil {
 		return record.IDSource{}, fmt.Errorf("%w: class %q is not on this node, and a peer did not respond: %s",
-			actor.ErrClassMissing, class, silent.Error())
+			actor.ErrClassMissing, class, unreachable.Error())
 	}
 	return record.IDSource{}, actor.ErrUnknownClass
 }

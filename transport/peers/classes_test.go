@@ -157,13 +157,13 @@ func TestAClassOfAnotherNodeIsFound(t *testing.T) {
 		began := time.Now()
 		find("None", actor.ErrClassMissing)
 		if took := time.Since(began); took != classesTimeout {
-			t.Errorf("a node that does not answer took %v, want %v", took, classesTimeout)
+			t.Errorf("a node that does not respond took %v, want %v", took, classesTimeout)
 		}
 		time.Sleep(time.Minute)
 	})
 }
 
-func TestOperatorsListAndDeleteClasses(t *testing.T) {
+func TestAdminListsAndDeletesClasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newClassCluster(t, map[string]*classNode{
 			"a": {classes: named("Chat"), objects: map[string]int{"Chat": 1, "Gone": 12}},
@@ -190,8 +190,8 @@ func TestOperatorsListAndDeleteClasses(t *testing.T) {
 			r.SetPathValue("class", class)
 			done, err := f.of["b"].Delete(r)
 			got := fmt.Sprint(done)
-			if refused, ok := errors.AsType[*admin.Error](err); ok {
-				got = refused.Code
+			if rejected, ok := errors.AsType[*admin.Error](err); ok {
+				got = rejected.Code
 			}
 			if got != want {
 				t.Errorf("delete %s%s = %s, %v; want %s", class, query, got, err, want)

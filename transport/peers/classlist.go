@@ -74,7 +74,7 @@ func (c *Classes) List(ctx context.Context) (ClassList, error) {
 	}
 	if c.rpc != nil {
 		for _, node := range c.cluster.Absent() {
-			if _, answered := counts[node]; !answered {
+			if _, responded := counts[node]; !responded {
 				list.Unreachable = append(list.Unreachable, node)
 			}
 		}

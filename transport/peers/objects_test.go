@@ -24,7 +24,7 @@ import (
 type fakeLocalObjects struct {
 	ids     record.IDSource
 	owns    atomic.Bool
-	answer  error
+	result  error
 	freed   []record.Target
 	cleared []record.Target
 }
@@ -36,7 +36,7 @@ func (n *fakeLocalObjects) ClearQuarantine(_ context.Context, target record.Targ
 		return actor.ErrNotOwner
 	}
 	n.freed = append(n.freed, target)
-	return n.answer
+	return n.result
 }
 
 func (n *fakeLocalObjects) ClearIdempotencyKeys(_ context.Context, target record.Target) error {
@@ -85,18 +85,18 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 		return link.Owner{Node: "there", Local: asked == 1}, true, never
 	}))
 	if err := local.ClearQuarantine(t.Context(), target); err != nil || len(there.freed) != 1 || there.freed[0] != target || asked != 3 {
-		t.Errorf("ClearQuarantine = %v, the owner cleared %v after %d looks, want %v after 3", err, there.freed, asked, target)
+		t.Errorf("ClearQuarantine = %v, the owner cleared %v after %d lookups, want %v after 3", err, there.freed, asked, target)
 	}
 	if err := local.ClearIdempotencyKeys(t.Context(), target); err != nil || len(there.cleared) != 1 ||
 		there.cleared[0] != target || len(there.freed) != 1 {
 		t.Errorf("ClearIdempotencyKeys = %v, the owner cleared the keys of %v, want %v", err, there.cleared, target)
 	}
-	there.answer = &host.QuarantineError{Wait: time.Minute}
+	there.result = &host.QuarantineError{Wait: time.Minute}
 	var q *host.QuarantineError
 	if err := local.ClearQuarantine(t.Context(), target); !errors.As(err, &q) || q.Wait != time.Minute {
 		t.Errorf("ClearQuarantine = %v, want what the owner says", err)
 	}
-	there.answer = actor.ErrStuck
+	there.result = actor.ErrStuck
 	if err := local.ClearQuarantine(t.Context(), target); !errors.Is(err, actor.ErrStuck) {
 		t.Errorf("ClearQuarantine = %v, want ErrStuck", err)
 	}

@@ -35,7 +35,7 @@ func TestOf(t *testing.T) {
 		{actor.ErrNotOwner, 503, "not_owner"},
 		{actor.ErrClosing, 503, "closing"},
 		{ErrClosed, 503, "closing"},
-		{actor.ErrRejected, 503, "refused"},
+		{actor.ErrRejected, 503, "rejected"},
 		{actor.ErrStorageFull, 507, "storage_full"},
 		{actor.ErrResponseTooLarge, 500, "response_too_large"},
 		{actor.ErrPartiallyApplied, 409, "partially_applied"},

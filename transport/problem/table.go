@@ -113,7 +113,7 @@ func rejections() []errorMapping {
 			message: "The node's disk is full. Nothing was done.",
 		},
 		{
-			err: actor.ErrRejected, status: later, code: "refused", wireCode: "refused",
+			err: actor.ErrRejected, status: later, code: "rejected", wireCode: "refused", // the wire code that older nodes expect
 			message: "The request's writes were rejected. Nothing was done; try again.",
 		},
 		{

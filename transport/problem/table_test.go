@@ -49,7 +49,7 @@ func TestEverySentinelHasARow(t *testing.T) {
 	for _, name := range append(sentinels(t, "errors.go", "problem", ""),
 		sentinels(t, "../../actor/errors.go", "actor", "Errors returned to the caller of an object")...) {
 		if _, none := without[name]; none == inTable[name] {
-			t.Errorf("%s has a row: %t; is said to need none: %t", name, inTable[name], none)
+			t.Errorf("%s has a row: %t; is exempt: %t", name, inTable[name], none)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestWireRoundTrip(t *testing.T) {
 			h := make(http.Header)
 			SetHeader(h, r.err)
 			if h.Get(HeaderError) != r.wireCode || h.Get(HeaderReason) != r.reason || !errors.Is(FromWireCode(r.wireCode, r.reason), r.err) {
-				t.Errorf("%v is said as %v and read as %v", r.err, h, FromWireCode(r.wireCode, r.reason))
+				t.Errorf("%v is encoded as %v and decoded as %v", r.err, h, FromWireCode(r.wireCode, r.reason))
 			}
 		}
 	}

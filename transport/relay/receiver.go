@@ -206,7 +206,7 @@ func (in *receiver) lost(a inboundMessage, err error) {
 		f.Code, f.Reason = websocket.CloseServiceRestart, "the object does not know this socket"
 	case broken:
 		f.Code, f.Reason = websocket.CloseInternalServerErr, "the object failed, fault "+fault.ID
-	case errors.Is(err, actor.ErrAborted): // while it started: a message that had begun is over, not lost
+	case errors.Is(err, actor.ErrAborted): // during activation; a message whose handler had started counts as delivered
 		f.Code, f.Reason = websocket.CloseInternalServerErr, "the object failed to start"
 	default:
 		in.interrupt(a)

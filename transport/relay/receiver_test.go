@@ -19,8 +19,8 @@ import (
 type busyHost struct {
 	Host
 
-	refused bool
-	waiting []record.InboundMessage
+	rejected bool
+	waiting  []record.InboundMessage
 }
 
 func (*busyHost) AddGateway(uint64, record.Gateway) {}
@@ -28,8 +28,8 @@ func (*busyHost) AddGateway(uint64, record.Gateway) {}
 func (*busyHost) CloseSocket(record.InboundClose) error { return nil }
 
 func (h *busyHost) Take(_ context.Context, a record.InboundMessage) error {
-	if !h.refused {
-		h.refused = true
+	if !h.rejected {
+		h.rejected = true
 		return actor.ErrOverloaded
 	}
 	h.waiting = append(h.waiting, a)
@@ -113,11 +113,11 @@ func TestRemoteMessageAccounting(t *testing.T) {
 		const mib = 1 << 20
 		l := membudget.New(10 * mib)
 		defer l.Close()
-		refused, free := false, make(chan struct{})
+		rejected, free := false, make(chan struct{})
 		var held []func(int64) // by the runtime
 		c.host.take = func(a record.InboundMessage) error {
-			if !refused {
-				refused = true
+			if !rejected {
+				rejected = true
 				return actor.ErrMailboxFull
 			}
 			<-free
@@ -170,10 +170,10 @@ func TestEvictionKeepsResentMessages(t *testing.T) {
 	withStream(t, func(c *streamFixture) {
 		l := membudget.New(1 << 20)
 		defer l.Close()
-		refused, free, heard := false, make(chan struct{}), 0
+		rejected, free, heard := false, make(chan struct{}), 0
 		c.host.take = func(a record.InboundMessage) error {
-			if !refused {
-				refused = true
+			if !rejected {
+				rejected = true
 				return actor.ErrMailboxFull
 			}
 			<-free

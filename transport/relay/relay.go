@@ -71,11 +71,11 @@ func (c *Config) Validate() error {
 	c.Events = c.Events.withDefaults()
 	connlimit.DefaultBudget(&c.Budget)
 	for _, err := range []error{
-		connlimit.Default(&c.Heartbeat, time.Second, "Beat"),
+		connlimit.Default(&c.Heartbeat, time.Second, "Heartbeat"),
 		connlimit.Default(&c.QueueBytes, c.Budget.LinkQueueLimit(), "QueueBytes"),
 		connlimit.Default(&c.BacklogBytes, 64<<20, "BacklogBytes"),
-		connlimit.Default(&c.IdleTimeout, time.Minute, "Idle"),
-		connlimit.Default(&c.OwnerTimeout, 30*time.Second, "Patience"),
+		connlimit.Default(&c.IdleTimeout, time.Minute, "IdleTimeout"),
+		connlimit.Default(&c.OwnerTimeout, 30*time.Second, "OwnerTimeout"),
 	} {
 		if err != nil {
 			return err

@@ -70,7 +70,7 @@ func (h *History) Check(state []string) error {
 	last := -1
 	for _, batch := range state {
 		at, ok := order[batch]
-		result, answered := h.Results[batch]
+		result, responded := h.Results[batch]
 		switch {
 		case !ok:
 			errs = append(errs, fmt.Errorf("%q was never proposed", batch))
@@ -79,8 +79,8 @@ func (h *History) Check(state []string) error {
 			errs = append(errs, fmt.Errorf("%q took effect twice", batch))
 		case at < last:
 			errs = append(errs, fmt.Errorf("%q took effect after a later proposal", batch))
-		case answered && errors.Is(result, h.rejected):
-			errs = append(errs, fmt.Errorf("%q took effect and was refused: %w", batch, result))
+		case responded && errors.Is(result, h.rejected):
+			errs = append(errs, fmt.Errorf("%q took effect and was rejected: %w", batch, result))
 		}
 		seen[batch] = true
 		last = max(last, at)
@@ -101,7 +101,7 @@ func (h *History) Check(state []string) error {
 		}
 	}
 	for _, batch := range h.duplicates {
-		errs = append(errs, fmt.Errorf("%q was answered twice", batch))
+		errs = append(errs, fmt.Errorf("%q was resolved twice", batch))
 	}
 	return errors.Join(errs...)
 }

@@ -8,29 +8,29 @@ import (
 )
 
 func TestHistoryCheck(t *testing.T) {
-	rejected, unknown := errors.New("refused"), errors.New("unknown")
+	rejected, unknown := errors.New("rejected"), errors.New("unknown")
 	type result struct {
 		batch string
 		err   error
 	}
 	for _, tt := range []struct {
-		name    string
-		answers []result
-		state   string
-		want    string // part of the error; empty: no error
+		name      string
+		responses []result
+		state     string
+		want      string // part of the error; empty: no error
 	}{
 		{"all is well", []result{{"a", nil}, {"b", nil}}, "abc", ""},
 		{"unknown may be missing", []result{{"a", nil}, {"b", unknown}}, "a", ""},
 		{"unknown may be there", []result{{"a", nil}, {"b", unknown}}, "ab", ""},
-		{"refused is missing", []result{{"c", fmt.Errorf("%w: not owner", rejected)}}, "ab", ""},
+		{"rejected is missing", []result{{"c", fmt.Errorf("%w: not owner", rejected)}}, "ab", ""},
 		{"later ownership goes on", []result{{"a", nil}, {"c", unknown}, {"x", nil}}, "abx", ""},
 		{"acknowledged is missing", []result{{"a", nil}, {"b", nil}}, "a", "acknowledged and is missing"},
-		{"refused took effect", []result{{"a", nil}, {"b", fmt.Errorf("%w: not owner", rejected)}}, "ab", "was refused"},
+		{"rejected took effect", []result{{"a", nil}, {"b", fmt.Errorf("%w: not owner", rejected)}}, "ab", "was rejected"},
 		{"twice", []result{{"a", nil}}, "aa", "took effect twice"},
 		{"order", []result{{"a", nil}, {"b", nil}}, "ba", "after a later proposal"},
 		{"gap", []result{{"a", nil}, {"b", unknown}}, "ac", "of the same ownership"},
 		{"invented", []result{{"a", nil}}, "az", "never proposed"},
-		{"answered twice", []result{{"a", nil}, {"a", nil}}, "a", "answered twice"},
+		{"resolved twice", []result{{"a", nil}, {"a", nil}}, "a", "resolved twice"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h := NewHistory(rejected)
@@ -39,7 +39,7 @@ func TestHistoryCheck(t *testing.T) {
 				done[batch] = h.Record(1, batch)
 			}
 			done["x"] = h.Record(5, "x")
-			for _, a := range tt.answers {
+			for _, a := range tt.responses {
 				done[a.batch](a.err)
 			}
 			err := h.Check(strings.Split(tt.state, ""))

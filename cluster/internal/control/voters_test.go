@@ -26,8 +26,8 @@ func (w *groupModel) of(id raft.ServerID) *member {
 	return nil
 }
 
-// healthyMajority reports whether the voters can commit.
-func (w *groupModel) healthyMajority() bool {
+// hasHealthyQuorum reports whether the voters can commit.
+func (w *groupModel) hasHealthyQuorum() bool {
 	voters, healthy := 0, 0
 	for _, n := range w.nodes {
 		if n.voter {
@@ -73,8 +73,8 @@ func (w *groupModel) apply(kind placement.StepKind, id raft.ServerID) error {
 	default:
 		return fmt.Errorf("step %s", kind)
 	}
-	if !w.healthyMajority() {
-		return fmt.Errorf("after %s of %s no majority is healthy", kind, id)
+	if !w.hasHealthyQuorum() {
+		return fmt.Errorf("after %s of %s no quorum is healthy", kind, id)
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func TestNextStepConverges(t *testing.T) {
 			}
 			w.nodes = append(w.nodes, n)
 		}
-		if !w.healthyMajority() {
+		if !w.hasHealthyQuorum() {
 			continue
 		}
 		converge := func() {
@@ -186,7 +186,7 @@ func TestNextStep(t *testing.T) {
 			placement.StepRemove, "old",
 		},
 		{
-			"no majority without it",
+			"no quorum without it",
 			[]member{
 				node("a", table.In, "vhc"), node("b", table.In, "v"), node("c", table.In, "p"),
 				node("old", table.Left, "vh"),

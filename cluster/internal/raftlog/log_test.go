@@ -130,7 +130,7 @@ func TestLogStoreRejectsGaps(t *testing.T) {
 		}
 	}
 	if !g.IsMonotonic() {
-		t.Error("IsMonotonic = false for a log that refuses gaps")
+		t.Error("IsMonotonic = false for a log that rejects gaps")
 	}
 	compareLogs(t, 0, g, g, 5, 7)
 }

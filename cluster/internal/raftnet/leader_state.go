@@ -71,8 +71,8 @@ func (l *leaderState) Follower(id raft.ServerID) (healthy bool, matched uint64) 
 	if hooks == nil {
 		return false, 0
 	}
-	matched, heard := l.progress.get(id, hooks.term())
-	return time.Since(heard) < healthyTimeouts*l.cfg.Timeout, matched
+	matched, lastContact := l.progress.get(id, hooks.term())
+	return time.Since(lastContact) < healthyTimeouts*l.cfg.Timeout, matched
 }
 
 // lastResponse returns when a follower last responded in this term, or the zero time.
@@ -81,8 +81,8 @@ func (l *leaderState) lastResponse(id raft.ServerID) time.Time {
 	if hooks == nil {
 		return time.Time{}
 	}
-	_, heard := l.progress.get(id, hooks.term())
-	return heard
+	_, lastContact := l.progress.get(id, hooks.term())
+	return lastContact
 }
 
 // healthyTimeouts is how many heartbeat timeouts a follower counts as healthy after its last
@@ -96,9 +96,9 @@ type progressTracker struct {
 }
 
 type followerProgress struct {
-	term    uint64 // term of the last response
-	matched uint64 // match index
-	heard   time.Time
+	term        uint64 // term of the last response
+	matched     uint64 // match index
+	lastContact time.Time
 }
 
 // record notes a successful append. matched is 0 for a heartbeat.
@@ -119,16 +119,16 @@ func (p *progressTracker) record(id raft.ServerID, term, matched uint64) {
 		}
 	}
 	now.matched = max(now.matched, matched)
-	now.heard = time.Now()
+	now.lastContact = time.Now()
 	p.followers[id] = now
 }
 
 // get returns a follower's match index and the time of its last response in term.
-func (p *progressTracker) get(id raft.ServerID, term uint64) (matched uint64, heard time.Time) {
+func (p *progressTracker) get(id raft.ServerID, term uint64) (matched uint64, lastContact time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now := p.followers[id]; now.term == term {
-		return now.matched, now.heard
+		return now.matched, now.lastContact
 	}
 	return 0, time.Time{}
 }

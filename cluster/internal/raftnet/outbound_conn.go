@@ -46,8 +46,8 @@ type numberedRPC struct {
 type outgoingMessage struct {
 	numberedRPC
 
-	begun bool
-	bytes []byte // unsent remainder
+	started bool
+	bytes   []byte // unsent remainder
 }
 
 // newOutboundConn starts the reader.
@@ -192,16 +192,16 @@ func (c *outboundConn) nextQueue() *rpcQueue {
 func (c *outboundConn) appendFrame(buf []byte, o *outgoingMessage) []byte {
 	start := len(buf)
 	message := &o.rpc.message
-	if !o.begun && message.Size() <= wire.MaxFrameBytes-wire.FrameOverhead {
+	if !o.started && message.Size() <= wire.MaxFrameBytes-wire.FrameOverhead {
 		buf = wire.BeginFrame(buf, wire.FrameMessage)
 		buf = binary.AppendUvarint(wire.AppendAddress(buf, o.rpc.address()), o.id)
 		return wire.EndFrame(wire.AppendMessage(buf, message), start)
 	}
-	if o.begun {
+	if o.started {
 		buf = wire.BeginFrame(buf, wire.FrameMore)
 		buf = binary.AppendUvarint(wire.AppendAddress(buf, o.rpc.address()), o.id)
 	} else {
-		o.begun = true
+		o.started = true
 		o.bytes = wire.AppendMessage(make([]byte, 0, message.Size()), message)
 		buf = wire.BeginFrame(buf, wire.FrameFirst)
 		buf = binary.AppendUvarint(wire.AppendAddress(buf, o.rpc.address()), o.id)
@@ -219,7 +219,7 @@ func (c *outboundConn) requeue(q *rpcQueue) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(q.partial.bytes) == 0 {
-		if q.partial.begun {
+		if q.partial.started {
 			l.open--
 		}
 		q.partial = nil

@@ -156,11 +156,11 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, args
 		},
 	}, data)
 	if shard, ok := t.group.Shard(); ok {
-		told := err
+		reported := err
 		if err == nil && !reply.OK {
-			told = errSnapshotRejected
+			reported = errSnapshotRejected
 		}
-		t.mux.cfg.SnapshotSent(shard, args.Size, time.Since(start), told)
+		t.mux.cfg.SnapshotSent(shard, args.Size, time.Since(start), reported)
 	}
 	if err != nil {
 		return err

@@ -120,8 +120,8 @@ func TestMuxWrongReplica(t *testing.T) {
 		if n := b.heartbeats.Load(); n > 0 {
 			t.Errorf("%d heartbeats for others took the fast path", n)
 		}
-		nobody := replica.ID{Node: "c", Number: 1}
-		if err := a.RequestVote(nobody.ServerID(), "", &raft.RequestVoteRequest{Term: 6},
+		unknown := replica.ID{Node: "c", Number: 1}
+		if err := a.RequestVote(unknown.ServerID(), "", &raft.RequestVoteRequest{Term: 6},
 			&raft.RequestVoteResponse{}); !errors.Is(err, errRPCTimeout) {
 			t.Errorf("RequestVote of a node that is not there = %v, want errRPCTimeout", err)
 		}
@@ -204,7 +204,7 @@ func TestMuxClose(t *testing.T) {
 		pair.close()
 		for range 4 {
 			if err := <-results; err == nil {
-				t.Error("a call that was under way at Close = nil")
+				t.Error("a call that was in flight at Close = nil")
 			}
 		}
 		if err := a.AppendEntries(b.me.ServerID(), "", &raft.AppendEntriesRequest{Term: 5},

@@ -148,9 +148,9 @@ func (r LeaseRules) Next(s LeaseState) (steps []Transition[LeaseState]) {
 			if sent, ok := r.send(s, message{appendEntries, i, j, one.term, 0}); ok {
 				add(event("%d sends an append to %d", i, j), sent, "")
 			}
-			if told, ok := r.send(s, message{timeoutNow, i, j, one.term, 0}); ok && j < voters {
-				told.replicas[i].ended = !r.LeaseInHandover
-				add(event("%d hands over to %d", i, j), told, "")
+			if transfer, ok := r.send(s, message{timeoutNow, i, j, one.term, 0}); ok && j < voters {
+				transfer.replicas[i].ended = !r.LeaseInHandover
+				add(event("%d hands over to %d", i, j), transfer, "")
 			}
 		}
 	}
@@ -205,7 +205,7 @@ func (r LeaseRules) mayVote(one replicaState) bool {
 
 // elect adds a transition for each quorum that could elect the candidate. In a leadership transfer,
 // voters ignore their current leader.
-func (r LeaseRules) elect(s LeaseState, candidate int8, told bool, add func(Event, LeaseState, string)) {
+func (r LeaseRules) elect(s LeaseState, candidate int8, transfer bool, add func(Event, LeaseState, string)) {
 	term := s.replicas[candidate].term + 1
 	if term > maxTerm {
 		return
@@ -220,7 +220,7 @@ func (r LeaseRules) elect(s LeaseState, candidate int8, told bool, add func(Even
 			count++
 			one := &elected.replicas[i]
 			if int8(i) != candidate {
-				all = all && one.term < term && (told || r.mayVote(*one))
+				all = all && one.term < term && (transfer || r.mayVote(*one))
 			}
 			one.term, one.leader, one.ended = term, false, false
 		}

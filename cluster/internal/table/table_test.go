@@ -54,7 +54,7 @@ func TestFormCluster(t *testing.T) {
 	}
 	after, err := table.Encode()
 	if err != nil || !bytes.Equal(before, after) {
-		t.Errorf("a refused command changed the table to %s, %v", after, err)
+		t.Errorf("a rejected command changed the table to %s, %v", after, err)
 	}
 	got, err := Decode(after)
 	if err != nil || !reflect.DeepEqual(got, table) {
@@ -63,7 +63,7 @@ func TestFormCluster(t *testing.T) {
 }
 
 func TestInvalidFormCluster(t *testing.T) {
-	for name, spoil := range map[string]func(*FormCluster){
+	for name, corrupt := range map[string]func(*FormCluster){
 		"shards":    func(c *FormCluster) { c.Shards = 3 },
 		"secret":    func(c *FormCluster) { c.IDSecret = nil },
 		"cluster":   func(c *FormCluster) { c.ClusterID = "" },
@@ -71,7 +71,7 @@ func TestInvalidFormCluster(t *testing.T) {
 		"heartbeat": func(c *FormCluster) { c.HeartbeatMS = 0 },
 	} {
 		c := testForm()
-		spoil(c)
+		corrupt(c)
 		table := &Table{}
 		if reason := c.apply(table); reason == "" || table.Formed() {
 			t.Errorf("%s: form = %q, formed %v, want a reason and no table", name, reason, table.Formed())

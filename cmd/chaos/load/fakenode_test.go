@@ -60,8 +60,8 @@ func (f *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.had.Do(func() { close(f.enough) })
 	}
 	seldom := f.calls%20 == 0
-	if seldom && f.bug == "refuses" {
-		refuse(w)
+	if seldom && f.bug == "rejects" {
+		reject(w)
 		return
 	}
 	if seldom && f.bug == "breaks" {
@@ -73,14 +73,14 @@ func (f *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	} else {
 		response = f.log(r, object, seldom)
 	}
-	if seldom && f.bug == "runs what it refuses" && r.Method == http.MethodPost {
-		refuse(w)
+	if seldom && f.bug == "runs what it rejects" && r.Method == http.MethodPost {
+		reject(w)
 		return
 	}
 	json.NewEncoder(w).Encode(response)
 }
 
-func refuse(w http.ResponseWriter) {
+func reject(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "0")
 	w.WriteHeader(http.StatusServiceUnavailable)
 	fmt.Fprint(w, `{"error":{"code":"not_owner"}}`)
@@ -135,15 +135,15 @@ func (f *fakeNode) join(w http.ResponseWriter, r *http.Request, room string) {
 	f.mu.Lock()
 	f.rooms[room] = append(f.rooms[room], socket)
 	f.mu.Unlock()
-	for said := 1; ; said++ {
+	for received := 1; ; received++ {
 		var message map[string]string
 		if socket.ReadJSON(&message) != nil {
 			return
 		}
-		if f.bug == "forgets sessions" && said%3 == 0 {
+		if f.bug == "forgets sessions" && received%3 == 0 {
 			return
 		}
-		if f.bug == "closes sockets" && said%3 == 0 {
+		if f.bug == "closes sockets" && received%3 == 0 {
 			f.mu.Lock() // others write to it, too
 			socket.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseTryAgainLater, ""))
 			f.mu.Unlock()
@@ -152,11 +152,11 @@ func (f *fakeNode) join(w http.ResponseWriter, r *http.Request, room string) {
 		f.mu.Lock()
 		f.messages++
 		for i, member := range f.rooms[room] {
-			if f.bug == "leaves a member out" && i == 0 && member != socket && said%3 == 0 {
+			if f.bug == "leaves a member out" && i == 0 && member != socket && received%3 == 0 {
 				continue
 			}
 			member.WriteJSON(message)
-			if f.bug == "says it twice" && i == 0 && said%3 == 0 {
+			if f.bug == "says it twice" && i == 0 && received%3 == 0 {
 				member.WriteJSON(message)
 			}
 		}

@@ -156,9 +156,9 @@ func (l *loadRun) conclude(ctx context.Context) {
 }
 
 func (l *loadRun) printProgress(ctx context.Context, progress io.Writer) {
-	for told := 0; loadclient.Pause(ctx, progressEvery); {
-		f := report.Count(l.clients.Since(told))
-		told += f.Ops
+	for reported := 0; loadclient.Pause(ctx, progressEvery); {
+		f := report.Count(l.clients.Since(reported))
+		reported += f.Ops
 		//nolint:errcheck // progress output is best effort
 		fmt.Fprintf(progress, "%s %d operations, %d rejected, %d unknown\n", time.Now().UTC().Format(time.TimeOnly), f.Ops, f.Rejected, f.Unknown)
 	}

@@ -52,13 +52,13 @@ func TestVerdicts(t *testing.T) {
 		pattern string
 	}{
 		"is right":             {report.Passed, `the step .*\(sockets\) +[1-9]\d* +0 +0 `},
-		"refuses":              {report.Passed, `\d+ 503 not_owner`},
+		"rejects":              {report.Passed, `\d+ 503 not_owner`},
 		"breaks":               {report.Passed, `\d+ connection lost`},
 		"closes sockets":       {report.Passed, `\d+ closed with 1013`},
 		"forgets sessions":     {report.Violated, "could not resume"},
 		"forgets":              {report.Violated, "was given twice|was acknowledged"},
 		"reads stale":          {report.Violated, "a read saw|a write was lost"},
-		"runs what it refuses": {report.Violated, "never appended|[0-9]+ increments"},
+		"runs what it rejects": {report.Violated, "never appended|[0-9]+ increments"},
 		"leaves a member out":  {report.Violated, "one member received"},
 		"says it twice":        {report.Violated, "twice"},
 	} {
@@ -74,7 +74,7 @@ func TestVerdicts(t *testing.T) {
 
 // A planned step fails only for failed requests through the first endpoint.
 func TestPlannedSteps(t *testing.T) {
-	if verdict, text := loadFakes(t, []*fakeNode{startFake(t, "refuses")}, "--planned"); verdict != report.LimitExceeded {
+	if verdict, text := loadFakes(t, []*fakeNode{startFake(t, "rejects")}, "--planned"); verdict != report.LimitExceeded {
 		t.Errorf("the first endpoint rejects requests: %v\n%s", verdict, text)
 	}
 	verdict, text := loadFakes(t, []*fakeNode{startFake(t, "closes sockets"), {url: unreachableURL}}, "--planned")

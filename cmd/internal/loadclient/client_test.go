@@ -48,10 +48,10 @@ func TestOutcomes(t *testing.T) {
 	gone := httptest.NewServer(http.NotFoundHandler())
 	gone.Close()
 	tests := []struct {
-		url   string
-		fate  Kind
-		cause string
-		after time.Duration
+		url     string
+		outcome Kind
+		cause   string
+		after   time.Duration
 	}{
 		{server.URL + "/200", Succeeded, "", 0},
 		{server.URL + "/503", Rejected, "503 closing", 3 * time.Second},
@@ -68,8 +68,8 @@ func TestOutcomes(t *testing.T) {
 	for _, test := range tests {
 		c := NewClient(test.url, 300*time.Millisecond)
 		o := c.Do(t.Context(), http.MethodPost, "", "{}")
-		if o.Kind != test.fate || o.Cause != test.cause || o.RetryAfter != test.after {
-			t.Errorf("%s ends as %d %q %v, want %d %q %v", test.url, o.Kind, o.Cause, o.RetryAfter, test.fate, test.cause, test.after)
+		if o.Kind != test.outcome || o.Cause != test.cause || o.RetryAfter != test.after {
+			t.Errorf("%s ends as %d %q %v, want %d %q %v", test.url, o.Kind, o.Cause, o.RetryAfter, test.outcome, test.cause, test.after)
 		}
 		c.Close()
 	}

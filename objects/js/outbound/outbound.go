@@ -19,8 +19,8 @@ const (
 	maxRequests    = 1024
 )
 
-// ErrRefused is wrapped by the error for a request to a blocked address. Nothing was sent.
-var ErrRefused = errors.New("outbound: address refused")
+// ErrBlocked is wrapped by the error for a request to a blocked address. Nothing was sent.
+var ErrBlocked = errors.New("outbound: address blocked")
 
 // Config determines which addresses are reachable. The zero value allows only public addresses.
 type Config struct {
@@ -77,11 +77,11 @@ func (t *Transport) CloseIdleConnections() { t.transport.CloseIdleConnections() 
 func (t *Transport) checkAddress(_ context.Context, _, address string, _ syscall.RawConn) error {
 	target, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrRefused, address, err)
+		return fmt.Errorf("%w: %s: %w", ErrBlocked, address, err)
 	}
 	target = netip.AddrPortFrom(target.Addr().Unmap().WithZone(""), target.Port())
 	if t.config.IsSelf != nil && t.config.IsSelf(target) {
-		return fmt.Errorf("%w: %s is this node", ErrRefused, target)
+		return fmt.Errorf("%w: %s is this node", ErrBlocked, target)
 	}
 	for _, network := range t.config.Allow {
 		if network.Contains(target.Addr()) {
@@ -90,7 +90,7 @@ func (t *Transport) checkAddress(_ context.Context, _, address string, _ syscall
 	}
 	if !isPublic(target.Addr()) {
 		return fmt.Errorf("%w: %s is not a public address: to permit it, add its network to --js-fetch-allow",
-			ErrRefused, target.Addr())
+			ErrBlocked, target.Addr())
 	}
 	return nil
 }

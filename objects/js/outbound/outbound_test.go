@@ -15,13 +15,13 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestIsPublic(t *testing.T) {
-	refused := []string{
+	blocked := []string{
 		"127.0.0.1", "127.9.9.9", "0.0.0.0", "0.1.2.3", "10.0.0.1", "172.16.0.1", "172.31.255.255", "192.168.1.1", "169.254.169.254", "100.64.0.1",
 		"100.100.100.200", "192.0.0.192", "168.63.129.16", "224.0.0.1", "239.255.255.250", "240.0.0.1", "255.255.255.255", "198.18.0.1",
 		"::", "::1", "::127.0.0.1", "fe80::1", "fc00::1", "fd00:ec2::254", "fec0::1", "ff02::1", "2001:db8::1", "64:ff9b::7f00:1",
 		"64:ff9b::a9fe:a9fe", "64:ff9b:1::1", "2002:7f00:1::", "2002:a00:1::", "2001::1",
 	}
-	for _, text := range refused {
+	for _, text := range blocked {
 		if isPublic(netip.MustParseAddr(text)) {
 			t.Errorf("isPublic(%s) = true, want false", text)
 		}
@@ -67,7 +67,7 @@ func TestBlockedAddresses(t *testing.T) {
 			if err == nil {
 				_ = response.Body.Close()
 			}
-			if test.ok && err != nil || !test.ok && !errors.Is(err, ErrRefused) {
+			if test.ok && err != nil || !test.ok && !errors.Is(err, ErrBlocked) {
 				t.Errorf("RoundTrip(%s): %v, want ok %v", test.url, err, test.ok)
 			}
 			if (requests > 0) != test.ok {

@@ -13,7 +13,7 @@ import (
 func TestRejectionLogRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, total := &bytes.Buffer{}, 0
-		r := NewRejectionLog(slog.New(slog.NewTextHandler(log, nil)), slog.LevelWarn, "refused", func() { total++ })
+		r := NewRejectionLog(slog.New(slog.NewTextHandler(log, nil)), slog.LevelWarn, "rejected", func() { total++ })
 		for range 3 {
 			for range 1000 {
 				r.Record("10.0.0.1:1", "error", "no")

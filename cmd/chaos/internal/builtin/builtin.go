@@ -65,7 +65,7 @@ func absoluteTime(d time.Duration) time.Time { return time.Unix(1, 0).Add(d) }
 
 // historyOp converts an operation for package history. number is used only if it succeeded.
 func historyOp(o workload.Op, token string, read bool, number int64) history.Op {
-	h := history.Op{Object: o.Object, Token: token, Read: read, Begun: absoluteTime(o.Start), Rejected: o.Outcome == workload.Rejected}
+	h := history.Op{Object: o.Object, Token: token, Read: read, Started: absoluteTime(o.Start), Rejected: o.Outcome == workload.Rejected}
 	if o.OK() {
 		h.Ended, h.Number = absoluteTime(o.End), number
 	}
@@ -79,7 +79,7 @@ func anomalies(object string, found history.Violations, recorded []workload.Op) 
 	for _, v := range found {
 		a := workload.Anomaly{Object: object, Text: strings.TrimPrefix(v.Error(), object+": ")}
 		for _, o := range recorded {
-			if begun := absoluteTime(o.Start); begun.Equal(v.Op.Begun) || begun.Equal(v.Other.Begun) {
+			if started := absoluteTime(o.Start); started.Equal(v.Op.Started) || started.Equal(v.Other.Started) {
 				a.Ops = append(a.Ops, o.Number)
 			}
 		}

@@ -77,10 +77,10 @@ type chatMember struct {
 func (m *chatMember) connect(ctx context.Context) error {
 	url := "ws" + strings.TrimPrefix(m.client.Endpoint().URL, "http") + "/ids/" + m.room + "?" + actor.SessionParameter + "=" + m.session
 	dialer := websocket.Dialer{HandshakeTimeout: m.client.Timeout()}
-	begun := m.client.Now()
+	started := m.client.Now()
 	socket, response, err := dialer.DialContext(ctx, url, nil) //nolint:bodyclose // the library has closed it
 	if err != nil {
-		o := workload.Op{Object: m.room, Socket: true, Request: opJoin, Start: begun, Outcome: workload.Rejected}
+		o := workload.Op{Object: m.room, Socket: true, Request: opJoin, Start: started, Outcome: workload.Rejected}
 		o.Cause = loadclient.CauseOfDial(err)
 		if response != nil {
 			o.Cause = response.Status

@@ -11,13 +11,13 @@ import (
 
 // testOp is a compact workload.Op, with times in seconds.
 type testOp struct {
-	begun, ended int
-	client       int
-	outcome      workload.Outcome
-	status       int
-	call, body   string
-	response     string
-	final        bool
+	started, ended int
+	client         int
+	outcome        workload.Outcome
+	status         int
+	call, body     string
+	response       string
+	final          bool
 }
 
 func historyOf(lines []testOp) []workload.Op {
@@ -25,7 +25,7 @@ func historyOf(lines []testOp) []workload.Op {
 	for i, l := range lines {
 		all[i] = workload.Op{
 			Number: i, Client: l.client, Object: "Class/1", Request: l.call, Body: l.body, Outcome: l.outcome, Status: l.status, Response: l.response,
-			Start: time.Duration(l.begun) * time.Second, End: time.Duration(l.ended) * time.Second, Final: l.final,
+			Start: time.Duration(l.started) * time.Second, End: time.Duration(l.ended) * time.Second, Final: l.final,
 		}
 	}
 	return all
@@ -38,30 +38,30 @@ const (
 
 // Each check detects its violations and accepts valid histories.
 func TestChecks(t *testing.T) {
-	increment := func(begun int, outcome workload.Outcome, response string) testOp {
-		return testOp{begun, begun + 1, 0, outcome, 200, "POST /increment", "", response, false}
+	increment := func(started int, outcome workload.Outcome, response string) testOp {
+		return testOp{started, started + 1, 0, outcome, 200, "POST /increment", "", response, false}
 	}
 	value := func(response string) testOp { return testOp{90, 91, 9, done, 200, "GET /get", "", response, true} }
-	event := func(begun int, outcome workload.Outcome, data, response string) testOp {
-		return testOp{begun, begun + 1, 0, outcome, 200, "POST /events", `{"eventType":"x","data":` + data + `}`, response, false}
+	event := func(started int, outcome workload.Outcome, data, response string) testOp {
+		return testOp{started, started + 1, 0, outcome, 200, "POST /events", `{"eventType":"x","data":` + data + `}`, response, false}
 	}
 	log := func(response string) testOp {
 		return testOp{90, 91, 9, done, 200, "GET /events?from=1&to=1000", "", response, true}
 	}
-	set := func(begun int, outcome workload.Outcome, status int, expected, response string) testOp {
-		return testOp{begun, begun + 1, 0, outcome, status, "POST /events", `{"expectedVersion":` + expected + `}`, response, false}
+	set := func(started int, outcome workload.Outcome, status int, expected, response string) testOp {
+		return testOp{started, started + 1, 0, outcome, status, "POST /events", `{"expectedVersion":` + expected + `}`, response, false}
 	}
-	read := func(begun int, response string) testOp {
-		return testOp{begun, begun + 1, 1, done, 200, "GET /events", "", response, false}
+	read := func(started int, response string) testOp {
+		return testOp{started, started + 1, 1, done, 200, "GET /events", "", response, false}
 	}
-	lock := func(client, begun int, response string) testOp {
-		return testOp{begun, begun + 1, client, done, 200, "POST /lock", `{"key":"it","ttl":10000}`, response, false}
+	lock := func(client, started int, response string) testOp {
+		return testOp{started, started + 1, client, done, 200, "POST /lock", `{"key":"it","ttl":10000}`, response, false}
 	}
-	unlock := func(client, begun int) testOp {
-		return testOp{begun, begun + 1, client, done, 200, "DELETE /lock/it", "", `{"released":true}`, false}
+	unlock := func(client, started int) testOp {
+		return testOp{started, started + 1, client, done, 200, "DELETE /lock/it", "", `{"released":true}`, false}
 	}
-	step := func(begun int, outcome workload.Outcome) testOp {
-		return testOp{begun, begun + 1, 0, outcome, 200, "POST /go?name=a", "", "{}", false}
+	step := func(started int, outcome workload.Outcome) testOp {
+		return testOp{started, started + 1, 0, outcome, 200, "POST /go?name=a", "", "{}", false}
 	}
 	walked := func(first, second int) testOp {
 		return testOp{90, 91, 9, done, 200, "GET /gone", "", fmt.Sprintf(`{"a":{"First":%d,"Second":%d}}`, first, second), true}

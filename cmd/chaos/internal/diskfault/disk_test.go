@@ -92,7 +92,7 @@ func TestFail(t *testing.T) {
 func TestHangAndSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, dir, setMode := newTestDisk(t, Hang)
-		begun := time.Now()
+		started := time.Now()
 		go func() {
 			time.Sleep(time.Minute)
 			setMode(Slow)
@@ -102,12 +102,12 @@ func TestHangAndSlow(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		if took := time.Since(begun); took < time.Minute {
+		if took := time.Since(started); took < time.Minute {
 			t.Errorf("Create() took %v while the disk hung for a minute", took)
 		}
-		begun = time.Now()
-		if err := f.Sync(); err != nil || time.Since(begun) != slowSync {
-			t.Errorf("Sync() = %v after %v, want after %v", err, time.Since(begun), slowSync)
+		started = time.Now()
+		if err := f.Sync(); err != nil || time.Since(started) != slowSync {
+			t.Errorf("Sync() = %v after %v, want after %v", err, time.Since(started), slowSync)
 		}
 	})
 }

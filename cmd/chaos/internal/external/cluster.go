@@ -149,23 +149,23 @@ func (c *Cluster) Inject(ctx context.Context, f plan.Fault, owner string) (affec
 	if f.Victims == plan.ClusterWide {
 		victims = []string{""} // run once for the whole cluster
 	}
-	begun := make([]*activeFault, len(victims))
+	started := make([]*activeFault, len(victims))
 	for i, name := range victims {
-		begun[i] = &activeFault{Fault: f.Kind, Node: name, Undo: commands.Undo, Environment: c.environment(f, name)}
+		started[i] = &activeFault{Fault: f.Kind, Node: name, Undo: commands.Undo, Environment: c.environment(f, name)}
 		if commands.Undo == "" {
 			continue
 		}
-		if err := c.journal.add(begun[i]); err != nil {
-			return affected, c.undoFunc(begun[:i]), err // never start a fault that is not in the journal
+		if err := c.journal.add(started[i]); err != nil {
+			return affected, c.undoFunc(started[:i]), err // never start a fault that is not in the journal
 		}
 	}
-	err = plan.Parallel(begun, func(p *activeFault) error {
+	err = plan.Parallel(started, func(p *activeFault) error {
 		if err := run(ctx, filepath.Dir(c.path), commands.Begin, p.Environment); err != nil {
 			return fmt.Errorf("begin %s: %w", p, err)
 		}
 		return nil
 	})
-	return affected, c.undoFunc(begun), err
+	return affected, c.undoFunc(started), err
 }
 
 // environment returns the variables passed to a command.
@@ -185,9 +185,9 @@ func (c *Cluster) environment(f plan.Fault, victim string) []string {
 }
 
 // undoFunc returns a function that runs the undo commands of the faults that have one.
-func (c *Cluster) undoFunc(begun []*activeFault) plan.Undo {
+func (c *Cluster) undoFunc(started []*activeFault) plan.Undo {
 	return func(ctx context.Context) error {
-		return plan.Parallel(begun, func(p *activeFault) error {
+		return plan.Parallel(started, func(p *activeFault) error {
 			if p.Undo == "" {
 				return nil
 			}

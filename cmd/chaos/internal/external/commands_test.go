@@ -142,13 +142,13 @@ func TestNextRunUndoes(t *testing.T) {
 		t.Errorf("undo that cannot run = %v, want it to say so", err)
 	}
 	c.lock.Close() // as a crash does
-	var told strings.Builder
-	c, err = Open(t.Context(), path, &told)
+	var notified strings.Builder
+	c, err = Open(t.Context(), path, &notified)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := output(); !slices.Contains(got, "undo a") || !strings.Contains(told.String(), "kill of a") {
-		t.Errorf("the next run has done %q and told %q, want it to undo the kill of a", got, &told)
+	if got := output(); !slices.Contains(got, "undo a") || !strings.Contains(notified.String(), "kill of a") {
+		t.Errorf("the next run has done %q and printed %q, want it to undo the kill of a", got, &notified)
 	}
 	if err := c.Close(); err != nil {
 		t.Error(err)

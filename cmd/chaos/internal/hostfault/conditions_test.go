@@ -12,21 +12,21 @@ func TestClock(t *testing.T) {
 	var now time.Duration
 	m := New(path, func() time.Duration { return now })
 	for _, step := range []struct {
-		told Conditions
-		want time.Duration // 10 s later
+		notified Conditions
+		want     time.Duration // 10 s later
 	}{
 		{Conditions{}, 10 * time.Second},
 		{Conditions{Drift: -0.5}, 15 * time.Second},
 		{Conditions{}, 25 * time.Second},
 		{Conditions{Ahead: time.Minute}, 95 * time.Second},
 	} {
-		if err := Write(path, step.told); err != nil {
+		if err := Write(path, step.notified); err != nil {
 			t.Fatal(err)
 		}
 		m.load()
 		now += 10 * time.Second
 		if got := m.Clock(); got != step.want {
-			t.Errorf("after %+v Clock() = %v, want %v", step.told, got, step.want)
+			t.Errorf("after %+v Clock() = %v, want %v", step.notified, got, step.want)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func Sweep(progress io.Writer) {
 		if !ownedByUser(dir) {
 			continue
 		}
-		if _, lives, err := readAlive(dir); err != nil || lives {
+		if _, running, err := readAlive(dir); err != nil || running {
 			continue
 		}
 		outcome := "killed its nodes and removed its files"
@@ -85,7 +85,7 @@ func ownedByUser(dir string) bool {
 func killNodes(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
-		if pid, lives, _ := readAlive(filepath.Join(dir, entry.Name())); lives && pid > 1 { // not every entry is a node
+		if pid, running, _ := readAlive(filepath.Join(dir, entry.Name())); running && pid > 1 { // not every entry is a node
 			err = errors.Join(err, syscall.Kill(pid, syscall.SIGKILL))
 		}
 	}
@@ -93,7 +93,7 @@ func killNodes(dir string) error {
 }
 
 // readAlive returns the process ID in a directory's aliveFile, 0 if it has none, and whether it is locked.
-func readAlive(dir string) (pid int, lives bool, err error) {
+func readAlive(dir string) (pid int, running bool, err error) {
 	file, err := os.Open(filepath.Join(dir, aliveFile))
 	if err != nil {
 		return 0, false, err

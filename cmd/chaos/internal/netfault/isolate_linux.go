@@ -51,10 +51,10 @@ func Isolate() (code int, err error) {
 	done := make(chan struct{})
 	defer close(done)
 	go func() {
-		for told := false; ; told = true {
+		for signaled := false; ; signaled = true {
 			select {
 			case s := <-signals:
-				if told { // a second signal kills the child
+				if signaled { // a second signal kills the child
 					s = syscall.SIGKILL
 				}
 				cmd.Process.Signal(s) //nolint:errcheck // it may have ended

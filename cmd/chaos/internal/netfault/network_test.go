@@ -11,8 +11,8 @@ import (
 
 // fakeDevice is an in-memory network device.
 type fakeDevice struct {
-	sends chan []byte
-	begun time.Time
+	sends   chan []byte
+	started time.Time
 
 	mu       sync.Mutex      // guards the following field
 	arrivals []time.Duration // since the start of the test
@@ -29,7 +29,7 @@ func (d *fakeDevice) Read(p []byte) (int, error) {
 func (d *fakeDevice) Write(p []byte) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.arrivals = append(d.arrivals, time.Since(d.begun))
+	d.arrivals = append(d.arrivals, time.Since(d.started))
 	return len(p), nil
 }
 
@@ -63,8 +63,8 @@ func TestImpairments(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				from := &fakeDevice{sends: make(chan []byte), begun: time.Now()}
-				to := &fakeDevice{sends: make(chan []byte), begun: time.Now()}
+				from := &fakeDevice{sends: make(chan []byte), started: time.Now()}
+				to := &fakeDevice{sends: make(chan []byte), started: time.Now()}
 				n := NewNetwork()
 				n.join(a, from)
 				n.join(b, to)

@@ -27,9 +27,9 @@ func TestProxyStreams(t *testing.T) {
 		"lost inwards": {Link{In: Impairment{Loss: 1}}, lasts},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			begun := time.Now()
+			started := time.Now()
 			proxy := Proxy(func(string) Link {
-				if time.Since(begun) < lasts {
+				if time.Since(started) < lasts {
 					return test.link
 				}
 				return Link{}
@@ -40,7 +40,7 @@ func TestProxyStreams(t *testing.T) {
 			near.Write([]byte("ping"))
 			got := make([]byte, 10)
 			n, err := near.Read(got)
-			if took := time.Since(begun); err != nil || string(got[:n]) != "ping" || took != test.want {
+			if took := time.Since(started); err != nil || string(got[:n]) != "ping" || took != test.want {
 				t.Errorf("%s: %q, %v came back after %v, want ping after %v", name, got[:n], err, took, test.want)
 			}
 			near.Close()

@@ -55,8 +55,8 @@ func newFakeKubernetes(t *testing.T) (*fakeKubernetes, *Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	operators := []*adminclient.Client{adminclient.New(strings.TrimPrefix(node.URL, "http://"), "t")}
-	c.monitor = monitor.New(func() []*adminclient.Client { return operators })
+	admins := []*adminclient.Client{adminclient.New(strings.TrimPrefix(node.URL, "http://"), "t")}
+	c.monitor = monitor.New(func() []*adminclient.Client { return admins })
 	return w, c
 }
 

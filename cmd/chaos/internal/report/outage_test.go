@@ -8,16 +8,16 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
-func call(shard, begun, ended int, outcome workload.Outcome) workload.Op {
+func call(shard, started, ended int, outcome workload.Outcome) workload.Op {
 	return workload.Op{
 		Object: "Counter/000000000000000" + string(rune('0'+shard)) + "00", Outcome: outcome,
-		Start: time.Duration(begun) * time.Second, End: time.Duration(ended) * time.Second,
+		Start: time.Duration(started) * time.Second, End: time.Duration(ended) * time.Second,
 	}
 }
 
 // An outage lasts while some client waits and no client gets a response from the shard.
 func TestOutages(t *testing.T) {
-	const done, unknown, refused = workload.Done, workload.Unknown, workload.Rejected
+	const done, unknown, rejected = workload.Done, workload.Unknown, workload.Rejected
 	tests := []struct {
 		name  string
 		calls []workload.Op
@@ -26,7 +26,7 @@ func TestOutages(t *testing.T) {
 		{"responses", []workload.Op{call(0, 0, 1, done), call(0, 20, 21, done)}, nil},
 		{"a slow response", []workload.Op{call(0, 0, 1, done), call(0, 5, 15, done)}, []Outage{{0, 5 * time.Second, 15 * time.Second}}},
 		{"others get responses meanwhile", []workload.Op{call(0, 0, 10, unknown), call(0, 4, 6, done), call(0, 9, 11, done)}, nil},
-		{"refusals", []workload.Op{call(0, 1, 2, refused), call(0, 3, 4, refused), call(0, 8, 9, done)}, []Outage{{0, 1 * time.Second, 9 * time.Second}}},
+		{"rejections", []workload.Op{call(0, 1, 2, rejected), call(0, 3, 4, rejected), call(0, 8, 9, done)}, []Outage{{0, 1 * time.Second, 9 * time.Second}}},
 		{"no response any more", []workload.Op{call(1, 1, 2, done), call(1, 3, 13, unknown)}, []Outage{{1, 3 * time.Second, 13 * time.Second}}},
 		{"another shard", []workload.Op{call(0, 0, 9, done), call(1, 1, 2, done)}, []Outage{{0, 0, 9 * time.Second}}},
 	}

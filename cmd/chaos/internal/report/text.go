@@ -118,11 +118,11 @@ func (r *Result) WriteJUnit(w io.Writer, workloads []string) error {
 		}
 		suite.Cases = append(suite.Cases, c)
 	}
-	bounds := testCase{Class: "run", Name: "limits", Time: r.Length.Seconds()}
+	limits := testCase{Class: "run", Name: "limits", Time: r.Length.Seconds()}
 	for _, text := range append(append([]string{}, r.Exceeded...), r.Untested...) {
-		bounds.Failure = append(bounds.Failure, failure{text})
+		limits.Failure = append(limits.Failure, failure{text})
 	}
-	suite.Cases = append(suite.Cases, bounds)
+	suite.Cases = append(suite.Cases, limits)
 	for _, s := range r.Skipped {
 		suite.Cases = append(suite.Cases, testCase{Class: "skipped", Name: s.What, Skipped: &failure{s.Why}})
 	}

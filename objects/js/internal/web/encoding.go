@@ -78,7 +78,7 @@ type textDecoder struct {
 	utf8    bool
 	keepBOM bool
 	fatal   bool
-	begun   bool   // text was returned, so a BOM is no longer stripped
+	started bool   // text was returned, so a BOM is no longer stripped
 	failed  bool   // the input contained an invalid sequence
 	rest    []byte // an incomplete character at the end of the previous input
 }
@@ -120,14 +120,14 @@ func (d *textDecoder) decode(data []byte, more bool) (string, error) {
 		d.failed = false
 		return "", engine.TypeError("Failed to decode input.")
 	}
-	if !d.begun && text != "" {
-		d.begun = true
+	if !d.started && text != "" {
+		d.started = true
 		if !d.keepBOM {
 			text = strings.TrimPrefix(text, "\uFEFF")
 		}
 	}
 	if !more {
-		d.begun = false
+		d.started = false
 	}
 	return text, nil
 }

@@ -85,8 +85,8 @@ func TestFetch(t *testing.T) {
 func TestFetchBlocksPrivateAddresses(t *testing.T) {
 	w, address := newFetchHost(t)
 	for _, url := range []string{address + "/echo", strings.Replace(address, "127.0.0.1", "localhost", 1) + "/to", "http://169.254.169.254/latest/meta-data/"} {
-		if got, err := w.run(`return (await fetch('` + url + `')).text()`); err == nil || !strings.Contains(err.Error(), "address refused") {
-			t.Errorf("fetch(%s) = %q, %v, want a refusal", url, got, err)
+		if got, err := w.run(`return (await fetch('` + url + `')).text()`); err == nil || !strings.Contains(err.Error(), "address blocked") {
+			t.Errorf("fetch(%s) = %q, %v, want a rejection", url, got, err)
 		}
 	}
 }
