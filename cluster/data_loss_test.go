@@ -191,7 +191,7 @@ func TestStateWithoutLog(t *testing.T) {
 	state := batchlist.Open(t, fs, n.StateDir())
 	defer state.Close(t)
 	if got, err := state.List(2); err != nil || len(got) != 1 || got[0] != "kept" {
-		t.Errorf("the state has %q, %v, want what was acknowledged", got, err)
+		t.Errorf("the state has %q, %v, want the acknowledged batches", got, err)
 	}
 }
 

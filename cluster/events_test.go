@@ -164,7 +164,7 @@ func TestReplicationStatus(t *testing.T) {
 				}
 			}
 			if got := strings.Join(notified, " "); got != fmt.Sprint(lost) {
-				return fmt.Errorf("control leaders say %q, want %d", got, lost)
+				return fmt.Errorf("control leaders report %q, want %d", got, lost)
 			}
 			return nil
 		})

@@ -76,7 +76,7 @@ func TestCheckCommand(t *testing.T) {
 		tries.Store(1)
 		code, stdout, stderr := runCommand(t, nil, "check", "--timeout", "1s", first, good, tc.second)
 		if code != exitFailure || !strings.Contains(stdout, "read it through "+good) {
-			t.Errorf("check = %d, %q, want %d and what was done before", code, stdout, exitFailure)
+			t.Errorf("check = %d, %q, want %d and the completed steps", code, stdout, exitFailure)
 		}
 		for _, want := range append(tc.want, tc.second) {
 			if !strings.Contains(stderr, want) {

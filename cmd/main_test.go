@@ -151,6 +151,6 @@ func TestVersion(t *testing.T) {
 	var b holdfast.BuildInfo
 	code, stdout, _ = runCommand(t, nil, "version", "-o", "json")
 	if err := json.Unmarshal([]byte(stdout), &b); code != 0 || err != nil || b != holdfast.ReadBuildInfo() || b.Version == "" || b.Arch == "" {
-		t.Errorf("version -o json = %d, %q, want what is known", code, stdout)
+		t.Errorf("version -o json = %d, %q, want the build information", code, stdout)
 	}
 }

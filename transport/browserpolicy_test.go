@@ -158,7 +158,7 @@ func TestPreflight(t *testing.T) {
 		}
 		if exposed := strings.Join(h.Values("Access-Control-Expose-Headers"),
 			","); tc.name == "response" && (!strings.Contains(exposed, "X-Total") || !strings.Contains(exposed, "Idempotency-Replayed")) {
-			t.Errorf("%s exposes %q, want what the object and the runtime say", tc.name, exposed)
+			t.Errorf("%s exposes %q, want the headers of the object and the runtime", tc.name, exposed)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestDrain(t *testing.T) {
 		asks []time.Duration // delay of each client's next request; 0 means never
 		took time.Duration   // until the requests are finished
 	}{
-		{"nobody", nil, 0},
+		{"no clients", nil, 0},
 		{"all ask", []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond}, 1500 * time.Millisecond},
 		{"one is quiet for too long", []time.Duration{500 * time.Millisecond, 0}, 2 * time.Second},
 	}

@@ -63,7 +63,7 @@ func TestSocketsAwaitingOwnerAreCounted(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		d.mu.Lock()
 		if !slices.Equal(d.words, []string{"link idle", "link broken"}) && !slices.Equal(d.words, []string{"link broken", "link idle"}) {
-			t.Errorf("the link that is not used: events %q, want both ends told", d.words)
+			t.Errorf("idle link: events %q, want one at each end", d.words)
 		}
 		d.words = nil
 		d.mu.Unlock()

@@ -32,9 +32,9 @@ func newMember(conn *websocket.Conn) *member {
 	go func() {
 		for {
 			m.mu.Lock()
-			deaf := m.stopped
+			unresponsive := m.stopped
 			m.mu.Unlock()
-			if deaf {
+			if unresponsive {
 				return
 			}
 			_, data, err := conn.ReadMessage()
@@ -118,7 +118,7 @@ var ownerFaults = []struct {
 	{"the links break", func(f *testCluster) { f.nodes["b"].cut("a"); f.nodes["c"].cut("a") }},
 	{"the owner dies", func(f *testCluster) { f.nodes["a"].kill(); f.own("c") }},
 	{"the owner freezes", func(f *testCluster) { f.nodes["a"].freeze(); time.Sleep(time.Second); f.own("c") }},
-	{"the owner freezes, and nobody takes over for long", func(f *testCluster) {
+	{"the owner freezes and failover is slow", func(f *testCluster) {
 		f.nodes["a"].freeze()
 		time.Sleep(20 * time.Second)
 		f.own("c")
@@ -131,7 +131,7 @@ var ownerFaults = []struct {
 			time.Sleep(time.Duration(i%7) * time.Millisecond)
 		}
 	}},
-	{"the ownership ends and begins anew", func(f *testCluster) {
+	{"ownership is lost and reacquired", func(f *testCluster) {
 		f.own("")
 		time.Sleep(time.Second)
 		f.own("a")
@@ -149,7 +149,7 @@ var ownerFaults = []struct {
 		f.own("c")
 		f.lose(lostNot)
 	}},
-	{"the owner never hears that its batches were applied", func(f *testCluster) {
+	{"the owner never learns that its batches were applied", func(f *testCluster) {
 		for i := range 8 {
 			f.lose(lostApplied)
 			time.Sleep(20 * time.Millisecond)

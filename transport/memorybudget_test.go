@@ -180,7 +180,7 @@ func TestManyLargeMessagesDoNotFillALink(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		if used := b.relay.Stats().InFlightBytes; used > 0 {
-			t.Errorf("%d bytes are said to be in flight after all is acknowledged", used)
+			t.Errorf("%d bytes count as in flight after all is acknowledged", used)
 		}
 		for name, n := range f.nodes {
 			if held := n.budget.Total(); held > 0 {

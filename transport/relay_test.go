@@ -212,7 +212,7 @@ func TestSlowGateway(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		texts := slow.messages()
 		if n := len(texts); n == 0 || texts[n-1] != "1 last" || n > 100 {
-			t.Errorf("the gateway that was behind got %d messages, want some, and what is kept at last", n)
+			t.Errorf("the gateway that was behind got %d messages, want some, and finally the retained frames", n)
 		}
 	})
 }
@@ -290,7 +290,7 @@ func TestBackpressureWithoutOwner(t *testing.T) {
 		}()
 		time.Sleep(10 * time.Second)
 		if n := startedAt.Load(); n > 12 {
-			t.Errorf("the client could send %d messages, want no more than the window and what is in the connection", n)
+			t.Errorf("the client could send %d messages, want no more than the window and the connection's buffers", n)
 		}
 		f.own("c")
 		time.Sleep(10 * time.Second)
@@ -417,7 +417,7 @@ func TestSocketsBetweenObjects(t *testing.T) {
 			fmt.Fprintf(&want, "%d m0:%d\n", n+1, n)
 		}
 		if response != want.String() {
-			t.Errorf("the dialling object heard\n%s", response)
+			t.Errorf("the dialling object received\n%s", response)
 		}
 		time.Sleep(time.Second)
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 4002 true"}) {

@@ -477,7 +477,7 @@ func TestUnreadBodyClosesConnection(t *testing.T) {
 	}
 	_, br := x.raw(t, "GET /objects/ChatRoom/x/gone HTTP/1.1\r\nHost: n\r\n\r\n")
 	if resp, err := http.ReadResponse(br, nil); err == nil {
-		t.Errorf("a call that nobody waits for = %d, want no response", resp.StatusCode)
+		t.Errorf("an abandoned request = %d, want no response", resp.StatusCode)
 		resp.Body.Close()
 	}
 }

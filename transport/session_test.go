@@ -77,7 +77,7 @@ var disconnects = []struct {
 		time.Sleep(100 * time.Millisecond)
 		g.connect("c")
 	}},
-	{"its connection breaks, and it comes back to the same node", func(_ *testCluster, g *sessionClient) {
+	{"its connection breaks, and it reconnects to the same node", func(_ *testCluster, g *sessionClient) {
 		g.current.conn.NetConn().Close()
 		time.Sleep(100 * time.Millisecond)
 		g.connect("b")
@@ -87,7 +87,7 @@ var disconnects = []struct {
 		time.Sleep(25 * time.Second)
 		g.connect("c")
 	}},
-	{"nobody notices that it is gone", func(_ *testCluster, g *sessionClient) {
+	{"the disconnect goes undetected", func(_ *testCluster, g *sessionClient) {
 		g.current.stopReading()
 		time.Sleep(500 * time.Millisecond)
 		g.connect("c")

@@ -652,10 +652,10 @@ func TestPings(t *testing.T) {
 			pings++
 			return alive.WriteControl(websocket.PongMessage, nil, time.Now().Add(time.Second))
 		})
-		deaf := make(chan struct{})
+		unresponsive := make(chan struct{})
 		dead.SetPingHandler(func(string) error { return nil })
 		go func() {
-			defer close(deaf)
+			defer close(unresponsive)
 			_, _, _ = dead.ReadMessage()
 		}()
 		ended := make(chan struct{})
@@ -668,7 +668,7 @@ func TestPings(t *testing.T) {
 		if took := time.Since(began); e.socket != deadID || e.info.Code != 1006 || took < 30*time.Second || took > 61*time.Second {
 			t.Errorf("close = %+v after %v, want 1006 of the silent one within a minute", e, took)
 		}
-		<-deaf
+		<-unresponsive
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		if len(s.ends) != 1 || pings < 115 || pings > 125 {

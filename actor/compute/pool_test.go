@@ -35,7 +35,7 @@ func TestLongJobsAreTimeSliced(t *testing.T) {
 			t.Errorf("a job of one slice took %d, want no wait", took)
 		}
 		if took := work(ctx, p, 11); took < 10*hogs || took > 11*(hogs+1) {
-			t.Errorf("a job of 11 slices beside %d others took %d, want an equal share of one processor", hogs, took)
+			t.Errorf("a job of 11 slices competing with %d others took %d, want an equal share of one processor", hogs, took)
 		}
 		stop()
 		running.Wait()

@@ -56,7 +56,7 @@ func TestDatabaseSQL(t *testing.T) {
 			t.Errorf("the row = %d, %v, %v, %t, %v, want one of ann", n, name, at, done, err)
 		}
 		if _, ok, _ := s.Storage().Get(ctx, "undone"); ok {
-			t.Error("the key that was written in a transaction of database/sql is there after its end")
+			t.Error("the key that was written in a transaction of database/sql still exists after it ended")
 		}
 		if _, err := pool.Exec(`DELETE FROM t`); !errors.Is(err, actor.ErrNotInHandler) {
 			t.Errorf("a call without the event's context = %v, want ErrNotInHandler", err)

@@ -29,14 +29,14 @@ func correctVariant() storeVariant {
 type crashPoint struct {
 	disk    *vfs.MemFS
 	durable int // Apply calls synced before the crash
-	begun   int // Apply calls started
+	started int // Apply calls started
 }
 
 // crashRecorder captures disk images just before random writes and syncs.
 type crashRecorder struct {
 	disk    *vfs.MemFS
 	durable atomic.Int64
-	begun   atomic.Int64
+	started atomic.Int64
 
 	mu      sync.Mutex // guards the following fields
 	random  *rand.Rand
@@ -64,7 +64,7 @@ func (r *crashRecorder) maybeCrash(op errorfs.Op) error {
 func (r *crashRecorder) captureLocked() {
 	p := crashPoint{durable: int(r.durable.Load())}
 	p.disk = r.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: r.percent, RNG: r.random})
-	p.begun = int(r.begun.Load())
+	p.started = int(r.started.Load())
 	r.points = append(r.points, p)
 }
 
@@ -83,7 +83,7 @@ func recordCrashes(tb testing.TB, seed uint64, percent int, v storeVariant) ([]*
 	for i := range 150 {
 		call := gen.call(uint64(i+1) * crashStride)
 		calls = append(calls, call)
-		r.begun.Add(1)
+		r.started.Add(1)
 		if err := v.apply(store, call); err != nil {
 			tb.Fatal(err)
 		}
@@ -121,8 +121,8 @@ func checkCrash(calls []*applyCall, p crashPoint) error {
 		last = max(last, index)
 	}
 	n := int(last / crashStride)
-	if n < p.durable || n > p.begun {
-		return fmt.Errorf("the state has %d calls, want %d to %d", n, p.durable, p.begun)
+	if n < p.durable || n > p.started {
+		return fmt.Errorf("the state has %d calls, want %d to %d", n, p.durable, p.started)
 	}
 	model := newStoreModel()
 	for _, call := range calls[:n] {
@@ -147,7 +147,7 @@ func TestCrashPreservesSyncedPrefix(t *testing.T) {
 				if err := checkCrash(calls, p); err != nil {
 					t.Errorf("seed %d, %d %% of unsynced data kept, crash %d: %v", seed, percent, i, err)
 				}
-				if p.durable < p.begun {
+				if p.durable < p.started {
 					lost++
 				}
 			}

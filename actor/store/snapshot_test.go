@@ -161,10 +161,10 @@ func TestRestoreReportsEarliestAlarm(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var told []int64
+	var notified []int64
 	to, err := Open(Config{Dir: "state", FS: vfs.NewMem(), ShardOf: testShardOf, AlarmSet: func(shard uint32, due int64) {
 		if shard == 1 {
-			told = append(told, due)
+			notified = append(notified, due)
 		}
 	}})
 	if err != nil {
@@ -174,8 +174,8 @@ func TestRestoreReportsEarliestAlarm(t *testing.T) {
 	if err := to.Restore(1, bytes.NewReader(streamOf(t, from, 1))); err != nil {
 		t.Fatal(err)
 	}
-	if len(told) != 1 || told[0] != 200 {
-		t.Errorf("AlarmSet was called with %v, want once with 200", told)
+	if len(notified) != 1 || notified[0] != 200 {
+		t.Errorf("AlarmSet was called with %v, want once with 200", notified)
 	}
 }
 

@@ -115,7 +115,7 @@ func TestStreamFaults(t *testing.T) {
 		}
 		network.Cut("a", "b", false)
 		if text, err := readFor(far, time.Minute); text != "late" || err != nil {
-			t.Errorf("Read after a cut = %q, %v, want what was sent", text, err)
+			t.Errorf("Read after a cut = %q, %v, want the sent bytes", text, err)
 		}
 		c.Close()
 		far.Close()

@@ -91,7 +91,7 @@ func TestQuorumHandOverFails(t *testing.T) {
 			t.Fatal("handOver to a node that cannot be reached = nil")
 		}
 		if epoch, err := g.Ownership(); err != nil || epoch != before || g.Confirm(epoch) != nil {
-			t.Errorf("ownership while nobody takes it = %d, %v, want %d, with a lease", epoch, err, before)
+			t.Errorf("ownership without a successor = %d, %v, want %d, with a lease", epoch, err, before)
 		}
 		lost := &handoverRequest{to: to.id.ServerID(), epoch: before, result: make(chan error, 1)} // the successor fails after its check
 		g.handovers.requests <- lost

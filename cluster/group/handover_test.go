@@ -59,7 +59,7 @@ func TestConcurrentHandovers(t *testing.T) {
 			t.Errorf("the first handover = %v", err)
 		}
 		if err := <-drain; err != nil {
-			t.Errorf("giveAway of a shard that is handed over = %v, want no error", err)
+			t.Errorf("handover of a shard that was already handed over = %v, want no error", err)
 		}
 		if err := g.handovers.toReplica(t.Context(), ""); !errors.Is(err, ErrNotOwner) {
 			t.Errorf("a handover by a replica that is no owner = %v, want ErrNotOwner", err)

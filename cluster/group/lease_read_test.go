@@ -149,7 +149,7 @@ func checkUnordered(h *batchlist.History, list []string) error {
 			errs = append(errs, fmt.Errorf("%q was acknowledged and is missing", batch))
 		}
 		if errors.Is(result, ErrRejected) && has {
-			errs = append(errs, fmt.Errorf("%q was rejected and is there", batch))
+			errs = append(errs, fmt.Errorf("%q was rejected but applied", batch))
 		}
 	}
 	return errors.Join(errs...)

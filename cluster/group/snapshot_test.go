@@ -79,7 +79,7 @@ func TestSnapshotStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := empty.Close(); !errors.Is(err, errNoContent) {
-		t.Errorf("Close of a snapshot that nobody declared or wrote = %v, want errNoContent", err)
+		t.Errorf("Close of an undeclared, empty snapshot = %v, want errNoContent", err)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestTrailingLogs(t *testing.T) {
 		entries, logBytes int64
 		want              uint64
 	}{
-		{"nobody is behind", false, 100, 100, 0},
+		{"no replica lags", false, 100, 100, 0},
 		{"nothing was counted", true, 0, 0, maxTrailing},
 		{"small entries", true, 8192, 8192 * 100, maxTrailing},
 		{"entries of 4 KiB", true, 4096, 16 << 20, 2048},

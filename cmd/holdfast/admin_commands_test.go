@@ -114,7 +114,7 @@ func TestAdminCommands(t *testing.T) {
 	// In a two-node cluster each shard has one voter, so a drain has no successor.
 	if code, _, stderr := command(t, environment, "drain", "--admin",
 		admin(1)); code != exitFailure || !strings.Contains(stderr, "still owns") {
-		t.Errorf("drain of one of two = %d, %q, want %d and what it still owns", code, stderr, exitFailure)
+		t.Errorf("drain of one of two = %d, %q, want %d and its remaining shards", code, stderr, exitFailure)
 	}
 	c.nodes[1].kill(t)
 	await(t, "the loss is noticed", func() error {

@@ -65,7 +65,7 @@ func TestStartupErrors(t *testing.T) {
 		})
 	}
 	if names, err := os.ReadDir(foreign); err != nil || len(names) != 1 {
-		t.Errorf("foreign directory holds %v (%v), want what it held", names, err)
+		t.Errorf("foreign directory holds %v (%v), want it unchanged", names, err)
 	}
 
 	// The running node is unaffected.

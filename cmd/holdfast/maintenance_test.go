@@ -115,7 +115,7 @@ func TestClusterKeyRotation(t *testing.T) {
 	step(string(before)+"\n"+after, `"[`)
 	found := regexp.MustCompile(`accepted="\[(\w+) (\w+)\]"`).FindStringSubmatch(c.nodes[0].stderr.String())
 	if found == nil {
-		t.Fatalf("the log does not tell the keys:\n%s", c.nodes[0].stderr)
+		t.Fatalf("the log does not identify the keys:\n%s", c.nodes[0].stderr)
 	}
 	restart(0)
 	step(after+"\n"+string(before), fmt.Sprintf(`"[%s %s]"`, found[2], found[1]))

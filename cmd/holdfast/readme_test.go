@@ -31,7 +31,7 @@ func TestReadmeTour(t *testing.T) {
 		if i == 0 {
 			want := strings.NewReplacer("/home/ada/holdfast/holdfast-data", dir).Replace(addresses.Replace(block))
 			if got := "$ go run ./cmd/holdfast\n" + p.banner; got != want {
-				t.Errorf("the node says\n%s\nREADME has\n%s", got, want)
+				t.Errorf("the node prints\n%s\nREADME has\n%s", got, want)
 			}
 		} else {
 			doctest.Check(t, client, addresses, block)

@@ -106,7 +106,7 @@ func (v *roomClient) mustReceive(t *testing.T, words int) {
 			continue
 		}
 		if word > v.received {
-			t.Fatalf("heard word %d after %d words", word, v.received)
+			t.Fatalf("received message %d after %d messages", word, v.received)
 		}
 		v.received = max(v.received, word+1)
 	}

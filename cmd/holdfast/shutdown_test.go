@@ -70,7 +70,7 @@ func TestGracefulStop(t *testing.T) {
 		synctest.Wait()
 
 		if _, err := tryHTTP(t.Context(), client, http.MethodGet, "http://node:81/readyz", ""); err == nil {
-			t.Error("a node that stops says that it is ready")
+			t.Error("a stopping node reports ready")
 		}
 		if _, err := tryHTTP(t.Context(), client, http.MethodGet, "http://node:81/livez", ""); err != nil {
 			t.Errorf("a node that stops is not live: %v", err)

@@ -227,7 +227,7 @@ func (b *quarantineTest) checkQuarantined(gateway string) error {
 	}
 	seconds, err := strconv.Atoi(resp.Get("Retry-After"))
 	if err != nil || seconds < 2 || seconds > 30 {
-		return fmt.Errorf("Retry-After is %q, want what is left of 30 s", resp.Get("Retry-After"))
+		return fmt.Errorf("Retry-After is %q, want the remainder of 30 s", resp.Get("Retry-After"))
 	}
 	return nil
 }

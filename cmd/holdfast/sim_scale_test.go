@@ -262,7 +262,7 @@ func (l *largeCluster) checkObjects(count int) error {
 	for range min(scaleSample, count) {
 		name := strconv.Itoa(l.Random.IntN(count))
 		if got, err := l.read(http.MethodGet, name, "get"); err != nil || got != `{"value":1}` {
-			return fmt.Errorf("object %s says %q, want its value: %w", name, got, err)
+			return fmt.Errorf("object %s returns %q, want its value: %w", name, got, err)
 		}
 	}
 	return nil

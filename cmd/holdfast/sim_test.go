@@ -230,12 +230,12 @@ func TestClusterFailureIsExplained(t *testing.T) {
 	for what, text := range map[string]string{"error": failed.Error(), "trace": string(trace)} {
 		for _, want := range []string{"ownership ends", "heartbeat timeout reached", "entering candidate state"} {
 			if !strings.Contains(text, want) {
-				t.Errorf("the %s does not say %q:\n%.2000s", what, want, text)
+				t.Errorf("the %s does not contain %q:\n%.2000s", what, want, text)
 			}
 		}
 	}
 	if want := "a is cut off"; !strings.Contains(failed.Error(), want) {
-		t.Errorf("the error does not say %q:\n%.2000s", want, failed)
+		t.Errorf("the error does not contain %q:\n%.2000s", want, failed)
 	}
 }
 

@@ -185,7 +185,7 @@ export default { fetch() {
 	}
 	f := failures[0]
 	if !strings.Contains(known, f.ID) || strings.Contains(known, "too far") {
-		t.Errorf("the client is told %s, want only the ID %s", known, f.ID)
+		t.Errorf("the client received %s, want only the ID %s", known, f.ID)
 	}
 	// Without a Worker, clients address the class directly.
 	writeProject(t, dir, `export class Counter {}; export class Door { fetch(r) { return new Response(new URL(r.url).pathname) } }`)

@@ -80,7 +80,7 @@ func TestBuildRejectsUnloadableBundle(t *testing.T) {
 	file := filepath.Join(dir, "x.bundle")
 	err := build(t.Context(), io.Discard, dir, file, project.Options{})
 	if err == nil || !strings.Contains(err.Error(), "not today") {
-		t.Errorf("build = %v, want what the module threw", err)
+		t.Errorf("build = %v, want the module's exception", err)
 	}
 	if _, err := deployments.StatFile(file); err == nil {
 		t.Error("build has written a bundle that does not load")

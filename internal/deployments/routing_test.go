@@ -38,7 +38,7 @@ func TestRoutes(t *testing.T) {
 func TestReservationCoversClasses(t *testing.T) {
 	for path, want := range map[string]bool{"/objects/Room/a": true, "/objects/Other/a": false, "/": false} {
 		if got := (routeReservation{classes: []string{"Room"}}).covers(httptest.NewRequestWithContext(t.Context(), "GET", path, nil), 0); got != want {
-			t.Errorf("beside a Worker without routes %s is withheld: %v, want %v", path, got, want)
+			t.Errorf("with a catch-all Worker, %s is withheld: %v, want %v", path, got, want)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestCheckCounter(t *testing.T) {
 		{"lost", []Op{first, second}, 1, "lost"},
 		{"given twice", []Op{first, {Object: "c", Started: at(3), Ended: at(4), Number: 1}}, 2, "twice"},
 		{"counted too far", []Op{first, second}, 3, "counter is at 3"},
-		{"number that nobody can have", []Op{first, {Object: "c", Started: at(3), Ended: at(4), Number: 9}}, 9, "number 9"},
+		{"impossible number", []Op{first, {Object: "c", Started: at(3), Ended: at(4), Number: 9}}, 9, "number 9"},
 		{"number 0", []Op{{Object: "c", Started: at(3), Ended: at(4)}}, 1, "number 0"},
 		{"back in time", []Op{
 			{Object: "c", Started: at(1), Ended: at(2), Number: 2},
@@ -128,7 +128,7 @@ func TestCheckLogReads(t *testing.T) {
 		{"in turn", []Op{a, read(3, 4, 1), b, read(5, 6, 2)}, both, ""},
 		{"stale", []Op{a, b, read(3, 4, 0)}, both, "a read saw 0"},
 		{"back behind another read", []Op{a, b, read(4, 5, 2), read(6, 7, 1)}, both, "a read saw 1 when 2"},
-		{"of what is gone", []Op{a, b, read(4, 5, 2)}, both[:1], "the log has 1"},
+		{"of a lost write", []Op{a, b, read(4, 5, 2)}, both[:1], "the log has 1"},
 	}
 	for _, test := range tests {
 		checkVerdict(t, test.name, CheckLog(test.ops, test.log).Err(), test.want)

@@ -141,7 +141,7 @@ func TestRollingClassUpgrade(t *testing.T) {
 		}
 		if status, response := send("a", "POST", c.Node("a").AdminURL()+"/classes/Old/delete?objects=4",
 			""); status != http.StatusOK || !strings.Contains(response, `"deleted": 4`) {
-			t.Errorf("the deletion of what is left = %d %s, want 4", status, response)
+			t.Errorf("the deletion of the remaining objects = %d %s, want 4", status, response)
 		}
 		time.Sleep(time.Second)
 		if list, err := c.Any().Classes(t.Context()); err != nil || len(list.Classes) != 3 {

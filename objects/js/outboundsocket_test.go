@@ -54,7 +54,7 @@ func TestProxiedSocket(t *testing.T) {
 		}
 		synctest.Wait()
 		if info, _ := socket.Closed(); info.Code != 4000 || !slices.Equal(socket.Received(), []string{"hello", "a", "b"}) {
-			t.Errorf("the client got %q and %+v, want what the room sent, and its close", socket.Received(), info)
+			t.Errorf("the client got %q and %+v, want the room's messages and close frame", socket.Received(), info)
 		}
 
 		lobby.Dial("/").Close(actor.CloseInfo{Code: 4002, Clean: true}, nil)

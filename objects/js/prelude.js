@@ -182,8 +182,8 @@ export default function (host) {
 		);
 	}
 
-	function transact(object, callback, onError) {
-		const transaction = host.begin(object, onError);
+	function transact(object, callback, reject) {
+		const transaction = host.begin(object, reject);
 		const txnState = {
 			over: false,
 			rolledBack: false,

@@ -137,7 +137,7 @@ func FuzzRPCPayload(f *testing.F) {
 		}
 		data, _ = p.marshal()
 		if again, err := readPayload(bytes.NewReader(data)); err != nil || !bytes.Equal(again.value, p.value) || again.streams() != p.streams() {
-			t.Errorf("%+v comes back as %+v, %v", p, again, err)
+			t.Errorf("%+v round-trips to %+v, %v", p, again, err)
 		}
 	})
 }

@@ -17,7 +17,7 @@ func gameSessionCases() []classCase {
 		{"a draw", gameDraw},
 		{"invalid moves", gameInvalidInput},
 		{"chat", gameChat},
-		{"a player leaves and another comes", gamePause},
+		{"a player leaves and another joins", gamePause},
 		{"X reconnects", gameXReconnects},
 		{"a finished game is full", gameFull},
 		{"reset", gameReset},

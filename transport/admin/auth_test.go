@@ -46,7 +46,7 @@ func TestAdminToken(t *testing.T) {
 			t.Errorf("GET %s with %q = %d %q, want %d", c.path, c.header, resp.StatusCode, body, c.status)
 		}
 		if c.status == 401 && (resp.Header.Get("WWW-Authenticate") == "" || !strings.Contains(body, "--admin-token-file")) {
-			t.Errorf("GET %s = %v %q, want to be told what to do", c.path, resp.Header, body)
+			t.Errorf("GET %s = %v %q, want instructions", c.path, resp.Header, body)
 		}
 		if strings.Contains(body, testToken) {
 			t.Errorf("GET %s = %q: the token is in the response", c.path, body)
@@ -126,7 +126,7 @@ func TestParseAdminToken(t *testing.T) {
 			t.Errorf("ParseToken(%.30q) = %.30q, %v, want %.30q", content, got, err, want)
 		}
 		if err != nil && content != "" && strings.TrimSpace(content) != "" && strings.Contains(err.Error(), strings.TrimSpace(content)) {
-			t.Errorf("ParseToken(%.30q) = %v: the error tells the secret", content, err)
+			t.Errorf("ParseToken(%.30q) = %v: the error reveals the secret", content, err)
 		}
 	}
 }
@@ -153,7 +153,7 @@ func FuzzParseAdminToken(f *testing.F) {
 		auth := newAuthenticator(token, slog.New(slog.DiscardHandler), nil)
 		auth.protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(served, r)
 		if served.Code != http.StatusOK {
-			t.Errorf("whoever sends the token %q gets %d", token, served.Code)
+			t.Errorf("a request with the token %q gets %d", token, served.Code)
 		}
 	})
 }

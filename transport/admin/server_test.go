@@ -122,7 +122,7 @@ func TestAdmin(t *testing.T) {
 			t.Errorf("%s %s = %d %q, want %d %q", tc.method, tc.path, resp.StatusCode, body, tc.status, tc.want)
 		}
 		if strings.Contains(body, "detail for the log") {
-			t.Errorf("%s %s = %q: what is for the log is in the response", tc.method, tc.path, body)
+			t.Errorf("%s %s = %q: the response leaks internal details", tc.method, tc.path, body)
 		}
 	}
 	// The error ID must appear in the log.
@@ -162,7 +162,7 @@ func TestAdminConnectionLimit(t *testing.T) {
 		held = append(held, conn)
 	}
 	if resp, body := s.call("GET", "/show", "Authorization", "Bearer "+testToken); resp.StatusCode != 200 {
-		t.Errorf("GET /show beside half requests = %d %q, want 200", resp.StatusCode, body)
+		t.Errorf("GET /show during incomplete requests = %d %q, want 200", resp.StatusCode, body)
 	}
 	open := 0
 	for _, conn := range held {
@@ -198,6 +198,6 @@ func TestTokenGuessingIsThrottled(t *testing.T) {
 		t.Errorf("the guesses have %d lines in the log, want one a minute\n%s", got, s.log)
 	}
 	if resp, _ := s.call("GET", "/livez"); resp.StatusCode != 200 {
-		t.Errorf("GET /livez beside guesses = %d, want 200", resp.StatusCode)
+		t.Errorf("GET /livez during token guessing = %d, want 200", resp.StatusCode)
 	}
 }

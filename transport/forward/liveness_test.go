@@ -177,7 +177,7 @@ func TestSlowNodeStillGetsRequests(t *testing.T) {
 			time.Sleep(10 * probeWait)
 			began := time.Now()
 			if _, err := h.call(httptest.NewRequest("GET", "/", nil)); err != nil || time.Since(began) > 0 {
-				t.Errorf("call beside a slow one = %v after %v, want a response at once", err, time.Since(began))
+				t.Errorf("call during a slow one = %v after %v, want a response at once", err, time.Since(began))
 			}
 		}
 		slow.Wait()
@@ -201,7 +201,7 @@ func TestThawedNodeGetsRequests(t *testing.T) {
 		began := time.Now()
 		err := f.call()
 		if took := time.Since(began); err != nil || took < frozen || took > frozen+probeTimeout+2*link.OwnerPause {
-			t.Errorf("call = %v after %v, want a response when the node goes on, after %v", err, took, frozen)
+			t.Errorf("call = %v after %v, want a response when the node resumes, after %v", err, took, frozen)
 		}
 		f.owners.set(link.Owner{Node: "a", Local: true}, true)
 		lost.Wait()

@@ -55,7 +55,7 @@ func TestGatewayForgetsSockets(t *testing.T) {
 			t.Errorf("the gateway keeps %d sockets, or still pings some, want none", g.pinger.open)
 		}
 		if len(*observer) != 1 || (*observer)[0] != s.id {
-			t.Errorf("the object hears of the ends of %v, want %v", *observer, s.id)
+			t.Errorf("the object got close events for %v, want %v", *observer, s.id)
 		}
 		g.Close()
 		if _, err := g.register(record.Target{}, "", false, netip.Addr{}); !errors.Is(err, problem.ErrClosed) {

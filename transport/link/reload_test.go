@@ -172,7 +172,7 @@ func TestCertificateReload(t *testing.T) {
 		}
 		if logged, want := strings.Count(n.client.log.String(),
 			"peer certificate reloaded"), 4; logged != want || strings.Contains(n.client.log.String(), "keeping") {
-			t.Errorf("the log tells of %d renewals, want %d:\n%s", logged, want, n.client.log.String())
+			t.Errorf("the log reports %d reloads, want %d:\n%s", logged, want, n.client.log.String())
 		}
 	})
 }
@@ -271,7 +271,7 @@ func checkInvalidFiles(t *testing.T, corrupt func(badFilesFixture), want string)
 	time.Sleep(10 * time.Minute)
 	n.wantConnect(t, 9, 1)
 	if !n.client.key.ReloadFailed() || n.client.key.Expires() != expires || n.server.key.ReloadFailed() {
-		t.Errorf("ReloadFailed() = %v, Expires() = %v, want true and what it was, %v",
+		t.Errorf("ReloadFailed() = %v, Expires() = %v, want true and the previous expiry %v",
 			n.client.key.ReloadFailed(), n.client.key.Expires(), expires)
 	}
 	if logged := n.client.log.String(); strings.Count(logged, "\n") != 1 || !strings.Contains(logged,
@@ -297,7 +297,7 @@ func checkInvalidFiles(t *testing.T, corrupt func(badFilesFixture), want string)
 	time.Sleep(reloadWait)
 	n.wantConnect(t, 9, 4)
 	if logged := strings.Count(n.client.log.String(), "keeping the previous"); logged != 2 {
-		t.Errorf("the log tells %d times of what cannot be used, want 2", logged)
+		t.Errorf("the log reports unusable files %d times, want 2", logged)
 	}
 }
 
@@ -314,7 +314,7 @@ func TestRollbackClearsReloadFailure(t *testing.T) {
 		l.volume.replace(t, certificate, key, a.pem)
 		time.Sleep(reloadWait)
 		if l.key.ReloadFailed() {
-			t.Error("ReloadFailed() = true after the old files came back")
+			t.Error("ReloadFailed() = true after the old files were restored")
 		}
 	})
 }

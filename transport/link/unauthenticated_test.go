@@ -46,6 +46,6 @@ func TestIdleConnectionsDoNotBlockPeers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), handshakeWait)
 	defer cancel()
 	if err := echo(ctx, client, address, ProtocolRaft); err != nil {
-		t.Errorf("a peer's call beside silent connections = %v, want nil\n%s", err, log)
+		t.Errorf("a peer's call with idle unauthenticated connections open = %v, want nil\n%s", err, log)
 	}
 }

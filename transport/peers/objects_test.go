@@ -94,7 +94,7 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 	there.result = &host.QuarantineError{Wait: time.Minute}
 	var q *host.QuarantineError
 	if err := local.ClearQuarantine(t.Context(), target); !errors.As(err, &q) || q.Wait != time.Minute {
-		t.Errorf("ClearQuarantine = %v, want what the owner says", err)
+		t.Errorf("ClearQuarantine = %v, want the owner's error", err)
 	}
 	there.result = actor.ErrStuck
 	if err := local.ClearQuarantine(t.Context(), target); !errors.Is(err, actor.ErrStuck) {

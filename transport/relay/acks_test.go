@@ -14,15 +14,15 @@ func TestFrameTracker(t *testing.T) {
 		for number := uint64(1); number <= ackFrames; number++ {
 			now, later := p.advance(number, 10, true)
 			if now != (number == ackFrames) || later != (number == 1) {
-				t.Errorf("frame %d: tell now %t, later %t", number, now, later)
+				t.Errorf("frame %d: acknowledge now %t, later %t", number, now, later)
 			}
 		}
 		if !p.shouldAck(ackFrames) || p.due != 0 {
-			t.Errorf("the owner is not told of %d frames", ackFrames)
+			t.Errorf("%d frames were not acknowledged", ackFrames)
 		}
 		p.acked = ackFrames
 		if p.shouldAck(ackFrames) {
-			t.Error("the owner is told twice")
+			t.Error("frames were acknowledged twice")
 		}
 		if now, _ := p.probe(); !now {
 			t.Error("clients are not asked at first")
@@ -46,7 +46,7 @@ func TestFrameTracker(t *testing.T) {
 			p.advance(1000+i, 1, true)
 		}
 		if half, behind := p.behind(limit); !behind || half != 1000+limit/2 {
-			t.Errorf("behind = %d, %t, want half of what is held", half, behind)
+			t.Errorf("behind = %d, %t, want half of the buffered bytes", half, behind)
 		}
 	})
 }

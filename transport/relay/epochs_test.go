@@ -30,7 +30,7 @@ func TestEpochAfterLoss(t *testing.T) {
 		t.Error("a loss interrupts its stream not at all, or twice")
 	}
 	if !all.stale(lost) || all.current(lost) {
-		t.Error("what was in flight at a loss still counts")
+		t.Error("messages in flight at a loss still count")
 	}
 	check("after a loss", comes(old), true)
 	all.opened(id, young)
@@ -39,11 +39,11 @@ func TestEpochAfterLoss(t *testing.T) {
 	again := comes(old)
 	check("attached", again, false)
 	if all.stale(again) {
-		t.Error("what comes again does not count")
+		t.Error("resent messages do not count")
 	}
 	all.mute(id, old)
 	if !all.stale(again) || all.stale(comes(young)) {
-		t.Error("a socket that is being closed is heard, or another is not")
+		t.Error("a closing socket's messages are delivered, or an open socket's are not")
 	}
 }
 

@@ -95,7 +95,7 @@ func TestBacklogs(t *testing.T) {
 		b.accounts.add(a.id, a.socket, -int64(len(a.m.Data)))
 	}
 	if !b.has(id.Object) {
-		t.Error("what comes may pass the message that is being handed over")
+		t.Error("a new message may overtake the one being delivered")
 	}
 	if _, ok := b.next(id.Object); ok || b.has(id.Object) {
 		t.Error("the backlog does not end")
@@ -170,7 +170,7 @@ func TestEvictionKeepsResentMessages(t *testing.T) {
 	withStream(t, func(c *streamFixture) {
 		l := membudget.New(1 << 20)
 		defer l.Close()
-		rejected, free, heard := false, make(chan struct{}), 0
+		rejected, free, received := false, make(chan struct{}), 0
 		c.host.take = func(a record.InboundMessage) error {
 			if !rejected {
 				rejected = true
@@ -178,7 +178,7 @@ func TestEvictionKeepsResentMessages(t *testing.T) {
 			}
 			<-free
 			if !a.Stale() {
-				heard = len(a.Message.Data)
+				received = len(a.Message.Data)
 			}
 			return nil
 		}
@@ -198,8 +198,8 @@ func TestEvictionKeepsResentMessages(t *testing.T) {
 		synctest.Wait()
 		close(free)
 		synctest.Wait()
-		if heard != 1000 {
-			t.Errorf("a message of 1000 bytes that came again has %d", heard)
+		if received != 1000 {
+			t.Errorf("a resent message of 1000 bytes has %d", received)
 		}
 	})
 }

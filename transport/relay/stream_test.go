@@ -153,7 +153,7 @@ func TestFrameGoneClosesClient(t *testing.T) {
 		c.deliver(record.Frame{Kind: record.FrameGone, Socket: c.socket})
 		time.Sleep(time.Minute)
 		if c.relay.streams.get(c.id) != nil || !c.gateway.received(record.FrameClose) {
-			t.Errorf("room %v, close heard: %v, want no room and a close", c.relay.streams.get(c.id), c.gateway.received(record.FrameClose))
+			t.Errorf("room %v, close received: %v, want no room and a close", c.relay.streams.get(c.id), c.gateway.received(record.FrameClose))
 		}
 	})
 }

@@ -76,16 +76,16 @@ func TestOutboxRecordsGatewayPositions(t *testing.T) {
 		t.Errorf("change without acks = %+v, want only the delivered part", got)
 	}
 	want := []record.GatewayAck{{Gateway: 7, Frame: 1}}
-	told := o.TakeChange(true)
-	if told.Delivered != nil || !slices.Equal(told.Acknowledged, want) {
-		t.Errorf("change = %+v, want %v", told, want)
+	notified := o.TakeChange(true)
+	if notified.Delivered != nil || !slices.Equal(notified.Acknowledged, want) {
+		t.Errorf("change = %+v, want %v", notified, want)
 	}
 	if again := o.TakeChange(true); again.Acknowledged != nil {
 		t.Errorf("second change = %+v, want none", again)
 	}
 
 	next := Outbox{Released: 5}
-	next.Load([]*Part{newPart(makeFrames(1, 10, 7, 8)), newPart(makeFrames(4, 10, 7, 8))}, told.Acknowledged)
+	next.Load([]*Part{newPart(makeFrames(1, 10, 7, 8)), newPart(makeFrames(4, 10, 7, 8))}, notified.Acknowledged)
 	if got := numbers(next.After(7, 0)); !slices.Equal(got, []uint64{4}) {
 		t.Errorf("the next owner sends %v to the gateway that is ahead, want 4", got)
 	}

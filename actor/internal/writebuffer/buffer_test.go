@@ -40,7 +40,7 @@ func TestSealIncludesAllChanges(t *testing.T) {
 		t.Errorf("after that there is something to seal: %v; the batch is number %d, want 2", w.Unsealed(), w.Current())
 	}
 	if value, known := w.Get("a"); !known || string(value) != "1" {
-		t.Errorf("get = %q, %v before the commit, want what was written", value, known)
+		t.Errorf("get = %q, %v before the commit, want the written value", value, known)
 	}
 	w.Confirm(1)
 	if _, known := w.Get("a"); known {
@@ -61,7 +61,7 @@ func TestRollbackRestoresAlarm(t *testing.T) {
 	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmDelete})
 	w.EndTransaction(outer, false)
 	if value, _ := w.Get("k"); string(value) != "before" {
-		t.Errorf("get = %q, want what was there before", value)
+		t.Errorf("get = %q, want the previous value", value)
 	}
 	if w.Alarm.record.Due != 5 || w.changes.alarm.Op != record.AlarmSet || w.Alarm.run.Touched {
 		t.Errorf("the alarm is %+v, want the one before", w.Alarm)
@@ -70,17 +70,17 @@ func TestRollbackRestoresAlarm(t *testing.T) {
 	w.Set("k", []byte("within"))
 	w.EndTransaction(kept, true)
 	if value, _ := w.Get("k"); string(value) != "within" {
-		t.Errorf("get = %q, want what was written", value)
+		t.Errorf("get = %q, want the written value", value)
 	}
 }
 
 // Frames take no part in transactions.
 func TestRetainedFrameSurvivesRollback(t *testing.T) {
 	w := New(membudget.New(1))
-	begun := w.BeginTransaction()
+	started := w.BeginTransaction()
 	w.Set("k", []byte("v"))
 	w.RetainFrame(7, &record.Frame{Kind: record.FrameMessage})
-	w.EndTransaction(begun, false)
+	w.EndTransaction(started, false)
 	if !w.Unsealed() {
 		t.Error("there is nothing to seal")
 	}

@@ -23,7 +23,7 @@ func TestHistoryCheck(t *testing.T) {
 		{"unknown may be missing", []result{{"a", nil}, {"b", unknown}}, "a", ""},
 		{"unknown may be there", []result{{"a", nil}, {"b", unknown}}, "ab", ""},
 		{"rejected is missing", []result{{"c", fmt.Errorf("%w: not owner", rejected)}}, "ab", ""},
-		{"later ownership goes on", []result{{"a", nil}, {"c", unknown}, {"x", nil}}, "abx", ""},
+		{"later ownership continues", []result{{"a", nil}, {"c", unknown}, {"x", nil}}, "abx", ""},
 		{"acknowledged is missing", []result{{"a", nil}, {"b", nil}}, "a", "acknowledged and is missing"},
 		{"rejected took effect", []result{{"a", nil}, {"b", fmt.Errorf("%w: not owner", rejected)}}, "ab", "was rejected"},
 		{"twice", []result{{"a", nil}}, "aa", "took effect twice"},

@@ -29,7 +29,7 @@ func TestPlanNodeStates(t *testing.T) {
 		since time.Duration
 		want  table.NodeState // new state of a; In means no change
 	}{
-		{"all are there", nodes(table.In, table.In, table.In, table.In), "", 0, table.In},
+		{"all nodes present", nodes(table.In, table.In, table.In, table.In), "", 0, table.In},
 		{"away for a moment", nodes(table.In, table.In, table.In, table.In), "a", time.Second, table.In},
 		{"away for long", nodes(table.In, table.In, table.In, table.In), "a", time.Hour, table.Gone},
 		{"away for long, of three", nodes(table.In, table.In, table.In), "a", time.Hour, table.In},
@@ -64,7 +64,7 @@ func TestPlanNodeStates(t *testing.T) {
 func TestPlanFeatureLevel(t *testing.T) {
 	two := &table.Table{FeatureLevel: 1, Nodes: map[string]table.Node{"a": {DirectoryID: "1"}, "b": {DirectoryID: "2"}}}
 	if c := planFeatureLevel(two, map[string]int{"a": 3}); c != nil {
-		t.Errorf("raised while b has said nothing = %+v", c)
+		t.Errorf("raised before b reported its level = %+v", c)
 	}
 	if c := planFeatureLevel(two, map[string]int{"a": 3, "b": 2}); c == nil || c.Level != 2 || !slices.Equal(c.Directories, []string{"1", "2"}) {
 		t.Errorf("raised = %+v, want level 2 for both directories", c)

@@ -23,7 +23,7 @@ func TestLogCache(t *testing.T) {
 	}
 	s.read(testLogs(8, 9, 1, 10), before)
 	if _, found := s.find(8); found {
-		t.Error("an entry that was read before it was deleted is there again")
+		t.Error("an entry that was read before it was deleted reappeared")
 	}
 	s.truncate(1, 5)
 	s.tail.clear()

@@ -46,12 +46,12 @@ func TestHeartbeatFastPath(t *testing.T) {
 			want   bool
 		}{
 			{"no leader yet", func() {}, false},
-			{"a follower that has just heard", func() { b.follow(a.me.ServerID()); b.heard() }, true},
+			{"recent leader contact", func() { b.follow(a.me.ServerID()); b.lastContact() }, true},
 			{"silence for half of the timeout", func() { time.Sleep(raftlib.DefaultHeartbeatTimeout / 2) }, false},
-			{"heard again", b.heard, true},
-			{"a candidate", func() { b.heard(); b.is.Store(int64(raft.Candidate)) }, false},
-			{"another leader", func() { b.is.Store(int64(raft.Follower)); b.heard(); b.follow("c/00000000000000ff/1") }, false},
-			{"another term", func() { b.follow(a.me.ServerID()); b.heard(); b.inTerm.Store(4) }, false},
+			{"renewed leader contact", b.lastContact, true},
+			{"a candidate", func() { b.lastContact(); b.is.Store(int64(raft.Candidate)) }, false},
+			{"another leader", func() { b.is.Store(int64(raft.Follower)); b.lastContact(); b.follow("c/00000000000000ff/1") }, false},
+			{"another term", func() { b.follow(a.me.ServerID()); b.lastContact(); b.inTerm.Store(4) }, false},
 		} {
 			tt.change()
 			if got := beat(); got != tt.want {
@@ -60,7 +60,7 @@ func TestHeartbeatFastPath(t *testing.T) {
 		}
 
 		b.inTerm.Store(5)
-		b.heard()
+		b.lastContact()
 		b.onHeartbeat = func() { time.Sleep(raftlib.DefaultHeartbeatTimeout / 2) }
 		if err := heartbeat(); !errors.Is(err, errRPCRejected) {
 			t.Errorf("heartbeat whose processing was held up = %v, want a rejection", err)
@@ -112,7 +112,7 @@ func TestMuxHeartbeatsOneFrame(t *testing.T) {
 			a := newFakeReplica(t, pair.a, wire.GroupID(g), 1, raft.Leader, 5)
 			b := newFakeReplica(t, pair.b, wire.GroupID(g), 2, raft.Follower, 5)
 			b.follow(a.me.ServerID())
-			b.heard()
+			b.lastContact()
 			go func() {
 				done <- a.AppendEntries(b.me.ServerID(), "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{})
 			}()

@@ -65,20 +65,20 @@ func TestProgress(t *testing.T) {
 		start := time.Now()
 		p.record("a", 3, 10)
 		p.record("a", 3, 0)
-		if matched, heard := p.get("a", 3); matched != 10 || !heard.Equal(start) {
-			t.Errorf("get = %d, %v, want 10 now", matched, heard)
+		if matched, lastContact := p.get("a", 3); matched != 10 || !lastContact.Equal(start) {
+			t.Errorf("get = %d, %v, want 10 now", matched, lastContact)
 		}
 		time.Sleep(time.Second)
 		p.record("a", 2, 90)
-		if matched, heard := p.get("a", 3); matched != 10 || !heard.Equal(start) {
-			t.Errorf("get after a response of an older term = %d, %v, want 10 at the start", matched, heard)
+		if matched, lastContact := p.get("a", 3); matched != 10 || !lastContact.Equal(start) {
+			t.Errorf("get after a response of an older term = %d, %v, want 10 at the start", matched, lastContact)
 		}
 		p.record("a", 4, 5)
 		if matched, _ := p.get("a", 4); matched != 5 {
 			t.Errorf("get in a new term = %d, want 5", matched)
 		}
-		if matched, heard := p.get("a", 3); matched != 0 || !heard.IsZero() {
-			t.Errorf("get of a term that is over = %d, %v, want nothing", matched, heard)
+		if matched, lastContact := p.get("a", 3); matched != 0 || !lastContact.IsZero() {
+			t.Errorf("get of an earlier term = %d, %v, want nothing", matched, lastContact)
 		}
 	})
 }

@@ -87,14 +87,14 @@ func restarts(t *testing.T, f fault.Set) error {
 		for g := range c.nodes[0].replicas {
 			c.leader(g, -1)
 		}
-		deaf, restarted := random.IntN(3), 0
-		if deaf == restarted {
+		unresponsive, restarted := random.IntN(3), 0
+		if unresponsive == restarted {
 			restarted = 1
 		}
 		for _, other := range c.nodes {
 			if other.name != c.nodes[restarted].name {
-				c.net.Cut(other.name, c.nodes[deaf].name, true)
-				c.net.Cut(c.nodes[deaf].name, other.name, true)
+				c.net.Cut(other.name, c.nodes[unresponsive].name, true)
+				c.net.Cut(c.nodes[unresponsive].name, other.name, true)
 			}
 		}
 		for range 4 {
@@ -103,7 +103,7 @@ func restarts(t *testing.T, f fault.Set) error {
 			c.run(restarted)
 		}
 		errs = append(errs, c.watch(600*time.Millisecond))
-		c.net.Isolate(c.nodes[deaf].name, false)
+		c.net.Isolate(c.nodes[unresponsive].name, false)
 	}
 	return errors.Join(errs...)
 }
@@ -181,7 +181,7 @@ func TestLeaseHolds(t *testing.T) {
 	}{
 		{"the only voter", nil, 0, 5, []raft.ServerID{me}, 9000 * ms, true},
 		{"no voters", nil, 0, 5, nil, 0, false},
-		{"nobody responded", nil, 0, 5, []raft.ServerID{me, a, b}, 0, false},
+		{"no responses", nil, 0, 5, []raft.ServerID{me, a, b}, 0, false},
 		{"one of two responded", []record{{a, 5, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b}, 1449 * ms, true},
 		{"at its end", []record{{a, 5, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b}, 1450 * ms, false},
 		{

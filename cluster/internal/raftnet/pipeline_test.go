@@ -116,7 +116,7 @@ func TestMuxAppendSurvives(t *testing.T) {
 		time.Sleep(time.Second)
 		a.inTerm.Store(6)
 		if err := <-done; !errors.Is(err, errRPCCanceled) {
-			t.Errorf("AppendEntries of a term that is over = %v, want errRPCCanceled", err)
+			t.Errorf("AppendEntries of an earlier term = %v, want errRPCCanceled", err)
 		}
 	})
 }
@@ -133,7 +133,7 @@ func TestMuxLargeAppends(t *testing.T) {
 		small := newFakeReplica(t, pair.a, wire.ShardGroup(1), 1, raft.Leader, 5)
 		small2 := newFakeReplica(t, pair.b, wire.ShardGroup(1), 2, raft.Follower, 5)
 		small2.follow(small.me.ServerID())
-		small2.heard()
+		small2.lastContact()
 		done := make(chan error, 1)
 		start := time.Now()
 		go func() {
@@ -163,16 +163,16 @@ func TestMuxLargeAppends(t *testing.T) {
 				t.Error(err)
 			}
 			if took := time.Since(began); took > 250*time.Millisecond {
-				t.Errorf("append %d beside a large one took %v", i, took)
+				t.Errorf("append %d during a large one took %v", i, took)
 			}
 			began = time.Now()
 			if err := small.AppendEntries(to, "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{}); err != nil {
 				t.Error(err)
 			}
 			if took := time.Since(began); took > raftlib.DefaultHeartbeatTimeout/10+10*time.Millisecond {
-				t.Errorf("heartbeat %d beside a large append took %v", i, took)
+				t.Errorf("heartbeat %d during a large append took %v", i, took)
 			}
-			small2.heard()
+			small2.lastContact()
 		}
 		cancel()
 		<-responses
@@ -195,7 +195,7 @@ func TestMuxFrozenPeer(t *testing.T) {
 		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
 		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		b.follow(a.me.ServerID())
-		b.heard()
+		b.lastContact()
 		to := b.me.ServerID()
 		if err := a.AppendEntries(to, "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{}); err != nil {
 			t.Fatal(err)

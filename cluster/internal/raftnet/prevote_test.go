@@ -85,7 +85,7 @@ func TestPreVoteRetry(t *testing.T) {
 		defer p.begin(logPosition{})()
 		for _, want := range []bool{true, false, false} {
 			if got := woken(); got != want {
-				t.Errorf("told to ask again = %v, want %v", got, want)
+				t.Errorf("retry notifications = %v, want %v", got, want)
 			}
 		}
 		time.Sleep(raftlib.DefaultHeartbeatTimeout / 10)
@@ -160,7 +160,7 @@ func TestPrecedes(t *testing.T) {
 				}
 			}
 			if first < groups/4 || first > groups*3/4 {
-				t.Errorf("%s goes before %s in %d of %d groups, want about half", a, b, first, groups)
+				t.Errorf("%s precedes %s in %d of %d groups, want about half", a, b, first, groups)
 			}
 		}
 	}

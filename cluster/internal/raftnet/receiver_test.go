@@ -86,7 +86,7 @@ func TestMuxTicket(t *testing.T) {
 		}
 
 		if err := timeoutNow(); !errors.Is(err, errRPCRejected) {
-			t.Errorf("TimeoutNow to a replica that follows nobody = %v, want a rejection", err)
+			t.Errorf("TimeoutNow to a replica without a leader = %v, want a rejection", err)
 		}
 		b.follow(a.me.ServerID())
 		b.inTerm.Store(6)
@@ -193,10 +193,10 @@ func TestMuxStuckGroup(t *testing.T) {
 		}()
 		start := time.Now()
 		if err := a.RequestVote(to, "", &raft.RequestVoteRequest{Term: 6}, &raft.RequestVoteResponse{}); err != nil {
-			t.Errorf("RequestVote beside a stuck group = %v", err)
+			t.Errorf("RequestVote while another group is stuck = %v", err)
 		}
 		if took := time.Since(start); took > 10*time.Millisecond {
-			t.Errorf("RequestVote beside a stuck group took %v", took)
+			t.Errorf("RequestVote while another group is stuck took %v", took)
 		}
 		counts := map[bool]int{}
 		for range 3 * maxInboxRequests {

@@ -45,7 +45,7 @@ func TestTLA(t *testing.T) {
 		t.Run(test.module+" without "+test.leftOut, func(t *testing.T) {
 			out := tlc(t, test.module, test.leftOut)
 			if !strings.Contains(out, test.want) {
-				t.Errorf("TLC does not say %q:\n%s", test.want, out)
+				t.Errorf("TLC's output lacks %q:\n%s", test.want, out)
 			}
 		})
 	}

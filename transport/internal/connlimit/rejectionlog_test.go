@@ -25,7 +25,7 @@ func TestRejectionLogRate(t *testing.T) {
 			t.Errorf("%d lines for 2 addresses in 3 minutes, want 6\n%s", got, log)
 		}
 		if got := strings.Count(log.String(), "suppressed=999"); got != 2 {
-			t.Errorf("%d lines tell how many more there were, want 2\n%s", got, log)
+			t.Errorf("%d lines have a suppressed count, want 2\n%s", got, log)
 		}
 		for i := range 2 * maxTracked {
 			r.Record(fmt.Sprintf("10.1.%d.%d:1", i>>8, i&255))

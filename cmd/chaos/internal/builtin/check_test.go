@@ -160,7 +160,7 @@ func TestChecks(t *testing.T) {
 		{"a double", chatWorkload{}, []testOp{received(1, `[["a","b","a"]]`)}, "twice"},
 		{"edits", documentWorkload{}, []testOp{edit(done, "<1>"), edit(unknown, "<2>"), text("<1>")}, ""},
 		{"a lost edit", documentWorkload{}, []testOp{edit(done, "<1>"), text("")}, "lost"},
-		{"an edit that is there twice", documentWorkload{}, []testOp{edit(unknown, "<1>"), text("<1><1>")}, "2 times"},
+		{"a duplicated edit", documentWorkload{}, []testOp{edit(unknown, "<1>"), text("<1><1>")}, "2 times"},
 		{"an unread document", documentWorkload{}, []testOp{edit(done, "<1>")}, "could not be read"},
 		{"half an edit", documentWorkload{}, []testOp{edit(done, "<1>"), text("<1>x")}, "no client wrote"},
 		{"an alarm", alarmWorkload{}, []testOp{alarm, rang(`"a":120`)}, ""},

@@ -139,7 +139,7 @@ func TestNextRunUndoes(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := undo(ended); err == nil || !strings.Contains(err.Error(), "NOT UNDONE") {
-		t.Errorf("undo that cannot run = %v, want it to say so", err)
+		t.Errorf("undo that cannot run = %v, want an error with the cause", err)
 	}
 	c.lock.Close() // as a crash does
 	var notified strings.Builder

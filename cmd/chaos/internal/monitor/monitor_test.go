@@ -34,7 +34,7 @@ func TestSkipsFailedNode(t *testing.T) {
 	c := New(func() []*adminclient.Client { return nodes })
 	owners, err := c.Owners(t.Context())
 	if err != nil || len(owners) != 2 || owners[0] != "b" || owners[1] != "" || c.preferred.Load() != 1 {
-		t.Errorf("Owners() = %q, %v, and node %d is next; want b, nobody, and node 1", owners, err, c.preferred.Load())
+		t.Errorf("Owners() = %q, %v, and node %d is next; want b, no owner, and node 1", owners, err, c.preferred.Load())
 	}
 	if _, err := New(func() []*adminclient.Client { return nodes[:1] }).Overview(t.Context()); err == nil {
 		t.Error("Overview() succeeded although no node responds")

@@ -38,7 +38,7 @@ func TestPage(t *testing.T) {
 	}
 	for _, want := range []string{"a guarantee was violated", "number 1 was given twice", "kill owner 2s", "node-1 owns 1 of 2 shards", "shard 1: unavailable for 7s", "not here"} {
 		if !strings.Contains(page.String(), want) {
-			t.Errorf("the page does not say %q", want)
+			t.Errorf("the page does not contain %q", want)
 		}
 	}
 	for _, not := range []string{"<script>alert", "src=\"http", "href=\"http", "url(", "ZgotmplZ"} {
@@ -56,7 +56,7 @@ func TestText(t *testing.T) {
 	}
 	for _, want := range []string{"VIOLATED counter", "seed 7", "verdict 1: a guarantee was violated"} {
 		if !strings.Contains(text.String(), want) {
-			t.Errorf("the text does not say %q:\n%s", want, &text)
+			t.Errorf("the text does not contain %q:\n%s", want, &text)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestPageFits(t *testing.T) {
 	page := draw(s, 80, 24)
 	for _, want := range []string{"1m5s", "kill owner 2s", "node-1 ", "more nodes", "no response for up to 4s", "VIOLATED long", "Ctrl-C"} {
 		if !strings.Contains(page, want) {
-			t.Errorf("the page does not say %q:\n%s", want, page)
+			t.Errorf("the page does not contain %q:\n%s", want, page)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func TestValues(t *testing.T) {
 	for _, s := range []string{"", "abc", "aü€😀", "\xed\xa0\xbd", "a\x00b", strings.Repeat("ä", 5000)} {
 		v := vm.String(s)
 		if got := v.Text(); got != s {
-			t.Errorf("String(%q) came back as %q", s, got)
+			t.Errorf("String(%q) round-trips to %q", s, got)
 		}
 		v.Free()
 	}
