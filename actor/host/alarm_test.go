@@ -104,7 +104,7 @@ func TestInvalidAlarms(t *testing.T) {
 	})
 	inBubble(t, sleeper, func(b *testNode) { b.get("/") })
 	hopeful := actor.Class{New: func(ctx context.Context, s actor.State) (http.Handler, error) {
-		// In the constructor nobody knows yet what the object can do.
+		// During the constructor, the interfaces that the object implements are still unknown.
 		return http.NotFoundHandler(), s.Storage().SetAlarm(ctx, time.Now().Add(time.Second))
 	}}
 	inBubble(t, hopeful, func(b *testNode) {
@@ -473,7 +473,7 @@ func TestAlarmsOfAnObjectThatDoesNotStart(t *testing.T) {
 
 // All alarms run, within the concurrency limit.
 func TestManyAlarmsAtOnce(t *testing.T) {
-	const objects, bound = 700, 256
+	const objects, maxRunning = 700, 256
 	var mu sync.Mutex
 	running, limit, done := 0, 0, map[string]int{}
 	class := behavior{
@@ -498,7 +498,7 @@ func TestManyAlarmsAtOnce(t *testing.T) {
 		for i := range objects {
 			b.MustCall(b.Target("Thing", fmt.Sprint(i)), "GET", "/set?in=10s", "")
 		}
-		advance(10*time.Second + time.Second*(objects/bound+1))
+		advance(10*time.Second + time.Second*(objects/maxRunning+1))
 		synctest.Wait()
 		if len(done) != objects {
 			t.Errorf("%d alarms ran, want %d", len(done), objects)
@@ -506,7 +506,7 @@ func TestManyAlarmsAtOnce(t *testing.T) {
 		for name, n := range done {
 			want(t, "runs of "+name, n, 1)
 		}
-		want(t, "most runs at once", limit, bound)
+		want(t, "most runs at once", limit, maxRunning)
 	})
 }
 

@@ -43,7 +43,7 @@ type outcomeCase struct {
 	path string
 	// lose is the number of the batch that meets the outcome, counted from 1.
 	lose    int
-	refused error // the caller's error if the batch is rejected
+	denied  error // the caller's error if the batch is rejected
 	unknown error // and if its outcome is unknown
 }
 
@@ -95,7 +95,7 @@ func TestOutcomeOfLostBatch(t *testing.T) {
 		{"the batch after a call", "/call", 1, unknown, unknown},
 	} {
 		for outcome, want := range map[actortest.CommitOutcome]error{
-			actortest.Reject: c.refused, actortest.UnknownDropped: c.unknown, actortest.UnknownApplied: c.unknown,
+			actortest.Reject: c.denied, actortest.UnknownDropped: c.unknown, actortest.UnknownApplied: c.unknown,
 		} {
 			inBubble(t, class, func(b *testNode) {
 				b.Committer.Hold()
@@ -153,7 +153,7 @@ func TestWriterBehindLostBatchGetsUnknown(t *testing.T) {
 		b.Committer.SetOutcome(loseBatch(2, actortest.Reject))
 		b.Committer.Step(2)
 		b.wantErr(other, "the rejected write", actor.ErrRejected)
-		// The synced write is committed, and the answer came after the other's batch.
+		// The synced write is committed, and the response came after the other's batch.
 		b.wantErr(syncing, "the call with a committed write", actor.ErrOutcomeUnknown)
 		if v := b.stored("a"); v != "v" {
 			t.Errorf("the committed write is %q, want v", v)
@@ -190,7 +190,7 @@ func TestLostOwnership(t *testing.T) {
 		read := b.begin("/value?key=k", "")
 		b.Committer.FailOwnership(actor.ErrNotOwner)
 		own(0)
-		// Its batch was handed over and has no answer yet: nobody can tell.
+		// Its batch was submitted and is unresolved, so the outcome is unknown.
 		b.wantErr(write, "the write in flight", actor.ErrOutcomeUnknown)
 		b.wantErr(read, "the read in flight", actor.ErrNotOwner)
 		b.wantErr(waiting, "the call that waits outside", actor.ErrOutcomeUnknown)
@@ -240,14 +240,14 @@ func TestQueuedRequestsSurviveEpochChange(t *testing.T) {
 // The loss of ownership and the outcomes of batches can arrive in any order. A rejection is always
 // accurate, and if the outcomes arrive first, each caller gets that of its own batch.
 func TestOwnershipLossRacesWithCommits(t *testing.T) {
-	// The outcome of the second of three batches, and what its caller is told if the answer comes first.
+	// The outcome of the second of three batches, and what its caller is told if the response comes first.
 	outcomes := map[actortest.CommitOutcome]error{
 		actortest.Apply: nil, actortest.Reject: actor.ErrRejected,
 		actortest.UnknownApplied: actor.ErrOutcomeUnknown, actortest.UnknownDropped: actor.ErrOutcomeUnknown,
 	}
 	for outcome, reported := range outcomes {
-		for _, answersFirst := range []bool{true, false} {
-			t.Run(fmt.Sprintf("outcome %d, responses first %t", outcome, answersFirst), func(t *testing.T) {
+		for _, responsesFirst := range []bool{true, false} {
+			t.Run(fmt.Sprintf("outcome %d, responses first %t", outcome, responsesFirst), func(t *testing.T) {
 				inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *testNode) {
 					b.Committer.Hold()
 					b.Committer.SetOutcome(loseBatch(2, outcome))
@@ -262,16 +262,16 @@ func TestOwnershipLossRacesWithCommits(t *testing.T) {
 						}
 						synctest.Wait()
 					}
-					answer := func() { b.Committer.Release(); synctest.Wait() }
-					if answersFirst {
-						answer()
+					response := func() { b.Committer.Release(); synctest.Wait() }
+					if responsesFirst {
+						response()
 						end()
 						b.wantErr(calls[0], "the batch before", nil)
 						b.wantErr(calls[1], "the batch itself", reported)
 						b.wantErr(calls[2], "the batch behind", reported)
 					} else {
 						end()
-						answer()
+						response()
 					}
 					for i, c := range calls {
 						there := b.stored(fmt.Sprint(i)) != "-"

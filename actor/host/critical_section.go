@@ -127,12 +127,12 @@ func (s *State) Block(ctx context.Context) (inside context.Context, end func(err
 	if outer.depth() >= actor.MaxBlocks {
 		return nil, nil, actor.ErrTooManyBlocks
 	}
-	begun := act.gate.mailbox.beginSection(ev, outer)
-	begun.culprits = ev.attributionLocked()
-	begun.limit = time.AfterFunc(blockTimeout, func() {
-		act.endSection(begun, fmt.Errorf("a critical section took too long: %w", actor.ErrHandlerTimeout))
+	started := act.gate.mailbox.beginSection(ev, outer)
+	started.culprits = ev.attributionLocked()
+	started.limit = time.AfterFunc(blockTimeout, func() {
+		act.endSection(started, fmt.Errorf("a critical section took too long: %w", actor.ErrHandlerTimeout))
 	})
-	return context.WithValue(ctx, sectionKey{}, begun), func(err error) { act.endSection(begun, err) }, nil
+	return context.WithValue(ctx, sectionKey{}, started), func(err error) { act.endSection(started, err) }, nil
 }
 
 // endSection ends a critical section, or resets the object if failure is not nil. Only the first

@@ -44,7 +44,7 @@ func (l *closeRecorder) class() actor.Class {
 	}.class()
 }
 
-func (l *closeRecorder) heard() []string {
+func (l *closeRecorder) received() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.ends)
@@ -75,13 +75,13 @@ func TestSocketsOfAMissingGateway(t *testing.T) {
 		b.Host.Sockets().AddGateway(start, g)
 		second.Close(actor.CloseInfo{Code: 4000}, nil)
 		synctest.Wait()
-		if got := l.heard(); !slices.Equal(got, []string{"4000"}) {
+		if got := l.received(); !slices.Equal(got, []string{"4000"}) {
 			t.Errorf("the object received %q, want 4000", got)
 		}
 		b.Host.Sockets().RemoveGateway(start, g)
 		over.Store(true)
 		time.Sleep(2 * time.Second)
-		if got := l.heard(); !slices.Equal(got, []string{"4000", "1006"}) {
+		if got := l.received(); !slices.Equal(got, []string{"4000", "1006"}) {
 			t.Errorf("the object received %q, want 4000 and 1006", got)
 		}
 		if got := b.get("/count"); got != "0" {
@@ -107,8 +107,8 @@ func TestCloseThatIsLostDuringALoad(t *testing.T) {
 		asked = sync.OnceFunc(func() { b.Host.DeferClose(b.thing.ID, socket, actor.CloseInfo{Code: 4000}) })
 		b.get("/count")
 		time.Sleep(10 * time.Minute)
-		if got := b.get("/count"); got != "0" || !slices.Equal(l.heard(), []string{"4000"}) {
-			t.Errorf("%s sockets, the object received %q, want none, and 4000", got, l.heard())
+		if got := b.get("/count"); got != "0" || !slices.Equal(l.received(), []string{"4000"}) {
+			t.Errorf("%s sockets, the object received %q, want none, and 4000", got, l.received())
 		}
 	})
 }
@@ -123,7 +123,7 @@ func TestGatewayThatWasReplacedIsRemoved(t *testing.T) {
 		b.Host.Sockets().RemoveGateway(socket.ID().Gateway(), old)
 		now.Dial(b.thing, "/")
 		time.Sleep(10 * time.Second)
-		if got := l.heard(); len(got) > 0 {
+		if got := l.received(); len(got) > 0 {
 			t.Errorf("the object received %q, want nothing", got)
 		}
 	})
@@ -205,8 +205,8 @@ func TestCloseIsAcknowledgedWhenItIsDurable(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if gone() != 2 || len(l.heard()) != 1 {
-			t.Errorf("redelivered: FrameGone came %d times, the object received %q, want 2 and one close", gone(), l.heard())
+		if gone() != 2 || len(l.received()) != 1 {
+			t.Errorf("redelivered: FrameGone came %d times, the object received %q, want 2 and one close", gone(), l.received())
 		}
 		b.Committer.FailOwnership(actor.ErrNotOwner)
 		if err := b.Host.Sockets().CloseSocket(closing); err == nil {
@@ -369,7 +369,7 @@ func TestUndeliveredClosesEndWithOwnership(t *testing.T) {
 			b.Committer.SetOutcome(nil)
 			b.Committer.NextOwnership()
 			if got := b.Host.UndeliveredCloses(); got != objects {
-				t.Errorf("after %d lost closes %d are untold", objects, got)
+				t.Errorf("after %d lost closes %d are undelivered", objects, got)
 			}
 		}
 		lose("a")
@@ -377,7 +377,7 @@ func TestUndeliveredClosesEndWithOwnership(t *testing.T) {
 			g.Dial(b.Target("Thing", fmt.Sprint("a", i)), "/")
 		}
 		if got := b.Host.UndeliveredCloses(); got != 0 {
-			t.Errorf("after the objects were loaded %d are untold, want none", got)
+			t.Errorf("after the objects were loaded %d are undelivered, want none", got)
 		}
 		lose("b")
 		b.Committer.FailOwnership(actor.ErrNotOwner)
@@ -385,11 +385,11 @@ func TestUndeliveredClosesEndWithOwnership(t *testing.T) {
 			b.Host.Shards().SetOwnership(b.Host.Shard(b.Target("Thing", fmt.Sprint("b", i)).ID), 0)
 		}
 		if got := b.Host.UndeliveredCloses(); got != 0 {
-			t.Errorf("after another node got the objects %d are untold, want none", got)
+			t.Errorf("after another node got the objects %d are undelivered, want none", got)
 		}
 		b.Host.SocketClosed(b.thing.ID, record.NewSocketID(g.ID(), 1), actor.CloseInfo{Code: 1006}, nil)
 		if got := b.Host.UndeliveredCloses(); got != 0 {
-			t.Errorf("of an object of another node %d are untold, want none", got)
+			t.Errorf("of an object of another node %d are undelivered, want none", got)
 		}
 		b.Committer.FailOwnership(nil)
 	})

@@ -27,8 +27,8 @@ func (b *testNode) leave(ctx context.Context) time.Duration {
 // Leave waits for requests and their responses, but not for other slow work.
 func TestLeave(t *testing.T) {
 	const (
-		look  = 25 * time.Millisecond
-		bound = 5 * time.Second
+		pollInterval = 25 * time.Millisecond
+		leaveTimeout = 5 * time.Second
 	)
 	for _, tt := range []struct {
 		name string
@@ -41,7 +41,7 @@ func TestLeave(t *testing.T) {
 		{"a call that holds the gate", "/inside?for=300ms", 100 * time.Millisecond, 200 * time.Millisecond},
 		{"a call that is young by then, and takes long", "/outside?for=3s", 100 * time.Millisecond, 2900 * time.Millisecond},
 		{"a call that takes long, and holds the gate", "/inside?for=4s", 1100 * time.Millisecond, 2900 * time.Millisecond},
-		{"a call that does not end", "/outside?for=1h", 1100 * time.Millisecond, bound},
+		{"a call that does not end", "/outside?for=1h", 1100 * time.Millisecond, leaveTimeout},
 		{"a task that takes long", "/task?for=1h", 100 * time.Millisecond, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -71,9 +71,9 @@ func TestLeave(t *testing.T) {
 				b.get("/")
 				call := b.begin(tt.path, "")
 				advance(tt.ran)
-				ctx, cancel := context.WithTimeout(b.t.Context(), bound)
+				ctx, cancel := context.WithTimeout(b.t.Context(), leaveTimeout)
 				defer cancel()
-				if took := b.leave(ctx); took < tt.took || took > tt.took+look {
+				if took := b.leave(ctx); took < tt.took || took > tt.took+pollInterval {
 					t.Errorf("Leave took %v, want %v", took, tt.took)
 				}
 				synctest.Wait()

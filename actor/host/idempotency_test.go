@@ -83,10 +83,10 @@ func (b *testNode) beginReader(key, method, path string, body io.Reader) *actort
 // wantResponse checks the response to a POST with an idempotency key.
 func (b *testNode) wantResponse(key, path, wantBody string, wantReplayed bool) {
 	b.t.Helper()
-	b.wantAnswerOf(b.beginKeyed(key, http.MethodPost, path, ""), key+" "+path, wantBody, wantReplayed)
+	b.wantKeyedResponse(b.beginKeyed(key, http.MethodPost, path, ""), key+" "+path, wantBody, wantReplayed)
 }
 
-func (b *testNode) wantAnswerOf(c *actortest.Call, what, wantBody string, wantReplayed bool) {
+func (b *testNode) wantKeyedResponse(c *actortest.Call, what, wantBody string, wantReplayed bool) {
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
@@ -115,7 +115,7 @@ func TestRetryGetsTheResponse(t *testing.T) {
 			"a crash":       func() { b.Crash(nil) },
 		} {
 			life()
-			b.wantAnswerOf(b.beginKeyed("k", http.MethodPost, "/add", ""), "after "+what, "1", true)
+			b.wantKeyedResponse(b.beginKeyed("k", http.MethodPost, "/add", ""), "after "+what, "1", true)
 		}
 		want(t, "the count", b.stored("a"), "2")
 	})
@@ -229,7 +229,7 @@ func TestRetryWhileTheCallRuns(t *testing.T) {
 		b.wantErr(b.beginKeyed("k", http.MethodPost, "/wait", ""), "the retry", actor.ErrKeyInProgress)
 		b.wantErr(b.beginKeyed("k", http.MethodPost, "/add", ""), "another request with the key", actor.ErrKeyReused)
 		gate.open()
-		b.wantAnswerOf(call, "the call", "done", false)
+		b.wantKeyedResponse(call, "the call", "done", false)
 		b.wantResponse("k", "/wait", "done", true)
 	})
 }
@@ -253,8 +253,8 @@ func TestRetryWaitsForItsProof(t *testing.T) {
 					err = fmt.Errorf("%w: a response was sent before its batch", errVariant)
 				}
 				b.Committer.Release()
-				b.wantAnswerOf(first, "the call", "1", false)
-				b.wantAnswerOf(again, "the retry", "1", true)
+				b.wantKeyedResponse(first, "the call", "1", false)
+				b.wantKeyedResponse(again, "the retry", "1", true)
 				b.Committer.HoldProofs()
 				late := b.beginKeyed("k", http.MethodPost, "/add", "")
 				reused := b.beginKeyed("k", http.MethodPost, "/two", "")
@@ -545,10 +545,10 @@ func TestBodyOfIdempotentRequest(t *testing.T) {
 			advance(5 * time.Second) // it would be streamed without a key
 		}
 		client.Close()
-		b.wantAnswerOf(call, "a slow body", "3 <nil>", false)
+		b.wantKeyedResponse(call, "a slow body", "3 <nil>", false)
 		limit := strings.Repeat("x", 1<<20)
-		b.wantAnswerOf(b.beginKeyed("most", http.MethodPost, "/", limit), "the longest body", "1048576 <nil>", false)
-		b.wantAnswerOf(
+		b.wantKeyedResponse(b.beginKeyed("most", http.MethodPost, "/", limit), "the longest body", "1048576 <nil>", false)
+		b.wantKeyedResponse(
 			b.beginReader("most", http.MethodPost, "/", io.MultiReader(strings.NewReader(limit))), "the same in pieces",
 			"1048576 <nil>", true,
 		)
@@ -578,8 +578,8 @@ func TestIdempotentObjectCall(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		answer, err := io.ReadAll(resp.Body)
-		fmt.Fprint(w, resp.StatusCode, " ", string(answer), " ", resp.Header.Get("Idempotency-Replayed"))
+		response, err := io.ReadAll(resp.Body)
+		fmt.Fprint(w, resp.StatusCode, " ", string(response), " ", resp.Header.Get("Idempotency-Replayed"))
 		return err
 	}
 	inBubble(t, behavior{serve: r.serve}.class(), func(b *testNode) {
@@ -628,7 +628,7 @@ func TestLateRemovalOfAKey(t *testing.T) {
 		want(t, "batches that wait", b.Committer.Pending(), 1)
 		anew := b.beginKeyed("k", http.MethodPost, "/add", "")
 		b.Committer.Release()
-		b.wantAnswerOf(anew, "the call after the expiry", "2", false)
+		b.wantKeyedResponse(anew, "the call after the expiry", "2", false)
 		b.wantResponse("k", "/add", "2", true)
 		late := &record.Batch{Object: b.thing.ID, Idempotency: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "k", Expires: 1}}}
 		b.Committer.Commit(b.thing.ID, 1, late.Append(nil), func(error) {})
@@ -769,7 +769,7 @@ func TestClientsShareIdempotencyKeys(t *testing.T) {
 		if err := call(3, "k"); err != nil {
 			t.Errorf("a third client: %v, want room", err)
 		}
-		// Later the client's own oldest go, and nobody else's.
+		// Later, only the oldest keys of the same client are evicted.
 		advance(11 * time.Minute)
 		for i := range 60 {
 			if err := call(1, fmt.Sprint("later-", i)); err != nil && i < 20 {

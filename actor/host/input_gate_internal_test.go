@@ -170,7 +170,7 @@ func TestGateFailsOpenEventsOnce(t *testing.T) {
 	culprit := open("culprit", events.Request, 0)
 	open("wrote nothing", events.Request, 0)
 	open("wrote", events.Request, 1)
-	open("told before", events.Request, 0).caller.take()
+	open("already responded", events.Request, 0).caller.take()
 	blames := blame{culprits: culprit.attributionLocked()}
 	for _, tell := range g.failures(cause, blames, commitFailure{}) {
 		tell()
@@ -207,7 +207,7 @@ func TestMailboxLimitsUnstartedEvents(t *testing.T) {
 		t.Error("the caller that waits for room was not woken")
 	}
 	if m.full(large.size, 2) != nil {
-		t.Error("there is no room although what has begun does not count")
+		t.Error("there is no room although started events do not count")
 	}
 }
 
@@ -236,13 +236,13 @@ func TestWatchdogTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		var mu sync.Mutex // as activation.mu
-		var looks []time.Duration
+		var firedAt []time.Duration
 		var w watchdog
 		w.fire = func() {
 			mu.Lock()
 			defer mu.Unlock()
 			now := time.Since(began)
-			looks = append(looks, now)
+			firedAt = append(firedAt, now)
 			if now < w.deadline {
 				w.next(now)
 			}
@@ -252,18 +252,18 @@ func TestWatchdogTimer(t *testing.T) {
 		mu.Unlock()
 		time.Sleep(time.Minute)
 		mu.Lock()
-		if want := []time.Duration{markAfter, reportAfter, 30 * time.Second}; !slices.Equal(looks, want) {
-			t.Errorf("fired at %v, want %v", looks, want)
+		if want := []time.Duration{markAfter, reportAfter, 30 * time.Second}; !slices.Equal(firedAt, want) {
+			t.Errorf("fired at %v, want %v", firedAt, want)
 		}
-		looks = nil
+		firedAt = nil
 		w.start(time.Since(began), time.Second)
 		w.pause()
 		mu.Unlock()
 		time.Sleep(time.Minute)
 		mu.Lock()
 		defer mu.Unlock()
-		if len(looks) > 0 || w.on {
-			t.Errorf("fired at %v while the watchdog is paused", looks)
+		if len(firedAt) > 0 || w.on {
+			t.Errorf("fired at %v while the watchdog is paused", firedAt)
 		}
 	})
 }

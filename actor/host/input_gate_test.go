@@ -136,7 +136,7 @@ func TestMethodsRequireInputGate(t *testing.T) {
 	class := behavior{serve: routes{
 		"/open": func(s actor.State, w http.ResponseWriter, r *http.Request) (err error) {
 			socket, err = s.AcceptSocket(w, r, actor.SocketOptions{})
-			old = r.Context() //nolint:fatcontext // the mistake that is tested
+			old = r.Context() //nolint:fatcontext // the misuse under test
 			return err
 		},
 		"/keep": func(s actor.State, _ http.ResponseWriter, _ *http.Request) error {

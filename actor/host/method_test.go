@@ -82,11 +82,11 @@ func quizBubble(t *testing.T, test func(n *actortest.Node, call func(method, pat
 	synctest.Test(t, func(t *testing.T) {
 		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Quiz": actor.ClassOf(newQuiz, quizMethods()...)}})
 		test(n, func(method, path, body string) string {
-			resp, answer, err := n.StartCall(n.Target("Quiz", "a"), method, path, body).Wait()
+			resp, response, err := n.StartCall(n.Target("Quiz", "a"), method, path, body).Wait()
 			if err != nil {
 				t.Fatal(err)
 			}
-			return fmt.Sprint(resp.StatusCode, " ", strings.TrimSpace(answer))
+			return fmt.Sprint(resp.StatusCode, " ", strings.TrimSpace(response))
 		})
 	})
 }
@@ -141,9 +141,9 @@ func TestMethodsOfAClass(t *testing.T) {
 // Internal errors are logged and withheld from the caller.
 func TestMethodErrorsAreNotLeaked(t *testing.T) {
 	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
-		answer := call("POST", "/broken", "")
-		if !strings.HasPrefix(answer, `500 {"error":{"code":"method_failed"`) || strings.Contains(answer, "password") {
-			t.Errorf("a method's own error produced %s", answer)
+		response := call("POST", "/broken", "")
+		if !strings.HasPrefix(response, `500 {"error":{"code":"method_failed"`) || strings.Contains(response, "password") {
+			t.Errorf("a method's own error produced %s", response)
 		}
 		if log := n.Log.String(); !strings.Contains(log, "the password is x") {
 			t.Errorf("the log does not have the error:\n%s", log)

@@ -33,7 +33,7 @@ func TestEventsAreReported(t *testing.T) {
 		EventDone: func(kind events.Kind, _, _ time.Duration) { d.add("%s", kind) },
 		BatchDone: func(bytes int, _ time.Duration, err error) { d.add("batch:%t:%v", bytes > 0, err) },
 		Frames:    func(kind record.FrameKind) { d.add("frame:%d", kind) },
-		Rejected:  func(err error) { d.add("refused:%v", err) },
+		Rejected:  func(err error) { d.add("rejected:%v", err) },
 	}}
 	inBubbleWith(t, cfg, func(b *testNode) {
 		b.Committer.Hold() // the event ends before its batch is committed
@@ -51,7 +51,7 @@ func TestEventsAreReported(t *testing.T) {
 		d.want(t, "activated:Thing start ended:true request")
 		b.Committer.FailOwnership(actor.ErrNotOwner)
 		b.begin("/put?key=k", "v")
-		d.want(t, "refused:"+actor.ErrNotOwner.Error())
+		d.want(t, "rejected:"+actor.ErrNotOwner.Error())
 	})
 }
 

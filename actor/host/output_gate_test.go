@@ -19,7 +19,7 @@ func TestOutputsWaitForEarlierWrites(t *testing.T) {
 	class := behavior{
 		serve: routes{
 			"/called": func(actor.State, http.ResponseWriter, *http.Request) error { d.add("called"); return nil },
-			"/answer": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
+			"/respond": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 				defer fmt.Fprint(w, "ok")
 				return s.Storage().Put(r.Context(), "k", nil)
 			},
@@ -82,7 +82,7 @@ func TestOutputsWaitForEarlierWrites(t *testing.T) {
 	}.class()
 	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
-		call := b.begin("/answer", "")
+		call := b.begin("/respond", "")
 		if call.Done() {
 			t.Error("the response was sent before the write was committed")
 		}

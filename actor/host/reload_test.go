@@ -23,7 +23,7 @@ func versioned(version string, gate *latch) actor.Class {
 			return gate.outside(r.Context(), s)
 		},
 		"/socket": accept,
-		"/bound": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
+		"/pinned": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			_, err := s.AcceptSocket(w, r, actor.SocketOptions{NoHibernate: true})
 			return err
 		},
@@ -78,7 +78,7 @@ func TestReload(t *testing.T) {
 		set("1")
 		idle, busy := b.Target("New", "idle"), b.Target("New", "busy")
 		b.MustCall(idle, "GET", "/", "")
-		hibernates, bound := g.Dial(idle, "/socket"), g.Dial(idle, "/bound")
+		hibernates, pinned := g.Dial(idle, "/socket"), g.Dial(idle, "/pinned")
 		waiting := b.StartCall(busy, "GET", "/wait", "")
 		synctest.Wait()
 		set("2")
@@ -88,7 +88,7 @@ func TestReload(t *testing.T) {
 		want(t, "a busy object after a second", b.MustCall(busy, "GET", "/", ""), "1")
 		_, closed := hibernates.Closed()
 		want(t, "the socket is closed", closed, false)
-		info, _ := bound.Closed()
+		info, _ := pinned.Closed()
 		want(t, "the NoHibernate socket's code", info.Code, 1012)
 
 		advance(30 * time.Second) // now new events wait

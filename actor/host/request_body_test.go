@@ -417,7 +417,7 @@ func TestBudgetEvictsBodiesOfLargestConsumer(t *testing.T) {
 		}
 		hold.open()
 		synctest.Wait()
-		b.wantBody(honest, "the call of somebody else", "")
+		b.wantBody(honest, "a request from another client", "")
 		gone := 0
 		for _, c := range greedy {
 			if err := c.Err(); errors.Is(err, actor.ErrOverloaded) {

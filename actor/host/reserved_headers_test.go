@@ -35,7 +35,7 @@ func TestReservedHeaders(t *testing.T) {
 			_, err = io.Copy(w, resp.Body)
 			return err
 		},
-		"/answer": func(_ actor.State, w http.ResponseWriter, _ *http.Request) error {
+		"/respond": func(_ actor.State, w http.ResponseWriter, _ *http.Request) error {
 			maps.Copy(w.Header(), forged)
 			return nil
 		},
@@ -44,7 +44,7 @@ func TestReservedHeaders(t *testing.T) {
 		if got := b.get("/call"); strings.Contains(strings.ToLower(got), "holdfast") || !strings.Contains(got, "X-Mine") {
 			t.Errorf("the callee sees the headers %s, want X-Mine, and none of the nodes' own", got)
 		}
-		resp, _, err := b.begin("/answer", "").Wait()
+		resp, _, err := b.begin("/respond", "").Wait()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,7 +24,7 @@ type responsePipe struct {
 	space     condition     // chunks were received, or the caller left
 	chunks    []responseChunk
 	bytes     int           // flushed but not yet received
-	begun     bool          // the caller has received the first chunk
+	started   bool          // the caller has received the first chunk
 	gone      bool          // the caller left
 	left      func()        // see onLeave; may be nil
 	call      *Call         // the object call to settle, or nil
@@ -181,7 +181,7 @@ func (rp *responsePipe) receive(left <-chan struct{}) (responseChunk, error) {
 			p := rp.chunks[0]
 			rp.chunks[0] = responseChunk{} // let the body be garbage collected
 			rp.chunks = rp.chunks[1:]
-			rp.begun = true
+			rp.started = true
 			rp.bytes -= len(p.body)
 			rp.space.broadcast()
 			rp.mu.Unlock()
@@ -351,7 +351,7 @@ func (rp *responsePipe) written(n int) {
 func (rp *responsePipe) evict() {
 	rp.mu.Lock()
 	rp.chunks = nil
-	if rp.begun && !rp.gone { // once the caller has left, the connection may serve another request
+	if rp.started && !rp.gone { // once the caller has left, the connection may serve another request
 		_ = http.NewResponseController(rp.account.w).SetWriteDeadline(time.Now())
 	}
 	rp.mu.Unlock()

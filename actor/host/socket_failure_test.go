@@ -150,7 +150,7 @@ func TestMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 				t.Errorf("outcome %d: a socket without a lost message was closed", outcome)
 			}
 			b.get("/")
-			// Each is told until its end is committed, which the lost ownership refuses.
+			// Each close is redelivered until it commits, which the lost ownership rejects.
 			if n := strings.Count(d.take(), "closed:"); n < 2 {
 				t.Errorf("outcome %d: %d closes were delivered to the object, want 2 or more", outcome, n)
 			}

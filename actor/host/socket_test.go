@@ -80,7 +80,7 @@ func TestAcceptingASocket(t *testing.T) {
 		wantErr(t, "an empty tag", acceptErr(actor.SocketOptions{Tags: []string{""}}), actor.ErrTags)
 		wantErr(t, "a tag that is not UTF-8", acceptErr(actor.SocketOptions{Tags: []string{"\xff"}}), actor.ErrTags)
 		wantErr(t, "a large attachment", acceptErr(actor.SocketOptions{Attachment: make([]byte, 16_385)}), actor.ErrAttachmentTooLarge)
-		wantErr(t, "a subprotocol that nobody offered", acceptErr(actor.SocketOptions{Protocol: "soap"}), actor.ErrProtocol)
+		wantErr(t, "a subprotocol that was not offered", acceptErr(actor.SocketOptions{Protocol: "soap"}), actor.ErrProtocol)
 		sockets, _ := s.Sockets(ctx, "")
 		want(t, "sockets before the accept", len(sockets), 0)
 		if r.URL.Path == "/plain" {

@@ -15,23 +15,23 @@ func TestConnCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	const limit, size = 100, 10
 	l := membudget.New(limit)
 	r := newConnCache(l) // has room for two of that size
-	acts, lodgers := make([]*activation, 3), make([]*fakeConn, 3)
+	acts, conns := make([]*activation, 3), make([]*fakeConn, 3)
 	for i := range acts {
-		acts[i], lodgers[i] = new(activation), new(fakeConn)
+		acts[i], conns[i] = new(activation), new(fakeConn)
 	}
 	for _, i := range []int{0, 1, 0, 2} {
-		r.getOrAdd(acts[i], lodgers[i])
+		r.getOrAdd(acts[i], conns[i])
 		r.use(acts[i], size)
 	}
 	for i, want := range []int{0, 1, 0} {
-		if got := len(lodgers[i].freed); got != want {
+		if got := len(conns[i].freed); got != want {
 			t.Errorf("connection %d was freed %d times, want %d", i, got, want)
 		}
 	}
 	if held := l.Held(membudget.Databases); held != 2*size {
 		t.Errorf("the budget has %d bytes, want %d", held, 2*size)
 	}
-	if r.getOrAdd(acts[2], new(fakeConn)) != lodgers[2] {
+	if r.getOrAdd(acts[2], new(fakeConn)) != conns[2] {
 		t.Error("an activation got a second connection")
 	}
 	for i, act := range acts {

@@ -91,22 +91,22 @@ func TestPendingWorkIsLimited(t *testing.T) {
 func TestAwaitSharesEffects(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		t.Run(fmt.Sprint(writes), func(t *testing.T) {
-			var answer, work sharedValue[actor.Pending]
+			var response, work sharedValue[actor.Pending]
 			class := behavior{serve: routes{"/await": func(s actor.State, w http.ResponseWriter, r *http.Request) (err error) {
-				if answer.v, err = s.Pending(r.Context()); err != nil {
+				if response.v, err = s.Pending(r.Context()); err != nil {
 					return err
 				}
 				if work.v, err = s.Pending(r.Context()); err != nil {
 					return err
 				}
-				if err = answer.v.Await(r.Context()); err == nil {
+				if err = response.v.Await(r.Context()); err == nil {
 					_, _ = fmt.Fprint(w, "answer")
 				}
 				return err
 			}}.serve}.class()
 			inBubble(t, class, func(b *testNode) {
 				c := b.begin("/await", "")
-				work.v.Resume(func(context.Context) { answer.v.Resume(nil) })
+				work.v.Resume(func(context.Context) { response.v.Resume(nil) })
 				b.wantBody(c, "the handler", "answer")
 
 				c = b.begin("/await", "")
@@ -278,17 +278,17 @@ func TestAfterCommitWaitsForWrites(t *testing.T) {
 	var d traceLog
 	class := behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		wantErr(t, "Put", s.Storage().Put(r.Context(), "k", []byte("v")), nil)
-		wantErr(t, "AfterCommit", s.Storage().AfterCommit(r.Context(), func(err error) { d.add("refused:%t", errors.Is(err, actor.ErrRejected)) }), nil)
+		wantErr(t, "AfterCommit", s.Storage().AfterCommit(r.Context(), func(err error) { d.add("rejected:%t", errors.Is(err, actor.ErrRejected)) }), nil)
 	}}.class()
 	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		b.begin("/", "")
 		d.want(t, "")
 		b.Committer.Release()
-		d.want(t, "refused:false")
+		d.want(t, "rejected:false")
 		b.Committer.SetOutcome(loseBatch(1, actortest.Reject))
 		b.begin("/", "")
-		d.want(t, "refused:true")
+		d.want(t, "rejected:true")
 	})
 }
 

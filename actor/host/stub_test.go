@@ -79,7 +79,7 @@ func TestCallsOfOneStubKeepTheirOrder(t *testing.T) {
 		for i := range 30 {
 			wanted = append(wanted, fmt.Sprint(i))
 		}
-		want(t, "answers", b.get("/many"), strings.Join(wanted, " ")+" ")
+		want(t, "responses", b.get("/many"), strings.Join(wanted, " ")+" ")
 		d.want(t, strings.Join(wanted, " "))
 	})
 }
@@ -160,9 +160,9 @@ func TestStubsOfNamesAndIDs(t *testing.T) {
 		again, err := ns.ByID(unique.ID().String())
 		wantErr(t, "ByID", err, nil)
 		want(t, "a unique object by its ID", who(again), `Thing "" `+unique.ID().String())
-		stranger, _ := ns.Named("never stored anything")
-		byID, _ := ns.ByID(stranger.ID().String())
-		want(t, "an object that stored nothing, by its ID", who(byID), `Thing "" `+stranger.ID().String())
+		untrusted, _ := ns.Named("never stored anything")
+		byID, _ := ns.ByID(untrusted.ID().String())
+		want(t, "an object that stored nothing, by its ID", who(byID), `Thing "" `+untrusted.ID().String())
 	}
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class.class(), "Other": other, "Asker": scripted(&check)}}
 	inBubbleWith(t, cfg, func(b *testNode) {
@@ -396,7 +396,7 @@ func dialer(t *testing.T, d *traceLog) routes {
 				d.add("got:%s", m.Data)
 			}
 		},
-		"/refused": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
+		"/rejected": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			c, resp, err := stub(t, s, "server").Dial(r.Context(), request("GET", "/nothing", nil))
 			want(t, "there is a socket", c != nil, false)
 			fmt.Fprint(w, resp.StatusCode)
@@ -432,7 +432,7 @@ func TestSocketsBetweenObjects(t *testing.T) {
 		b.wantBody(b.begin("/dial?say=ping&say=bye", ""), "the call", "")
 		server.want(t, "bye")
 		d.want(t, "got:pong end:4000:bye")
-		want(t, "the status of a rejected dial", b.get("/refused"), "404")
+		want(t, "the status of a rejected dial", b.get("/rejected"), "404")
 		b.wantFault(b.begin("/dial?say=one&panic=", ""), "a dialler that panics")
 		synctest.Wait()
 		// Frames that no write protects had left already; the socket ends with its activation.

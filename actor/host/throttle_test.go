@@ -51,9 +51,9 @@ func TestLargeEventsAreThrottled(t *testing.T) {
 
 func TestYieldReleasesThrottle(t *testing.T) {
 	dr := newLatch()
-	var begun atomic.Int32
+	var started atomic.Int32
 	serve := routes{"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
-		begun.Add(1)
+		started.Add(1)
 		return dr.outside(r.Context(), s)
 	}}
 	inBubble(t, behavior{serve: serve.serve}.class(), func(b *testNode) {
@@ -62,8 +62,8 @@ func TestYieldReleasesThrottle(t *testing.T) {
 			calls = append(calls, b.StartCall(object, http.MethodPost, "/wait", strings.Repeat("x", 300<<10)))
 		}
 		synctest.Wait()
-		if n := begun.Load(); n != 40 {
-			t.Errorf("%d of 40 calls have begun, want all", n)
+		if n := started.Load(); n != 40 {
+			t.Errorf("%d of 40 calls have started, want all", n)
 		}
 		dr.open()
 		for _, call := range calls {

@@ -14,16 +14,16 @@ import (
 
 // The report contains the stack of the slow handler and no other.
 func TestSlowHandlerIsReported(t *testing.T) {
-	guilty, innocent := newLatch(), newLatch()
+	offender, innocent := newLatch(), newLatch()
 	class := behavior{serve: func(_ actor.State, _ http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/guilty" {
-			guiltyHandler(guilty)
+		if r.URL.Path == "/stuck" {
+			stuckHandler(offender)
 		} else {
 			innocentHandler(innocent)
 		}
 	}}.class()
 	inBubble(t, class, func(b *testNode) {
-		b.begin("/guilty", "")
+		b.begin("/stuck", "")
 		for i := range 20 {
 			b.StartCall(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/innocent", "")
 		}
@@ -39,20 +39,20 @@ func TestSlowHandlerIsReported(t *testing.T) {
 		}
 		advance(2 * time.Second)
 		log := b.Log.String()
-		if !strings.Contains(log, "guiltyHandler") || strings.Contains(log, "innocentHandler") || strings.Count(log, "\n") != 1 ||
+		if !strings.Contains(log, "stuckHandler") || strings.Contains(log, "innocentHandler") || strings.Count(log, "\n") != 1 ||
 			!strings.Contains(log, "name=a kind=request ran=5s ended=false") {
-			t.Errorf("the log after 6 s, want one report of guiltyHandler:\n%s", log)
+			t.Errorf("the log after 6 s, want one report of stuckHandler:\n%s", log)
 		}
 		innocent.open()
 		advance(30 * time.Second)
-		if log = b.Log.String()[len(log):]; !strings.Contains(log, "guiltyHandler") || !strings.Contains(log, "ran=30s ended=true") {
-			t.Errorf("the log after the time limit, want a report of guiltyHandler:\n%s", log)
+		if log = b.Log.String()[len(log):]; !strings.Contains(log, "stuckHandler") || !strings.Contains(log, "ran=30s ended=true") {
+			t.Errorf("the log after the time limit, want a report of stuckHandler:\n%s", log)
 		}
-		guilty.open()
+		offender.open()
 	})
 }
 
-func guiltyHandler(d *latch)   { d.wait() }
+func stuckHandler(d *latch)    { d.wait() }
 func innocentHandler(d *latch) { d.wait() }
 
 // Eight stuck handlers trigger OnUnhealthy once.

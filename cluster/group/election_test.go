@@ -115,10 +115,10 @@ func (s *faultInjector) inject() {
 		s.logf("%s does not hear %s", other, name)
 		q.net.Cut(name, other, true)
 	case 2, 3:
-		unresponsive := s.random.IntN(2) == 0
-		s.logf("%s is cut off in one direction, deaf: %v", name, unresponsive)
+		inbound := s.random.IntN(2) == 0
+		s.logf("%s is cut off in one direction, inbound: %v", name, inbound)
 		for _, n := range q.nodes {
-			if unresponsive {
+			if inbound {
 				q.net.Cut(n.id.Node, name, true)
 			} else {
 				q.net.Cut(name, n.id.Node, true)

@@ -356,7 +356,7 @@ func newFakeReplica(t *testing.T, m *Mux, group wire.GroupID, number uint64, sta
 
 func (p *fakeReplica) follow(leader raft.ServerID) { p.led.Store(&leader) }
 
-func (p *fakeReplica) lastContact() {
+func (p *fakeReplica) recordContact() {
 	now := time.Now()
 	p.contact.Store(&now)
 }

@@ -46,12 +46,12 @@ func TestHeartbeatFastPath(t *testing.T) {
 			want   bool
 		}{
 			{"no leader yet", func() {}, false},
-			{"recent leader contact", func() { b.follow(a.me.ServerID()); b.lastContact() }, true},
+			{"recent leader contact", func() { b.follow(a.me.ServerID()); b.recordContact() }, true},
 			{"silence for half of the timeout", func() { time.Sleep(raftlib.DefaultHeartbeatTimeout / 2) }, false},
-			{"renewed leader contact", b.lastContact, true},
-			{"a candidate", func() { b.lastContact(); b.is.Store(int64(raft.Candidate)) }, false},
-			{"another leader", func() { b.is.Store(int64(raft.Follower)); b.lastContact(); b.follow("c/00000000000000ff/1") }, false},
-			{"another term", func() { b.follow(a.me.ServerID()); b.lastContact(); b.inTerm.Store(4) }, false},
+			{"renewed leader contact", b.recordContact, true},
+			{"a candidate", func() { b.recordContact(); b.is.Store(int64(raft.Candidate)) }, false},
+			{"another leader", func() { b.is.Store(int64(raft.Follower)); b.recordContact(); b.follow("c/00000000000000ff/1") }, false},
+			{"another term", func() { b.follow(a.me.ServerID()); b.recordContact(); b.inTerm.Store(4) }, false},
 		} {
 			tt.change()
 			if got := beat(); got != tt.want {
@@ -60,7 +60,7 @@ func TestHeartbeatFastPath(t *testing.T) {
 		}
 
 		b.inTerm.Store(5)
-		b.lastContact()
+		b.recordContact()
 		b.onHeartbeat = func() { time.Sleep(raftlib.DefaultHeartbeatTimeout / 2) }
 		if err := heartbeat(); !errors.Is(err, errRPCRejected) {
 			t.Errorf("heartbeat whose processing was held up = %v, want a rejection", err)
@@ -112,7 +112,7 @@ func TestMuxHeartbeatsOneFrame(t *testing.T) {
 			a := newFakeReplica(t, pair.a, wire.GroupID(g), 1, raft.Leader, 5)
 			b := newFakeReplica(t, pair.b, wire.GroupID(g), 2, raft.Follower, 5)
 			b.follow(a.me.ServerID())
-			b.lastContact()
+			b.recordContact()
 			go func() {
 				done <- a.AppendEntries(b.me.ServerID(), "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{})
 			}()

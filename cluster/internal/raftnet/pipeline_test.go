@@ -133,7 +133,7 @@ func TestMuxLargeAppends(t *testing.T) {
 		small := newFakeReplica(t, pair.a, wire.ShardGroup(1), 1, raft.Leader, 5)
 		small2 := newFakeReplica(t, pair.b, wire.ShardGroup(1), 2, raft.Follower, 5)
 		small2.follow(small.me.ServerID())
-		small2.lastContact()
+		small2.recordContact()
 		done := make(chan error, 1)
 		start := time.Now()
 		go func() {
@@ -172,7 +172,7 @@ func TestMuxLargeAppends(t *testing.T) {
 			if took := time.Since(began); took > raftlib.DefaultHeartbeatTimeout/10+10*time.Millisecond {
 				t.Errorf("heartbeat %d during a large append took %v", i, took)
 			}
-			small2.lastContact()
+			small2.recordContact()
 		}
 		cancel()
 		<-responses
@@ -195,7 +195,7 @@ func TestMuxFrozenPeer(t *testing.T) {
 		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
 		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		b.follow(a.me.ServerID())
-		b.lastContact()
+		b.recordContact()
 		to := b.me.ServerID()
 		if err := a.AppendEntries(to, "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{}); err != nil {
 			t.Fatal(err)
