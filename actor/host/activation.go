@@ -107,7 +107,7 @@ func (act *activation) grantLocked() (start *event) {
 	if next == nil || !act.host.throttle.mayBegin(next) || !act.gate.grant(act.host.runners.now(), next.limit()) {
 		return nil
 	}
-	act.host.work.started(next, 1)
+	act.host.work.addRunning(next, 1)
 	return next
 }
 

@@ -33,7 +33,7 @@ func newStartup(act, prev *activation, waiting []*event) *activationStartup {
 	s.event.act, s.event.body = act, s.construct
 	s.clears = slices.ContainsFunc(waiting, func(ev *event) bool { return ev.kind == events.ClearQuarantine })
 	act.host.work.add(1)
-	act.host.work.started(s.event, 1)
+	act.host.work.addRunning(s.event, 1)
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	if prev != nil {

@@ -42,9 +42,9 @@ type outcomeCase struct {
 	name string
 	path string
 	// lose is the number of the batch that meets the outcome, counted from 1.
-	lose    int
-	denied  error // the caller's error if the batch is rejected
-	unknown error // and if its outcome is unknown
+	lose     int
+	rejected error // the caller's error if the batch is rejected
+	unknown  error // and if its outcome is unknown
 }
 
 func TestOutcomeOfLostBatch(t *testing.T) {
@@ -95,7 +95,7 @@ func TestOutcomeOfLostBatch(t *testing.T) {
 		{"the batch after a call", "/call", 1, unknown, unknown},
 	} {
 		for outcome, want := range map[actortest.CommitOutcome]error{
-			actortest.Reject: c.denied, actortest.UnknownDropped: c.unknown, actortest.UnknownApplied: c.unknown,
+			actortest.Reject: c.rejected, actortest.UnknownDropped: c.unknown, actortest.UnknownApplied: c.unknown,
 		} {
 			inBubble(t, class, func(b *testNode) {
 				b.Committer.Hold()
@@ -262,16 +262,16 @@ func TestOwnershipLossRacesWithCommits(t *testing.T) {
 						}
 						synctest.Wait()
 					}
-					response := func() { b.Committer.Release(); synctest.Wait() }
+					respond := func() { b.Committer.Release(); synctest.Wait() }
 					if responsesFirst {
-						response()
+						respond()
 						end()
 						b.wantErr(calls[0], "the batch before", nil)
 						b.wantErr(calls[1], "the batch itself", reported)
 						b.wantErr(calls[2], "the batch behind", reported)
 					} else {
 						end()
-						response()
+						respond()
 					}
 					for i, c := range calls {
 						there := b.stored(fmt.Sprint(i)) != "-"

@@ -211,7 +211,7 @@ func (ev *event) finishLocked() {
 	host := ev.act.host
 	ev.completed = ev.completed || ev.isFirst()
 	ev.suspendLocked()
-	host.work.started(ev, -1)
+	host.work.addRunning(ev, -1)
 	if ev.act.gate.finish(ev) {
 		host.runners.returned()
 	}

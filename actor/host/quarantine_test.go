@@ -388,7 +388,7 @@ func (b *testNode) manyTargets(n int) (objects []record.Target) {
 
 // Many simultaneous marks indicate an overloaded node and are not strikes. One or two are.
 func TestOverloadIsNoStrike(t *testing.T) {
-	for _, tt := range []struct{ objects, strikes, denied int }{
+	for _, tt := range []struct{ objects, strikes, rejected int }{
 		{1, 1, 1}, {2, 2, 2}, {3, 0, 0}, {20, 0, 0},
 	} {
 		t.Run(fmt.Sprint(tt.objects), func(t *testing.T) {
@@ -412,11 +412,11 @@ func TestOverloadIsNoStrike(t *testing.T) {
 					if crash == 0 && (strikes != tt.strikes || rejected != 0) {
 						t.Errorf("after one loss: %d strikes, %d objects rejected, want %d, 0", strikes, rejected, tt.strikes)
 					}
-					if crash == 1 && rejected != tt.denied || crash > 1 && tt.denied == 0 && strikes+rejected > 0 {
-						t.Errorf("after %d losses: %d strikes, %d objects rejected, want %d rejected", crash+1, strikes, rejected, tt.denied)
+					if crash == 1 && rejected != tt.rejected || crash > 1 && tt.rejected == 0 && strikes+rejected > 0 {
+						t.Errorf("after %d losses: %d strikes, %d objects rejected, want %d rejected", crash+1, strikes, rejected, tt.rejected)
 					}
 					synctest.Wait()
-					if tt.denied > 0 && crash == 1 {
+					if tt.rejected > 0 && crash == 1 {
 						return
 					}
 				}

@@ -92,7 +92,7 @@ func (h *chatRoom) class() actor.Class {
 	}.class()
 }
 
-func (h *chatRoom) notified() (queries, ends, texts []string) {
+func (h *chatRoom) observed() (queries, ends, texts []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.queries), slices.Clone(h.ends), slices.Clone(h.texts)
@@ -154,7 +154,7 @@ func checkResume(t *testing.T, prepare func(*host.Host), restart bool) (err erro
 		b.get("/say?four")
 		synctest.Wait()
 		time.Sleep(time.Minute)
-		queries, ends, texts := h.notified()
+		queries, ends, texts := h.observed()
 		if !slices.Equal(queries, []string{"user=ada"}) || len(ends) > 0 || !slices.Equal(texts, []string{"a", "b"}) {
 			t.Errorf("the object saw requests %q, closes %q, messages %q, want one of user=ada, none, a and b", queries, ends, texts)
 		}
@@ -252,15 +252,15 @@ func TestSessionsEnd(t *testing.T) {
 		over.Store(true)
 		b.Host.Sockets().RemoveGateway(100, first)
 		time.Sleep(2 * time.Second)
-		if _, ends, _ := h.notified(); !slices.Equal(ends, []string{"1006"}) {
+		if _, ends, _ := h.observed(); !slices.Equal(ends, []string{"1006"}) {
 			t.Errorf("after 2 s the object received %q, want one 1006", ends)
 		}
 		time.Sleep(27 * time.Second)
-		if _, ends, _ := h.notified(); len(ends) != 1 {
+		if _, ends, _ := h.observed(); len(ends) != 1 {
 			t.Errorf("after 29 s the object received %q, want nothing of the session", ends)
 		}
 		time.Sleep(3 * time.Second)
-		if _, ends, _ := h.notified(); !slices.Equal(ends, []string{"1006", "1006"}) {
+		if _, ends, _ := h.observed(); !slices.Equal(ends, []string{"1006", "1006"}) {
 			t.Errorf("after 32 s the object received %q, want two 1006", ends)
 		}
 		if got := b.get("/list"); got != "" {
@@ -281,7 +281,7 @@ func TestSessionsEndAfterALoad(t *testing.T) {
 			t.Error("the session ended with the load, want 30 s later")
 		}
 		time.Sleep(32 * time.Second)
-		if _, ends, _ := h.notified(); !slices.Equal(ends, []string{"1006"}) {
+		if _, ends, _ := h.observed(); !slices.Equal(ends, []string{"1006"}) {
 			t.Errorf("the object received %q, want 1006", ends)
 		}
 		_, call := second.StartDial(b.thing, sessionPath, nil)
@@ -306,7 +306,7 @@ func TestResumeTakesOver(t *testing.T) {
 		if got := now.Received(); !slices.Equal(got, []string{"hello"}) {
 			t.Errorf("received %q, want hello", got)
 		}
-		if _, ends, _ := h.notified(); len(ends) > 0 {
+		if _, ends, _ := h.observed(); len(ends) > 0 {
 			t.Errorf("the object received %q, want no end", ends)
 		}
 	})
@@ -318,7 +318,7 @@ func TestSessionsDiffer(t *testing.T) {
 		first.Dial(b.thing, sessionPath)
 		first.Dial(b.thing, strings.Replace(sessionPath, "/join", "/other", 1))
 		first.Dial(b.thing, sessionPath+"x")
-		if queries, _, _ := h.notified(); len(queries) != 3 {
+		if queries, _, _ := h.observed(); len(queries) != 3 {
 			t.Errorf("the object was asked %d times, want 3", len(queries))
 		}
 		for _, bad := range []string{
@@ -361,7 +361,7 @@ func TestNoResumeAfterOutboxOverrun(t *testing.T) {
 				}
 				time.Sleep(5 * time.Second)
 				// The previous owner may also have delivered it, without committing.
-				if _, ends, _ := h.notified(); len(ends) != 1 && (!next || len(ends) != 2) {
+				if _, ends, _ := h.observed(); len(ends) != 1 && (!next || len(ends) != 2) {
 					t.Errorf("the object received the closes %v, want one", ends)
 				}
 			})

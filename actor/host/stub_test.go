@@ -160,9 +160,9 @@ func TestStubsOfNamesAndIDs(t *testing.T) {
 		again, err := ns.ByID(unique.ID().String())
 		wantErr(t, "ByID", err, nil)
 		want(t, "a unique object by its ID", who(again), `Thing "" `+unique.ID().String())
-		untrusted, _ := ns.Named("never stored anything")
-		byID, _ := ns.ByID(untrusted.ID().String())
-		want(t, "an object that stored nothing, by its ID", who(byID), `Thing "" `+untrusted.ID().String())
+		unstored, _ := ns.Named("never stored anything")
+		byID, _ := ns.ByID(unstored.ID().String())
+		want(t, "an object that stored nothing, by its ID", who(byID), `Thing "" `+unstored.ID().String())
 	}
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class.class(), "Other": other, "Asker": scripted(&check)}}
 	inBubbleWith(t, cfg, func(b *testNode) {

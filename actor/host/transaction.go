@@ -14,10 +14,10 @@ type Transaction struct {
 	*Storage
 
 	// Immutable.
-	ev      *event
-	outer   *Transaction // nil at the top level
-	started writebuffer.Savepoint
-	checks  bool // Commit checks deferred constraints: it is the outermost, and none were deferred before it
+	ev        *event
+	outer     *Transaction // nil at the top level
+	savepoint writebuffer.Savepoint
+	checks    bool // Commit checks deferred constraints: it is the outermost, and none were deferred before it
 
 	// Guarded by act.mu.
 	ended bool
@@ -33,7 +33,7 @@ func (s *Storage) Begin(ctx context.Context) (actor.Transaction, error) {
 	if err != nil {
 		return nil, err
 	}
-	tx := &Transaction{Storage: s, ev: ev, outer: ev.effects.transaction, started: act.writes.BeginTransaction()}
+	tx := &Transaction{Storage: s, ev: ev, outer: ev.effects.transaction, savepoint: act.writes.BeginTransaction()}
 	tx.checks = tx.outer == nil && ev.effects.deferred == nil
 	ev.effects.transaction = tx
 	return tx, nil
@@ -80,7 +80,7 @@ func (t *Transaction) Rollback() {
 func (t *Transaction) endLocked(keep bool) {
 	t.ended = true
 	t.ev.effects.transaction = t.outer
-	t.act.writes.EndTransaction(t.started, keep)
+	t.act.writes.EndTransaction(t.savepoint, keep)
 	switch {
 	case t.undo == nil:
 	case !keep:

@@ -68,8 +68,8 @@ func (w *workTracker) count(ev *event, n int64) {
 	}
 }
 
-// started counts an event that starts (1) or finishes (-1).
-func (w *workTracker) started(ev *event, n int64) {
+// addRunning counts an event that starts (1) or finishes (-1).
+func (w *workTracker) addRunning(ev *event, n int64) {
 	if ev.kind != events.Task {
 		w.running.Add(n)
 	}
