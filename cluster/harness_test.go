@@ -165,7 +165,7 @@ func (m *testCluster) startAsync(name string, network Network) *clusterNode {
 	network.GracePeriod, network.GossipTransport, network.PeerAddr = m.grace, n.endpoint, name
 	network.Dial = m.links.DialFrom(name)
 	network.Handle = func(take func(net.Conn)) {
-		m.links.Change(func() { m.links.Accept[name] = take })
+		m.links.Handle(name, take)
 	}
 	cfg := testConfig(n.fs, n.control)
 	cfg.Name, cfg.Bootstrap.Shards, cfg.Network, cfg.faults = name, m.shards, &network, m.faults
@@ -220,7 +220,7 @@ func (m *testCluster) run(name string, network Network) *clusterNode {
 func (n *clusterNode) halt() {
 	n.cancel()
 	<-n.opened
-	n.cluster.links.Change(func() { delete(n.cluster.links.Accept, n.name) })
+	n.cluster.links.Handle(n.name, nil)
 	if n.testNode != nil {
 		n.stop(n.cluster.t)
 		n.testNode = nil

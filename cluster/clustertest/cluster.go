@@ -16,11 +16,28 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/cluster/internal/memnet"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // Shards is the default number of shards in a test cluster.
 const Shards = 4
+
+// Network is an in-memory network of named hosts. Cut(from, to, true) blocks one direction between
+// two hosts, and Set(from, to, change) modifies its [LinkConfig]. The field Default is the initial
+// configuration of every link.
+type Network = memnet.Network
+
+// LinkConfig describes one direction between two hosts. Cut stalls streams and drops datagrams,
+// Delay is the one-way latency, Jitter the maximum extra delay, and Loss the fraction of packets
+// that are lost.
+type LinkConfig = memnet.LinkConfig
+
+// Host is a machine on a Network. It can Listen and Dial.
+type Host = memnet.Host
+
+// NewNetwork returns an empty network. seed determines loss and jitter.
+func NewNetwork(seed uint64) *Network { return memnet.NewNetwork(seed) }
 
 // Cluster is a set of nodes on an in-memory network. Unless noted otherwise, its methods must be
 // called from the test's goroutine.

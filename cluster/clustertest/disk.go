@@ -2,17 +2,19 @@ package clustertest
 
 import (
 	"math/rand/v2"
-	"os"
 	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/holdfast-dev/holdfast/cluster/internal/testdisk"
 )
 
 // Disk is an in-memory file system that can lose power or hang. Reads never hang, as if served from
 // the page cache.
 type Disk struct {
-	vfs.FS // always mem
+	vfs.FS // wraps mem
 
 	mem *vfs.MemFS
 
@@ -35,7 +37,11 @@ type hangTrigger struct {
 // NewDisk returns an empty disk.
 func NewDisk() *Disk { return diskOf(vfs.NewCrashableMem()) }
 
-func diskOf(mem *vfs.MemFS) *Disk { return &Disk{FS: mem, mem: mem} }
+func diskOf(mem *vfs.MemFS) *Disk {
+	d := &Disk{mem: mem}
+	d.FS = testdisk.Intercept(mem, d.before)
+	return d
+}
 
 // Crash returns a copy of the disk as a crash would leave it. With powerLoss, unsynced data is
 // dropped. The original disk is resumed so that its users can exit.
@@ -105,105 +111,26 @@ func (d *Disk) onCreate(name string) {
 	}
 }
 
-func (d *Disk) beforeSync() {
+func (d *Disk) onSync() {
 	d.mu.Lock()
+	defer d.mu.Unlock()
 	if t := d.trigger; t != nil && t.armed {
 		if t.syncs--; t.syncs < 0 {
 			d.trigger, d.hung = nil, make(chan struct{})
 			close(t.fired)
 		}
 	}
-	d.mu.Unlock()
-	d.waitIfHung()
 }
 
-func (d *Disk) file(f vfs.File, err error) (vfs.File, error) {
-	if err != nil {
-		return nil, err
+func (d *Disk) before(op errorfs.Op) error {
+	switch {
+	case testdisk.IsSync(op):
+		d.onSync()
+	case op.Kind == errorfs.OpCreate:
+		d.onCreate(op.Path)
+	case op.Kind.ReadOrWrite() == errorfs.OpIsRead, op.Kind == errorfs.OpLock, op.Kind == errorfs.OpFilePreallocate:
+		return nil
 	}
-	return diskFile{f, d}, nil
-}
-
-// Create implements vfs.FS.
-func (d *Disk) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	d.onCreate(name)
 	d.waitIfHung()
-	return d.file(d.FS.Create(name, category))
-}
-
-// OpenReadWrite implements vfs.FS.
-func (d *Disk) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
-	d.waitIfHung()
-	return d.file(d.FS.OpenReadWrite(name, category, opts...))
-}
-
-// ReuseForWrite implements vfs.FS.
-func (d *Disk) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	d.waitIfHung()
-	return d.file(d.FS.ReuseForWrite(from, to, category))
-}
-
-// OpenDir implements vfs.FS.
-func (d *Disk) OpenDir(name string) (vfs.File, error) { return d.file(d.FS.OpenDir(name)) }
-
-// Link implements vfs.FS.
-func (d *Disk) Link(from, to string) error {
-	d.waitIfHung()
-	return d.FS.Link(from, to)
-}
-
-// Rename implements vfs.FS.
-func (d *Disk) Rename(from, to string) error {
-	d.waitIfHung()
-	return d.FS.Rename(from, to)
-}
-
-// Remove implements vfs.FS.
-func (d *Disk) Remove(name string) error {
-	d.waitIfHung()
-	return d.FS.Remove(name)
-}
-
-// RemoveAll implements vfs.FS.
-func (d *Disk) RemoveAll(name string) error {
-	d.waitIfHung()
-	return d.FS.RemoveAll(name)
-}
-
-// MkdirAll implements vfs.FS.
-func (d *Disk) MkdirAll(name string, mode os.FileMode) error {
-	d.waitIfHung()
-	return d.FS.MkdirAll(name, mode)
-}
-
-// diskFile is a file whose writes block while its Disk hangs.
-type diskFile struct {
-	vfs.File
-
-	disk *Disk
-}
-
-func (f diskFile) Write(data []byte) (int, error) {
-	f.disk.waitIfHung()
-	return f.File.Write(data)
-}
-
-func (f diskFile) WriteAt(data []byte, offset int64) (int, error) {
-	f.disk.waitIfHung()
-	return f.File.WriteAt(data, offset)
-}
-
-func (f diskFile) Sync() error {
-	f.disk.beforeSync()
-	return f.File.Sync()
-}
-
-func (f diskFile) SyncData() error {
-	f.disk.beforeSync()
-	return f.File.SyncData()
-}
-
-func (f diskFile) SyncTo(length int64) (bool, error) {
-	f.disk.beforeSync()
-	return f.File.SyncTo(length)
+	return nil
 }

@@ -179,7 +179,7 @@ func (n *Node) Shutdown() error {
 }
 
 func (n *Node) stopProcess(timeout time.Duration) error {
-	n.cluster.Network.interrupt(n.name, true)
+	n.cluster.Network.Interrupt(n.name, true)
 	n.Disk.Resume()
 	n.proc.cancel()
 	<-n.proc.started
@@ -235,7 +235,7 @@ func (n *Node) Thaw() {
 
 // setLinks changes all links to and from the node, including those of stopped nodes.
 func (n *Node) setLinks(change func(*LinkConfig)) {
-	for _, other := range append(n.cluster.Network.names(), n.cluster.Names()...) {
+	for _, other := range append(n.cluster.Network.Names(), n.cluster.Names()...) {
 		if other != n.name {
 			n.cluster.Network.Set(n.name, other, change)
 			n.cluster.Network.Set(other, n.name, change)

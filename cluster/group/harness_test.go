@@ -129,7 +129,7 @@ func (q *testShard) tryRun(i int, first raft.Configuration) (err error) {
 		q.stop(i)
 		return err
 	}
-	q.net.Change(func() { q.net.Accept[n.id.Node] = n.mux.Serve })
+	q.net.Handle(n.id.Node, n.mux.Serve)
 	n.running.Store(true)
 	return nil
 }
@@ -171,7 +171,7 @@ func (q *testShard) stop(i int) {
 	}
 	n.opened = false
 	n.running.Store(false)
-	q.net.Change(func() { delete(q.net.Accept, n.id.Node) })
+	q.net.Handle(n.id.Node, nil)
 	n.elections.Close()
 	n.snapshots.Close()
 	errs := []error{n.mux.Close()}

@@ -40,7 +40,7 @@ func startVoter(t *testing.T, links *memnet.StreamNetwork, me replica.ID, voters
 		Node: me.Node, Timeout: timeout, Dial: links.DialFrom(me.Node), Log: log, Clock: func() time.Duration { return time.Since(start) },
 	})
 	t.Cleanup(func() { _ = mux.Close() })
-	links.Change(func() { links.Accept[me.Node] = mux.Serve })
+	links.Handle(me.Node, mux.Serve)
 	port, err := mux.Open(wire.ControlGroup, me.Number)
 	if err != nil {
 		t.Fatal(err)

@@ -1,3 +1,4 @@
-// Package memnet provides in-memory stream and gossip networks for synctest-based tests of the
-// cluster packages, which cannot import clustertest.
+// Package memnet is an in-memory network with fault injection, for tests in synctest bubbles.
+// Whole nodes run on a [Network]. [StreamNetwork] and [GossipNetwork] adapt it to the tests of
+// single components.
 package memnet

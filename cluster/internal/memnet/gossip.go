@@ -1,145 +1,123 @@
 package memnet
 
 import (
-	"errors"
-	"fmt"
+	"context"
 	"net"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 )
 
-// GossipNetwork is an in-memory network for memberlist. It drops undeliverable packets, on which
-// memberlist.MockTransport would block.
-type GossipNetwork struct {
-	mu        sync.Mutex // guards the following fields
-	endpoints map[string]*Endpoint
-	next      int
-	cuts      map[[2]string]bool // by source and destination address
+const gossipPort = 7946
 
-	recording bool
-	recorded  []recordedPacket
-}
-
-type recordedPacket struct {
-	to   string
-	data []byte
-}
-
-// Record starts or stops capturing packets.
-func (n *GossipNetwork) Record(on bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.recording = on
-}
-
-// Replay resends the captured packets, as an attacker could.
-func (n *GossipNetwork) Replay() {
-	n.mu.Lock()
-	recorded := n.recorded
-	n.mu.Unlock()
-	attacker := &Endpoint{net: n, Address: &net.TCPAddr{IP: net.IPv4(10, 9, 9, 9), Port: 1}}
-	for _, p := range recorded {
-		_, _ = attacker.WriteTo(p.data, p.to) // it never fails
-		time.Sleep(time.Millisecond)
-	}
-}
-
-// NewGossip returns an empty network.
-func NewGossip() *GossipNetwork {
-	return &GossipNetwork{endpoints: make(map[string]*Endpoint), cuts: make(map[[2]string]bool)}
-}
-
-// Open returns a new endpoint with a unique address.
-func (n *GossipNetwork) Open() *Endpoint {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.next++
-	e := &Endpoint{
-		net: n, Address: &net.TCPAddr{IP: net.IPv4(10, 0, 0, byte(n.next)), Port: 7946},
-		packets: make(chan *memberlist.Packet, 256), streams: make(chan net.Conn, 16),
-	}
-	n.endpoints[e.Address.String()] = e
-	return e
-}
-
-// Cut blocks or restores both directions between a and b.
-func (n *GossipNetwork) Cut(a, b *Endpoint, cut bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.cuts[[2]string{a.Address.String(), b.Address.String()}] = cut
-	n.cuts[[2]string{b.Address.String(), a.Address.String()}] = cut
-}
-
-func (n *GossipNetwork) reach(from *Endpoint, to string) *Endpoint {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.cuts[[2]string{from.Address.String(), to}] {
-		return nil
-	}
-	return n.endpoints[to]
-}
-
-func (n *GossipNetwork) capture(to string, data []byte) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.recording {
-		n.recorded = append(n.recorded, recordedPacket{to, append([]byte(nil), data...)})
-	}
-}
-
-// Endpoint is one member's memberlist.Transport.
+// Endpoint is a memberlist.Transport whose datagrams can be lost, delayed and reordered.
+// memberlist.MockTransport is unsuitable because it blocks on dead members.
 type Endpoint struct {
-	net     *GossipNetwork
-	Address *net.TCPAddr
+	host    *Host
+	Address *net.UDPAddr
+	streams *listener
 	packets chan *memberlist.Packet
-	streams chan net.Conn
+}
+
+// Gossip returns a new gossip transport for the host.
+func (h *Host) Gossip() *Endpoint {
+	n := h.network
+	n.mu.Lock()
+	g := &Endpoint{host: h, Address: &net.UDPAddr{IP: n.ips[h.name], Port: gossipPort}, packets: make(chan *memberlist.Packet, 256)}
+	n.gossip[g.Address.String()] = g
+	n.mu.Unlock()
+	g.streams = h.listen(g.Address.String())
+	return g
 }
 
 // FinalAdvertiseAddr implements memberlist.Transport.
-func (e *Endpoint) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	return e.Address.IP, e.Address.Port, nil
+func (g *Endpoint) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+	return g.Address.IP, g.Address.Port, nil
 }
 
 // WriteTo implements memberlist.Transport.
-func (e *Endpoint) WriteTo(b []byte, address string) (time.Time, error) {
+func (g *Endpoint) WriteTo(b []byte, address string) (time.Time, error) {
 	now := time.Now()
-	e.net.capture(address, b)
-	if to := e.net.reach(e, address); to != nil {
-		select {
-		case to.packets <- &memberlist.Packet{Buf: append([]byte(nil), b...), From: e.Address, Timestamp: now}:
-		default:
-		}
+	n := g.host.network
+	n.gossiped.Add(int64(len(b)))
+	if n.capture != nil {
+		n.capture(address, b)
+	}
+	n.mu.Lock()
+	to := n.gossip[address]
+	n.mu.Unlock()
+	g.host.mu.Lock()
+	down := g.host.down
+	g.host.mu.Unlock()
+	if to == nil || down {
+		return now, nil
+	}
+	delay, arrives := n.link(g.host.name, to.host.name).sampleDelay()
+	if !arrives {
+		return now, nil
+	}
+	packet := &memberlist.Packet{Buf: append([]byte(nil), b...), From: g.Address}
+	if delay == 0 {
+		to.deliver(packet)
+	} else {
+		time.AfterFunc(delay, func() { to.deliver(packet) })
 	}
 	return now, nil
 }
 
-// PacketCh implements memberlist.Transport.
-func (e *Endpoint) PacketCh() <-chan *memberlist.Packet { return e.packets }
-
-// DialTimeout implements memberlist.Transport.
-func (e *Endpoint) DialTimeout(address string, _ time.Duration) (net.Conn, error) {
-	to := e.net.reach(e, address)
-	if to == nil {
-		return nil, fmt.Errorf("dial %s: no route", address)
-	}
-	mine, theirs := net.Pipe()
+// deliver queues a datagram, or drops it if the queue is full.
+func (g *Endpoint) deliver(packet *memberlist.Packet) {
+	packet.Timestamp = time.Now()
 	select {
-	case to.streams <- theirs:
-		return mine, nil
+	case g.packets <- packet:
 	default:
-		return nil, errors.Join(errors.New("dial: queue full"), mine.Close(), theirs.Close())
 	}
 }
 
+// PacketCh implements memberlist.Transport.
+func (g *Endpoint) PacketCh() <-chan *memberlist.Packet { return g.packets }
+
+// DialTimeout implements memberlist.Transport.
+func (g *Endpoint) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	c, err := g.host.Dial(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return countedConn{c, &g.host.network.gossiped}, nil
+}
+
+// countedConn counts the bytes read and written.
+type countedConn struct {
+	net.Conn
+
+	bytes *atomic.Int64
+}
+
+func (c countedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.bytes.Add(int64(n))
+	return n, err
+}
+
+func (c countedConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	c.bytes.Add(int64(n))
+	return n, err
+}
+
 // StreamCh implements memberlist.Transport.
-func (e *Endpoint) StreamCh() <-chan net.Conn { return e.streams }
+func (g *Endpoint) StreamCh() <-chan net.Conn { return g.streams.waiting }
 
 // Shutdown implements memberlist.Transport.
-func (e *Endpoint) Shutdown() error {
-	e.net.mu.Lock()
-	defer e.net.mu.Unlock()
-	delete(e.net.endpoints, e.Address.String())
-	return nil
+func (g *Endpoint) Shutdown() error {
+	n := g.host.network
+	n.mu.Lock()
+	if n.gossip[g.Address.String()] == g {
+		delete(n.gossip, g.Address.String())
+	}
+	n.mu.Unlock()
+	return g.streams.Close()
 }

@@ -158,7 +158,7 @@ func (c *muxCluster) run(i int) {
 		}
 		r.transport.Attach(r.raft)
 	}
-	c.net.Change(func() { c.net.Accept[n.name] = n.mux.Serve })
+	c.net.Handle(n.name, n.mux.Serve)
 }
 
 func (c *muxCluster) clock() time.Duration { return time.Since(c.start) }
@@ -167,7 +167,7 @@ func (c *muxCluster) clock() time.Duration { return time.Since(c.start) }
 func (c *muxCluster) stop(i int) {
 	c.t.Helper()
 	n := c.nodes[i]
-	c.net.Change(func() { delete(c.net.Accept, n.name) })
+	c.net.Handle(n.name, nil)
 	if err := n.mux.Close(); err != nil {
 		c.t.Error(err)
 	}
@@ -299,7 +299,7 @@ func (p *muxPair) node(name string, directory byte, stalled func(wire.GroupID) b
 		Node: name, Directory: replica.DirectoryID{directory}, Timeout: raftlib.DefaultHeartbeatTimeout, Dial: p.net.DialFrom(name),
 		Clock: func() time.Duration { return time.Since(start) }, Stalled: stalled, Log: slog.New(slog.DiscardHandler),
 	})
-	p.net.Change(func() { p.net.Accept[name] = m.Serve })
+	p.net.Handle(name, m.Serve)
 	return m
 }
 

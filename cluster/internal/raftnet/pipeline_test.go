@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/holdfast-dev/holdfast/cluster/internal/memnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
@@ -127,7 +128,7 @@ func TestMuxLargeAppends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		pair.net.Change(func() { pair.net.Bandwidth = 8 << 20 })
+		pair.net.Set("a", "b", func(l *memnet.LinkConfig) { l.Bandwidth = 8 << 20 })
 		large := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
 		large2 := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		small := newFakeReplica(t, pair.a, wire.ShardGroup(1), 1, raft.Leader, 5)

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/cluster/internal/memnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
@@ -81,7 +82,11 @@ func TestLeaderReconnectsAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newMuxCluster(t, 1, fault.Set{})
 		defer c.close()
-		c.net.Change(func() { c.net.BacksOff = true })
+		for _, from := range c.nodes {
+			for _, to := range c.nodes {
+				c.net.Set(from.name, to.name, func(l *memnet.LinkConfig) { l.Backoff = true })
+			}
+		}
 		c.apply(0, "before")
 		at := c.leader(0, -1)
 		back := c.nodes[at].replicas[0]

@@ -139,7 +139,7 @@ func TestMuxWrongNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		pair.net.Change(func() { pair.net.Accept["c"] = pair.b.Serve }) // c resolves to b
+		pair.net.Handle("c", pair.b.Serve) // c resolves to b
 		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
 		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		time.Sleep(time.Second)

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
 // CrashFS is an in-memory file system that captures, at random syncs, the disk image that a power
@@ -33,7 +34,14 @@ type CrashImage struct {
 
 // NewCrashFS wraps mem. seed determines the crash points.
 func NewCrashFS(mem *vfs.MemFS, seed int64) *CrashFS {
-	return &CrashFS{FS: mem, mem: mem, rng: rand.New(rand.NewPCG(uint64(seed), 0))}
+	c := &CrashFS{mem: mem, rng: rand.New(rand.NewPCG(uint64(seed), 0))}
+	c.FS = Intercept(mem, func(op errorfs.Op) error {
+		if IsSync(op) {
+			c.MaybeCrash()
+		}
+		return nil
+	})
+	return c
 }
 
 // CrashAt starts capturing up to limit images, one in every syncs on average. before and after
@@ -93,50 +101,4 @@ func (c *CrashFS) Images() []CrashImage {
 	defer c.mu.Unlock()
 	c.every = 0
 	return c.crashes
-}
-
-func (c *CrashFS) wrap(f vfs.File, err error) (vfs.File, error) {
-	if err != nil {
-		return nil, err
-	}
-	return crashFile{File: f, fs: c}, nil
-}
-
-// Create implements vfs.FS.
-func (c *CrashFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	return c.wrap(c.FS.Create(name, category))
-}
-
-// OpenReadWrite implements vfs.FS.
-func (c *CrashFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
-	return c.wrap(c.FS.OpenReadWrite(name, category, opts...))
-}
-
-// ReuseForWrite implements vfs.FS.
-func (c *CrashFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	return c.wrap(c.FS.ReuseForWrite(oldname, newname, category))
-}
-
-// OpenDir implements vfs.FS.
-func (c *CrashFS) OpenDir(name string) (vfs.File, error) { return c.wrap(c.FS.OpenDir(name)) }
-
-type crashFile struct {
-	vfs.File
-
-	fs *CrashFS
-}
-
-func (f crashFile) Sync() error {
-	f.fs.MaybeCrash()
-	return f.File.Sync()
-}
-
-func (f crashFile) SyncData() error {
-	f.fs.MaybeCrash()
-	return f.File.SyncData()
-}
-
-func (f crashFile) SyncTo(length int64) (bool, error) {
-	f.fs.MaybeCrash()
-	return f.File.SyncTo(length)
 }

@@ -1,4 +1,4 @@
-package clustertest
+package memnet
 
 import (
 	"context"
@@ -25,14 +25,16 @@ type Network struct {
 
 	seed     uint64
 	gossiped atomic.Int64
+	latency  func(from, to string) time.Duration // if set, replaces LinkConfig.Delay
+	capture  func(to string, datagram []byte)    // if set, sees every datagram sent
 
 	mu        sync.Mutex        // guards the following fields
 	hosts     map[string]*Host  // hosts that are up
 	ips       map[string]net.IP // stable across reboots; gossip needs IP addresses
 	links     map[[2]string]*link
-	halfOpen  map[string][]*conn          // by powered-off host: remote ends not yet reset
-	gossip    map[string]*gossipTransport // by address
-	listeners map[string]*listener        // by address
+	halfOpen  map[string][]*conn   // by powered-off host: remote ends not yet reset
+	gossip    map[string]*Endpoint // by address
+	listeners map[string]*listener // by address
 }
 
 // LinkConfig describes the delay and faults of one direction between two hosts.
@@ -41,6 +43,9 @@ type LinkConfig struct {
 	Delay  time.Duration // one-way latency
 	Jitter time.Duration // maximum extra delay; reorders datagrams
 	Loss   float64       // fraction of datagrams dropped and of segments retransmitted
+
+	Bandwidth int  // bytes per second of each connection; 0 means unlimited
+	Backoff   bool // after a cut, data waits as long again as it waited during the cut
 }
 
 const retransmitDelay = 200 * time.Millisecond
@@ -51,7 +56,7 @@ var errConnectionReset = errors.New("connection reset by peer")
 func NewNetwork(seed uint64) *Network {
 	return &Network{
 		seed: seed, hosts: make(map[string]*Host), ips: make(map[string]net.IP),
-		links: make(map[[2]string]*link), halfOpen: make(map[string][]*conn), gossip: make(map[string]*gossipTransport),
+		links: make(map[[2]string]*link), halfOpen: make(map[string][]*conn), gossip: make(map[string]*Endpoint),
 		listeners: make(map[string]*listener),
 	}
 }
@@ -59,9 +64,13 @@ func NewNetwork(seed uint64) *Network {
 // link is one direction between two hosts. It has its own random source, so that other traffic does
 // not affect it.
 type link struct {
+	network  *Network
+	from, to string
+
 	mu      sync.Mutex // guards the following fields
 	random  *rand.Rand
 	config  LinkConfig
+	healed  time.Time     // when the last cut ended
 	changed chan struct{} // closed and cleared when config changes; nil without waiters
 }
 
@@ -85,7 +94,7 @@ func (n *Network) link(from, to string) *link {
 	if l == nil {
 		name := fnv.New64a()
 		name.Write([]byte(from + "→" + to))
-		l = &link{random: rand.New(rand.NewPCG(n.seed, name.Sum64())), config: n.Default}
+		l = &link{network: n, from: from, to: to, random: rand.New(rand.NewPCG(n.seed, name.Sum64())), config: n.Default}
 		n.links[[2]string{from, to}] = l
 	}
 	return l
@@ -96,6 +105,9 @@ func (l *link) sampleDelay() (d time.Duration, arrives bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	w := l.config
+	if latency := l.network.latency; latency != nil {
+		w.Delay = latency(l.from, l.to)
+	}
 	if w.Jitter == 0 && w.Loss == 0 {
 		return w.Delay, !w.Cut
 	}
@@ -108,12 +120,36 @@ func (l *link) sampleDelay() (d time.Duration, arrives bool) {
 	return d, !w.Cut
 }
 
+// transmitTime returns how long size bytes occupy a connection.
+func (l *link) transmitTime(size int) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.config.Bandwidth == 0 {
+		return 0
+	}
+	return time.Duration(size) * time.Second / time.Duration(l.config.Bandwidth)
+}
+
+// withBackoff delays an arrival that fell into the last cut, like TCP's retransmission backoff.
+func (l *link) withBackoff(at time.Time) time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.config.Backoff || at.IsZero() || !at.Before(l.healed) {
+		return at
+	}
+	return l.healed.Add(l.healed.Sub(at))
+}
+
 // Set changes the configuration of one direction.
 func (n *Network) Set(from, to string, f func(*LinkConfig)) {
 	l := n.link(from, to)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	wasCut := l.config.Cut
 	f(&l.config)
+	if wasCut && !l.config.Cut {
+		l.healed = time.Now()
+	}
 	if l.changed != nil {
 		close(l.changed)
 		l.changed = nil
@@ -131,14 +167,14 @@ func (n *Network) Boot(name string) *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.hosts[name] != nil {
-		panic("clustertest: host is up: " + name)
+		panic("memnet: host is up: " + name)
 	}
 	if n.ips[name] == nil {
 		n.ips[name] = net.IPv4(10, 0, 0, byte(len(n.ips)+1))
 	}
 	h := &Host{network: n, name: name, conns: make(map[*conn]struct{})}
 	n.hosts[name] = h
-	n.interrupt(name, false)
+	n.Interrupt(name, false)
 	for _, c := range n.halfOpen[name] {
 		c.reset()
 	}
@@ -146,8 +182,8 @@ func (n *Network) Boot(name string) *Host {
 	return h
 }
 
-// names returns the names of all hosts that are up.
-func (n *Network) names() []string {
+// Names returns the names of all hosts that are up.
+func (n *Network) Names() []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.Collect(maps.Keys(n.hosts))
@@ -156,7 +192,8 @@ func (n *Network) names() []string {
 // GossipBytes returns the total gossip traffic sent, including lost packets.
 func (n *Network) GossipBytes() int64 { return n.gossiped.Load() }
 
-func (n *Network) interrupt(host string, off bool) {
+// Interrupt calls Interrupted, if it is set.
+func (n *Network) Interrupt(host string, off bool) {
 	if n.Interrupted != nil {
 		n.Interrupted(host, off)
 	}

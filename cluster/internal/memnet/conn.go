@@ -1,4 +1,4 @@
-package clustertest
+package memnet
 
 import (
 	"errors"
@@ -21,8 +21,8 @@ type conn struct {
 // newPair makes both ends of a connection to a listener.
 func newPair(from *Host, to *listener) (mine, theirs *conn) {
 	n := from.network
-	there := &stream{network: n, link: n.link(from.name, to.host.name), back: n.link(to.host.name, from.name)}
-	back := &stream{network: n, link: there.back, back: there.link}
+	there := &stream{link: n.link(from.name, to.host.name), back: n.link(to.host.name, from.name)}
+	back := &stream{link: there.back, back: there.link}
 	mine = &conn{host: from, in: back, out: there, local: addr(from.name), remote: to.address}
 	theirs = &conn{host: to.host, in: there, out: back, local: to.address, remote: addr(from.name)}
 	mine.peer, theirs.peer = theirs, mine
@@ -68,9 +68,8 @@ const bufferBytes = 256 << 10
 // stream is one direction of a connection.
 type stream struct {
 	// Immutable.
-	network *Network
-	link    *link // carries the data
-	back    *link // carries the reader's close to the writer
+	link *link // carries the data
+	back *link // carries the reader's close to the writer
 
 	mu         sync.Mutex // guards the following fields
 	segments   []segment
@@ -87,7 +86,7 @@ type stream struct {
 
 // segment is the data of one write.
 type segment struct {
-	at   time.Time // arrival time; zero means immediately
+	at   time.Time // arrival time
 	data []byte
 }
 
@@ -136,7 +135,7 @@ func (s *stream) arrivalLocked() time.Time {
 	if len(s.segments) > 0 {
 		at = s.segments[0].at
 	}
-	if at.IsZero() || !time.Now().Before(at) {
+	if at = s.link.withBackoff(at); at.IsZero() || !time.Now().Before(at) {
 		return time.Time{}
 	}
 	return at
@@ -187,15 +186,12 @@ func (s *stream) write(p []byte) (int, error) {
 
 // sendLocked queues a segment, preserving order.
 func (s *stream) sendLocked(p []byte) {
-	segment := segment{data: append([]byte(nil), p...)}
-	if delay, _ := s.link.sampleDelay(); delay > 0 || !s.last.IsZero() {
-		segment.at = time.Now().Add(delay)
-		if segment.at.Before(s.last) {
-			segment.at = s.last
-		}
-		s.last = segment.at
+	delay, _ := s.link.sampleDelay()
+	if at := time.Now().Add(delay); at.After(s.last) {
+		s.last = at
 	}
-	s.segments = append(s.segments, segment)
+	s.last = s.last.Add(s.link.transmitTime(len(p)))
+	s.segments = append(s.segments, segment{at: s.last, data: append([]byte(nil), p...)})
 	s.bytes += len(p)
 	s.changedLocked()
 }

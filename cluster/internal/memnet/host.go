@@ -1,10 +1,12 @@
-package clustertest
+package memnet
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -30,7 +32,7 @@ func (h *Host) listen(address string) *listener {
 	h.network.listeners[address] = l
 	h.network.mu.Unlock()
 	if taken {
-		panic("clustertest: address in use: " + address)
+		panic("memnet: address in use: " + address)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -53,7 +55,7 @@ func (h *Host) OpenConns() (ends []string) {
 // boots again.
 func (h *Host) Down(powerLoss bool) {
 	n := h.network
-	n.interrupt(h.name, true)
+	n.Interrupt(h.name, true)
 	n.mu.Lock()
 	delete(n.hosts, h.name)
 	for address, transport := range n.gossip {
@@ -135,23 +137,29 @@ func (h *Host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return nil, errors.Join(err, mine.Close(), theirs.Close())
 }
 
-// handshake waits until neither direction is cut, and then for one round trip.
-func (h *Host) handshake(ctx context.Context, to string) error {
-	n := h.network
-	there, back := n.link(h.name, to), n.link(to, h.name)
+// awaitUncut waits until neither direction is cut.
+func awaitUncut(ctx context.Context, there, back *link) error {
 	for {
 		cut, changed := there.cut()
 		if !cut {
 			cut, changed = back.cut()
 		}
 		if !cut {
-			break
+			return nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+	}
+}
+
+// handshake waits until neither direction is cut, and then for one round trip.
+func (h *Host) handshake(ctx context.Context, to string) error {
+	there, back := h.network.link(h.name, to), h.network.link(to, h.name)
+	if err := awaitUncut(ctx, there, back); err != nil {
+		return err
 	}
 	out, _ := there.sampleDelay()
 	home, _ := back.sampleDelay()
@@ -212,12 +220,9 @@ func (h *Host) DialPeer(ctx context.Context, address string) (net.Conn, error) {
 
 // ResetConns resets both ends of all the host's connections.
 func (h *Host) ResetConns() {
-	h.network.interrupt(h.name, false)
+	h.network.Interrupt(h.name, false)
 	h.mu.Lock()
-	var conns []*conn
-	for c := range h.conns {
-		conns = append(conns, c)
-	}
+	conns := slices.Collect(maps.Keys(h.conns))
 	h.mu.Unlock()
 	for _, c := range conns {
 		c.reset()

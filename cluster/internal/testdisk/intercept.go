@@ -1,0 +1,39 @@
+package testdisk
+
+import (
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+)
+
+// Intercept returns a file system that calls before ahead of each operation on fs and its files.
+// If before returns an error, the operation fails with it.
+func Intercept(fs vfs.FS, before errorfs.InjectorFunc) vfs.FS {
+	return &interceptedFS{errorfs.Wrap(fs, before), before}
+}
+
+// IsSync reports whether op syncs a file or directory.
+func IsSync(op errorfs.Op) bool {
+	return op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData || op.Kind == errorfs.OpFileSyncTo
+}
+
+type interceptedFS struct {
+	*errorfs.FS
+	before errorfs.InjectorFunc
+}
+
+// ReuseForWrite also intercepts the recycled file, which errorfs does not.
+func (fs *interceptedFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	file, err := fs.FS.ReuseForWrite(from, to, category)
+	if err != nil {
+		return nil, err
+	}
+	return errorfs.WrapFile(file, fs.before), nil
+}
+
+// Remove reports a missing file, which errorfs ignores.
+func (fs *interceptedFS) Remove(name string) error {
+	if _, err := fs.Stat(name); err != nil {
+		return err
+	}
+	return fs.FS.Remove(name)
+}
