@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -151,7 +152,7 @@ func (w decommissionWaiter) wait(ctx context.Context, nodes []placement.NodeID) 
 			return statuses(all), nil
 		case stale:
 			return nil, fmt.Errorf("%w: %w", errProgressUnknown, err)
-		case sleep(ctx, w.interval) != nil:
+		case !loadclient.Pause(ctx, w.interval):
 			return nil, errWaitCanceled
 		}
 	}
@@ -240,8 +241,8 @@ func (w clusterPoller) fetch(ctx context.Context) (cluster.Overview, error) {
 		if err == nil || !isTransient(err) || time.Since(began) >= limit {
 			return o, err
 		}
-		if err := sleep(ctx, w.interval); err != nil {
-			return o, err
+		if !loadclient.Pause(ctx, w.interval) {
+			return o, context.Cause(ctx)
 		}
 	}
 }

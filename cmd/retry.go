@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // retry calls attempt until it succeeds, fails permanently, or ctx is done.
@@ -17,19 +19,8 @@ func retry(ctx context.Context, interval time.Duration, transient func(error) bo
 		if last == nil || ctx.Err() == nil { // the error of an interrupted attempt is less informative
 			last = err
 		}
-		if sleep(ctx, interval) != nil {
+		if !loadclient.Pause(ctx, interval) {
 			return fmt.Errorf("timed out; last attempt: %w", last)
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }

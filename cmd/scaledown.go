@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -233,8 +234,8 @@ func (s scaleDown) decommissionOne(ctx context.Context, node placement.NodeID) e
 		if time.Since(began) >= s.retryTimeout {
 			return err
 		}
-		if err := sleep(ctx, s.interval); err != nil {
-			return err
+		if !loadclient.Pause(ctx, s.interval) {
+			return context.Cause(ctx)
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // formTimeout limits the wait for a new cluster to balance its shards.
@@ -52,12 +54,7 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 		})
 	}
 	group.Wait()
-	var up nodes
-	for _, p := range started {
-		if p != nil {
-			up = append(up, p)
-		}
-	}
+	up := nodes(slices.DeleteFunc(started[:], func(p *process) bool { return p == nil }))
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, errors.Join(err, up.stop())
 	}
@@ -74,8 +71,6 @@ func (n nodes) waitSettled(ctx context.Context, shards int, quiet time.Duration)
 	defer cancel()
 	var last string
 	var since time.Time
-	ticker := time.NewTicker(scrapePause)
-	defer ticker.Stop()
 	for {
 		owned, state, shared := 0, "", true
 		for _, node := range n {
@@ -93,9 +88,7 @@ func (n nodes) waitSettled(ctx context.Context, shards int, quiet time.Duration)
 		if owned == shards && shared && time.Since(since) > quiet {
 			return nil
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !loadclient.Pause(ctx, scrapePause) {
 			return fmt.Errorf("the cluster did not settle: %s%w", last, context.Cause(ctx))
 		}
 	}
@@ -117,23 +110,35 @@ func (n nodes) addresses() []string {
 	return addresses
 }
 
-// written returns the bytes appended to each node's Raft log.
-func (n nodes) written(ctx context.Context) ([]float64, error) {
-	var bytes []float64
+// metric returns the value of a metric on each node.
+func (n nodes) metric(ctx context.Context, name string) (values []float64, err error) {
 	for _, node := range n {
 		metrics, err := node.scrape(ctx)
 		if err != nil {
 			return nil, err
 		}
-		bytes = append(bytes, metrics[metricWritten])
+		value, ok := metrics[name]
+		if !ok {
+			return nil, fmt.Errorf("the node has no metric %s", name)
+		}
+		values = append(values, value)
 	}
-	return bytes, nil
+	return values, nil
+}
+
+// sum returns a metric, added up over the nodes.
+func (n nodes) sum(ctx context.Context, name string) (total float64, err error) {
+	values, err := n.metric(ctx, name)
+	for _, value := range values {
+		total += value
+	}
+	return total, err
 }
 
 // checkReplicated verifies that writes were replicated: each node's log must have grown by about
 // the same amount.
 func (n nodes) checkReplicated(ctx context.Context, before []float64) error {
-	after, err := n.written(ctx)
+	after, err := n.metric(ctx, metricWritten)
 	if err != nil {
 		return err
 	}

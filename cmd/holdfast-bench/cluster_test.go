@@ -52,6 +52,7 @@ func TestFreeAddresses(t *testing.T) {
 
 // usageOf reads the right process and converts the units of /proc.
 func TestUsageOf(t *testing.T) {
+	const tick = time.Second / 100 // USER_HZ
 	want, err := ownCPU()
 	if err != nil {
 		t.Fatal(err)

@@ -37,7 +37,7 @@ func measureHogs(ctx context.Context, o options, dir string, t *resultTable) err
 	if err != nil {
 		return err
 	}
-	before, err := n.losses(ctx)
+	before, err := n.sum(ctx, metricLosses)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func measureHogs(ctx context.Context, o options, dir string, t *resultTable) err
 	if err != nil {
 		return err
 	}
-	after, err := n.losses(ctx)
+	after, err := n.sum(ctx, metricLosses)
 	if err != nil {
 		return err
 	}
@@ -79,16 +79,4 @@ func startHog(ctx context.Context, address string, number int) {
 	if err == nil {
 		response.Body.Close()
 	}
-}
-
-// losses returns the number of leaderships that the nodes have lost or transferred.
-func (n nodes) losses(ctx context.Context) (sum float64, err error) {
-	for _, node := range n {
-		metrics, err := node.scrape(ctx)
-		if err != nil {
-			return 0, err
-		}
-		sum += metrics[metricLosses]
-	}
-	return sum, nil
 }

@@ -12,8 +12,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // etcdTool is etcd's load generator. It is built in a temporary module, so that Holdfast does not
@@ -24,9 +25,9 @@ const members = 3
 
 // etcdCluster is a cluster of etcd processes.
 type etcdCluster struct {
+	nodes
 	tool      string // path of the load generator
 	endpoints []string
-	members   []*exec.Cmd
 }
 
 // startEtcd starts the members and waits until they are healthy.
@@ -52,16 +53,14 @@ func startEtcd(ctx context.Context, o options, dir string) (*etcdCluster, error)
 	e.endpoints = addresses[:members]
 	for i, client := range e.endpoints {
 		peer, name := addresses[members+i], fmt.Sprintf("e%d", i+1)
-		cmd := exec.CommandContext(ctx, path, "--name", name, "--data-dir", filepath.Join(dir, "etcd-"+name),
+		member, _, err := launch(ctx, nil, path, "--name", name, "--data-dir", filepath.Join(dir, "etcd-"+name),
 			"--listen-client-urls", "http://"+client, "--advertise-client-urls", "http://"+client,
 			"--listen-peer-urls", "http://"+peer, "--initial-advertise-peer-urls", "http://"+peer,
 			"--initial-cluster", strings.Join(initial, ","), "--log-level", "fatal")
-		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-		cmd.WaitDelay = startTimeout
-		if err := cmd.Start(); err != nil {
+		if err != nil {
 			return nil, errors.Join(fmt.Errorf("etcd: %w", err), e.stop())
 		}
-		e.members = append(e.members, cmd)
+		e.nodes = append(e.nodes, member)
 	}
 	if err := e.waitUp(ctx); err != nil {
 		return nil, errors.Join(err, e.stop())
@@ -91,69 +90,24 @@ func buildEtcdTool(ctx context.Context, dir string) (string, error) {
 	return binary, nil
 }
 
-// waitUp waits until every member has a leader.
+// waitUp waits until every member has a leader. Until then its health endpoint returns 503.
 func (e *etcdCluster) waitUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	ticker := time.NewTicker(scrapePause)
-	defer ticker.Stop()
 	for _, endpoint := range e.endpoints {
+		client := loadclient.NewClient("http://"+endpoint, startTimeout)
+		defer client.Close()
 		for {
-			err := healthy(ctx, endpoint)
-			if err == nil {
+			health := client.Do(ctx, http.MethodGet, "/health", "")
+			if health.Kind == loadclient.Succeeded {
 				break
 			}
-			select {
-			case <-ticker.C:
-			case <-ctx.Done():
-				return fmt.Errorf("etcd: the members did not become healthy: %w", err)
+			if !loadclient.Pause(ctx, scrapePause) {
+				return fmt.Errorf("etcd: %s did not become healthy: %s", endpoint, health.Cause)
 			}
 		}
 	}
 	return nil
-}
-
-// healthy queries a member's health endpoint, which returns 503 without a leader.
-func healthy(ctx context.Context, endpoint string) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+endpoint+"/health", nil)
-	if err != nil {
-		return err
-	}
-	response, err := (&http.Client{}).Do(request)
-	if err != nil {
-		return err
-	}
-	if err := response.Body.Close(); err != nil {
-		return err
-	}
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", endpoint, response.Status)
-	}
-	return nil
-}
-
-func (e *etcdCluster) pids() []int {
-	var pids []int
-	for _, member := range e.members {
-		pids = append(pids, member.Process.Pid)
-	}
-	return pids
-}
-
-// stop terminates the members and waits for them. etcd re-raises SIGTERM, which is not an error.
-func (e *etcdCluster) stop() error {
-	var errs []error
-	for _, member := range e.members {
-		errs = append(errs, member.Process.Signal(syscall.SIGTERM))
-	}
-	for _, member := range e.members {
-		err := member.Wait()
-		if status, ok := member.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() && status.Signal() == syscall.SIGTERM {
-			err = nil
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
 }
 
 // putValueBytes approximates the size of the value that an increment stores.

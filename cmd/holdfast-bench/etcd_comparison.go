@@ -51,7 +51,7 @@ func measureAgainstEtcd(ctx context.Context, o options, dir string, t *resultTab
 	}
 	defer func() { err = errors.Join(err, ours.stop()) }()
 	a := etcdComparison{options: o, ours: ours, theirs: theirs, rate: 1}
-	before, err := ours.written(ctx)
+	before, err := ours.metric(ctx, metricWritten)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // measureIdle measures the CPU and memory of an idle node for several shard counts.
@@ -49,11 +51,7 @@ func idleUsage(ctx context.Context, o options, dir string, shards int) (cpu, res
 		}
 	}
 	began := time.Now()
-	counted := time.NewTimer(o.idle)
-	defer counted.Stop()
-	select {
-	case <-counted.C:
-	case <-ctx.Done():
+	if !loadclient.Pause(ctx, o.idle) {
 		return 0, 0, ctx.Err()
 	}
 	length := time.Since(began)
@@ -69,7 +67,7 @@ func idleUsage(ctx context.Context, o options, dir string, shards int) (cpu, res
 
 // checkReplicas verifies that the idle nodes still replicate writes.
 func (n nodes) checkReplicas(ctx context.Context) error {
-	before, err := n.written(ctx)
+	before, err := n.metric(ctx, metricWritten)
 	if err != nil {
 		return err
 	}

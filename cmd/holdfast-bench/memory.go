@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const (
@@ -124,16 +126,12 @@ func (n memoryNode) heldBytes(ctx context.Context) (float64, error) {
 func (n memoryNode) scrapeUntil(ctx context.Context, enough func(map[string]float64) bool) (map[string]float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	ticker := time.NewTicker(scrapePause)
-	defer ticker.Stop()
 	for {
 		metrics, err := n.scrape(ctx)
 		if err != nil || enough(metrics) {
 			return metrics, err
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !loadclient.Pause(ctx, scrapePause) {
 			return nil, fmt.Errorf("memory: the node did not settle: %w", ctx.Err())
 		}
 	}

@@ -34,11 +34,11 @@ func (s sqlTarget) runSteps(t *resultTable, stages []timedStep) error {
 		}
 		took, most := time.Since(began).Round(time.Millisecond), int64(0)
 		for _, pid := range s.pids() {
-			resident, err := residentBytes(pid)
+			usage, err := usageOf(pid)
 			if err != nil {
 				return err
 			}
-			most = max(most, resident)
+			most = max(most, usage.residentBytes)
 		}
 		t.add(resultRow{name: stage.what, holdfast: fmt.Sprintf("%-10v %4d MiB  %s", took, most>>20, result)})
 	}

@@ -70,22 +70,6 @@ func (s sqlTarget) each(ctx context.Context, method string, clients, from, to in
 	return err
 }
 
-// sum returns a metric, added up over the nodes.
-func (s sqlTarget) sum(ctx context.Context, metric string) (total float64, err error) {
-	for _, node := range s.nodes {
-		metrics, err := node.scrape(ctx)
-		if err != nil {
-			return 0, err
-		}
-		value, ok := metrics[metric]
-		if !ok {
-			return 0, fmt.Errorf("the node has no metric %s", metric)
-		}
-		total += value
-	}
-	return total, nil
-}
-
 // growth returns the increase of a metric during work.
 func (s sqlTarget) growth(ctx context.Context, metric string, work func() error) (float64, error) {
 	before, err := s.sum(ctx, metric)

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -19,9 +18,7 @@ import (
 
 const (
 	connectTimeout        = 2 * time.Second
-	requestsPerConnection = 50              // reconnecting lets a load balancer pick another node
-	retryPause            = time.Second     // used if a rejection has no Retry-After
-	maxRetryPause         = 5 * time.Second // caps Retry-After
+	requestsPerConnection = 50 // reconnecting lets a load balancer pick another node
 	maxResponseBytes      = 16 << 20
 	idleTimeout           = 90 * time.Second
 )
@@ -39,12 +36,11 @@ const (
 
 // Outcome is the result of a request.
 type Outcome struct {
-	Kind       Kind
-	Status     int           // 0 if there was no response
-	Code       string        // the runtime's error code, if any
-	Cause      string        // description of the failure
-	RetryAfter time.Duration // set for rejected requests
-	Body       []byte
+	Kind   Kind
+	Status int    // 0 if there was no response
+	Code   string // the runtime's error code, if any
+	Cause  string // description of the failure
+	Body   []byte
 }
 
 // Client sends requests to one public listener over a single connection. It is not safe for
@@ -104,7 +100,7 @@ func (c *Client) classifyError(err error, sent bool) Outcome {
 	var network *net.OpError
 	switch {
 	case !sent, errors.As(err, &network) && network.Op == "dial":
-		return Outcome{Kind: Rejected, Cause: CauseOfDial(err), RetryAfter: retryPause}
+		return Outcome{Kind: Rejected, Cause: CauseOfDial(err)}
 	case errors.Is(err, context.DeadlineExceeded):
 		return Outcome{Kind: Unknown, Cause: "no response in " + c.timeout.String()}
 	}
@@ -135,13 +131,8 @@ func classifyResponse(response *http.Response, body []byte) Outcome {
 	cause := strings.TrimSpace(fmt.Sprint(response.StatusCode, " ", parsed.Error.Code))
 	o := Outcome{Kind: Unexpected, Status: response.StatusCode, Code: parsed.Error.Code, Cause: cause, Body: body}
 	switch response.StatusCode {
-	case http.StatusServiceUnavailable:
-		o.Kind, o.RetryAfter = Rejected, retryPause
-		if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil {
-			o.RetryAfter = min(time.Duration(seconds)*time.Second, maxRetryPause)
-		}
-	case http.StatusInsufficientStorage:
-		o.Kind, o.RetryAfter = Rejected, retryPause
+	case http.StatusServiceUnavailable, http.StatusInsufficientStorage:
+		o.Kind = Rejected
 	case http.StatusGatewayTimeout:
 		o.Kind = Unknown
 	}

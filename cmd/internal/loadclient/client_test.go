@@ -21,11 +21,9 @@ func TestOutcomes(t *testing.T) {
 		case "/200":
 			fmt.Fprint(w, "body")
 		case "/503":
-			w.Header().Set("Retry-After", "3")
 			w.WriteHeader(http.StatusServiceUnavailable)
 			fmt.Fprint(w, `{"error":{"code":"closing"}}`)
-		case "/503-for-long":
-			w.Header().Set("Retry-After", "3600")
+		case "/503-no-body":
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case "/507":
 			w.WriteHeader(http.StatusInsufficientStorage)
@@ -51,25 +49,24 @@ func TestOutcomes(t *testing.T) {
 		url     string
 		outcome Kind
 		cause   string
-		after   time.Duration
 	}{
-		{server.URL + "/200", Succeeded, "", 0},
-		{server.URL + "/503", Rejected, "503 closing", 3 * time.Second},
-		{server.URL + "/503-for-long", Rejected, "503", maxRetryPause},
-		{server.URL + "/507", Rejected, "507", retryPause},
-		{server.URL + "/504", Unknown, "504 outcome_unknown", 0},
-		{server.URL + "/500", Unexpected, "500", 0},
-		{server.URL + "/404", Succeeded, "", 0},
-		{server.URL + "/cut", Unknown, "connection lost", 0},
-		{server.URL + "/half", Unknown, "connection lost", 0},
-		{server.URL + "/never", Unknown, "no response in 300ms", 0},
-		{gone.URL + "/", Rejected, "connection refused", retryPause},
+		{server.URL + "/200", Succeeded, ""},
+		{server.URL + "/503", Rejected, "503 closing"},
+		{server.URL + "/503-no-body", Rejected, "503"},
+		{server.URL + "/507", Rejected, "507"},
+		{server.URL + "/504", Unknown, "504 outcome_unknown"},
+		{server.URL + "/500", Unexpected, "500"},
+		{server.URL + "/404", Succeeded, ""},
+		{server.URL + "/cut", Unknown, "connection lost"},
+		{server.URL + "/half", Unknown, "connection lost"},
+		{server.URL + "/never", Unknown, "no response in 300ms"},
+		{gone.URL + "/", Rejected, "connection refused"},
 	}
 	for _, test := range tests {
 		c := NewClient(test.url, 300*time.Millisecond)
 		o := c.Do(t.Context(), http.MethodPost, "", "{}")
-		if o.Kind != test.outcome || o.Cause != test.cause || o.RetryAfter != test.after {
-			t.Errorf("%s ends as %d %q %v, want %d %q %v", test.url, o.Kind, o.Cause, o.RetryAfter, test.outcome, test.cause, test.after)
+		if o.Kind != test.outcome || o.Cause != test.cause {
+			t.Errorf("%s ends as %d %q, want %d %q", test.url, o.Kind, o.Cause, test.outcome, test.cause)
 		}
 		c.Close()
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
 // Disk is a file system with fault injection.
@@ -59,7 +60,8 @@ func (d *Disk) opened(name string, f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &file{File: f, disk: d, name: name}, nil
+	buffered := &file{File: f, disk: d, name: name}
+	return errorfs.WrapFile(buffered, errorfs.InjectorFunc(buffered.before)), nil
 }
 
 // Create implements vfs.FS.

@@ -1,6 +1,9 @@
 package diskfault
 
-import "github.com/cockroachdb/pebble/v2/vfs"
+import (
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+)
 
 // file is a writable file or directory of a Disk.
 type file struct {
@@ -52,39 +55,6 @@ func (f *file) Write(data []byte) (int, error) {
 	return f.File.Write(data)
 }
 
-// WriteAt implements vfs.File.
-func (f *file) WriteAt(data []byte, offset int64) (int, error) {
-	f.disk.awaitWritable()
-	if err := f.flush(); err != nil {
-		return 0, err
-	}
-	return f.File.WriteAt(data, offset)
-}
-
-// Read implements vfs.File.
-func (f *file) Read(into []byte) (int, error) {
-	if err := f.flush(); err != nil {
-		return 0, err
-	}
-	return f.File.Read(into)
-}
-
-// ReadAt implements vfs.File.
-func (f *file) ReadAt(into []byte, offset int64) (int, error) {
-	if err := f.flush(); err != nil {
-		return 0, err
-	}
-	return f.File.ReadAt(into, offset)
-}
-
-// Stat implements vfs.File.
-func (f *file) Stat() (vfs.FileInfo, error) {
-	if err := f.flush(); err != nil {
-		return nil, err
-	}
-	return f.File.Stat()
-}
-
 // Close does not flush, so unsynced data can still be lost.
 func (f *file) Close() error {
 	f.disk.mu.Lock()
@@ -96,38 +66,22 @@ func (f *file) Close() error {
 	return f.File.Close()
 }
 
-// beforeSync injects the current fault and flushes the buffer.
-func (f *file) beforeSync() error {
-	switch f.disk.awaitWritable() {
-	case Fail:
-		return errSync
-	case Slow:
-		pause(slowSync)
-	case None, Hang, BufferWrites:
+// before injects the current fault, and flushes the buffer for operations that depend on it.
+func (f *file) before(op errorfs.Op) error {
+	switch op.Kind {
+	case errorfs.OpFileWrite, errorfs.OpFilePreallocate:
+		return nil
+	case errorfs.OpFileWriteAt:
+		f.disk.awaitWritable()
+	case errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo:
+		switch f.disk.awaitWritable() {
+		case Fail:
+			return errSync
+		case Slow:
+			pause(slowSync)
+		case None, Hang, BufferWrites:
+		}
+	default:
 	}
 	return f.flush()
-}
-
-// Sync implements vfs.File.
-func (f *file) Sync() error {
-	if err := f.beforeSync(); err != nil {
-		return err
-	}
-	return f.File.Sync()
-}
-
-// SyncData implements vfs.File.
-func (f *file) SyncData() error {
-	if err := f.beforeSync(); err != nil {
-		return err
-	}
-	return f.File.SyncData()
-}
-
-// SyncTo implements vfs.File.
-func (f *file) SyncTo(length int64) (bool, error) {
-	if err := f.beforeSync(); err != nil {
-		return false, err
-	}
-	return f.File.SyncTo(length)
 }
