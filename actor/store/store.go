@@ -17,8 +17,8 @@ import (
 // ErrClosed means that the Store was closed before the call.
 var ErrClosed = errors.New("actor: state store is closed")
 
-// DefaultCacheBytes is the default for Config.CacheBytes.
-const DefaultCacheBytes = 48 << 20
+// CacheBytes is the size of the block cache, including the memtables.
+const CacheBytes = 48 << 20
 
 // Pebble tuning. Memtables are charged to the block cache, so the cache must be much larger than
 // two memtables to hold any blocks.
@@ -43,9 +43,8 @@ type Config struct {
 	// Fatal is called when a write or sync fails. It must not return. The default panics.
 	Fatal func(msg string)
 
-	Log        *slog.Logger // nil disables logging
-	Files      int          // soft limit on open files; defaults to 512
-	CacheBytes int64        // block cache and memtables; defaults to DefaultCacheBytes
+	Log   *slog.Logger // nil disables logging
+	Files int          // soft limit on open files; defaults to 512
 }
 
 // Store is a node's state store. It implements cluster.StateMachine. It is safe for concurrent use,
@@ -116,7 +115,7 @@ func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
 		// The default upgrades the format in steps, using a global that synctest bubbles cannot
 		// share.
 		FormatMajorVersion:          pebble.FormatNewest,
-		CacheSize:                   DefaultCacheBytes,
+		CacheSize:                   CacheBytes,
 		MemTableSize:                memTableBytes,
 		MemTableStopWritesThreshold: memTables,
 		MaxOpenFiles:                defaultFiles,
@@ -124,9 +123,6 @@ func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
 	}
 	if cfg.Files > 0 {
 		opts.MaxOpenFiles = cfg.Files
-	}
-	if cfg.CacheBytes > 0 {
-		opts.CacheSize = cfg.CacheBytes
 	}
 	if cfg.FS != vfs.Default {
 		// The default scheduler ticks ten times a second, which slows tests in virtual time.
@@ -169,14 +165,9 @@ func (s *Store) Sync() error {
 
 // Metrics holds storage engine statistics.
 type Metrics struct {
-	DiskBytes         uint64
-	MemTableBytes     uint64
-	CacheBytes        int64
-	CacheHits         int64
-	CacheMisses       int64
-	Compactions       int64
-	CompactionDebt    uint64 // estimated bytes waiting for compaction
-	ReadAmplification int    // sorted runs that a read may consult
+	DiskBytes      uint64
+	MemTableBytes  uint64
+	CompactionDebt uint64 // estimated bytes waiting for compaction
 }
 
 // Metrics returns current statistics. It is too expensive for hot paths.
@@ -187,14 +178,9 @@ func (s *Store) Metrics() (Metrics, error) {
 	defer s.refs.Done()
 	m := s.db.Metrics()
 	return Metrics{
-		DiskBytes:         m.DiskSpaceUsage(),
-		MemTableBytes:     m.MemTable.Size,
-		CacheBytes:        m.BlockCache.Size,
-		CacheHits:         m.BlockCache.Hits,
-		CacheMisses:       m.BlockCache.Misses,
-		Compactions:       m.Compact.Count,
-		CompactionDebt:    m.Compact.EstimatedDebt,
-		ReadAmplification: m.ReadAmp(),
+		DiskBytes:      m.DiskSpaceUsage(),
+		MemTableBytes:  m.MemTable.Size,
+		CompactionDebt: m.Compact.EstimatedDebt,
 	}, nil
 }
 

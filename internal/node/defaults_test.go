@@ -44,7 +44,7 @@ func TestDefaultLimitsFitChartMemory(t *testing.T) {
 		parts := map[string]int64{
 			"memory budget":               budget,
 			"an empty process":            process,
-			"the state database":          store.DefaultCacheBytes,
+			"the state database":          store.CacheBytes,
 			"the logs":                    cluster.LogMemoryBytes(cfg.Shards),
 			"entries with batches":        inFlight,     // in addition to the batches themselves
 			"entries of two other owners": 2 * inFlight, // until they are written to disk

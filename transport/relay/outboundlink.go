@@ -206,7 +206,7 @@ func (p *linkPool) abort() {
 
 // reap closes idle links until none is left or the relay is closed.
 func (p *linkPool) reap() {
-	idle := p.relay.cfg.IdleTimeout
+	idle := linkIdleTimeout
 	tick := time.NewTicker(idle)
 	defer tick.Stop()
 	for {

@@ -43,7 +43,7 @@ func newReceiver(rl *Relay, g *remoteAccounts, moved func(id wire.StreamID), rep
 	cancel()
 	in := &receiver{
 		relay: rl, moved: moved, reply: reply, noWait: now, accounts: g,
-		epochs: newEpochTable(), backlogs: newBacklogs(rl.cfg.BacklogBytes, g),
+		epochs: newEpochTable(), backlogs: newBacklogs(maxBacklogBytes, g),
 	}
 	if g != nil {
 		g.evict = in.evict

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"sync"
@@ -38,6 +39,13 @@ type ClientGateway interface {
 	Probe(object actor.ID, number uint64)
 }
 
+const (
+	// maxBacklogBytes limits one node's messages that wait for full mailboxes. At the limit sockets
+	// are closed with 1013.
+	maxBacklogBytes = 64 << 20
+	linkIdleTimeout = time.Minute // after which an unused link is closed
+)
+
 // Config configures a Relay. Zero values select the defaults.
 type Config struct {
 	// Gateways holds the local gateways by start number: one for clients and, in a cluster, one for
@@ -50,11 +58,6 @@ type Config struct {
 	// QueueBytes limits the frames queued for one peer. At the limit the largest stream is reset.
 	// Default: an eighth of the memory budget, at least 16 MiB.
 	QueueBytes int
-	// BacklogBytes limits one node's messages that wait for full mailboxes. At the limit sockets
-	// are closed with 1013. Default 64 MiB.
-	BacklogBytes int
-	// IdleTimeout is the time after which an unused link is closed. Default 1 min.
-	IdleTimeout time.Duration
 	// OwnerTimeout is how long sockets stay open while their object has no owner. Default 30 s.
 	OwnerTimeout time.Duration
 
@@ -66,22 +69,15 @@ type Config struct {
 	fault fault.Set // injected bugs
 }
 
-// Validate fills in defaults and reports the first invalid field.
+// Validate fills in defaults and reports all invalid fields.
 func (c *Config) Validate() error {
 	c.Events = c.Events.withDefaults()
 	connlimit.DefaultBudget(&c.Budget)
-	for _, err := range []error{
+	return errors.Join(
 		connlimit.Default(&c.Heartbeat, time.Second, "Heartbeat"),
 		connlimit.Default(&c.QueueBytes, c.Budget.LinkQueueLimit(), "QueueBytes"),
-		connlimit.Default(&c.BacklogBytes, 64<<20, "BacklogBytes"),
-		connlimit.Default(&c.IdleTimeout, time.Minute, "IdleTimeout"),
 		connlimit.Default(&c.OwnerTimeout, 30*time.Second, "OwnerTimeout"),
-	} {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	)
 }
 
 // Relay connects local gateways to the owners of their objects, and local objects to remote

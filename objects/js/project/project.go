@@ -83,9 +83,6 @@ func Read(dir string, options Options) (*Project, error) {
 // Name returns the script's name.
 func (p *Project) Name() string { return p.settings.Name }
 
-// Dir returns the absolute path of the project directory.
-func (p *Project) Dir() string { return p.dir }
-
 // Warnings returns messages about the configuration to show to the user.
 func (p *Project) Warnings() []string { return p.warnings }
 

@@ -49,28 +49,8 @@ func (vm *VM) recordOutOfMemory() {
 	vm.turn.deferredErr = ErrMemory
 }
 
-// Keys returns the names of an object's own enumerable properties, in JavaScript's order, without symbols.
-func (v Value) Keys() ([]string, error) {
-	if !v.IsObject() {
-		return nil, TypeError("%s has no properties", v.Text())
-	}
-	var names []string
-	_, err := v.vm.execute(func() lib.TJSValue {
-		atoms, err := v.keys()
-		if err != nil {
-			return v.vm.throw(err)
-		}
-		defer v.vm.freeAtoms(atoms)
-		for _, atom := range atoms {
-			name, _ := v.vm.atomCharacters(atom)
-			names = append(names, utf8Of(name))
-		}
-		return Undefined().js()
-	})
-	return names, err
-}
-
-// keys is like Keys but returns atoms, which the caller must pass to freeAtoms. It must run on the
+// keys returns an object's own enumerable string keys, in JavaScript's order. The keys are
+// atoms, which the caller must pass to freeAtoms. It must run on the
 // fiber.
 func (v Value) keys() ([]lib.TJSAtom, error) {
 	vm := v.vm
