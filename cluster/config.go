@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,20 +112,14 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Name != "" {
 		errs = append(errs, replica.ValidateName(c.Name))
 	}
-	if c.Bootstrap.Shards == 0 {
-		c.Bootstrap.Shards = placement.DefaultShards
-	}
+	c.Bootstrap.Shards = cmp.Or(c.Bootstrap.Shards, placement.DefaultShards)
 	errs = append(errs, placement.ValidateShards(c.Bootstrap.Shards))
-	if c.Bootstrap.HeartbeatTimeout == 0 {
-		c.Bootstrap.HeartbeatTimeout = raftlib.DefaultHeartbeatTimeout
-	}
+	c.Bootstrap.HeartbeatTimeout = cmp.Or(c.Bootstrap.HeartbeatTimeout, raftlib.DefaultHeartbeatTimeout)
 	if !table.ValidHeartbeat(c.Bootstrap.HeartbeatTimeout.Milliseconds()) {
 		errs = append(errs, fmt.Errorf("cluster: configuration: heartbeat timeout %v: want %v to %v", c.Bootstrap.HeartbeatTimeout,
 			table.MinHeartbeatTimeout, table.MaxHeartbeatTimeout))
 	}
-	if c.FeatureLevel == 0 {
-		c.FeatureLevel = NewestFeatureLevel
-	}
+	c.FeatureLevel = cmp.Or(c.FeatureLevel, NewestFeatureLevel)
 	if c.FeatureLevel < table.FirstFeatureLevel || c.FeatureLevel > NewestFeatureLevel {
 		errs = append(errs, fmt.Errorf("cluster: configuration: feature level %d: want %d to %d", c.FeatureLevel,
 			table.FirstFeatureLevel, NewestFeatureLevel))
@@ -134,12 +129,8 @@ func (c Config) withDefaults() (Config, error) {
 		c.Network, err = c.Network.withDefaults()
 		errs = append(errs, err)
 	}
-	if c.Limits.InFlightBytes == 0 {
-		c.Limits.InFlightBytes = defaultInFlightBytes
-	}
-	if c.Limits.MinFreeBytes == 0 {
-		c.Limits.MinFreeBytes = DefaultMinFreeBytes
-	}
+	c.Limits.InFlightBytes = cmp.Or(c.Limits.InFlightBytes, defaultInFlightBytes)
+	c.Limits.MinFreeBytes = cmp.Or(c.Limits.MinFreeBytes, DefaultMinFreeBytes)
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
@@ -212,9 +203,7 @@ func (n Network) withDefaults() (*Network, error) {
 	if n.BootstrapExpect < 0 || n.BootstrapExpect > maxBootstrapExpect {
 		errs = append(errs, fmt.Errorf("cluster: configuration: expects %d nodes: want 0 to %d", n.BootstrapExpect, maxBootstrapExpect))
 	}
-	if n.GracePeriod == 0 {
-		n.GracePeriod = DefaultGracePeriod
-	}
+	n.GracePeriod = cmp.Or(n.GracePeriod, DefaultGracePeriod)
 	if n.GracePeriod < minGracePeriod {
 		errs = append(errs, fmt.Errorf("cluster: configuration: grace period %v: want at least %v", n.GracePeriod, minGracePeriod))
 	}

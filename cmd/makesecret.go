@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -65,9 +66,7 @@ succeeds if it has both values. An unreachable API server is retried for two min
 			return err
 		}
 		m := secretMaker{api: api, name: *name, namespace: *namespace}
-		if m.namespace == "" {
-			m.namespace = api.Namespace
-		}
+		m.namespace = cmp.Or(m.namespace, api.Namespace)
 		created, err := m.run(cmd.Context())
 		if err != nil {
 			return fmt.Errorf("create secret %s/%s: %w", m.namespace, m.name, err)

@@ -32,12 +32,7 @@ func parseTrustedProxies(networks []string) (p trustedProxies, _ error) {
 }
 
 func (p trustedProxies) contains(ip netip.Addr) bool {
-	for _, network := range p {
-		if network.Contains(ip) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p, func(network netip.Prefix) bool { return network.Contains(ip) })
 }
 
 // clientIP returns the rightmost forwarded address that is not a trusted proxy, or the zero value.

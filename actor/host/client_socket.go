@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -179,9 +180,7 @@ func (c *ClientSocket) Close(ctx context.Context, code int, reason string) error
 	if !validClose(code, reason) {
 		return actor.ErrCloseCode
 	}
-	if code == 0 {
-		code = closeNoStatus
-	}
+	code = cmp.Or(code, closeNoStatus)
 	return c.emit(ctx, func() { c.shutdown(actor.CloseInfo{Code: code, Reason: reason, Clean: true}) })
 }
 
@@ -444,10 +443,7 @@ func (c *ClientSocket) handleFrame(f record.Frame) {
 			c.receive(actor.Message{Kind: f.Message, Data: slices.Clone(f.Data)})
 		}
 	case record.FrameClose:
-		code := f.Code
-		if code == 0 {
-			code = closeNoStatus
-		}
+		code := cmp.Or(f.Code, closeNoStatus)
 		c.release(actor.CloseInfo{Code: code, Reason: f.Reason}, false)
 	case record.FrameAutoReply:
 		c.mu.Lock()

@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,9 +96,7 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 	inner.RequestURI, inner.GetBody = r.URL.RequestURI(), nil
 	requestmeta.CleanCallHeader(inner.Header, r.Context())
 	requestmeta.DropReservedHeaders(inner.Trailer)
-	if inner.Host == "" {
-		inner.Host = r.URL.Host
-	}
+	inner.Host = cmp.Or(inner.Host, r.URL.Host)
 	c := &Call{
 		act: s.act, target: s.target, sequence: s.sequence, socket: socket, request: inner, whole: whole, pump: pump,
 		pipe: newResponsePipe(),

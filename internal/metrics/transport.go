@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -30,9 +31,7 @@ func (m *Registry) ServerEvents() (e transport.Events) {
 	e.ConnRejected = rejected.Inc
 	e.Requests = func(change int) { inFlight.Add(float64(change)) }
 	e.RequestDone = func(class string, status int, code string, duration time.Duration) {
-		if class == "" {
-			class = noClass
-		}
+		class = cmp.Or(class, noClass)
 		requests.of(class).of(statusClass(status)).Inc()
 		took.of(class).Observe(duration.Seconds())
 		if code != "" {
@@ -127,21 +126,10 @@ func statusClasses() []string { return []string{"1xx", "2xx", "3xx", "4xx", "5xx
 // statusClass maps a status code to its class, such as 204 to "2xx". Objects may use codes up to
 // 999; those above 599 count as "5xx".
 func statusClass(status int) string {
-	const hundred = 100
-	switch status / hundred {
-	case 0:
+	if status < 100 {
 		return "aborted"
-	case 1:
-		return "1xx"
-	case 2:
-		return "2xx"
-	case 3:
-		return "3xx"
-	case 4:
-		return "4xx"
-	default:
-		return "5xx"
 	}
+	return statusClasses()[min(status/100, 5)-1]
 }
 
 // closeCodes lists the results of closeCode.

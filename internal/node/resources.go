@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/transport"
@@ -57,9 +58,7 @@ func (c *Config) allocateResources(files int) error {
 			"is %d, but a quarter of the process memory limit of %d (GOMEMLIMIT or the container limit) is reserved for "+
 				"databases and replication: want at most %d, or leave it unset", *memory, limit, most)
 	}
-	if files == 0 {
-		files = maxConnections + maxStateFiles + maxLogFiles + maxOtherFiles
-	}
+	files = cmp.Or(files, maxConnections+maxStateFiles+maxLogFiles+maxOtherFiles)
 	if files < minFiles {
 		return fmt.Errorf("holdfast: the open file limit is %d, but at least %d is required: raise it (ulimit -n, "+
 			"LimitNOFILE= in systemd, --ulimit nofile= in Docker)", files, minFiles)

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -62,9 +63,7 @@ func (out *requestEncoder) encode(buf []byte) (_ []byte, whole bool, err error) 
 func (out *requestEncoder) appendHeaders(buf []byte) ([]byte, error) {
 	r := out.request
 	method, uri := r.Method, r.URL.RequestURI()
-	if method == "" {
-		method = http.MethodGet
-	}
+	method = cmp.Or(method, http.MethodGet)
 	if !isToken(method) || !strings.HasPrefix(uri, "/") || !isWord(uri) || !isText(r.RemoteAddr) {
 		return buf, errInvalidRequest
 	}

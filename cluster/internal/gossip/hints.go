@@ -3,6 +3,8 @@ package gossip
 import (
 	"encoding/binary"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/memberlist"
@@ -81,11 +83,7 @@ func (h *Hints) broadcasts(overhead, limit int) [][]byte {
 func (h *Hints) all() []byte {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	list := make([]Hint, 0, len(h.byShard))
-	for _, hint := range h.byShard {
-		list = append(list, hint)
-	}
-	return appendHints(nil, list)
+	return appendHints(nil, slices.Collect(maps.Values(h.byShard)))
 }
 
 // merge stores hints received through gossip. Hints are optional, so malformed ones are dropped.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -192,10 +193,7 @@ func (m *Members) All() []Member {
 			newest[member.Node] = member
 		}
 	}
-	all := make([]Member, 0, len(newest))
-	for _, member := range newest {
-		all = append(all, member)
-	}
+	all := slices.Collect(maps.Values(newest))
 	slices.SortFunc(all, func(a, b Member) int { return strings.Compare(string(a.Node), string(b.Node)) })
 	return all
 }

@@ -58,11 +58,7 @@ func (h *Host) Down(powerLoss bool) {
 	n.Interrupt(h.name, true)
 	n.mu.Lock()
 	delete(n.hosts, h.name)
-	for address, transport := range n.gossip {
-		if transport.host == h {
-			delete(n.gossip, address)
-		}
-	}
+	maps.DeleteFunc(n.gossip, func(_ string, e *Endpoint) bool { return e.host == h })
 	n.mu.Unlock()
 	h.mu.Lock()
 	h.down = true

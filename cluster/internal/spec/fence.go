@@ -1,6 +1,9 @@
 package spec
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Size of the model.
 const (
@@ -81,12 +84,7 @@ func (s *FenceState) missing(i int8) bool {
 
 // earlier reports whether a proposal before n is still in flight. The log preserves their order.
 func earlier(waiting [maxProposals]bool, n int8) bool {
-	for _, w := range waiting[:n] {
-		if w {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(waiting[:n], true)
 }
 
 // apply checks a committed entry against the fence.

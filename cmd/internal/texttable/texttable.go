@@ -2,6 +2,7 @@
 package texttable
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -15,10 +16,7 @@ type Table [][]string
 func (t *Table) Add(cells ...any) {
 	row := make([]string, len(cells))
 	for i, cell := range cells {
-		row[i] = fmt.Sprint(cell)
-		if row[i] == "" {
-			row[i] = "-"
-		}
+		row[i] = cmp.Or(fmt.Sprint(cell), "-")
 	}
 	*t = append(*t, row)
 }

@@ -1,6 +1,7 @@
 package connlimit
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -9,9 +10,7 @@ import (
 
 // Default sets a zero limit to def, and rejects a negative one.
 func Default[T int | int64 | time.Duration](v *T, def T, name string) error {
-	if *v == 0 {
-		*v = def
-	}
+	*v = cmp.Or(*v, def)
 	if *v < 0 {
 		return fmt.Errorf("transport: %s %v: want a positive value", name, *v)
 	}

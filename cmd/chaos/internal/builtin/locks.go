@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -131,9 +132,7 @@ func holdsOf(recorded []workload.Op) (holds []lockHold) {
 			delete(open, o.Client)
 		}
 	}
-	for _, h := range open {
-		holds = append(holds, h)
-	}
+	holds = slices.AppendSeq(holds, maps.Values(open))
 	holds = slices.DeleteFunc(holds, func(h lockHold) bool { return h.from >= h.to })
 	slices.SortFunc(holds, func(a, b lockHold) int { return int(a.from - b.from) })
 	return holds

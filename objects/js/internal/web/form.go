@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"mime"
@@ -101,10 +102,7 @@ func multipartOf(data []byte, boundary string) ([]formField, error) {
 		_, parameters, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // FormName has validated the header
 		if f.filename, f.file = parameters["filename"]; f.file {
 			f.filename = unescapeName(f.filename)
-			f.contentType = part.Header.Get("Content-Type")
-			if f.contentType == "" {
-				f.contentType = "text/plain"
-			}
+			f.contentType = cmp.Or(part.Header.Get("Content-Type"), "text/plain")
 		} else {
 			f.value = decodeUTF8(value)
 		}

@@ -2,6 +2,7 @@ package webcrypto
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
@@ -115,9 +116,7 @@ func blockOf(key *Key) (cipher.Block, error) {
 // but not both.
 func gcm(a Algorithm, block cipher.Block) (cipher.AEAD, error) {
 	tag := a.Length / 8
-	if tag == 0 {
-		tag = 16
-	}
+	tag = cmp.Or(tag, 16)
 	var aead cipher.AEAD
 	var err error
 	switch {
