@@ -2,14 +2,17 @@ package cmd
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const defaultAdminAddr = "127.0.0.1:8081"
@@ -87,4 +90,21 @@ func dialable(address string) string {
 type AdminClient struct {
 	command.Printer
 	*adminclient.Client
+}
+
+// retry calls attempt until it succeeds, fails permanently, or ctx is done.
+func retry(ctx context.Context, interval time.Duration, transient func(error) bool, attempt func() error) error {
+	var last error
+	for {
+		err := attempt()
+		if err == nil || !transient(err) {
+			return err
+		}
+		if last == nil || ctx.Err() == nil { // the error of an interrupted attempt is less informative
+			last = err
+		}
+		if !loadclient.Pause(ctx, interval) {
+			return fmt.Errorf("timed out; last attempt: %w", last)
+		}
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/ext/fts5"
@@ -157,4 +158,84 @@ func (c *connection) overrideChangeFunctions() error {
 	return errors.Join(
 		c.db.CreateFunction("changes", 0, sqlite3.INNOCUOUS, last), c.db.CreateFunction("total_changes", 0, sqlite3.INNOCUOUS, total),
 	)
+}
+
+// Database limits, for both Go and JavaScript classes.
+const (
+	PageBytes         = 4096
+	MaxDatabaseBytes  = 10 << 30
+	MaxStatementBytes = 100_000
+	MaxColumns        = 100 // per table, index or result
+	MaxParameters     = 100 // per statement
+	MaxPatternBytes   = 50  // LIKE and GLOB patterns
+	MaxDepth          = 100 // expression nesting
+	MaxRowBytes       = 4 << 20
+	MaxResultBytes    = 32 << 20         // per query
+	MaxStatementTime  = 10 * time.Second // per query, across all its statements
+)
+
+// Connection limits.
+const (
+	maxMemory       = 64 << 20 // SQLite heap, including sorts
+	cacheBytes      = 1 << 20  // page cache
+	connectionBytes = 32 << 10 // fixed overhead on the Go heap
+	maxIdleBytes    = 8 << 20  // a larger connection is closed after the query
+	maxStatements   = 32       // prepared statement cache
+)
+
+func setLimits(c *sqlite3.Conn) {
+	c.Limit(sqlite3.LIMIT_SQL_LENGTH, MaxStatementBytes)
+	c.Limit(sqlite3.LIMIT_COLUMN, MaxColumns)
+	c.Limit(sqlite3.LIMIT_VARIABLE_NUMBER, MaxParameters)
+	c.Limit(sqlite3.LIMIT_LIKE_PATTERN_LENGTH, MaxPatternBytes)
+	c.Limit(sqlite3.LIMIT_EXPR_DEPTH, MaxDepth)
+	c.Limit(sqlite3.LIMIT_LENGTH, MaxRowBytes)
+	c.Limit(sqlite3.LIMIT_ATTACHED, 0)
+	c.Limit(sqlite3.LIMIT_WORKER_THREADS, 0)
+}
+
+// statementCache is an LRU cache of prepared statements, most recently used first.
+type statementCache []cachedStatement
+
+type cachedStatement struct {
+	query     string
+	statement *sqlite3.Stmt
+}
+
+// find returns the cached statement for query, or nil.
+func (c *statementCache) find(query string) *sqlite3.Stmt {
+	all := *c
+	for i, cached := range all {
+		if cached.query == query {
+			copy(all[1:], all[:i])
+			all[0] = cached
+			return cached.statement
+		}
+	}
+	return nil
+}
+
+// add caches a single-statement query and takes ownership of s.
+func (c *statementCache) add(query string, s *sqlite3.Stmt) {
+	if len(*c) == maxStatements {
+		finalize((*c)[maxStatements-1].statement)
+		*c = (*c)[:maxStatements-1]
+	}
+	*c = slices.Insert(*c, 0, cachedStatement{query, s})
+}
+
+// isBlank reports whether rest contains only whitespace and comments. Preparing it to find out
+// would execute a PRAGMA before the preceding statement has run.
+func isBlank(rest string) bool {
+	for {
+		rest = strings.TrimLeft(rest, " \t\n\f\r")
+		switch {
+		case strings.HasPrefix(rest, "--"):
+			_, rest, _ = strings.Cut(rest, "\n")
+		case strings.HasPrefix(rest, "/*") && len(rest) > len("/*"):
+			_, rest, _ = strings.Cut(rest[len("/*"):], "*/")
+		default:
+			return rest == ""
+		}
+	}
 }

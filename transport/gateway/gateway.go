@@ -2,10 +2,14 @@ package gateway
 
 import (
 	"context"
+	"encoding/binary"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -212,4 +216,95 @@ type Dispatcher interface {
 	// SocketClosed reports that an accepted socket has closed. It is called once, after the last
 	// Message, unless the object closed the socket. cause is the protocol error, if any.
 	SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error)
+}
+
+// Sessions is an optional interface of a Dispatcher that lets clients resume their sockets.
+type Sessions interface {
+	// SocketDetached replaces SocketClosed when the client may still resume its session.
+	SocketDetached(object actor.ID, socket actor.SocketID, info actor.CloseInfo)
+	// Confirmed reports that the client has received all retained frames up to number.
+	Confirmed(object actor.ID, socket actor.SocketID, number uint64)
+}
+
+// Probe asks an object's clients with sessions to confirm the frames up to number. It queues a ping
+// with that number, which every client echoes after reading the frames before it.
+func (g *Gateway) Probe(object actor.ID, number uint64) {
+	if a := g.groups.get(object); a != nil {
+		a.probe(frame{bytes: encodeFrame(websocket.PingMessage, binary.BigEndian.AppendUint64(nil, number))})
+	}
+}
+
+func (a *broadcastGroup) probe(ping frame) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for s := range a.sessions {
+		s.out.send(ping)
+	}
+}
+
+// confirmed handles a pong, which may be the reply to a probe.
+func (g *Gateway) confirmed(s *socket, payload string) {
+	sessions, ok := g.dispatcher.(Sessions)
+	if ok && s.session && len(payload) == 8 {
+		sessions.Confirmed(s.object, s.id, binary.BigEndian.Uint64([]byte(payload)))
+	}
+}
+
+// reportClose tells the dispatcher that a socket has closed or detached.
+func (g *Gateway) reportClose(s *socket, e *closeReason) {
+	if sessions, ok := g.dispatcher.(Sessions); ok && s.session && e.resumable {
+		sessions.SocketDetached(s.object, s.id, e.info)
+		return
+	}
+	g.dispatcher.SocketClosed(s.object, s.id, e.info, e.cause)
+}
+
+const tableSlots = 32
+
+// socketTable maps socket numbers to sockets. It is split into slots to reduce lock contention.
+type socketTable struct {
+	newest atomic.Uint64 // number of the last socket
+	slots  [tableSlots]socketSlot
+}
+
+type socketSlot struct {
+	mu      sync.Mutex // guards sockets
+	sockets map[uint64]*socket
+}
+
+func (t *socketTable) slot(id actor.SocketID) (*socketSlot, uint64) {
+	number := binary.BigEndian.Uint64(id[8:])
+	return &t.slots[number%tableSlots], number
+}
+
+func (t *socketTable) nextNumber() uint64 { return t.newest.Add(1) }
+
+func (t *socketTable) add(s *socket) {
+	slot, number := t.slot(s.id)
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	if slot.sockets == nil {
+		slot.sockets = make(map[uint64]*socket)
+	}
+	slot.sockets[number] = s
+}
+
+func (t *socketTable) remove(s *socket) {
+	slot, number := t.slot(s.id)
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	delete(slot.sockets, number)
+}
+
+func (t *socketTable) get(id actor.SocketID) *socket {
+	slot, number := t.slot(id)
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	return slot.sockets[number]
+}
+
+func (slot *socketSlot) list() []*socket {
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	return slices.Collect(maps.Values(slot.sockets))
 }

@@ -3,8 +3,12 @@ package raftlib
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
+	"math"
 	"reflect"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -90,4 +94,75 @@ func (r *Raft) SetTrailingLogs(entries uint64) error {
 	conf := r.ReloadableConfig()
 	conf.TrailingLogs = entries
 	return r.ReloadConfig(conf)
+}
+
+// Bootstrap writes the initial configuration to a new log. It does nothing if the group already has
+// a log or a snapshot.
+//
+// It replaces raft.BootstrapCluster, which stores the term first and treats a stored term as an
+// existing group. A crash between its two writes would leave the group permanently without a
+// configuration. Here the first election stores the term.
+func Bootstrap(logs raft.LogStore, snaps raft.SnapshotStore, configuration raft.Configuration) error {
+	empty, err := IsNew(logs, snaps)
+	if err != nil {
+		return fmt.Errorf("cluster: check for an existing log or snapshot: %w", err)
+	}
+	if !empty {
+		return nil
+	}
+	first := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configuration)}
+	if err := logs.StoreLog(first); err != nil {
+		return fmt.Errorf("cluster: store first configuration: %w", err)
+	}
+	return nil
+}
+
+// IsNew reports whether a group has neither log nor snapshot.
+func IsNew(logs raft.LogStore, snaps raft.SnapshotStore) (bool, error) {
+	last, err := logs.LastIndex()
+	if err != nil || last > 0 {
+		return false, err
+	}
+	snapshots, err := snaps.List()
+	return len(snapshots) == 0, err
+}
+
+// DefaultHeartbeatTimeout is how long followers wait for a leader, and a leader for a quorum. It is
+// recorded when the cluster is created and has no flag, because leases require the same value on
+// all nodes.
+const DefaultHeartbeatTimeout = 500 * time.Millisecond
+
+const (
+	// commitTimeout only affects how soon an idle follower learns the commit index. Raft's default
+	// doubles the CPU usage of idle groups.
+	commitTimeout = time.Second
+	// maxAppendEntries limits both the entries per append and Raft's proposal queue.
+	maxAppendEntries = 256
+)
+
+// Keys under which Raft stores a vote.
+const (
+	VoteTerm      = "LastVoteTerm"
+	VoteCandidate = "LastVoteCand"
+)
+
+// Config returns the Raft configuration for a replica. Raft's snapshot timer is disabled, because
+// shards take snapshots by log size.
+func Config(id raft.ServerID, timeout time.Duration, trailing uint64, log *slog.Logger) *raft.Config {
+	conf := raft.DefaultConfig()
+	conf.LocalID = id
+	conf.HeartbeatTimeout = timeout
+	conf.ElectionTimeout = timeout
+	conf.LeaderLeaseTimeout = timeout
+	conf.CommitTimeout = max(commitTimeout, timeout/4) // tests that simulate days use very long timeouts
+	conf.MaxAppendEntries = maxAppendEntries
+	conf.BatchApplyCh = true
+	conf.TrailingLogs = trailing
+	conf.SnapshotInterval = math.MaxInt64 / 4 // Raft waits up to twice that
+	conf.SnapshotThreshold = math.MaxUint64
+	conf.NoLegacyTelemetry = true
+	conf.NoSnapshotRestoreOnStart = true
+	conf.ShutdownOnRemove = false // a replica is stopped before its data is removed
+	conf.Logger = NewLogger(log)
+	return conf
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -263,4 +264,94 @@ func (l pebbleLogger) Errorf(format string, args ...any) {
 // Fatalf implements pebble.Logger. It must not return, or Pebble would ignore the failed write.
 func (l pebbleLogger) Fatalf(format string, args ...any) {
 	l.fatal(fmt.Errorf("cluster: log database: "+format, args...))
+}
+
+// Kinds of keys of one replica, in key order.
+const (
+	keyLog            = 'l' // followed by the 8-byte index
+	keySnapshot       = 'p'
+	keyPendingInstall = 'r' // marks a received snapshot that is not yet restored
+	keyStable         = 's' // followed by the raft.StableStore key
+)
+
+// replicaKeys is the key prefix of one replica.
+type replicaKeys []byte
+
+func keysOf(shard placement.ShardID, number uint64) replicaKeys {
+	prefix := binary.BigEndian.AppendUint32([]byte{'g'}, uint32(shard))
+	return binary.BigEndian.AppendUint64(prefix, number)
+}
+
+func replicaNumber(key []byte) uint64 { return binary.BigEndian.Uint64(key[5:]) }
+
+// of returns the key, or key prefix, of the given kind.
+func (k replicaKeys) of(kind byte) []byte {
+	return append(append(make([]byte, 0, len(k)+9), k...), kind)
+}
+
+// entry returns the key of a log entry.
+func (k replicaKeys) entry(index uint64) []byte {
+	return binary.BigEndian.AppendUint64(k.of(keyLog), index)
+}
+
+// index reads the index out of the key of a log entry.
+func (k replicaKeys) index(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(k)+1:]) }
+
+// putEntry writes an entry's key to dst, which must be entryBytes long.
+func (k replicaKeys) putEntry(dst []byte, index uint64) {
+	n := copy(dst, k)
+	dst[n] = keyLog
+	binary.BigEndian.PutUint64(dst[n+1:], index)
+}
+
+// entryBytes returns the length of the key of a log entry.
+func (k replicaKeys) entryBytes() int { return len(k) + 9 }
+
+// stable returns the database key for a raft.StableStore key.
+func (k replicaKeys) stable(name []byte) []byte { return append(k.of(keyStable), name...) }
+
+// stallDetector tracks the oldest write in progress. Queries take no lock, so they never block.
+type stallDetector struct {
+	oldest atomic.Pointer[writeInProgress] // nil when idle
+
+	mu     sync.Mutex         // guards the following field
+	writes []*writeInProgress // oldest first
+}
+
+type writeInProgress struct {
+	start time.Time
+	done  bool // guarded by stallDetector.mu
+}
+
+// begin registers a write. The caller must pass the result to end.
+func (w *stallDetector) begin() *writeInProgress {
+	p := &writeInProgress{start: time.Now()}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.writes = append(w.writes, p)
+	w.oldest.Store(w.writes[0])
+	return p
+}
+
+func (w *stallDetector) end(p *writeInProgress) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p.done = true
+	n := 0
+	for n < len(w.writes) && w.writes[n].done {
+		w.writes[n] = nil
+		n++
+	}
+	if w.writes = w.writes[n:]; len(w.writes) == 0 {
+		w.writes = nil
+		w.oldest.Store(nil)
+		return
+	}
+	w.oldest.Store(w.writes[0])
+}
+
+// stalled reports whether the oldest write has been waiting for longer than d.
+func (w *stallDetector) stalled(d time.Duration) bool {
+	p := w.oldest.Load()
+	return p != nil && time.Since(p.start) > d
 }

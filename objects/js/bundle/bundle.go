@@ -2,8 +2,12 @@ package bundle
 
 import (
 	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -173,4 +177,137 @@ func (b *Bundle) Sources() map[string]string {
 		}
 	}
 	return sources
+}
+
+// Assets are the static files of a project.
+type Assets struct {
+	// Binding is the name under which the files are available in env, or empty.
+	Binding string `json:"binding,omitempty"`
+	// HTML and NotFound are Wrangler's html_handling and not_found_handling settings.
+	HTML     string `json:"html"`
+	NotFound string `json:"notFound"`
+	// WorkerFirst lists path patterns, such as /api/*, that go to the Worker even if a file
+	// matches. Paths that match a pattern starting with ! never go to the Worker.
+	WorkerFirst []string `json:"workerFirst,omitempty"`
+	Files       []File   `json:"files"`
+}
+
+// File is a static file.
+type File struct {
+	Path string `json:"path"` // absolute, starting with /
+	Type string `json:"type"` // the Content-Type header
+	Body []byte `json:"body"`
+}
+
+// Values of Assets.HTML, which determine the URL paths of HTML files.
+const (
+	HTMLAutoSlash  = "auto-trailing-slash"  // foo.html is /foo, and foo/index.html is /foo/
+	HTMLForceSlash = "force-trailing-slash" // both are /foo/
+	HTMLDropSlash  = "drop-trailing-slash"  // both are /foo
+	HTMLNone       = "none"                 // the path is the file name
+)
+
+// Values of Assets.NotFound, which determine the response when no file matches.
+const (
+	NotFoundNone = "none"                    // the Worker responds
+	NotFoundPage = "404-page"                // the nearest 404.html
+	NotFoundApp  = "single-page-application" // index.html
+)
+
+func (a *Assets) check() error {
+	if a == nil {
+		return nil
+	}
+	var errs []error
+	if want := []string{HTMLAutoSlash, HTMLForceSlash, HTMLDropSlash, HTMLNone}; !slices.Contains(want, a.HTML) {
+		errs = append(errs, fmt.Errorf("assets: html_handling is %q: want %s", a.HTML, strings.Join(want, ", ")))
+	}
+	if want := []string{NotFoundNone, NotFoundPage, NotFoundApp}; !slices.Contains(want, a.NotFound) {
+		errs = append(errs, fmt.Errorf("assets: not_found_handling is %q: want %s", a.NotFound, strings.Join(want, ", ")))
+	}
+	for _, f := range a.Files {
+		if !strings.HasPrefix(f.Path, "/") {
+			errs = append(errs, fmt.Errorf("assets: the path %q does not begin with /", f.Path))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Validate checks names, modules, bindings and settings, and returns all errors joined. It does not
+// parse the code.
+func (b *Bundle) Validate() error {
+	errs := []error{checkName("script", b.Script), b.checkModules(), b.checkBindings(), b.Assets.check()}
+	if _, err := time.Parse(time.DateOnly, b.CompatibilityDate); err != nil {
+		errs = append(errs, fmt.Errorf("invalid compatibility date %q: want YYYY-MM-DD", b.CompatibilityDate))
+	}
+	if !slices.IsSorted(b.Flags) {
+		errs = append(errs, errors.New("the flags are not sorted"))
+	}
+	if b.CPUMillis < 0 {
+		errs = append(errs, fmt.Errorf("CPU limit of %d ms is negative", b.CPUMillis))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("bundle: %w", err)
+	}
+	return nil
+}
+
+func (b *Bundle) checkModules() error {
+	seen := make(map[string]ModuleKind, len(b.Modules))
+	for _, m := range b.Modules {
+		switch m.Kind {
+		case ModuleJS, ModuleText, ModuleData:
+		default:
+			return fmt.Errorf("module %q has the unknown kind %q", m.Name, m.Kind)
+		}
+		if _, duplicate := seen[m.Name]; duplicate || m.Name == "" {
+			return fmt.Errorf("empty or duplicate module name %q", m.Name)
+		}
+		seen[m.Name] = m.Kind
+	}
+	if seen[b.Main] != ModuleJS {
+		return fmt.Errorf("the main module %q is missing or is not JavaScript", b.Main)
+	}
+	return nil
+}
+
+func (b *Bundle) checkBindings() error {
+	seen := make(map[string]bool, len(b.Objects)+len(b.Vars)+1)
+	var errs []error
+	if b.Assets != nil && b.Assets.Binding != "" {
+		seen[b.Assets.Binding] = true
+		errs = append(errs, checkIdentifier("binding", b.Assets.Binding))
+	}
+	for _, o := range b.Objects {
+		if seen[o.Name] {
+			errs = append(errs, fmt.Errorf("duplicate binding name %q", o.Name))
+		}
+		seen[o.Name] = true
+		errs = append(errs, checkIdentifier("binding", o.Name), checkIdentifier("class", o.Class))
+	}
+	for name, value := range b.Vars {
+		if seen[name] {
+			errs = append(errs, fmt.Errorf("duplicate binding name %q", name))
+		}
+		if !json.Valid(value) {
+			errs = append(errs, fmt.Errorf("the value of %s is not valid JSON", name))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkName accepts names that are safe in URLs and file names.
+func checkName(what, name string) error {
+	if !regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}$`).MatchString(name) {
+		return fmt.Errorf("%s name %q: want 1 to 63 letters, digits, - and _, not starting with -", what, name)
+	}
+	return nil
+}
+
+// checkIdentifier accepts ASCII JavaScript identifiers.
+func checkIdentifier(what, name string) error {
+	if !regexp.MustCompile(`^[A-Za-z_$][A-Za-z0-9_$]{0,127}$`).MatchString(name) {
+		return fmt.Errorf("%s %q: want an identifier of at most 128 letters, digits, _ and $", what, name)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/evanw/esbuild/pkg/api"
 
@@ -263,4 +265,33 @@ func (p *Project) WatchDirs() (dirs []string) {
 		dirs[i] = filepath.Join(p.dir, dir)
 	}
 	return dirs
+}
+
+// unsupportedAPIs returns source fragments that indicate the use of an unsupported Workers API.
+func unsupportedAPIs() []string {
+	return []string{
+		"new HTMLRewriter", "new EventSource", "new WebSocket(", "WebAssembly.", "ctx.facets", "ctx.container", "getCurrentBookmark(",
+		"getBookmarkForTime(", "onNextSessionRestoreBookmark(", "getWebSocketAutoResponseTimestamp(",
+	}
+}
+
+// lint returns a warning for each unsupported API that the sources mention. It is not an error,
+// because libraries contain code that never runs.
+func lint(b *bundle.Bundle) (warnings []string) {
+	sources := sync.OnceValue(b.Sources)
+	for _, api := range unsupportedAPIs() {
+		if !slices.ContainsFunc(b.Modules, func(m bundle.Module) bool {
+			return m.Kind == bundle.ModuleJS && bytes.Contains(m.Body, []byte(api))
+		}) {
+			continue
+		}
+		for _, file := range slices.Sorted(maps.Keys(sources())) {
+			if before, _, found := strings.Cut(sources()[file], api); found {
+				warnings = append(warnings, fmt.Sprintf("%s:%d mentions %s, which Holdfast does not support: see docs/reference/compatibility.md",
+					file, 1+strings.Count(before, "\n"), strings.TrimRight(api, ".(")))
+				break
+			}
+		}
+	}
+	return warnings
 }

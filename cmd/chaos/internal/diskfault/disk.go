@@ -1,7 +1,10 @@
 package diskfault
 
 import (
+	"errors"
+	"io/fs"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -152,4 +155,134 @@ func (d *Disk) RemoveAll(name string) error {
 func (d *Disk) MkdirAll(name string, mode os.FileMode) error {
 	d.awaitWritable()
 	return d.FS.MkdirAll(name, mode)
+}
+
+// Mode is the fault injected into a disk.
+type Mode string
+
+// Modes.
+const (
+	None Mode = ""
+	// Slow delays every sync.
+	Slow Mode = "slow"
+	// Hang blocks all changes. Reads continue, as if from the page cache.
+	Hang Mode = "hang"
+	// Fail makes every sync fail.
+	Fail Mode = "fail"
+	// BufferWrites keeps unsynced data in process memory, so that killing the process acts like a
+	// power loss.
+	BufferWrites Mode = "forget"
+)
+
+const (
+	slowSync         = 100 * time.Millisecond
+	hangPollInterval = 5 * time.Millisecond
+)
+
+var errSync = errors.New("injected input/output error")
+
+// SetMode sets the mode of the disks that use the file at path.
+func SetMode(path string, t Mode) error {
+	if t == None {
+		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
+	// Replace the file atomically.
+	if err := os.WriteFile(path+".new", []byte(t), 0o600); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
+}
+
+// readMode reads the mode file. Usually it does not exist, which takes about a microsecond to
+// detect.
+func readMode(path string) Mode {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return None
+	}
+	return Mode(strings.TrimSpace(string(text)))
+}
+
+// file is a writable file or directory of a Disk.
+type file struct {
+	vfs.File
+
+	disk *Disk
+
+	// The disk's mutex guards the following fields.
+	name     string
+	buffered []byte // unsynced data, in mode BufferWrites
+	closed   bool   // close the underlying file after flushing
+}
+
+func (f *file) flushLocked() error {
+	if f.disk.files[f.name] == f {
+		delete(f.disk.files, f.name)
+	}
+	if len(f.buffered) > 0 {
+		buffered := f.buffered
+		f.buffered = nil
+		if _, err := f.File.Write(buffered); err != nil {
+			return err
+		}
+	}
+	if f.closed {
+		return f.File.Close()
+	}
+	return nil
+}
+
+func (f *file) flush() error {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	return f.flushLocked()
+}
+
+// Write implements vfs.File.
+func (f *file) Write(data []byte) (int, error) {
+	if f.disk.awaitWritable() == BufferWrites {
+		f.disk.mu.Lock()
+		defer f.disk.mu.Unlock()
+		f.buffered = append(f.buffered, data...)
+		f.disk.files[f.name] = f
+		return len(data), nil
+	}
+	if err := f.flush(); err != nil {
+		return 0, err
+	}
+	return f.File.Write(data)
+}
+
+// Close does not flush, so unsynced data can still be lost.
+func (f *file) Close() error {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	if len(f.buffered) > 0 {
+		f.closed = true
+		return nil
+	}
+	return f.File.Close()
+}
+
+// before injects the current fault, and flushes the buffer for operations that depend on it.
+func (f *file) before(op errorfs.Op) error {
+	switch op.Kind {
+	case errorfs.OpFileWrite, errorfs.OpFilePreallocate:
+		return nil
+	case errorfs.OpFileWriteAt:
+		f.disk.awaitWritable()
+	case errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo:
+		switch f.disk.awaitWritable() {
+		case Fail:
+			return errSync
+		case Slow:
+			pause(slowSync)
+		case None, Hang, BufferWrites:
+		}
+	default:
+	}
+	return f.flush()
 }
