@@ -21,17 +21,6 @@ const (
 
 const headerTimeout = 10 * time.Second
 
-// serveEmpty serves an empty handler.
-func serveEmpty(ctx context.Context, out io.Writer) error {
-	return serveUntil(ctx, out, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-}
-
-// serveFanOut broadcasts each message with one prepared frame and one write per socket.
-func serveFanOut(ctx context.Context, out io.Writer) error {
-	room := &baselineRoom{}
-	return serveUntil(ctx, out, room)
-}
-
 func serveUntil(ctx context.Context, out io.Writer, handler http.Handler) error {
 	var listen net.ListenConfig
 	listener, err := listen.Listen(ctx, "tcp", "127.0.0.1:0")
@@ -50,7 +39,7 @@ func serveUntil(ctx context.Context, out io.Writer, handler http.Handler) error 
 	return nil
 }
 
-// baselineRoom is a minimal chat room.
+// baselineRoom broadcasts each message with one prepared frame and one write per socket.
 type baselineRoom struct {
 	mu      sync.Mutex // guards the following field, and writes to the sockets
 	sockets []*websocket.Conn

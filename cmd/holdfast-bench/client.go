@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -37,26 +36,18 @@ var errUnavailable = errors.New("unavailable")
 
 // run sends requests for the given duration, at least one per connection.
 func (l httpLoad) run(ctx context.Context, length time.Duration) (loadResult, error) {
-	var (
-		group   sync.WaitGroup
-		mu      sync.Mutex // guards errs and result while clients run
-		errs    []error
-		result  loadResult
-		started = time.Now()
-	)
-	for client := range l.clients {
-		group.Go(func() {
-			one, err := l.client(ctx, client, started.Add(length))
-			mu.Lock()
-			defer mu.Unlock()
-			errs = append(errs, err)
-			result.latencies = append(result.latencies, one.latencies...)
-			result.unavailable += one.unavailable
-		})
+	started, results := time.Now(), make([]loadResult, l.clients)
+	_, err := perSecond(ctx, l.clients, 0, func(client int) (err error) {
+		results[client], err = l.client(ctx, client, started.Add(length))
+		return err
+	})
+	var total loadResult
+	for _, one := range results {
+		total.latencies = append(total.latencies, one.latencies...)
+		total.unavailable += one.unavailable
 	}
-	group.Wait()
-	result.rate = float64(len(result.latencies)) / time.Since(started).Seconds()
-	return result, errors.Join(errs...)
+	total.rate = float64(len(total.latencies)) / time.Since(started).Seconds()
+	return total, err
 }
 
 func (l httpLoad) client(ctx context.Context, client int, end time.Time) (result loadResult, err error) {

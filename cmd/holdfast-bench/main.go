@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -76,9 +77,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	var benchmarks []benchmark
 	switch name {
 	case roleEmpty:
-		return serveEmpty(ctx, out)
+		return serveUntil(ctx, out, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	case roleFanOut:
-		return serveFanOut(ctx, out)
+		return serveUntil(ctx, out, &baselineRoom{})
 	case "":
 		flags.IntVar(&o.sockets, "sockets", 2000, "sockets in the broadcast and memory benchmarks")
 		flags.IntVar(&o.objects, "objects", 20_000, "objects in the memory benchmark")

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -145,10 +144,7 @@ func (p *process) scrape(ctx context.Context) (map[string]float64, error) {
 		}
 		metrics[name] = value
 	}
-	if err := lines.Err(); err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	return metrics, nil
+	return metrics, lines.Err()
 }
 
 type resourceUsage struct {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
 // State is a cluster.StateMachine that stores each shard's batches in the order applied. As in the
@@ -169,17 +171,14 @@ func (p *stateSnapshot) WriteTo(w io.Writer) (int64, error) {
 	out := bufio.NewWriter(w)
 	total, sum := 0, crc32.NewIEEE()
 	for iter.First(); iter.Valid(); iter.Next() {
-		record := binary.BigEndian.AppendUint32(nil, uint32(len(iter.Key())))
-		record = append(record, iter.Key()...)
-		record = binary.BigEndian.AppendUint32(record, uint32(len(iter.Value())))
-		record = append(record, iter.Value()...)
+		record := codec.AppendBytes(codec.AppendBytes(nil, iter.Key()), iter.Value())
 		total += len(record)
 		sum.Write(record)
 		if _, err := out.Write(record); err != nil {
 			return 0, errors.Join(err, iter.Close())
 		}
 	}
-	end := binary.BigEndian.AppendUint32(make([]byte, 4), sum.Sum32())
+	end := sum.Sum(nil)
 	if _, err := out.Write(end); err != nil {
 		return 0, errors.Join(err, iter.Close())
 	}
@@ -200,32 +199,19 @@ func (s *State) Restore(shard uint32, content io.Reader) error {
 		return err
 	}
 	var position []byte
-	rest := data
-	for {
-		if len(rest) < 8 {
+	r := codec.NewReader(data)
+	for r.Len() > crc32.Size {
+		key, value := r.Bytes(), r.Bytes()
+		if r.Failed() {
 			return errors.New("test state: truncated snapshot")
 		}
-		n := binary.BigEndian.Uint32(rest)
-		if n == 0 {
-			break
-		}
-		if len(rest) < int(8+n) {
-			return errors.New("test state: truncated snapshot")
-		}
-		key := rest[4 : 4+n]
-		size := binary.BigEndian.Uint32(rest[4+n:])
-		value := rest[8+n:]
-		if len(value) < int(size) {
-			return errors.New("test state: truncated snapshot")
-		}
-		value, rest = value[:size], value[size:]
 		if bytes.Equal(key, stateKey(shard, 'p', 0)) {
 			position = value
 		} else if err := s.db.Set(key, value, pebble.NoSync); err != nil {
 			return err
 		}
 	}
-	if len(rest) != 8 || binary.BigEndian.Uint32(rest[4:]) != crc32.ChecksumIEEE(data[:len(data)-8]) {
+	if r.Len() != crc32.Size || binary.BigEndian.Uint32(r.Rest()) != crc32.ChecksumIEEE(data[:len(data)-crc32.Size]) {
 		return errors.New("test state: snapshot checksum mismatch")
 	}
 	if position == nil {

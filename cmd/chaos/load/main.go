@@ -49,7 +49,7 @@ func dispatch(ctx context.Context, args []string, out, progress io.Writer) (repo
 
 // options holds the flags, which are described in parseOptions.
 type options struct {
-	urls     urlList
+	urls     []string
 	objects  int
 	every    time.Duration
 	sockets  int
@@ -59,22 +59,13 @@ type options struct {
 	output   string
 }
 
-// urlList is a flag that may be given several times.
-type urlList []string
-
-// String implements flag.Value.
-func (u *urlList) String() string { return fmt.Sprint([]string(*u)) }
-
-// Set implements flag.Value.
-func (u *urlList) Set(value string) error {
-	*u = append(*u, value)
-	return nil
-}
-
 func parseOptions(args []string) (options, error) {
 	var o options
 	flags := flag.NewFlagSet("holdfast-load", flag.ContinueOnError)
-	flags.Var(&o.urls, "url", "URL of a node or load balancer, such as http://127.0.0.1:8080; may be repeated")
+	flags.Func("url", "URL of a node or load balancer, such as http://127.0.0.1:8080; may be repeated", func(url string) error {
+		o.urls = append(o.urls, url)
+		return nil
+	})
 	flags.IntVar(&o.objects, "objects", 40, "number of objects, half counters and half logs; also the number of clients per URL")
 	flags.DurationVar(&o.every, "every", time.Second, "mean interval between a client's requests")
 	flags.IntVar(&o.sockets, "sockets", 0, fmt.Sprintf("number of WebSockets, in chat rooms of %d, spread over the URLs", roomMembers))

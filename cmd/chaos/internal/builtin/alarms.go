@@ -214,10 +214,6 @@ func (a *alarmClock) report(ctx context.Context) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	late, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "late/"})
-	r := alarmReport{Waiting: len(waiting), Late: make(map[string]int64, len(late))}
-	for _, l := range late {
-		r.Late[l.Key[len("late/"):]] = l.Value
-	}
-	return r, err
+	late, err := listByName[int64](ctx, a.storage, "late/")
+	return alarmReport{Waiting: len(waiting), Late: late}, err
 }

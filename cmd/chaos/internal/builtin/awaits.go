@@ -86,12 +86,7 @@ func sendIncrements(ctx context.Context, c *workload.Client, object string, next
 }
 
 func (awaitWorkload) Read(ctx context.Context, c *workload.Client) error {
-	for _, object := range c.Objects() {
-		if err := opError(c.DoWithRetry(ctx, object, get, "/counts", "")); err != nil {
-			return err
-		}
-	}
-	return nil
+	return readUsed(ctx, c, "/counts")
 }
 
 func (awaitWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
@@ -207,13 +202,9 @@ func (d *delayedCounters) increment(ctx context.Context, name string) error {
 }
 
 func (d *delayedCounters) writeCounts(ctx context.Context, w http.ResponseWriter) error {
-	entries, err := actor.List[int](ctx, d.state.Storage(), actor.ListOptions{})
+	counts, err := listByName[int](ctx, d.state.Storage(), "")
 	if err != nil {
 		return err
-	}
-	counts := make(map[string]int, len(entries))
-	for _, e := range entries {
-		counts[e.Key] = e.Value
 	}
 	return json.NewEncoder(w).Encode(counts)
 }

@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -108,3 +109,23 @@ const (
 	get  = http.MethodGet
 	post = http.MethodPost
 )
+
+// readUsed reads path from every object that the workload has used, with retries.
+func readUsed(ctx context.Context, c *workload.Client, path string) error {
+	for _, object := range c.Objects() {
+		if err := opError(c.DoWithRetry(ctx, object, get, path, "")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listByName returns the stored values whose keys have a prefix, by the rest of the key.
+func listByName[T any](ctx context.Context, storage actor.Storage, prefix string) (map[string]T, error) {
+	entries, err := actor.List[T](ctx, storage, actor.ListOptions{Prefix: prefix})
+	values := make(map[string]T, len(entries))
+	for _, e := range entries {
+		values[e.Key[len(prefix):]] = e.Value
+	}
+	return values, err
+}

@@ -41,12 +41,7 @@ func (documentWorkload) Run(ctx context.Context, c *workload.Client) {
 }
 
 func (documentWorkload) Read(ctx context.Context, c *workload.Client) error {
-	for _, object := range c.Objects() {
-		if o := c.DoWithRetry(ctx, object, get, "/document", ""); !o.OK() {
-			return opError(o)
-		}
-	}
-	return nil
+	return readUsed(ctx, c, "/document")
 }
 
 func (documentWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {

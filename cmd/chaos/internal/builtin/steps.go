@@ -103,7 +103,7 @@ func (w *twoStepObject) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/go" {
 		err = w.runSteps(r.Context(), "gone/"+r.FormValue("name"))
 	} else {
-		value, err = w.counts(r.Context())
+		value, err = listByName[stepCounts](r.Context(), w.state.Storage(), "gone/")
 	}
 	if err != nil {
 		panic(err) // discards the event's writes
@@ -131,13 +131,4 @@ func (w *twoStepObject) runSteps(ctx context.Context, key string) error {
 	}
 	made.Second++
 	return actor.Put(ctx, storage, key, made)
-}
-
-func (w *twoStepObject) counts(ctx context.Context) (map[string]stepCounts, error) {
-	entries, err := actor.List[stepCounts](ctx, w.state.Storage(), actor.ListOptions{Prefix: "gone/"})
-	all := make(map[string]stepCounts, len(entries))
-	for _, e := range entries {
-		all[e.Key[len("gone/"):]] = e.Value
-	}
-	return all, err
 }

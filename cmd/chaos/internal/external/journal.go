@@ -1,6 +1,7 @@
 package external
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,14 +21,7 @@ type activeFault struct {
 }
 
 // String implements fmt.Stringer.
-func (p *activeFault) String() string { return fmt.Sprintf("%s of %s", p.Fault, orCluster(p.Node)) }
-
-func orCluster(node string) string {
-	if node == "" {
-		return "the cluster"
-	}
-	return node
-}
+func (p *activeFault) String() string { return p.Fault + " of " + cmp.Or(p.Node, "the cluster") }
 
 // undoJournal stores the active faults in a file, so that they can be undone after a crash. A fault
 // is added before it is injected.
