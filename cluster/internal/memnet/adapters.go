@@ -85,7 +85,8 @@ func (n *StreamNetwork) Reset() {
 
 // GossipNetwork is a Network of anonymous gossip members, whose datagrams can be replayed.
 type GossipNetwork struct {
-	network *Network
+	network  *Network
+	attacker *Endpoint
 
 	mu        sync.Mutex // guards the following fields
 	members   int
@@ -101,6 +102,7 @@ type datagram struct {
 // NewGossip returns an empty network.
 func NewGossip() *GossipNetwork {
 	n := &GossipNetwork{network: NewNetwork(0)}
+	n.attacker = n.Open()
 	n.network.capture = func(to string, data []byte) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -137,9 +139,8 @@ func (n *GossipNetwork) Replay() {
 	n.mu.Lock()
 	recorded := n.recorded
 	n.mu.Unlock()
-	attacker := n.Open()
 	for _, d := range recorded {
-		_, _ = attacker.WriteTo(d.data, d.to) // it never fails
+		_, _ = n.attacker.WriteTo(d.data, d.to) // it never fails
 		time.Sleep(time.Millisecond)
 	}
 }
