@@ -78,11 +78,21 @@ func (vm *VM) setContext(next asyncContext) {
 func (vm *VM) tagContinuations() {
 	c := &vm.contexts
 	objects := vm.c.runtime + unsafe.Offsetof(lib.TJSRuntime{}.Fgc_obj_list)
+	subclassed := false
 	for p := listNode(c.cursor).Fnext; p != objects; p = listNode(p).Fnext {
-		if v := (Value{vm, uint64(p), lib.EJS_TAG_OBJECT ^ lib.EJS_TAG_UNDEFINED}); isReactionFunction(p) {
-			if _, tagged := vm.contextOf(v); !tagged {
-				c.untagged = append(c.untagged, v.Dup())
-			}
+		switch classOfEntry(p) {
+		case lib.EJS_CLASS_ASYNC_FUNCTION_RESOLVE, lib.EJS_CLASS_ASYNC_FUNCTION_REJECT,
+			lib.EJS_CLASS_PROMISE_RESOLVE_FUNCTION, lib.EJS_CLASS_C_FUNCTION_DATA: // of await, then and async generators
+			vm.collectUntagged(p)
+		case lib.EJS_CLASS_PROMISE:
+			subclassed = subclassed || vm.isPromiseSubclass(p)
+		}
+	}
+	// The constructor of a subclass may replace the engine's resolve function with its own.
+	for p := listNode(c.cursor).Fnext; subclassed && p != objects; p = listNode(p).Fnext {
+		switch classOfEntry(p) {
+		case lib.EJS_CLASS_BYTECODE_FUNCTION, lib.EJS_CLASS_ASYNC_FUNCTION, lib.EJS_CLASS_BOUND_FUNCTION:
+			vm.collectUntagged(p)
 		}
 	}
 	listRemove(c.cursor)
@@ -117,25 +127,37 @@ func (vm *VM) markJobsVisited() {
 	}
 }
 
-// isReactionFunction reports whether an entry of the object list is a function that await, then or
-// an async generator may have created.
-func isReactionFunction(p uintptr) bool {
+// classOfEntry returns the class of an entry of the object list, or 0 if it is not an object.
+func classOfEntry(p uintptr) uint16 {
 	header := (*lib.TJSMallocBlockHeader)(pointer(p - unsafe.Sizeof(lib.TJSMallocBlockHeader{})))
 	if header.F__ccgo3&0x7f != lib.EJS_GC_OBJ_TYPE_JS_OBJECT { // the top bit is the collector's mark
-		return false
+		return 0
 	}
-	switch (*lib.TJSObject)(pointer(p)).Fclass_id {
-	case lib.EJS_CLASS_ASYNC_FUNCTION_RESOLVE, lib.EJS_CLASS_ASYNC_FUNCTION_REJECT,
-		lib.EJS_CLASS_PROMISE_RESOLVE_FUNCTION, lib.EJS_CLASS_C_FUNCTION_DATA:
-		return true
-	}
-	return false
+	return (*lib.TJSObject)(pointer(p)).Fclass_id
 }
 
+func (vm *VM) isPromiseSubclass(promise uintptr) bool {
+	native := vm.value(*valueAt((*lib.TJSContext)(pointer(vm.c.context)).Fclass_proto, lib.EJS_CLASS_PROMISE))
+	return (*lib.TJSShape)(pointer((*lib.TJSObject)(pointer(promise)).Fshape)).Fproto != objectOf(native).address
+}
+
+func (vm *VM) collectUntagged(function uintptr) {
+	v := Value{vm, uint64(function), lib.EJS_TAG_OBJECT ^ lib.EJS_TAG_UNDEFINED}
+	if _, tagged := vm.contextOf(v); !tagged {
+		vm.contexts.untagged = append(vm.contexts.untagged, v.Dup())
+	}
+}
+
+// setPrivate sets a private field, even on a frozen object.
 func (vm *VM) setPrivate(object Value, name lib.TJSAtom, value Value) {
+	const extensible = 1 << 1
+	flags := &objectOf(object).F__ccgo16
+	added := extensible &^ *flags
+	*flags |= added
 	if lib.XJS_DefinePropertyValue(vm.c.tls, vm.c.context, object.js(), name, value.Dup().js(), lib.MJS_PROP_C_W_E) < 0 {
 		vm.recordOutOfMemory()
 	}
+	*flags &^= added
 }
 
 // contextOf returns the context with which a value is tagged. The frame is borrowed.
