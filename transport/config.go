@@ -50,6 +50,7 @@ type ServerConfig struct {
 	// Middleware, if set, returns a handler that serves the request, or nil to route it to an
 	// object by its path. The handler receives requests from all origins and is responsible for
 	// CORS. It can pass a WebSocket request on to an object; see [gateway.Gateway.ServeMiddleware].
+	// The body of a request with an idempotency key is buffered first, and limited to 1 MiB.
 	Middleware func(r *http.Request) http.Handler
 	// Classes finds classes that only peers have. It is nil on a single node.
 	Classes ClassFinder

@@ -99,3 +99,20 @@ func TestMiddlewareReceivesCrossOriginRequests(t *testing.T) {
 		}
 	}
 }
+
+func TestMiddlewareLimitsKeyedBody(t *testing.T) {
+	echo := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })
+	cfg := ServerConfig{Middleware: func(r *http.Request) http.Handler {
+		r.Header.Set("Idempotency-Key", "k")
+		return echo
+	}}
+	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, Events{})
+	largest := strings.Repeat("x", 1<<20)
+	if _, body := x.do(t, "POST", "/", strings.NewReader(largest)); body != largest {
+		t.Errorf("the middleware read %d bytes, want %d", len(body), len(largest))
+	}
+	chunked := io.MultiReader(strings.NewReader(largest + "x"))
+	if resp, _ := x.do(t, "POST", "/", chunked); resp.StatusCode != http.StatusRequestEntityTooLarge {
+		t.Errorf("status for a larger body = %d, want 413", resp.StatusCode)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -166,7 +167,11 @@ func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (
 		if c.Body != nil {
 			r.Body = c.Body
 		}
-		if handler.ServeHTTP(&c.Response, r); c.Upgraded {
+		release, unread := host.BufferKeyedBody(c.server.cfg.Budget, &c.Response, r)
+		defer release()
+		if unread != nil {
+			err = unread
+		} else if handler.ServeHTTP(&c.Response, r); c.Upgraded {
 			err = problem.ErrNoUpgrade
 		}
 	}

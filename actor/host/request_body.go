@@ -49,6 +49,18 @@ func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (w
 	return whole, nil, nil
 }
 
+// BufferKeyedBody replaces the body of a request that has an idempotency key with a copy in memory,
+// under the same limits as for an object. It is for handlers that fingerprint the request before
+// they choose an object. The caller must call release, even after an error.
+func BufferKeyedBody(budget *membudget.Budget, w http.ResponseWriter, r *http.Request) (release func(), err error) {
+	if !idempotency.HasKey(r, actor.SocketID{}) {
+		return func() {}, nil
+	}
+	whole, _, err := prepareBody(budget, w, r)
+	r.Body = io.NopCloser(bytes.NewReader(whole.bytes()))
+	return whole.release, err
+}
+
 func newBufferedBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *bufferedBody {
 	return &bufferedBody{budget: l, client: requestmeta.ClientIP(r.Context()), conn: http.NewResponseController(w)}
 }

@@ -48,12 +48,16 @@ const derivedPrefix = "derived:"
 // Derive sets the idempotency key of a call made on behalf of the request with key k. name must
 // identify the call within that request and be stable across retries. A call that already has a
 // different key is left unchanged.
+//
+// The header also carries k's fingerprint, which becomes part of the call's. Otherwise a client could
+// have one call, such as a payment, replayed for any number of different requests.
 func (k *Key) Derive(call *http.Request, name string) {
 	if own, ok := parse(call.Header.Get(headerKey)); ok && own != k.Text {
 		return
 	}
 	sum := sha256.Sum256([]byte(k.Text + "\x00" + name))
-	call.Header.Set(headerKey, derivedPrefix+base64.RawURLEncoding.EncodeToString(sum[:]))
+	encode := base64.RawURLEncoding.EncodeToString
+	call.Header.Set(headerKey, derivedPrefix+encode(sum[:])+"."+encode(k.Fingerprint[:]))
 }
 
 // KeyOf returns the key of r, or nil if it has none. It returns actor.ErrIdempotencyKey if the
@@ -70,7 +74,11 @@ func KeyOf(r *http.Request, socket actor.SocketID, body []byte) (*Key, error) {
 	if !ok {
 		return nil, actor.ErrIdempotencyKey
 	}
-	return &Key{Text: text, Fingerprint: fingerprintOf(r, body)}, nil
+	key := &Key{Text: text, Fingerprint: fingerprintOf(r, body)}
+	if own, parent, ok := strings.Cut(text, "."); ok && strings.HasPrefix(text, derivedPrefix) {
+		key.Text, key.Fingerprint = own, sha256.Sum256(append([]byte(parent), key.Fingerprint[:]...))
+	}
+	return key, nil
 }
 
 // parse accepts an RFC 8941 quoted string, or visible ASCII without quotes, backslashes or commas.

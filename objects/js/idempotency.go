@@ -1,7 +1,10 @@
 package js
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -23,7 +26,15 @@ type idempotentCalls struct {
 
 // newIdempotentCalls returns nil for a request without a key.
 func newIdempotentCalls(r *http.Request) (*idempotentCalls, error) {
-	key, err := idempotency.KeyOf(r, actor.SocketID{}, nil)
+	var body []byte
+	if idempotency.HasKey(r, actor.SocketID{}) && r.Body != nil {
+		var err error
+		if body, err = io.ReadAll(r.Body); err != nil {
+			return nil, fmt.Errorf("%w: %w", actor.ErrBody, err)
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	key, err := idempotency.KeyOf(r, actor.SocketID{}, body)
 	if key == nil {
 		return nil, err
 	}

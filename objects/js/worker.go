@@ -21,7 +21,8 @@ const maxBufferedBody = 16 << 10
 //
 // An Idempotency-Key of the request covers each object call that the Worker makes. If the key is
 // malformed, or the Worker fails after such a call has failed, ServeWorker writes nothing and
-// returns that error for the caller to report.
+// returns that error for the caller to report. The body of such a request is read in full, so the
+// caller must limit it; see host.BufferKeyedBody.
 func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects Objects) error {
 	keyed, err := newIdempotentCalls(r)
 	if err != nil {
