@@ -74,6 +74,28 @@ func TestResumeHandlesQueuedMessages(t *testing.T) {
 	}
 }
 
+// A session must not continue after the owner has rejected a message of its old connection.
+func TestRejectedMessageEndsResumedSession(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
+		g := &sessionClient{f: f}
+		g.connect("b")
+		sendSlowMessages(t, g.current.conn, 10)
+		time.Sleep(450 * time.Millisecond)
+		g.current.conn.NetConn().Close()
+		g.connect("c")
+		f.rejectNext.Store(true)
+		time.Sleep(5 * time.Second)
+		if got := f.saw("close"); !slices.Equal(got, []string{"close 1013 false"}) {
+			t.Errorf("the object saw %q, want one 1013", got)
+		}
+		g.current.mu.Lock()
+		defer g.current.mu.Unlock()
+		if !websocket.IsCloseError(g.current.ended, websocket.CloseTryAgainLater) {
+			t.Errorf("the client received %q and ended with %v, want 1013", g.current.received, g.current.ended)
+		}
+	})
+}
+
 // A failed write must not discard the messages that the client sent before it disconnected.
 func TestMessagesBeforeDisconnectAreHandled(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{WindowMessages: 2}, "a b", func(f *testCluster) {

@@ -37,10 +37,11 @@ import (
 // testCluster is a set of nodes on an in-memory network. A shared state store replaces replication,
 // and the test assigns ownership.
 type testCluster struct {
-	t         *testing.T
-	store     *store.Store
-	nodes     map[string]*testNode
-	failStart atomic.Bool // objects fail to start
+	t          *testing.T
+	store      *store.Store
+	nodes      map[string]*testNode
+	failStart  atomic.Bool // objects fail to start
+	rejectNext atomic.Bool // the next commit is rejected as overloaded
 
 	mu      sync.Mutex         // guards the following fields
 	owners  [testShards]string // "" = none
@@ -527,6 +528,9 @@ func (c *testCommitter) apply(object actor.ID, ownership uint64, batch []byte) e
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.rejectNext.Swap(false) {
+		return actor.ErrOverloaded
+	}
 	if f.loss == lostDropped {
 		return actor.ErrOutcomeUnknown
 	}

@@ -97,18 +97,10 @@ func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 		ev.acknowledgeLocked(inv)
 	}
 	ev.effects.writers = nil
-	// A gateway that is too far behind loses retained frames, and its clients must not continue
-	// with a gap. The same batch detaches their sockets from their connections and sessions, so
-	// neither a resume nor a failover can revive them.
-	for _, gateway := range w.Frames.Post() {
-		var cut []actor.SocketID
-		for _, socket := range act.sockets.atGateway(gateway) {
-			cut = append(cut, socket.conn)
-			act.sockets.markClosing(socket.conn, w.Current(), w.Committed())
-			socket.storeLocked(act.sockets.rebind(socket, record.Session{}, record.Detached(socket.conn), socket.number))
-		}
-		act.host.events.OutboxOverrun(act.class.name, len(cut))
-		act.host.work.spawn(func() { act.host.sockets.closeLagging(act.target.ID, cut) }) // an event is running, so Close still waits
+	for _, gateway := range w.Frames.Post() { // these have lost retained frames
+		sockets := act.sockets.atGateway(gateway)
+		act.host.events.OutboxOverrun(act.class.name, len(sockets))
+		act.disconnectLocked("the gateway is too far behind", sockets...)
 	}
 	object := record.Target{Class: act.target.Class, ID: act.target.ID, Name: act.name}
 	return w.Seal(object, act.class.Version, act.host.keys.limits.TTL, act.host.committer.hasGatewayAcks())

@@ -137,6 +137,9 @@ func (s *Sockets) CloseSocket(c record.InboundClose) error {
 			ev.act.mu.Unlock()
 			return
 		}
+		if c.Incomplete != nil && c.Incomplete() {
+			ev.act.endResumedSession(c.Socket)
+		}
 		tell(ctx, ev)
 	}
 	ev.caller.fail = c.Lost
@@ -182,12 +185,36 @@ func (s *Sockets) closeAfterLoss(object actor.ID, socket actor.SocketID, cause e
 	s.host.SocketClosed(object, socket, info, nil)
 }
 
-// closeLagging closes both ends of connections whose gateway is too far behind.
-func (s *Sockets) closeLagging(object actor.ID, conns []actor.SocketID) {
-	info := actor.CloseInfo{Code: closeTryLater, Reason: "the gateway is too far behind"}
-	for _, id := range conns {
-		s.gateways.Deliver(id.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: id, Code: info.Code, Reason: info.Reason})
-		s.host.SocketClosed(object, record.Detached(id), info, nil)
+// disconnectLocked closes both ends of sockets whose clients must not continue with a gap. The
+// current batch detaches them from their connections and sessions, so neither a resume nor a
+// failover can revive them. The caller's event holds the gate.
+func (act *activation) disconnectLocked(reason string, sockets ...*Socket) {
+	var conns []actor.SocketID
+	for _, socket := range sockets {
+		conns = append(conns, socket.conn)
+		act.sockets.markClosing(socket.conn, act.writes.Current(), act.writes.Committed())
+		socket.storeLocked(act.sockets.rebind(socket, record.Session{}, record.Detached(socket.conn), socket.number))
+	}
+	h, object := act.host, act.target.ID
+	h.work.spawn(func() { // an event is running, so Close still waits
+		for _, id := range conns {
+			h.gateways.Deliver(id.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: id, Code: closeTryLater, Reason: reason})
+			h.SocketClosed(object, record.Detached(id), actor.CloseInfo{Code: closeTryLater, Reason: reason}, nil)
+		}
+	})
+}
+
+// endResumedSession closes the socket that has superseded conn, if any. The client no longer reads
+// from conn, and would not otherwise learn that messages sent on it were rejected.
+func (act *activation) endResumedSession(conn actor.SocketID) {
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	old := act.sockets.byConn[conn]
+	if act.lifecycle.ended || old == nil || old.resumedAs == nil {
+		return
+	}
+	if socket := old.resumedAs; !socket.closed && socket.session != (record.Session{}) {
+		act.disconnectLocked("messages of the previous connection were rejected", socket)
 	}
 }
 

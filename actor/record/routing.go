@@ -80,6 +80,9 @@ type InboundClose struct {
 	Cause  error // a protocol error, or nil
 	// Stale is as in InboundMessage.
 	Stale func() bool
+	// Incomplete, if not nil, is called just before delivery. It reports whether messages of the
+	// connection were rejected and will not be resent.
+	Incomplete func() bool
 	// Lost is called at most once if the object may not have seen the close.
 	Lost func(err error)
 }

@@ -151,6 +151,12 @@ func (in *receiver) submitClose(a inboundMessage) {
 			defer in.mu.Unlock()
 			return !in.epochs.current(a)
 		},
+		Incomplete: func() bool {
+			in.mu.Lock()
+			defer in.mu.Unlock()
+			now, _ := in.epochs.socket(a.id, a.socket)
+			return now.muted || a.closed.Info.Code == websocket.CloseTryAgainLater
+		},
 		Lost: func(error) { in.interrupt(a) },
 	})
 	if err != nil {
@@ -206,7 +212,7 @@ func (in *receiver) lost(a inboundMessage, err error) {
 		f.Code, f.Reason = websocket.CloseServiceRestart, "the object does not know this socket"
 	case broken:
 		f.Code, f.Reason = websocket.CloseInternalServerErr, "the object failed, fault "+fault.ID
-	case errors.Is(err, actor.ErrAborted): // during activation; a message whose handler had started counts as delivered
+	case errors.Is(err, actor.ErrAborted): // in the constructor or its background work
 		f.Code, f.Reason = websocket.CloseInternalServerErr, "the object failed to start"
 	default:
 		in.interrupt(a)
