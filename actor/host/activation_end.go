@@ -36,6 +36,17 @@ type blame struct {
 	reset    bool // the object reset itself: all open requests get the cause
 }
 
+// recurs reports whether redelivering an open message or close could end every later activation too.
+// That is so if the failed code is background work of the constructor, which each activation repeats.
+func (b blame) recurs(ev *event) bool {
+	return ev.source.socket != nil && !ev.applied && b.culprits[1] != nil && b.culprits[1].trigger == events.Start
+}
+
+// covers reports whether the event's invocation has failed.
+func (b blame) covers(ev *event) bool {
+	return b.culprits.has(ev.invocation) || ev.kind == events.Close && b.recurs(ev)
+}
+
 // endAndUnlock is end for a caller that holds the lock.
 func (act *activation) endAndUnlock(cause error, b blame) {
 	if act.lifecycle.ended {
@@ -87,7 +98,7 @@ func (act *activation) recordFailuresLocked(cause error, b blame, unstarted []*e
 	var blamed []*event
 	starts := act.object == nil && b != blame{} // a critical section can outlast the constructor
 	for ev := range act.gate.open.all() {
-		if ev.isFirst() && b.culprits.has(ev.invocation) {
+		if ev.isFirst() && b.covers(ev) {
 			blamed = append(blamed, ev)
 			starts = starts && ev.kind != events.Start
 		}

@@ -58,6 +58,7 @@ type eventEffects struct {
 	writers     []*invocation // invocations whose first effect is in the batch
 	transaction *Transaction  // the innermost open transaction, or nil
 	migrates    bool          // the event runs Migrate, whose writes must form one batch
+	checkpoint  bool          // nothing was written since State.Checkpoint
 
 	deferred   func(context.Context) error // see Pages.Defer; nil if there is nothing to check
 	deferredBy attribution                 // blamed if the check fails
@@ -209,7 +210,9 @@ func (ev *event) finish() (next *event) {
 
 func (ev *event) finishLocked() {
 	host := ev.act.host
-	ev.completed = ev.completed || ev.isFirst()
+	if ev.isFirst() {
+		ev.completed, ev.finishedAt = true, time.Now()
+	}
 	ev.suspendLocked()
 	host.work.addRunning(ev, -1)
 	if ev.act.gate.finish(ev) {

@@ -217,7 +217,7 @@ func (g *inputGate) any(began, waits func(ev *event) bool) bool {
 // ended. Blamed invocations get the cause, the others their outcome.
 func (g *inputGate) failures(cause error, b blame, lost commitFailure) (tell []func()) {
 	for ev := range g.open.all() {
-		blamed := b.culprits.has(ev.invocation)
+		blamed := b.covers(ev)
 		if !ev.isFirst() || blamed && !ev.reportsFailure() {
 			continue
 		}
@@ -226,7 +226,11 @@ func (g *inputGate) failures(cause error, b blame, lost commitFailure) (tell []f
 			continue
 		}
 		err := cause
-		if !blamed && !(b.reset && ev.kind == events.Request) {
+		switch {
+		case blamed, b.reset && ev.kind == events.Request:
+		case b.recurs(ev):
+			err = actor.ErrAborted // closes the socket: the message must not be dropped silently
+		default:
 			err = ev.outcome(cause, lost)
 		}
 		tell = append(tell, func() { fail(err) })

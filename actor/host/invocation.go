@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
@@ -28,6 +29,8 @@ type invocation struct {
 	escaped    bool   // an effect may have left the object, so no failure counts as a rejection
 	applied    bool   // it has written or made an outgoing call, so it must not run again
 	completed  bool   // the handler has returned, although continuations may remain
+
+	finishedAt time.Time // when the first event finished; zero until then
 }
 
 // newEvent returns the first event of a new invocation. fail, which may be nil, is called if the
@@ -133,6 +136,7 @@ func (ev *event) attributionLocked() attribution {
 // attributeWritesLocked assigns the writes since the previous call to the running code.
 func (ev *event) attributeWritesLocked() {
 	if ev.act.writes.TakeModified() {
+		ev.effects.checkpoint = false
 		for _, inv := range ev.attributionLocked() {
 			ev.addWriter(inv)
 		}

@@ -68,14 +68,18 @@ const (
 	// barrierTimeout limits how long the barrier stays closed per attempt. A request that runs this
 	// long is slow.
 	barrierTimeout = 500 * time.Millisecond
+	// backgroundGrace is how long after a handler's end a handover waits for its timers and unawaited
+	// calls. It is below barrierTimeout, so that endless background work fails no attempt.
+	backgroundGrace = 400 * time.Millisecond
 	// Polling intervals while the barrier is closed and open.
 	closedPollInterval = 2 * time.Millisecond
 	openPollInterval   = 20 * time.Millisecond
 )
 
 // Leave drains a shard before a planned handover. It returns when no request, message or close is
-// in progress and their outputs are sent, or when ctx ends. Alarms get half a second. New requests
-// then wait until Stay or SetOwnership, and are rejected if the shard has moved.
+// in progress and their outputs are sent, or when ctx ends. Alarms get half a second, and the
+// background work of a handler 400 ms. New requests then wait until Stay or SetOwnership, and are
+// rejected if the shard has moved.
 func (s *Shards) Leave(ctx context.Context, shard uint32) {
 	if s.fault.Has(fault.EarlyHandover) {
 		return
@@ -230,11 +234,15 @@ func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 // it waits for is at a yield point. Events that can be rerun count only if they are recent and
 // began before the barrier closed.
 func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
+	background := func(ev *event) bool {
+		return !ev.isFirst() && max(time.Since(ev.finishedAt), time.Since(shut)) < backgroundGrace
+	}
 	counts := func(ev *event) bool {
 		began := ev.progress.began
-		return ev.blocksHandover() || ev.isFirst() && !ev.progress.postponed && began.Before(shut) && time.Since(began) < barrierTimeout
+		return ev.blocksHandover() || background(ev) ||
+			ev.isFirst() && !ev.progress.postponed && began.Before(shut) && time.Since(began) < barrierTimeout
 	}
-	waits = act.any(counts, func(ev *event) bool { return ev.kind == events.Request })
+	waits = act.any(counts, func(ev *event) bool { return ev.kind == events.Request || background(ev) })
 	outside = act.any(func(ev *event) bool { return ev.progress.yielded && counts(ev) }, func(*event) bool { return false })
 	return waits, outside
 }

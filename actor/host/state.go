@@ -142,6 +142,17 @@ func (s *State) Interrupt(reason error) {
 	s.act.end(errInterrupted, nil)
 }
 
+// Checkpoint declares the writes of the current batch complete: Abort commits them, unless the event
+// writes again first. It does nothing unless the event of ctx holds the gate.
+func (s *State) Checkpoint(ctx context.Context) {
+	s.act.mu.Lock()
+	defer s.act.mu.Unlock()
+	if ev, err := s.act.holderLocked(ctx); err == nil {
+		ev.attributeWritesLocked()
+		ev.effects.checkpoint = true
+	}
+}
+
 // Abort implements actor.State.
 func (s *State) Abort(ctx context.Context, opt actor.AbortOptions) {
 	act := s.act
@@ -158,9 +169,13 @@ func (s *State) Abort(ctx context.Context, opt actor.AbortOptions) {
 	if run := act.writes.Alarm.Running(); run != nil && opt.DropAlarm {
 		run.GiveUp()
 	}
-	deletesItself := act.gate.checkHolder(ev) == nil && !ev.effects.inTransaction() && act.writes.EndsEmpty()
+	keep := false
+	if act.gate.checkHolder(ev) == nil && !ev.effects.inTransaction() {
+		ev.attributeWritesLocked()
+		keep = ev.effects.checkpoint || act.writes.EndsEmpty()
+	}
 	act.mu.Unlock()
-	if deletesItself {
+	if keep {
 		act.seal(ev)
 	}
 	act.end(aborted(opt.Reason), ev)

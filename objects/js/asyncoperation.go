@@ -94,6 +94,9 @@ func (o *object) begin(ctx context.Context, what string) (web.AsyncOp, error) {
 	if o.exclusives.inTransaction() {
 		return nil, engine.TypeError("A transaction may await only storage operations, not: %s.", what)
 	}
+	if err := o.vm.turn.scope.checkTransaction(); err != nil {
+		return nil, err
+	}
 	pending, err := o.state.Pending(ctx)
 	if err != nil {
 		return nil, hostError(err)

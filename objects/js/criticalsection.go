@@ -30,8 +30,9 @@ type exclusiveRegion struct {
 	id      int64
 	waiting []engine.Value // like exclusives.waiting, requested while this was the innermost
 
-	tx     actor.Transaction // nil for a section
-	reject engine.Value      // rejects the promise of transaction(); undefined if there is none
+	tx        actor.Transaction // nil for a section
+	reject    engine.Value      // rejects the promise of transaction(); undefined if there is none
+	abandoned bool              // see abandonTransaction
 
 	end func(error) // ends a section
 }
@@ -92,7 +93,11 @@ func beginTransaction(o *object, args arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	return o.exclusives.push(&exclusiveRegion{tx: tx, reject: args.at(0).Dup()}), nil
+	region := &exclusiveRegion{tx: tx, reject: args.at(0).Dup()}
+	if t := o.vm.turn; !region.reject.IsUndefined() {
+		t.setScope(&continuationScope{tenant: o, invocation: o.state.Scope(t.ctx), transaction: region})
+	}
+	return o.exclusives.push(region), nil
 }
 
 // endTransaction commits a transaction, or rolls it back with the transactions nested in it.
@@ -103,7 +108,8 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 		return engine.Undefined(), actor.ErrRolledBack
 	}
 	var err error
-	if commit := args.at(1).Truthy(); commit {
+	commit, async := args.at(1).Truthy(), !e.open[i].reject.IsUndefined()
+	if commit {
 		if err = e.open[i].tx.Commit(); errors.Is(err, actor.ErrInTransaction) { // it stays open
 			return engine.Undefined(), err
 		}
@@ -112,7 +118,24 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 	for e.innermostTransaction() >= i {
 		e.remove(e.innermostTransaction())
 	}
+	if commit && async && err == nil {
+		err = o.checkpoint()
+	}
 	return engine.Undefined(), err
+}
+
+// checkpoint follows a successful transaction() or critical section. workerd commits at these
+// points, so programs expect their writes to survive an abort() that comes next.
+func (o *object) checkpoint() error {
+	t := o.vm.turn
+	if o.exclusives.inTransaction() || len(t.failedWrites) > 0 {
+		return nil
+	}
+	if err := o.sends.flush(o); err != nil {
+		return err
+	}
+	o.state.Checkpoint(t.ctx)
+	return nil
 }
 
 func beginSection(o *object, _ arguments) (engine.Value, error) {
@@ -122,10 +145,12 @@ func beginSection(o *object, _ arguments) (engine.Value, error) {
 		return engine.Undefined(), err
 	}
 	o.exclusives.endFinished()
-	t.ctx, t.scope = inside, o.scope(inside)
-	frame := o.vm.js.Frame()
-	o.vm.js.SetOwner(t.scope)
-	o.vm.js.SwapFrame(frame).Free()
+	scope := o.scope(inside)
+	if i := o.exclusives.innermostTransaction(); i >= 0 {
+		scope.transaction = o.exclusives.open[i]
+	}
+	t.ctx = inside
+	t.setScope(scope)
 	return o.exclusives.push(&exclusiveRegion{end: end}), nil
 }
 
@@ -141,7 +166,7 @@ func endSection(o *object, args arguments) (engine.Value, error) {
 		return engine.Undefined(), errEnded
 	}
 	e.finished = append(e.finished, end)
-	return engine.Undefined(), nil
+	return engine.Undefined(), o.checkpoint()
 }
 
 func (e *exclusionStack) endFinished() {
@@ -174,17 +199,20 @@ func (e *exclusionStack) drain(v *vm) error {
 	}
 }
 
+const abandonedMessage = "The transaction was rolled back: its callback may await only storage operations."
+
 // abandonTransaction rolls back the innermost transaction, which cannot finish in this turn.
 func (e *exclusionStack) abandonTransaction(v *vm) error {
 	i := e.innermostTransaction()
 	e.open[i].tx.Rollback()
+	e.open[i].abandoned = true
 	reject := e.open[i].reject.Dup()
 	defer reject.Free()
 	e.remove(i)
 	if reject.IsUndefined() {
 		return nil
 	}
-	reason := v.js.Error("Error", "The transaction was rolled back: its callback may await only storage operations.")
+	reason := v.js.Error("Error", abandonedMessage)
 	defer reason.Free()
 	_, err := reject.Call(engine.Undefined(), reason)
 	return err

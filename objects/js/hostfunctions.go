@@ -46,6 +46,9 @@ func (v *vm) hostFunctions() engine.Value {
 		for name, f := range group {
 			functions.Set(name, v.js.Function(name, 0, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 				o, err := v.running(arguments(args).at(0))
+				if err == nil && name != "unblock" { // a critical section must always be able to end
+					err = v.turn.scope.checkTransaction()
+				}
 				if err != nil {
 					return engine.Undefined(), err
 				}

@@ -46,6 +46,7 @@ export default { async fetch(request, env) {
 	const stub = env.ROOM.getByName("a");
 	switch (new URL(request.url).pathname) {
 	case "/rpc": { const key = await request.text(); return Response.json([await stub.increment(key), await stub.increment(key)]) }
+	case "/buy": return Response.json([await stub.increment(), await env.ROOM.getByName(await request.text()).increment()]);
 	case "/get": return stub.fetch("http://room/increment");
 	case "/caught": return stub.slow().then(() => new Response(), () => new Response(null, { status: 500 }));
 	default: return stub.fetch(request);
@@ -437,4 +438,125 @@ func TestIdempotencyKeyBehindWorker(t *testing.T) {
 		}
 		n.expect("a", "/dump", "n=4")
 	})
+}
+
+// A client must not be able to pay once and have that call replayed for a different purchase.
+func TestDerivedKeyIsBoundToClientRequest(t *testing.T) {
+	withRoom(t, "", func(n *roomNode) {
+		for _, tt := range []struct {
+			path, item string
+			want       error
+		}{{"/buy", "x", nil}, {"/buy", "x", nil}, {"/buy", "y", actor.ErrKeyReused}, {"/buy?more", "x", actor.ErrKeyReused}} {
+			if err := n.script.ServeWorker(httptest.NewRecorder(), keyedRequest("k", tt.path, tt.item), n); !errors.Is(err, tt.want) {
+				t.Errorf("%s %s = %v, want %v", tt.path, tt.item, err, tt.want)
+			}
+		}
+		n.expect("x", "/dump", "n=1")
+		n.expect("y", "/dump", "")
+	})
+}
+
+func TestAbandonedTransactionCannotWrite(t *testing.T) {
+	for name, rest := range map[string]string{
+		"txn":           `await later; await txn.put("credit", 1)`,
+		"storage":       `await later; this.increment("credit")`,
+		"timer":         `await later; await scheduler.wait(1); this.increment("credit")`,
+		"nested":        `await later; await this.storage.transaction((inner) => inner.put("credit", 1))`,
+		"section":       `await this.ctx.blockConcurrencyWhile(() => {}); await later; this.increment("credit")`,
+		"txn passed on": `job = () => txn.put("credit", 1); await later`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `async run() {
+				let job;
+				const later = scheduler.wait(10).then(() => job?.());
+				await this.storage.transaction(async (txn) => { await txn.put("debit", 1); `+rest+` }).catch(() => this.increment("failed"));
+				await scheduler.wait(100);
+			}`, func(n *roomNode) {
+				n.expect("a", "/run", "")
+				n.expect("a", "/dump", "failed=1")
+			})
+		})
+	}
+}
+
+func TestSharedPromiseSubclass(t *testing.T) {
+	for name, resolve := range map[string]string{
+		"wrapped": `(value) => resolve(value)`, "bound": `resolve.bind(null)`, "frozen": `Object.freeze(resolve)`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `run() {
+				class Custom extends Promise { constructor(f) { super((resolve, reject) => f(`+resolve+`, reject)) } }
+				return (globalThis.shared ??= new Custom((r) => setTimeout(r, 10))).then(() => { this.storage.put("n", 1) });
+			}`, func(n *roomNode) {
+				n.start("a", "/run")
+				n.expect("b", "/run", "")
+				n.expect("a", "/dump", "n=1")
+				n.expect("b", "/dump", "n=1")
+			})
+		})
+	}
+}
+
+func TestAbortAfterTransactionOrSection(t *testing.T) {
+	const transaction = `await this.storage.transaction(() => this.increment());`
+	for name, tt := range map[string]struct{ before, stored string }{
+		"transaction":      {transaction, "n=1"},
+		"section":          {`await this.ctx.blockConcurrencyWhile(() => this.increment())`, "n=1"},
+		"transactionSync":  {`this.storage.transactionSync(() => this.increment())`, ""},
+		"later write":      {transaction + `this.increment("debit")`, ""},
+		"later SQL":        {transaction + `this.storage.sql.exec("CREATE TABLE t (a)")`, ""},
+		"failed write":     {`this.storage.put("", 1);` + transaction, ""},
+		"open transaction": {`await this.storage.transaction(async () => {` + transaction + `this.ctx.abort() })`, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `async run() { `+tt.before+`; this.ctx.abort() }`, func(n *roomNode) {
+				if err := n.start("a", "/run").Err(); !errors.Is(err, actor.ErrAborted) {
+					t.Errorf("error = %v, want ErrAborted", err)
+				}
+				n.expect("a", "/dump", tt.stored)
+			})
+		})
+	}
+}
+
+// Every activation starts the same background work, so a redelivery would fail in the same way.
+func TestConstructorTaskFailureEndsRedelivery(t *testing.T) {
+	withRoom(t, `timer = setInterval(() => this.poisoned && this.ctx.abort(), 10);
+		webSocketMessage() { this.poisoned = true; return scheduler.wait(100) }
+		webSocketClose() { runs++; return this.webSocketMessage() }`, func(n *roomNode) {
+		object, socket, lost := n.Target("Room", "a").ID, n.dial().ID(), make(chan error, 1)
+		err := n.Host.Sockets().Take(n.t.Context(), record.InboundMessage{
+			Object: object, Socket: socket, Number: 1, Message: actor.Message{Kind: actor.Text}, Lost: func(err error) { lost <- err },
+		})
+		if err == nil {
+			err = <-lost
+		}
+		if !errors.Is(err, actor.ErrAborted) {
+			t.Errorf("the message failed with %v, want ErrAborted, which closes its socket", err)
+		}
+		for range 2 {
+			n.Host.SocketClosed(object, socket, actor.CloseInfo{Code: 1011}, nil)
+			time.Sleep(time.Second)
+		}
+		n.expect("b", "/runs", "1")
+	})
+}
+
+func TestHandoverWaitsForBackgroundWork(t *testing.T) {
+	withRoom(t, `run() { setInterval(() => {}, 10); scheduler.wait(300).then(() => this.other.increment()).then(() => this.increment()) }`,
+		func(n *roomNode) {
+			n.expect("a", "/run", "")
+			ctx, cancel := context.WithTimeout(n.t.Context(), 10*time.Second)
+			defer cancel()
+			began := time.Now()
+			for shard := range uint32(256) {
+				n.Host.Shards().Leave(ctx, shard)
+				n.Host.Shards().Stay(shard)
+			}
+			if took := time.Since(began); took > time.Second/2 {
+				t.Errorf("an interval delayed the handover by %v", took)
+			}
+			n.failover()
+			n.expect("a", "/dump", "n=1")
+		})
 }

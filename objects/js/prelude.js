@@ -183,7 +183,10 @@ export default function (host) {
 	}
 
 	function transact(object, callback, reject) {
-		const transaction = host.begin(object, reject);
+		const transaction = host.begin(object, (error) => {
+			txnState.over = txnState.rolledBack = true;
+			reject(error);
+		});
 		const txnState = {
 			over: false,
 			rolledBack: false,

@@ -41,8 +41,18 @@ type tenant interface {
 // continuationScope is the owner of a promise continuation. Objects and Worker requests that share a VM can
 // await the same promise; each continuation must still run as the tenant that registered it.
 type continuationScope struct {
-	tenant     tenant
-	invocation host.Scope // zero for a Worker request
+	tenant      tenant
+	invocation  host.Scope       // zero for a Worker request
+	transaction *exclusiveRegion // the transaction whose callback the code belongs to, or nil
+}
+
+// checkTransaction returns an exception if the code belongs to an abandoned transaction. Its earlier
+// writes were rolled back, so the rest must not take effect. s may be nil.
+func (s *continuationScope) checkTransaction() error {
+	if s != nil && s.transaction != nil && s.transaction.abandoned {
+		return &engine.Error{Name: "Error", Message: abandonedMessage}
+	}
+	return nil
 }
 
 // schedule implements engine.Config.Schedule. A continuation of the running tenant stays in this
@@ -75,10 +85,18 @@ func (t *turn) enter(s *continuationScope) {
 	if o, ok := t.tenant.(*object); ok && s != t.scope {
 		s.invocation.Enter(t.ctx)
 		if now := o.state.Scope(t.ctx); now != s.invocation { // the turn is in another critical section
-			s = &continuationScope{tenant: o, invocation: now}
+			s = &continuationScope{tenant: o, invocation: now, transaction: s.transaction}
 		}
 	}
 	t.scope = s
+}
+
+// setScope changes the scope of the running code, and keeps its AsyncLocalStorage frame.
+func (t *turn) setScope(s *continuationScope) {
+	t.scope = s
+	frame := t.vm.js.Frame()
+	t.vm.js.SetOwner(s)
+	t.vm.js.SwapFrame(frame).Free()
 }
 
 // scope implements tenant.
