@@ -1,8 +1,7 @@
 # A cluster of three nodes on one machine, for Docker Compose or podman-compose.
 #
-# Once, from this folder, make what the nodes trust each other by, and the operators'
-# token. The containers read the files as user 65532, so the folder is what keeps
-# others of this machine away:
+# First create the cluster key and the admin token in this directory. The files must be readable by
+# container user 65532, so the directory's mode protects them from other local users:
 #
 #   mkdir -m 700 secrets
 #   for f in cluster.key admin.token; do head -c 32 /dev/urandom | base64 >secrets/$f; done
@@ -10,12 +9,11 @@
 #
 # Then:
 #
-#   docker compose up --detach --wait
+#   docker compose up --build --detach --wait
 #   curl -X POST http://127.0.0.1:8080/objects/Counter/clicks/increment
 #   docker compose exec node-1 /holdfast status
 #
-# Clients' ports are on loopback, because nobody asks clients who they are. To build the
-# image from source: docker compose build.
+# Ports are published on loopback only, because Holdfast does not authenticate clients.
 
 name: holdfast
 
@@ -30,7 +28,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   secrets: [cluster.key, admin.token]
   restart: unless-stopped
-  # More than a graceful stop may take: docs/operations/operating.md, "Taking a node out for a while".
+  # Longer than the slowest graceful shutdown; see docs/operations/operating.md.
   stop_grace_period: 45s
   healthcheck:
     test: [CMD, /holdfast, health]
@@ -40,7 +38,7 @@ x-node: &node
     start_period: 60s
 
 x-environment: &environment
-  # The image says where a node listens and where its data is.
+  # The image sets the listen addresses and the data directory.
   HOLDFAST_JOIN: node-1:7946,node-2:7946,node-3:7946
   HOLDFAST_BOOTSTRAP_EXPECT: "3"
   HOLDFAST_CLUSTER_KEY_FILE: /run/secrets/cluster.key

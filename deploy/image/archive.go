@@ -11,17 +11,17 @@ import (
 	"time"
 )
 
-// image is what an archive is made of.
+// image is the input to makeArchive.
 type image struct {
-	name    string // and tag
+	name    string // includes the tag
 	version string
 	arch    string
 	binary  []byte
 	created time.Time
 }
 
-// Media types of the OCI image specification. Layers are not compressed: a digest
-// then depends on no version of a compressor.
+// Media types of the OCI image specification. Layers are uncompressed, so that digests do not
+// depend on the compressor's version.
 const (
 	mediaManifest = "application/vnd.oci.image.manifest.v1+json"
 	mediaConfig   = "application/vnd.oci.image.config.v1+json"
@@ -75,15 +75,15 @@ type index struct {
 	Manifests     []descriptor `json:"manifests"`
 }
 
-// dockerManifest is an element of manifest.json, by which docker finds its way.
+// dockerManifest is an element of manifest.json, which docker load reads.
 type dockerManifest struct {
 	Config   string
 	RepoTags []string
 	Layers   []string
 }
 
-// makeArchive returns the archive, which is an OCI image layout and a docker archive
-// at once, and the digest of the manifest.
+// makeArchive returns a tar file that is both an OCI image layout and a Docker archive, and the
+// digest of its manifest.
 func makeArchive(i image) (archive []byte, digest string, err error) {
 	layers, err := i.layers()
 	if err != nil {
@@ -99,7 +99,7 @@ func makeArchive(i image) (archive []byte, digest string, err error) {
 	document := func(v any) []byte {
 		var text []byte
 		if err == nil {
-			text, err = json.Marshal(v) // keys of maps are sorted
+			text, err = json.Marshal(v) // deterministic: map keys are sorted
 		}
 		return text
 	}
@@ -110,7 +110,7 @@ func makeArchive(i image) (archive []byte, digest string, err error) {
 	for _, l := range layers {
 		at := blob(mediaLayer, l.content)
 		c.RootFS.DiffIDs = append(c.RootFS.DiffIDs, at.Digest)
-		c.History = append(c.History, history{Created: i.created, CreatedBy: l.what})
+		c.History = append(c.History, history{Created: i.created, CreatedBy: l.description})
 		m.Layers = append(m.Layers, at)
 		d.Layers = append(d.Layers, at.path())
 	}
@@ -118,7 +118,7 @@ func makeArchive(i image) (archive []byte, digest string, err error) {
 	d.Config = m.Config.path()
 	at := blob(mediaManifest, document(m))
 	at.Platform = &here
-	// containerd names the image by the first of these, skopeo by the second.
+	// containerd reads the name from the first annotation, and skopeo from the second.
 	at.Annotations = map[string]string{"io.containerd.image.name": i.name, "org.opencontainers.image.ref.name": i.name}
 	files = append(
 		files,
@@ -127,24 +127,23 @@ func makeArchive(i image) (archive []byte, digest string, err error) {
 		file{path: "oci-layout", mode: 0o644, content: []byte(`{"imageLayoutVersion":"1.0.0"}`)},
 	)
 	if err != nil {
-		return nil, "", fmt.Errorf("describe the image: %w", err)
+		return nil, "", fmt.Errorf("encode image metadata: %w", err)
 	}
 	archive, err = pack(files, i.created)
 	return archive, at.Digest, err
 }
 
-// path is where the blob is in the archive.
+// path returns the blob's path in the archive.
 func (d descriptor) path() string {
 	return "blobs/sha256/" + strings.TrimPrefix(d.Digest, "sha256:")
 }
 
-// layer is a part of the image's file system.
 type layer struct {
-	what    string
-	content []byte
+	description string
+	content     []byte
 }
 
-// layers returns the files of the image, what changes least first.
+// layers returns the image's layers, the most stable first.
 func (i image) layers() ([]layer, error) {
 	data, err := pack([]file{{path: dataPath[1:] + "/", mode: 0o755, owner: nonroot}}, i.created)
 	if err != nil {
@@ -165,7 +164,7 @@ type file struct {
 	content []byte
 }
 
-// pack makes a tar archive that depends on nothing but what it is given.
+// pack returns a deterministic tar archive.
 func pack(files []file, at time.Time) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)

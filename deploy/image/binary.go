@@ -7,8 +7,7 @@ import (
 	"fmt"
 )
 
-// checkBinary refuses what would not run in an image that holds nothing else: a
-// program for another machine, or one that needs a loader and libraries.
+// checkBinary verifies that content is a statically linked executable for arch.
 func checkBinary(content []byte, arch string) error {
 	machines := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}
 	want, ok := machines[arch]
@@ -17,10 +16,10 @@ func checkBinary(content []byte, arch string) error {
 	}
 	f, err := elf.NewFile(bytes.NewReader(content))
 	if err != nil {
-		return fmt.Errorf("no program for Linux (build with GOOS=linux): %w", err)
+		return fmt.Errorf("not a Linux executable (build with GOOS=linux): %w", err)
 	}
 	if f.Machine != want {
-		return fmt.Errorf("a program for %v, want one for %s (build with GOARCH=%s)", f.Machine, arch, arch)
+		return fmt.Errorf("built for %v, want %s (build with GOARCH=%s)", f.Machine, arch, arch)
 	}
 	for _, segment := range f.Progs {
 		if segment.Type == elf.PT_INTERP {

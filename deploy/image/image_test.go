@@ -37,7 +37,7 @@ func buildBinary(t *testing.T, arch string, environment ...string) string {
 	return path
 }
 
-func makeImage(t *testing.T, epoch string, args ...string) (archive []byte, said string, err error) {
+func makeImage(t *testing.T, epoch string, args ...string) (archive []byte, stdout string, err error) {
 	t.Helper()
 	output := filepath.Join(t.TempDir(), "image.tar")
 	var out bytes.Buffer
@@ -82,33 +82,33 @@ func decode[T any](t *testing.T, content []byte) (v T) {
 	return v
 }
 
-// Two builds of the same source, in different places, give the same image.
-func TestSameBytes(t *testing.T) {
+// Builds in different directories produce identical images.
+func TestReproducible(t *testing.T) {
 	args := []string{"-name", "localhost/holdfast:test", "-version", "v1.2.3", "-arch", runtime.GOARCH}
-	first, said, err := makeImage(t, "", append(args, "-binary", buildBinary(t, runtime.GOARCH))...)
+	first, stdout, err := makeImage(t, "", append(args, "-binary", buildBinary(t, runtime.GOARCH))...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, saidAgain, err := makeImage(t, "", append(args, "-binary", buildBinary(t, runtime.GOARCH))...)
+	second, stdoutAgain, err := makeImage(t, "", append(args, "-binary", buildBinary(t, runtime.GOARCH))...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, digest, _ := strings.Cut(said, "sha256:")
-	if !bytes.Equal(first, second) || digest == "" || !strings.Contains(saidAgain, digest) {
-		t.Errorf("two builds gave %d and %d bytes, %q and %q, want the same", len(first), len(second), said, saidAgain)
+	_, digest, _ := strings.Cut(stdout, "sha256:")
+	if !bytes.Equal(first, second) || digest == "" || !strings.Contains(stdoutAgain, digest) {
+		t.Errorf("two builds gave %d and %d bytes, %q and %q, want the same", len(first), len(second), stdout, stdoutAgain)
 	}
-	dated, saidDated, err := makeImage(t, "1795460127", append(args, "-binary", buildBinary(t, runtime.GOARCH))...)
-	if err != nil || bytes.Equal(first, dated) || strings.Contains(saidDated, digest) {
-		t.Errorf("SOURCE_DATE_EPOCH changed nothing: %q, %v", saidDated, err)
+	dated, stdoutDated, err := makeImage(t, "1795460127", append(args, "-binary", buildBinary(t, runtime.GOARCH))...)
+	if err != nil || bytes.Equal(first, dated) || strings.Contains(stdoutDated, digest) {
+		t.Errorf("SOURCE_DATE_EPOCH changed nothing: %q, %v", stdoutDated, err)
 	}
 	for name, e := range unpack(t, dated) {
 		if e.header.ModTime.Unix() != 1795460127 {
-			t.Errorf("%s is of %v, want the time of SOURCE_DATE_EPOCH", name, e.header.ModTime)
+			t.Errorf("%s has modification time %v, want SOURCE_DATE_EPOCH", name, e.header.ModTime)
 		}
 	}
 }
 
-// Both ways into the archive lead to the same image, and every digest is right.
+// The OCI index and the Docker manifest describe the same image, with correct digests.
 func TestArchive(t *testing.T) {
 	for _, arch := range []string{"amd64", "arm64"} {
 		binary := buildBinary(t, arch)
@@ -152,7 +152,7 @@ func TestArchive(t *testing.T) {
 			t.Errorf("the image holds %d files, the program has mode %o", len(root), program.header.Mode)
 		}
 		if data.header.Typeflag != tar.TypeDir || data.header.Uid != 65532 || data.header.Gid != 65532 || data.header.Mode != 0o755 {
-			t.Errorf("/data is %+v, want a directory of the user that runs", data.header)
+			t.Errorf("/data is %+v, want a directory owned by the container user", data.header)
 		}
 		if s := c.Config; c.Architecture != arch || c.OS != "linux" || s.User != "65532:65532" ||
 			s.Entrypoint[0] != "/holdfast" || s.Labels["org.opencontainers.image.version"] != "v1.2.3" {
@@ -161,7 +161,7 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestInvalidArguments(t *testing.T) {
 	binary := buildBinary(t, "arm64")
 	text := filepath.Join(t.TempDir(), "text")
 	if err := os.WriteFile(text, []byte("#!/bin/sh\n"), 0o600); err != nil {
@@ -186,8 +186,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// The Dockerfile makes the same image.
-func TestDockerfileAgrees(t *testing.T) {
+func TestSettingsMatchDockerfile(t *testing.T) {
 	content, err := os.ReadFile("../Dockerfile")
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,5 @@
-// Command image makes a container image of a static binary without a container
-// engine: a tar archive that docker load, podman load, ctr image import and skopeo
-// copy take. The same binary and flags always give the same bytes.
+// Command image packages a static binary as a container image without a container engine. The
+// output is reproducible and works with docker load, podman load, ctr image import and skopeo.
 package main
 
 import (
@@ -20,15 +19,15 @@ func main() {
 	}
 }
 
-// run makes the archive and prints the digest of the image's manifest.
+// run writes the archive and prints the manifest digest.
 func run(args []string, lookupEnv func(string) (string, bool), stdout io.Writer) error {
 	flags := flag.NewFlagSet("image", flag.ContinueOnError)
 	flags.SetOutput(stdout)
 	binary := flags.String("binary", "", "static `file` that the image runs")
 	output := flags.String("o", "", "archive to write")
-	name := flags.String("name", "holdfast:devel", "of the image, with its tag")
-	version := flags.String("version", "", "for the image's labels")
-	arch := flags.String("arch", "amd64", "that the binary is for, as GOARCH has it")
+	name := flags.String("name", "holdfast:devel", "image name and tag")
+	version := flags.String("version", "", "value of the version label")
+	arch := flags.String("arch", "amd64", "GOARCH of the binary")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -57,8 +56,8 @@ func run(args []string, lookupEnv func(string) (string, bool), stdout io.Writer)
 	return err
 }
 
-// sourceDate returns the time that all files of the image bear: as SOURCE_DATE_EPOCH
-// says (https://reproducible-builds.org/specs/source-date-epoch/), or none.
+// sourceDate returns the modification time for all files: SOURCE_DATE_EPOCH
+// (https://reproducible-builds.org/specs/source-date-epoch/), or the Unix epoch if it is unset.
 func sourceDate(lookupEnv func(string) (string, bool)) (time.Time, error) {
 	text, ok := lookupEnv("SOURCE_DATE_EPOCH")
 	if !ok || text == "" {

@@ -1,13 +1,13 @@
 package main
 
-// What a container of holdfast is like; deploy/Dockerfile says the same.
+// The settings in this file must match deploy/Dockerfile.
 const (
 	binaryPath = "/holdfast"
 	dataPath   = "/data"
 	nonroot    = 65532 // user and group
 )
 
-// settings is the part of an image's configuration that says how to run it.
+// settings holds the execution parameters of an OCI image configuration.
 type settings struct {
 	User         string              `json:"User"`
 	ExposedPorts map[string]struct{} `json:"ExposedPorts"`
@@ -23,9 +23,8 @@ func (i image) settings() settings {
 		User:       "65532:65532",
 		Entrypoint: []string{binaryPath},
 		WorkingDir: "/",
-		// A container has a network of its own: nobody reaches these before the person who
-		// runs it opens them. Operations need the admin token on such an address, and
-		// the internal ones are listened to only with a key for them.
+		// Listen on all interfaces of the container. The admin API then requires a token, and the
+		// peer listeners start only in cluster mode.
 		Env: []string{
 			"HOLDFAST_DATA=" + dataPath,
 			"HOLDFAST_HTTP=0.0.0.0:8080",

@@ -1,18 +1,16 @@
-# Prometheus on Kubernetes without its operator (with it, the chart's serviceMonitor and
-# prometheusRule do all this). Put rules.yaml beside this file, or take both parts into
-# the configuration that you have. Prometheus' service account must be allowed to get,
-# list and watch pods, and the nodes' NetworkPolicy must let it in: by itself it lets in
-# the nodes' own namespace only.
+# Prometheus configuration for Kubernetes without the Prometheus Operator. Put rules.yaml next to
+# this file. Prometheus needs permission to get, list and watch pods. If it runs in another
+# namespace, allow it in the nodes' NetworkPolicy.
 global:
   scrape_interval: 15s
-  evaluation_interval: 15s # the rules want once a minute at least
+  evaluation_interval: 15s # the rules need 1m or less
 
 rule_files:
   - rules.yaml
 
 scrape_configs:
-  # Every node of every cluster, whether it is ready or not. Rules and dashboard tell
-  # clusters apart by namespace and job. Metrics want no token.
+  # Scrapes every node, including unready ones. The rules and the dashboard identify a cluster by
+  # namespace and job. Metrics need no token.
   - job_name: holdfast
     metrics_path: /metrics
     kubernetes_sd_configs:
@@ -21,16 +19,16 @@ scrape_configs:
           - role: pod
             label: app.kubernetes.io/name=holdfast,app.kubernetes.io/component=node
     relabel_configs:
-      # Of a pod's ports the one for operators.
+      # Keep only the admin port.
       - source_labels: [__meta_kubernetes_pod_container_port_name]
         regex: admin
         action: keep
-      # Pods that have ended, and wait to be removed.
+      # Drop terminated pods.
       - source_labels: [__meta_kubernetes_pod_phase]
         regex: Succeeded|Failed
         action: drop
       - source_labels: [__meta_kubernetes_namespace]
         target_label: namespace
-      # A node's name is its pod's, and stays when the address changes.
+      # The pod name is the node name. Unlike the address, it survives restarts.
       - source_labels: [__meta_kubernetes_pod_name]
         target_label: instance

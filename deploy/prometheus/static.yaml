@@ -1,15 +1,14 @@
-# Prometheus for nodes on machines of their own. Put rules.yaml beside this file, or
-# take both parts into the configuration that you have.
+# Prometheus configuration for nodes with fixed addresses. Put rules.yaml next to this file.
 global:
   scrape_interval: 15s
-  evaluation_interval: 15s # the rules want once a minute at least
+  evaluation_interval: 15s # the rules need 1m or less
 
 rule_files:
   - rules.yaml
 
 scrape_configs:
-  # Each node by itself, on the port for operators, never through a load balancer; all
-  # nodes of a cluster under one job. Metrics want no token.
+  # Scrape each node's admin listener directly, not through a load balancer. Use one job per
+  # cluster. Metrics need no token.
   - job_name: holdfast
     metrics_path: /metrics
     static_configs:

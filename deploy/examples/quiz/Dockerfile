@@ -1,18 +1,14 @@
-# One static program and a directory for its data. It is called /holdfast, so that
-# Holdfast's Helm chart and compose file work with this image as with Holdfast's own.
+# The image has the same layout as Holdfast's own, so the Helm chart and Compose file work with it.
+# go.mod refers to the enclosing checkout, so the build context is the repository root:
 #
-#   docker build -t quiz:1 .
-#
-# Inside Holdfast's repository, where go.mod leads to the folders around this one:
-#
-#   docker build -t quiz:1 -f Dockerfile --build-arg DIR=deploy/examples/quiz ../../..
+#   docker build -t quiz:1 -f Dockerfile ../../..
 FROM golang:1.26.10 AS build
-ARG DIR=.
 COPY . /src
-WORKDIR /src/$DIR
+WORKDIR /src/deploy/examples/quiz
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/holdfast . && mkdir /out/data
 
 FROM scratch
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build --chown=65532:65532 /out/data /data
 COPY --from=build /out/holdfast /holdfast
 ENV HOLDFAST_DATA=/data HOLDFAST_HTTP=0.0.0.0:8080 HOLDFAST_ADMIN=0.0.0.0:8081 HOLDFAST_PEER_ADDR=0.0.0.0:7000 HOLDFAST_GOSSIP=0.0.0.0:7946

@@ -7,29 +7,28 @@ import (
 	"time"
 )
 
-// The rules.
 const (
 	quizLength = 5                // questions
 	countdown  = 5 * time.Second  // from the first player to the first question
-	answerTime = 15 * time.Second // for each question; less if all have answered
+	answerTime = 15 * time.Second // per question; ends early once everyone has answered
 )
 
-// Game is a quiz under way: all that a room stores.
+// Game is the stored state of a room.
 type Game struct {
 	Questions []Question
-	Number    int       // of the question that was asked last; 0: none yet
-	Next      time.Time // when the next one comes, and this one is closed
-	Players   []Player  // in the order in which they came
+	Number    int       // current question, from 1; 0 before the first
+	Next      time.Time // when the current question closes
+	Players   []Player  // in join order
 	Over      bool
 }
 
-// Player is a player as the room knows them.
+// Player is the stored state of one player.
 type Player struct {
 	Name     string
-	Seat     string // the player's secret
-	Points   int    // one for each right answer
-	Answered int    // number of the last question that they answered
-	Rank     int    // on the leaderboard, at the end; 0: not there
+	Seat     string // secret token that identifies the player
+	Points   int    // one per correct answer
+	Answered int    // number of the last question answered
+	Rank     int    // final leaderboard rank; 0 if unranked
 }
 
 func checkName(name string) error {
@@ -39,7 +38,7 @@ func checkName(name string) error {
 	return nil
 }
 
-// newGame draws the questions.
+// newGame starts a game with randomly chosen questions.
 func newGame(all []Question) Game {
 	g := Game{Next: time.Now().Add(countdown)}
 	for _, i := range rand.Perm(len(all))[:quizLength] {
@@ -48,7 +47,7 @@ func newGame(all []Question) Game {
 	return g
 }
 
-// player returns who has a seat, or nil.
+// player returns the player with the given seat token, or nil.
 func (g *Game) player(seat string) *Player {
 	i := slices.IndexFunc(g.Players, func(p Player) bool { return p.Seat == seat })
 	if i < 0 {
@@ -63,8 +62,8 @@ func (g *Game) ask() {
 	g.Next = time.Now().Add(answerTime)
 }
 
-// answer counts an answer, and reports whether it does count: only the first one of a
-// player to the open question, and in time.
+// answer records an answer and reports whether it was accepted. Only a player's first answer to the
+// open question is accepted.
 func (g *Game) answer(p *Player, number, choice int) bool {
 	if number != g.Number || number == p.Answered || !time.Now().Before(g.Next) {
 		return false
@@ -79,19 +78,19 @@ func (g *Game) answer(p *Player, number, choice int) bool {
 	return true
 }
 
-// View is what players see of a game.
+// View is the game state sent to players.
 type View struct {
-	Number   int        `json:"number"` // of the question
+	Number   int        `json:"number"` // current question
 	Of       int        `json:"of"`
 	Question string     `json:"question,omitempty"`
 	Choices  []string   `json:"choices,omitempty"` // an answer is {"number":1,"choice":0}
 	Seconds  int        `json:"seconds"`           // until the next question
-	Right    string     `json:"right,omitempty"`   // answer to the question before
+	Right    string     `json:"right,omitempty"`   // correct answer to the previous question
 	Players  []Standing `json:"players"`
 	Over     bool       `json:"over"`
 }
 
-// Standing is what all see of a player.
+// Standing is the public part of a player's state.
 type Standing struct {
 	Name     string `json:"name"`
 	Points   int    `json:"points"`

@@ -76,5 +76,5 @@ require (
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 
-// In a copy of this folder take the line away, and run: go get github.com/holdfast-dev/holdfast@latest
+// If you copy this directory, point this at your Holdfast checkout.
 replace github.com/holdfast-dev/holdfast => ../../..

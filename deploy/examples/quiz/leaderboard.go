@@ -13,11 +13,11 @@ import (
 
 const boardSize = 100
 
-// tooLow is the code of the error for a result that is not among the best.
+// tooLow is the error code for a player outside the top boardSize.
 const tooLow = "too_low"
 
-// schema has every result in history. A trigger keeps each player's best one, and an index their
-// order: of equal results the earlier one wins.
+// schema stores every result in history. A trigger maintains each player's best result, and an
+// index ranks those results. The earlier result wins a tie.
 const schema = `
 	CREATE TABLE IF NOT EXISTS history (
 		id INTEGER PRIMARY KEY, player TEXT NOT NULL, room TEXT NOT NULL, points INTEGER NOT NULL, at TEXT NOT NULL,
@@ -29,21 +29,21 @@ const schema = `
 		ON CONFLICT DO UPDATE SET points = new.points, result = new.id WHERE new.points > points;
 	END`
 
-// Leaderboard has the results of a day, in SQL. There is one object for each day, as 2026-12-18.
+// Leaderboard stores one day's results in SQL. Its object name is the date, such as 2026-12-18.
 //
 //	POST /top            [{"player":"ada","points":5},…]
 //	POST /history "ada"  [{"player":"ada","points":5,"at":"2026-12-18T20:15:00Z"},…]
 type Leaderboard struct{ db *sqlite.DB }
 
-// Result is how a player has done in a quiz.
+// Result is a player's score in one quiz.
 type Result struct {
 	Player string    `json:"player"`
 	Points int       `json:"points"`
-	Room   string    `json:"room,omitzero"` // its ID, for Record
-	At     time.Time `json:"at,omitzero"`   // in History
+	Room   string    `json:"room,omitzero"` // room ID; input to Record
+	At     time.Time `json:"at,omitzero"`   // set by History
 }
 
-// NewLeaderboard brings a leaderboard to life.
+// NewLeaderboard activates a leaderboard and creates its tables if needed.
 func NewLeaderboard(ctx context.Context, state actor.State) (*Leaderboard, error) {
 	l := &Leaderboard{sqlite.Open(state)}
 	_, err := l.db.Exec(ctx, schema)
@@ -55,14 +55,14 @@ func (l *Leaderboard) Top(ctx context.Context, _ struct{}) ([]Result, error) {
 	return collect(sqlite.Query[Result](ctx, l.db, `SELECT player, points FROM best ORDER BY points DESC, result LIMIT ?`, boardSize))
 }
 
-// History returns the latest results of a player, the last first.
+// History returns a player's recent results, newest first.
 func (l *Leaderboard) History(ctx context.Context, player string) ([]Result, error) {
 	return collect(sqlite.Query[Result](ctx, l.db,
 		`SELECT player, points, at FROM history WHERE player = ? ORDER BY id DESC LIMIT ?`, player, boardSize))
 }
 
-// Record enters a result and returns the player's rank. A caller that does not know whether
-// the call has arrived may repeat it: a player has one result for each room.
+// Record stores a result and returns the player's rank. It is idempotent, because a player has at
+// most one result per room.
 func (l *Leaderboard) Record(ctx context.Context, in Result) (rank int, err error) {
 	_, err = l.db.Exec(ctx, `INSERT INTO history (player, room, points, at) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`,
 		in.Player, in.Room, in.Points, time.Now())
@@ -78,7 +78,7 @@ func (l *Leaderboard) Record(ctx context.Context, in Result) (rank int, err erro
 			return i + 1, nil
 		}
 	}
-	return 0, &actor.Error{Status: http.StatusConflict, Code: tooLow, Message: fmt.Sprintf("It is not among the best %d.", boardSize)}
+	return 0, &actor.Error{Status: http.StatusConflict, Code: tooLow, Message: fmt.Sprintf("The player is not in the top %d.", boardSize)}
 }
 
 func collect(rows iter.Seq2[Result, error]) (results []Result, err error) {

@@ -12,21 +12,21 @@ import (
 )
 
 const (
-	roomSize = 3                // players who make a room at once
-	patience = 10 * time.Second // after which fewer do
+	roomSize = 3                // players in a full room
+	maxWait  = 10 * time.Second // wait before starting with fewer players
 )
 
 //go:embed index.html
 var page []byte
 
-// Lobby matches players. A player is a WebSocket that waits: it gets the address of a room, and
-// is closed. Sockets are stored with their object, so the lobby needs no other state.
+// Lobby groups waiting players into rooms. It sends each player a room URL and closes the
+// WebSocket. Holdfast stores the list of sockets, so the lobby needs no other state.
 //
-//	GET /             the page of the game
-//	GET /?player=ada  with a WebSocket: the address of a room, as /ids/Room/…?player=ada&…
+//	GET /             the game's web page
+//	GET /?player=ada  a WebSocket that receives a URL such as /ids/Room/…?player=ada&…
 type Lobby struct{ state actor.State }
 
-// NewLobby brings a lobby to life.
+// NewLobby activates a lobby.
 func NewLobby(_ context.Context, state actor.State) (http.Handler, error) {
 	return &Lobby{state}, nil
 }
@@ -38,12 +38,12 @@ func (l *Lobby) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Write(page)
 		return
 	}
-	if err := l.enter(w, r); err != nil {
+	if err := l.join(w, r); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	}
 }
 
-func (l *Lobby) enter(w http.ResponseWriter, r *http.Request) error {
+func (l *Lobby) join(w http.ResponseWriter, r *http.Request) error {
 	ctx, name := r.Context(), r.URL.Query().Get("player")
 	if err := checkName(name); err != nil {
 		return err
@@ -58,17 +58,17 @@ func (l *Lobby) enter(w http.ResponseWriter, r *http.Request) error {
 	case len(waiting) == roomSize:
 		return l.makeRoom(ctx)
 	case len(waiting) == 1:
-		return l.state.Storage().SetAlarm(ctx, time.Now().Add(patience))
+		return l.state.Storage().SetAlarm(ctx, time.Now().Add(maxWait))
 	}
 	return nil
 }
 
-// Alarm implements actor.Alarmer: those who wait have waited long enough.
+// Alarm implements actor.Alarmer. It starts a room that is not full after maxWait.
 func (l *Lobby) Alarm(ctx context.Context, _ actor.AlarmInfo) error { return l.makeRoom(ctx) }
 
-// makeRoom sends all who wait to a new room. The room comes to life with the first of them.
+// makeRoom sends all waiting players to a new room, which is created when the first one connects.
 func (l *Lobby) makeRoom(ctx context.Context) error {
-	// What is sent after a write of the same event arrives even if the node dies now.
+	// Write first: messages sent after a write in the same event survive a failover.
 	if err := l.state.Storage().DeleteAlarm(ctx); err != nil {
 		return err
 	}
@@ -82,8 +82,8 @@ func (l *Lobby) makeRoom(ctx context.Context) error {
 	}
 	room := "/ids/Room/" + rooms.Unique().ID().String()
 	for _, socket := range waiting {
-		// One secret for two things: by the seat the room knows the player, by the session
-		// key Holdfast gives a player who has lost the connection the same socket again.
+		// The key is both the seat token, which identifies the player to the room, and the session
+		// key, which resumes the socket after a reconnect.
 		key := rand.Text()
 		query := url.Values{"player": socket.Tags(), "seat": {key}, actor.SessionParameter: {key}}
 		if err := socket.SendText(ctx, room+"?"+query.Encode()); err != nil {

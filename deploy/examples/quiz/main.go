@@ -1,5 +1,5 @@
-// Command quiz is a game backend: players meet in a lobby, answer questions in a room, and
-// the best of the day are on a leaderboard. It is a Holdfast node with three classes of its own.
+// Command quiz is an example game backend: a Holdfast node with three classes. Players meet in a
+// lobby, answer questions in a room, and are ranked on a daily leaderboard.
 package main
 
 import (
@@ -11,7 +11,7 @@ import (
 
 func main() { cmd.Main(cmd.Program{Name: "quiz", Classes: classes()}) }
 
-// classes returns what the objects run, by the names in their addresses.
+// classes returns the program's classes, keyed by the name used in URLs.
 func classes() map[string]actor.Class {
 	return map[string]actor.Class{
 		"Lobby": {New: NewLobby, Example: &actor.Example{
@@ -19,7 +19,7 @@ func classes() map[string]actor.Class {
 		}},
 		"Room": {New: NewRoom},
 		"Leaderboard": actor.ClassOf(NewLeaderboard,
-			actor.Method("record", (*Leaderboard).Record).Internal(), // or players would write it themselves
+			actor.Method("record", (*Leaderboard).Record).Internal(), // clients must not submit scores
 			actor.Method("top", (*Leaderboard).Top),
 			actor.Method("history", (*Leaderboard).History)),
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// rightChoice returns the right answer to what players are asked.
+// rightChoice returns the correct answer to the open question.
 func rightChoice(v View) int {
 	for _, q := range questions() {
 		if q.Text == v.Question {
@@ -22,13 +22,13 @@ func rightChoice(v View) int {
 	return -1
 }
 
-// seen returns what a player saw last.
-func seen(t *testing.T, player *actortest.Socket) (v View) {
+// lastView returns the last View that a player received.
+func lastView(t *testing.T, player *actortest.Socket) (v View) {
 	t.Helper()
 	synctest.Wait()
 	all := player.Received()
 	if len(all) == 0 {
-		t.Fatal("the player has seen nothing")
+		t.Fatal("the player received no message")
 	}
 	if err := json.Unmarshal([]byte(all[len(all)-1]), &v); err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func seen(t *testing.T, player *actortest.Socket) (v View) {
 	return v
 }
 
-// In a bubble of synctest nobody waits: a whole quiz with its pauses takes milliseconds.
+// synctest uses virtual time, so a whole quiz takes milliseconds.
 func TestQuiz(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		room := actortest.NewObject(t, classes()["Room"], classes())
@@ -47,10 +47,10 @@ func TestQuiz(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		say(ada, 0, 0) // nothing is asked yet
+		say(ada, 0, 0) // before the first question
 		time.Sleep(countdown)
 		for number := 1; number <= quizLength; number++ {
-			v := seen(t, ada)
+			v := lastView(t, ada)
 			if v.Number != number {
 				t.Fatalf("question %d is open, want %d", v.Number, number)
 			}
@@ -60,19 +60,19 @@ func TestQuiz(t *testing.T) {
 			right := rightChoice(v)
 			say(bob, number+1, 0) // not asked yet
 			say(ada, number, right)
-			say(ada, number, right)       // a second time
+			say(ada, number, right)       // duplicate
 			say(bob, number, (right+1)%3) // wrong
-			say(bob, number, right)       // and it was the answer that counts
+			say(bob, number, right)       // ignored: only the first answer counts
 		}
 		time.Sleep(time.Second)
 		want := []Standing{{Name: "ada", Points: quizLength - 1, Rank: 1}, {Name: "bob", Rank: 2}}
-		if v := seen(t, ada); !v.Over || !slices.Equal(v.Players, want) {
+		if v := lastView(t, ada); !v.Over || !slices.Equal(v.Players, want) {
 			t.Errorf("at the end ada sees %+v, want %+v", v, want)
 		}
 		if _, over := ada.Closed(); !over {
 			t.Error("the socket is open after the end")
 		}
-		time.Sleep(resultLife)
+		time.Sleep(resultTTL)
 		synctest.Wait()
 		if stored := room.Stored(); len(stored) > 0 {
 			t.Errorf("the room still stores %v", stored)
@@ -98,10 +98,10 @@ func TestLobby(t *testing.T) {
 		if rooms[room(players[0])] != roomSize || rooms[""] != 1 {
 			t.Fatalf("rooms = %v, want one with %d players, and one player who waits", rooms, roomSize)
 		}
-		time.Sleep(patience)
+		time.Sleep(maxWait)
 		synctest.Wait()
 		if last := room(players[roomSize]); last == "" || rooms[last] > 0 {
-			t.Errorf("who has waited long enough is sent to %q, want a new room", last)
+			t.Errorf("after maxWait the last player was sent to %q, want a new room", last)
 		}
 	})
 }
@@ -109,11 +109,11 @@ func TestLobby(t *testing.T) {
 func TestLeaderboard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		board := actortest.NewObject(t, classes()["Leaderboard"], nil)
-		const at = `"at":"2000-01-01T00:00:00Z"` // the time in a bubble
+		const at = `"at":"2000-01-01T00:00:00Z"` // the start time in synctest
 		for _, c := range []struct{ path, body, want string }{
 			{"/record", `{"player":"ada","points":2,"room":"1"}`, `1`},
 			{"/record", `{"player":"bob","points":4,"room":"1"}`, `1`},
-			{"/record", `{"player":"ada","points":4,"room":"2"}`, `2`}, // as good, but later
+			{"/record", `{"player":"ada","points":4,"room":"2"}`, `2`}, // loses the tie
 			{"/record", `{"player":"ada","points":4,"room":"2"}`, `2`}, // repeated
 			{"/record", `{"player":"bob","points":1,"room":"2"}`, `1`},
 			{"/top", ``, `[{"player":"bob","points":4},{"player":"ada","points":4}]`},

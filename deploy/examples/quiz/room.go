@@ -11,18 +11,18 @@ import (
 )
 
 const (
-	resultLife = time.Hour        // for players who come back after the end
+	resultTTL  = time.Hour        // how long a finished game is kept
 	retryAfter = 10 * time.Second // if the leaderboard cannot be reached
 )
 
-// Room is a quiz of a few players over WebSockets, with its alarm as the clock. They get a
-// [View] whenever something has changed, and send answers as {"number":1,"choice":0}.
+// Room runs one quiz over WebSockets, timed by its alarm. Players receive a [View] after every
+// change and send answers such as {"number":1,"choice":0}.
 //
-// It keeps nothing in memory: every event reads the game, changes it and stores it. So it
-// does not matter at which node the next event runs.
+// A room keeps no state in memory. Every event loads and stores the game, so the next event can run
+// on any node.
 type Room struct{ state actor.State }
 
-// NewRoom brings a room to life.
+// NewRoom activates a room.
 func NewRoom(_ context.Context, state actor.State) (http.Handler, error) {
 	return &Room{state}, nil
 }
@@ -32,8 +32,8 @@ func (r *Room) load(ctx context.Context) (Game, error) {
 	return game, err
 }
 
-// publish stores a game, sets the clock, and shows everybody what has changed. They see it
-// when it is durable, not before.
+// publish stores the game, sets the alarm and broadcasts the new view. Holdfast holds the broadcast
+// until the writes have committed.
 func (r *Room) publish(ctx context.Context, game Game) error {
 	if err := actor.Put(ctx, r.state.Storage(), "game", game); err != nil {
 		return err
@@ -60,16 +60,15 @@ func frame(game Game) (actor.Message, error) {
 	return actor.Message{Kind: actor.Text, Data: data}, err
 }
 
-// ServeHTTP implements http.Handler: it opens the socket of a player. One who lost the connection
-// gets the old socket again by the session key, without this. Who comes later than that keeps
-// the points by the seat.
+// ServeHTTP accepts a player's WebSocket. It does not run when a session resumes. If the session
+// has expired, the seat token restores the player's points.
 func (r *Room) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	if err := r.enter(w, req); err != nil {
+	if err := r.join(w, req); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	}
 }
 
-func (r *Room) enter(w http.ResponseWriter, req *http.Request) error {
+func (r *Room) join(w http.ResponseWriter, req *http.Request) error {
 	ctx, query := req.Context(), req.URL.Query()
 	game, err := r.load(ctx)
 	if err != nil {
@@ -84,7 +83,7 @@ func (r *Room) enter(w http.ResponseWriter, req *http.Request) error {
 			return err
 		}
 		if game.Over || len(game.Players) == roomSize {
-			return errors.New("the room takes no more players")
+			return errors.New("the room is full or the quiz is over")
 		}
 		game.Players = append(game.Players, Player{Name: name, Seat: seat})
 	}
@@ -94,14 +93,14 @@ func (r *Room) enter(w http.ResponseWriter, req *http.Request) error {
 	return r.publish(ctx, game)
 }
 
-// SocketMessage implements actor.SocketMessenger: an answer.
+// SocketMessage implements actor.SocketMessenger. It handles a player's answer.
 func (r *Room) SocketMessage(ctx context.Context, socket actor.Socket, in actor.Message) error {
 	game, err := r.load(ctx)
 	if err != nil {
 		return err
 	}
 	var answer struct{ Number, Choice int }
-	_ = json.Unmarshal(in.Data, &answer) // what is no answer counts as one to question 0, which is never open
+	_ = json.Unmarshal(in.Data, &answer) // malformed JSON selects question 0, which is never open
 	if game.answer(game.player(socket.Tags()[0]), answer.Number, answer.Choice) {
 		return r.publish(ctx, game)
 	}
@@ -112,7 +111,7 @@ func (r *Room) SocketMessage(ctx context.Context, socket actor.Socket, in actor.
 	return socket.Send(ctx, now)
 }
 
-// Alarm implements actor.Alarmer: the time of a question is over, or that of the room.
+// Alarm implements actor.Alarmer. It advances to the next question or deletes a finished game.
 func (r *Room) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	game, err := r.load(ctx)
 	switch {
@@ -127,9 +126,9 @@ func (r *Room) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	return r.publish(ctx, game)
 }
 
-// finish enters the points in the leaderboard of the day, and ends the quiz.
+// finish records the scores on today's leaderboard and ends the quiz.
 func (r *Room) finish(ctx context.Context, players []Player) error {
-	// If a call fails the alarm rings again. Left alone, it would give up after six times.
+	// Schedule a retry first, because automatic alarm retries stop after six attempts.
 	if err := r.state.Storage().SetAlarm(ctx, time.Now().Add(retryAfter)); err != nil {
 		return err
 	}
@@ -144,14 +143,14 @@ func (r *Room) finish(ctx context.Context, players []Player) error {
 	ranks := make(map[string]int)
 	for _, p := range players {
 		ranks[p.Seat], err = actor.Invoke[int](ctx, board, "record", Result{Player: p.Name, Points: p.Points, Room: r.state.ID().String()})
-		if refused, ok := errors.AsType[*actor.Error](err); ok && refused.Code == tooLow {
-			continue // an answer as good as a rank; any other error means that it has to be tried again
+		if rejected, ok := errors.AsType[*actor.Error](err); ok && rejected.Code == tooLow {
+			continue // the result was recorded but is unranked
 		}
 		if err != nil {
 			return err
 		}
 	}
-	// Other events ran while the calls were under way, so the game may have changed.
+	// Reload the game, because other events may have run during the calls.
 	game, err := r.load(ctx)
 	if err != nil {
 		return err
@@ -159,6 +158,6 @@ func (r *Room) finish(ctx context.Context, players []Player) error {
 	for i := range game.Players {
 		game.Players[i].Rank = ranks[game.Players[i].Seat]
 	}
-	game.Over, game.Next = true, time.Now().Add(resultLife)
+	game.Over, game.Next = true, time.Now().Add(resultTTL)
 	return r.publish(ctx, game)
 }

@@ -1,4 +1,4 @@
-# For Holdfast's Helm chart. All else has a default that is good, as three nodes and a volume for each.
+# Values for the Holdfast Helm chart. The defaults provide three nodes with a volume each.
 image:
   repository: registry.example.com/quiz
   tag: "1"
@@ -7,5 +7,5 @@ ingress:
   hosts: [quiz.example.com]
   tls: [{secretName: quiz-tls, hosts: [quiz.example.com]}]
 config:
-  # Where the ingress controller runs, so that players are told from each other by their own addresses.
+  # The ingress controller's network. It lets nodes see each player's IP address.
   trustedProxies: [10.0.0.0/8]

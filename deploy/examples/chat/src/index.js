@@ -4,7 +4,7 @@ const HISTORY = 100; // messages that a room keeps
 const MAX_TEXT = 1000;
 const MAX_NAME = 32;
 
-// Keys are sorted as text, so numbers get the same length.
+// Keys sort lexicographically, so numbers are zero-padded.
 const keyOf = (number) => `message:${String(number).padStart(12, "0")}`;
 
 // A room keeps nothing in memory: it may hibernate, or move to another node, between any two messages.
@@ -15,7 +15,7 @@ export class Room extends DurableObject {
     this.ctx.acceptWebSocket(server);
     server.serializeAttachment({ name: (query.get("name") || "anonymous").slice(0, MAX_NAME) });
 
-    // A client that comes back says which message it has seen last.
+    // A reconnecting client passes the number of the last message it received.
     const missed = await this.ctx.storage.list({ prefix: "message:", startAfter: keyOf(Number(query.get("after")) || 0) });
     for (const message of missed.values()) server.send(message);
     return new Response(null, { status: 101, webSocket: client });
@@ -31,7 +31,7 @@ export class Room extends DurableObject {
     await this.ctx.storage.put({ count: number, [keyOf(number)]: message });
     if (number > HISTORY) await this.ctx.storage.delete(keyOf(number - HISTORY));
 
-    // Nobody gets the message before the writes above are durable.
+    // The output gate holds these messages until the writes above have committed.
     for (const member of this.ctx.getWebSockets()) member.send(message);
   }
 }
