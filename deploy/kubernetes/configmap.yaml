@@ -1,5 +1,5 @@
-# Made of helm/holdfast by `make manifests`: change that, not this.
-# What a node reads when it starts, and what must not restart it when it changes.
+# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.
+# Startup settings that can change without restarting the nodes.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -10,5 +10,5 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/version: 0.1.0
 data:
-  # Of effect until the cluster is formed.
+  # Ignored once the cluster has formed.
   bootstrap-expect: "3"

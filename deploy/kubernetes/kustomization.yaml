@@ -1,4 +1,4 @@
-# Made of helm/holdfast by `make manifests`: change that, not this.
+# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

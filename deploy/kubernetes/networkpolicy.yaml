@@ -1,4 +1,4 @@
-# Made of helm/holdfast by `make manifests`: change that, not this.
+# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -17,7 +17,7 @@ spec:
   policyTypes:
     - Ingress
   ingress:
-    # Nodes from nodes. Gossip is both TCP and UDP.
+    # Peer traffic. Gossip uses both TCP and UDP.
     - from:
         - podSelector:
             matchLabels:

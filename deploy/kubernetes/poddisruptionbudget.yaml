@@ -1,4 +1,4 @@
-# Made of helm/holdfast by `make manifests`: change that, not this.
+# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -10,7 +10,7 @@ metadata:
     app.kubernetes.io/version: 0.1.0
 spec:
   maxUnavailable: 1
-  # A pod that does not come up must not keep its machine from being drained.
+  # An unhealthy pod must not block kubectl drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

@@ -1,6 +1,6 @@
-# Made of helm/holdfast by `make manifests`: change that, not this.
-# For operators: health, metrics, `holdfast status`. A service of its own, so that
-# no type of the clients' one leads it outside, and so that it is scraped once.
+# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.
+# Health checks, metrics and the admin API. This Service is separate so that exposing the public
+# Service never exposes the admin listener, and so that each pod is scraped once.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
-# Made of helm/holdfast by `make manifests`: change that, not this.
-# For nodes: each other's addresses, from the first moment on.
+# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.
+# Peer discovery. It includes unready pods, which must find each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,9 +13,9 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   ports:
-    - name: internal
+    - name: peer
       port: 7000
-      targetPort: internal
+      targetPort: peer
     - name: gossip
       port: 7946
       targetPort: gossip

@@ -1,5 +1,5 @@
-# Made of helm/holdfast by `make manifests`: change that, not this.
-# For clients: pods that are ready.
+# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.
+# Routes client traffic to ready pods.
 apiVersion: v1
 kind: Service
 metadata:

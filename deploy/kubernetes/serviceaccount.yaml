@@ -1,5 +1,5 @@
-# Made of helm/holdfast by `make manifests`: change that, not this.
-# Without any right: it only keeps the nodes from having those of "default".
+# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.
+# Has no permissions. It keeps the nodes from using the default ServiceAccount.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

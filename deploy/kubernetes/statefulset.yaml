@@ -1,4 +1,4 @@
-# Made of helm/holdfast by `make manifests`: change that, not this.
+# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -14,8 +14,8 @@ spec:
   podManagementPolicy: Parallel
   minReadySeconds: 10
   updateStrategy:
-    # The partition is said even where it is 0. Without one Kubernetes gives a pod that it
-    # restarts for a rollback its old form again, deletes it for that, and never ends.
+    # Always set the partition, even to 0. Without it, a rollback can loop forever: Kubernetes
+    # recreates a pod from the wrong revision and then deletes it again.
     rollingUpdate:
       partition: 0
     type: RollingUpdate
@@ -35,11 +35,11 @@ spec:
         app.kubernetes.io/name: holdfast
     spec:
       serviceAccountName: holdfast
-      # A node never talks to Kubernetes, and takes no hints from it: service links
-      # would be variables that begin like its own.
+      # Nodes do not use the Kubernetes API. Service links would add HOLDFAST_* variables that could
+      # collide with the node's configuration.
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 50
+      terminationGracePeriodSeconds: 55
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -85,7 +85,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
-            # Not a value: another number of replicas must not restart all nodes.
+            # Read from a ConfigMap, so that changing replicas does not restart every node.
             - name: HOLDFAST_BOOTSTRAP_EXPECT
               valueFrom:
                 configMapKeyRef:
@@ -132,7 +132,7 @@ spec:
               containerPort: 8080
             - name: admin
               containerPort: 8081
-            - name: internal
+            - name: peer
               containerPort: 7000
             - name: gossip
               containerPort: 7946

@@ -7,13 +7,12 @@ import (
 	"testing"
 )
 
-// alertCase is two worlds: one in which an alert's expression gives something, and one
-// like it in which it returns nothing. Each line is a series in the notation of
-// Prometheus' own tests: the name with labels, and values a minute apart.
+// alertCase holds input that fires an alert and similar input that does not. Each line is a series
+// in promtool notation, with one sample per minute.
 type alertCase struct {
 	fires string
 	quiet string
-	value float64 // of the expression where it fires
+	value float64 // expected value when firing; NaN accepts any
 }
 
 const (
@@ -21,7 +20,6 @@ const (
 	day          = 24 * 60 // minutes
 )
 
-// lines puts series together, and gives each the values that follow it.
 func lines(parts ...string) string { return strings.Join(parts, "\n") }
 
 func series(name, labels, values string) string { return name + "{" + labels + "} " + values }
@@ -66,7 +64,7 @@ func alertCases() map[string]alertCase {
 			lines(series("holdfast_peer_certificate_expiry_timestamp_seconds", nodeA, "2000000x90"),
 				series("holdfast_peer_certificate_issue_timestamp_seconds", nodeA, "-9000000x90"),
 				series("holdfast_peer_certificate_expiry_timestamp_seconds", nodeB, "100000x90"),
-				series("holdfast_peer_certificate_issue_timestamp_seconds", nodeB, "-72800x90"), // of two days, with one left
+				series("holdfast_peer_certificate_issue_timestamp_seconds", nodeB, "-72800x90"), // valid for two days, with one left
 				series("holdfast_peer_certificate_expiry_timestamp_seconds", `job="h",instance="c"`, "Inf"),
 				series("holdfast_peer_certificate_issue_timestamp_seconds", `job="h",instance="c"`, "0x90")),
 			1000000 - 90*60,
@@ -170,8 +168,7 @@ func alertCases() map[string]alertCase {
 	}
 }
 
-// Each alert fires in one world and not in one like it. The last minute is looked at;
-// for how long it must be so is up to Prometheus.
+// TestAlerts evaluates each expression at the last sample. It does not test "for" durations.
 func TestAlerts(t *testing.T) {
 	cases := alertCases()
 	for _, group := range readRules(t).Groups {
@@ -182,7 +179,7 @@ func TestAlerts(t *testing.T) {
 			c, ok := cases[rule.Alert]
 			delete(cases, rule.Alert)
 			if !ok {
-				t.Errorf("%s: there is no case", rule.Alert)
+				t.Errorf("%s has no test case", rule.Alert)
 				continue
 			}
 			expression := expressionOf(t, rule.Alert)
@@ -200,9 +197,8 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// Some alerts have more than one reason.
-func TestAlertsForOtherReasons(t *testing.T) {
-	// A control leader is gone with most of the nodes, so nobody counts what has no owner.
+func TestAlertEdgeCases(t *testing.T) {
+	// Without a control leader, no node reports holdfast_shards_without_owner.
 	without := func(owned string) string {
 		return lines(series("holdfast_shards", nodeA, "32x90"), series("holdfast_shards_owned", nodeA, owned),
 			series("holdfast_control_leader", nodeA, "0x90"), series("holdfast_shards_without_owner", nodeA, "0x90"))
@@ -215,28 +211,28 @@ func TestAlertsForOtherReasons(t *testing.T) {
 	few := lines(series("holdfast_requests_total", nodeA+`,class="Counter",code="2xx"`, "0+2x90"),
 		series("holdfast_requests_total", nodeA+`,class="Counter",code="5xx"`, "0+2x90"))
 	for _, c := range []struct {
-		alert, world string
+		alert, input string
 		want         []float64
 	}{
 		{"HoldfastShardsWithoutOwner", without("12x90"), []float64{20}},
 		{"HoldfastShardsWithoutOwner", without("32x90"), nil},
 		{"HoldfastRebalanceStalled", leaving("9x90"), []float64{1}},
 		{"HoldfastRebalanceStalled", leaving("0+1x90"), nil},
-		{"HoldfastRebalanceStalled", down, nil}, // that is alert enough
+		{"HoldfastRebalanceStalled", down, nil}, // covered by HoldfastNodeDown
 		{"HoldfastErrors", few, []float64{0.5}},
-		{"HoldfastManyErrors", few, nil}, // nobody gets up for two requests
+		{"HoldfastManyErrors", few, nil}, // too little traffic to page
 	} {
 		var got []float64
-		for _, sample := range evaluate(t, expressionOf(t, c.alert), c.world) {
+		for _, sample := range evaluate(t, expressionOf(t, c.alert), c.input) {
 			got = append(got, sample.F)
 		}
 		if !slices.Equal(got, c.want) {
-			t.Errorf("%s in\n%s\ngives %v, want %v", c.alert, c.world, got, c.want)
+			t.Errorf("%s in\n%s\ngives %v, want %v", c.alert, c.input, got, c.want)
 		}
 	}
 }
 
-// expressionOf returns what an alert is about, with what it uses of recorded series.
+// expressionOf returns an alert's expression with the recording rules inlined.
 func expressionOf(t *testing.T, alert string) (expression string) {
 	t.Helper()
 	recorded := make(map[string]string)

@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// binary is the real holdfast, by which the files of deploy/ call it, and beside it holdfast-chaos.
+// binary holds freshly built holdfast and holdfast-chaos executables.
 type binary struct {
 	path  string
 	chaos string
-	flags map[string]string // of serve, by the names of their variables, with their defaults
+	flags map[string]string // defaults of the serve flags, by environment variable
 }
 
 var helpFlag = regexp.MustCompile(`(?m)^ +(?:-\w, )?--([a-z-]+) .*?(?:\(default "?([^")]*)"?\))?$`)
@@ -33,13 +33,13 @@ func buildBinary(t testing.TB) binary {
 		b.flags["HOLDFAST_"+strings.ToUpper(strings.ReplaceAll(flag[1], "-", "_"))] = flag[2]
 	}
 	if b.flags["HOLDFAST_STOP_TIMEOUT"] != "20s" || len(b.flags) < 20 {
-		t.Fatalf("flags = %v: the help cannot be read any more:\n%s", b.flags, help)
+		t.Fatalf("parsed flags %v; has the help format changed?\n%s", b.flags, help)
 	}
 	return b
 }
 
-// run returns what a command says, and its exit code.
-func (b binary) run(t testing.TB, environment map[string]string, args ...string) (said string, code int) {
+// run returns a command's combined output and exit code.
+func (b binary) run(t testing.TB, environment map[string]string, args ...string) (output string, code int) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), b.path, args...)
 	cmd.Env = []string{"HOME=" + os.Getenv("HOME")}

@@ -15,9 +15,9 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// catalogue is the metrics that expressions may use: those of docs/reference/metrics.md, which a
-// test in cmd/holdfast holds against a running node, and those that rules record.
-type catalogue struct {
+// metricCatalog lists the recorded series and the metrics in docs/reference/metrics.md. A test in
+// cmd/holdfast compares that page with a running node.
+type metricCatalog struct {
 	metrics  map[string]metric
 	recorded map[string]bool
 }
@@ -25,19 +25,19 @@ type catalogue struct {
 // metric is a row of docs/reference/metrics.md.
 type metric struct {
 	kind   string
-	labels map[string][]string // the values that are listed, nil if they are not
+	labels map[string][]string // allowed values; nil allows any
 }
 
-// targetLabels are those that Prometheus adds, or that a chart's monitors do.
+// targetLabels returns the labels that Prometheus adds when prometheusConfig.
 func targetLabels() []string { return []string{"namespace", "job", "instance", "pod"} }
 
-func readCatalogue(t *testing.T) *catalogue {
+func readCatalog(t *testing.T) *metricCatalog {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &catalogue{metrics: make(map[string]metric), recorded: make(map[string]bool)}
+	c := &metricCatalog{metrics: make(map[string]metric), recorded: make(map[string]bool)}
 	for line := range strings.Lines(string(text)) {
 		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
 		if !strings.HasPrefix(line, "| `") || len(cells) != 4 {
@@ -57,13 +57,13 @@ func readCatalogue(t *testing.T) *catalogue {
 		c.metrics[strings.Trim(cells[0], "`")] = m
 	}
 	if len(c.metrics) < 100 {
-		t.Fatalf("docs/reference/metrics.md has %d metrics: its tables cannot be read any more", len(c.metrics))
+		t.Fatalf("parsed only %d metrics from docs/reference/metrics.md; has the table format changed?", len(c.metrics))
 	}
 	return c
 }
 
-// find returns the metric that a series belongs to, as the type that the series has.
-func (c *catalogue) find(series string) (metric, error) {
+// find returns the metric that a series belongs to. Histogram series are reported as counters.
+func (c *metricCatalog) find(series string) (metric, error) {
 	if m, ok := c.metrics[series]; ok {
 		if m.kind == "histogram" {
 			return m, fmt.Errorf("%s is a histogram: its series end in _bucket, _sum and _count", series)
@@ -94,9 +94,9 @@ func withLabel(known map[string][]string, label string) map[string][]string {
 	return more
 }
 
-// check says what in an expression cannot be: a metric, label or value that no node
-// has, or a function that does not go with the metric's type.
-func (c *catalogue) check(expression string) error {
+// check reports unknown metrics, labels and label values, and functions applied to the wrong metric
+// type.
+func (c *metricCatalog) check(expression string) error {
 	tree, err := parser.NewParser(parser.Options{}).ParseExpr(expression)
 	if err != nil {
 		return fmt.Errorf("%q: %w", expression, err)
@@ -161,7 +161,7 @@ func checkMatchers(selector *parser.VectorSelector, m metric) (errs []error) {
 	return errs
 }
 
-// checkFunction looks at the function around a range of a metric.
+// checkFunction verifies that the innermost enclosing function suits the metric's type.
 func checkFunction(name string, m metric, path []parser.Node) error {
 	for _, node := range slices.Backward(path) {
 		call, ok := node.(*parser.Call)
@@ -183,9 +183,8 @@ func checkFunction(name string, m metric, path []parser.Node) error {
 	return nil
 }
 
-// The check must see what it is for.
-func TestCheckCatches(t *testing.T) {
-	c := readCatalogue(t)
+func TestMetricCheckDetectsErrors(t *testing.T) {
+	c := readCatalog(t)
 	c.recorded["job:holdfast_requests:rate5m"] = true
 	for _, fine := range []string{
 		`sum by (job, code) (rate(holdfast_requests_total{code=~"2xx|5xx", class="ChatRoom"}[5m]))`,

@@ -10,33 +10,31 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Whatever the values are, the chart calls the real binary by commands, flags and
-// variables that it has.
+// The real binary accepts every command, flag and environment variable that the chart uses.
 func TestCommands(t *testing.T) {
 	c, b := loadChart(t), buildBinary(t)
-	known := make(map[string]string) // commands that were tried, with what is wrong with them
-	for _, row := range rows() {
+	known := make(map[string]string) // parse errors by command line
+	for _, row := range valuesCases() {
 		r := mustRender(t, c, parseValues(t, row.values))
-		for _, problem := range b.misunderstood(t, r, known) {
+		for _, problem := range b.usageProblems(t, r, known) {
 			t.Errorf("%s: %s", row.name, problem)
 		}
 	}
 	if len(known) < 4 {
-		t.Errorf("%d commands were tried, want those of nodes, of the jobs and of the test: %v", len(known), known)
+		t.Errorf("checked %d commands, want at least 4: %v", len(known), known)
 	}
 }
 
-// TestCommandsCatch: a wrong flag, command or variable is noticed.
-func TestCommandsCatch(t *testing.T) {
+func TestCommandCheckDetectsErrors(t *testing.T) {
 	b := buildBinary(t)
-	sound := mustRender(t, loadChart(t), nil)
+	valid := mustRender(t, loadChart(t), nil)
 	for _, wrong := range []struct{ from, to string }{
 		{"- serve", "- server"},
 		{"- serve", "- serve\n            - --no-such-flag"},
 		{"HOLDFAST_JOIN", "HOLDFAST_JOINS"},
 	} {
 		r := rendering{}
-		for _, o := range sound.objects {
+		for _, o := range valid.objects {
 			if o.kind == "StatefulSet" {
 				changed, err := parseObjects(strings.Replace(o.text, wrong.from, wrong.to, 1))
 				if err != nil {
@@ -46,14 +44,14 @@ func TestCommandsCatch(t *testing.T) {
 			}
 			r.objects = append(r.objects, o)
 		}
-		if problems := b.misunderstood(t, r, make(map[string]string)); len(problems) != 1 {
+		if problems := b.usageProblems(t, r, make(map[string]string)); len(problems) != 1 {
 			t.Errorf("with %q in place of %q: problems = %q, want one", wrong.to, wrong.from, problems)
 		}
 	}
 }
 
-// misunderstood says what the binary does not know of what a release asks of it.
-func (b binary) misunderstood(t testing.TB, r rendering, known map[string]string) (problems []string) {
+// usageProblems reports the commands, flags and variables in a release that the binary lacks.
+func (b binary) usageProblems(t testing.TB, r rendering, known map[string]string) (problems []string) {
 	t.Helper()
 	variable := func(where, name string) {
 		if strings.HasPrefix(name, "HOLDFAST_") && !b.has(name) {
@@ -74,7 +72,7 @@ func (b binary) misunderstood(t testing.TB, r rendering, known map[string]string
 			for _, args := range commandsOf(container) {
 				line := strings.Join(args, " ")
 				if _, tried := known[line]; !tried {
-					known[line] = b.by(container.Name).refusal(t, args)
+					known[line] = b.forContainer(container.Name).parseError(t, args)
 				}
 				if known[line] != "" {
 					problems = append(problems, fmt.Sprintf("%s calls %s %s: %s", p.of, container.Name, line, known[line]))
@@ -90,16 +88,15 @@ func (b binary) has(variable string) bool {
 	return ok
 }
 
-// by returns the program that a container of a name runs.
-func (b binary) by(container string) binary {
+// forContainer selects the executable that the named container runs.
+func (b binary) forContainer(container string) binary {
 	if container == "chaos" {
 		b.path = b.chaos
 	}
 	return b
 }
 
-// commandsOf returns the arguments of all that a container runs: itself, its hooks and
-// its probes.
+// commandsOf returns the arguments of a container's main command, hooks and probes.
 func commandsOf(c corev1.Container) (all [][]string) {
 	all = append(all, c.Args)
 	exec := func(action *corev1.ExecAction) {
@@ -118,17 +115,17 @@ func commandsOf(c corev1.Container) (all [][]string) {
 	return all
 }
 
-// refusal says why the binary does not take a command line. With --help at its end it
-// reads the line, and does nothing.
-func (b binary) refusal(t testing.TB, args []string) string {
+// parseError returns the binary's error for a command line, or "". Appending --help parses the line
+// without running it.
+func (b binary) parseError(t testing.TB, args []string) string {
 	t.Helper()
-	said, code := b.run(t, nil, append(slices.Clone(args), "--help")...)
+	output, code := b.run(t, nil, append(slices.Clone(args), "--help")...)
 	usage := filepath.Base(b.path) + " "
 	if !strings.HasPrefix(args[0], "-") {
 		usage += args[0]
 	}
-	if code != 0 || !strings.Contains(said, usage) {
-		return fmt.Sprintf("ends with %d: %s", code, said)
+	if code != 0 || !strings.Contains(output, usage) {
+		return fmt.Sprintf("exit code %d: %s", code, output)
 	}
 	return ""
 }

@@ -11,7 +11,7 @@ import (
 
 const dashboardFile = "../holdfast/files/dashboard.json"
 
-// dashboard is what is checked of a Grafana dashboard.
+// dashboard holds the checked fields of a Grafana dashboard.
 type dashboard struct {
 	UID           string  `json:"uid"`
 	Title         string  `json:"title"`
@@ -52,15 +52,15 @@ type panel struct {
 	Panels []panel `json:"panels"`
 }
 
-func checkDashboard(text []byte, c *catalogue) error {
+func checkDashboard(text []byte, c *metricCatalog) error {
 	var d dashboard
 	if err := json.Unmarshal(text, &d); err != nil {
 		return err
 	}
 	var errs []error
-	say := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	report := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if d.UID == "" || d.Title == "" || d.SchemaVersion < 39 {
-		say("uid %q, title %q, schema %d", d.UID, d.Title, d.SchemaVersion)
+		report("uid %q, title %q, schema %d", d.UID, d.Title, d.SchemaVersion)
 	}
 	variables := make(map[string]string)
 	for _, v := range d.Templating.List {
@@ -71,23 +71,23 @@ func checkDashboard(text []byte, c *catalogue) error {
 	}
 	for _, name := range []string{"datasource", "job", "instance", "class"} {
 		if variables[name] == "" {
-			say("there is no variable %s", name)
+			report("there is no variable %s", name)
 		}
 	}
 	if variables["datasource"] != "datasource" {
-		say("the datasource is no variable")
+		report("the datasource is not a variable")
 	}
 	ids, places, rows := make(map[int]bool), make(map[[2]int]string), make(map[string]bool)
 	for _, p := range d.Panels {
 		name := fmt.Sprintf("panel %d %q", p.ID, p.Title)
 		if ids[p.ID] || p.ID == 0 || p.Title == "" {
-			say("%s: has no ID or title of its own", name)
+			report("%s: missing title, or missing or duplicate ID", name)
 		}
 		ids[p.ID] = true
 		for x := p.GridPos.X; x < p.GridPos.X+p.GridPos.W; x++ {
 			for y := p.GridPos.Y; y < p.GridPos.Y+p.GridPos.H; y++ {
 				if other := places[[2]int{x, y}]; other != "" || x >= 24 {
-					say("%s: lies over %s, or outside", name, other)
+					report("%s: overlaps %s or is outside the grid", name, other)
 				}
 				places[[2]int{x, y}] = name
 			}
@@ -95,31 +95,31 @@ func checkDashboard(text []byte, c *catalogue) error {
 		if p.Type == "row" {
 			rows[p.Title] = true
 			if len(p.Panels) > 0 {
-				say("%s: is folded", name)
+				report("%s: is collapsed", name)
 			}
 			continue
 		}
 		if !strings.HasSuffix(p.Description,
 			".") || p.FieldConfig.Defaults.Unit == "" || p.Datasource.UID != "${datasource}" || len(p.Targets) == 0 {
-			say("%s: description %q, unit %q, datasource %q, %d queries", name, p.Description, p.FieldConfig.Defaults.Unit,
+			report("%s: description %q, unit %q, datasource %q, %d queries", name, p.Description, p.FieldConfig.Defaults.Unit,
 				p.Datasource.UID, len(p.Targets))
 		}
 		for _, target := range p.Targets {
 			if err := c.checkQuery(target.Expr, variables); err != nil {
-				say("%s: %w", name, err)
+				report("%s: %w", name, err)
 			}
 		}
 	}
 	for _, row := range []string{"Overview", "Requests", "Objects", "Sockets", "Storage and Raft", "Cluster"} {
 		if !rows[row] {
-			say("there is no row %s", row)
+			report("there is no row %s", row)
 		}
 	}
 	return errors.Join(errs...)
 }
 
 // checkQuery checks an expression with Grafana's variables in it.
-func (c *catalogue) checkQuery(query string, variables map[string]string) error {
+func (c *metricCatalog) checkQuery(query string, variables map[string]string) error {
 	for _, part := range strings.Split(query, "$")[1:] {
 		name := strings.TrimPrefix(part, "{")
 		end := strings.IndexFunc(name, func(r rune) bool { return r != '_' && (r < 'a' || r > 'z') })
@@ -134,7 +134,7 @@ func (c *catalogue) checkQuery(query string, variables map[string]string) error 
 }
 
 // checkVariable checks a query of the form label_values(series, label).
-func (c *catalogue) checkVariable(v variable) error {
+func (c *metricCatalog) checkVariable(v variable) error {
 	inner, ok := strings.CutPrefix(strings.TrimSuffix(v.Definition, ")"), "label_values(")
 	comma := strings.LastIndex(inner, ", ")
 	if !ok || comma < 0 || v.Datasource.UID != "${datasource}" {
@@ -153,31 +153,31 @@ func readDashboard(t *testing.T) []byte {
 }
 
 func TestDashboard(t *testing.T) {
-	c := readCatalogue(t)
+	c := readCatalog(t)
 	c.record(readRules(t))
 	if err := checkDashboard(readDashboard(t), c); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestDashboardCatches(t *testing.T) {
-	c := readCatalogue(t)
+func TestDashboardCheckDetectsErrors(t *testing.T) {
+	c := readCatalog(t)
 	c.record(readRules(t))
 	whole := string(readDashboard(t))
 	for name, edit := range map[string][2]string{
-		"no JSON":               {`"panels": [`, `"panels": `},
-		"an unknown metric":     {"holdfast_requests_total", "holdfast_requests_totals"},
-		"another label":         {`sum by (code)`, `sum by (codes)`},
-		"an unknown variable":   {`$instance`, `$instances`},
-		"no PromQL":             {`histogram_quantile(`, `histogram_quantile((`},
-		"no description":        {`"description": "Activations `, `"about": "Activations `},
-		"no unit":               {`"unit": "`, `"units": "`},
-		"a fixed datasource":    {`"uid": "${datasource}"`, `"uid": "prometheus"`},
-		"a missing row":         {`"title": "Storage and Raft"`, `"title": "Disks"`},
-		"an ID twice":           {`"id": 2,`, `"id": 1,`},
-		"panels over another":   {`"y": 1`, `"y": 0`},
-		"a variable of nothing": {`label_values(holdfast_build_info`, `label_values(holdfast_info`},
-		"an old schema":         {`"schemaVersion": 4`, `"schemaVersion": 1`},
+		"no JSON":              {`"panels": [`, `"panels": `},
+		"an unknown metric":    {"holdfast_requests_total", "holdfast_requests_totals"},
+		"another label":        {`sum by (code)`, `sum by (codes)`},
+		"an unknown variable":  {`$instance`, `$instances`},
+		"no PromQL":            {`histogram_quantile(`, `histogram_quantile((`},
+		"no description":       {`"description": "Activations `, `"about": "Activations `},
+		"no unit":              {`"unit": "`, `"units": "`},
+		"a fixed datasource":   {`"uid": "${datasource}"`, `"uid": "prometheus"`},
+		"a missing row":        {`"title": "Storage and Raft"`, `"title": "Disks"`},
+		"an ID twice":          {`"id": 2,`, `"id": 1,`},
+		"overlapping panels":   {`"y": 1`, `"y": 0`},
+		"a bad variable query": {`label_values(holdfast_build_info`, `label_values(holdfast_info`},
+		"an old schema":        {`"schemaVersion": 4`, `"schemaVersion": 1`},
 	} {
 		broken := strings.Replace(whole, edit[0], edit[1], 1)
 		if broken == whole {
@@ -185,7 +185,7 @@ func TestDashboardCatches(t *testing.T) {
 			continue
 		}
 		if err := checkDashboard([]byte(broken), c); err == nil {
-			t.Errorf("%s: nothing is noticed", name)
+			t.Errorf("%s: not detected", name)
 		}
 	}
 }

@@ -1,23 +1,12 @@
-// Package checks holds the chart beside it to what it promises, without a
-// cluster: make chart runs it. It is a module of its own, so that nothing of Helm
-// and Kubernetes becomes a part of Holdfast.
+// Package checks tests the Helm chart and the files in deploy without a Kubernetes cluster. Run it
+// with make chart. It is a separate module, so that Holdfast does not depend on Helm or Kubernetes.
 //
-// The chart is rendered as Helm renders it, for each row of a table of values
-// and for every two rows together. Each row says what has to come of its values,
-// and every result has to be
+// The tests render the chart for a table of values, singly and in pairs. Every result must:
 //
-//   - accepted by helm lint --strict;
-//   - valid by the JSON schemas of Kubernetes, which are made from the API
-//     description in Kubernetes' own source, and by the types that Prometheus
-//     operator, cert-manager and Gateway API publish for theirs;
-//   - within the pod security level "restricted", by Kubernetes' own judgement;
-//   - whole: selectors select the nodes, references lead to something, nothing is
-//     there twice, and nothing that Kubernetes refuses to change ever changes.
+//   - match the Kubernetes OpenAPI schemas and the Go types of the custom resources;
+//   - satisfy the restricted Pod Security Standard;
+//   - have correct selectors, no dangling references and no duplicate resources.
 //
-// Beyond that: values that the schema must refuse, the README as helm-docs makes
-// it, rules as Prometheus parses them, and the flags and commands of the real
-// binary, by which the chart calls it.
-//
-// The files in deploy/ that say the same elsewhere are held to it as well: the
-// compose file, the manifests without Helm, and what Prometheus scrapes.
+// Other tests evaluate the alert rules, validate the dashboard and scrape configurations, and check
+// flags and environment variables against the real binary.
 package checks

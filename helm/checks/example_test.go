@@ -9,7 +9,7 @@ import (
 
 const exampleDir = "../../deploy/examples/quiz"
 
-// The chart takes the values of the example, and its image is like Holdfast's own.
+// The quiz example's values render, and its image sets the same variables as Holdfast's.
 func TestExample(t *testing.T) {
 	values, err := os.ReadFile(filepath.Join(exampleDir, "values.yaml"))
 	if err != nil {

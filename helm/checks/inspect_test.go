@@ -15,7 +15,7 @@ import (
 	"k8s.io/pod-security-admission/policy"
 )
 
-// inspector looks for what is wrong with a release, whatever its values are.
+// inspector checks the invariants that every rendered release must satisfy.
 type inspector struct {
 	schemas  schemas
 	security policy.Evaluator
@@ -45,10 +45,10 @@ func (i inspector) problems(t testing.TB, r rendering) (problems []string) {
 		}
 	}
 	pods := podsOf(t, r)
-	return slices.Concat(problems, identity(r), i.restricted(pods), selections(t, r, pods), references(r, pods), rights(pods))
+	return slices.Concat(problems, metadataProblems(r), i.restricted(pods), selectorProblems(t, r, pods), referenceProblems(r, pods), privilegeProblems(pods))
 }
 
-// pod is what a StatefulSet, a Job or a test would start.
+// pod is the pod template of a workload.
 type pod struct {
 	of   object
 	meta metav1.ObjectMeta
@@ -72,8 +72,8 @@ func podsOf(t testing.TB, r rendering) (pods []pod) {
 	return pods
 }
 
-// identity: nothing is there twice, all is in the release's namespace, and labelled.
-func identity(r rendering) (problems []string) {
+// metadataProblems reports duplicate resources, wrong namespaces and missing labels.
+func metadataProblems(r rendering) (problems []string) {
 	seen := make(map[string]bool)
 	for _, o := range r.objects {
 		if seen[o.String()] {
@@ -95,7 +95,7 @@ func identity(r rendering) (problems []string) {
 	return problems
 }
 
-// restricted: every pod may run where the pod security level "restricted" is enforced.
+// restricted reports violations of the restricted Pod Security Standard.
 func (i inspector) restricted(pods []pod) (problems []string) {
 	for _, p := range pods {
 		level := api.LevelVersion{Level: api.LevelRestricted, Version: api.LatestVersion()}
@@ -114,8 +114,8 @@ func (i inspector) restricted(pods []pod) (problems []string) {
 	return problems
 }
 
-// selections: what selects pods selects the nodes, and no job's.
-func selections(t testing.TB, r rendering, pods []pod) (problems []string) {
+// selectorProblems reports selectors that miss the node pods or match a Job's pod.
+func selectorProblems(t testing.TB, r rendering, pods []pod) (problems []string) {
 	selectors := make(map[string]map[string]string)
 	for _, o := range r.ofKind("Service") {
 		selectors[o.String()] = into[map[string]string](t, o.get("spec selector"))
@@ -148,8 +148,8 @@ func selections(t testing.TB, r rendering, pods []pod) (problems []string) {
 	return problems
 }
 
-// references: what pods name is in the release, or comes from outside by intention.
-func references(r rendering, pods []pod) (problems []string) {
+// referenceProblems reports dangling references. Names that start with "my-" are user-supplied.
+func referenceProblems(r rendering, pods []pod) (problems []string) {
 	outside := []string{"ServiceAccount/"} // "default"
 	for _, o := range r.ofKind("Certificate") {
 		name, _ := o.get("spec secretName").(string)
@@ -163,7 +163,7 @@ func references(r rendering, pods []pod) (problems []string) {
 		}
 	}
 	for _, p := range pods {
-		for _, id := range named(p.spec) {
+		for _, id := range referencedObjects(p.spec) {
 			_, inside := r.find(id)
 			_, name, _ := strings.Cut(id, "/")
 			yours := strings.HasPrefix(name, "my-")
@@ -187,8 +187,8 @@ func references(r rendering, pods []pod) (problems []string) {
 	return problems
 }
 
-// named returns the objects that a pod refers to.
-func named(spec corev1.PodSpec) (ids []string) {
+// referencedObjects returns the resources that a pod refers to.
+func referencedObjects(spec corev1.PodSpec) (ids []string) {
 	ids = append(ids, "ServiceAccount/"+spec.ServiceAccountName)
 	for _, v := range spec.Volumes {
 		if v.Secret != nil {
@@ -208,22 +208,21 @@ func named(spec corev1.PodSpec) (ids []string) {
 	return ids
 }
 
-// rights: no pod has a token of Kubernetes but the one that makes the secret, and the one that breaks nodes.
-func rights(pods []pod) (problems []string) {
+// privilegeProblems reports service links, and API tokens outside the secret and chaos Jobs.
+func privilegeProblems(pods []pod) (problems []string) {
 	for _, p := range pods {
 		want := strings.HasSuffix(p.of.name, "-make-secret") || strings.HasSuffix(p.of.name, "-chaos")
 		if got := p.spec.AutomountServiceAccountToken; got == nil || *got != want {
 			problems = append(problems, fmt.Sprintf("%s mounts a token: %v, want %v", p.of, got, want))
 		}
 		if links := p.spec.EnableServiceLinks; links == nil || *links {
-			problems = append(problems, fmt.Sprintf("%s gets variables of services, which begin like the nodes' own", p.of))
+			problems = append(problems, fmt.Sprintf("%s does not disable service links", p.of))
 		}
 	}
 	return problems
 }
 
-// The inspector must find what it looks for.
-func TestInspectorCatches(t *testing.T) {
+func TestInspectorDetectsErrors(t *testing.T) {
 	c, i := loadChart(t), newInspector(t)
 	for _, broken := range []struct {
 		values, object, path string
@@ -256,7 +255,7 @@ func TestInspectorCatches(t *testing.T) {
 	}
 }
 
-// set changes what is at a path.
+// set replaces the value at a path.
 func set(t *testing.T, body map[string]any, path string, value any) {
 	t.Helper()
 	keys := strings.Fields(path)
@@ -268,9 +267,9 @@ func set(t *testing.T, body map[string]any, path string, value any) {
 	parent[keys[last]] = value
 }
 
-// What Kubernetes refuses to change stays as it is, whatever an upgrade brings; and
-// neither another version of the chart nor another number of replicas restarts nodes.
-func TestUpgradesChangeWhatMayChange(t *testing.T) {
+// Changing the chart version or the replica count alters neither immutable fields nor the pod
+// template.
+func TestUpgradeKeepsImmutableFields(t *testing.T) {
 	before := mustRender(t, loadChart(t), nil).must(t, "StatefulSet/holdfast")
 	c := loadChart(t)
 	c.Metadata.Version, c.Metadata.AppVersion = "9.9.9", "9.9.9"
@@ -283,11 +282,11 @@ func TestUpgradesChangeWhatMayChange(t *testing.T) {
 	}
 	changed := mustRender(t, c, parseValues(t, `{persistence: {size: 20Gi}}`)).must(t, "StatefulSet/holdfast")
 	if fmt.Sprint(immutable(before)) == fmt.Sprint(immutable(changed)) {
-		t.Error("immutable does not see another size of the volumes")
+		t.Error("immutable ignores the volume size")
 	}
 }
 
-// immutable returns what Kubernetes does not let a StatefulSet change.
+// immutable returns the immutable fields of a StatefulSet's spec.
 func immutable(o object) map[string]any {
 	spec := maps.Clone(o.get("spec").(map[string]any))
 	for _, key := range []string{

@@ -11,26 +11,25 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// row is a line of the table of values: what is set, and what has to come of it.
-type row struct {
+// valuesCase is a set of chart values and the expected output.
+type valuesCase struct {
 	name   string
 	values string   // YAML
 	want   []string // "Kind/name path = YAML", see object.get for the path
 	none   []string // "Kind/name" or "Kind/name path" that must not be there
-	alone  bool     // contradicts others: not to be set together with them
+	alone  bool     // conflicts with other cases, so TestMatrixPairs skips it
 }
 
-func rows() []row {
+func valuesCases() []valuesCase {
 	return slices.Concat(
-		[]row{{name: "defaults", want: nil}},
-		nodeRows(), stopRows(), secretRows(), networkRows(), schedulingRows(), monitoringRows(), chaosRows(),
+		[]valuesCase{{name: "defaults", want: nil}},
+		nodeCases(), lifecycleCases(), secretCases(), networkCases(), schedulingCases(), monitoringCases(), chaosCases(),
 	)
 }
 
-// Every row gives what it says, and whatever it returns is in order.
 func TestMatrix(t *testing.T) {
 	c, inspect := loadChart(t), newInspector(t)
-	for _, row := range rows() {
+	for _, row := range valuesCases() {
 		t.Run(row.name, func(t *testing.T) {
 			r := mustRender(t, c, parseValues(t, row.values))
 			for _, want := range row.want {
@@ -44,10 +43,10 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// Two things that work alone work together.
+// Every pair of compatible cases renders a valid release.
 func TestMatrixPairs(t *testing.T) {
 	c, inspect := loadChart(t), newInspector(t)
-	all := slices.DeleteFunc(rows(), func(r row) bool { return r.alone })
+	all := slices.DeleteFunc(valuesCases(), func(r valuesCase) bool { return r.alone })
 	for i, a := range all {
 		for _, b := range all[:i] {
 			values := chartutil.CoalesceTables(parseValues(t, a.values), parseValues(t, b.values))
@@ -57,14 +56,13 @@ func TestMatrixPairs(t *testing.T) {
 				continue
 			}
 			if !t.Run(a.name+" and "+b.name, func(t *testing.T) { inspect.all(t, r) }) {
-				return // the others would say the same
+				return // avoid repeating one failure for every pair
 			}
 		}
 	}
 }
 
-// The table's own words must be able to fail.
-func TestExpectationsCatch(t *testing.T) {
+func TestExpectationCheckDetectsErrors(t *testing.T) {
 	r := mustRender(t, loadChart(t), nil)
 	for _, wrong := range []string{
 		"StatefulSet/holdfast spec replicas = 4",

@@ -10,8 +10,8 @@ import (
 
 var relativeLink = regexp.MustCompile(`\]\(([^):#]+)(?:#[^)]*)?\)`)
 
-// deploy/README.md leads to what is there, names all that is there, and makes the secrets
-// that the manifests and the compose file want.
+// deploy/README.md has valid links, mentions every file in deploy, and creates the required
+// secrets.
 func TestDeployReadme(t *testing.T) {
 	const dir = "../../deploy"
 	content, err := os.ReadFile(filepath.Join(dir, "README.md"))
@@ -22,11 +22,11 @@ func TestDeployReadme(t *testing.T) {
 	links := relativeLink.FindAllStringSubmatch(text, -1)
 	for _, link := range links {
 		if _, err := os.Stat(filepath.Join(dir, link[1])); err != nil {
-			t.Errorf("a link leads nowhere: %v", err)
+			t.Errorf("broken link: %v", err)
 		}
 	}
 	if len(links) < 10 {
-		t.Errorf("%d links: they cannot be read any more", len(links))
+		t.Errorf("found only %d links; has the format changed?", len(links))
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -51,7 +51,7 @@ func TestDeployReadme(t *testing.T) {
 			t.Errorf("the command does not make %q", key)
 		}
 	}
-	// The compose file and the page tell the same way to its secrets.
+	// The Compose file and the README give the same commands.
 	for _, line := range []string{
 		"mkdir -m 700 secrets",
 		"for f in cluster.key admin.token; do head -c 32 /dev/urandom | base64 >secrets/$f; done", "chmod 644 secrets/*",

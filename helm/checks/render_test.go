@@ -21,7 +21,7 @@ const (
 	chartDir = "../holdfast"
 	repoDir  = "../.."
 
-	// Helm without a cluster believes in an old Kubernetes; so does helm lint.
+	// Without a cluster, Helm assumes a Kubernetes version that is too old for the chart.
 	kubeMajor, kubeMinor, kubePatch = "1", "37", "2"
 
 	namespace = "apps"
@@ -40,7 +40,7 @@ func loadChart(t testing.TB) *chart.Chart {
 	return c
 }
 
-// object is what the chart makes of a template.
+// object is a rendered Kubernetes resource.
 type object struct {
 	kind, name string
 	body       map[string]any
@@ -49,13 +49,13 @@ type object struct {
 
 func (o object) String() string { return o.kind + "/" + o.name }
 
-// rendering is what a release consists of.
+// rendering is the output of rendering the chart.
 type rendering struct {
 	objects []object // hooks too
 	notes   string
 }
 
-// render does what helm template does for a release called "holdfast".
+// render is the equivalent of helm template for a release named "holdfast".
 func render(c *chart.Chart, values map[string]any) (rendering, error) {
 	capabilities := chartutil.DefaultCapabilities.Copy()
 	capabilities.KubeVersion = kubeVersion()
@@ -95,7 +95,7 @@ func mustRender(t testing.TB, c *chart.Chart, values map[string]any) rendering {
 	return r
 }
 
-// parseObjects is strict: a key that is there twice is an error.
+// parseObjects parses YAML documents and rejects duplicate keys.
 func parseObjects(text string) (objects []object, err error) {
 	for _, document := range releaseutil.SplitManifests(text) {
 		o := object{text: document}
@@ -142,8 +142,8 @@ func (r rendering) ofKind(kinds ...string) (objects []object) {
 	return objects
 }
 
-// get returns what is at a path: keys with blanks between them; the elements of
-// lists go by their names, or by their numbers. nil: nothing is there.
+// get returns the value at a path of space-separated keys, or nil. List elements are selected by
+// name or index.
 func (o object) get(path string) any { return get(o.body, path) }
 
 func get(v any, path string) any {
@@ -172,7 +172,7 @@ func element(list []any, key string) any {
 	return nil
 }
 
-// into reads a part of an object into one of Kubernetes' types, strictly.
+// into strictly decodes part of an object into a Kubernetes type.
 func into[T any](t testing.TB, part any) (typed T) {
 	t.Helper()
 	text, err := json.Marshal(part)

@@ -1,12 +1,12 @@
 package checks
 
-func chaosRows() []row {
+func chaosCases() []valuesCase {
 	const (
 		job  = "CronJob/holdfast-chaos spec jobTemplate spec template spec "
 		role = "Role/holdfast-chaos "
 		pod  = statefulSet + "spec template spec "
 	)
-	return []row{
+	return []valuesCase{
 		{name: "no chaos by default", none: []string{"CronJob/holdfast-chaos", role + "rules", "ServiceAccount/holdfast-chaos", pod + "shareProcessNamespace"}},
 		{
 			name: "chaos", values: `chaos: {enabled: true, args: [--duration=1m]}`,
@@ -42,11 +42,11 @@ func chaosRows() []row {
 				role + "rules 5 resourceNames = [data-holdfast-3]",
 				role + "rules 6 = {apiGroups: [chaos-mesh.org], resources: [networkchaos], verbs: [create, get, list, delete]}",
 			},
-			alone: true, // another way of the same
+			alone: true, // conflicts with the previous case
 		},
 		{
 			name:   "chaos behind a network policy",
-			values: `{chaos: {enabled: true}, networkPolicy: {clients: [{podSelector: {}}], operators: [{podSelector: {}}]}}`,
+			values: `{chaos: {enabled: true}, networkPolicy: {clients: [{podSelector: {}}], admin: [{podSelector: {}}]}}`,
 			want: []string{
 				networkPolicy + "ingress 1 from 2 podSelector matchLabels app.kubernetes.io/component = chaos",
 				networkPolicy + "ingress 2 from 2 podSelector matchLabels app.kubernetes.io/component = chaos",

@@ -2,19 +2,19 @@ package checks
 
 const scaleDown = "Job/holdfast-scale-down "
 
-func stopRows() []row {
-	return []row{
+func lifecycleCases() []valuesCase {
+	return []valuesCase{
 		{
-			name: "a stop by default",
+			name: "default shutdown",
 			want: []string{
-				statefulSet + "spec template spec terminationGracePeriodSeconds = 50",
+				statefulSet + "spec template spec terminationGracePeriodSeconds = 55",
 				node + "lifecycle preStop sleep seconds = 5",
 				node + "env HOLDFAST_STOP_TIMEOUT value = 20s",
 				node + "env HOLDFAST_CLOSE_SPREAD value = 5s",
 			},
 		},
 		{
-			name:   "a long stop",
+			name:   "long shutdown",
 			values: `shutdown: {preStopSleepSeconds: 15, stopTimeoutSeconds: 600, closeSpreadSeconds: 120, marginSeconds: 30}`,
 			want: []string{
 				statefulSet + "spec template spec terminationGracePeriodSeconds = 775",
@@ -24,9 +24,9 @@ func stopRows() []row {
 			},
 		},
 		{
-			name:   "a stop without a pause",
+			name:   "shutdown without delays",
 			values: `shutdown: {preStopSleepSeconds: 0, closeSpreadSeconds: 0}`,
-			want:   []string{statefulSet + "spec template spec terminationGracePeriodSeconds = 40", node + "env HOLDFAST_CLOSE_SPREAD value = 0s"},
+			want:   []string{statefulSet + "spec template spec terminationGracePeriodSeconds = 45", node + "env HOLDFAST_CLOSE_SPREAD value = 0s"},
 			none:   []string{node + "lifecycle"},
 		},
 		{
@@ -87,10 +87,10 @@ func stopRows() []row {
 	}
 }
 
-func secretRows() []row {
-	return []row{
+func secretCases() []valuesCase {
+	return []valuesCase{
 		{
-			name: "a secret that is made once",
+			name: "generated secret",
 			want: []string{
 				"Job/holdfast-make-secret metadata annotations helm.sh/hook = pre-install,pre-upgrade",
 				"Job/holdfast-make-secret spec template spec containers holdfast args = [make-secret, --name=holdfast-secret, --namespace=apps]",
@@ -111,7 +111,7 @@ func secretRows() []row {
 			none: []string{"Secret/holdfast-secret"},
 		},
 		{
-			name:   "a secret of one's own",
+			name:   "existing secret",
 			values: `secret: {existingSecret: my-secret, clusterKeyKey: gossip, adminTokenKey: token}`,
 			want: []string{
 				statefulSet + "spec template spec volumes secret secret = {secretName: my-secret, defaultMode: 288, items: [{key: " +
@@ -126,21 +126,21 @@ func secretRows() []row {
 			alone: true,
 		},
 		{
-			name:   "keys of a secret that the job makes",
+			name:   "generated secret ignores key names",
 			values: `secret: {clusterKeyKey: gossip, adminTokenKey: token}`,
 			want: []string{statefulSet + "spec template spec volumes secret secret items = [{key: cluster.key, path: " +
 				"cluster.key}, {key: admin.token, path: admin.token}]"},
 		},
 		{
 			name:   "certificates by cert-manager",
-			values: `internalTLS: {enabled: true, host: nodes.example.com, certManager: {issuerRef: {name: ca, kind: ClusterIssuer}, duration: 48h, renewBefore: 24h}}`,
+			values: `peerTLS: {enabled: true, host: nodes.example.com, certManager: {issuerRef: {name: ca, kind: ClusterIssuer}, duration: 48h, renewBefore: 24h}}`,
 			want: []string{
-				"Certificate/holdfast-internal-tls spec issuerRef = {name: ca, kind: ClusterIssuer}",
-				"Certificate/holdfast-internal-tls spec dnsNames = [nodes.example.com]",
-				"Certificate/holdfast-internal-tls spec usages = [digital signature, server auth, client auth]",
-				"Certificate/holdfast-internal-tls spec duration = 48h",
-				"Certificate/holdfast-internal-tls spec renewBefore = 24h",
-				statefulSet + "spec template spec volumes tls secret secretName = holdfast-internal-tls",
+				"Certificate/holdfast-peer-tls spec issuerRef = {name: ca, kind: ClusterIssuer}",
+				"Certificate/holdfast-peer-tls spec dnsNames = [nodes.example.com]",
+				"Certificate/holdfast-peer-tls spec usages = [digital signature, server auth, client auth]",
+				"Certificate/holdfast-peer-tls spec duration = 48h",
+				"Certificate/holdfast-peer-tls spec renewBefore = 24h",
+				statefulSet + "spec template spec volumes tls secret secretName = holdfast-peer-tls",
 				node + "volumeMounts tls mountPath = /etc/holdfast/tls",
 				node + "env HOLDFAST_PEER_CERT value = /etc/holdfast/tls/tls.crt",
 				node + "env HOLDFAST_PEER_KEY value = /etc/holdfast/tls/tls.key",
@@ -150,13 +150,13 @@ func secretRows() []row {
 			},
 		},
 		{
-			name:   "certificates of one's own",
-			values: `internalTLS: {enabled: true, existingSecret: my-tls}`,
+			name:   "existing certificates",
+			values: `peerTLS: {enabled: true, existingSecret: my-tls}`,
 			want: []string{
 				statefulSet + "spec template spec volumes tls secret secretName = my-tls",
 				node + "env HOLDFAST_PEER_HOST value = holdfast-headless.apps.svc",
 			},
-			none:  []string{"Certificate/holdfast-internal-tls"},
+			none:  []string{"Certificate/holdfast-peer-tls"},
 			alone: true,
 		},
 	}

@@ -2,8 +2,8 @@ package checks
 
 const networkPolicy = "NetworkPolicy/holdfast spec "
 
-func networkRows() []row {
-	return []row{
+func networkCases() []valuesCase {
+	return []valuesCase{
 		{
 			name: "services by default",
 			want: []string{
@@ -11,7 +11,7 @@ func networkRows() []row {
 				"Service/holdfast spec ports = [{name: http, port: 80, targetPort: http, appProtocol: http}]",
 				"Service/holdfast-headless spec clusterIP = None",
 				"Service/holdfast-headless spec publishNotReadyAddresses = true",
-				"Service/holdfast-headless spec ports internal port = 7000",
+				"Service/holdfast-headless spec ports peer port = 7000",
 				"Service/holdfast-headless spec ports gossip port = 7946",
 				"Service/holdfast-headless spec ports gossip-udp protocol = UDP",
 				"Service/holdfast-admin spec ports = [{name: admin, port: 8081, targetPort: admin, appProtocol: http}]",
@@ -75,7 +75,7 @@ func networkRows() []row {
 		},
 		{
 			name:   "a narrow network policy",
-			values: `networkPolicy: {clients: [{namespaceSelector: {matchLabels: {a: b}}}], operators: [{ipBlock: {cidr: 10.0.0.0/8}}], restrictEgress: true, egress: [{ports: [{port: 443}]}]}`,
+			values: `networkPolicy: {clients: [{namespaceSelector: {matchLabels: {a: b}}}], admin: [{ipBlock: {cidr: 10.0.0.0/8}}], restrictEgress: true, egress: [{ports: [{port: 443}]}]}`,
 			want: []string{
 				networkPolicy + "ingress 1 from = [{namespaceSelector: {matchLabels: {a: b}}}, {podSelector: {matchLabels: " +
 					"{app.kubernetes.io/name: holdfast, app.kubernetes.io/instance: holdfast, app.kubernetes.io/component: check}}}]",
@@ -93,11 +93,11 @@ func networkRows() []row {
 	}
 }
 
-func schedulingRows() []row {
+func schedulingCases() []valuesCase {
 	const spec = statefulSet + "spec template spec "
-	return []row{
+	return []valuesCase{
 		{
-			name: "places by default",
+			name: "default scheduling",
 			want: []string{
 				spec + "topologySpreadConstraints 0 = {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: " +
 					"DoNotSchedule, nodeTaintsPolicy: Honor, labelSelector: {matchLabels: {app.kubernetes.io/name: holdfast, " +
@@ -110,7 +110,7 @@ func schedulingRows() []row {
 			none: []string{spec + "affinity", spec + "nodeSelector", spec + "tolerations", spec + "priorityClassName"},
 		},
 		{
-			name: "other places",
+			name: "custom scheduling",
 			values: `{nodeSelector: {disk: fast}, tolerations: [{key: dedicated, operator: Exists}], priorityClassName: high,
   affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: a, operator: Exists}]}]}}}}`,
 			want: []string{
@@ -125,7 +125,7 @@ func schedulingRows() []row {
 			none: []string{scaleDown + "spec template spec affinity"},
 		},
 		{
-			name:   "a spread of one's own",
+			name:   "custom spread constraints",
 			values: `topologySpreadConstraints: [{topologyKey: rack, maxSkew: 2, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app.kubernetes.io/instance: holdfast, app.kubernetes.io/component: node}}}]`,
 			want: []string{spec + "topologySpreadConstraints 0 labelSelector matchLabels = {app.kubernetes.io/instance: " +
 				"holdfast, app.kubernetes.io/component: node}"},
@@ -141,8 +141,8 @@ func schedulingRows() []row {
 	}
 }
 
-func monitoringRows() []row {
-	return []row{
+func monitoringCases() []valuesCase {
+	return []valuesCase{
 		{name: "no monitoring by default", none: []string{"ServiceMonitor/holdfast", "PrometheusRule/holdfast", "ConfigMap/holdfast-dashboard"}},
 		{
 			name:   "metrics",

@@ -5,9 +5,9 @@ const (
 	node        = statefulSet + "spec template spec containers holdfast "
 )
 
-// everything switches on whatever can be.
+// everything enables the optional networking and monitoring resources.
 const everything = `
-internalTLS: {enabled: true, certManager: {issuerRef: {name: ca}}}
+peerTLS: {enabled: true, certManager: {issuerRef: {name: ca}}}
 ingress: {enabled: true, hosts: [holdfast.example.com], tls: [{secretName: my-tls, hosts: [holdfast.example.com]}]}
 httpRoute: {enabled: true, parentRefs: [{name: public}], hostnames: [holdfast.example.com]}
 networkPolicy: {enabled: true, restrictEgress: true}
@@ -16,8 +16,8 @@ prometheusRule: {enabled: true}
 dashboard: {enabled: true}
 `
 
-func nodeRows() []row {
-	return []row{
+func nodeCases() []valuesCase {
+	return []valuesCase{
 		{
 			name: "a node by default",
 			want: []string{
@@ -131,7 +131,7 @@ func nodeRows() []row {
 			},
 		},
 		{
-			name: "more of everything",
+			name: "extra pod settings",
 			values: `{extraArgs: [--shards=8], extraEnv: [{name: GOGC, value: "50"}], extraVolumes: [{name: scratch, emptyDir: {}}], extraVolumeMounts: [{name: scratch, mountPath: /scratch}],
   podLabels: {team: blue, app.kubernetes.io/name: mine}, podAnnotations: {a: b}, commonLabels: {owner: me, app.kubernetes.io/instance: mine}}`,
 			want: []string{
@@ -147,14 +147,14 @@ func nodeRows() []row {
 			},
 		},
 		{
-			name:   "objects of one's own",
+			name:   "extra objects",
 			values: `extraObjects: [{apiVersion: v1, kind: ConfigMap, metadata: {name: my-map, namespace: "{{ .Release.Namespace }}", labels: {helm.sh/chart: a, app.kubernetes.io/name: a, app.kubernetes.io/instance: a, app.kubernetes.io/component: a, app.kubernetes.io/version: a, app.kubernetes.io/managed-by: a}}}]`,
 			want:   []string{"ConfigMap/my-map metadata namespace = apps"},
 		},
 		{
 			name:   "another name",
 			values: `fullnameOverride: do`,
-			alone:  true, // the table speaks of holdfast
+			alone:  true, // the other cases assume the default name
 			want: []string{
 				"StatefulSet/do spec serviceName = do-headless",
 				"StatefulSet/do spec template spec containers holdfast env HOLDFAST_JOIN value = do-headless.apps.svc:7946",
@@ -169,10 +169,10 @@ func nodeRows() []row {
 			want:   []string{"StatefulSet/a123456789-123456789-123456789-123456789-1234567 spec replicas = 3"},
 		},
 		{
-			name:   "part of another chart",
+			name:   "subchart",
 			values: `{global: {imageRegistry: x, anything: {goes: true}}, enabled: true}`,
 			want:   []string{node + "image = ghcr.io/holdfast-dev/holdfast:0.1.0"},
 		},
-		{name: "everything", values: everything, want: []string{"Certificate/holdfast-internal-tls spec secretName = holdfast-internal-tls"}},
+		{name: "everything", values: everything, want: []string{"Certificate/holdfast-peer-tls spec secretName = holdfast-peer-tls"}},
 	}
 }

@@ -20,7 +20,6 @@ const (
 	runbookURL = "https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#"
 )
 
-// parseRules reads rules as Prometheus itself does.
 func parseRules(text []byte) (*rulefmt.RuleGroups, error) {
 	groups, errs := rulefmt.Parse(text, false, model.LegacyValidation, parser.NewParser(parser.Options{}), slog.New(slog.DiscardHandler))
 	return groups, errors.Join(errs...)
@@ -39,8 +38,8 @@ func readRules(t *testing.T) *rulefmt.RuleGroups {
 	return groups
 }
 
-// record takes the recording rules into the catalogue.
-func (c *catalogue) record(groups *rulefmt.RuleGroups) {
+// record adds the recording rules to the catalog.
+func (c *metricCatalog) record(groups *rulefmt.RuleGroups) {
 	for _, group := range groups.Groups {
 		for _, rule := range group.Rules {
 			if rule.Record != "" {
@@ -50,8 +49,8 @@ func (c *catalogue) record(groups *rulefmt.RuleGroups) {
 	}
 }
 
-// checkRules says what is wrong with rules that Prometheus accepts.
-func checkRules(groups *rulefmt.RuleGroups, c *catalogue, runbook string) error {
+// checkRules validates each rule's metrics, severity, annotations and runbook section.
+func checkRules(groups *rulefmt.RuleGroups, c *metricCatalog, runbook string) error {
 	var errs []error
 	sections := runbookSections(runbook)
 	alerts := make(map[string]bool)
@@ -61,40 +60,40 @@ func checkRules(groups *rulefmt.RuleGroups, c *catalogue, runbook string) error 
 			if rule.Alert == "" {
 				continue
 			}
-			say := func(format string, args ...any) {
+			report := func(format string, args ...any) {
 				errs = append(errs, fmt.Errorf(rule.Alert+": "+format, args...))
 			}
 			if alerts[rule.Alert] {
-				say("there are two of it")
+				report("duplicate alert")
 			}
 			alerts[rule.Alert] = true
 			if severity := rule.Labels["severity"]; severity != "critical" && severity != "warning" {
-				say("severity is %q, want critical or warning", severity)
+				report("severity is %q, want critical or warning", severity)
 			}
 			for _, annotation := range []string{"summary", "description"} {
 				if text := rule.Annotations[annotation]; !strings.HasSuffix(text, ".") {
-					say("%s is %q, want a sentence", annotation, text)
+					report("%s is %q, want a sentence", annotation, text)
 				}
 			}
 			if url := rule.Annotations["runbook_url"]; url != runbookURL+strings.ToLower(rule.Alert) {
-				say("runbook_url is %q", url)
+				report("runbook_url is %q", url)
 			}
 			if !slices.Contains(sections, rule.Alert) {
-				say("docs/operations/runbook.md has no section of it, or not all parts of one")
+				report("its section in docs/operations/runbook.md is missing or incomplete")
 			}
 		}
 	}
 	for _, section := range sections {
 		if !alerts[section] {
-			errs = append(errs, fmt.Errorf("docs/operations/runbook.md has a section of %s, and there is no such alert", section))
+			errs = append(errs, fmt.Errorf("docs/operations/runbook.md describes unknown alert %s", section))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-var runbookSection = regexp.MustCompile(`(?s)^(Holdfast\w+)\n.*\*\*Means\*\* .*\*\*Look\*\* .*\*\*Do\*\* `)
+var runbookSection = regexp.MustCompile(`(?s)^(Holdfast\w+)\n.*\*\*Meaning:\*\* .*\*\*Diagnosis:\*\* .*\*\*Mitigation:\*\* `)
 
-// runbookSections returns the alerts that have a section with all its parts.
+// runbookSections returns the alerts that have a complete section.
 func runbookSections(runbook string) (names []string) {
 	for section := range strings.SplitSeq(runbook, "\n## ") {
 		if part := runbookSection.FindStringSubmatch(section); part != nil {
@@ -114,14 +113,14 @@ func readRunbook(t *testing.T) string {
 }
 
 func TestRules(t *testing.T) {
-	groups, c := readRules(t), readCatalogue(t)
+	groups, c := readRules(t), readCatalog(t)
 	c.record(groups)
 	if err := checkRules(groups, c, readRunbook(t)); err != nil {
 		t.Error(err)
 	}
 }
 
-// One copy of each file is enough: the others are links to it.
+// The rules and the dashboard in deploy are symbolic links to the chart's files.
 func TestDeployLinks(t *testing.T) {
 	for link, file := range map[string]string{
 		"../../deploy/prometheus/rules.yaml":  rulesFile,
@@ -143,9 +142,9 @@ func TestDeployLinks(t *testing.T) {
 	}
 }
 
-func TestRulesCatch(t *testing.T) {
-	c := readCatalogue(t)
-	const runbook = "# Runbook\n\n## HoldfastX\n\n**Means** a.\n\n**Look** b.\n\n**Do** c.\n"
+func TestRuleCheckDetectsErrors(t *testing.T) {
+	c := readCatalog(t)
+	const runbook = "# Runbook\n\n## HoldfastX\n\n**Meaning:** a.\n\n**Diagnosis:** b.\n\n**Mitigation:** c.\n"
 	const whole = `groups:
   - name: g
     rules:
@@ -168,7 +167,7 @@ func TestRulesCatch(t *testing.T) {
 		return checkRules(groups, c, runbook)
 	}
 	if err := check(whole, runbook); err != nil {
-		t.Fatalf("rules that are right: %v", err)
+		t.Fatalf("valid rules: %v", err)
 	}
 	for name, edit := range map[string][2]string{
 		"no YAML":              {"groups:", "groups"},
@@ -185,17 +184,17 @@ func TestRulesCatch(t *testing.T) {
 		"a record with spaces": {"job:x:sum\n", "job x sum\n"},
 	} {
 		if err := check(strings.Replace(whole, edit[0], edit[1], 1), runbook); err == nil {
-			t.Errorf("%s: nothing is noticed", name)
+			t.Errorf("%s: not detected", name)
 		}
 	}
 	for name, broken := range map[string]string{
 		"no section":            "# Runbook\n",
 		"a section too many":    runbook + strings.ReplaceAll(runbook[len("# Runbook\n"):], "HoldfastX", "HoldfastZ"),
-		"a section without Do":  strings.Replace(runbook, "**Do**", "", 1),
+		"no mitigation":         strings.Replace(runbook, "**Mitigation:**", "", 1),
 		"a section of no alert": strings.Replace(runbook, "HoldfastX", "HoldfastZ", 1),
 	} {
 		if err := check(whole, broken); err == nil {
-			t.Errorf("runbook with %s: nothing is noticed", name)
+			t.Errorf("runbook with %s: not detected", name)
 		}
 	}
 }

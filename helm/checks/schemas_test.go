@@ -18,19 +18,17 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Kubernetes' own source, for the description of its API in it. It is no
-// requirement of this module, since it would replace half of what Helm needs, so
-// its hash is here.
+// The Kubernetes module provides the OpenAPI specification. It is pinned here because requiring it
+// in go.mod would conflict with Helm's dependencies.
 const (
 	kubernetesModule = "k8s.io/kubernetes@v" + kubeMajor + "." + kubeMinor + "." + kubePatch
 	kubernetesSum    = "h1:A2VDEiObzkYqFTKhSsn0ZEb0RlLEXpHWj93gi2HqEwE="
 )
 
-// schemas say whether an object is one that Kubernetes, or the operator that it is
-// for, would take.
+// schemas validates built-in and custom Kubernetes resources.
 type schemas struct {
 	kubernetes validator.Validator
-	// operators' kinds, each with a value of its published type
+	// operators maps each custom resource kind to a constructor of its Go type.
 	operators map[string]func() any
 }
 
@@ -53,7 +51,6 @@ func newSchemas(t testing.TB) schemas {
 	}}
 }
 
-// check returns what is wrong with an object, nil if nothing is.
 func (s schemas) check(o object) error {
 	version, _ := o.body["apiVersion"].(string)
 	if into, ok := s.operators[version+" "+o.kind]; ok {
@@ -67,8 +64,8 @@ func (s schemas) check(o object) error {
 	return nil
 }
 
-// writeSchemas makes a JSON schema of each kind that Kubernetes has, named as
-// kubeconform looks for it. All refer to one file with all definitions.
+// writeSchemas writes a JSON schema for each built-in kind, under the file name that kubeconform
+// expects. The schemas share one definitions file.
 func writeSchemas(t testing.TB, dir string) {
 	t.Helper()
 	const definitionsFile = "definitions.json"
@@ -93,13 +90,13 @@ func writeSchemas(t testing.TB, dir string) {
 	for name, definition := range definitions {
 		definitions[name] = strict(definition)
 	}
-	// Two types whose text has a form that the description has no word for.
+	// OpenAPI v2 cannot express these union types.
 	definitions["io.k8s.apimachinery.pkg.util.intstr.IntOrString"] = map[string]any{"type": []any{"string", "integer"}}
 	definitions["io.k8s.apimachinery.pkg.api.resource.Quantity"] = map[string]any{"type": []any{"string", "number"}}
 	write(definitionsFile, map[string]any{"definitions": definitions})
 }
 
-// readDefinitions has Go download Kubernetes' source, once.
+// readDefinitions reads the OpenAPI definitions, downloading the module if needed.
 func readDefinitions(t testing.TB) map[string]any {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", kubernetesModule)
@@ -127,8 +124,7 @@ func readDefinitions(t testing.TB) map[string]any {
 	return description.Definitions
 }
 
-// kindsOf returns the names under which kubeconform looks for a definition, as
-// statefulset-apps-v1.
+// kindsOf returns kubeconform's names for a definition, such as statefulset-apps-v1.
 func kindsOf(definition any) (names []string) {
 	if get(definition, "properties kind") == nil {
 		return nil
@@ -145,7 +141,7 @@ func kindsOf(definition any) (names []string) {
 	return names
 }
 
-// strict makes a schema that refuses what the definition does not name.
+// strict returns a copy of a schema that rejects unknown fields.
 func strict(v any) any {
 	switch v := v.(type) {
 	case []any:
@@ -159,11 +155,11 @@ func strict(v any) any {
 		for key, value := range v {
 			switch {
 			case key == "$ref":
-				schema[key] = value // all are within the one file
+				schema[key] = value // all references are local
 			case key == "properties":
 				properties := make(map[string]any)
 				for name, property := range value.(map[string]any) {
-					properties[name] = strict(property) // whatever a property is called
+					properties[name] = strict(property) // property names are not schema keywords
 				}
 				schema[key] = properties
 			case key == "format", key == "description", strings.HasPrefix(key, "x-kubernetes-"):
@@ -180,8 +176,7 @@ func strict(v any) any {
 	}
 }
 
-// The schemas must refuse what they are there to refuse.
-func TestSchemasCatch(t *testing.T) {
+func TestSchemaCheckDetectsErrors(t *testing.T) {
 	s, r := newSchemas(t), mustRender(t, loadChart(t), parseValues(t, everything))
 	for _, broken := range []struct{ object, old, new string }{
 		{"StatefulSet/holdfast", "minReadySeconds:", "minReadySecond:"},
@@ -193,7 +188,7 @@ func TestSchemasCatch(t *testing.T) {
 		{"NetworkPolicy/holdfast", "podSelector:", "selector:"},
 		{"Role/holdfast-make-secret", "resourceNames", "names"},
 		{"ServiceMonitor/holdfast", "jobLabel:", "joblabels:"},
-		{"Certificate/holdfast-internal-tls", "dnsNames:", "hosts:"},
+		{"Certificate/holdfast-peer-tls", "dnsNames:", "hosts:"},
 		{"HTTPRoute/holdfast", "backendRefs:", "backends:"},
 	} {
 		o := r.must(t, broken.object)
@@ -210,6 +205,6 @@ func TestSchemasCatch(t *testing.T) {
 		}
 	}
 	if s.check(object{kind: "Sprocket", name: "x", text: "apiVersion: v1\nkind: Sprocket\nmetadata: {name: x}"}) == nil {
-		t.Error("a kind that nobody knows is accepted")
+		t.Error("an unknown kind is accepted")
 	}
 }

@@ -20,10 +20,9 @@ import (
 
 const prometheusDir = "../../deploy/prometheus"
 
-// scraping is what our configurations of Prometheus say, and may say. Prometheus' own
-// package for it would bring the clients of all clouds along; the part that decides,
-// relabelling, is Prometheus' own.
-type scraping struct {
+// prometheusConfig lists the fields that our Prometheus configurations may use. It avoids
+// Prometheus's config package, which depends on many cloud SDKs.
+type prometheusConfig struct {
 	Global struct {
 		Scrape     model.Duration `yaml:"scrape_interval"`
 		Evaluation model.Duration `yaml:"evaluation_interval"`
@@ -48,9 +47,9 @@ type scrapeJob struct {
 	Relabel []*relabel.Config `yaml:"relabel_configs"`
 }
 
-func parseScraping(text string) (s scraping, err error) {
+func parsePrometheusConfig(text string) (s prometheusConfig, err error) {
 	if err := yaml.UnmarshalStrict([]byte(text), &s); err != nil {
-		return scraping{}, err
+		return prometheusConfig{}, err
 	}
 	var errs []error
 	if s.Global.Scrape <= 0 || s.Global.Evaluation <= 0 || time.Duration(s.Global.Evaluation) > time.Minute {
@@ -79,13 +78,12 @@ func parseScraping(text string) (s scraping, err error) {
 	return s, errors.Join(errs...)
 }
 
-// target is what Prometheus would scrape.
+// target is a scrape target after relabeling.
 type target struct{ address, path, labels string }
 
-// targets returns what a configuration scrapes of the pods of a release, each of which
-// is there once.
+// targets returns the targets that a configuration selects from the given pods.
 func targets(text string, pods []pod) (found []target, err error) {
-	s, err := parseScraping(text)
+	s, err := parsePrometheusConfig(text)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +114,7 @@ func targets(text string, pods []pod) (found []target, err error) {
 	return found, nil
 }
 
-// target makes of what was discovered what is scraped, as Prometheus does.
+// target applies the job's relabeling rules to a discovered target.
 func (j scrapeJob) target(discovered map[string]string) (t target, keep bool) {
 	b := promlabels.NewBuilder(promlabels.FromMap(discovered))
 	b.Set("job", j.Name)
@@ -137,8 +135,7 @@ func (j scrapeJob) target(discovered map[string]string) (t target, keep bool) {
 	return t, true
 }
 
-// discover returns what Prometheus finds of a pod: a target for each port, once while the
-// pod runs and once when it has ended.
+// discover simulates pod discovery. It returns one target per port and pod phase.
 func discover(p pod) (all []map[string]string) {
 	for _, phase := range []string{"Running", "Succeeded", "Failed"} {
 		for _, port := range p.spec.Containers[0].Ports {
@@ -157,8 +154,7 @@ func discover(p pod) (all []map[string]string) {
 	return all
 }
 
-// What Prometheus is told to scrape is the port for operators of every node, once, under
-// the labels by which rules and dashboard tell clusters apart.
+// Prometheus scrapes each node's admin listener once, with the labels that the rules need.
 func TestScraping(t *testing.T) {
 	r := mustRender(t, loadChart(t), nil)
 	pods := podsOf(t, r)
@@ -218,7 +214,7 @@ func TestScraping(t *testing.T) {
 			broken := strings.Replace(text, edit[0], edit[1], 1)
 			got, err := targets(broken, pods)
 			if broken == text || err == nil && slices.Equal(got, tc.want) {
-				t.Errorf("%s with %s: nothing is noticed", tc.file, name)
+				t.Errorf("%s with %s: not detected", tc.file, name)
 			}
 		}
 	}

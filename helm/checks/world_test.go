@@ -17,15 +17,15 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 )
 
-// minutes of a world.
+// minutes is the length of every test series.
 const minutes = 91
 
-// evaluate returns what an expression gives in the last minute of a world.
-func evaluate(t *testing.T, expression, world string) promql.Vector {
+// evaluate evaluates a PromQL expression at the last sample of the input series.
+func evaluate(t *testing.T, expression, input string) promql.Vector {
 	t.Helper()
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute, Parser: parser.NewParser(parser.Options{})})
 	defer engine.Close()
-	all, end := parseWorld(t, world)
+	all, end := parseSeries(t, input)
 	query, err := engine.NewInstantQuery(t.Context(), all, nil, expression, end)
 	if err != nil {
 		t.Fatal(err)
@@ -39,12 +39,12 @@ func evaluate(t *testing.T, expression, world string) promql.Vector {
 	return slices.Clone(vector)
 }
 
-// memory is a storage of a few series.
-type memory []*storage.SeriesEntry
+// seriesStore is an in-memory storage.Queryable.
+type seriesStore []*storage.SeriesEntry
 
-func parseWorld(t *testing.T, world string) (all memory, end time.Time) {
+func parseSeries(t *testing.T, input string) (all seriesStore, end time.Time) {
 	t.Helper()
-	for line := range strings.SplitSeq(world, "\n") {
+	for line := range strings.SplitSeq(input, "\n") {
 		if line == "" {
 			continue
 		}
@@ -52,7 +52,7 @@ func parseWorld(t *testing.T, world string) (all memory, end time.Time) {
 		if err != nil {
 			t.Fatalf("%s: %v", line, err)
 		}
-		if len(values) == 1 { // it stands for all
+		if len(values) == 1 { // a constant series
 			values = slices.Repeat(values, minutes)
 		}
 		if len(values) < minutes {
@@ -73,11 +73,11 @@ func parseWorld(t *testing.T, world string) (all memory, end time.Time) {
 }
 
 // Querier implements storage.Queryable.
-func (m memory) Querier(_, _ int64) (storage.Querier, error) { return m, nil }
+func (m seriesStore) Querier(_, _ int64) (storage.Querier, error) { return m, nil }
 
 // Select implements storage.Querier.
-func (m memory) Select(_ context.Context, _ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	s := &found{}
+func (m seriesStore) Select(_ context.Context, _ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+	s := &seriesSet{}
 	for _, entry := range m {
 		if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(entry.Lset.Get(m.Name)) }) {
 			s.all = append(s.all, entry)
@@ -87,28 +87,28 @@ func (m memory) Select(_ context.Context, _ bool, _ *storage.SelectHints, matche
 }
 
 // LabelValues implements storage.LabelQuerier.
-func (memory) LabelValues(context.Context, string, *storage.LabelHints, ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+func (seriesStore) LabelValues(context.Context, string, *storage.LabelHints, ...*labels.Matcher) ([]string, annotations.Annotations, error) {
 	return nil, nil, nil
 }
 
 // LabelNames implements storage.LabelQuerier.
-func (memory) LabelNames(context.Context, *storage.LabelHints, ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+func (seriesStore) LabelNames(context.Context, *storage.LabelHints, ...*labels.Matcher) ([]string, annotations.Annotations, error) {
 	return nil, nil, nil
 }
 
 // Close implements storage.LabelQuerier.
-func (memory) Close() error { return nil }
+func (seriesStore) Close() error { return nil }
 
-// found implements storage.SeriesSet.
-type found struct {
+// seriesSet implements storage.SeriesSet.
+type seriesSet struct {
 	all  []*storage.SeriesEntry
 	next int
 }
 
-func (f *found) Next() bool                        { f.next++; return f.next <= len(f.all) }
-func (f *found) At() storage.Series                { return f.all[f.next-1] }
-func (f *found) Err() error                        { return nil }
-func (f *found) Warnings() annotations.Annotations { return nil }
+func (f *seriesSet) Next() bool                        { f.next++; return f.next <= len(f.all) }
+func (f *seriesSet) At() storage.Series                { return f.all[f.next-1] }
+func (f *seriesSet) Err() error                        { return nil }
+func (f *seriesSet) Warnings() annotations.Annotations { return nil }
 
 // sample implements chunks.Sample.
 type sample struct {

@@ -1,227 +1,241 @@
-# The comments that begin with two dashes are the descriptions in README.md, which
-# is made of them and of README.md.gotmpl.
+# helm-docs copies the comments that start with two dashes into README.md. Run `make chart` after
+# changing them.
 
-# -- Nodes. Three survive the loss of one, five that of two. Change it with `helm upgrade` only, see [Scaling](#scaling).
+# -- Number of nodes. Use three or more for fault tolerance. Change it only with `helm upgrade`; see
+# [Scaling](#scaling)
 replicas: 3
 
 image:
-  # -- An empty image with the binary at /holdfast
+  # -- Image repository. The image must contain the binary at /holdfast
   repository: ghcr.io/holdfast-dev/holdfast
-  # -- Default: the chart's appVersion
+  # -- Image tag. Defaults to the chart's appVersion
   tag: ""
-  # -- As `sha256:…`; goes before the tag
+  # -- Image digest (`sha256:…`). Overrides the tag
   digest: ""
-  # -- Always, IfNotPresent or Never
+  # -- Image pull policy: Always, IfNotPresent or Never
   pullPolicy: IfNotPresent
-# -- As `[{name: registry-login}]`
+# -- Image pull secrets, such as `[{name: registry-login}]`
 imagePullSecrets: []
 
-# -- Replaces the chart's name in the names of objects. Not to be changed later
+# -- Overrides the chart name in resource names. Cannot be changed after installation
 nameOverride: ""
-# -- Replaces the release's and the chart's name in the names of objects, which are those of the nodes. Not to be changed later
+# -- Overrides the prefix of resource and node names. Cannot be changed after installation
 fullnameOverride: ""
-# -- Labels of all objects
+# -- Labels added to all resources
 commonLabels: {}
 
-# What `holdfast serve --help` says of the flag of that name. Empty or null: the node's own default.
+# Each value sets a flag of `holdfast serve`. An empty or null value selects the flag's default.
 config:
-  # -- Slices of the object space: 1, 2, 4, … 256, about 8 for each node that you plan. Fixed when the cluster is made
+  # -- Number of shards: a power of two up to 256, about 8 per planned node. Fixed when the cluster
+  # is created
   shards: 32
-  # -- How long a node must be gone until others take its replicas, if there are more than three
+  # -- How long a node may be down before its replicas are rebuilt elsewhere. Needs more than three
+  # nodes
   gracePeriod: 10m
-  # -- An object without events for that long leaves memory; its state stays
+  # -- How long an idle object stays in memory. Its stored state is not affected
   idleTimeout: ""
-  # -- How long the answer to a call with an Idempotency-Key is kept
+  # -- How long the response to a request with an Idempotency-Key is stored
   idempotencyTTL: ""
-  # -- Objects in memory at a time
+  # -- Maximum number of objects in memory per node
   maxObjects: null
-  # -- Memory for objects' state, queues and output. Default: half of `resources.limits.memory`
+  # -- Memory budget for object state, queues and output. Defaults to half of
+  # `resources.limits.memory`
   maxMemoryBytes: null
-  # -- Largest body of a request
+  # -- Maximum size of a request body
   maxBodyBytes: null
-  # -- Largest message that a socket may send
+  # -- Maximum size of a WebSocket message from a client
   maxMessageBytes: null
-  # -- Names under which clients reach the nodes, as `example.com` or `"*.example.com"`, besides those of the service, `ingress.hosts` and `httpRoute.hostnames`, see [Ingress](#ingress); `"*"`: any
+  # -- Additional allowed host names, such as `example.com`, `"*.example.com"` or `"*"`; see
+  # [Ingress](#ingress)
   publicHosts: []
-  # -- Origins of web pages that may call objects and open sockets, as `https://example.com`; `"*"`: all
+  # -- Origins allowed to send cross-origin requests and open WebSockets, such as
+  # `https://example.com` or `"*"`
   origins: []
-  # -- Networks, as `10.0.0.0/8`, of the ingress controller or another proxy whose X-Forwarded-For says who the client is, so that one client cannot take all places
+  # -- Networks of reverse proxies whose X-Forwarded-For header determines the client IP, such as
+  # `10.0.0.0/8`
   trustedProxies: []
-  # -- debug, info, warn or error
+  # -- Log level: debug, info, warn or error
   logLevel: info
-  # -- text or json
+  # -- Log format: text or json
   logFormat: json
 
-# A project in JavaScript that all nodes run, see [JavaScript](#javascript).
+# A JavaScript project that all nodes run.
 script:
-  # -- A ConfigMap of yours with the bundle that `holdfast build` makes, of up to 1 MiB. Nodes follow it without a restart
+  # -- Existing ConfigMap with a bundle from `holdfast build` (at most 1 MiB). Nodes reload it
+  # without a restart
   configMap: ""
-  # -- Key in `configMap` of the bundle
+  # -- Key of the bundle in `configMap`
   key: script.bundle
-  # -- Without `configMap`: where the bundle is in the nodes' image, or in a volume of `extraVolumes`
+  # -- Path of the bundle in the image or in one of `extraVolumes`. Ignored if `configMap` is set
   path: ""
 
-# -- Label of the pod that holds its zone, over which replicas are spread. Kubernetes copies this one from the machine, see [Zones](#zones)
+# -- Pod label that holds the zone; see [Zones](#zones)
 zoneLabel: topology.kubernetes.io/zone
 
-# How a pod stops. Its grace period is the sum of the four, and 10 s for handing shards over.
+# The pod's termination grace period is the sum of these four values plus 10 s for shard handover.
 shutdown:
-  # -- How long a pod that is to stop serves on as before, until nobody sends to it any more
+  # -- How long a terminating pod keeps serving while load balancers remove it
   preStopSleepSeconds: 5
-  # -- How long calls that run may go on
+  # -- How long requests in flight may take to finish
   stopTimeoutSeconds: 20
-  # -- Time over which the closes of clients' sockets are spread, so that they do not come back all at once
+  # -- Period over which WebSockets are closed, so that clients do not all reconnect at once
   closeSpreadSeconds: 5
-  # -- What is left until the pod is killed
-  marginSeconds: 10
+  # -- Additional time before the pod is killed. Final cleanup can take up to 12 s
+  marginSeconds: 15
 
-# The cluster key, by which nodes trust each other, and the admin token, by which they trust operators.
+# The cluster key authenticates nodes to each other. The admin token protects the admin API.
 secret:
-  # -- A secret of yours with both. Empty: a job makes one, once
+  # -- Existing Secret with the cluster key and the admin token. If empty, a Job generates one
   existingSecret: ""
-  # -- Key in `existingSecret` of at least 32 bytes for the nodes
+  # -- Key in `existingSecret` that holds the cluster key (at least 32 bytes)
   clusterKeyKey: cluster.key
-  # -- Key in `existingSecret` of 16 to 4,096 printable characters for operators
+  # -- Key in `existingSecret` that holds the admin token (16 to 4,096 printable characters)
   adminTokenKey: admin.token
 
-# Certificates between nodes, in place of those that they derive from the cluster key. That one still encrypts gossip.
-internalTLS:
-  # -- Nodes show each other certificates
+# Peer certificates from your own CA. They replace the certificates derived from the cluster key,
+# which still encrypts gossip.
+peerTLS:
+  # -- Use certificates from your own CA for mutual TLS between nodes
   enabled: false
-  # -- A secret of yours with tls.crt, tls.key and ca.crt. Empty: cert-manager makes one
+  # -- Existing Secret with tls.crt, tls.key and ca.crt. If empty, cert-manager issues the
+  # certificate
   existingSecret: ""
-  # -- Host name in every node's certificate. Default: that of the headless service
+  # -- Host name in every node's certificate. Defaults to the name of the headless Service
   host: ""
   certManager:
-    # -- As `{name: holdfast-ca, kind: Issuer}`: one that writes ca.crt and signs for nobody else, since anyone with a certificate of it is a node
+    # -- Issuer, such as `{name: holdfast-ca, kind: Issuer}`. It must provide ca.crt and should be
+    # dedicated to this cluster
     issuerRef: {}
-    # -- How long a certificate is valid
+    # -- Certificate lifetime
     duration: 2160h
-    # -- How long before its end it is made again
+    # -- How long before expiry the certificate is renewed
     renewBefore: 720h
 
 persistence:
-  # -- Of each node's volume
+  # -- Size of each node's volume
   size: 10Gi
-  # -- Empty: the default class
+  # -- Storage class. If empty, the default class is used
   storageClassName: ""
-  # -- Of the claims. Not to be changed later
+  # -- Annotations for the volume claims. Cannot be changed after installation
   annotations: {}
   retentionPolicy:
-    # -- What becomes of the volumes when the release is uninstalled: Retain or Delete
+    # -- Volume retention when the release is uninstalled: Retain or Delete
     whenDeleted: Retain
-    # -- What becomes of the volumes of nodes that are taken away: Retain or Delete
+    # -- Volume retention after a scale-down: Retain or Delete
     whenScaled: Retain
 
-# For clients. Anyone who reaches it is asked for nothing.
+# The Service for the public listener. Holdfast does not authenticate clients.
 service:
-  # -- ClusterIP, NodePort or LoadBalancer
+  # -- Service type: ClusterIP, NodePort or LoadBalancer
   type: ClusterIP
   # -- Port for HTTP and WebSockets
   port: 80
-  # -- Of the service
+  # -- Annotations for the Service
   annotations: {}
 
-# A way in from outside. Put what asks people who they are in front of it.
+# External access. Authenticate clients in your application or at the ingress controller.
 ingress:
-  # -- Make an Ingress
+  # -- Create an Ingress
   enabled: false
-  # -- Its class
+  # -- Ingress class name
   className: ""
-  # -- As `[holdfast.example.com]`
+  # -- Host names, such as `[holdfast.example.com]`
   hosts: []
-  # -- As `[{secretName: holdfast-tls, hosts: [holdfast.example.com]}]`
+  # -- TLS settings, such as `[{secretName: holdfast-tls, hosts: [holdfast.example.com]}]`
   tls: []
-  # -- How long a socket may be silent. Set as annotations for ingress-nginx and HAProxy; others see [Ingress](#ingress)
+  # -- WebSocket idle timeout for ingress-nginx and HAProxy. For other controllers, see
+  # [Ingress](#ingress)
   timeoutSeconds: 3600
-  # -- Go before those that the chart sets
+  # -- Annotations for the Ingress. They override the chart's annotations
   annotations: {}
 
-# The same with the Gateway API.
+# External access through the Gateway API.
 httpRoute:
-  # -- Make an HTTPRoute
+  # -- Create an HTTPRoute
   enabled: false
-  # -- As `[{name: public, namespace: gateways}]`
+  # -- Gateways to attach to, such as `[{name: public, namespace: gateways}]`
   parentRefs: []
-  # -- As `[holdfast.example.com]`
+  # -- Host names, such as `[holdfast.example.com]`
   hostnames: []
-  # -- As `{request: 0s}`, for gateways that end calls early
+  # -- Route timeouts. `{request: 0s}` disables the request timeout
   timeouts: {}
-  # -- Of the route
+  # -- Annotations for the HTTPRoute
   annotations: {}
 
-# Nodes are reached by nodes only, on the ports that are theirs.
+# The policy always restricts the peer and gossip ports to the nodes of this release.
 networkPolicy:
-  # -- Make a NetworkPolicy
+  # -- Create a NetworkPolicy
   enabled: true
-  # -- Who reaches the port for clients, as `[{namespaceSelector: {…}}]`. Empty: everybody
+  # -- Sources allowed to reach the public listener, such as `[{namespaceSelector: {…}}]`. If empty,
+  # all are allowed
   clients: []
-  # -- Who reaches the port for operators, Prometheus above all; people do by port-forward anyway. Empty: the release's namespace
-  operators: []
-  # -- Nodes reach nothing but each other and DNS
+  # -- Sources allowed to reach the admin listener, such as Prometheus. If empty, the release's
+  # namespace is allowed
+  admin: []
+  # -- Restrict the nodes' egress to each other and DNS
   restrictEgress: false
-  # -- And this, as rules of a NetworkPolicy
+  # -- Additional egress rules, used with `restrictEgress`
   egress: []
 
-# For the Prometheus operator.
+# serviceMonitor and prometheusRule require the Prometheus Operator.
 serviceMonitor:
-  # -- Make a ServiceMonitor
+  # -- Create a ServiceMonitor
   enabled: false
-  # -- By which your Prometheus selects it
+  # -- Labels that match your Prometheus's ServiceMonitor selector
   labels: {}
-  # -- Default: that of Prometheus
+  # -- Scrape interval. Defaults to the Prometheus setting
   interval: ""
-  # -- Default: that of Prometheus
+  # -- Scrape timeout. Defaults to the Prometheus setting
   scrapeTimeout: ""
-  # -- Of targets
+  # -- Target relabeling rules
   relabelings: []
-  # -- Of metrics
+  # -- Metric relabeling rules
   metricRelabelings: []
 prometheusRule:
-  # -- Make a PrometheusRule of files/rules.yaml
+  # -- Create a PrometheusRule from files/rules.yaml
   enabled: false
-  # -- By which your Prometheus selects it
+  # -- Labels that match your Prometheus's rule selector
   labels: {}
 dashboard:
-  # -- Make a ConfigMap of files/dashboard.json for Grafana
+  # -- Create a ConfigMap with the Grafana dashboard
   enabled: false
-  # -- By which Grafana's sidecar finds it
+  # -- Labels that Grafana's dashboard sidecar watches
   labels:
     grafana_dashboard: "1"
-  # -- As `{grafana_folder: Holdfast}`
+  # -- Annotations for the ConfigMap, such as `{grafana_folder: Holdfast}`
   annotations: {}
 
-# Before an upgrade or a rollback that takes nodes away, a job moves their data to the others.
+# Before an upgrade or rollback removes nodes, a Job moves their data to the remaining nodes.
 scaleDown:
-  # -- Run the job
+  # -- Decommission nodes before their pods are removed
   enabled: true
-  # -- How long it waits. Helm's `--timeout`, 5 minutes by default, has to be longer
+  # -- How long the Job waits. Helm's `--timeout` (5 minutes by default) must be longer
   timeoutSeconds: 240
-  # -- Go below three nodes, too: then the loss of one can stop or lose shards
+  # -- Allow fewer than three nodes. A single failure can then cause an outage or data loss
   force: false
 
-# A job that breaks the nodes on purpose while clients use them, and checks every promise, see [Chaos](#chaos).
+# A Job that injects faults under load and checks the guarantees.
 chaos:
-  # -- Make the job, which begins when you say so, and its rights
+  # -- Create the chaos CronJob and its RBAC resources; see [Chaos testing](#chaos-testing)
   enabled: false
   image:
-    # -- An image with `holdfast-chaos`
+    # -- Repository of the `holdfast-chaos` image
     repository: ghcr.io/holdfast-dev/holdfast-chaos
-    # -- Default: that of `image`
+    # -- Image tag. Defaults to `image.tag`
     tag: ""
-    # -- As `sha256:…`; goes before the tag
+    # -- Image digest (`sha256:…`). Overrides the tag
     digest: ""
-  # -- What it may do besides deleting pods: `processes`, `scale`, `volumes`, `network`
+  # -- Fault groups allowed in addition to pod deletion: `processes`, `scale`, `volumes`, `network`
   allow: [processes]
-  # -- Nodes can be frozen and starved, too. Restarts them when it changes
+  # -- Allow faults that freeze or starve the node process. Changing this restarts the nodes
   shareProcessNamespace: false
-  # -- Flags of `holdfast-chaos`
+  # -- Additional arguments for `holdfast-chaos`
   args: []
-  # -- As `0 10 * * 2`. Empty: it begins only when you say so
+  # -- Cron schedule, such as `0 10 * * 2`. If empty, the Job runs only on demand
   schedule: ""
-  # -- A volume claim of yours, for the whole report. Empty: the job's log has the verdict, and the rest goes with its pod
+  # -- Existing volume claim for the full report. If empty, only the Job's log is kept
   reportClaim: ""
-  # -- Of the job. It keeps the history of all calls in memory
+  # -- Resources for the Job, which keeps the whole request history in memory
   resources:
     requests:
       cpu: 100m
@@ -229,7 +243,8 @@ chaos:
     limits:
       memory: 1Gi
 
-# -- Of the nodes. A node reads its memory limit itself, and drains itself near it; a CPU limit would make it miss heartbeats
+# -- Resources for each node; see [Memory](#memory). Avoid a CPU limit, because throttling delays
+# heartbeats
 resources:
   requests:
     cpu: 250m
@@ -238,16 +253,16 @@ resources:
     memory: 2Gi
 
 podDisruptionBudget:
-  # -- Drains of machines take one node at a time. Without effect on one replica
+  # -- Allow only one pod to be evicted at a time. Ignored if `replicas` is 1
   enabled: true
 
-# -- How long a pod is ready before the next one is restarted
+# -- How long a pod must be ready before a rolling update continues
 minReadySeconds: 10
-# -- Of the StatefulSet: RollingUpdate, if need be with a partition, or OnDelete
+# -- StatefulSet update strategy: RollingUpdate (optionally with a partition) or OnDelete
 updateStrategy:
   type: RollingUpdate
 
-# -- Each without a label selector gets that of the nodes
+# -- Topology spread constraints. The label selector defaults to the node pods
 topologySpreadConstraints:
   - topologyKey: kubernetes.io/hostname
     maxSkew: 1
@@ -256,16 +271,16 @@ topologySpreadConstraints:
   - topologyKey: topology.kubernetes.io/zone
     maxSkew: 1
     whenUnsatisfiable: ScheduleAnyway
-# -- Of the nodes' pods
+# -- Affinity for the node pods
 affinity: {}
-# -- Of all pods
+# -- Node selector for all pods
 nodeSelector: {}
-# -- Of all pods
+# -- Tolerations for all pods
 tolerations: []
-# -- Of all pods
+# -- Priority class for all pods
 priorityClassName: ""
 
-# -- Of all pods
+# -- Security context for all pods
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -274,45 +289,46 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
-# -- Of all containers
+# -- Security context for all containers
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities:
     drop: [ALL]
 
-# On the operators' port.
+# All probes use the admin listener.
 probes:
-  # -- `/startupz`. A node waits for its peers for as long as it takes; half an hour is for one that hangs
+  # -- Startup probe (`/startupz`). It allows 30 minutes, because a starting node waits for its
+  # peers
   startup:
     periodSeconds: 2
     timeoutSeconds: 2
     failureThreshold: 900
-  # -- `/readyz`
+  # -- Readiness probe (`/readyz`)
   readiness:
     periodSeconds: 2
     timeoutSeconds: 2
     failureThreshold: 3
-  # -- `/livez`
+  # -- Liveness probe (`/livez`)
   liveness:
     periodSeconds: 10
     timeoutSeconds: 5
     failureThreshold: 6
 
-# -- Of the nodes' pods
+# -- Labels for the node pods
 podLabels: {}
-# -- Of the nodes' pods
+# -- Annotations for the node pods
 podAnnotations: {}
-# -- More arguments of `holdfast serve`
+# -- Additional arguments for `holdfast serve`
 extraArgs: []
-# -- More variables of the nodes
+# -- Additional environment variables for the nodes
 extraEnv: []
-# -- More volumes of the nodes' pods
+# -- Additional volumes for the node pods
 extraVolumes: []
-# -- More mounts of the nodes
+# -- Additional volume mounts for the nodes
 extraVolumeMounts: []
-# -- More objects, as objects or as text; both are templates
+# -- Additional resources, as maps or strings. Both are rendered as templates
 extraObjects: []
 
-# -- Of a chart that has this one as a part. Nothing of it is used
+# -- Global values of a parent chart. Accepted but unused
 global: {}

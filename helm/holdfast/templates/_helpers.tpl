@@ -1,4 +1,4 @@
-{{/* Names of objects; short enough for what Kubernetes appends to them. */}}
+{{/* Resource names are truncated to leave room for suffixes. */}}
 {{- define "holdfast.name" -}}
 {{- default .Chart.Name .Values.nameOverride | trunc 48 | trimSuffix "-" -}}
 {{- end -}}
@@ -23,11 +23,11 @@
 {{- end -}}
 
 {{- define "holdfast.tlsSecretName" -}}
-{{- default (printf "%s-internal-tls" (include "holdfast.fullname" .)) .Values.internalTLS.existingSecret -}}
+{{- default (printf "%s-peer-tls" (include "holdfast.fullname" .)) .Values.peerTLS.existingSecret -}}
 {{- end -}}
 
-{{- define "holdfast.internalHost" -}}
-{{- default (include "holdfast.headless" .) .Values.internalTLS.host -}}
+{{- define "holdfast.peerHost" -}}
+{{- default (include "holdfast.headless" .) .Values.peerTLS.host -}}
 {{- end -}}
 
 {{- define "holdfast.image" -}}
@@ -40,7 +40,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* What selects the nodes' pods. Never add anything that changes: selectors are immutable. */}}
+{{/* Selector labels of the node pods. Selectors are immutable, so these must never change. */}}
 {{- define "holdfast.selectorLabels" -}}
 app.kubernetes.io/name: {{ include "holdfast.name" . }}
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -48,8 +48,8 @@ app.kubernetes.io/component: node
 {{- end -}}
 
 {{/*
-Labels of an object: (dict "root" $ "component" "…"). What the chart says wins over
-the user's, so that no label is there twice.
+Labels of a resource. Takes (dict "root" $ "component" "…"). The chart's labels override
+commonLabels.
 */}}
 {{- define "holdfast.labels" -}}
 {{- $labels := dict
@@ -63,12 +63,12 @@ the user's, so that no label is there twice.
 {{- toYaml (merge $labels (default dict .root.Values.commonLabels)) -}}
 {{- end -}}
 
-{{/* Labels of the nodes' pods: what selects them, and the user's. Nothing versioned, which would restart them. */}}
+{{/* Labels of the node pods. They omit versions, so that a chart upgrade alone restarts no pod. */}}
 {{- define "holdfast.podLabels" -}}
 {{- toYaml (merge (include "holdfast.selectorLabels" . | fromYaml) (default dict .Values.podLabels)) -}}
 {{- end -}}
 
-{{/* The volume with what nodes and jobs prove themselves with: (dict "root" $ "files" (list "…")). */}}
+{{/* The credentials volume. Takes (dict "root" $ "files" (list "…")). */}}
 {{- define "holdfast.secretVolume" -}}
 {{- $secret := .root.Values.secret -}}
 {{- $keys := dict "cluster.key" "cluster.key" "admin.token" "admin.token" -}}

@@ -1,6 +1,6 @@
 {{/*
-Metadata of a hook: (dict "root" $ "component" "…" "hooks" "…" "weight" n "delete" "…").
-Hooks run in the order of their weights, and all before the chart's other objects.
+Metadata of a hook. Takes (dict "root" $ "component" "…" "hooks" "…" "weight" n).
+Hooks run in weight order, before Helm applies the other resources.
 */}}
 {{- define "holdfast.hookMetadata" -}}
 name: {{ include "holdfast.fullname" .root }}-{{ .component }}
@@ -14,14 +14,14 @@ annotations:
   helm.sh/hook-output-log-policy: hook-failed
 {{- end -}}
 
-{{/* Labels of a hook's pod, which NetworkPolicies know it by: (dict "root" $ "component" "…"). */}}
+{{/* Labels of a Job's pod, which the NetworkPolicy selects. Takes (dict "root" $ "component" "…"). */}}
 {{- define "holdfast.jobLabels" -}}
 app.kubernetes.io/name: {{ include "holdfast.name" .root }}
 app.kubernetes.io/instance: {{ .root.Release.Name }}
 app.kubernetes.io/component: {{ .component }}
 {{- end -}}
 
-{{/* The only container of a hook's pod, up to its arguments. */}}
+{{/* The container of a hook's pod, without its arguments. */}}
 {{- define "holdfast.jobContainer" -}}
 name: holdfast
 image: {{ include "holdfast.image" . }}

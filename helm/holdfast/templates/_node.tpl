@@ -1,4 +1,4 @@
-{{/* The environment of a node. Each variable is the flag of that name. */}}
+{{/* The environment of a node. Each HOLDFAST_ variable sets the flag of the same name. */}}
 {{- define "holdfast.nodeEnv" -}}
 - name: HOLDFAST_NAME
   valueFrom:
@@ -12,7 +12,7 @@
   valueFrom:
     fieldRef:
       fieldPath: metadata.labels['{{ .Values.zoneLabel }}']
-# Not a value: another number of replicas must not restart all nodes.
+# Read from a ConfigMap, so that changing replicas does not restart every node.
 - name: HOLDFAST_BOOTSTRAP_EXPECT
   valueFrom:
     configMapKeyRef:
@@ -55,7 +55,7 @@
   value: /etc/holdfast/secret/cluster.key
 - name: HOLDFAST_ADMIN_TOKEN_FILE
   value: /etc/holdfast/secret/admin.token
-{{- if .Values.internalTLS.enabled }}
+{{- if .Values.peerTLS.enabled }}
 - name: HOLDFAST_PEER_CERT
   value: /etc/holdfast/tls/tls.crt
 - name: HOLDFAST_PEER_KEY
@@ -63,7 +63,7 @@
 - name: HOLDFAST_PEER_CA
   value: /etc/holdfast/tls/ca.crt
 - name: HOLDFAST_PEER_HOST
-  value: {{ include "holdfast.internalHost" . }}
+  value: {{ include "holdfast.peerHost" . }}
 {{- end }}
 - name: HOLDFAST_STOP_TIMEOUT
   value: {{ .Values.shutdown.stopTimeoutSeconds }}s
@@ -71,7 +71,7 @@
   value: {{ .Values.shutdown.closeSpreadSeconds }}s
 {{- end -}}
 
-{{/* Names of the services that a stranger could have outside, those of the ways in, and the user's own. */}}
+{{/* Allowed hosts: short Service names, Ingress and HTTPRoute hosts, and config.publicHosts. */}}
 {{- define "holdfast.publicHosts" -}}
 {{- $name := include "holdfast.fullname" . -}}
 {{- $hosts := list (printf "%s.$(POD_NAMESPACE)" $name) (printf "*.%s-headless" $name) (printf "*.%s-headless.$(POD_NAMESPACE)" $name) -}}
@@ -80,7 +80,7 @@
 {{- concat $hosts (default list .Values.config.publicHosts) | uniq | join "," -}}
 {{- end -}}
 
-{{/* What values.config sets, as a map: what is empty is the node's to decide. */}}
+{{/* Maps .Values.config to environment variables, omitting empty values. */}}
 {{- define "holdfast.configEnv" -}}
 {{- range $key, $value := omit .Values.config "maxMemoryBytes" "origins" "publicHosts" "trustedProxies" }}
 {{- if $value }}

@@ -1,4 +1,4 @@
-{{/* Where pods may run, for the nodes and for the jobs alike. */}}
+{{/* Pod fields shared by nodes and Jobs. */}}
 {{- define "holdfast.scheduling" -}}
 {{- $fields := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" -}}
 {{- range $field, $value := $fields }}
@@ -11,7 +11,7 @@
 {{- end }}
 {{- end -}}
 
-{{/* Spread constraints, with the nodes' selector where there is none. */}}
+{{/* Topology spread constraints. The label selector defaults to the node pods. */}}
 {{- define "holdfast.spread" -}}
 {{- $selector := dict "labelSelector" (dict "matchLabels" (include "holdfast.selectorLabels" . | fromYaml)) -}}
 {{- $all := list -}}

@@ -1,7 +1,7 @@
-{{/* handOverSeconds is how long a node that stops looks for others that take its shards. */}}
+{{/* The node's fixed timeout for shard handover during shutdown. */}}
 {{- define "holdfast.handOverSeconds" -}}10{{- end -}}
 
-{{/* A pod is killed when all that a graceful stop may take is over, not before. */}}
+{{/* The grace period covers every phase of a graceful shutdown. */}}
 {{- define "holdfast.terminationGracePeriodSeconds" -}}
 {{- with .Values.shutdown -}}
 {{- add .preStopSleepSeconds (include "holdfast.handOverSeconds" $ | int) .stopTimeoutSeconds .closeSpreadSeconds .marginSeconds -}}

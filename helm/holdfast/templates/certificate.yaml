@@ -1,9 +1,9 @@
-{{- if and .Values.internalTLS.enabled (not .Values.internalTLS.existingSecret) }}
-{{- with .Values.internalTLS.certManager }}
+{{- if and .Values.peerTLS.enabled (not .Values.peerTLS.existingSecret) }}
+{{- with .Values.peerTLS.certManager }}
 {{- if not .issuerRef.name }}
-{{- fail "internalTLS.enabled wants certificates: name a secret in internalTLS.existingSecret, or an issuer of cert-manager in internalTLS.certManager.issuerRef.name" }}
+{{- fail "peerTLS.enabled requires peerTLS.existingSecret or peerTLS.certManager.issuerRef.name" }}
 {{- end }}
-# One for all nodes: they prove that they belong together, not who they are.
+# All nodes share one certificate. It proves cluster membership, not node identity.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -16,7 +16,7 @@ spec:
   issuerRef:
     {{- toYaml .issuerRef | nindent 4 }}
   dnsNames:
-    - {{ include "holdfast.internalHost" $ }}
+    - {{ include "holdfast.peerHost" $ }}
   {{- with .duration }}
   duration: {{ . }}
   {{- end }}
@@ -27,7 +27,7 @@ spec:
     algorithm: ECDSA
     size: 256
     rotationPolicy: Always
-  # Every node is server to some and client to others.
+  # Every node is both a TLS server and a TLS client.
   usages:
     - digital signature
     - server auth

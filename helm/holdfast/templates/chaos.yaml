@@ -8,8 +8,8 @@
 {{- range until (ternary (add1 $replicas | int) $replicas $grows) }}
 {{- $nodes = append $nodes (printf "%s-%d" $name .) }}
 {{- end }}
-# Breaks the nodes on purpose while clients use them, and checks every promise. Its rights are for this release alone, and
-# each is here because chaos.allow has it.
+# Injects faults under load and checks the guarantees. The Role grants only the permissions that
+# chaos.allow requires, limited to this release where RBAC allows it.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -61,7 +61,7 @@ rules:
     verbs: [delete]
   {{- end }}
   {{- if has "network" .allow }}
-  # Kubernetes cannot bind a "create" or a "list" to a name.
+  # These permissions cannot be restricted by resource name.
   - apiGroups: [chaos-mesh.org]
     resources: [networkchaos]
     verbs: [create, get, list, delete]
@@ -81,7 +81,7 @@ subjects:
     namespace: {{ $.Release.Namespace }}
 {{- if $grows }}
 ---
-# The job notes here which node is there for a fault only, so that the next one takes it away if it does not come to it.
+# Records the temporary node of a scale fault, so that the next run can remove it after a crash.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -93,7 +93,7 @@ kind: CronJob
 metadata:
   {{- include "holdfast.chaosMetadata" $chaos | nindent 2 }}
 spec:
-  # Without a schedule it only holds the form of the jobs that people make of it.
+  # Without a schedule, the CronJob is only a template for `kubectl create job --from`.
   schedule: {{ default "0 0 1 1 *" .schedule | quote }}
   suspend: {{ empty .schedule }}
   concurrencyPolicy: Forbid
@@ -102,7 +102,7 @@ spec:
       labels:
         {{- include "holdfast.labels" $chaos | nindent 8 }}
     spec:
-      backoffLimit: 0 # a verdict is a verdict
+      backoffLimit: 0 # a retry could hide a violation
       template:
         metadata:
           labels:
@@ -112,7 +112,7 @@ spec:
           serviceAccountName: {{ $name }}-chaos
           automountServiceAccountToken: true
           enableServiceLinks: false
-          terminationGracePeriodSeconds: 600 # whatever is there has to be undone
+          terminationGracePeriodSeconds: 600 # time to undo active faults
           securityContext:
             {{- toYaml $.Values.podSecurityContext | nindent 12 }}
           {{- include "holdfast.scheduling" $ | nindent 10 }}

@@ -1,4 +1,4 @@
-# What a node reads when it starts, and what must not restart it when it changes.
+# Startup settings that can change without restarting the nodes.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -7,5 +7,5 @@ metadata:
   labels:
     {{- include "holdfast.labels" (dict "root" $ "component" "node") | nindent 4 }}
 data:
-  # Of effect until the cluster is formed.
+  # Ignored once the cluster has formed.
   bootstrap-expect: {{ .Values.replicas | quote }}

@@ -1,6 +1,6 @@
 {{- with .Values.dashboard }}
 {{- if .enabled }}
-# Grafana's sidecar finds it by its label.
+# Grafana's sidecar discovers this ConfigMap by its labels.
 apiVersion: v1
 kind: ConfigMap
 metadata:

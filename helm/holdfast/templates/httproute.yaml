@@ -1,10 +1,10 @@
 {{- with .Values.httpRoute }}
 {{- if .enabled }}
 {{- if not .parentRefs }}
-{{- fail "httpRoute.enabled wants a gateway in httpRoute.parentRefs, as [{name: public, namespace: gateways}]" }}
+{{- fail "httpRoute.enabled requires httpRoute.parentRefs, such as [{name: public, namespace: gateways}]" }}
 {{- end }}
 {{- if not (or .hostnames $.Values.config.publicHosts) }}
-{{- fail "httpRoute.enabled wants host names in httpRoute.hostnames, or those of the gateway in config.publicHosts: nodes serve no others" }}
+{{- fail "httpRoute.enabled requires httpRoute.hostnames or config.publicHosts, because nodes reject unlisted host names" }}
 {{- end }}
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute

@@ -1,7 +1,7 @@
 {{- with .Values.ingress }}
 {{- if .enabled }}
 {{- $seconds := .timeoutSeconds | int }}
-{{/* A socket may be silent for long, and bodies are bounded by the node. */}}
+{{/* Keep idle WebSockets open, and leave the body size limit to the nodes. */}}
 {{- $forSockets := dict
   "nginx.ingress.kubernetes.io/proxy-read-timeout" (toString $seconds)
   "nginx.ingress.kubernetes.io/proxy-send-timeout" (toString $seconds)
@@ -35,7 +35,7 @@ spec:
                 port:
                   name: http
     {{- else }}
-    {{- fail "ingress.enabled wants a host name in ingress.hosts" }}
+    {{- fail "ingress.enabled requires at least one host name in ingress.hosts" }}
     {{- end }}
   {{- with .tls }}
   tls:

@@ -23,7 +23,7 @@ spec:
     - Egress
     {{- end }}
   ingress:
-    # Nodes from nodes. Gossip is both TCP and UDP.
+    # Peer traffic. Gossip uses both TCP and UDP.
     - from:
         {{- toYaml (list $nodes) | nindent 8 }}
       ports:
@@ -39,7 +39,7 @@ spec:
         - port: 8081
           protocol: TCP
       from:
-        {{- with .Values.networkPolicy.operators }}
+        {{- with .Values.networkPolicy.admin }}
         {{- toYaml (concat . (list $scaleDown) $chaos) | nindent 8 }}
         {{- else }}
         - podSelector: {} # the pods of this namespace
@@ -50,7 +50,7 @@ spec:
         {{- toYaml (list $nodes) | nindent 8 }}
       ports:
         {{- include "holdfast.peerPorts" . | nindent 8 }}
-    # Names, wherever they are served.
+    # DNS, to any destination.
     - ports:
         - port: 53
           protocol: UDP

@@ -8,7 +8,7 @@ metadata:
     {{- include "holdfast.labels" (dict "root" $ "component" "node") | nindent 4 }}
 spec:
   maxUnavailable: 1
-  # A pod that does not come up must not keep its machine from being drained.
+  # An unhealthy pod must not block kubectl drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

@@ -1,14 +1,14 @@
 {{- if .Values.scaleDown.enabled }}
 {{- $hook := dict "root" $ "component" "scale-down" "hooks" "pre-upgrade,pre-rollback" "weight" 0 }}
-# Moves all data away from the nodes that there will be no more, before the number
-# of replicas falls. Where that is refused the release stays as it is.
+# Decommissions the excess nodes before the StatefulSet shrinks. If the Job fails, Helm leaves the
+# release unchanged.
 apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "holdfast.hookMetadata" $hook | nindent 2 }}
 spec:
   backoffLimit: 3
-  # 1 and 2 are the command's word: asking again would change nothing.
+  # Exit codes 1 and 2 come from the command itself, so a retry would not help.
   podFailurePolicy:
     rules:
       - action: FailJob

@@ -1,7 +1,7 @@
 {{- if not .Values.secret.existingSecret }}
 {{- $hook := dict "root" $ "component" "make-secret" "hooks" "pre-install,pre-upgrade" "weight" -10 }}
-# Makes the cluster key and the admin token once. The secret belongs to no release:
-# it stays when the release goes, as the nodes' volumes do.
+# Generates the cluster key and the admin token once. Like the volumes, the Secret is not part of
+# the release and survives an uninstall.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -13,7 +13,7 @@ kind: Role
 metadata:
   {{- include "holdfast.hookMetadata" $hook | nindent 2 }}
 rules:
-  # Kubernetes cannot bind a "create" to a name.
+  # RBAC cannot restrict create by resource name.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]

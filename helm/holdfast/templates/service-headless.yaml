@@ -1,4 +1,4 @@
-# For nodes: each other's addresses, from the first moment on.
+# Peer discovery. It includes unready pods, which must find each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,9 +10,9 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   ports:
-    - name: internal
+    - name: peer
       port: 7000
-      targetPort: internal
+      targetPort: peer
     - name: gossip
       port: 7946
       targetPort: gossip

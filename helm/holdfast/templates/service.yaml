@@ -1,4 +1,4 @@
-# For clients: pods that are ready.
+# Routes client traffic to ready pods.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# Without any right: it only keeps the nodes from having those of "default".
+# Has no permissions. It keeps the nodes from using the default ServiceAccount.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

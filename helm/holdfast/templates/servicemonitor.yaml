@@ -8,7 +8,7 @@ metadata:
   labels:
     {{- include "holdfast.monitoringLabels" (dict "root" $ "labels" .labels) | nindent 4 }}
 spec:
-  # The same name for every release, which rules and dashboard may count on.
+  # Makes the job label independent of the release name.
   jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
@@ -35,7 +35,7 @@ spec:
 {{- end }}
 {{- end }}
 
-{{/* Labels by which an operator or a sidecar finds an object: (dict "root" $ "labels" {…}). */}}
+{{/* Labels of a monitoring resource. Takes (dict "root" $ "labels" {…}). */}}
 {{- define "holdfast.monitoringLabels" -}}
 {{- $own := include "holdfast.labels" (dict "root" .root "component" "monitoring") | fromYaml -}}
 {{- toYaml (merge $own (default dict .labels)) -}}

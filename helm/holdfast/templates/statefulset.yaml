@@ -13,8 +13,8 @@ spec:
   updateStrategy:
     {{- $strategy := deepCopy .Values.updateStrategy }}
     {{- if eq $strategy.type "RollingUpdate" }}
-    # The partition is said even where it is 0. Without one Kubernetes gives a pod that it
-    # restarts for a rollback its old form again, deletes it for that, and never ends.
+    # Always set the partition, even to 0. Without it, a rollback can loop forever: Kubernetes
+    # recreates a pod from the wrong revision and then deletes it again.
     {{- $strategy = merge $strategy (dict "rollingUpdate" (dict "partition" 0)) }}
     {{- end }}
     {{- toYaml $strategy | nindent 4 }}
@@ -33,12 +33,12 @@ spec:
       {{- end }}
     spec:
       serviceAccountName: {{ include "holdfast.fullname" . }}
-      # A node never talks to Kubernetes, and takes no hints from it: service links
-      # would be variables that begin like its own.
+      # Nodes do not use the Kubernetes API. Service links would add HOLDFAST_* variables that could
+      # collide with the node's configuration.
       automountServiceAccountToken: false
       enableServiceLinks: false
       {{- if and .Values.chaos.enabled .Values.chaos.shareProcessNamespace }}
-      shareProcessNamespace: true # the first process of a pod could not be stopped from within
+      shareProcessNamespace: true # PID 1 ignores SIGSTOP from inside its namespace
       {{- end }}
       terminationGracePeriodSeconds: {{ include "holdfast.terminationGracePeriodSeconds" . }}
       securityContext:
@@ -68,7 +68,7 @@ spec:
               containerPort: 8080
             - name: admin
               containerPort: 8081
-            - name: internal
+            - name: peer
               containerPort: 7000
             - name: gossip
               containerPort: 7946
@@ -106,13 +106,13 @@ spec:
             - name: secret
               mountPath: /etc/holdfast/secret
               readOnly: true
-            {{- if .Values.internalTLS.enabled }}
+            {{- if .Values.peerTLS.enabled }}
             - name: tls
               mountPath: /etc/holdfast/tls
               readOnly: true
             {{- end }}
             {{- if .Values.script.configMap }}
-            # The whole directory: Kubernetes never changes a file that is mounted alone.
+            # Mount the directory, because Kubernetes does not update subPath mounts.
             - name: script
               mountPath: /etc/holdfast/script
               readOnly: true
@@ -122,7 +122,7 @@ spec:
             {{- end }}
       volumes:
         - {{- include "holdfast.secretVolume" (dict "root" $ "files" (list "cluster.key" "admin.token")) | nindent 10 }}
-        {{- if .Values.internalTLS.enabled }}
+        {{- if .Values.peerTLS.enabled }}
         - name: tls
           secret:
             secretName: {{ include "holdfast.tlsSecretName" . }}

@@ -1,5 +1,5 @@
-# Makes an object through one pod and reads it through each of the others and the
-# service.
+# Writes a Counter object through one pod, and reads it through the other pods and the Service. The
+# image must include the built-in Counter class.
 apiVersion: v1
 kind: Pod
 metadata:
