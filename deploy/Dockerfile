@@ -1,14 +1,13 @@
-# The container image of holdfast: one static program and a directory for its data,
-# nothing else. From the top of the repository:
+# The Holdfast image: a static binary with embedded CA roots, and a data directory. Build it from
+# the repository root:
 #
 #   docker build -f deploy/Dockerfile -t holdfast:devel --build-arg VERSION=$(git describe --tags --always --dirty) .
 #
-# --build-arg PROGRAM=holdfast-chaos makes the image of the program that breaks nodes.
+# Add --build-arg PROGRAM=holdfast-chaos to build the chaos testing image.
 #
-# `make image` makes the same image without a container engine. With the same
-# source, Go version and arguments the program is the same to the byte; with
-# --build-arg SOURCE_DATE_EPOCH=0 and BuildKit's --output type=docker,rewrite-timestamp=true
-# so is the whole image.
+# `make image` builds an equivalent image without a container engine. The binary is reproducible. To
+# make the whole image reproducible, add --build-arg SOURCE_DATE_EPOCH=0 and BuildKit's --output
+# type=docker,rewrite-timestamp=true.
 
 FROM golang:1.26.10 AS build
 WORKDIR /src
@@ -32,9 +31,8 @@ LABEL org.opencontainers.image.title=holdfast \
 COPY --from=build --chown=65532:65532 /out/data /data
 COPY --from=build /out/holdfast /holdfast
 
-# A container has a network of its own: nobody reaches these before whoever runs it
-# opens them. Operations need the admin token on such an address, and the internal
-# ones are listened to only with a key for them.
+# Listen on all interfaces of the container. The admin API then requires a token, and the peer
+# listeners start only in cluster mode.
 ENV HOLDFAST_DATA=/data \
     HOLDFAST_HTTP=0.0.0.0:8080 \
     HOLDFAST_ADMIN=0.0.0.0:8081 \
