@@ -62,7 +62,7 @@ test: ## run the fast tests (needs only Go)
 	CGO_ENABLED=0 $(GO) test -short ./...
 
 .PHONY: test-all
-test-all: npm-packages ## run the full suite, including real processes and injected bugs (needs npm)
+test-all: npm-packages nginx ## run the full suite, including real processes and injected bugs (needs npm; installs nginx)
 	CGO_ENABLED=0 $(GO) test -tags=faults -timeout=20m ./...
 
 # -cpu=1 avoids an intermittent crash in Go 1.26: two threads that run timers of one synctest
@@ -110,7 +110,11 @@ npm-packages: ## install the pinned npm packages that the JavaScript tests impor
 
 .PHONY: gcc
 gcc:
-	.ci/need-gcc
+	.ci/need gcc
+
+.PHONY: nginx
+nginx: ## install nginx for the reverse proxy test, if it is missing
+	.ci/need nginx
 
 ##@ Simulation and model checking
 
