@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/internal/node"
 )
 
@@ -67,9 +68,10 @@ func TestShutdownTimeIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	limits := holdfast.Config{}.WithDefaults().Limits
+	cleanup := node.CleanupTimeout + group.CloseTimeout
 	for _, want := range []string{
-		fmt.Sprintf("%.0f s + `--stop-timeout` + `--close-spread` + %.0f s", node.DrainTimeout.Seconds(), node.CleanupTimeout.Seconds()),
-		fmt.Sprintf("%.0f s with the defaults", (node.DrainTimeout + limits.StopTimeout + limits.CloseSpread + node.CleanupTimeout).Seconds()),
+		fmt.Sprintf("%.0f s + `--stop-timeout` + `--close-spread` + %.0f s", node.DrainTimeout.Seconds(), cleanup.Seconds()),
+		fmt.Sprintf("%.0f s with the defaults", (node.DrainTimeout + limits.StopTimeout + limits.CloseSpread + cleanup).Seconds()),
 	} {
 		if !strings.Contains(string(guide), want) {
 			t.Errorf("docs/operations/operating.md does not have %q", want)

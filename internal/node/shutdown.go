@@ -13,6 +13,8 @@ import (
 //	StopTimeout     requests in flight finish
 //	CloseSpread     WebSockets are closed with code 1012
 //	cleanupTimeout  close handshakes finish; objects and peers are notified
+//
+// Closing the replicas adds up to group.CloseTimeout if a quorum is stalled.
 const (
 	// drainTimeout limits shard handover. Any remaining shards fail over once the node is gone.
 	drainTimeout = 10 * time.Second
