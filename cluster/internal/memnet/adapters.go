@@ -86,7 +86,7 @@ func (n *StreamNetwork) Reset() {
 // GossipNetwork is a Network of anonymous gossip members, whose datagrams can be replayed.
 type GossipNetwork struct {
 	network  *Network
-	attacker *Endpoint
+	attacker func() *Endpoint // opened on first use, so that members are numbered from 10.0.0.1
 
 	mu        sync.Mutex // guards the following fields
 	members   int
@@ -102,7 +102,7 @@ type datagram struct {
 // NewGossip returns an empty network.
 func NewGossip() *GossipNetwork {
 	n := &GossipNetwork{network: NewNetwork(0)}
-	n.attacker = n.Open()
+	n.attacker = sync.OnceValue(n.Open)
 	n.network.capture = func(to string, data []byte) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -140,7 +140,7 @@ func (n *GossipNetwork) Replay() {
 	recorded := n.recorded
 	n.mu.Unlock()
 	for _, d := range recorded {
-		_, _ = n.attacker.WriteTo(d.data, d.to) // it never fails
+		_, _ = n.attacker().WriteTo(d.data, d.to) // it never fails
 		time.Sleep(time.Millisecond)
 	}
 }
