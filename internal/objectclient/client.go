@@ -3,12 +3,19 @@ package objectclient
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"sync"
 
+	"github.com/gorilla/websocket"
+
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
+	"github.com/holdfast-dev/holdfast/actor/compute"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/forward"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
 // Client creates object handles and tracks their requests in flight.
@@ -83,4 +90,92 @@ func (c *Client) object(class, name string, id func(record.IDSource) (actor.ID, 
 	o.Target = record.Target{Class: ids.IDName(), Name: name}
 	o.Target.ID, o.Err = id(ids)
 	return o
+}
+
+// Object is a handle to one object, which may be on any node. The exported fields are read-only.
+type Object struct {
+	Class  string // current class name; Target holds the name from which IDs derive
+	Target record.Target
+	Err    error // non-nil if the class, name or ID is invalid
+
+	client   *Client
+	sequence *callorder.Sequence // orders the requests sent by Start
+}
+
+// Do sends a request and waits for the response headers. See holdfast.Object.Do for the contract.
+func (o *Object) Do(ctx context.Context, r *http.Request) (*http.Response, error) {
+	type outcome struct {
+		response *http.Response
+		err      error
+	}
+	done := make(chan outcome, 1)
+	if err := o.start(ctx, r, nil, func(response *http.Response, err error) { done <- outcome{response, err} }); err != nil {
+		return nil, err
+	}
+	result := <-done
+	return result.response, result.err
+}
+
+// Start sends a request asynchronously, ordered after the earlier ones started on o. See
+// holdfast.Object.Start for the contract.
+func (o *Object) Start(ctx context.Context, r *http.Request, done func(*http.Response, error)) error {
+	return o.start(ctx, r, o.sequence, done)
+}
+
+// start sends a request, which is unordered if sequence is nil.
+func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder.Sequence, done func(*http.Response, error)) (err error) {
+	w := &responseWriter{header: make(http.Header), done: done, client: o.client, settle: func() {}}
+	ctx, w.cancel = o.client.Context(ctx)
+	w.ctx = ctx
+	defer func() {
+		if err != nil {
+			w.settle()
+			w.cancel()
+		}
+	}()
+	if body := r.Body; body != nil && body != http.NoBody {
+		context.AfterFunc(ctx, func() { _ = body.Close() }) // unblocks a pending read
+	}
+	if o.Err != nil {
+		return o.Err
+	}
+	if sequence != nil {
+		number, _, err := sequence.Next(0)
+		if err != nil {
+			return err
+		}
+		w.settle = func() { sequence.Settle(number) }
+		ctx = callorder.WithPosition(ctx, func() callorder.Position { return sequence.Position(number) })
+	}
+	inner := toServerRequest(ctx, r)
+	socket, err := o.socketFor(inner)
+	if err != nil {
+		return err
+	}
+	return o.client.spawn(func() {
+		compute.GrowStack() // done may run JavaScript
+		w.finish(w.run(func() error { return o.client.router.Dispatch(w, inner, o.Target, socket) }))
+	})
+}
+
+// toServerRequest converts an outgoing request to the form that a handler receives.
+func toServerRequest(ctx context.Context, r *http.Request) *http.Request {
+	inner := r.Clone(ctx)
+	inner.RequestURI = r.URL.RequestURI()
+	switch {
+	case inner.Body == nil:
+		inner.Body = http.NoBody
+	case inner.Body != http.NoBody && inner.ContentLength == 0:
+		inner.ContentLength = -1 // 0 means unknown in a client request, but empty in a server request
+	}
+	requestmeta.CleanCallHeader(inner.Header, r.Context())
+	return inner
+}
+
+// socketFor returns the client's socket if r forwards a WebSocket upgrade.
+func (o *Object) socketFor(r *http.Request) (actor.SocketID, error) {
+	if !websocket.IsWebSocketUpgrade(r) {
+		return actor.SocketID{}, nil
+	}
+	return gateway.ClaimUpgrade(r, o.Target, o.Class)
 }
