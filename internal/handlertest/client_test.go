@@ -134,7 +134,7 @@ func (c *client) connect(ctx context.Context, base string) (resumed bool) {
 	var r *http.Response
 	var err error
 	if !poll(func() bool {
-		socket, r, err = c.dialer.DialContext(ctx, url, nil) //nolint:bodyclose // closed by the library
+		socket, r, err = c.dialer.DialContext(ctx, url, nil)
 		return err == nil
 	}) {
 		c.fail(ruleSocket, "connect: %v", err)

@@ -1,5 +1,5 @@
-// Package handlertest checks the guarantees of docs/reference/guarantees.md against randomly generated
-// handlers. It contains only tests.
+// Package handlertest checks the guarantees of docs/reference/guarantees.md against randomly
+// generated handlers. It contains only tests.
 //
 // # Programs
 //
@@ -13,10 +13,16 @@
 // tags of all earlier writes of the activation. The checker therefore needs only what clients
 // received and what is stored at the end; it does not look inside the nodes.
 //
+// The rules are listed in check_test.go. The main ones are that batches are atomic, that no output
+// leaves before the writes that precede it are durable, and that no message is repeated or dropped.
+//
 // # Faults
 //
 // A batch of programs shares a three-node cluster in virtual time and one fault. All their objects
 // are on the node that the fault hits, and each program starts at its own offset before the fault.
+// The faults are a kill, a partition, a shutdown, a drain, resumed sessions, a deployment and
+// operator commands.
+//
 // A seed determines the programs and faults, but not goroutine scheduling.
 //
 // # Failures

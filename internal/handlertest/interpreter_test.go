@@ -328,7 +328,7 @@ func (in *interpreter) call(ctx context.Context, peer string, t tag, wait bool) 
 		})
 		return nil
 	}
-	response, err := call.Response(ctx) //nolint:bodyclose // closed by finish
+	response, err := call.Response(ctx)
 	if errors.Is(err, actor.ErrEnded) {
 		return err
 	}
