@@ -58,7 +58,6 @@ type eventEffects struct {
 	writers     []*invocation // invocations whose first effect is in the batch
 	transaction *Transaction  // the innermost open transaction, or nil
 	migrates    bool          // the event runs Migrate, whose writes must form one batch
-	checkpoint  bool          // nothing was written since State.Checkpoint
 
 	deferred   func(context.Context) error // see Pages.Defer; nil if there is nothing to check
 	deferredBy attribution                 // blamed if the check fails

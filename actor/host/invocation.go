@@ -136,7 +136,6 @@ func (ev *event) attributionLocked() attribution {
 // attributeWritesLocked assigns the writes since the previous call to the running code.
 func (ev *event) attributeWritesLocked() {
 	if ev.act.writes.TakeModified() {
-		ev.effects.checkpoint = false
 		for _, inv := range ev.attributionLocked() {
 			ev.addWriter(inv)
 		}

@@ -143,13 +143,12 @@ func (s *State) Interrupt(reason error) {
 }
 
 // Checkpoint declares the writes of the current batch complete: Abort commits them, unless the event
-// writes again first. It does nothing unless the event of ctx holds the gate.
+// changes storage again. It does nothing unless the event of ctx holds the gate.
 func (s *State) Checkpoint(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
-	if ev, err := s.act.holderLocked(ctx); err == nil {
-		ev.attributeWritesLocked()
-		ev.effects.checkpoint = true
+	if _, err := s.act.holderLocked(ctx); err == nil {
+		s.act.writes.Checkpoint()
 	}
 }
 
@@ -169,11 +168,7 @@ func (s *State) Abort(ctx context.Context, opt actor.AbortOptions) {
 	if run := act.writes.Alarm.Running(); run != nil && opt.DropAlarm {
 		run.GiveUp()
 	}
-	keep := false
-	if act.gate.checkHolder(ev) == nil && !ev.effects.inTransaction() {
-		ev.attributeWritesLocked()
-		keep = ev.effects.checkpoint || act.writes.EndsEmpty()
-	}
+	keep := act.gate.checkHolder(ev) == nil && !ev.effects.inTransaction() && (act.writes.AtCheckpoint() || act.writes.EndsEmpty())
 	act.mu.Unlock()
 	if keep {
 		act.seal(ev)

@@ -42,6 +42,7 @@ type plannedStep struct {
 func (t target) plan(h handler, retry bool) []plannedStep {
 	steps := make([]plannedStep, len(h.Steps))
 	batch, failing, applied := 0, len(steps)+1, false
+	checkpoint := false // an abort here keeps the batch
 	for i, s := range h.Steps {
 		if retry && s.fails() {
 			s = ""
@@ -49,8 +50,11 @@ func (t target) plan(h handler, retry bool) []plannedStep {
 		if s.yields() || t == targetGo && s == stepStream { // Flush commits
 			batch++
 		}
-		if s.resets() {
+		if s.resets() && (s != stepAbort || !checkpoint) {
 			failing = batch
+		}
+		if s.yields() || s.writes() > 0 || s == stepRollback {
+			checkpoint = t != targetGo && s.is(stepAwaitTx, stepSection)
 		}
 		steps[i] = plannedStep{step: s, batch: batch, retained: applied}
 		applied = applied || s.writes() > 0 || s.calls()
@@ -226,10 +230,13 @@ func (c *checker) checkDelivery(id int, h handler) {
 	if h.On != onMessage {
 		return
 	}
-	called := false
-	for i, s := range c.program.Target.plan(h, false) {
-		called = called || s.calls()
-		if s.discarded || called && s.yields() {
+	called, shared := false, false
+	steps := c.program.Target.plan(h, false)
+	for i, s := range steps {
+		called, shared = called || s.calls(), shared || s.is(stepShared, stepGlobal)
+		// An abort discards even a completed transaction if that of another handler is waiting.
+		last := steps[len(steps)-1]
+		if s.discarded || shared && last.step == stepAbort && s.batch == last.batch || called && s.yields() {
 			return
 		}
 		if s.writes() > 0 {

@@ -119,23 +119,21 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 		e.remove(e.innermostTransaction())
 	}
 	if commit && async && err == nil {
-		err = o.checkpoint()
+		o.checkpoint()
 	}
 	return engine.Undefined(), err
 }
 
 // checkpoint follows a successful transaction() or critical section. workerd commits at these
 // points, so programs expect their writes to survive an abort() that comes next.
-func (o *object) checkpoint() error {
-	t := o.vm.turn
-	if o.exclusives.inTransaction() || len(t.failedWrites) > 0 {
-		return nil
+//
+// While another callback is waiting, the batch may hold only the first part of its handler's writes.
+func (o *object) checkpoint() {
+	t, e := o.vm.turn, &o.exclusives
+	unfinished := func(x *exclusiveRegion) bool { return x.tx != nil || len(x.waiting) > 0 }
+	if len(e.waiting) == 0 && len(t.failedWrites) == 0 && !slices.ContainsFunc(e.open, unfinished) {
+		o.state.Checkpoint(t.ctx)
 	}
-	if err := o.sends.flush(o); err != nil {
-		return err
-	}
-	o.state.Checkpoint(t.ctx)
-	return nil
 }
 
 func beginSection(o *object, _ arguments) (engine.Value, error) {
@@ -166,7 +164,8 @@ func endSection(o *object, args arguments) (engine.Value, error) {
 		return engine.Undefined(), errEnded
 	}
 	e.finished = append(e.finished, end)
-	return engine.Undefined(), o.checkpoint()
+	o.checkpoint()
+	return engine.Undefined(), nil
 }
 
 func (e *exclusionStack) endFinished() {

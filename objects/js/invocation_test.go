@@ -500,16 +500,19 @@ func TestSharedPromiseSubclass(t *testing.T) {
 func TestAbortAfterTransactionOrSection(t *testing.T) {
 	const transaction = `await this.storage.transaction(() => this.increment());`
 	for name, tt := range map[string]struct{ before, stored string }{
-		"transaction":      {transaction, "n=1"},
-		"section":          {`await this.ctx.blockConcurrencyWhile(() => this.increment())`, "n=1"},
-		"transactionSync":  {`this.storage.transactionSync(() => this.increment())`, ""},
-		"later write":      {transaction + `this.increment("debit")`, ""},
-		"later SQL":        {transaction + `this.storage.sql.exec("CREATE TABLE t (a)")`, ""},
-		"failed write":     {`this.storage.put("", 1);` + transaction, ""},
-		"open transaction": {`await this.storage.transaction(async () => {` + transaction + `this.ctx.abort() })`, ""},
+		"transaction":        {transaction, "n=1"},
+		"section":            {`await this.ctx.blockConcurrencyWhile(() => this.increment())`, "n=1"},
+		"transactionSync":    {`this.storage.transactionSync(() => this.increment())`, ""},
+		"later frames":       {transaction + `for (const text of "ab") this.ctx.getWebSockets()[0].send(text)`, "n=1"},
+		"another is waiting": {`await Promise.race([1, 2].map(() => this.storage.transaction(() => this.increment())))`, ""},
+		"later write":        {transaction + `this.increment("debit")`, ""},
+		"later SQL":          {transaction + `this.storage.sql.exec("CREATE TABLE t (a)")`, ""},
+		"failed write":       {`this.storage.put("", 1);` + transaction, ""},
+		"open transaction":   {`await this.storage.transaction(async () => {` + transaction + `this.ctx.abort() })`, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRoom(t, `async run() { `+tt.before+`; this.ctx.abort() }`, func(n *roomNode) {
+				n.dial()
 				if err := n.start("a", "/run").Err(); !errors.Is(err, actor.ErrAborted) {
 					t.Errorf("error = %v, want ErrAborted", err)
 				}

@@ -310,6 +310,9 @@ func abort(o *object, args arguments) (engine.Value, error) {
 	if !args.at(0).IsUndefined() {
 		reason = args.at(0).Text()
 	}
+	if err := o.sends.flush(o); err != nil { // if the batch is kept, so are its frames
+		return engine.Undefined(), err
+	}
 	o.state.Abort(o.vm.turn.ctx, actor.AbortOptions{Reason: errors.New(reason), DropAlarm: !args.at(1).Truthy()})
 	return engine.Undefined(), nil
 }

@@ -91,7 +91,7 @@ func (w *Buffer) CloseSocket(socket actor.SocketID) {
 
 // ChangeAlarm sets or deletes the object's alarm.
 func (w *Buffer) ChangeAlarm(change record.AlarmChange) {
-	w.modified = true
+	w.modified, w.checkpoint = true, false
 	w.changes.alarm = change
 	w.Alarm.change(change)
 	if change.Op == record.AlarmDelete {
@@ -193,6 +193,13 @@ func (w *Buffer) TakeModified() bool {
 	return modified
 }
 
+// Checkpoint marks the current end of the open batch.
+func (w *Buffer) Checkpoint() { w.checkpoint = true }
+
+// AtCheckpoint reports whether the open batch has a checkpoint and has changed no key, page or alarm
+// since.
+func (w *Buffer) AtCheckpoint() bool { return w.checkpoint }
+
 // EndsEmpty reports whether the open batch deletes all keys and pages and writes none afterwards.
 func (w *Buffer) EndsEmpty() bool { return w.wipe && w.bytes == 0 }
 
@@ -232,7 +239,7 @@ func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, w
 // Reset discards everything in the open batch except key and page writes, so that a batch whose
 // writes were all rolled back need not be sealed.
 func (w *Buffer) Reset() {
-	w.changes, w.modified = metadataChanges{}, false
+	w.changes, w.modified, w.checkpoint = metadataChanges{}, false, false
 	w.Frames.current = nil
 	w.Frames.bytes = 0
 }

@@ -19,10 +19,11 @@ type overlay struct {
 	wiped uint64                // latest batch that deleted everything; hides the store until it commits
 
 	// State of the open batch.
-	keys     []string // may contain duplicates and rolled-back keys
-	bytes    int      // upper bound on the encoded size of the writes
-	wipe     bool
-	modified bool // see Buffer.TakeModified
+	keys       []string // may contain duplicates and rolled-back keys
+	bytes      int      // upper bound on the encoded size of the writes
+	wipe       bool
+	modified   bool // see Buffer.TakeModified
+	checkpoint bool // see Buffer.AtCheckpoint
 
 	pageRollbacks uint32
 
@@ -87,7 +88,7 @@ func (o *overlay) Set(key string, value []byte) { o.set(key, value, nil) }
 
 // set implements Set and SetPage. base is used only for the batch's first write of the key.
 func (o *overlay) set(key string, value, base []byte) {
-	o.modified = true
+	o.modified, o.checkpoint = true, false
 	o.bytes += o.Growth(key, value)
 	old, had := o.dirty[key]
 	now := dirtyValue{value: value, batch: o.batch, base: base, saved: old.saved}
