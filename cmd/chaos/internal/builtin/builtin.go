@@ -17,8 +17,16 @@ import (
 // Workloads returns all built-in workloads.
 func Workloads() []workload.Workload {
 	return []workload.Workload{
-		counterWorkload{counters}, eventWorkload{logs}, registerWorkload{}, transferWorkload{}, stepWorkload{},
-		awaitWorkload{}, lockWorkload{}, chatWorkload{rooms}, documentWorkload{}, alarmWorkload{},
+		counterWorkload{counters},
+		eventWorkload{logs},
+		registerWorkload{},
+		transferWorkload{},
+		stepWorkload{},
+		awaitWorkload{},
+		lockWorkload{},
+		chatWorkload{rooms},
+		documentWorkload{},
+		alarmWorkload{},
 	}
 }
 
