@@ -18,6 +18,12 @@ type Position struct {
 	Base uint64
 }
 
+// externalStub is the bit of a stub ID that marks a caller that is not an object.
+const externalStub = 1 << 63
+
+// External reports whether the call belongs to a sequence from [Sequencer.NewExternalSequence].
+func (p Position) External() bool { return p.Stub&externalStub != 0 }
+
 type positionKey struct{}
 
 // WithPosition attaches a call's position to a context for record.Router.Dispatch. The function is

@@ -60,6 +60,11 @@ func (s *Sequencer) NewSequence() *Sequence {
 	return &Sequence{start: s.start, stub: s.stubs.Add(1)}
 }
 
+// NewExternalSequence is NewSequence for a caller that is not an object, such as a Worker.
+func (s *Sequencer) NewExternalSequence() *Sequence {
+	return &Sequence{start: s.start, stub: s.stubs.Add(1) | externalStub}
+}
+
 // Permit is the exclusive right to enqueue a stub's next call.
 type Permit struct {
 	sequencer *Sequencer

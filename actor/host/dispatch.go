@@ -24,15 +24,16 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 	if h.work.isClosing() {
 		return h.reject(actor.ErrClosing)
 	}
-	_, fromObject := callorder.PositionOf(r.Context())
-	if err := h.shards.awaitBarrier(r.Context(), target.ID, !fromObject, h.work.closing); err != nil {
+	position, fromStub := callorder.PositionOf(r.Context())
+	// A Worker's calls are new work, like client requests: a shard that admitted them would not drain.
+	if err := h.shards.awaitBarrier(r.Context(), target.ID, !fromStub || position.External(), h.work.closing); err != nil {
 		if errors.Is(err, actor.ErrCallerLeft) {
 			return err
 		}
 		return h.reject(err)
 	}
 	ownership, class, err := h.admit(target)
-	if err == nil && !fromObject && !class.AllowsClient(r) {
+	if err == nil && !fromStub && !class.AllowsClient(r) {
 		err = actor.ErrInternalOnly
 	}
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -254,5 +255,25 @@ func TestLeaveEndsWithItsContext(t *testing.T) {
 		ctx, cancel := context.WithTimeout(b.t.Context(), 50*time.Millisecond)
 		defer cancel()
 		want(t, "Leave took", b.leave(ctx), 50*time.Millisecond)
+	})
+}
+
+func TestHandoverHoldsBackWorkerCalls(t *testing.T) {
+	inBubble(t, behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
+		add(r.Context(), s, "started")
+		s.Yield(r.Context(), func() { sleep(300 * time.Millisecond) })
+	}}.class(), func(b *testNode) {
+		b.begin("/", "")
+		advance(time.Millisecond)
+		go b.leave(b.t.Context())
+		synctest.Wait()
+		sequence := b.Host.NewSequence()
+		ctx := callorder.WithPosition(b.t.Context(), func() callorder.Position { return sequence.Position(1) })
+		b.StartRequest(b.thing, httptest.NewRequestWithContext(ctx, http.MethodPost, "/", nil))
+		advance(time.Second)
+		want(b.t, "started during the handover", b.stored("started"), "1")
+		b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
+		advance(time.Second)
+		want(b.t, "started after it was canceled", b.stored("started"), "2")
 	})
 }

@@ -168,7 +168,7 @@ func (h *Host) IDs(class string) (record.IDSource, bool) { return h.classes.IDs(
 func (h *Host) IDsFrom(idName string) record.IDSource { return h.classes.IDsFrom(idName) }
 
 // NewSequence returns a sequence that orders the calls of a caller that is not an object.
-func (h *Host) NewSequence() *callorder.Sequence { return h.callOrder.NewSequence() }
+func (h *Host) NewSequence() *callorder.Sequence { return h.callOrder.NewExternalSequence() }
 
 // Shards returns the interface through which the cluster reports ownership changes.
 func (h *Host) Shards() *Shards { return h.shards }
