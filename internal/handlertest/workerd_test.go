@@ -62,12 +62,17 @@ func deterministicParts(p program) (parts []program) {
 	return parts
 }
 
-// withoutKnownDifferences returns the steps of a handler, adjusted for two intended differences.
-// workerd has higher size limits. It also commits at transaction and blockConcurrencyWhile, whereas
-// Holdfast commits at the end of the turn, so that a reset in the same turn discards more.
+// withoutKnownDifferences returns the steps of a handler, adjusted for the intended differences:
+//   - workerd has higher size limits.
+//   - workerd commits at transaction and blockConcurrencyWhile, and Holdfast at the end of the turn,
+//     so a reset in the same turn discards more on Holdfast.
+//   - workerd stores a transaction even if the writes before it have failed to commit.
 func withoutKnownDifferences(h handler) []step {
 	steps := []step{}
 	for _, s := range h.Steps {
+		if s == stepAwaitTx && slices.Contains(steps, stepForeignKey) {
+			s = stepTx
+		}
 		if !s.is(stepLargeValue, stepLargeBatch) {
 			steps = append(steps, s)
 		}
