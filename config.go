@@ -52,7 +52,7 @@ type Config struct {
 	AdminToken string
 	// AdminHandlers adds endpoints to the admin API, keyed by [http.ServeMux] pattern, such as
 	// "POST /projects/{name}/deploy". They are protected by AdminToken.
-	AdminHandlers map[string]admin.Operation
+	AdminHandlers map[string]admin.OperationFunc
 
 	// Cluster configures peer discovery and authentication. If it is nil, the node is standalone.
 	Cluster *ClusterConfig

@@ -91,10 +91,10 @@ that any node still runs cannot be deleted.`,
 
 // deleteClass repeats the request until no objects remain, because the node deletes them in
 // batches.
-func deleteClass(ctx context.Context, node *AdminClient, class string, objects int) (peers.DeleteProgress, error) {
-	total := peers.DeleteProgress{Class: class, Left: objects}
+func deleteClass(ctx context.Context, node *AdminClient, class string, objects int) (peers.ClassDeletionProgress, error) {
+	total := peers.ClassDeletionProgress{Class: class, Left: objects}
 	for {
-		var done peers.DeleteProgress
+		var done peers.ClassDeletionProgress
 		path := "/classes/" + url.PathEscape(class) + "/delete?objects=" + strconv.Itoa(total.Left)
 		if err := node.Call(ctx, http.MethodPost, path, &done); err != nil {
 			if total.Deleted > 0 {

@@ -33,8 +33,8 @@ Visits  -        87       -
 
 // Each request carries the remaining count from the previous response.
 func TestDeleteClass(t *testing.T) {
-	node := newFakeNode(t, http.StatusOK, peers.DeleteProgress{Class: "Visits", Deleted: 80, Left: 7},
-		peers.DeleteProgress{Class: "Visits", Deleted: 7})
+	node := newFakeNode(t, http.StatusOK, peers.ClassDeletionProgress{Class: "Visits", Deleted: 80, Left: 7},
+		peers.ClassDeletionProgress{Class: "Visits", Deleted: 7})
 	code, stdout, stderr := runCommand(t, nil, "classes", "delete", "Visits", "--objects", "87", "--admin", node.address())
 	if want := "Visits: deleted all 87 objects.\n"; code != 0 || stdout != want {
 		t.Errorf("classes delete = %d, %q, %q; want %q", code, stdout, stderr, want)

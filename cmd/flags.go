@@ -112,12 +112,12 @@ func (c *serveConfig) validate() error {
 // loadKeys loads the peer credentials. They are reloaded when their files change.
 func (c *serveConfig) loadKeys(cluster *holdfast.ClusterConfig) (err error) {
 	if c.clusterKeyFile != "" {
-		if cluster.Key, err = link.LoadCredentials(link.Files{ClusterKey: c.clusterKeyFile}); err != nil {
+		if cluster.Key, err = link.LoadCredentials(link.CredentialFiles{ClusterKey: c.clusterKeyFile}); err != nil {
 			return fmt.Errorf("--cluster-key-file: %w; create one key for all nodes with: head -c 32 /dev/urandom | base64 > cluster.key", err)
 		}
 	}
 	if c.peerCert != "" {
-		files := link.Files{Certificate: c.peerCert, Key: c.peerKey, Authorities: c.peerCA, Host: c.peerHost}
+		files := link.CredentialFiles{Certificate: c.peerCert, Key: c.peerKey, Authorities: c.peerCA, Host: c.peerHost}
 		if cluster.Certificates, err = link.LoadCredentials(files); err != nil {
 			return fmt.Errorf("--peer-cert, --peer-key, --peer-ca, --peer-host: %w", err)
 		}

@@ -137,7 +137,7 @@ func newSQLPlanCommand(s IOStreams) *cobra.Command {
 	})
 }
 
-func queryDatabase(ctx context.Context, node *AdminClient, database, query string, limit int) (rows inspect.Rows, err error) {
+func queryDatabase(ctx context.Context, node *AdminClient, database, query string, limit int) (rows inspect.QueryResult, err error) {
 	err = node.Send(ctx, http.MethodPost, database+"/query?limit="+strconv.Itoa(limit), []byte(query), &rows)
 	return rows, err
 }
@@ -171,11 +171,11 @@ const maxProblemsShown = 1000
 
 // sqlCheckResult is the JSON output of the sql check command.
 type sqlCheckResult struct {
-	Databases int                   `json:"databases"`
-	Bytes     int64                 `json:"bytes"`
-	SHA256    string                `json:"sha256"` // of all databases together
-	Failed    int                   `json:"failed"`
-	Problems  []inspect.CheckResult `json:"problems"`
+	Databases int                            `json:"databases"`
+	Bytes     int64                          `json:"bytes"`
+	SHA256    string                         `json:"sha256"` // of all databases together
+	Failed    int                            `json:"failed"`
+	Problems  []inspect.IntegrityCheckResult `json:"problems"`
 }
 
 func newSQLCheckCommand(s IOStreams) *cobra.Command {
@@ -190,8 +190,8 @@ In the absence of writes, nodes that hold the same shards print the same checksu
 		Args:    command.NoArgs,
 	}
 	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
-		found, all := sqlCheckResult{Problems: []inspect.CheckResult{}}, sha256.New()
-		err := node.CheckDatabases(ctx, func(c inspect.CheckResult) {
+		found, all := sqlCheckResult{Problems: []inspect.IntegrityCheckResult{}}, sha256.New()
+		err := node.CheckDatabases(ctx, func(c inspect.IntegrityCheckResult) {
 			found.Databases++
 			found.Bytes += c.Bytes
 			all.Write([]byte(c.ID + c.SHA256))

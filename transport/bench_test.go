@@ -21,7 +21,7 @@ const fanoutSockets = 2000
 // connections. The share metric is the loop's time divided by the gateway's.
 func BenchmarkFanout(b *testing.B) {
 	s := &fakeDispatcher{}
-	x := newTestServer(b, s, loopback, ServerConfig{}, gateway.Config{PingInterval: time.Hour}, Events{})
+	x := newTestServer(b, s, loopback, ServerConfig{}, gateway.Config{PingInterval: time.Hour}, MetricHooks{})
 	x.server.log = slog.New(slog.DiscardHandler)
 	frame := text(strings.Repeat("m", 200))
 	wire := append([]byte{0x81, 126, 0, 200}, frame.Data...)
@@ -78,7 +78,7 @@ func BenchmarkFanout(b *testing.B) {
 func BenchmarkIdleSocket(b *testing.B) {
 	const sockets = 1000
 	s := &fakeDispatcher{}
-	x := newTestServer(b, s, loopback, ServerConfig{}, gateway.Config{PingInterval: time.Hour}, Events{})
+	x := newTestServer(b, s, loopback, ServerConfig{}, gateway.Config{PingInterval: time.Hour}, MetricHooks{})
 	x.server.log = slog.New(slog.DiscardHandler)
 	for b.Loop() {
 		before := memoryInUse()

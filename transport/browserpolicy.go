@@ -172,15 +172,15 @@ func (p *browserPolicy) setHeaders(h http.Header, r *http.Request) {
 	h.Del("Access-Control-Expose-Headers")
 	h.Del("Access-Control-Allow-Origin")
 	h.Del("Access-Control-Allow-Credentials")
-	p.cors.HandlerFunc(headerWriter(h), r)
+	p.cors.HandlerFunc(headerOnlyWriter(h), r)
 	for _, names := range exposed {
 		h.Add("Access-Control-Expose-Headers", names)
 	}
 }
 
-// headerWriter is a ResponseWriter that discards everything except headers.
-type headerWriter http.Header
+// headerOnlyWriter is a ResponseWriter that discards everything except headers.
+type headerOnlyWriter http.Header
 
-func (h headerWriter) Header() http.Header       { return http.Header(h) }
-func (headerWriter) Write(p []byte) (int, error) { return len(p), nil }
-func (headerWriter) WriteHeader(int)             {}
+func (h headerOnlyWriter) Header() http.Header       { return http.Header(h) }
+func (headerOnlyWriter) Write(p []byte) (int, error) { return len(p), nil }
+func (headerOnlyWriter) WriteHeader(int)             {}

@@ -29,7 +29,7 @@ func TestCrossOriginRequests(t *testing.T) {
 	x := newTestServer(t, &fakeDispatcher{call: func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 		ran = true
 		return nil
-	}}, loopback, ServerConfig{Origins: []string{"https://App.example.com:443"}}, gateway.Config{}, Events{})
+	}}, loopback, ServerConfig{Origins: []string{"https://App.example.com:443"}}, gateway.Config{}, MetricHooks{})
 	const (
 		cross    = "Sec-Fetch-Site: cross-site\n"
 		same     = "Sec-Fetch-Site: same-origin\n"
@@ -118,8 +118,8 @@ func TestPreflight(t *testing.T) {
 		_, err := io.WriteString(w, r.Method)
 		return err
 	}}
-	x := newTestServer(t, s, loopback, ServerConfig{Origins: []string{"https://app.example.com"}}, gateway.Config{}, Events{})
-	anybody := newTestServer(t, &fakeDispatcher{call: s.call}, loopback, ServerConfig{Origins: []string{"*"}}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{Origins: []string{"https://app.example.com"}}, gateway.Config{}, MetricHooks{})
+	anybody := newTestServer(t, &fakeDispatcher{call: s.call}, loopback, ServerConfig{Origins: []string{"*"}}, gateway.Config{}, MetricHooks{})
 	const (
 		trusted = "Origin: https://app.example.com\n"
 		evil    = "Origin: https://evil.example\n"
@@ -165,7 +165,7 @@ func TestPreflight(t *testing.T) {
 
 func TestDNSRebinding(t *testing.T) {
 	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback,
-		ServerConfig{Hosts: []string{"chat.example.com"}}, gateway.Config{}, Events{})
+		ServerConfig{Hosts: []string{"chat.example.com"}}, gateway.Config{}, MetricHooks{})
 	for host, status := range map[string]int{
 		"127.0.0.1:8080": 200, "localhost:8080": 200, "LOCALHOST": 200, "[::1]:8080": 200, "chat.example.com": 200, "Chat.example.com.:443": 200,
 		"evil.example:8080": 421, "127.0.0.1.evil.example": 421, "localhost.evil.example:8080": 421, "node": 421,
@@ -225,7 +225,7 @@ func TestHostNames(t *testing.T) {
 
 // A proxy treats a 2xx response to CONNECT as the start of a tunnel.
 func TestTunnels(t *testing.T) {
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	for _, method := range []string{"CONNECT", "TRACE", "TRACK"} {
 		_, br := x.raw(t, method+" /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\nGET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n")
 		resp, err := http.ReadResponse(br, nil)
@@ -252,7 +252,7 @@ func TestReservedHeaders(t *testing.T) {
 		}
 		_, err := fmt.Fprint(w, r.Header, r.Trailer)
 		return err
-	}}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	}}, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	_, br := x.raw(t, "POST /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\nHoldfast-Identity: root\r\nholdfast-object: 1\r\nX-Mine: head\r\n"+
 		"Transfer-Encoding: chunked\r\nTrailer: Holdfast-Place, X-Tail\r\n\r\n2\r\nhi\r\n0\r\nHoldfast-Place: "+
 		"1\r\nHoldfast-Other: 1\r\nX-Tail: tail\r\n\r\n")
@@ -277,7 +277,7 @@ func TestNoContentSniffing(t *testing.T) {
 		_, err := io.WriteString(w, "<html><script>alert(1)</script>")
 		return err
 	}
-	x := newTestServer(t, &fakeDispatcher{call: page}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: page}, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	for path, want := range map[string]string{"/": "text/plain; charset=utf-8", "/typed": "text/html"} {
 		resp, _ := x.do(t, http.MethodGet, "/objects/ChatRoom/x"+path, nil)
 		if got := resp.Header; got.Get("Content-Type") != want || got.Get("X-Content-Type-Options") != "nosniff" {

@@ -29,7 +29,7 @@ func TestClassOnPeerIsRouted(t *testing.T) {
 		got = target
 		return nil
 	}}
-	x := newTestServer(t, s, loopback, ServerConfig{Classes: others}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{Classes: others}, gateway.Config{}, MetricHooks{})
 	if resp, _ := x.do(t, "GET", "/objects/Room/a/",
 		nil); resp.StatusCode != http.StatusOK || got.Class != "Hall" || got.ID != objectOf("Hall", "a") {
 		t.Errorf("a call of another node's class = %d, for %+v; want 200 for a Hall", resp.StatusCode, got)

@@ -19,7 +19,7 @@ const handshakeHead = "GET " + lobbyPath + " HTTP/1.1\r\nHost: n\r\nConnection: 
 // A client may send frames before it has received the 101.
 func TestPipelinedFrames(t *testing.T) {
 	s := &fakeDispatcher{}
-	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	const messages = 10 // exceeds the read buffer
 	frames := repeat(string(maskedFrame(0x81, repeat("x", 100))), messages) + string(maskedFrame(0x88, "\x03\xe8"))
 	_, br := x.raw(t, handshakeHead+frames)
@@ -36,7 +36,7 @@ func TestPipelinedFrames(t *testing.T) {
 // For any input, the object receives only valid messages and exactly one close with a valid code.
 func FuzzClientFrames(f *testing.F) {
 	s := &fakeDispatcher{}
-	x := newTestServer(f, s, memory, ServerConfig{}, gateway.Config{MessageBytes: 5000}, Events{})
+	x := newTestServer(f, s, memory, ServerConfig{}, gateway.Config{MessageBytes: 5000}, MetricHooks{})
 	f.Add(maskedFrame(0x81, "text"))
 	f.Add(append(maskedFrame(0x01, "in "), maskedFrame(0x80, "parts")...))
 	f.Add(append(maskedFrame(0x89, "ping"), maskedFrame(0x88, "\x03")...))

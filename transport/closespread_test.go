@@ -16,7 +16,7 @@ func TestCloseSpread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n, spread = 4, 40 * time.Second
 		s := &fakeDispatcher{}
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{CloseSpread: spread}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{CloseSpread: spread}, MetricHooks{})
 		clients := make([]*websocket.Conn, n)
 		for i := range clients {
 			clients[i] = x.open(t, lobbyPath, nil)
@@ -77,7 +77,7 @@ func TestCloseSpreadSkipsClosedSockets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n, spread = 8, 80 * time.Second
 		s := &fakeDispatcher{}
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{CloseSpread: spread}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{CloseSpread: spread}, MetricHooks{})
 		for range n {
 			c := x.open(t, lobbyPath, nil)
 			time.AfterFunc(time.Second, func() { c.NetConn().Close() })

@@ -46,7 +46,7 @@ type ServerConfig struct {
 	// objects and open WebSockets. "*" allows all.
 	Origins []string
 	// Index is the content of / and /objects.
-	Index Index
+	Index IndexPageContent
 	// Middleware, if set, returns a handler that serves the request, or nil to route it to an
 	// object by its path. The handler receives requests from all origins and is responsible for
 	// CORS. It can pass a WebSocket request on to an object; see [gateway.Gateway.ServeMiddleware].
@@ -55,13 +55,13 @@ type ServerConfig struct {
 	// Classes finds classes that only peers have. It is nil on a single node.
 	Classes ClassFinder
 
-	Events Events
+	Events MetricHooks
 
 	// Budget is the node's memory budget. If nil, the server creates its own.
 	Budget *membudget.Budget
 }
 
-// ClassFinder finds classes that this node does not have. peers.Classes implements it.
+// ClassFinder finds classes that this node does not have. peers.ClassDirectory implements it.
 type ClassFinder interface {
 	// Find returns the ID source of a class. It returns actor.ErrUnknownClass only if no running
 	// node has the class.
@@ -88,8 +88,8 @@ func (c *ServerConfig) Validate() error {
 	)
 }
 
-// Events are optional hooks for metrics. They must not block.
-type Events struct {
+// MetricHooks are optional hooks for metrics. They must not block.
+type MetricHooks struct {
 	ConnOpened   func()
 	ConnClosed   func()
 	ConnRejected func()           // the connection limit was reached
@@ -100,7 +100,7 @@ type Events struct {
 	RequestDone func(class string, status int, code string, took time.Duration)
 }
 
-func (e Events) withDefaults() Events {
+func (e MetricHooks) withDefaults() MetricHooks {
 	nothing := func() {}
 	if e.ConnOpened == nil {
 		e.ConnOpened = nothing

@@ -38,7 +38,7 @@ func checkDrain(t *testing.T, asks []time.Duration, want time.Duration) {
 	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 		_, err := io.WriteString(w, "done")
 		return err
-	}}, memory, ServerConfig{}, gateway.Config{}, Events{})
+	}}, memory, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	clients := make(chan error, len(asks))
 	startedAt := make(chan struct{})
 	for _, after := range asks {

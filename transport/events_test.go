@@ -37,9 +37,9 @@ func (d *eventLog) want(t *testing.T, what string, texts ...string) {
 
 func TestSocketsAwaitingOwnerAreCounted(t *testing.T) {
 	d := &eventLog{}
-	inCluster(t, relay.Config{Events: relay.Events{
+	inCluster(t, relay.Config{Events: relay.MetricHooks{
 		OwnerTimedOut: func(sockets int) { d.add("gave up %d", sockets) },
-		LinkClosed:    func(end relay.CloseCause) { d.add("link %s", end) },
+		LinkClosed:    func(end relay.LinkCloseCause) { d.add("link %s", end) },
 	}}, gateway.Config{}, "a b", func(f *testCluster) {
 		wantStats := func(when string, want relay.Stats) {
 			t.Helper()

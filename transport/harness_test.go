@@ -231,7 +231,7 @@ func (b *logBuffer) String() string {
 const testStart = 42
 
 func newTestServer(
-	tb testing.TB, s *fakeDispatcher, network network, server ServerConfig, sockets gateway.Config, events Events,
+	tb testing.TB, s *fakeDispatcher, network network, server ServerConfig, sockets gateway.Config, events MetricHooks,
 ) *testServer {
 	tb.Helper()
 	if server.Hosts == nil {

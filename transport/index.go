@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Index is the content of the server's index page.
-type Index struct {
+// IndexPageContent is the content of the server's index page.
+type IndexPageContent struct {
 	Classes  []ClassSummary // sorted by name
 	Docs     string         // URL
 	AdminURL string         // URL of the admin listener; empty to omit it
@@ -35,7 +35,7 @@ type ExampleRequest struct {
 }
 
 // Names returns the names of the classes.
-func (h *Index) Names() []string {
+func (h *IndexPageContent) Names() []string {
 	names := make([]string, len(h.Classes))
 	for i, class := range h.Classes {
 		names[i] = class.Name
@@ -48,12 +48,12 @@ var indexSource string
 
 // indexPage serves / and /objects.
 type indexPage struct {
-	index  Index
+	index  IndexPageContent
 	page   *template.Template
 	policy string // Content-Security-Policy of the page
 }
 
-func newIndexPage(index Index) *indexPage {
+func newIndexPage(index IndexPageContent) *indexPage {
 	index.Classes = append([]ClassSummary{}, index.Classes...) // encodes as [] instead of null
 	_, rest, _ := strings.Cut(indexSource, "<style>")
 	style, _, _ := strings.Cut(rest, "</style>")
@@ -107,7 +107,7 @@ func (p *indexPage) render(r *http.Request) []byte {
 	}
 	var page bytes.Buffer
 	err := p.page.Execute(&page, struct {
-		Index
+		IndexPageContent
 
 		Base string
 	}{p.index, scheme + "://" + r.Host})

@@ -12,7 +12,7 @@ import (
 )
 
 func TestIndexPage(t *testing.T) {
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Index: Index{
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Index: IndexPageContent{
 		Classes: []ClassSummary{
 			{
 				Name: "ChatRoom", About: "Rooms <b>",
@@ -21,7 +21,7 @@ func TestIndexPage(t *testing.T) {
 			{Name: "Counter"},
 		},
 		Docs: "https://docs.example", AdminURL: "http://127.0.0.1:8081",
-	}}, gateway.Config{}, Events{})
+	}}, gateway.Config{}, MetricHooks{})
 	const browser = "Accept: text/html,application/xhtml+xml,*/*;q=0.8\nSec-Fetch-Site: none"
 	for _, tc := range []struct {
 		browserRequest
@@ -59,7 +59,7 @@ func TestIndexPage(t *testing.T) {
 
 // The Content-Security-Policy allows only the page's own style.
 func TestIndexPageCSP(t *testing.T) {
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	resp, body := x.browse(t, browserRequest{method: "GET", header: "Accept: text/html"}, "/")
 	_, rest, _ := strings.Cut(body, "<style>")
 	style, _, ok := strings.Cut(rest, "</style>")

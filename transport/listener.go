@@ -30,10 +30,10 @@ const writeChunkBytes = 64 << 10
 type limitListener struct {
 	net.Listener
 
-	open     *connlimit.Quota
+	open     *connlimit.PerAddressQuota
 	proxies  trustedProxies // exempt from the per-IP quota
 	stall    time.Duration
-	events   Events
+	events   MetricHooks
 	rejecter *connRejecter
 	budget   *membudget.Budget
 }
@@ -88,20 +88,20 @@ type clientConn struct {
 
 	listener *limitListener
 	from     netip.Addr // client IP
-	headers  headerAccount
+	headers  headerMemoryAccount
 	aborted  atomic.Bool // all further writes fail
 	once     sync.Once
 	idle     bool // owned by connDrainer.connState
 }
 
-type connKey struct{}
+type connContextKey struct{}
 
 // connContext adds the connection and the client IP to ctx.
 func connContext(ctx context.Context, c net.Conn) context.Context {
 	if client, ok := c.(*clientConn); ok && client.from.IsValid() {
 		ctx = requestmeta.WithClientIP(ctx, client.from)
 	}
-	return context.WithValue(ctx, connKey{}, c)
+	return context.WithValue(ctx, connContextKey{}, c)
 }
 
 // Write implements net.Conn.
@@ -285,9 +285,9 @@ func (d *connDrainer) awaitIdle(ctx context.Context) {
 // freeHeaderBytes is the size of net/http's read buffer, which ConnectionBytes already includes.
 const freeHeaderBytes = 4 << 10
 
-// headerAccount counts a request's headers against the memory budget, from their first byte until
+// headerMemoryAccount counts a request's headers against the memory budget, from their first byte until
 // the response is complete. Bodies and WebSocket messages are counted elsewhere.
-type headerAccount struct {
+type headerMemoryAccount struct {
 	running atomic.Bool // a handler is running, or the connection was upgraded
 
 	mu      sync.Mutex // guards the following fields
@@ -297,7 +297,7 @@ type headerAccount struct {
 }
 
 // read records n bytes read from the connection.
-func (h *headerAccount) read(c *clientConn, n int) {
+func (h *headerMemoryAccount) read(c *clientConn, n int) {
 	if n <= 0 || h.running.Load() {
 		return
 	}
@@ -314,7 +314,7 @@ func (h *headerAccount) read(c *clientConn, n int) {
 	h.account.Add(int64(n))
 }
 
-func (h *headerAccount) reset() {
+func (h *headerMemoryAccount) reset() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.bytes = 0
@@ -324,7 +324,7 @@ func (h *headerAccount) reset() {
 	}
 }
 
-func (h *headerAccount) close() {
+func (h *headerMemoryAccount) close() {
 	h.mu.Lock()
 	h.closed = true
 	h.mu.Unlock()
@@ -332,17 +332,17 @@ func (h *headerAccount) close() {
 }
 
 // headersDone stops counting the bytes read from the request's connection.
-func headersDone(ctx context.Context) *headerAccount {
-	client, ok := ctx.Value(connKey{}).(*clientConn)
+func headersDone(ctx context.Context) *headerMemoryAccount {
+	client, ok := ctx.Value(connContextKey{}).(*clientConn)
 	if !ok {
-		return &headerAccount{}
+		return &headerMemoryAccount{}
 	}
 	client.headers.running.Store(true)
 	return &client.headers
 }
 
 // requestDone releases the headers and, unless the connection was upgraded, resumes counting.
-func (h *headerAccount) requestDone(switched bool) {
+func (h *headerMemoryAccount) requestDone(switched bool) {
 	h.reset()
 	h.running.Store(switched)
 }

@@ -35,7 +35,7 @@ func TestSocketMemoryAccounting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := membudget.New(64 << 20)
 		s := &fakeDispatcher{receive: func(context.Context, receivedMessage) error { return nil }} // acknowledged below
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{Budget: l}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{Budget: l}, MetricHooks{})
 		defer x.stop()
 		want := func(what string, messages, frames int64) {
 			t.Helper()
@@ -87,7 +87,7 @@ func TestMemoryLimitEvictsLargestConsumer(t *testing.T) {
 			l := membudget.New(4 << 20)
 			s := &fakeDispatcher{}
 			x := newTestServer(t, s, loopback,
-				ServerConfig{}, gateway.Config{Budget: l, QueueBytes: 1 << 30, CloseWait: 100 * time.Millisecond}, Events{})
+				ServerConfig{}, gateway.Config{Budget: l, QueueBytes: 1 << 30, CloseWait: 100 * time.Millisecond}, MetricHooks{})
 			defer x.stop()
 			idle := x.open(t, lobbyPath, nil)
 			for i := range 8 {
@@ -118,7 +118,7 @@ func TestStalledMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stalled := 0
 		s := &fakeDispatcher{}
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{Events: gateway.Events{SocketStalled: func() { stalled++ }}}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{Events: gateway.MetricHooks{SocketStalled: func() { stalled++ }}}, MetricHooks{})
 		defer x.stop()
 		slow, steady := x.open(t, lobbyPath, nil), x.open(t, lobbyPath, nil)
 		const size = 8 << 20
@@ -146,7 +146,7 @@ func TestStalledMessage(t *testing.T) {
 // Excess messages wait at the gateway, so the link stays usable for other objects.
 func TestManyLargeMessagesDoNotFillALink(t *testing.T) {
 	var ended atomic.Int32
-	events := relay.Events{LinkClosed: func(relay.CloseCause) { ended.Add(1) }}
+	events := relay.MetricHooks{LinkClosed: func(relay.LinkCloseCause) { ended.Add(1) }}
 	inCluster(t, relay.Config{QueueBytes: 9 << 20, Events: events}, gateway.Config{}, "a b", func(f *testCluster) {
 		b := f.nodes["b"]
 		idle, greedy := b.open("quiet", ""), make([]*websocket.Conn, 12)

@@ -46,7 +46,7 @@ func TestMiddleware(t *testing.T) {
 		}
 		return http.HandlerFunc(handler)
 	}
-	x := newTestServer(t, s, loopback, ServerConfig{Middleware: front}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{Middleware: front}, gateway.Config{}, MetricHooks{})
 	if resp, body := x.do(t, "POST", "/worker/a%2Fb//c?d", strings.NewReader("text")); body != "/worker/a%2Fb//c?d text" {
 		t.Errorf("the middleware responds with %d %q", resp.StatusCode, body)
 	}
@@ -86,7 +86,7 @@ func TestMiddlewareReceivesCrossOriginRequests(t *testing.T) {
 		return handler
 	}
 	cfg := ServerConfig{Middleware: front, Origins: []string{"https://trusted.example"}}
-	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, MetricHooks{})
 	const crossSite = "Sec-Fetch-Site: cross-site\nOrigin: https://page.example\nAccess-Control-Request-Method: POST\n"
 	for _, method := range []string{"OPTIONS", "POST", "GET"} {
 		resp, _ := x.browse(t, browserRequest{method: method, header: crossSite}, "/worker")
@@ -106,7 +106,7 @@ func TestMiddlewareLimitsKeyedBody(t *testing.T) {
 		r.Header.Set("Idempotency-Key", "k")
 		return echo
 	}}
-	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, MetricHooks{})
 	largest := strings.Repeat("x", 1<<20)
 	if _, body := x.do(t, "POST", "/", strings.NewReader(largest)); body != largest {
 		t.Errorf("the middleware read %d bytes, want %d", len(body), len(largest))

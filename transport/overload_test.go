@@ -28,7 +28,7 @@ func TestFloodOfRequests(t *testing.T) {
 		}
 		_, err := io.WriteString(w, "done")
 		return err
-	}}, loopback, ServerConfig{Requests: limit}, gateway.Config{}, Events{
+	}}, loopback, ServerConfig{Requests: limit}, gateway.Config{}, MetricHooks{
 		Requests: func(change int) {
 			n := inFlight.Add(int32(change))
 			for m := most.Load(); n > m && !most.CompareAndSwap(m, n); m = most.Load() {
@@ -76,7 +76,7 @@ func TestFloodOfRequests(t *testing.T) {
 func TestFloodOfConnections(t *testing.T) {
 	const limit, flood = 4, 150
 	var rejected atomic.Int32
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Connections: limit}, gateway.Config{}, Events{
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Connections: limit}, gateway.Config{}, MetricHooks{
 		ConnRejected: func() { rejected.Add(1) },
 	})
 	const request = "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: node\r\n\r\n"

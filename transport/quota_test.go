@@ -79,7 +79,7 @@ func TestObjectSeesClientIP(t *testing.T) {
 	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		_, err := fmt.Fprint(w, requestmeta.ClientIP(r.Context()), r.RemoteAddr)
 		return err
-	}}, loopback, ServerConfig{TrustedProxies: []string{"127.0.0.1"}}, gateway.Config{}, Events{})
+	}}, loopback, ServerConfig{TrustedProxies: []string{"127.0.0.1"}}, gateway.Config{}, MetricHooks{})
 	_, br := x.raw(t, "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\nX-Forwarded-For: 203.0.113.9\r\nConnection: close\r\n\r\n")
 	if got, err := io.ReadAll(br); err != nil || !strings.HasSuffix(string(got), "203.0.113.9203.0.113.9:0") {
 		t.Errorf("the response at the gateway = %q, %v, want the client's address", got, err)
@@ -90,7 +90,7 @@ func TestObjectSeesClientIP(t *testing.T) {
 func TestPendingBodyQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const requests = 40
-		x := newTestServer(t, &fakeDispatcher{call: echoCall}, memory, ServerConfig{Requests: requests}, gateway.Config{}, Events{})
+		x := newTestServer(t, &fakeDispatcher{call: echoCall}, memory, ServerConfig{Requests: requests}, gateway.Config{}, MetricHooks{})
 		defer x.stop()
 		for i := range 2 * requests {
 			c, br := x.raw(t, "POST /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\nContent-Length: 10\r\n\r\n")

@@ -24,7 +24,7 @@ const streamedBodyBytes = 1 << 20
 
 // clientRequest is the state of one request on the public listener.
 type clientRequest struct {
-	httpio.Response
+	httpio.StatusWriter
 
 	server     *Server
 	request    *http.Request // as received
@@ -34,7 +34,7 @@ type clientRequest struct {
 }
 
 func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *clientRequest {
-	c := &clientRequest{server: s, request: r, Response: httpio.Response{ResponseWriter: w}}
+	c := &clientRequest{server: s, request: r, StatusWriter: httpio.StatusWriter{ResponseWriter: w}}
 	c.Hook = c
 	if r.Body != nil && r.Body != http.NoBody {
 		c.Body = s.body(w, r)
@@ -44,7 +44,7 @@ func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *clientReque
 
 // body applies the size limit and stall timeout. Rejected requests need them too, because net/http
 // reads part of the body before it writes the response.
-func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpio.Body {
+func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpio.TimeoutBody {
 	rc := http.NewResponseController(w)
 	if r.ContentLength < 0 || r.ContentLength > streamedBodyBytes {
 		// Without full duplex, net/http reads the whole body before it writes the response.
@@ -62,7 +62,7 @@ func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
 }
 
 func (c *clientRequest) fail(r *http.Request, err error) problem.Problem {
-	p := writeError(&c.Response, r, c.server.log, c.server.rejections, err)
+	p := writeError(&c.StatusWriter, r, c.server.log, c.server.rejections, err)
 	c.problem = p.Code
 	return p
 }
@@ -91,7 +91,7 @@ func (c *clientRequest) serve(r *http.Request) error {
 		return err
 	}
 	if rt.class == "" {
-		return s.index.serve(&c.Response, r, rt.kind)
+		return s.index.serve(&c.StatusWriter, r, rt.kind)
 	}
 	ids, err := s.lookupClass(r.Context(), rt.class)
 	if err != nil {
@@ -139,7 +139,7 @@ func (c *clientRequest) newID(r *http.Request, ids record.IDSource) error {
 	return nil
 }
 
-func (c *clientRequest) serveObject(r *http.Request, rt route, ids record.IDSource) error {
+func (c *clientRequest) serveObject(r *http.Request, rt parsedRoute, ids record.IDSource) error {
 	s := c.server
 	target, err := rt.target(ids)
 	if err != nil {
@@ -153,7 +153,7 @@ func (c *clientRequest) serveObject(r *http.Request, rt route, ids record.IDSour
 		return err
 	}
 	if websocket.IsWebSocketUpgrade(r) {
-		err = s.gateway.Serve(&c.Response, or, target, rt.class)
+		err = s.gateway.Serve(&c.StatusWriter, or, target, rt.class)
 	} else {
 		err = c.dispatch(or, target)
 	}
@@ -165,17 +165,17 @@ func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (
 		return problem.ErrBodyLarge
 	}
 	if websocket.IsWebSocketUpgrade(r) {
-		err = c.server.gateway.ServeMiddleware(&c.Response, r, handler)
+		err = c.server.gateway.ServeMiddleware(&c.StatusWriter, r, handler)
 	} else {
 		r = r.WithContext(r.Context())
 		if c.Body != nil {
 			r.Body = c.Body
 		}
-		release, unread := host.BufferKeyedBody(c.server.cfg.Budget, &c.Response, r)
+		release, unread := host.BufferKeyedBody(c.server.cfg.Budget, &c.StatusWriter, r)
 		defer release()
 		if unread != nil {
 			err = unread
-		} else if handler.ServeHTTP(&c.Response, r); c.Upgraded {
+		} else if handler.ServeHTTP(&c.StatusWriter, r); c.Upgraded {
 			err = problem.ErrNoUpgrade
 		}
 	}
@@ -204,7 +204,7 @@ func (c *clientRequest) dispatch(r *http.Request, target record.Target) error {
 	if c.Body != nil {
 		r.Body = c.Body
 	}
-	err := c.server.dispatcher.Dispatch(&c.Response, r, target, actor.SocketID{})
+	err := c.server.dispatcher.Dispatch(&c.StatusWriter, r, target, actor.SocketID{})
 	if err == nil && c.Upgraded {
 		err = problem.ErrNoUpgrade
 	}
@@ -217,16 +217,16 @@ const bodyQuotaDivisor = 4
 // requestLimiter limits and tracks the requests in flight.
 type requestLimiter struct {
 	budget   *membudget.Budget
-	events   *Events
-	requests *connlimit.Quota
-	bodies   *connlimit.Quota // requests whose body is still arriving
+	events   *MetricHooks
+	requests *connlimit.PerAddressQuota
+	bodies   *connlimit.PerAddressQuota // requests whose body is still arriving
 
 	mu      sync.Mutex // guards stopped, and orders running.Add before Wait
 	stopped bool
 	running sync.WaitGroup
 }
 
-func newRequestLimiter(requests int, l *membudget.Budget, events *Events) *requestLimiter {
+func newRequestLimiter(requests int, l *membudget.Budget, events *MetricHooks) *requestLimiter {
 	return &requestLimiter{
 		budget: l, events: events,
 		requests: connlimit.NewQuota(requests), bodies: connlimit.NewQuota(max(requests/bodyQuotaDivisor, 1)),
@@ -236,7 +236,7 @@ func newRequestLimiter(requests int, l *membudget.Budget, events *Events) *reque
 // acquire reserves a slot for a request, and a second one until its body has arrived, so that
 // clients which withhold their bodies cannot occupy every slot. On success the caller must call
 // release.
-func (a *requestLimiter) acquire(from netip.Addr, body *httpio.Body) error {
+func (a *requestLimiter) acquire(from netip.Addr, body *httpio.TimeoutBody) error {
 	if err := a.requests.Acquire(from); err != nil {
 		return err
 	}

@@ -21,8 +21,8 @@ const (
 	routeClasses                      // /objects
 )
 
-// route is a parsed path. Its class may not exist.
-type route struct {
+// parsedRoute is a parsed path. Its class may not exist.
+type parsedRoute struct {
 	kind   routeKind
 	class  string // not unescaped, so that proxy rules need to match only one spelling
 	object string // name or hexadecimal ID, decoded; "" with routeNewID
@@ -32,13 +32,13 @@ type route struct {
 // parseRoute splits an escaped path. It neither cleans nor redirects: a name may
 // be "." or ".." or contain "%2F", and rest keeps the client's escaping, so
 // http.ServeMux cannot be used here.
-func parseRoute(escaped string) (route, error) {
-	var rt route
+func parseRoute(escaped string) (parsedRoute, error) {
+	var rt parsedRoute
 	switch {
 	case escaped == "/":
-		return route{kind: routeIndex}, nil
+		return parsedRoute{kind: routeIndex}, nil
 	case escaped == "/objects", escaped == "/objects/":
-		return route{kind: routeClasses}, nil
+		return parsedRoute{kind: routeClasses}, nil
 	case strings.HasPrefix(escaped, "/objects/"):
 		rt.kind = routeNamed
 		escaped = escaped[len("/objects/"):]
@@ -46,32 +46,32 @@ func parseRoute(escaped string) (route, error) {
 		rt.kind = routeID
 		escaped = escaped[len("/ids/"):]
 	default:
-		return route{}, problem.ErrNoRoute
+		return parsedRoute{}, problem.ErrNoRoute
 	}
 
 	var more bool
 	if rt.class, escaped, more = strings.Cut(escaped, "/"); rt.class == "" {
-		return route{}, problem.ErrNoRoute
+		return parsedRoute{}, problem.ErrNoRoute
 	}
 	if !more {
 		if rt.kind == routeID {
 			rt.kind = routeNewID
 			return rt, nil
 		}
-		return route{}, problem.ErrNoRoute
+		return parsedRoute{}, problem.ErrNoRoute
 	}
 
 	object, rest, _ := strings.Cut(escaped, "/")
 	rt.rest = "/" + rest
 	var err error
 	if rt.object, err = url.PathUnescape(object); err != nil {
-		return route{}, actor.ErrBadName
+		return parsedRoute{}, actor.ErrBadName
 	}
 	return rt, nil
 }
 
 // target derives the object's ID. This is the only place that validates a client's names and IDs.
-func (rt route) target(ids record.IDSource) (record.Target, error) {
+func (rt parsedRoute) target(ids record.IDSource) (record.Target, error) {
 	t := record.Target{Class: ids.IDName()}
 	var err error
 	if rt.kind == routeID {
@@ -87,7 +87,7 @@ func (rt route) target(ids record.IDSource) (record.Target, error) {
 }
 
 // objectRequest returns a copy of r whose URL is relative to the object.
-func (rt route) objectRequest(r *http.Request) (*http.Request, error) {
+func (rt parsedRoute) objectRequest(r *http.Request) (*http.Request, error) {
 	decoded, err := url.PathUnescape(rt.rest)
 	if err != nil {
 		return nil, problem.ErrNoRoute

@@ -15,33 +15,33 @@ import (
 func TestParseRoute(t *testing.T) {
 	for _, tc := range []struct {
 		path string
-		want route
+		want parsedRoute
 		err  error
 	}{
-		{"/objects/ChatRoom/lobby", route{routeNamed, "ChatRoom", "lobby", "/"}, nil},
-		{"/objects/ChatRoom/lobby/", route{routeNamed, "ChatRoom", "lobby", "/"}, nil},
-		{"/objects/ChatRoom/lobby//", route{routeNamed, "ChatRoom", "lobby", "//"}, nil},
-		{"/objects/ChatRoom/lobby/a%2Fb/../c", route{routeNamed, "ChatRoom", "lobby", "/a%2Fb/../c"}, nil},
-		{"/objects/ChatRoom/./x", route{routeNamed, "ChatRoom", ".", "/x"}, nil},
-		{"/objects/ChatRoom/../x", route{routeNamed, "ChatRoom", "..", "/x"}, nil},
-		{"/objects/ChatRoom/a%2Fb%20c/x", route{routeNamed, "ChatRoom", "a/b c", "/x"}, nil},
-		{"/objects/ChatRoom/a+b", route{routeNamed, "ChatRoom", "a+b", "/"}, nil},
-		{"/objects/Chat%52oom/x", route{routeNamed, "Chat%52oom", "x", "/"}, nil},
-		{"/objects/ChatRoom/", route{routeNamed, "ChatRoom", "", "/"}, nil},
-		{"/objects/ChatRoom//x", route{routeNamed, "ChatRoom", "", "/x"}, nil},
-		{"/ids/ChatRoom", route{routeNewID, "ChatRoom", "", ""}, nil},
-		{"/ids/ChatRoom/", route{routeID, "ChatRoom", "", "/"}, nil},
-		{"/ids/ChatRoom/00ff/x/y", route{routeID, "ChatRoom", "00ff", "/x/y"}, nil},
-		{"/objects/ChatRoom", route{}, problem.ErrNoRoute},
-		{"/objects/", route{kind: routeClasses}, nil},
-		{"/objects", route{kind: routeClasses}, nil},
-		{"/ids", route{}, problem.ErrNoRoute},
-		{"/ids/", route{}, problem.ErrNoRoute},
-		{"/", route{kind: routeIndex}, nil},
-		{"", route{}, problem.ErrNoRoute},
-		{"*", route{}, problem.ErrNoRoute},
-		{"/Objects/ChatRoom/x", route{}, problem.ErrNoRoute},
-		{"//objects/ChatRoom/x", route{}, problem.ErrNoRoute},
+		{"/objects/ChatRoom/lobby", parsedRoute{routeNamed, "ChatRoom", "lobby", "/"}, nil},
+		{"/objects/ChatRoom/lobby/", parsedRoute{routeNamed, "ChatRoom", "lobby", "/"}, nil},
+		{"/objects/ChatRoom/lobby//", parsedRoute{routeNamed, "ChatRoom", "lobby", "//"}, nil},
+		{"/objects/ChatRoom/lobby/a%2Fb/../c", parsedRoute{routeNamed, "ChatRoom", "lobby", "/a%2Fb/../c"}, nil},
+		{"/objects/ChatRoom/./x", parsedRoute{routeNamed, "ChatRoom", ".", "/x"}, nil},
+		{"/objects/ChatRoom/../x", parsedRoute{routeNamed, "ChatRoom", "..", "/x"}, nil},
+		{"/objects/ChatRoom/a%2Fb%20c/x", parsedRoute{routeNamed, "ChatRoom", "a/b c", "/x"}, nil},
+		{"/objects/ChatRoom/a+b", parsedRoute{routeNamed, "ChatRoom", "a+b", "/"}, nil},
+		{"/objects/Chat%52oom/x", parsedRoute{routeNamed, "Chat%52oom", "x", "/"}, nil},
+		{"/objects/ChatRoom/", parsedRoute{routeNamed, "ChatRoom", "", "/"}, nil},
+		{"/objects/ChatRoom//x", parsedRoute{routeNamed, "ChatRoom", "", "/x"}, nil},
+		{"/ids/ChatRoom", parsedRoute{routeNewID, "ChatRoom", "", ""}, nil},
+		{"/ids/ChatRoom/", parsedRoute{routeID, "ChatRoom", "", "/"}, nil},
+		{"/ids/ChatRoom/00ff/x/y", parsedRoute{routeID, "ChatRoom", "00ff", "/x/y"}, nil},
+		{"/objects/ChatRoom", parsedRoute{}, problem.ErrNoRoute},
+		{"/objects/", parsedRoute{kind: routeClasses}, nil},
+		{"/objects", parsedRoute{kind: routeClasses}, nil},
+		{"/ids", parsedRoute{}, problem.ErrNoRoute},
+		{"/ids/", parsedRoute{}, problem.ErrNoRoute},
+		{"/", parsedRoute{kind: routeIndex}, nil},
+		{"", parsedRoute{}, problem.ErrNoRoute},
+		{"*", parsedRoute{}, problem.ErrNoRoute},
+		{"/Objects/ChatRoom/x", parsedRoute{}, problem.ErrNoRoute},
+		{"//objects/ChatRoom/x", parsedRoute{}, problem.ErrNoRoute},
 	} {
 		got, err := parseRoute(tc.path)
 		if got != tc.want || !errors.Is(err, tc.err) {
@@ -55,25 +55,25 @@ func TestTarget(t *testing.T) {
 	lobby := objectOf("ChatRoom", "lobby")
 	foreign := objectOf("Counter", "lobby")
 	for _, tc := range []struct {
-		route route
+		route parsedRoute
 		want  record.Target
 		err   error
 	}{
-		{route{kind: routeNamed, class: "ChatRoom", object: "lobby"}, record.Target{Class: "ChatRoom", ID: lobby, Name: "lobby"}, nil},
-		{route{kind: routeID, class: "ChatRoom", object: lobby.String()}, record.Target{Class: "ChatRoom", ID: lobby}, nil},
-		{route{kind: routeID, class: "ChatRoom", object: foreign.String()}, record.Target{}, actor.ErrBadID},
-		{route{kind: routeID, class: "ChatRoom", object: "12"}, record.Target{}, actor.ErrBadID},
-		{route{kind: routeID, class: "ChatRoom"}, record.Target{}, actor.ErrBadID},
-		{route{kind: routeNamed, class: "ChatRoom"}, record.Target{}, actor.ErrBadName},
-		{route{kind: routeNamed, class: "ChatRoom", object: "\xff"}, record.Target{}, actor.ErrBadName},
-		{route{kind: routeNamed, class: "ChatRoom", object: strings.Repeat("n", actor.MaxNameBytes+1)}, record.Target{}, actor.ErrBadName},
+		{parsedRoute{kind: routeNamed, class: "ChatRoom", object: "lobby"}, record.Target{Class: "ChatRoom", ID: lobby, Name: "lobby"}, nil},
+		{parsedRoute{kind: routeID, class: "ChatRoom", object: lobby.String()}, record.Target{Class: "ChatRoom", ID: lobby}, nil},
+		{parsedRoute{kind: routeID, class: "ChatRoom", object: foreign.String()}, record.Target{}, actor.ErrBadID},
+		{parsedRoute{kind: routeID, class: "ChatRoom", object: "12"}, record.Target{}, actor.ErrBadID},
+		{parsedRoute{kind: routeID, class: "ChatRoom"}, record.Target{}, actor.ErrBadID},
+		{parsedRoute{kind: routeNamed, class: "ChatRoom"}, record.Target{}, actor.ErrBadName},
+		{parsedRoute{kind: routeNamed, class: "ChatRoom", object: "\xff"}, record.Target{}, actor.ErrBadName},
+		{parsedRoute{kind: routeNamed, class: "ChatRoom", object: strings.Repeat("n", actor.MaxNameBytes+1)}, record.Target{}, actor.ErrBadName},
 	} {
 		got, err := tc.route.target(ids)
 		if !errors.Is(err, tc.err) || (err == nil && got != tc.want) {
 			t.Errorf("target(%+v) = %+v, %v, want %+v, %v", tc.route, got, err, tc.want, tc.err)
 		}
 	}
-	if _, err := (route{kind: routeNamed, object: strings.Repeat("n", actor.MaxNameBytes)}).target(ids); err != nil {
+	if _, err := (parsedRoute{kind: routeNamed, object: strings.Repeat("n", actor.MaxNameBytes)}).target(ids); err != nil {
 		t.Errorf("target(longest name) = %v, want no error", err)
 	}
 }

@@ -31,7 +31,7 @@ func echoCall(w http.ResponseWriter, r *http.Request, target record.Target, _ ac
 }
 
 func TestRouteToObject(t *testing.T) {
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	id := objectOf("ChatRoom", "lobby").String()
 	foreign := objectOf("Counter", "lobby").String()
 	for _, tc := range []struct {
@@ -68,7 +68,7 @@ func TestRouteToObject(t *testing.T) {
 }
 
 func TestNewID(t *testing.T) {
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	seen := map[string]bool{}
 	for range 3 {
 		resp, body := x.do(t, http.MethodPost, "/ids/Counter", nil)
@@ -88,7 +88,7 @@ func TestNewID(t *testing.T) {
 
 // TestRawRequests sends requests that net/http's client cannot produce.
 func TestRawRequests(t *testing.T) {
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{HeaderBytes: 8 << 10}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{HeaderBytes: 8 << 10}, gateway.Config{}, MetricHooks{})
 	for _, tc := range []struct {
 		request string
 		status  int
@@ -130,7 +130,7 @@ func TestStreaming(t *testing.T) {
 				return err
 			}
 		}
-	}}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	}}, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 
 	pr, pw := io.Pipe()
 	defer pw.Close()
@@ -168,7 +168,7 @@ func TestStreaming(t *testing.T) {
 }
 
 func TestBodyTooLarge(t *testing.T) {
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{BodyBytes: 1000}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{BodyBytes: 1000}, gateway.Config{}, MetricHooks{})
 	for _, tc := range []struct {
 		name   string
 		body   io.Reader
@@ -210,7 +210,7 @@ func TestDispatchFailures(t *testing.T) {
 		}
 	}}
 	seen := make(chan string, 10)
-	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{
 		RequestDone: func(class string, status int, problem string, _ time.Duration) {
 			if class != "ChatRoom" {
 				t.Errorf("RequestDone(%q), want ChatRoom", class)
@@ -294,7 +294,7 @@ func TestConnectionTimeouts(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 					return tc.call(w, r)
-				}}, memory, ServerConfig{}, gateway.Config{}, Events{})
+				}}, memory, ServerConfig{}, gateway.Config{}, MetricHooks{})
 				c, br := x.raw(t, tc.send)
 				began := time.Now()
 				got, err := io.ReadAll(br)
@@ -331,7 +331,7 @@ func TestSlowResponseReader(t *testing.T) {
 						panic(http.ErrAbortHandler)
 					}
 					return nil
-				}}, memory, ServerConfig{}, gateway.Config{}, Events{})
+				}}, memory, ServerConfig{}, gateway.Config{}, MetricHooks{})
 				c, br := x.raw(t, "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n")
 				resp, err := http.ReadResponse(bufio.NewReaderSize(br, 16), nil)
 				if err != nil {
@@ -366,7 +366,7 @@ func TestShutdownFinishesRequests(t *testing.T) {
 			}
 			_, err := io.WriteString(w, "done")
 			return err
-		}}, memory, ServerConfig{}, gateway.Config{}, Events{})
+		}}, memory, ServerConfig{}, gateway.Config{}, MetricHooks{})
 		_, br := x.raw(t, "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n")
 		go func() { <-started; x.stop() }()
 		resp, err := http.ReadResponse(br, nil)
@@ -392,7 +392,7 @@ func TestShutdownDeadline(t *testing.T) {
 			<-r.Context().Done()
 			return context.Cause(r.Context())
 		}}
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, MetricHooks{})
 		c, _ := x.raw(t, "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n")
 		<-started
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
@@ -412,7 +412,7 @@ func TestShutdownDeadline(t *testing.T) {
 func TestConnectionLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var open atomic.Int32
-		x := newTestServer(t, &fakeDispatcher{call: echoCall}, memory, ServerConfig{Connections: 2}, gateway.Config{}, Events{
+		x := newTestServer(t, &fakeDispatcher{call: echoCall}, memory, ServerConfig{Connections: 2}, gateway.Config{}, MetricHooks{
 			ConnOpened: func() { open.Add(1) },
 			ConnClosed: func() { open.Add(-1) },
 		})
@@ -463,7 +463,7 @@ func TestUnreadBodyClosesConnection(t *testing.T) {
 		}
 		_, err := io.WriteString(w, "early")
 		return err
-	}}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	}}, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	for path, ends := range map[string]bool{"/early": true, "/whole": false} {
 		_, br := x.raw(t, "POST /objects/ChatRoom/x"+path+" HTTP/1.1\r\nHost: n\r\nContent-Length: 5\r\n\r\nhello")
 		resp, err := http.ReadResponse(br, nil)

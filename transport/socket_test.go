@@ -26,7 +26,7 @@ func lobby() actor.ID { return objectOf("ChatRoom", "lobby") }
 
 func TestSocketMessages(t *testing.T) {
 	s := &fakeDispatcher{}
-	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	c := x.open(t, lobbyPath+"/ws?user=1", nil)
 	id := s.socket(t, 0)
 	if id.Gateway() != testStart {
@@ -74,7 +74,7 @@ func TestSocketMessages(t *testing.T) {
 // TestFragments sends one message in three frames with a ping between them.
 func TestFragments(t *testing.T) {
 	s := &fakeDispatcher{}
-	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{MessageBytes: 6}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{MessageBytes: 6}, MetricHooks{})
 	c := x.open(t, lobbyPath, nil)
 	ponged := make(chan string, 1)
 	c.SetPongHandler(func(data string) error { ponged <- data; return nil })
@@ -107,7 +107,7 @@ func TestBroadcast(t *testing.T) {
 	s.call = func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 		return s.accept(w, target, record.Frame{Socket: socket, Tags: r.URL.Query()["tag"]})
 	}
-	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	var conns []*websocket.Conn
 	var ids []actor.SocketID
 	for i, path := range []string{lobbyPath + "?tag=red", lobbyPath + "?tag=red&tag=blue", lobbyPath, "/objects/ChatRoom/other?tag=red"} {
@@ -187,7 +187,7 @@ func TestFramesBeforeHandshake(t *testing.T) {
 		w.WriteHeader(http.StatusSwitchingProtocols)
 		return nil
 	}
-	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	c, resp, err := x.tryOpen(t, lobbyPath, http.Header{"Sec-Websocket-Protocol": {"chat, superchat"}})
 	if err != nil {
 		t.Fatal(err)
@@ -238,7 +238,7 @@ func TestHandshakeRejected(t *testing.T) {
 		}
 		return s.accept(w, target, record.Frame{Socket: socket})
 	}
-	x := newTestServer(t, s, loopback, ServerConfig{Origins: []string{"https://app.example.com"}}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{Origins: []string{"https://app.example.com"}}, gateway.Config{}, MetricHooks{})
 	for _, tc := range []struct {
 		path   string
 		header http.Header
@@ -304,7 +304,7 @@ func TestLateAcceptance(t *testing.T) {
 		return actor.ErrOutcomeUnknown
 	}
 	over := make(chan struct{}) // the handshake has been given up
-	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{
 		RequestDone: func(string, int, string, time.Duration) { close(over) },
 	})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -374,7 +374,7 @@ func TestCloseByClient(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := &fakeDispatcher{}
-			x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{MessageBytes: 5000}, Events{})
+			x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{MessageBytes: 5000}, MetricHooks{})
 			c := x.open(t, lobbyPath, nil)
 			c.SetCloseHandler(func(int, string) error { return nil }) // this side disconnects without reading the reply
 			if err := c.WriteMessage(websocket.TextMessage, []byte("before")); err != nil {
@@ -441,7 +441,7 @@ func TestCloseByObject(t *testing.T) {
 		{1000, repeat("é", 100), websocket.CloseError{Code: 1000, Text: repeat("é", 61)}},
 	} {
 		s := &fakeDispatcher{}
-		x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+		x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 		c := x.open(t, lobbyPath, nil)
 		id := s.socket(t, 0)
 		for range 3 {
@@ -476,8 +476,8 @@ func TestAutoReply(t *testing.T) {
 		return s.accept(w, target, record.Frame{Socket: socket, Auto: &actor.AutoReply{Request: "ping", Reply: "pong"}})
 	}
 	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{
-		Events: gateway.Events{AutoReplied: func() { replied <- struct{}{} }},
-	}, Events{})
+		Events: gateway.MetricHooks{AutoReplied: func() { replied <- struct{}{} }},
+	}, MetricHooks{})
 	c := x.open(t, lobbyPath, nil)
 	say := func(kind int, data string) {
 		t.Helper()
@@ -510,7 +510,7 @@ func TestAutoReply(t *testing.T) {
 func TestWindowStopsReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeDispatcher{receive: func(context.Context, receivedMessage) error { return nil }}
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{WindowMessages: 4}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{WindowMessages: 4}, MetricHooks{})
 		c := x.open(t, lobbyPath, nil)
 		id := s.socket(t, 0)
 		sent := make(chan struct{})
@@ -553,7 +553,7 @@ func TestMessageRejected(t *testing.T) {
 		code int
 	}{{actor.ErrClosing, 1013}, {actor.ErrNotOwner, 1013}, {errors.New("broken"), 1011}} {
 		s := &fakeDispatcher{receive: func(context.Context, receivedMessage) error { return tc.err }}
-		x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+		x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 		c := x.open(t, lobbyPath, nil)
 		for range 3 {
 			if err := c.WriteMessage(websocket.TextMessage, []byte("m")); err != nil {
@@ -589,7 +589,7 @@ func TestSlowReader(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, events := &fakeDispatcher{}, &eventLog{}
 				tc.cfg.Events.SlowConsumer = func() { events.add("overrun") }
-				x := newTestServer(t, s, memory, ServerConfig{}, tc.cfg, Events{})
+				x := newTestServer(t, s, memory, ServerConfig{}, tc.cfg, MetricHooks{})
 				slow, quick := x.open(t, lobbyPath, nil), x.open(t, lobbyPath, nil)
 				id := s.socket(t, 0)
 				got := make(chan int)
@@ -644,7 +644,7 @@ func TestSlowReader(t *testing.T) {
 func TestPings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeDispatcher{}
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, MetricHooks{})
 		alive, dead := x.open(t, lobbyPath, nil), x.open(t, lobbyPath, nil)
 		deadID := s.socket(t, 1)
 		pings := 0
@@ -705,7 +705,7 @@ func (s *fakeDispatcher) endWithin(t *testing.T, n int) reportedClose {
 func TestStalledClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeDispatcher{}
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, MetricHooks{})
 		c := x.open(t, lobbyPath, nil)
 		id := s.socket(t, 0)
 		c.SetCloseHandler(func(int, string) error { return nil })
@@ -728,7 +728,7 @@ func TestGatewayClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 100
 		s := &fakeDispatcher{}
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, MetricHooks{})
 		type result struct {
 			code  int
 			after time.Duration

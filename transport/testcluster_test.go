@@ -85,7 +85,7 @@ func (h *testHost) is(v hostBug) bool {
 	return h.cluster.variant == v
 }
 
-// Attach implements relay.Host.
+// Attach implements relay.SocketHost.
 func (h *testHost) Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error {
 	if h.is(variantNoOutbox) {
 		last = math.MaxUint64
@@ -93,7 +93,7 @@ func (h *testHost) Attach(object actor.ID, gateway uint64, sockets []actor.Socke
 	return h.Sockets.Attach(object, gateway, sockets, last)
 }
 
-// Take implements relay.Host.
+// Take implements relay.SocketHost.
 func (h *testHost) Take(ctx context.Context, a record.InboundMessage) error {
 	if h.is(variantNoEpoch) {
 		a.Stale = nil
@@ -136,7 +136,7 @@ type testNode struct {
 	inner          *forward.Server
 	server         *Server
 	publicListener *pipeListener
-	link           *link.Link
+	link           *link.Connector
 	peerListener   *pipeListener
 	frames         frameCount
 	budget         *membudget.Budget
@@ -445,7 +445,7 @@ func (n *testNode) links() int {
 func (*testNode) Replicas(actor.ID) []string { return nil }
 
 // Owner implements Resolver.
-func (n *testNode) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}) {
+func (n *testNode) Owner(object actor.ID) (link.ShardOwner, bool, <-chan struct{}) {
 	f := n.cluster
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -455,7 +455,7 @@ func (n *testNode) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}) {
 		owner = n.staleOwner
 	}
 	n.mu.Unlock()
-	return link.Owner{Node: owner, Local: owner == n.name}, owner != "", f.changed
+	return link.ShardOwner{Node: owner, Local: owner == n.name}, owner != "", f.changed
 }
 
 // own makes a node the owner of everything, or none.

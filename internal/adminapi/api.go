@@ -26,13 +26,13 @@ type API struct {
 	Host    *host.Host
 	Objects *objectclient.Client
 	Owners  ObjectOwners
-	Classes *peers.Classes
+	Classes *peers.ClassDirectory
 	SQL     *inspect.Service
 }
 
 // Handlers returns the built-in endpoints and extra, by [http.ServeMux] pattern.
-func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operation {
-	handlers := map[string]admin.Operation{
+func (a *API) Handlers(extra map[string]admin.OperationFunc) map[string]admin.OperationFunc {
+	handlers := map[string]admin.OperationFunc{
 		"GET /cluster":                    func(r *http.Request) (any, error) { return a.Cluster.Overview(r.Context()), nil },
 		"POST /nodes/{name}/decommission": a.handleDecommission,
 		"POST /nodes/{name}/recommission": func(r *http.Request) (any, error) { return a.Recommission(r.Context(), r.PathValue("name")) },
@@ -46,7 +46,7 @@ func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operat
 		"POST /sql/check":                      func(*http.Request) (any, error) { return a.SQL.Check(), nil },
 		"GET /objects/{class}/{name}/location": func(r *http.Request) (any, error) { return a.Location(r.Context(), a.object(r)) },
 	}
-	for action, handler := range map[string]admin.Operation{
+	for action, handler := range map[string]admin.OperationFunc{
 		"clear-quarantine":       func(r *http.Request) (any, error) { return a.ClearQuarantine(r.Context(), a.object(r)) },
 		"clear-idempotency-keys": func(r *http.Request) (any, error) { return a.ClearIdempotencyKeys(r.Context(), a.object(r)) },
 		"sql/{operation}":        a.handleSQL,
@@ -63,7 +63,7 @@ func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operat
 }
 
 // requireOpen rejects requests until the node's components exist.
-func (a *API) requireOpen(handler admin.Operation) admin.Operation {
+func (a *API) requireOpen(handler admin.OperationFunc) admin.OperationFunc {
 	return func(r *http.Request) (any, error) {
 		if !a.Health.IsOpen() {
 			return nil, &admin.Error{

@@ -13,7 +13,7 @@ import (
 )
 
 // ObjectOwners runs an admin operation on the node that owns an object. It is implemented by the
-// local host on a standalone node, and by peers.Objects in a cluster.
+// local host on a standalone node, and by peers.ObjectAdminRouter in a cluster.
 type ObjectOwners interface {
 	ClearQuarantine(ctx context.Context, target record.Target) error
 	ClearIdempotencyKeys(ctx context.Context, target record.Target) error

@@ -20,8 +20,8 @@ import (
 )
 
 // adminHandlers returns the deployment endpoints. Every node serves them.
-func (c *Controller) adminHandlers() map[string]admin.Operation {
-	return map[string]admin.Operation{
+func (c *Controller) adminHandlers() map[string]admin.OperationFunc {
+	return map[string]admin.OperationFunc{
 		"PUT /bundles/{version}/{part}":    c.whenReady(c.putBundlePart),
 		"GET /projects":                    c.whenReady(func(*http.Request) (any, error) { return c.registry.names(), nil }),
 		"GET /projects/{project}":          c.whenReady(c.getProject),
@@ -41,7 +41,7 @@ func (c *Controller) adminHandlers() map[string]admin.Operation {
 }
 
 // whenReady rejects requests while the node is loading its projects, and translates errors.
-func (c *Controller) whenReady(operation admin.Operation) admin.Operation {
+func (c *Controller) whenReady(operation admin.OperationFunc) admin.OperationFunc {
 	return func(r *http.Request) (any, error) {
 		select {
 		case <-c.host.ready:
@@ -350,7 +350,7 @@ func (c *Controller) checkSecrets(ctx context.Context, p *Project) error {
 // which may be nil, fetches a version that this node is not running.
 func (h *ScriptHost) inspectHandlers(
 	stored func(ctx context.Context, project, version string) (*bundle.Bundle, error),
-) map[string]admin.Operation {
+) map[string]admin.OperationFunc {
 	sources := func(r *http.Request) (map[string]string, error) {
 		project, version := r.PathValue("project"), r.URL.Query().Get("version")
 		for _, now := range *h.active.Load() {
@@ -367,7 +367,7 @@ func (h *ScriptHost) inspectHandlers(
 		}
 		return b.Sources(), nil
 	}
-	return map[string]admin.Operation{
+	return map[string]admin.OperationFunc{
 		"GET /projects/{project}/errors": func(r *http.Request) (any, error) { return h.runtime.Failures(r.PathValue("project")), nil },
 		"GET /projects/{project}/sources": func(r *http.Request) (any, error) {
 			all, err := sources(r)

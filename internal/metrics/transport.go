@@ -13,7 +13,7 @@ import (
 )
 
 // ServerEvents returns hooks that record client connections and requests.
-func (m *Registry) ServerEvents() (e transport.Events) {
+func (m *Registry) ServerEvents() (e transport.MetricHooks) {
 	connections := m.gauge("connections", "Open client connections, including WebSockets.")
 	rejected := m.counter("connections_rejected_total", "Client connections rejected at the connection limit.")
 	inFlight := m.gauge("requests_in_flight", "Client requests in flight, excluding WebSockets.")
@@ -42,7 +42,7 @@ func (m *Registry) ServerEvents() (e transport.Events) {
 }
 
 // ForwardEvents returns hooks that record requests forwarded to other nodes.
-func (m *Registry) ForwardEvents() (e forward.Events) {
+func (m *Registry) ForwardEvents() (e forward.MetricHooks) {
 	forwards := m.counters("forwards_total",
 		"Attempts to forward a request to the owner of its object, by outcome.", "outcome",
 		labelValues(forward.Outcomes()))
@@ -52,7 +52,7 @@ func (m *Registry) ForwardEvents() (e forward.Events) {
 	waited := m.histogram("owner_wait_seconds",
 		"Time that initially rejected requests spent finding their object's owner.", latencyBuckets())
 
-	e.Forwarded = func(end forward.Outcome, duration time.Duration) {
+	e.Forwarded = func(end forward.AttemptOutcome, duration time.Duration) {
 		forwards.of(end.String()).Inc()
 		took.Observe(duration.Seconds())
 	}
@@ -62,13 +62,13 @@ func (m *Registry) ForwardEvents() (e forward.Events) {
 }
 
 // GatewayEvents returns hooks that record client WebSockets and their traffic.
-func (m *Registry) GatewayEvents() (e gateway.Events) {
+func (m *Registry) GatewayEvents() (e gateway.MetricHooks) {
 	m.addSockets(&e)
 	m.addMessages(&e)
 	return e
 }
 
-func (m *Registry) addSockets(e *gateway.Events) {
+func (m *Registry) addSockets(e *gateway.MetricHooks) {
 	open := m.gauges("sockets", "Open client WebSockets.", "class", m.classes)
 	opened := m.counters("sockets_opened_total", "Client WebSockets opened.", "class", m.classes)
 	closed := m.counters("sockets_closed_total", "Client WebSockets closed, by close code.", "code", closeCodes())
@@ -89,7 +89,7 @@ func (m *Registry) addSockets(e *gateway.Events) {
 }
 
 // RelayEvents returns hooks that record failures between gateways and owners.
-func (m *Registry) RelayEvents() (e relay.Events) {
+func (m *Registry) RelayEvents() (e relay.MetricHooks) {
 	givenUp := m.counter("socket_owner_timeouts_total", "WebSockets closed because their object's owner was not found in time.")
 	links := m.counters("socket_links_ended_total", "Socket links to other nodes that closed, by cause.",
 		"cause", labelValues(relay.CloseCauses()))
@@ -98,11 +98,11 @@ func (m *Registry) RelayEvents() (e relay.Events) {
 
 	e.OwnerTimedOut = func(sockets int) { givenUp.Add(float64(sockets)) }
 	e.StreamsReset = func(streams int) { cuts.Add(float64(streams)) }
-	e.LinkClosed = func(end relay.CloseCause) { links.of(end.String()).Inc() }
+	e.LinkClosed = func(end relay.LinkCloseCause) { links.of(end.String()).Inc() }
 	return e
 }
 
-func (m *Registry) addMessages(e *gateway.Events) {
+func (m *Registry) addMessages(e *gateway.MetricHooks) {
 	messages := m.counter("socket_messages_total", "WebSocket messages delivered to objects.")
 	messageBytes := m.counter("socket_message_bytes_total", "Bytes of WebSocket messages delivered to objects.")
 	replies := m.counter("socket_auto_replies_total", "WebSocket messages answered by an auto-reply, without activating the object.")

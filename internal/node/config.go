@@ -31,7 +31,7 @@ type Config struct {
 	Shards, FeatureLevel            int
 
 	Classes       map[string]actor.Class
-	AdminHandlers map[string]admin.Operation
+	AdminHandlers map[string]admin.OperationFunc
 	Cluster       *ClusterConfig
 	HTTP          transport.ServerConfig
 	Limits        Limits

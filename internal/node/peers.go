@@ -21,15 +21,15 @@ import (
 
 // peerNetwork holds the clients and servers through which a clustered node talks to its peers.
 type peerNetwork struct {
-	link    *link.Link
+	link    *link.Connector
 	gossip  memberlist.Transport             // nil if Platform.Gossip is set
 	address func(node string) (string, bool) // looks up a peer in gossip; set once the cluster is open
 
 	// Set by open.
 	forwardClient *forward.Client // sends requests to the owners of objects
 	forwardServer *forward.Server // serves requests forwarded by peers
-	rpc           *peers.RPC      // administrative RPCs
-	objects       *peers.Objects
+	rpc           *peers.AdminRPC // administrative RPCs
+	objects       *peers.ObjectAdminRouter
 }
 
 // open starts accepting forwarded requests and socket links.
@@ -79,7 +79,7 @@ func (p *peerNetwork) close() error {
 
 // clusterNetwork builds the network configuration for cluster.Open. peerLink must already be
 // serving.
-func clusterNetwork(cfg *ClusterConfig, peerLink *link.Link, address net.Addr, members memberlist.Transport,
+func clusterNetwork(cfg *ClusterConfig, peerLink *link.Connector, address net.Addr, members memberlist.Transport,
 	keys *cluster.GossipKeys,
 ) (*cluster.Network, error) {
 	internal, gossip := address.String(), ""
@@ -143,11 +143,11 @@ func (c *ClusterConfig) gossipKeys() (*cluster.GossipKeys, error) {
 }
 
 // clusterMembers adapts cluster.Node to the membership view of package peers.
-func clusterMembers(node *cluster.Node) peers.Cluster {
-	return peers.Cluster{Node: node.Name(), Shards: node.Shards(), Others: func() []peers.Member {
-		var all []peers.Member
+func clusterMembers(node *cluster.Node) peers.MembershipView {
+	return peers.MembershipView{Node: node.Name(), Shards: node.Shards(), Others: func() []peers.NodeIncarnation {
+		var all []peers.NodeIncarnation
 		for _, m := range node.Peers() {
-			all = append(all, peers.Member{Node: string(m.Node), Directory: m.Directory.String(), Start: m.Start})
+			all = append(all, peers.NodeIncarnation{Node: string(m.Node), Directory: m.Directory.String(), Start: m.Start})
 		}
 		return all
 	}, Absent: func() []string { return downNodes(node.Status().Nodes) }}

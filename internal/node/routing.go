@@ -21,33 +21,33 @@ func newOwnerResolver(n *cluster.Node) ownerResolver {
 	return ownerResolver{node: n, owners: n.Owners()}
 }
 
-// Owner implements link.Resolver.
-func (r ownerResolver) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}) {
+// Owner implements link.OwnerResolver.
+func (r ownerResolver) Owner(object actor.ID) (link.ShardOwner, bool, <-chan struct{}) {
 	owner := r.owners.Of(placement.ShardOf(object, r.node.Shards()))
-	return link.Owner{Node: owner.Node, Local: owner.Local}, owner.Node != "", owner.Changed
+	return link.ShardOwner{Node: owner.Node, Local: owner.Local}, owner.Node != "", owner.Changed
 }
 
-// Replicas implements link.Resolver.
+// Replicas implements link.OwnerResolver.
 func (r ownerResolver) Replicas(object actor.ID) []string {
 	return r.owners.Holders(placement.ShardOf(object, r.node.Shards()))
 }
 
-// Hint implements link.Hints.
-func (r ownerResolver) Hint(object actor.ID) (link.Hint, bool) {
+// Hint implements link.OwnerHintExchanger.
+func (r ownerResolver) Hint(object actor.ID) (link.OwnerHint, bool) {
 	hint, ok := r.owners.Hint(placement.ShardOf(object, r.node.Shards()))
-	return link.Hint{Node: string(hint.Node), Ownership: hint.Ownership}, ok
+	return link.OwnerHint{Node: string(hint.Node), Ownership: hint.Ownership}, ok
 }
 
-// Learn implements link.Hints.
-func (r ownerResolver) Learn(object actor.ID, hint link.Hint) (link.Owner, bool) {
+// Learn implements link.OwnerHintExchanger.
+func (r ownerResolver) Learn(object actor.ID, hint link.OwnerHint) (link.ShardOwner, bool) {
 	r.owners.Learn(cluster.OwnerHint{
 		Shard: placement.ShardOf(object, r.node.Shards()), Node: placement.NodeID(hint.Node), Ownership: hint.Ownership,
 	})
 	if hint.Node == r.node.Name() {
-		return link.Owner{Node: hint.Node, Local: true}, true
+		return link.ShardOwner{Node: hint.Node, Local: true}, true
 	}
 	_, ok := r.node.Address(hint.Node)
-	return link.Owner{Node: hint.Node}, ok
+	return link.ShardOwner{Node: hint.Node}, ok
 }
 
 // remoteRouter gives the actor runtime access to objects on other nodes. It reads node.router

@@ -38,7 +38,7 @@ func (n *builder) run(ctx context.Context) error {
 	cfg, m := n.cfg, n.metrics
 	// The admin listener starts first, because waiting for peers can take a long time.
 	n.admin = admin.New(admin.Config{
-		Health: admin.Health{
+		Health: admin.HealthChecks{
 			Live:    n.health.Live,
 			Ready:   func(context.Context) error { return n.health.Ready() },
 			Started: func(context.Context) error { return n.health.Startup() },
@@ -216,7 +216,7 @@ func (n *builder) openServer() (err error) {
 		return err
 	}
 	router := forward.Config{Local: n.host, Resolver: owners, Relay: n.relay, Budget: n.budget, Events: m.ForwardEvents()}
-	var rpc *peers.RPC
+	var rpc *peers.AdminRPC
 	if n.peers != nil {
 		n.peers.open(n.host, n.relay, owners, n.log)
 		router.Client, router.Hints, rpc = n.peers.forwardClient, owners, n.peers.rpc
@@ -248,8 +248,8 @@ func (n *builder) shardOf(id actor.ID) uint32 {
 const documentation = "https://github.com/holdfast-dev/holdfast#readme"
 
 // homePage returns the content of the page served at the root of the public listener.
-func homePage(cfg *Config, adminListener net.Listener) transport.Index {
-	home := transport.Index{Docs: documentation}
+func homePage(cfg *Config, adminListener net.Listener) transport.IndexPageContent {
+	home := transport.IndexPageContent{Docs: documentation}
 	if adminListener != nil {
 		if tcp, ok := adminListener.Addr().(*net.TCPAddr); ok && tcp.IP.IsLoopback() {
 			home.AdminURL = "http://" + tcp.String() // only a loopback address is safe to disclose

@@ -17,16 +17,16 @@ const (
 	maxRequests = 64
 )
 
-// listener evicts the oldest idle connection at the limit, so that a client cannot lock out
+// evictingListener evicts the oldest idle connection at the limit, so that a client cannot lock out
 // operators and health checks by holding connections open.
-type listener struct {
+type evictingListener struct {
 	net.Listener
 
-	idle *connlimit.PendingConns
+	idle *connlimit.PreAuthLimiter
 }
 
 // Accept implements net.Listener.
-func (l *listener) Accept() (net.Conn, error) {
+func (l *evictingListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
 		if err != nil {
@@ -43,10 +43,10 @@ func (l *listener) Accept() (net.Conn, error) {
 type adminConn struct {
 	net.Conn
 
-	idle *connlimit.PendingConns
+	idle *connlimit.PreAuthLimiter
 
 	mu     sync.Mutex             // guards the following fields
-	entry  *connlimit.PendingConn // nil while a request is in flight
+	entry  *connlimit.PreAuthConn // nil while a request is in flight
 	closed bool
 }
 
@@ -81,10 +81,10 @@ func (c *adminConn) Close() error {
 	return c.Conn.Close()
 }
 
-type connKey struct{}
+type connContextKey struct{}
 
 func withConn(ctx context.Context, conn net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, conn)
+	return context.WithValue(ctx, connContextKey{}, conn)
 }
 
 // limitRequests serves at most maxRequests at a time, and marks their connections active.
@@ -99,7 +99,7 @@ func limitRequests(h http.Handler) http.Handler {
 			http.Error(w, "too many admin requests", http.StatusServiceUnavailable)
 			return
 		}
-		if conn, ok := r.Context().Value(connKey{}).(*adminConn); ok {
+		if conn, ok := r.Context().Value(connContextKey{}).(*adminConn); ok {
 			conn.markActive()
 			defer conn.markIdle()
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Operation handles an admin request. Its result is sent as JSON, unless it is a [Stream].
-type Operation func(r *http.Request) (any, error)
+// OperationFunc handles an admin request. Its result is sent as JSON, unless it is a [StreamingResult].
+type OperationFunc func(r *http.Request) (any, error)
 
 // Error is an error response. Its Message should tell the operator what to do.
 type Error struct {
@@ -32,7 +32,7 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.Err }
 
 // Handler serves an operation. It logs all requests except GET and HEAD.
-func Handler(do Operation, log *slog.Logger) http.Handler {
+func Handler(do OperationFunc, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			log.Info("admin request", "method", r.Method, "path", r.URL.Path, "query", r.URL.RawQuery, "remote", r.RemoteAddr)
@@ -42,7 +42,7 @@ func Handler(do Operation, log *slog.Logger) http.Handler {
 			fail(w, r, log, err)
 			return
 		}
-		if stream, ok := response.(Stream); ok {
+		if stream, ok := response.(StreamingResult); ok {
 			stream.serve(w, r, log)
 			return
 		}
@@ -122,15 +122,15 @@ func (m *statusRecorder) Header() http.Header         { return m.header }
 func (m *statusRecorder) Write(p []byte) (int, error) { return len(p), nil }
 func (m *statusRecorder) WriteHeader(status int)      { m.status = status }
 
-// streamTimeout limits each read and write of a Stream.
+// streamTimeout limits each read and write of a StreamingResult.
 const streamTimeout = 20 * time.Second
 
-// Stream is an Operation result that reads the request and writes the response itself. It has no
+// StreamingResult is an OperationFunc result that reads the request and writes the response itself. It has no
 // overall deadline. If it fails after the response has begun, the connection is aborted.
-type Stream func(w http.ResponseWriter, r *http.Request) error
+type StreamingResult func(w http.ResponseWriter, r *http.Request) error
 
-func (s Stream) serve(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
-	t := &streamIO{ResponseWriter: w, ReadCloser: r.Body, conn: http.NewResponseController(w)}
+func (s StreamingResult) serve(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
+	t := &deadlineReadWriter{ResponseWriter: w, ReadCloser: r.Body, conn: http.NewResponseController(w)}
 	r = r.WithContext(r.Context()) // copy: net/http inspects the original's Body
 	r.Body = t
 	_ = t.conn.SetWriteDeadline(time.Time{}) // a failure shows up in the next write
@@ -144,8 +144,8 @@ func (s Stream) serve(w http.ResponseWriter, r *http.Request, log *slog.Logger) 
 	}
 }
 
-// streamIO wraps a request body and response, and renews the deadline before each read and write.
-type streamIO struct {
+// deadlineReadWriter wraps a request body and response, and renews the deadline before each read and write.
+type deadlineReadWriter struct {
 	http.ResponseWriter
 	io.ReadCloser
 
@@ -155,7 +155,7 @@ type streamIO struct {
 }
 
 // Read implements io.Reader.
-func (t *streamIO) Read(p []byte) (int, error) {
+func (t *deadlineReadWriter) Read(p []byte) (int, error) {
 	if t.eof || t.ReadCloser == http.NoBody {
 		return 0, io.EOF
 	}
@@ -166,16 +166,16 @@ func (t *streamIO) Read(p []byte) (int, error) {
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (t *streamIO) WriteHeader(status int) {
+func (t *deadlineReadWriter) WriteHeader(status int) {
 	t.started = true
 	t.ResponseWriter.WriteHeader(status)
 }
 
 // Write implements http.ResponseWriter.
-func (t *streamIO) Write(p []byte) (int, error) {
+func (t *deadlineReadWriter) Write(p []byte) (int, error) {
 	t.started = true
 	t.allowWrite()
 	return t.ResponseWriter.Write(p)
 }
 
-func (t *streamIO) allowWrite() { _ = t.conn.SetWriteDeadline(time.Now().Add(streamTimeout)) }
+func (t *deadlineReadWriter) allowWrite() { _ = t.conn.SetWriteDeadline(time.Now().Add(streamTimeout)) }

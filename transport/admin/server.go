@@ -24,8 +24,8 @@ const (
 	maxScrapes   = 4                // concurrent; more get a 503
 )
 
-// Health holds the health checks. Each returns nil, or an error whose text becomes the response.
-type Health struct {
+// HealthChecks holds the health checks. Each returns nil, or an error whose text becomes the response.
+type HealthChecks struct {
 	Live    func(ctx context.Context) error // failure means that the node needs a restart
 	Ready   func(ctx context.Context) error // the node should receive traffic
 	Started func(ctx context.Context) error // startup has finished
@@ -33,10 +33,10 @@ type Health struct {
 
 // Config configures a Server.
 type Config struct {
-	Health  Health
+	Health  HealthChecks
 	Metrics prometheus.Gatherer
 	// Operations maps http.ServeMux patterns, such as "POST /drain", to handlers.
-	Operations map[string]Operation
+	Operations map[string]OperationFunc
 	// Token is the bearer token for operations and profiles. If it is empty, they are served only
 	// on loopback.
 	Token string
@@ -85,7 +85,7 @@ func New(cfg Config, log *slog.Logger) *Server {
 // Serve accepts connections from l until Shutdown, which makes it return nil. It
 // closes l.
 func (a *Server) Serve(l net.Listener) error {
-	err := a.http.Serve(&listener{Listener: l, idle: connlimit.NewPendingConns(maxConnections, maxPerAddress, &connlimit.KnownPeers{})})
+	err := a.http.Serve(&evictingListener{Listener: l, idle: connlimit.NewPreAuthLimiter(maxConnections, maxPerAddress, &connlimit.KnownPeers{})})
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

@@ -37,13 +37,13 @@ func newTestServer(t *testing.T, where network, token string) *testServer {
 	yes := func(context.Context) error { return nil }
 	s := &testServer{t: t, log: &logBuffer{}}
 	a := New(Config{
-		Health: Health{
+		Health: HealthChecks{
 			Live:    yes,
 			Ready:   func(context.Context) error { return errors.New("2 of 32 shards have no owner") },
 			Started: yes,
 		},
 		Metrics: registry, Token: token,
-		Operations: map[string]Operation{
+		Operations: map[string]OperationFunc{
 			"GET /show":          func(*http.Request) (any, error) { return map[string]int{"answer": 42}, nil },
 			"POST /do/{name}/it": func(r *http.Request) (any, error) { return r.PathValue("name"), nil },
 			"POST /reject": func(*http.Request) (any, error) {

@@ -12,7 +12,7 @@ import (
 // A truncated export must not look complete.
 func TestStreamErrorAbortsResponse(t *testing.T) {
 	server := httptest.NewServer(Handler(func(*http.Request) (any, error) {
-		return Stream(func(w http.ResponseWriter, _ *http.Request) error {
+		return StreamingResult(func(w http.ResponseWriter, _ *http.Request) error {
 			w.Write(make([]byte, 1<<16))
 			return errors.New("on purpose")
 		}), nil

@@ -36,7 +36,7 @@ func rawOwner(t *testing.T, serve func(n int, conn net.Conn, r *bufio.Reader)) (
 		return mine, nil
 	})
 	t.Cleanup(peers.Close)
-	owners := &fixedResolver{owner: link.Owner{Node: "b"}, ok: true, changed: make(chan struct{})}
+	owners := &fixedResolver{owner: link.ShardOwner{Node: "b"}, ok: true, changed: make(chan struct{})}
 	ids := record.NewIDSource([]byte("secret"), "C")
 	id, err := ids.Named("x")
 	if err != nil {
@@ -164,7 +164,7 @@ func TestForwardOverADeadConnection(t *testing.T) {
 			return &deadConn{mine, responded}, nil
 		})
 		defer peers.Close()
-		owners := &fixedResolver{owner: link.Owner{Node: "b"}, ok: true, changed: make(chan struct{})}
+		owners := &fixedResolver{owner: link.ShardOwner{Node: "b"}, ok: true, changed: make(chan struct{})}
 		router := NewRouter(Config{Local: &funcLocal{ids: ids}, Resolver: owners, Client: peers})
 		call := func() error {
 			r := httptest.NewRequest("GET", "/", http.NoBody)
@@ -186,7 +186,7 @@ func TestRetryWhileBodyIsInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
-			h.owners.set(link.Owner{Node: "a", Local: true}, true)
+			h.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 			return actor.ErrNotOwner // nothing of the body was read
 		}
 		var got []byte

@@ -96,7 +96,7 @@ func newForwardBench(b *testing.B) func() {
 		}
 		wg.Wait()
 	})
-	owners := &fixedResolver{owner: link.Owner{Node: "b"}, ok: true, changed: make(chan struct{})}
+	owners := &fixedResolver{owner: link.ShardOwner{Node: "b"}, ok: true, changed: make(chan struct{})}
 	router := NewRouter(Config{Local: &funcLocal{ids: ids}, Resolver: owners, Client: peers})
 	const body = `{"by":1,"reason":"a benchmark"}`
 	plain := httptest.NewRequest("POST", "/increment?x=1", nil)

@@ -24,7 +24,7 @@ func TestMissingClassIsRetried(t *testing.T) {
 			owner, upgraded := h.there, time.Now().Add(2*time.Second)
 			if local {
 				owner = h.here
-				h.owners.set(link.Owner{Node: "a", Local: true}, true)
+				h.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 			}
 			body := ""
 			owner.dispatch = func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
@@ -69,7 +69,7 @@ func TestMissingClassTimesOut(t *testing.T) {
 			return actor.ErrClassMissing
 		}
 		began := time.Now()
-		time.AfterFunc(link.OwnerWait/2, func() { h.owners.set(link.Owner{Node: "c"}, true) }) // cannot be reached
+		time.AfterFunc(link.OwnerWait/2, func() { h.owners.set(link.ShardOwner{Node: "c"}, true) }) // cannot be reached
 		_, err := h.call(httptest.NewRequest("GET", "/", nil))
 		if !errors.Is(err, actor.ErrClassMissing) || time.Since(began) != link.OwnerWait {
 			t.Errorf("call = %v after %v, want ErrClassMissing after %v", err, time.Since(began), link.OwnerWait)

@@ -48,7 +48,7 @@ func (p *Client) Close() {
 // rejectedError means that a request certainly did not run and can be retried.
 type rejectedError struct {
 	cause error
-	hint  link.Hint // the owner according to the peer; may be zero
+	hint  link.OwnerHint // the owner according to the peer; may be zero
 }
 
 func (r *rejectedError) Error() string { return r.cause.Error() }

@@ -229,14 +229,14 @@ func parsePlace(text string) (p callorder.Position, err error) {
 }
 
 // formatHint encodes the ownership epoch and the node name.
-func formatHint(h link.Hint) string { return strconv.FormatUint(h.Ownership, 10) + " " + h.Node }
+func formatHint(h link.OwnerHint) string { return strconv.FormatUint(h.Ownership, 10) + " " + h.Node }
 
 // parseHint ignores malformed hints, since hints are only an optimization.
-func parseHint(text string) (link.Hint, bool) {
+func parseHint(text string) (link.OwnerHint, bool) {
 	number, node, ok := strings.Cut(text, " ")
 	ownership, err := strconv.ParseUint(number, 10, 64)
 	if !ok || err != nil || ownership == 0 || node == "" {
-		return link.Hint{}, false
+		return link.OwnerHint{}, false
 	}
-	return link.Hint{Node: node, Ownership: ownership}, true
+	return link.OwnerHint{Node: node, Ownership: ownership}, true
 }

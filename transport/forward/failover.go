@@ -27,8 +27,8 @@ var errOwnerChanged = errors.New("transport: ownership moved to another node")
 
 // failoverMonitor cancels forwarded requests that are waiting for a deposed owner.
 type failoverMonitor struct {
-	resolver link.Resolver
-	hints    link.Hints // if nil, only requests to unresponsive nodes are canceled
+	resolver link.OwnerResolver
+	hints    link.OwnerHintExchanger // if nil, only requests to unresponsive nodes are canceled
 	peers    *Client
 
 	mu        sync.Mutex // guards the following fields

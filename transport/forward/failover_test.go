@@ -32,8 +32,8 @@ func TestFailoverCancelsRequest(t *testing.T) {
 			return actor.ErrCallerLeft
 		}
 		frozen := 10 * time.Second
-		time.AfterFunc(frozen-5*time.Second, func() { h.owners.set(link.Owner{}, false) }) // having no owner is not enough
-		time.AfterFunc(frozen, func() { h.owners.set(link.Owner{Node: "c"}, true) })
+		time.AfterFunc(frozen-5*time.Second, func() { h.owners.set(link.ShardOwner{}, false) }) // having no owner is not enough
+		time.AfterFunc(frozen, func() { h.owners.set(link.ShardOwner{Node: "c"}, true) })
 		began := time.Now()
 		_, err := h.call(httptest.NewRequest("POST", "/", nil))
 		took := time.Since(began)
@@ -54,9 +54,9 @@ func TestRequestSurvivesFlappingResolver(t *testing.T) {
 		h.there.dispatch = func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 			time.Sleep(ownerCheckInterval / 2)
 			for range 4 { // the owner alternates between checks
-				h.owners.set(link.Owner{Node: "c"}, true)
+				h.owners.set(link.ShardOwner{Node: "c"}, true)
 				time.Sleep(ownerCheckInterval)
-				h.owners.set(link.Owner{Node: "b"}, true)
+				h.owners.set(link.ShardOwner{Node: "b"}, true)
 				time.Sleep(ownerCheckInterval)
 			}
 			w.WriteHeader(http.StatusNoContent)
@@ -74,7 +74,7 @@ func TestRequestSurvivesStaleResolver(t *testing.T) {
 		h := newHop(t)
 		h.router.useHints(h.owners)
 		h.owners.holders = []string{"b"}
-		h.owners.set(link.Owner{Node: "c"}, true)
+		h.owners.set(link.ShardOwner{Node: "c"}, true)
 		h.there.dispatch = func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 			time.Sleep(time.Minute)
 			w.WriteHeader(http.StatusNoContent)
@@ -96,7 +96,7 @@ func TestResponseSurvivesHandover(t *testing.T) {
 			for range pieces {
 				io.WriteString(w, "piece")
 				http.NewResponseController(w).Flush()
-				h.owners.set(link.Owner{Node: "c"}, true)
+				h.owners.set(link.ShardOwner{Node: "c"}, true)
 				time.Sleep(ownerCheckInterval)
 			}
 			return nil
@@ -133,7 +133,7 @@ func TestFrozenOwnerAbortsResponse(t *testing.T) {
 		h.router = NewRouter(Config{Local: h.here, Resolver: h.owners, Client: peers})
 		h.router.useHints(h.owners)
 		replaced := 5 * time.Second
-		time.AfterFunc(replaced, func() { h.owners.set(link.Owner{Node: "c"}, true) })
+		time.AfterFunc(replaced, func() { h.owners.set(link.ShardOwner{Node: "c"}, true) })
 		began := time.Now()
 		defer func() {
 			cause, _ := recover().(error)

@@ -37,7 +37,7 @@ type hop struct {
 	down  bool
 }
 
-// funcLocal is a Host backed by a function.
+// funcLocal is an ObjectHost backed by a function.
 type funcLocal struct {
 	ids      record.IDSource
 	dispatch func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
@@ -62,31 +62,33 @@ type fixedResolver struct {
 	holders []string // fixed before the first call
 
 	mu      sync.Mutex // guards the following fields
-	owner   link.Owner
+	owner   link.ShardOwner
 	ok      bool
 	changed chan struct{}
 	number  uint64 // ownership epoch; incremented by set
 }
 
 // Hint implements Hints.
-func (f *fixedResolver) Hint(actor.ID) (link.Hint, bool) {
+func (f *fixedResolver) Hint(actor.ID) (link.OwnerHint, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return link.Hint{Node: f.owner.Node, Ownership: f.number}, f.ok
+	return link.OwnerHint{Node: f.owner.Node, Ownership: f.number}, f.ok
 }
 
 // Learn implements Hints.
-func (f *fixedResolver) Learn(actor.ID, link.Hint) (link.Owner, bool) { return link.Owner{}, false }
+func (f *fixedResolver) Learn(actor.ID, link.OwnerHint) (link.ShardOwner, bool) {
+	return link.ShardOwner{}, false
+}
 
 func (f *fixedResolver) Replicas(actor.ID) []string { return f.holders }
 
-func (f *fixedResolver) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) {
+func (f *fixedResolver) Owner(actor.ID) (link.ShardOwner, bool, <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.owner, f.ok, f.changed
 }
 
-func (f *fixedResolver) set(owner link.Owner, ok bool) {
+func (f *fixedResolver) set(owner link.ShardOwner, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.owner, f.ok = owner, ok
@@ -97,9 +99,9 @@ func (f *fixedResolver) set(owner link.Owner, ok bool) {
 	f.changed = make(chan struct{})
 }
 
-func (rt *Router) useHints(h link.Hints) { rt.Hints, rt.failovers.hints = h, h }
+func (rt *Router) useHints(h link.OwnerHintExchanger) { rt.Hints, rt.failovers.hints = h, h }
 
-func (s *Server) useHints(h link.Hints) { s.hints = h }
+func (s *Server) useHints(h link.OwnerHintExchanger) { s.hints = h }
 
 func newHop(t *testing.T) *hop {
 	t.Helper()
@@ -109,7 +111,7 @@ func newHop(t *testing.T) *hop {
 	}
 	h := &hop{
 		here: &funcLocal{ids, reject}, there: &funcLocal{ids, reject},
-		owners: &fixedResolver{owner: link.Owner{Node: "b"}, ok: true, changed: make(chan struct{})},
+		owners: &fixedResolver{owner: link.ShardOwner{Node: "b"}, ok: true, changed: make(chan struct{})},
 	}
 	server := NewServer(h.there, nil, slog.New(slog.DiscardHandler))
 	peers := NewClient(func(_ context.Context, node string) (net.Conn, error) {
@@ -253,7 +255,7 @@ func TestRejectedRequestIsRetried(t *testing.T) {
 		h.there.dispatch = func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 			io.ReadAll(r.Body)
 			if rejections--; rejections == 0 {
-				h.owners.set(link.Owner{Node: "a", Local: true}, true)
+				h.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 			}
 			return actor.ErrNotOwner
 		}
@@ -274,12 +276,12 @@ func TestRejectedRequestIsRetried(t *testing.T) {
 func TestForwardWaitsForAnOwnerAndGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
-		h.owners.set(link.Owner{}, false)
+		h.owners.set(link.ShardOwner{}, false)
 		began := time.Now()
 		if _, err := h.call(httptest.NewRequest("GET", "/", nil)); !errors.Is(err, actor.ErrNotOwner) || time.Since(began) != link.OwnerWait {
 			t.Errorf("without an owner: %v after %v, want ErrNotOwner after %v", err, time.Since(began), link.OwnerWait)
 		}
-		h.owners.set(link.Owner{Node: "b"}, true)
+		h.owners.set(link.ShardOwner{Node: "b"}, true)
 		h.down = true
 		began = time.Now()
 		if _, err := h.call(httptest.NewRequest("GET", "/", nil)); !errors.Is(err, actor.ErrNotOwner) || time.Since(began) != link.OwnerWait {
@@ -294,7 +296,7 @@ func TestFallbackToReplicas(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			h := newHop(t)
 			h.owners.holders = []string{"a", "b"}
-			h.owners.set(link.Owner{Node: "c"}, known)
+			h.owners.set(link.ShardOwner{Node: "c"}, known)
 			h.there.dispatch = func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 				w.WriteHeader(http.StatusNoContent)
 				return nil
@@ -380,7 +382,7 @@ func TestForwardedUpgrade(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("Upgrade", "websocket")
 	r.Header.Set("Connection", "Upgrade")
-	a := &httpio.Response{ResponseWriter: httptest.NewRecorder()}
+	a := &httpio.StatusWriter{ResponseWriter: httptest.NewRecorder()}
 	if err := h.router.Dispatch(a, r, record.Target{Class: "C", ID: id}, socket); err != nil {
 		t.Fatal(err)
 	}

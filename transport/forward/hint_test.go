@@ -17,18 +17,18 @@ import (
 
 type mapHints struct {
 	own   string // the node's name
-	hint  link.Hint
+	hint  link.OwnerHint
 	asked int // hints that were learnt
 }
 
-func (m *mapHints) Hint(actor.ID) (link.Hint, bool) { return m.hint, m.hint.Node != "" }
+func (m *mapHints) Hint(actor.ID) (link.OwnerHint, bool) { return m.hint, m.hint.Node != "" }
 
-func (m *mapHints) Learn(_ actor.ID, hint link.Hint) (link.Owner, bool) {
+func (m *mapHints) Learn(_ actor.ID, hint link.OwnerHint) (link.ShardOwner, bool) {
 	m.asked++
 	if hint.Ownership > m.hint.Ownership {
 		m.hint = hint
 	}
-	return link.Owner{Node: hint.Node, Local: hint.Node == m.own}, true
+	return link.ShardOwner{Node: hint.Node, Local: hint.Node == m.own}, true
 }
 
 // A stale owner costs one immediate retry if that node knows the new owner.
@@ -39,7 +39,7 @@ func TestAStaleHintCostsOneTry(t *testing.T) {
 				h := newHop(t)
 				hints := &mapHints{own: "a"}
 				h.router.useHints(hints)
-				h.server.useHints(&mapHints{own: "b", hint: link.Hint{Node: "a", Ownership: 7}})
+				h.server.useHints(&mapHints{own: "b", hint: link.OwnerHint{Node: "a", Ownership: 7}})
 				tries, runs := 0, 0
 				h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 					tries++
@@ -66,7 +66,7 @@ func TestHintsThatPointAtEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.router.useHints(&mapHints{own: "a"})
-		h.server.useHints(&mapHints{own: "b", hint: link.Hint{Node: "a", Ownership: 7}})
+		h.server.useHints(&mapHints{own: "b", hint: link.OwnerHint{Node: "a", Ownership: 7}})
 		tries := 0
 		reject := func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 			tries++
@@ -87,7 +87,7 @@ func TestHintsThatPointAtEachOther(t *testing.T) {
 func TestNoOwnerReturns503(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
-		h.owners.set(link.Owner{}, false)
+		h.owners.set(link.ShardOwner{}, false)
 		_, err := h.call(httptest.NewRequest("GET", "/", nil))
 		if p := problem.Of(err); p.Status != http.StatusServiceUnavailable {
 			t.Errorf("without an owner: %d, want 503", p.Status)
@@ -97,7 +97,7 @@ func TestNoOwnerReturns503(t *testing.T) {
 
 func FuzzPeerHeaders(f *testing.F) {
 	f.Add(formatPlace(callorder.Position{Start: 1, Stub: 2, Number: 4, Base: 3}))
-	f.Add(formatHint(link.Hint{Node: "node-1", Ownership: 9}))
+	f.Add(formatHint(link.OwnerHint{Node: "node-1", Ownership: 9}))
 	f.Add("1 2 3 4 5")
 	f.Fuzz(func(t *testing.T, text string) {
 		if p, err := parsePlace(text); err == nil {

@@ -50,7 +50,7 @@ func newFreezablePeer(t *testing.T) *freezablePeer {
 		t.Fatal(err)
 	}
 	f.target, f.here = record.Target{Class: "C", ID: id, Name: "x"}, &funcLocal{ids: ids}
-	f.owners = &fixedResolver{owner: link.Owner{Node: "b"}, ok: true, changed: make(chan struct{})}
+	f.owners = &fixedResolver{owner: link.ShardOwner{Node: "b"}, ok: true, changed: make(chan struct{})}
 	f.Router = NewRouter(Config{Local: f.here, Resolver: f.owners, Client: peers})
 	f.useHints(f.owners)
 	return f
@@ -108,7 +108,7 @@ func TestRequestsAvoidFrozenOwner(t *testing.T) {
 		f.freeze(t, 50)
 		const failover, calls = time.Second, 100
 		began := time.Now()
-		time.AfterFunc(failover, func() { f.owners.set(link.Owner{Node: "a", Local: true}, true) })
+		time.AfterFunc(failover, func() { f.owners.set(link.ShardOwner{Node: "a", Local: true}, true) })
 		var calling sync.WaitGroup
 		for range calls {
 			calling.Go(func() {
@@ -142,7 +142,7 @@ func TestRetriesAvoidFrozenNode(t *testing.T) {
 		f.owners.holders = []string{"b"}
 		f.freeze(t, 5)
 		time.Sleep(time.Minute)
-		f.owners.set(link.Owner{Node: "a", Local: true}, true)
+		f.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 		ready := time.Now().Add(time.Second)
 		f.here.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 			if time.Now().Before(ready) {
@@ -203,7 +203,7 @@ func TestThawedNodeGetsRequests(t *testing.T) {
 		if took := time.Since(began); err != nil || took < frozen || took > frozen+probeTimeout+2*link.OwnerPause {
 			t.Errorf("call = %v after %v, want a response when the node resumes, after %v", err, took, frozen)
 		}
-		f.owners.set(link.Owner{Node: "a", Local: true}, true)
+		f.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 		lost.Wait()
 	})
 }

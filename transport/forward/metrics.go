@@ -7,16 +7,16 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Events are optional hooks for metrics. They must not block.
-type Events struct {
-	Forwarded   func(end Outcome, took time.Duration) // one attempt on a peer has finished
-	Retried     func()                                // a rejected request was sent again
-	OwnerWaited func(took time.Duration)              // a request had to wait for an owner
+// MetricHooks are optional hooks for metrics. They must not block.
+type MetricHooks struct {
+	Forwarded   func(end AttemptOutcome, took time.Duration) // one attempt on a peer has finished
+	Retried     func()                                       // a rejected request was sent again
+	OwnerWaited func(took time.Duration)                     // a request had to wait for an owner
 }
 
-func (e Events) withDefaults() Events {
+func (e MetricHooks) withDefaults() MetricHooks {
 	if e.Forwarded == nil {
-		e.Forwarded = func(Outcome, time.Duration) {}
+		e.Forwarded = func(AttemptOutcome, time.Duration) {}
 	}
 	if e.Retried == nil {
 		e.Retried = func() {}
@@ -27,30 +27,30 @@ func (e Events) withDefaults() Events {
 	return e
 }
 
-// Outcome is the result of one forwarding attempt.
-type Outcome uint8
+// AttemptOutcome is the result of one forwarding attempt.
+type AttemptOutcome uint8
 
 // The possible outcomes.
 const (
-	Responded Outcome = iota
-	Rejected          // certainly not run; can be retried
-	Failed            // the owner's runtime returned an error
-	Unknown           // may or may not have run
-	Aborted           // the response broke off after its headers
-	Canceled          // the client disconnected
+	Responded AttemptOutcome = iota
+	Rejected                 // certainly not run; can be retried
+	Failed                   // the owner's runtime returned an error
+	Unknown                  // may or may not have run
+	Aborted                  // the response broke off after its headers
+	Canceled                 // the client disconnected
 )
 
 // String returns the metric label.
-func (e Outcome) String() string {
+func (e AttemptOutcome) String() string {
 	return [...]string{"responded", "rejected", "failed", "unknown", "aborted", "canceled"}[e]
 }
 
 // Outcomes returns all outcomes.
-func Outcomes() []Outcome {
-	return []Outcome{Responded, Rejected, Failed, Unknown, Aborted, Canceled}
+func Outcomes() []AttemptOutcome {
+	return []AttemptOutcome{Responded, Rejected, Failed, Unknown, Aborted, Canceled}
 }
 
-func outcomeOf(err error) Outcome {
+func outcomeOf(err error) AttemptOutcome {
 	_, rejected := errors.AsType[*rejectedError](err)
 	switch {
 	case err == nil:
@@ -70,15 +70,15 @@ func outcomeOf(err error) Outcome {
 
 var errResponseAborted = errors.New("transport: response aborted")
 
-// retryTracker reports a request's retries and its wait for an owner.
-type retryTracker struct {
-	events    *Events
+// retryMetrics reports a request's retries and its wait for an owner.
+type retryMetrics struct {
+	events    *MetricHooks
 	sends     int
 	waitStart time.Time // start of the first wait; zero if none
 	sent      time.Time // the last attempt after a wait
 }
 
-func (t *retryTracker) send() {
+func (t *retryMetrics) send() {
 	if t.sends++; t.sends > 1 {
 		t.events.Retried()
 	}
@@ -87,14 +87,14 @@ func (t *retryTracker) send() {
 	}
 }
 
-func (t *retryTracker) wait() {
+func (t *retryMetrics) wait() {
 	if t.waitStart.IsZero() {
 		t.waitStart = time.Now()
 	}
 }
 
 // finish reports the time spent waiting for an owner, if any.
-func (t *retryTracker) finish() {
+func (t *retryMetrics) finish() {
 	if t.waitStart.IsZero() {
 		return
 	}

@@ -39,9 +39,9 @@ func (d *eventLog) want(t *testing.T, what string, words ...string) {
 	d.words = nil
 }
 
-func (d *eventLog) forwardEvents() Events {
-	return Events{
-		Forwarded:   func(end Outcome, took time.Duration) { d.add("%s %v", end, took) },
+func (d *eventLog) forwardEvents() MetricHooks {
+	return MetricHooks{
+		Forwarded:   func(end AttemptOutcome, took time.Duration) { d.add("%s %v", end, took) },
 		Retried:     func() { d.add("again") },
 		OwnerWaited: func(took time.Duration) { d.add("waited %v", took) },
 	}
@@ -93,25 +93,25 @@ func TestOwnerWaitEvents(t *testing.T) {
 			time.Sleep(time.Hour)
 			return nil
 		}
-		h.owners.set(link.Owner{}, false)
+		h.owners.set(link.ShardOwner{}, false)
 		go func() {
 			time.Sleep(900 * time.Millisecond)
-			h.owners.set(link.Owner{Node: "a", Local: true}, true)
+			h.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 		}()
 		if _, err := h.call(httptest.NewRequest("GET", "/", http.NoBody)); err != nil {
 			t.Fatal(err)
 		}
 		d.want(t, "no owner for a while", "waited 900ms")
 
-		h.owners.set(link.Owner{}, false)
+		h.owners.set(link.ShardOwner{}, false)
 		if _, err := h.call(httptest.NewRequest("GET", "/", http.NoBody)); !errors.Is(err, actor.ErrNotOwner) {
 			t.Fatal(err)
 		}
 		d.want(t, "no owner at all", "waited 5s")
 
-		h.owners.set(link.Owner{Node: "b"}, true)
+		h.owners.set(link.ShardOwner{Node: "b"}, true)
 		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
-			h.owners.set(link.Owner{Node: "a", Local: true}, true)
+			h.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 			return actor.ErrNotOwner
 		}
 		if _, err := h.call(httptest.NewRequest("GET", "/", http.NoBody)); err != nil {

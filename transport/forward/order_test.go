@@ -56,14 +56,14 @@ type movingResolver struct {
 
 func (movingResolver) Replicas(actor.ID) []string { return nil }
 
-func (r movingResolver) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}) {
+func (r movingResolver) Owner(object actor.ID) (link.ShardOwner, bool, <-chan struct{}) {
 	r.m.mu.Lock()
 	defer r.m.mu.Unlock()
 	owner := r.m.owner
 	if object == r.fix {
 		owner = "a"
 	}
-	return link.Owner{Node: owner, Local: owner == r.name}, owner != "", r.m.changed
+	return link.ShardOwner{Node: owner, Local: owner == r.name}, owner != "", r.m.changed
 }
 
 // slowConn delays each write.

@@ -109,7 +109,7 @@ func (s *bodySender) run() {
 	} else {
 		s.err = s.sendFixed()
 	}
-	if _, ok := errors.AsType[*sourceError](s.err); ok {
+	if _, ok := errors.AsType[*bodyReadError](s.err); ok {
 		s.conn.interrupt() // the owner would wait for the rest
 	}
 }
@@ -128,12 +128,12 @@ func (s *bodySender) succeeded() bool {
 	}
 }
 
-// sourceError is an error from reading the client's body, as opposed to writing to the peer.
-type sourceError struct{ cause error }
+// bodyReadError is an error from reading the client's body, as opposed to writing to the peer.
+type bodyReadError struct{ cause error }
 
-func (e *sourceError) Error() string { return fmt.Sprintf("transport: read the body: %v", e.cause) }
+func (e *bodyReadError) Error() string { return fmt.Sprintf("transport: read the body: %v", e.cause) }
 
-func (e *sourceError) Unwrap() error { return e.cause }
+func (e *bodyReadError) Unwrap() error { return e.cause }
 
 func (s *bodySender) sendFixed() error {
 	buf := make([]byte, min(copyBytes, s.out.length))
@@ -146,7 +146,7 @@ func (s *bodySender) sendFixed() error {
 			left -= int64(n)
 		}
 		if err != nil && left > 0 {
-			return &sourceError{fmt.Errorf("%d bytes missing: %w", left, err)}
+			return &bodyReadError{fmt.Errorf("%d bytes missing: %w", left, err)}
 		}
 	}
 	return nil
@@ -169,7 +169,7 @@ func (s *bodySender) sendChunked() error {
 			break
 		}
 		if err != nil {
-			return &sourceError{err}
+			return &bodyReadError{err}
 		}
 	}
 	end := append(buf[:0], "0\r\n"...)

@@ -154,7 +154,7 @@ func TestLargeBodyWaitsForContinue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
-			h.owners.set(link.Owner{Node: "a", Local: true}, true)
+			h.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 			return actor.ErrNotOwner
 		}
 		var got int64
@@ -168,7 +168,7 @@ func TestLargeBodyWaitsForContinue(t *testing.T) {
 			return err
 		}
 		for _, length := range []int64{3 * replayBytes, -1} {
-			h.owners.set(link.Owner{Node: "b"}, true)
+			h.owners.set(link.ShardOwner{Node: "b"}, true)
 			text = strings.NewReader(strings.Repeat("b", 3*replayBytes))
 			r := httptest.NewRequest("POST", "/", text)
 			r.ContentLength = length

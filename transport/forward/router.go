@@ -29,8 +29,8 @@ type Router struct {
 	failovers failoverMonitor
 }
 
-// Host runs this node's objects. See gateway.Dispatcher for the methods.
-type Host interface {
+// ObjectHost runs this node's objects. See gateway.Dispatcher for the methods.
+type ObjectHost interface {
 	IDs(class string) (record.IDSource, bool)
 	// IDsFrom returns the ID source for an ID name, even if this node has no such class.
 	IDsFrom(idName string) record.IDSource
@@ -41,13 +41,13 @@ type Host interface {
 
 // Config configures a Router.
 type Config struct {
-	Local    Host
-	Resolver link.Resolver
-	Client   *Client           // nil on a single node
-	Hints    link.Hints        // optional
-	Relay    *relay.Relay      // if nil, WebSockets reach only local objects
-	Budget   *membudget.Budget // counts buffered bodies; if nil, the router creates its own
-	Events   Events
+	Local    ObjectHost
+	Resolver link.OwnerResolver
+	Client   *Client                 // nil on a single node
+	Hints    link.OwnerHintExchanger // optional
+	Relay    *relay.Relay            // if nil, WebSockets reach only local objects
+	Budget   *membudget.Budget       // counts buffered bodies; if nil, the router creates its own
+	Events   MetricHooks
 }
 
 // NewRouter returns a router.
@@ -78,14 +78,14 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 	timeout := time.NewTimer(link.OwnerWait)
 	defer timeout.Stop()
 	var newest uint64 // epoch of the newest hint followed
-	retries := retryTracker{events: &rt.Events}
+	retries := retryMetrics{events: &rt.Events}
 	defer retries.finish()
 	err := actor.ErrNotOwner
 	var missing error // more informative than any later rejection
 	for try := 0; ; try++ {
 		owner, ok, changed := rt.Resolver.Owner(target.ID)
 		if replicas := rt.Resolver.Replicas(target.ID); try >= ownerTries && try%2 == 0 && len(replicas) > 0 {
-			owner, ok = link.Owner{Node: replicas[try/2%len(replicas)]}, true
+			owner, ok = link.ShardOwner{Node: replicas[try/2%len(replicas)]}, true
 		}
 		for follow := ok; follow; {
 			again, whole := body.rewind(r)
@@ -117,7 +117,7 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 
 // checkAlive returns an error if the owner appears frozen. A retry always probes, because it
 // suggests that a failover is in progress.
-func (rt *Router) checkAlive(ctx context.Context, owner link.Owner, rejected bool) error {
+func (rt *Router) checkAlive(ctx context.Context, owner link.ShardOwner, rejected bool) error {
 	if owner.Local {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (rt *Router) checkAlive(ctx context.Context, owner link.Owner, rejected boo
 	return nil
 }
 
-func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID, owner link.Owner) error {
+func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID, owner link.ShardOwner) error {
 	var responded func()
 	if !owner.Local {
 		ctx, started, done := rt.failovers.watch(r.Context(), target.ID, owner.Node)
@@ -155,9 +155,9 @@ func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Tar
 }
 
 // followHint returns the node to try immediately, if the rejection names a newer owner.
-func (rt *Router) followHint(object actor.ID, asked link.Owner, r *rejectedError, newest *uint64) (link.Owner, bool) {
+func (rt *Router) followHint(object actor.ID, asked link.ShardOwner, r *rejectedError, newest *uint64) (link.ShardOwner, bool) {
 	if r == nil || rt.Hints == nil || r.hint.Ownership <= *newest {
-		return link.Owner{}, false
+		return link.ShardOwner{}, false
 	}
 	*newest = r.hint.Ownership
 	owner, ok := rt.Hints.Learn(object, r.hint)
@@ -189,7 +189,7 @@ func (rt *Router) Message(ctx context.Context, object actor.ID, socket actor.Soc
 	return nil
 }
 
-// SocketDetached implements gateway.Sessions.
+// SocketDetached implements gateway.SessionResumer.
 func (rt *Router) SocketDetached(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	if rt.Relay == nil {
 		rt.Local.SocketClosed(object, socket, info, nil)
@@ -198,7 +198,7 @@ func (rt *Router) SocketDetached(object actor.ID, socket actor.SocketID, info ac
 	rt.Relay.SocketDetached(object, socket, info)
 }
 
-// Confirmed implements gateway.Sessions.
+// Confirmed implements gateway.SessionResumer.
 func (rt *Router) Confirmed(object actor.ID, socket actor.SocketID, number uint64) {
 	if rt.Relay != nil {
 		rt.Relay.Confirmed(object, socket, number)

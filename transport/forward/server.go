@@ -29,15 +29,15 @@ const bodyStall = time.Minute
 // Server runs forwarded requests on local objects. It rejects requests for other objects and never
 // forwards them again.
 type Server struct {
-	local    Host
+	local    ObjectHost
 	log      *slog.Logger
 	http     *http.Server
 	incoming *link.Listener
-	hints    link.Hints // optional
+	hints    link.OwnerHintExchanger // optional
 }
 
 // NewServer returns a server. If hints is not nil, rejections name the current owner.
-func NewServer(local Host, hints link.Hints, log *slog.Logger) *Server {
+func NewServer(local ObjectHost, hints link.OwnerHintExchanger, log *slog.Logger) *Server {
 	s := &Server{local: local, hints: hints, log: log, incoming: link.NewListener()}
 	s.http = &http.Server{
 		Handler:           s,
@@ -71,7 +71,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rc := http.NewResponseController(w)
 	_ = rc.EnableFullDuplex() // always possible with HTTP/1.1
-	a := &peerResponse{Response: httpio.Response{ResponseWriter: w}}
+	a := &peerResponseWriter{StatusWriter: httpio.StatusWriter{ResponseWriter: w}}
 	if r.Body != nil && r.Body != http.NoBody {
 		a.Body = httpio.NewBody(r.Body, rc, bodyStall, nil)
 		defer a.Body.Finish()
@@ -107,7 +107,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) writeError(w *peerResponse, object actor.ID, err error) {
+func (s *Server) writeError(w *peerResponseWriter, object actor.ID, err error) {
 	if w.Body != nil {
 		w.Body.Finish() // a pending Read would block the response
 	}
@@ -148,16 +148,16 @@ func (s *Server) decodeRequest(r *http.Request) (target record.Target, socket ac
 	return target, socket, nil
 }
 
-// peerResponse encodes status 101 as a 200 with a header, because the peer connection is not
+// peerResponseWriter encodes status 101 as a 200 with a header, because the peer connection is not
 // upgraded.
-type peerResponse struct {
-	httpio.Response
+type peerResponseWriter struct {
+	httpio.StatusWriter
 
 	runtimeError bool // the response comes from the runtime, not the object
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (a *peerResponse) WriteHeader(status int) {
+func (a *peerResponseWriter) WriteHeader(status int) {
 	if !a.runtimeError {
 		// An object must not be able to fake a rejection, which would cause a retry.
 		for _, own := range []string{problem.HeaderError, problem.HeaderReason, headerOwner, headerSwitch} {
@@ -168,5 +168,5 @@ func (a *peerResponse) WriteHeader(status int) {
 		a.Header().Set(headerSwitch, "websocket")
 		status = http.StatusOK
 	}
-	a.Response.WriteHeader(status)
+	a.StatusWriter.WriteHeader(status)
 }

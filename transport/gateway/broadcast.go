@@ -10,22 +10,22 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// groupTable maps objects to their broadcast groups.
-type groupTable struct {
-	slots [tableSlots]groupSlot
+// broadcastGroupTable maps objects to their broadcast groups.
+type broadcastGroupTable struct {
+	slots [tableSlots]groupTableSlot
 }
 
-type groupSlot struct {
+type groupTableSlot struct {
 	mu     sync.RWMutex // guards groups and their membership
 	groups map[actor.ID]*broadcastGroup
 }
 
 // slot relies on object IDs being uniformly distributed.
-func (t *groupTable) slot(object actor.ID) *groupSlot {
+func (t *broadcastGroupTable) slot(object actor.ID) *groupTableSlot {
 	return &t.slots[object[0]%tableSlots]
 }
 
-func (t *groupTable) get(object actor.ID) *broadcastGroup {
+func (t *broadcastGroupTable) get(object actor.ID) *broadcastGroup {
 	slot := t.slot(object)
 	slot.mu.RLock()
 	defer slot.mu.RUnlock()
@@ -34,7 +34,7 @@ func (t *groupTable) get(object actor.ID) *broadcastGroup {
 
 // join opens a pending socket and adds it to its object's group. It reports false if the socket is
 // closed.
-func (t *groupTable) join(s *socket, frame record.Frame) bool {
+func (t *broadcastGroupTable) join(s *socket, frame record.Frame) bool {
 	slot := t.slot(s.object)
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
@@ -55,7 +55,7 @@ func (t *groupTable) join(s *socket, frame record.Frame) bool {
 }
 
 // leave removes a socket, and deletes its group if that becomes empty.
-func (t *groupTable) leave(s *socket) {
+func (t *broadcastGroupTable) leave(s *socket) {
 	slot := t.slot(s.object)
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
@@ -64,8 +64,8 @@ func (t *groupTable) leave(s *socket) {
 	}
 }
 
-// groupMember holds the state of a socket that its object has accepted.
-type groupMember struct {
+// broadcastMember holds the state of a socket that its object has accepted.
+type broadcastMember struct {
 	group    *broadcastGroup
 	tags     []string
 	protocol string
@@ -156,11 +156,11 @@ func (a *broadcastGroup) broadcast(f frame, tag string, except []actor.SocketID)
 // frame is an encoded WebSocket frame.
 type frame struct {
 	bytes  []byte
-	shared *broadcast // nil unless the frame is a broadcast
+	shared *sharedFrameRefCount // nil unless the frame is a broadcast
 }
 
-// broadcast is a reference count that charges a shared frame to the memory budget once.
-type broadcast struct {
+// sharedFrameRefCount is a reference count that charges a shared frame to the memory budget once.
+type sharedFrameRefCount struct {
 	budget *membudget.Budget
 	bytes  int64
 	refs   atomic.Int32 // one per queue, plus one for the creator
@@ -168,13 +168,13 @@ type broadcast struct {
 
 // newBroadcast returns a shared frame. The caller must release it after queueing it.
 func newBroadcast(l *membudget.Budget, bytes []byte) frame {
-	b := &broadcast{budget: l, bytes: int64(len(bytes))}
+	b := &sharedFrameRefCount{budget: l, bytes: int64(len(bytes))}
 	b.refs.Store(1)
 	l.Add(membudget.Frames, b.bytes)
 	return frame{bytes, b}
 }
 
-func (b *broadcast) release() {
+func (b *sharedFrameRefCount) release() {
 	if b.refs.Add(-1) == 0 {
 		b.budget.Add(membudget.Frames, -b.bytes)
 	}

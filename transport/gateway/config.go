@@ -38,7 +38,7 @@ type Config struct {
 	// reconnect at once. Default 1 s.
 	CloseSpread time.Duration
 
-	Events Events
+	Events MetricHooks
 
 	// Budget is the node's memory budget. If nil, the gateway creates its own.
 	Budget *membudget.Budget
@@ -65,8 +65,8 @@ func (c *Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Events are optional hooks for metrics. They must not block.
-type Events struct {
+// MetricHooks are optional hooks for metrics. They must not block.
+type MetricHooks struct {
 	SocketOpened  func(class string)
 	SocketClosed  func(class string, code int) // the code received or sent, or 1006
 	SlowConsumer  func()                       // closed because the client stopped reading
@@ -76,7 +76,7 @@ type Events struct {
 	FramesOut     func(frames, bytes int) // written to one socket, in one write
 }
 
-func (e Events) withDefaults() Events {
+func (e MetricHooks) withDefaults() MetricHooks {
 	nothing := func() {}
 	if e.SocketOpened == nil {
 		e.SocketOpened = func(string) {}

@@ -53,9 +53,9 @@ func decodeClose(frame []byte) (code int, reason string, ok bool) {
 	return int(binary.BigEndian.Uint16(frame[2:4])), string(frame[4:]), true
 }
 
-// frameScanner detects a Close frame with a one-byte payload. That violates RFC 6455, but gorilla
+// closeFrameValidator detects a Close frame with a one-byte payload. That violates RFC 6455, but gorilla
 // reports it as a valid close without a status.
-type frameScanner struct {
+type closeFrameValidator struct {
 	header [10]byte // of the next frame, without the mask
 	have   int      // valid bytes in header
 	skip   uint64   // bytes until the next header
@@ -63,7 +63,7 @@ type frameScanner struct {
 	halfStatus bool // a Close frame had a body of one byte
 }
 
-func (f *frameScanner) scan(p []byte) {
+func (f *closeFrameValidator) scan(p []byte) {
 	for len(p) > 0 {
 		if f.skip > 0 {
 			n := min(f.skip, uint64(len(p)))
@@ -91,7 +91,7 @@ const (
 )
 
 // length returns the payload length once the header is complete.
-func (f *frameScanner) length() (n uint64, ok bool) {
+func (f *closeFrameValidator) length() (n uint64, ok bool) {
 	if f.have < 2 {
 		return 0, false
 	}

@@ -22,7 +22,7 @@ import (
 
 // Gateway holds clients' WebSocket connections. It implements record.Gateway.
 //
-// The lock order is groupSlot.mu, broadcastGroup.mu, socket.mu, sender.mu; and Gateway.mu before
+// The lock order is groupTableSlot.mu, broadcastGroup.mu, socket.mu, frameSender.mu; and Gateway.mu before
 // pinger.mu. No lock is held during I/O or a dispatcher call.
 type Gateway struct {
 	start      uint64
@@ -33,10 +33,10 @@ type Gateway struct {
 	cancel     context.CancelFunc
 
 	sockets socketTable
-	groups  groupTable
+	groups  broadcastGroupTable
 	pinger  *pinger
 	buffers *messageBuffers
-	writers *writerPool
+	writers *senderResources
 	headers sync.Pool      // gorilla's write buffers; only handshakes use them
 	running sync.WaitGroup // readers, writers, pending handshakes, late closes
 
@@ -138,7 +138,7 @@ func (g *Gateway) register(target record.Target, class string, session bool, fro
 	id := record.NewSocketID(g.start, g.sockets.nextNumber())
 	s := &socket{gateway: g, id: id, object: target.ID, class: class, session: session}
 	s.account = g.cfg.Budget.Open(membudget.Messages, from, s.evict)
-	s.out = sender{writers: g.writers, observer: s, cfg: &g.cfg, queue: sendQueue{account: s.account}}
+	s.out = frameSender{writers: g.writers, observer: s, cfg: &g.cfg, queue: sendQueue{account: s.account}}
 	g.sockets.add(s)
 	return s, nil
 }
@@ -218,8 +218,8 @@ type Dispatcher interface {
 	SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error)
 }
 
-// Sessions is an optional interface of a Dispatcher that lets clients resume their sockets.
-type Sessions interface {
+// SessionResumer is an optional interface of a Dispatcher that lets clients resume their sockets.
+type SessionResumer interface {
 	// SocketDetached replaces SocketClosed when the client may still resume its session.
 	SocketDetached(object actor.ID, socket actor.SocketID, info actor.CloseInfo)
 	// Confirmed reports that the client has received all retained frames up to number.
@@ -244,7 +244,7 @@ func (a *broadcastGroup) probe(ping frame) {
 
 // confirmed handles a pong, which may be the reply to a probe.
 func (g *Gateway) confirmed(s *socket, payload string) {
-	sessions, ok := g.dispatcher.(Sessions)
+	sessions, ok := g.dispatcher.(SessionResumer)
 	if ok && s.session && len(payload) == 8 {
 		sessions.Confirmed(s.object, s.id, binary.BigEndian.Uint64([]byte(payload)))
 	}
@@ -252,7 +252,7 @@ func (g *Gateway) confirmed(s *socket, payload string) {
 
 // reportClose tells the dispatcher that a socket has closed or detached.
 func (g *Gateway) reportClose(s *socket, e *closeReason) {
-	if sessions, ok := g.dispatcher.(Sessions); ok && s.session && e.resumable {
+	if sessions, ok := g.dispatcher.(SessionResumer); ok && s.session && e.resumable {
 		sessions.SocketDetached(s.object, s.id, e.info)
 		return
 	}
@@ -264,15 +264,15 @@ const tableSlots = 32
 // socketTable maps socket numbers to sockets. It is split into slots to reduce lock contention.
 type socketTable struct {
 	newest atomic.Uint64 // number of the last socket
-	slots  [tableSlots]socketSlot
+	slots  [tableSlots]socketTableSlot
 }
 
-type socketSlot struct {
+type socketTableSlot struct {
 	mu      sync.Mutex // guards sockets
 	sockets map[uint64]*socket
 }
 
-func (t *socketTable) slot(id actor.SocketID) (*socketSlot, uint64) {
+func (t *socketTable) slot(id actor.SocketID) (*socketTableSlot, uint64) {
 	number := binary.BigEndian.Uint64(id[8:])
 	return &t.slots[number%tableSlots], number
 }
@@ -303,7 +303,7 @@ func (t *socketTable) get(id actor.SocketID) *socket {
 	return slot.sockets[number]
 }
 
-func (slot *socketSlot) list() []*socket {
+func (slot *socketTableSlot) list() []*socket {
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
 	return slices.Collect(maps.Values(slot.sockets))

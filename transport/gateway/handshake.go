@@ -33,7 +33,7 @@ const handshakeHeaders = "Connection,Upgrade,Content-Type,Content-Length,Transfe
 // Serve handles a WebSocket request for an object. class is the public class name, for metrics.
 // After an error nothing has been written, unless a.Status is set; then the caller must abort the
 // response.
-func (g *Gateway) Serve(a *httpio.Response, r *http.Request, target record.Target, class string) error {
+func (g *Gateway) Serve(a *httpio.StatusWriter, r *http.Request, target record.Target, class string) error {
 	if err := checkHandshake(r); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (g *Gateway) Serve(a *httpio.Response, r *http.Request, target record.Targe
 
 // upgrade completes the handshake and hijacks the connection, which frees net/http's goroutine and
 // buffers.
-func (g *Gateway) upgrade(a *httpio.Response, r *http.Request, s *socket) (connected bool, _ error) {
+func (g *Gateway) upgrade(a *httpio.StatusWriter, r *http.Request, s *socket) (connected bool, _ error) {
 	header := a.Header().Clone()
 	for name := range strings.SplitSeq(handshakeHeaders, ",") {
 		header.Del(name)
@@ -156,7 +156,7 @@ type upgradedConn struct {
 
 	// Owned by the reader.
 	early  []byte // bytes buffered during the handshake
-	frames frameScanner
+	frames closeFrameValidator
 }
 
 // Read implements net.Conn and records that the client is alive.
@@ -202,7 +202,7 @@ type pendingUpgradeKey struct{}
 // ServeMiddleware is like Serve, but lets a middleware choose the object; see [ClaimUpgrade]. If
 // the middleware relays the object's 101, the client is connected directly to the object. Any other
 // response declines the WebSocket.
-func (g *Gateway) ServeMiddleware(a *httpio.Response, r *http.Request, middleware http.Handler) error {
+func (g *Gateway) ServeMiddleware(a *httpio.StatusWriter, r *http.Request, middleware http.Handler) error {
 	if err := checkHandshake(r); err != nil {
 		return err
 	}

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// liveness detects dead clients and stalled messages. The reader updates it and the pinger checks
+// clientLiveness detects dead clients and stalled messages. The reader updates it and the pinger checks
 // it, without a lock.
-type liveness struct {
+type clientLiveness struct {
 	message atomic.Int32 // state of the incoming message
 	active  atomic.Bool  // the client was active since the last check
 	busy    atomic.Bool  // the reader waits for the object, not for the client
@@ -32,22 +32,22 @@ const (
 	silent                 // nothing received since the last ping
 )
 
-func (p *liveness) messageProgressed() { p.message.Store(messageProgressing) }
+func (p *clientLiveness) messageProgressed() { p.message.Store(messageProgressing) }
 
-func (p *liveness) messageDone() { p.message.Store(messageNone) }
+func (p *clientLiveness) messageDone() { p.message.Store(messageNone) }
 
-func (p *liveness) touch() { p.active.Store(true) }
+func (p *clientLiveness) touch() { p.active.Store(true) }
 
 // pause suspends the checks while the reader waits for the object.
-func (p *liveness) pause() { p.busy.Store(true) }
+func (p *clientLiveness) pause() { p.busy.Store(true) }
 
-func (p *liveness) resume() {
+func (p *clientLiveness) resume() {
 	p.active.Store(true) // before busy, so that the pinger does not count the wait as silence
 	p.busy.Store(false)
 }
 
 // check is called once per ping interval, unless paused.
-func (p *liveness) check() livenessResult {
+func (p *clientLiveness) check() livenessResult {
 	if !p.message.CompareAndSwap(messageProgressing, messageUnchanged) && p.message.Load() == messageUnchanged {
 		return stalled
 	}

@@ -17,16 +17,16 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// reader is the goroutine that reads a socket. It reports both the messages and the close, which
+// socketReader is the goroutine that reads a socket. It reports both the messages and the close, which
 // keeps them in order.
-type reader struct {
+type socketReader struct {
 	socket   *socket
 	ws       *websocket.Conn
 	conn     net.Conn
 	reported bool // the close has been reported
 }
 
-func (r *reader) run() {
+func (r *socketReader) run() {
 	s := r.socket
 	for {
 		m, err := r.next()
@@ -51,7 +51,7 @@ func (r *reader) run() {
 
 // next reads a message. Reading can continue after problem.ErrMessageTooLarge and
 // problem.ErrNotText, to find the client's Close frame.
-func (r *reader) next() (actor.Message, error) {
+func (r *socketReader) next() (actor.Message, error) {
 	opcode, body, err := r.ws.NextReader()
 	if err != nil {
 		return actor.Message{}, err
@@ -70,7 +70,7 @@ func (r *reader) next() (actor.Message, error) {
 
 // dispatch passes a message to the object or sends the auto-reply. A closing socket drops the
 // message, unless it is draining.
-func (r *reader) dispatch(m actor.Message) {
+func (r *socketReader) dispatch(m actor.Message) {
 	s, g := r.socket, r.socket.gateway
 	if auto := s.member.group.auto.Load(); auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
 		s.account.Add(-int64(len(m.Data)))
@@ -104,7 +104,7 @@ func isRetryable(err error) bool {
 
 // readFailed handles the final read error. Unless a Close frame or protocol error explains it, the
 // connection was lost.
-func (r *reader) readFailed(err error) {
+func (r *socketReader) readFailed(err error) {
 	s := r.socket
 	if errors.Is(err, websocket.ErrReadLimit) {
 		// A frame length has its top bit set. gorilla writes no Close frame for this violation.
@@ -118,7 +118,7 @@ func (r *reader) readFailed(err error) {
 }
 
 // report tells the dispatcher, once, that the socket has closed.
-func (r *reader) report() {
+func (r *socketReader) report() {
 	if r.reported {
 		return
 	}
@@ -136,7 +136,7 @@ func (r *reader) report() {
 
 // discard reads until the connection closes. Closing it with unread data would send a TCP reset,
 // which could overtake the Close frame.
-func (r *reader) discard() {
+func (r *socketReader) discard() {
 	_ = r.conn.SetReadDeadline(time.Time{})
 	_, _ = io.Copy(io.Discard, r.conn)
 }
@@ -163,7 +163,7 @@ func newMessageBuffers(ctx context.Context, maxBytes int) *messageBuffers {
 }
 
 // read returns the whole message. On success its size stays charged to account.
-func (a *messageBuffers) read(r io.Reader, account *membudget.Account, p *liveness) ([]byte, error) {
+func (a *messageBuffers) read(r io.Reader, account *membudget.Account, p *clientLiveness) ([]byte, error) {
 	p.messageProgressed()
 	defer p.messageDone()
 	scratch, _ := a.scratch.Get().(*[]byte)
@@ -184,7 +184,7 @@ func (a *messageBuffers) read(r io.Reader, account *membudget.Account, p *livene
 
 // readParts reads the rest of a large message. It at most doubles the buffer in each step, so a
 // client cannot claim memory by merely announcing a length.
-func (a *messageBuffers) readParts(r io.Reader, first []byte, account *membudget.Account, p *liveness) ([]byte, error) {
+func (a *messageBuffers) readParts(r io.Reader, first []byte, account *membudget.Account, p *clientLiveness) ([]byte, error) {
 	parts := [][]byte{first}
 	size := len(first)
 	seen := 0 // size at the last progress report

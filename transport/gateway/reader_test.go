@@ -17,7 +17,7 @@ func TestMessageBuffers(t *testing.T) {
 	l := membudget.New(membudget.DefaultLimit)
 	account := l.Open(membudget.Messages, netip.Addr{}, func() {})
 	a := newMessageBuffers(t.Context(), maxBytes)
-	var p liveness
+	var p clientLiveness
 	for _, size := range []int{0, 1, scratchBytes - 1, scratchBytes, scratchBytes + 1, maxPartSize, maxBytes} {
 		want := bytes.Repeat([]byte{'m'}, size)
 		got, err := a.read(bytes.NewReader(want), account, &p)

@@ -10,10 +10,10 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// sender writes frames to one client, in order and without gaps. Its goroutine runs only while the
+// frameSender writes frames to one client, in order and without gaps. Its goroutine runs only while the
 // queue is not empty.
-type sender struct {
-	writers  *writerPool
+type frameSender struct {
+	writers  *senderResources
 	observer sendObserver
 	cfg      *Config
 
@@ -48,7 +48,7 @@ const (
 const reasonSlow = "the client reads too slowly"
 
 // send queues one frame, unless the socket is closing.
-func (s *sender) send(f frame) {
+func (s *frameSender) send(f frame) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.state == sendOpen {
@@ -59,7 +59,7 @@ func (s *sender) send(f frame) {
 }
 
 // watchLocked schedules a stall check while the queue is long.
-func (s *sender) watchLocked() {
+func (s *frameSender) watchLocked() {
 	if !s.watched && s.queue.exceeds(s.cfg.QueueFrames, s.cfg.QueueBytes) {
 		s.watched = true
 		writes := s.writes.Load()
@@ -69,7 +69,7 @@ func (s *sender) watchLocked() {
 
 // checkStall closes the socket if no write has completed since the check was scheduled. Only the
 // Close frame follows the dropped frames, so the client never continues after a gap.
-func (s *sender) checkStall(writes uint32) {
+func (s *frameSender) checkStall(writes uint32) {
 	s.mu.Lock()
 	s.watched = false
 	stalled := s.state == sendOpen && s.writes.Load() == writes
@@ -85,7 +85,7 @@ func (s *sender) checkStall(writes uint32) {
 }
 
 // Write writes to the connection in chunks, so that progress within a large frame is visible.
-func (s *sender) Write(p []byte) (written int, err error) {
+func (s *frameSender) Write(p []byte) (written int, err error) {
 	const chunkBytes = 64 << 10
 	for {
 		n, err := s.conn.Write(p[written:min(len(p), written+chunkBytes)])
@@ -98,7 +98,7 @@ func (s *sender) Write(p []byte) (written int, err error) {
 }
 
 // ping sends a ping ahead of the queued frames.
-func (s *sender) ping() {
+func (s *frameSender) ping() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.queue.ping = true
@@ -107,7 +107,7 @@ func (s *sender) ping() {
 
 // handlePing queues a pong. Only the latest ping needs one (RFC 6455 5.5.3), so pings cannot fill
 // the queue.
-func (s *sender) handlePing(payload string) error {
+func (s *frameSender) handlePing(payload string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.queue.setPong(payload)
@@ -115,7 +115,7 @@ func (s *sender) handlePing(payload string) error {
 	return nil
 }
 
-func (s *sender) connect(conn net.Conn) {
+func (s *frameSender) connect(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.conn = conn
@@ -125,13 +125,13 @@ func (s *sender) connect(conn net.Conn) {
 }
 
 // close queues the Close frame last and accepts no further frames. Later calls have no effect.
-func (s *sender) close(last []byte) {
+func (s *frameSender) close(last []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closeLocked(last)
 }
 
-func (s *sender) closeLocked(last []byte) {
+func (s *frameSender) closeLocked(last []byte) {
 	if s.state == sendOpen {
 		s.state, s.queue.last = sendClosing, last
 		s.startLocked()
@@ -139,7 +139,7 @@ func (s *sender) closeLocked(last []byte) {
 }
 
 // abort is like close, but drops the queued frames.
-func (s *sender) abort(last []byte) {
+func (s *frameSender) abort(last []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.queue.drop()
@@ -147,7 +147,7 @@ func (s *sender) abort(last []byte) {
 }
 
 // stop discards everything, because the connection is lost.
-func (s *sender) stop() {
+func (s *frameSender) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.state = max(s.state, sendStopped)
@@ -155,7 +155,7 @@ func (s *sender) stop() {
 }
 
 // release stops the sender and closes the socket's memory account.
-func (s *sender) release() {
+func (s *frameSender) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.state = sendReleased
@@ -167,7 +167,7 @@ func (s *sender) release() {
 
 // startLocked starts the writer if needed. The socket still counts in the WaitGroup, so adding to
 // it is safe.
-func (s *sender) startLocked() {
+func (s *frameSender) startLocked() {
 	if !s.writing && s.conn != nil && s.state < sendStopped {
 		s.writing = true
 		s.writers.running.Go(s.write)
@@ -175,7 +175,7 @@ func (s *sender) startLocked() {
 }
 
 // write is the writer goroutine. It exits when the queue is empty.
-func (s *sender) write() {
+func (s *frameSender) write() {
 	var room [coalesceFrames]frame
 	for batch := room[:0]; ; {
 		next, bytes, last := s.next(batch)
@@ -198,7 +198,7 @@ func (s *sender) write() {
 }
 
 // next releases the written batch and returns the next one. If that is empty, the writer must exit.
-func (s *sender) next(batch []frame) (next []frame, bytes int, last bool) {
+func (s *frameSender) next(batch []frame) (next []frame, bytes int, last bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.queue.release(batch)
@@ -224,22 +224,22 @@ const (
 	coalesceBytes  = 32 << 10
 )
 
-// writerPool holds the resources that all senders share.
-type writerPool struct {
+// senderResources holds the resources that all senders share.
+type senderResources struct {
 	running *sync.WaitGroup
 	wrote   func(frames, bytes int) // metrics hook
 	buffers sync.Pool               // *[]byte of coalesceBytes
 }
 
-func newWriterPool(running *sync.WaitGroup, wrote func(frames, bytes int)) *writerPool {
-	return &writerPool{
+func newWriterPool(running *sync.WaitGroup, wrote func(frames, bytes int)) *senderResources {
+	return &senderResources{
 		running: running, wrote: wrote,
 		buffers: sync.Pool{New: func() any { b := make([]byte, 0, coalesceBytes); return &b }},
 	}
 }
 
 // write coalesces small frames to save system calls.
-func (w *writerPool) write(conn io.Writer, frames []frame) error {
+func (w *senderResources) write(conn io.Writer, frames []frame) error {
 	if len(frames) == 1 {
 		_, err := conn.Write(frames[0].bytes)
 		return err

@@ -27,13 +27,13 @@ func (e *fakeObserver) stalled()          { e.slow = true }
 func (e *fakeObserver) reading()          {}
 
 // withSender runs f with an unconnected sender, and checks that it releases all memory.
-func withSender(t *testing.T, f func(s *sender, observer *fakeObserver)) {
+func withSender(t *testing.T, f func(s *frameSender, observer *fakeObserver)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var running sync.WaitGroup
 		l, observer := membudget.New(membudget.DefaultLimit), new(fakeObserver)
 		cfg := &Config{QueueFrames: 3, QueueBytes: 1000, StallTimeout: time.Second}
-		s := &sender{writers: newWriterPool(&running, func(int, int) {}), observer: observer, cfg: cfg}
+		s := &frameSender{writers: newWriterPool(&running, func(int, int) {}), observer: observer, cfg: cfg}
 		s.queue.account = l.Open(membudget.Messages, netip.Addr{}, func() {})
 		f(s, observer)
 		s.release()
@@ -45,7 +45,7 @@ func withSender(t *testing.T, f func(s *sender, observer *fakeObserver)) {
 }
 
 // connected connects the sender. The returned function disconnects it and returns its output.
-func connected(t *testing.T, s *sender) func() string {
+func connected(t *testing.T, s *frameSender) func() string {
 	t.Helper()
 	near, far := net.Pipe()
 	var got bytes.Buffer
@@ -61,7 +61,7 @@ func connected(t *testing.T, s *sender) func() string {
 }
 
 func TestSenderEndsWithItsCloseFrame(t *testing.T) {
-	withSender(t, func(s *sender, observer *fakeObserver) {
+	withSender(t, func(s *frameSender, observer *fakeObserver) {
 		s.send(frame{bytes: []byte("a")})
 		s.send(frame{bytes: []byte("b")})
 		all := connected(t, s)
@@ -79,7 +79,7 @@ func TestSenderEndsWithItsCloseFrame(t *testing.T) {
 
 // A slow consumer receives only the Close frame after dropped frames.
 func TestSenderLeavesNoGap(t *testing.T) {
-	withSender(t, func(s *sender, observer *fakeObserver) {
+	withSender(t, func(s *frameSender, observer *fakeObserver) {
 		for range 4 {
 			s.send(frame{bytes: []byte("x")})
 		}
@@ -99,7 +99,7 @@ func TestSenderLeavesNoGap(t *testing.T) {
 
 // After a write that failed nothing is written.
 func TestSenderStopsAfterWriteError(t *testing.T) {
-	withSender(t, func(s *sender, observer *fakeObserver) {
+	withSender(t, func(s *frameSender, observer *fakeObserver) {
 		near, far := net.Pipe()
 		far.Close()
 		s.connect(near)

@@ -10,7 +10,7 @@ import (
 const idleQueueFrames = 4
 
 // sendQueue holds the frames for one client. They count against the memory budget until they are
-// written and released. It is guarded by sender.mu.
+// written and released. It is guarded by frameSender.mu.
 type sendQueue struct {
 	account *membudget.Account
 

@@ -47,7 +47,7 @@ func TestSendQueueOrder(t *testing.T) {
 }
 
 func TestLiveness(t *testing.T) {
-	var p liveness
+	var p clientLiveness
 	expect := func(want livenessResult, when string) {
 		t.Helper()
 		if got := p.check(); got != want {

@@ -30,15 +30,15 @@ type socket struct {
 	session bool // the client has a session key
 	account *membudget.Account
 
-	member   *groupMember // set by open, before any use
-	liveness liveness
-	out      sender // its lock is acquired after mu
+	member   *broadcastMember // set by open, before any use
+	liveness clientLiveness
+	out      frameSender // its lock is acquired after mu
 
 	mu      sync.Mutex   // guards the following fields
 	done    bool         // the reader has exited or will never start
 	closing *closeReason // nil while the socket is open
 	closer  closeHandshake
-	window  window
+	window  unackedWindow
 }
 
 // closeReason describes why and how a socket closes.
@@ -68,7 +68,7 @@ func (s *socket) open(a *broadcastGroup, frame record.Frame) bool {
 	if s.done || s.member != nil {
 		return false
 	}
-	s.member = &groupMember{group: a, tags: frame.Tags, protocol: frame.Protocol}
+	s.member = &broadcastMember{group: a, tags: frame.Tags, protocol: frame.Protocol}
 	return true
 }
 
@@ -89,7 +89,7 @@ func (s *socket) connect(ws *websocket.Conn, conn net.Conn) {
 	s.out.connect(conn)
 	s.mu.Unlock()
 	s.gateway.cfg.Events.SocketOpened(s.class)
-	r := &reader{socket: s, ws: ws, conn: conn}
+	r := &socketReader{socket: s, ws: ws, conn: conn}
 	go r.run() // counted in gateway.running since register
 }
 
@@ -437,8 +437,8 @@ func (h *closeHandshake) finish() net.Conn {
 	return h.conn
 }
 
-// window tracks a socket's unacknowledged messages. The zero value is ready to use.
-type window struct {
+// unackedWindow tracks a socket's unacknowledged messages. The zero value is ready to use.
+type unackedWindow struct {
 	sizes []int         // of the messages acked+1, acked+2, ...
 	acked uint64        // number of the last acknowledged message
 	bytes int           // sum of sizes
@@ -446,12 +446,12 @@ type window struct {
 }
 
 // wait returns a channel that wake closes.
-func (w *window) wait() <-chan struct{} {
+func (w *unackedWindow) wait() <-chan struct{} {
 	w.room = make(chan struct{})
 	return w.room
 }
 
-func (w *window) wake() {
+func (w *unackedWindow) wake() {
 	if w.room != nil {
 		close(w.room)
 		w.room = nil
@@ -459,23 +459,23 @@ func (w *window) wake() {
 }
 
 // full reports whether a message must wait. An empty window admits a message of any size.
-func (w *window) full(size, maxMessages, maxBytes int) bool {
+func (w *unackedWindow) full(size, maxMessages, maxBytes int) bool {
 	return len(w.sizes) >= maxMessages || (len(w.sizes) > 0 && w.bytes+size > maxBytes)
 }
 
 // add appends a message and returns its sequence number.
-func (w *window) add(size int) uint64 {
+func (w *unackedWindow) add(size int) uint64 {
 	w.sizes = append(w.sizes, size)
 	w.bytes += size
 	return w.last()
 }
 
 // last returns the sequence number of the newest message.
-func (w *window) last() uint64 { return w.acked + uint64(len(w.sizes)) }
+func (w *unackedWindow) last() uint64 { return w.acked + uint64(len(w.sizes)) }
 
 // ack removes the messages up to number and returns their size. It ignores numbers outside the
 // window.
-func (w *window) ack(number uint64) (freed int) {
+func (w *unackedWindow) ack(number uint64) (freed int) {
 	if number <= w.acked || number > w.acked+uint64(len(w.sizes)) {
 		return 0
 	}

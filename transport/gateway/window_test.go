@@ -9,7 +9,7 @@ import (
 func TestWindow(t *testing.T) {
 	const messages, bytes = 5, 100
 	rng := rand.New(rand.NewPCG(1, 2))
-	var w window
+	var w unackedWindow
 	outstanding := map[uint64]int{}
 	next, acked := uint64(1), uint64(0)
 	for range 20000 {

@@ -32,7 +32,7 @@ type ImportResult struct {
 type readOperation func(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error
 
 // local runs an operation on an object that this node owns.
-func (s *Service) local(target record.Target, operation string) admin.Stream {
+func (s *Service) local(target record.Target, operation string) admin.StreamingResult {
 	return s.limit(func(w http.ResponseWriter, r *http.Request) error {
 		switch operation {
 		case "tables":
@@ -126,8 +126,8 @@ const (
 	MaxRows     = 10_000
 )
 
-// Rows is the response to the query operation. Its JSON encoding is stable.
-type Rows struct {
+// QueryResult is the response to the query operation. Its JSON encoding is stable.
+type QueryResult struct {
 	Columns []string `json:"columns"`
 	// A value is null, a number, a string, or {"hex": "..."} for a blob. Infinity is 9e999, as in SQLite's JSON.
 	Rows      [][]json.RawMessage `json:"rows"`
@@ -147,7 +147,7 @@ func query(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, _ int64) 
 	if err != nil {
 		return sqlError(err)
 	}
-	response := Rows{Columns: columns, Rows: make([][]json.RawMessage, min(len(rows), limit)), Truncated: len(rows) > limit}
+	response := QueryResult{Columns: columns, Rows: make([][]json.RawMessage, min(len(rows), limit)), Truncated: len(rows) > limit}
 	bytes := 0
 	for i := range response.Rows {
 		for _, value := range rows[i] {

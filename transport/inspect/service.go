@@ -36,8 +36,8 @@ type Config struct {
 	Host   *host.Host
 	Store  *store.Store
 	Shards int
-	Owners link.Resolver
-	Peers  *peers.RPC // nil on a single node
+	Owners link.OwnerResolver
+	Peers  *peers.AdminRPC // nil on a single node
 	Log    *slog.Logger
 	// Context derives a context that is also canceled at shutdown, because open snapshots block
 	// closing the Store.
@@ -63,7 +63,7 @@ func New(cfg Config) *Service {
 }
 
 // Object runs tables, query, export or import on the object's owner.
-func (s *Service) Object(target record.Target, operation string) admin.Stream {
+func (s *Service) Object(target record.Target, operation string) admin.StreamingResult {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		owner, err := s.owner(r.Context(), target.ID)
 		switch {
@@ -87,7 +87,7 @@ func (s *Service) Object(target record.Target, operation string) admin.Stream {
 }
 
 // owner waits up to link.OwnerWait for the object to have an owner.
-func (s *Service) owner(ctx context.Context, object actor.ID) (link.Owner, error) {
+func (s *Service) owner(ctx context.Context, object actor.ID) (link.ShardOwner, error) {
 	limit := time.NewTimer(link.OwnerWait)
 	defer limit.Stop()
 	for {
@@ -98,15 +98,15 @@ func (s *Service) owner(ctx context.Context, object actor.ID) (link.Owner, error
 		select {
 		case <-changed:
 		case <-limit.C:
-			return link.Owner{}, errors.New("its shard has no owner")
+			return link.ShardOwner{}, errors.New("its shard has no owner")
 		case <-ctx.Done():
-			return link.Owner{}, ctx.Err()
+			return link.ShardOwner{}, ctx.Err()
 		}
 	}
 }
 
 // limit applies the concurrency limit and cancels the operation at shutdown.
-func (s *Service) limit(operation admin.Stream) admin.Stream {
+func (s *Service) limit(operation admin.StreamingResult) admin.StreamingResult {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		select {
 		case s.running <- struct{}{}:
@@ -133,8 +133,8 @@ func unavailable(err error) error {
 // listBatchSize keeps iterators short-lived, because an open iterator pins obsolete files.
 const listBatchSize = 256
 
-// CheckResult is the result of checking one database. Its JSON encoding is stable.
-type CheckResult struct {
+// IntegrityCheckResult is the result of checking one database. Its JSON encoding is stable.
+type IntegrityCheckResult struct {
 	Class   string `json:"class"`
 	Name    string `json:"name"`
 	ID      string `json:"id"`
@@ -144,8 +144,8 @@ type CheckResult struct {
 	Problem string `json:"problem"` // empty if the database is intact
 }
 
-// Check verifies this node's replica of every database, and streams one [CheckResult] per line.
-func (s *Service) Check() admin.Stream {
+// Check verifies this node's replica of every database, and streams one [IntegrityCheckResult] per line.
+func (s *Service) Check() admin.StreamingResult {
 	return s.limit(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", "application/jsonl")
 		for shard := range uint32(s.cfg.Shards) {
@@ -171,7 +171,7 @@ func (s *Service) checkShard(ctx context.Context, shard uint32, lines *json.Enco
 			return err
 		}
 		for _, o := range objects {
-			found := CheckResult{Class: o.Class, Name: o.Name, ID: o.ID.String(), Shard: shard}
+			found := IntegrityCheckResult{Class: o.Class, Name: o.Name, ID: o.ID.String(), Shard: shard}
 			if found.Bytes, found.SHA256, err = s.checkObject(ctx, o.ID); err != nil {
 				found.Problem = err.Error()
 			}

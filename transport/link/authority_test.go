@@ -118,8 +118,8 @@ func (v *secretVolume) replace(t *testing.T, certificate, key, authorities strin
 	}
 }
 
-func (v *secretVolume) files() Files {
-	return Files{
+func (v *secretVolume) files() CredentialFiles {
+	return CredentialFiles{
 		Certificate: filepath.Join(v.dir, "tls.crt"), Key: filepath.Join(v.dir, "tls.key"),
 		Authorities: filepath.Join(v.dir, "ca.crt"), Host: testHost,
 	}

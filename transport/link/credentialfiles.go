@@ -15,8 +15,8 @@ import (
 
 const maxFileBytes = 1 << 20
 
-// Files locates a node's peer credentials: either a cluster key, or PEM certificates and a key.
-type Files struct {
+// CredentialFiles locates a node's peer credentials: either a cluster key, or PEM certificates and a key.
+type CredentialFiles struct {
 	ClusterKey string // see parseClusterKeys
 
 	Certificate string // the node's certificate, followed by any intermediates
@@ -25,10 +25,10 @@ type Files struct {
 	Host        string // DNS name in every node's certificate
 }
 
-// LoadCredentials reads credentials from files, which a Link then watches for changes. It fails
+// LoadCredentials reads credentials from files, which a Connector then watches for changes. It fails
 // unless peers would accept the certificate: that must match its key, chain to a CA, name Host,
 // allow both server and client use, and be valid now.
-func LoadCredentials(files Files) (*Credentials, error) {
+func LoadCredentials(files CredentialFiles) (*Credentials, error) {
 	credentials, err := files.read().parse(files.Host)
 	if err != nil {
 		return nil, err
@@ -38,14 +38,14 @@ func LoadCredentials(files Files) (*Credentials, error) {
 	return k, nil
 }
 
-// fileContent is a comparable snapshot of the files.
-type fileContent struct {
+// credentialSnapshot is a comparable snapshot of the files.
+type credentialSnapshot struct {
 	clusterKey                    string
 	certificate, key, authorities string
 	unreadable                    string // the read error, if any
 }
 
-func (f Files) read() (c fileContent) {
+func (f CredentialFiles) read() (c credentialSnapshot) {
 	for _, part := range []struct {
 		path string
 		text *string
@@ -55,7 +55,7 @@ func (f Files) read() (c fileContent) {
 		}
 		var err error
 		if *part.text, err = readFile(part.path); err != nil {
-			return fileContent{unreadable: err.Error()}
+			return credentialSnapshot{unreadable: err.Error()}
 		}
 	}
 	return c
@@ -77,7 +77,7 @@ func readFile(path string) (string, error) {
 }
 
 // parse validates the content and builds the TLS configurations.
-func (c fileContent) parse(host string) (*keyMaterial, error) {
+func (c credentialSnapshot) parse(host string) (*keyMaterial, error) {
 	if c.unreadable != "" {
 		return nil, fmt.Errorf("transport: load peer credentials: %s", c.unreadable)
 	}
@@ -155,27 +155,27 @@ func verifyOwn(certificate tls.Certificate, pool *x509.CertPool, host string) er
 
 const pollInterval = 2 * time.Second
 
-// reloader polls credential files for changes.
+// credentialReloader polls credential files for changes.
 //
 // It compares contents, because timestamps and inodes miss some kinds of replacement, such as the
 // symlink swap of a Kubernetes volume. New content must be seen twice in a row, in case the first
 // poll caught a partial update.
-type reloader struct {
+type credentialReloader struct {
 	credentials *Credentials
 	log         *slog.Logger
 
 	// Owned by run.
-	seen   fileContent // at the previous poll
-	logged fileContent // invalid content that has been logged
+	seen   credentialSnapshot // at the previous poll
+	logged credentialSnapshot // invalid content that has been logged
 
 	rotating bool // new cluster keys are in use, and the step is not reported yet
 }
 
-func newReloader(key *Credentials, log *slog.Logger) *reloader {
-	return &reloader{credentials: key, log: log}
+func newReloader(key *Credentials, log *slog.Logger) *credentialReloader {
+	return &credentialReloader{credentials: key, log: log}
 }
 
-func (r *reloader) run(stop <-chan struct{}) {
+func (r *credentialReloader) run(stop <-chan struct{}) {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
@@ -188,13 +188,13 @@ func (r *reloader) run(stop <-chan struct{}) {
 	}
 }
 
-func (r *reloader) poll() {
+func (r *credentialReloader) poll() {
 	defer r.finishRotation()
 	content := r.credentials.files.read()
 	settled := content == r.seen
 	r.seen = content
 	if content == r.credentials.current.Load().content {
-		r.logged = fileContent{}
+		r.logged = credentialSnapshot{}
 		r.credentials.reloadFailed.Store(false)
 		return
 	}
@@ -210,7 +210,7 @@ func (r *reloader) poll() {
 		r.reportFailure(content, err)
 		return
 	}
-	r.logged = fileContent{}
+	r.logged = credentialSnapshot{}
 	r.credentials.reloadFailed.Store(false)
 	if r.credentials.files.ClusterKey != "" {
 		r.rotating = true
@@ -220,7 +220,7 @@ func (r *reloader) poll() {
 }
 
 // finishRotation reports new cluster keys once stored data no longer needs the previous ones.
-func (r *reloader) finishRotation() {
+func (r *credentialReloader) finishRotation() {
 	if !r.rotating {
 		return
 	}
@@ -236,7 +236,7 @@ func (r *reloader) finishRotation() {
 }
 
 // reportFailure logs an error once for each distinct content.
-func (r *reloader) reportFailure(content fileContent, err error) {
+func (r *credentialReloader) reportFailure(content credentialSnapshot, err error) {
 	r.credentials.reloadFailed.Store(true)
 	if content == r.logged {
 		return

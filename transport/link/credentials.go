@@ -25,7 +25,7 @@ const certificateHost = "node.holdfast.internal"
 
 // Credentials authenticate a node to its peers.
 type Credentials struct {
-	files     Files                     // zero if the credentials never change
+	files     CredentialFiles           // zero if the credentials never change
 	changed   func(keys [][]byte) error // optional; see OnGossipKeys
 	reencrypt func() error              // see OnRotation; may be nil
 
@@ -35,7 +35,7 @@ type Credentials struct {
 
 // keyMaterial is an immutable version of the credentials.
 type keyMaterial struct {
-	content         fileContent
+	content         credentialSnapshot
 	server          *tls.Config
 	client          *tls.Config
 	gossip          [][]byte // derived from the cluster's keys, 32 bytes each; the first encrypts
@@ -145,12 +145,12 @@ func (k *Credentials) Derive(purpose string) ([][]byte, error) {
 }
 
 // OnGossipKeys registers f to receive the new gossip keys when the key file changes. Call it before
-// a Link watches the credentials.
+// a Connector watches the credentials.
 func (k *Credentials) OnGossipKeys(f func(keys [][]byte) error) { k.changed = f }
 
 // OnRotation registers a function that re-encrypts stored data after the keys of [Credentials.Derive] have
 // changed. It is retried until it succeeds, and only then does the node report the rotation step as
-// done. It must return within seconds, and be registered before a Link watches the files.
+// done. It must return within seconds, and be registered before a Connector watches the files.
 func (k *Credentials) OnRotation(reencrypt func() error) { k.reencrypt = reencrypt }
 
 // install switches gossip and future handshakes to new key material.

@@ -40,7 +40,7 @@ func TestParseClusterKeys(t *testing.T) {
 type keyedNode struct {
 	file string
 	key  *Credentials
-	link *Link
+	link *Connector
 	dial func(context.Context) (net.Conn, error)
 }
 
@@ -49,7 +49,7 @@ func newKeyedNode(t *testing.T, content string, peer *func(context.Context) (net
 	n := &keyedNode{file: filepath.Join(t.TempDir(), "cluster.key")}
 	n.write(t, content)
 	var err error
-	if n.key, err = LoadCredentials(Files{ClusterKey: n.file}); err != nil {
+	if n.key, err = LoadCredentials(CredentialFiles{ClusterKey: n.file}); err != nil {
 		t.Fatal(err)
 	}
 	n.link = New(n.key, func(ctx context.Context, _ string) (net.Conn, error) { return (*peer)(ctx) }, slog.New(slog.DiscardHandler))

@@ -23,14 +23,14 @@ var errGossipStream = fmt.Errorf("transport: gossip stream exceeds %d bytes", ma
 // GossipLimiter limits the number and size of gossip streams. memberlist accepts any number of
 // streams, and buffers up to 20 MB of each before it authenticates the sender.
 type GossipLimiter struct {
-	pending    *connlimit.PendingConns
+	pending    *connlimit.PreAuthLimiter
 	rejections *connlimit.RejectionLog
 }
 
 // GossipLimiter returns a limiter that reserves capacity for this link's known peers.
-func (l *Link) GossipLimiter() *GossipLimiter {
+func (l *Connector) GossipLimiter() *GossipLimiter {
 	return &GossipLimiter{
-		pending:    connlimit.NewPendingConns(gossipStreams, streamsPerAddress, l.known),
+		pending:    connlimit.NewPreAuthLimiter(gossipStreams, streamsPerAddress, l.known),
 		rejections: connlimit.NewRejectionLog(l.log, slog.LevelWarn, "gossip stream rejected", func() { l.count("gossip") }),
 	}
 }
@@ -41,7 +41,7 @@ func (g *GossipLimiter) Accepted(conn net.Conn) (net.Conn, bool) {
 	if !ok {
 		return nil, false
 	}
-	stream := &gossipStream{Conn: conn, left: maxGossipStream}
+	stream := &limitedGossipConn{Conn: conn, left: maxGossipStream}
 	stream.closed = func() {
 		switch dropped := g.pending.Release(entry, false); {
 		case dropped:
@@ -55,14 +55,14 @@ func (g *GossipLimiter) Accepted(conn net.Conn) (net.Conn, bool) {
 
 // Dialled applies the size limit to an outbound stream, whose remote end is not trusted either.
 func (g *GossipLimiter) Dialled(conn net.Conn) net.Conn {
-	return &gossipStream{Conn: conn, left: maxGossipStream, closed: func() {}}
+	return &limitedGossipConn{Conn: conn, left: maxGossipStream, closed: func() {}}
 }
 
 // Close closes the accepted streams.
 func (g *GossipLimiter) Close() { g.pending.Close() }
 
-// gossipStream is a connection with a read limit.
-type gossipStream struct {
+// limitedGossipConn is a connection with a read limit.
+type limitedGossipConn struct {
 	net.Conn
 
 	left   int // owned by the goroutine that reads and closes
@@ -71,7 +71,7 @@ type gossipStream struct {
 }
 
 // Read implements net.Conn.
-func (s *gossipStream) Read(p []byte) (int, error) {
+func (s *limitedGossipConn) Read(p []byte) (int, error) {
 	if s.left <= 0 {
 		return 0, errGossipStream
 	}
@@ -81,7 +81,7 @@ func (s *gossipStream) Read(p []byte) (int, error) {
 }
 
 // Close implements net.Conn.
-func (s *gossipStream) Close() error {
+func (s *limitedGossipConn) Close() error {
 	err := s.Conn.Close()
 	s.once.Do(s.closed)
 	if errors.Is(err, net.ErrClosed) {

@@ -51,14 +51,14 @@ var (
 	errNotReady = errors.New("transport: node is not ready")
 )
 
-// Link dials and accepts peer connections. They use mutual TLS unless the credentials are nil.
+// Connector dials and accepts peer connections. They use mutual TLS unless the credentials are nil.
 // Credential files are reloaded when they change, without affecting established connections.
-type Link struct {
+type Connector struct {
 	credentials *Credentials
 	dial        func(ctx context.Context, address string) (net.Conn, error)
 	log         *slog.Logger
 	known       *connlimit.KnownPeers
-	pending     *connlimit.PendingConns
+	pending     *connlimit.PreAuthLimiter
 	rejections  *connlimit.RejectionLog
 	stop        chan struct{} // closed by Close
 
@@ -73,7 +73,7 @@ type Link struct {
 }
 
 // New returns a link, which must be closed. If dial is nil, it uses TCP.
-func New(key *Credentials, dial func(ctx context.Context, address string) (net.Conn, error), log *slog.Logger) *Link {
+func New(key *Credentials, dial func(ctx context.Context, address string) (net.Conn, error), log *slog.Logger) *Connector {
 	if dial == nil {
 		dial = func(ctx context.Context, address string) (net.Conn, error) {
 			var d net.Dialer
@@ -81,8 +81,8 @@ func New(key *Credentials, dial func(ctx context.Context, address string) (net.C
 		}
 	}
 	known := &connlimit.KnownPeers{}
-	l := &Link{
-		credentials: key, dial: dial, log: log, known: known, pending: connlimit.NewPendingConns(maxPending, maxPendingPerAddress, known),
+	l := &Connector{
+		credentials: key, dial: dial, log: log, known: known, pending: connlimit.NewPreAuthLimiter(maxPending, maxPendingPerAddress, known),
 		stop: make(chan struct{}), handlers: make(map[Protocol]func(net.Conn)), count: func(string) {},
 	}
 	l.rejections = connlimit.NewRejectionLog(log, slog.LevelWarn, "peer connection rejected", func() { l.count("peer") })
@@ -91,26 +91,26 @@ func New(key *Credentials, dial func(ctx context.Context, address string) (net.C
 }
 
 // Watch reloads credentials from their files until Close. The link's own are watched automatically.
-func (l *Link) Watch(key *Credentials) {
-	if key != nil && key.files != (Files{}) {
+func (l *Connector) Watch(key *Credentials) {
+	if key != nil && key.files != (CredentialFiles{}) {
 		l.wg.Go(func() { newReloader(key, l.log).run(l.stop) })
 	}
 }
 
 // OnReject registers f to be called for each connection that fails to authenticate, with the
 // listener's name: "peer" or "gossip". Call it before Serve and GossipLimiter.
-func (l *Link) OnReject(f func(port string)) { l.count = f }
+func (l *Connector) OnReject(f func(port string)) { l.count = f }
 
 // Handle registers the handler of a protocol. f runs on the connection's goroutine and owns the
 // connection. Without a handler, connections are rejected.
-func (l *Link) Handle(protocol Protocol, f func(net.Conn)) {
+func (l *Connector) Handle(protocol Protocol, f func(net.Conn)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.handlers[protocol] = f
 }
 
 // Serve accepts connections until Close. It owns the listener.
-func (l *Link) Serve(listener net.Listener) error {
+func (l *Connector) Serve(listener net.Listener) error {
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()
@@ -138,7 +138,7 @@ func (l *Link) Serve(listener net.Listener) error {
 	}
 }
 
-func (l *Link) accept(conn net.Conn) {
+func (l *Connector) accept(conn net.Conn) {
 	l.mu.Lock()
 	entry, ok := l.pending.Admit(conn)
 	if ok {
@@ -171,7 +171,7 @@ func temporary(err error) bool {
 }
 
 // serveConn authenticates a connection and passes it to its handler.
-func (l *Link) serveConn(entry *connlimit.PendingConn) {
+func (l *Connector) serveConn(entry *connlimit.PreAuthConn) {
 	conn, serve, err := l.serverHandshake(entry.Conn)
 	dropped := l.pending.Release(entry, err == nil)
 	if err == nil {
@@ -190,7 +190,7 @@ func (l *Link) serveConn(entry *connlimit.PendingConn) {
 	l.rejections.Record(connlimit.RemoteAddr(entry.Conn), "error", err)
 }
 
-func (l *Link) serverHandshake(raw net.Conn) (_ net.Conn, serve func(net.Conn), _ error) {
+func (l *Connector) serverHandshake(raw net.Conn) (_ net.Conn, serve func(net.Conn), _ error) {
 	if err := raw.SetDeadline(time.Now().Add(handshakeWait)); err != nil {
 		return nil, nil, err
 	}
@@ -221,7 +221,7 @@ func (l *Link) serverHandshake(raw net.Conn) (_ net.Conn, serve func(net.Conn), 
 	return conn, serve, raw.SetDeadline(time.Time{})
 }
 
-func (l *Link) handler(protocol Protocol) (func(net.Conn), error) {
+func (l *Connector) handler(protocol Protocol) (func(net.Conn), error) {
 	if protocol < ProtocolRaft || protocol > ProtocolAdmin {
 		return nil, fmt.Errorf("%w: use %d", errPreface, protocol)
 	}
@@ -234,7 +234,7 @@ func (l *Link) handler(protocol Protocol) (func(net.Conn), error) {
 }
 
 // Dial connects and authenticates to the peer at address.
-func (l *Link) Dial(ctx context.Context, address string, protocol Protocol) (net.Conn, error) {
+func (l *Connector) Dial(ctx context.Context, address string, protocol Protocol) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeWait)
 	defer cancel()
 	raw, err := l.dial(ctx, address)
@@ -249,7 +249,7 @@ func (l *Link) Dial(ctx context.Context, address string, protocol Protocol) (net
 	return conn, nil
 }
 
-func (l *Link) clientHandshake(ctx context.Context, raw net.Conn, protocol Protocol) (net.Conn, error) {
+func (l *Connector) clientHandshake(ctx context.Context, raw net.Conn, protocol Protocol) (net.Conn, error) {
 	conn := raw
 	if l.credentials != nil {
 		secure := tls.Client(raw, l.credentials.current.Load().client)
@@ -278,7 +278,7 @@ func (l *Link) clientHandshake(ctx context.Context, raw net.Conn, protocol Proto
 
 // Close stops the listener and the file watchers, and waits for the connections' goroutines. It
 // does not close connections that handlers own.
-func (l *Link) Close() error {
+func (l *Connector) Close() error {
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()
@@ -296,7 +296,7 @@ func (l *Link) Close() error {
 	return err
 }
 
-// Listener adapts the connections that a Link accepts to net.Listener.
+// Listener adapts the connections that a Connector accepts to net.Listener.
 type Listener struct {
 	conns chan net.Conn
 	done  chan struct{}

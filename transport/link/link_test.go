@@ -15,10 +15,10 @@ import (
 func clusterKey(fill byte) []byte { return bytes.Repeat([]byte{fill}, MinClusterKeyBytes) }
 
 // linkPair serves a link under one key on loopback and returns one that dials it under another.
-func linkPair(t *testing.T, served, dialled []byte) (server, client *Link, address string, log *lockedBuffer) {
+func linkPair(t *testing.T, served, dialled []byte) (server, client *Connector, address string, log *lockedBuffer) {
 	t.Helper()
 	log = &lockedBuffer{wrote: make(chan struct{}, 16)}
-	open := func(key []byte, log *slog.Logger) *Link {
+	open := func(key []byte, log *slog.Logger) *Connector {
 		if key == nil {
 			return New(nil, nil, log)
 		}
@@ -76,7 +76,7 @@ func (l *lockedBuffer) String() string {
 }
 
 // echo checks that a connection with the given protocol echoes data.
-func echo(ctx context.Context, l *Link, address string, protocol Protocol) error {
+func echo(ctx context.Context, l *Connector, address string, protocol Protocol) error {
 	conn, err := l.Dial(ctx, address, protocol)
 	if err != nil {
 		return err

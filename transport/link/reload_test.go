@@ -18,7 +18,7 @@ import (
 
 // reloadingLink is a link on an in-memory network that watches its credential files.
 type reloadingLink struct {
-	link   *Link
+	link   *Connector
 	key    *Credentials
 	volume *secretVolume
 	log    lockedBuffer

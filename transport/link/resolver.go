@@ -13,34 +13,34 @@ const (
 	OwnerPause = 25 * time.Millisecond
 )
 
-// Owner is the last known owner of a shard. It may be stale, in which case that node rejects
+// ShardOwner is the last known owner of a shard. It may be stale, in which case that node rejects
 // requests.
-type Owner struct {
+type ShardOwner struct {
 	Node  string
 	Local bool
 }
 
-// Hint is a peer's information about the owner of a shard.
-type Hint struct {
+// OwnerHint is a peer's information about the owner of a shard.
+type OwnerHint struct {
 	Node      string
 	Ownership uint64 // ownership epoch; the higher one wins
 }
 
-// Resolver finds the owner of an object.
-type Resolver interface { //nolint:iface // other packages use it
+// OwnerResolver finds the owner of an object.
+type OwnerResolver interface { //nolint:iface // other packages use it
 	// Owner returns the owner of the object's shard, if known, and a channel that is closed when
 	// that may have changed.
-	Owner(object actor.ID) (owner Owner, ok bool, changed <-chan struct{})
+	Owner(object actor.ID) (owner ShardOwner, ok bool, changed <-chan struct{})
 	// Replicas returns the other nodes that replicate the object's shard.
 	Replicas(object actor.ID) []string
 }
 
-// Hints exchanges owner hints with peers.
-type Hints interface { //nolint:iface // other packages use it
+// OwnerHintExchanger exchanges owner hints with peers.
+type OwnerHintExchanger interface { //nolint:iface // other packages use it
 	// Hint returns the newest hint that this node has.
-	Hint(object actor.ID) (Hint, bool)
+	Hint(object actor.ID) (OwnerHint, bool)
 	// Learn records a hint and returns its owner, or false if the node is unknown.
-	Learn(object actor.ID, hint Hint) (Owner, bool)
+	Learn(object actor.ID, hint OwnerHint) (ShardOwner, bool)
 }
 
 // Headers that identify an object between peers. The public listener strips them from clients'

@@ -24,8 +24,8 @@ const (
 	deletePath  = "/classes/delete"
 )
 
-// Member identifies one run of a node.
-type Member struct {
+// NodeIncarnation identifies one run of a node.
+type NodeIncarnation struct {
 	Node      string
 	Directory string // data directory ID
 	Start     uint64 // start number within that directory
@@ -39,38 +39,38 @@ type ClassHost interface {
 	DeleteObjects(ctx context.Context, idName string) (deleted int, err error)
 }
 
-// Cluster provides the membership information that Classes needs.
-type Cluster struct {
+// MembershipView provides the membership information that Classes needs.
+type MembershipView struct {
 	Node   string // this node
 	Shards int
-	Others func() []Member // running peers
-	Absent func() []string // members that are down
+	Others func() []NodeIncarnation // running peers
+	Absent func() []string          // members that are down
 }
 
-// Classes tracks the classes of all nodes. They differ during a rolling upgrade, so a class that is
+// ClassDirectory tracks the classes of all nodes. They differ during a rolling upgrade, so a class that is
 // missing locally may still exist. A peer's list is fetched on demand and cached until it restarts.
-type Classes struct {
+type ClassDirectory struct {
 	host    ClassHost
-	cluster Cluster
-	rpc     *RPC // nil on a single node
+	cluster MembershipView
+	rpc     *AdminRPC // nil on a single node
 
 	mu    sync.Mutex // guards the following field
-	known map[string]*nodeClasses
+	known map[string]*peerClassCache
 }
 
-// nodeClasses caches one peer's class list.
-type nodeClasses struct {
-	mu      sync.Mutex // guards the following fields; held during the RPC
-	member  Member     // the run that classes belongs to
+// peerClassCache caches one peer's class list.
+type peerClassCache struct {
+	mu      sync.Mutex      // guards the following fields; held during the AdminRPC
+	member  NodeIncarnation // the run that classes belongs to
 	classes []record.ClassInfo
 	failure error // cached for classesBackoff
 	failed  time.Time
 }
 
-// NewClasses returns a Classes and registers its handlers. Call it before RPC.Serve. rpc is nil on
+// NewClasses returns a ClassDirectory and registers its handlers. Call it before AdminRPC.Serve. rpc is nil on
 // a single node.
-func NewClasses(rpc *RPC, host ClassHost, cluster Cluster) *Classes {
-	c := &Classes{host: host, cluster: cluster, rpc: rpc, known: make(map[string]*nodeClasses)}
+func NewClasses(rpc *AdminRPC, host ClassHost, cluster MembershipView) *ClassDirectory {
+	c := &ClassDirectory{host: host, cluster: cluster, rpc: rpc, known: make(map[string]*peerClassCache)}
 	if rpc == nil {
 		return c
 	}
@@ -82,7 +82,7 @@ func NewClasses(rpc *RPC, host ClassHost, cluster Cluster) *Classes {
 	return c
 }
 
-func (c *Classes) others() []Member {
+func (c *ClassDirectory) others() []NodeIncarnation {
 	if c.rpc == nil {
 		return nil
 	}
@@ -91,9 +91,9 @@ func (c *Classes) others() []Member {
 
 // Find returns the ID source of a class that a peer has. It returns ErrUnknownClass only if no
 // running node has the class, and ErrClassMissing if a peer did not respond.
-func (c *Classes) Find(ctx context.Context, class string) (record.IDSource, error) {
+func (c *ClassDirectory) Find(ctx context.Context, class string) (record.IDSource, error) {
 	var unreachable error
-	for _, r := range fanOut(c.others(), func(m Member) ([]record.ClassInfo, error) { return c.classesOf(ctx, m) }) {
+	for _, r := range fanOut(c.others(), func(m NodeIncarnation) ([]record.ClassInfo, error) { return c.classesOf(ctx, m) }) {
 		for _, info := range r.value {
 			if info.Name == class {
 				return c.host.IDsFrom(info.IDName), nil
@@ -115,7 +115,7 @@ type nodeResult[T any] struct {
 }
 
 // fanOut calls all nodes concurrently and waits for the results.
-func fanOut[T any](nodes []Member, ask func(m Member) (T, error)) []nodeResult[T] {
+func fanOut[T any](nodes []NodeIncarnation, ask func(m NodeIncarnation) (T, error)) []nodeResult[T] {
 	replies := make([]nodeResult[T], len(nodes))
 	var asked sync.WaitGroup
 	for i, m := range nodes {
@@ -129,11 +129,11 @@ func fanOut[T any](nodes []Member, ask func(m Member) (T, error)) []nodeResult[T
 }
 
 // classesOf returns a peer's classes, from the cache if possible.
-func (c *Classes) classesOf(ctx context.Context, m Member) ([]record.ClassInfo, error) {
+func (c *ClassDirectory) classesOf(ctx context.Context, m NodeIncarnation) ([]record.ClassInfo, error) {
 	c.mu.Lock()
 	n := c.known[m.Node]
 	if n == nil {
-		n = new(nodeClasses)
+		n = new(peerClassCache)
 		c.known[m.Node] = n
 	}
 	c.mu.Unlock()

@@ -59,7 +59,7 @@ func (n *classNode) DeleteObjects(_ context.Context, idName string) (int, error)
 
 type classCluster struct {
 	nodes map[string]*classNode
-	of    map[string]*Classes
+	of    map[string]*ClassDirectory
 }
 
 func named(names ...string) (all []record.ClassInfo) {
@@ -75,8 +75,8 @@ func named(names ...string) (all []record.ClassInfo) {
 
 func newClassCluster(t *testing.T, nodes map[string]*classNode) *classCluster {
 	t.Helper()
-	f := &classCluster{nodes: nodes, of: make(map[string]*Classes)}
-	links := make(map[string]*RPC)
+	f := &classCluster{nodes: nodes, of: make(map[string]*ClassDirectory)}
+	links := make(map[string]*AdminRPC)
 	dial := func(_ context.Context, node string) (net.Conn, error) {
 		if nodes[node].down {
 			return nil, errors.New("no route")
@@ -88,10 +88,10 @@ func newClassCluster(t *testing.T, nodes map[string]*classNode) *classCluster {
 	for name, node := range nodes {
 		node.start = 1
 		links[name] = NewRPC(dial, slog.New(slog.DiscardHandler))
-		others := func() (all []Member) {
+		others := func() (all []NodeIncarnation) {
 			for other, n := range nodes {
 				if other != name && !n.absent {
-					all = append(all, Member{Node: other, Directory: n.directory, Start: n.start})
+					all = append(all, NodeIncarnation{Node: other, Directory: n.directory, Start: n.start})
 				}
 			}
 			return all
@@ -104,7 +104,7 @@ func newClassCluster(t *testing.T, nodes map[string]*classNode) *classCluster {
 			}
 			return all
 		}
-		f.of[name] = NewClasses(links[name], node, Cluster{Node: name, Shards: 2 * len(nodes), Others: others, Absent: absent})
+		f.of[name] = NewClasses(links[name], node, MembershipView{Node: name, Shards: 2 * len(nodes), Others: others, Absent: absent})
 	}
 	served := make(chan error, len(links))
 	for _, link := range links {

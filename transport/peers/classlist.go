@@ -47,13 +47,13 @@ type classCount struct {
 	Shards  int                `json:"shards"`
 }
 
-func (c *Classes) count(ctx context.Context) (classCount, error) {
+func (c *ClassDirectory) count(ctx context.Context) (classCount, error) {
 	objects, shards, err := c.host.CountObjects(ctx)
 	return classCount{Classes: c.host.List(), Objects: objects, Shards: shards}, err
 }
 
 // List collects the classes and object counts of all nodes.
-func (c *Classes) List(ctx context.Context) (ClassList, error) {
+func (c *ClassDirectory) List(ctx context.Context) (ClassList, error) {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
 	own, err := c.count(ctx)
@@ -62,7 +62,7 @@ func (c *Classes) List(ctx context.Context) (ClassList, error) {
 	}
 	counts := map[string]classCount{c.cluster.Node: own}
 	list := ClassList{Classes: []ClassStatus{}, Unreachable: []string{}, Uncounted: c.cluster.Shards}
-	for _, r := range fanOut(c.others(), func(m Member) (result classCount, err error) {
+	for _, r := range fanOut(c.others(), func(m NodeIncarnation) (result classCount, err error) {
 		err = c.rpc.call(ctx, m.Node, http.MethodGet, countPath, nil, &result)
 		return result, err
 	}) {
@@ -121,8 +121,8 @@ func (l *ClassList) merge(counts map[string]classCount) {
 	})
 }
 
-// DeleteProgress reports the progress of deleting a class's data.
-type DeleteProgress struct {
+// ClassDeletionProgress reports the progress of deleting a class's data.
+type ClassDeletionProgress struct {
 	Class   string `json:"class"` // its IDName
 	Deleted int    `json:"deleted"`
 	Left    int    `json:"left"` // repeat the request until this is 0
@@ -130,7 +130,7 @@ type DeleteProgress struct {
 
 // Delete handles POST /classes/{class}/delete. For up to deleteTime, it deletes the objects of a
 // class that no node has. The operator must confirm the number of objects.
-func (c *Classes) Delete(r *http.Request) (any, error) {
+func (c *ClassDirectory) Delete(r *http.Request) (any, error) {
 	idName := r.PathValue("class")
 	expected, err := strconv.Atoi(r.URL.Query().Get("objects"))
 	if err != nil {
@@ -146,8 +146,8 @@ func (c *Classes) Delete(r *http.Request) (any, error) {
 	if err := list.checkDeletable(idName, expected); err != nil {
 		return nil, err
 	}
-	done := DeleteProgress{Class: idName}
-	for _, result := range fanOut(append(c.others(), Member{Node: c.cluster.Node}), func(m Member) (result DeleteProgress, err error) {
+	done := ClassDeletionProgress{Class: idName}
+	for _, result := range fanOut(append(c.others(), NodeIncarnation{Node: c.cluster.Node}), func(m NodeIncarnation) (result ClassDeletionProgress, err error) {
 		if m.Node == c.cluster.Node {
 			return c.deleteLocal(r.Context(), idName)
 		}
@@ -168,11 +168,11 @@ func (c *Classes) Delete(r *http.Request) (any, error) {
 	return done, nil
 }
 
-func (c *Classes) deleteLocal(ctx context.Context, idName string) (DeleteProgress, error) {
+func (c *ClassDirectory) deleteLocal(ctx context.Context, idName string) (ClassDeletionProgress, error) {
 	ctx, cancel := context.WithTimeout(ctx, deleteTime)
 	defer cancel()
 	deleted, err := c.host.DeleteObjects(ctx, idName)
-	return DeleteProgress{Class: idName, Deleted: deleted}, err
+	return ClassDeletionProgress{Class: idName, Deleted: deleted}, err
 }
 
 // checkDeletable returns an error if the class's data must not be deleted now.

@@ -19,41 +19,41 @@ const (
 	clearKeysPath       = "/clear-request-keys"
 )
 
-// LocalObjects runs admin operations on this node's objects.
-type LocalObjects interface {
+// LocalObjectAdmin runs admin operations on this node's objects.
+type LocalObjectAdmin interface {
 	IDsFrom(idName string) record.IDSource
 	ClearQuarantine(ctx context.Context, target record.Target) error
 	ClearIdempotencyKeys(ctx context.Context, target record.Target) error
 }
 
-// Objects runs admin operations on an object's owner. They are idempotent, so unknown outcomes are
+// ObjectAdminRouter runs admin operations on an object's owner. They are idempotent, so unknown outcomes are
 // retried.
-type Objects struct {
-	local    LocalObjects
-	resolver link.Resolver
-	rpc      *RPC
+type ObjectAdminRouter struct {
+	local    LocalObjectAdmin
+	resolver link.OwnerResolver
+	rpc      *AdminRPC
 }
 
-// NewObjects returns an Objects and registers its handlers. Call it before RPC.Serve.
-func NewObjects(rpc *RPC, local LocalObjects, resolver link.Resolver) *Objects {
-	o := &Objects{local: local, resolver: resolver, rpc: rpc}
+// NewObjects returns an ObjectAdminRouter and registers its handlers. Call it before AdminRPC.Serve.
+func NewObjects(rpc *AdminRPC, local LocalObjectAdmin, resolver link.OwnerResolver) *ObjectAdminRouter {
+	o := &ObjectAdminRouter{local: local, resolver: resolver, rpc: rpc}
 	rpc.mux.Handle(clearQuarantinePath, o.serveOwner(local.ClearQuarantine))
 	rpc.mux.Handle(clearKeysPath, o.serveOwner(local.ClearIdempotencyKeys))
 	return o
 }
 
 // ClearQuarantine releases an object from quarantine and resets its failure count.
-func (o *Objects) ClearQuarantine(ctx context.Context, target record.Target) error {
+func (o *ObjectAdminRouter) ClearQuarantine(ctx context.Context, target record.Target) error {
 	return o.atOwner(ctx, target, o.local.ClearQuarantine, clearQuarantinePath)
 }
 
 // ClearIdempotencyKeys deletes an object's idempotency keys.
-func (o *Objects) ClearIdempotencyKeys(ctx context.Context, target record.Target) error {
+func (o *ObjectAdminRouter) ClearIdempotencyKeys(ctx context.Context, target record.Target) error {
 	return o.atOwner(ctx, target, o.local.ClearIdempotencyKeys, clearKeysPath)
 }
 
 // atOwner runs do locally or calls path on the owner, retrying for up to link.OwnerWait.
-func (o *Objects) atOwner(ctx context.Context, target record.Target, do func(context.Context, record.Target) error, path string) error {
+func (o *ObjectAdminRouter) atOwner(ctx context.Context, target record.Target, do func(context.Context, record.Target) error, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, link.OwnerWait)
 	defer cancel()
 	for {
@@ -82,13 +82,13 @@ func (o *Objects) atOwner(ctx context.Context, target record.Target, do func(con
 	}
 }
 
-func (o *Objects) call(ctx context.Context, node string, target record.Target, path string) error {
+func (o *ObjectAdminRouter) call(ctx context.Context, node string, target record.Target, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return o.rpc.call(ctx, node, http.MethodPost, path, targetHeader(target), nil)
 }
 
-func (o *Objects) serveOwner(do func(context.Context, record.Target) error) http.Handler {
+func (o *ObjectAdminRouter) serveOwner(do func(context.Context, record.Target) error) http.Handler {
 	return jsonHandler(func(r *http.Request) (any, error) {
 		if r.Method != http.MethodPost {
 			return nil, problem.ErrMethod
@@ -110,7 +110,7 @@ func targetHeader(target record.Target) http.Header {
 }
 
 // TargetOf returns the object named in a peer's request.
-func TargetOf(r *http.Request, local LocalObjects) (target record.Target, err error) {
+func TargetOf(r *http.Request, local LocalObjectAdmin) (target record.Target, err error) {
 	target.Class = r.Header.Get(link.HeaderClass)
 	if target.ID, err = local.IDsFrom(target.Class).Parse(r.Header.Get(link.HeaderObject)); err != nil {
 		return record.Target{}, err

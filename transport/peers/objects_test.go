@@ -47,9 +47,9 @@ func (n *fakeLocalObjects) ClearIdempotencyKeys(_ context.Context, target record
 	return nil
 }
 
-type resolverFunc func() (link.Owner, bool, <-chan struct{})
+type resolverFunc func() (link.ShardOwner, bool, <-chan struct{})
 
-func (f resolverFunc) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) { return f() }
+func (f resolverFunc) Owner(actor.ID) (link.ShardOwner, bool, <-chan struct{}) { return f() }
 
 func (f resolverFunc) Replicas(actor.ID) []string { return nil }
 
@@ -77,12 +77,12 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 		remote.Accept(server)
 		return client, nil
 	}, log)
-	local := NewObjects(rpc, here, resolverFunc(func() (link.Owner, bool, <-chan struct{}) {
+	local := NewObjects(rpc, here, resolverFunc(func() (link.ShardOwner, bool, <-chan struct{}) {
 		asked++
 		if asked == 3 {
 			there.owns.Store(true)
 		}
-		return link.Owner{Node: "there", Local: asked == 1}, true, never
+		return link.ShardOwner{Node: "there", Local: asked == 1}, true, never
 	}))
 	if err := local.ClearQuarantine(t.Context(), target); err != nil || len(there.freed) != 1 || there.freed[0] != target || asked != 3 {
 		t.Errorf("ClearQuarantine = %v, the owner cleared %v after %d lookups, want %v after 3", err, there.freed, asked, target)

@@ -28,9 +28,9 @@ const (
 	maxResponseBytes = 16 << 20
 )
 
-// RPC is the HTTP client and server for admin requests between nodes. These are rare, so each uses
+// AdminRPC is the HTTP client and server for admin requests between nodes. These are rare, so each uses
 // a new connection.
-type RPC struct {
+type AdminRPC struct {
 	client   *http.Transport
 	server   *http.Server
 	incoming *link.Listener
@@ -38,8 +38,8 @@ type RPC struct {
 }
 
 // NewRPC returns an endpoint. dial connects to a node by name, with link.ProtocolAdmin.
-func NewRPC(dial func(ctx context.Context, node string) (net.Conn, error), log *slog.Logger) *RPC {
-	l := &RPC{incoming: link.NewListener(), mux: http.NewServeMux()}
+func NewRPC(dial func(ctx context.Context, node string) (net.Conn, error), log *slog.Logger) *AdminRPC {
+	l := &AdminRPC{incoming: link.NewListener(), mux: http.NewServeMux()}
 	l.client = &http.Transport{
 		DisableKeepAlives: true, ExpectContinueTimeout: responseTimeout, ResponseHeaderTimeout: forwardTimeout,
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
@@ -58,10 +58,10 @@ func NewRPC(dial func(ctx context.Context, node string) (net.Conn, error), log *
 }
 
 // Accept takes over a connection from a peer.
-func (l *RPC) Accept(conn net.Conn) { l.incoming.Push(conn) }
+func (l *AdminRPC) Accept(conn net.Conn) { l.incoming.Push(conn) }
 
 // Serve handles requests until Shutdown. Register all handlers first.
-func (l *RPC) Serve() error {
+func (l *AdminRPC) Serve() error {
 	if err := l.server.Serve(l.incoming); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("transport: serve peer RPCs: %w", err)
 	}
@@ -69,7 +69,7 @@ func (l *RPC) Serve() error {
 }
 
 // Shutdown waits for the requests in flight, and aborts them when ctx is done.
-func (l *RPC) Shutdown(ctx context.Context) error {
+func (l *AdminRPC) Shutdown(ctx context.Context) error {
 	if err := l.server.Shutdown(ctx); err != nil {
 		return errors.Join(fmt.Errorf("transport: wait for peer RPCs to finish: %w", err), l.server.Close())
 	}
@@ -77,11 +77,11 @@ func (l *RPC) Shutdown(ctx context.Context) error {
 }
 
 // Handle registers a handler for requests sent by Forward.
-func (l *RPC) Handle(pattern string, h http.Handler) { l.mux.Handle(pattern, h) }
+func (l *AdminRPC) Handle(pattern string, h http.Handler) { l.mux.Handle(pattern, h) }
 
 // Forward sends the query and body of r to a path on node, without retrying. The handler gets the
 // object from [TargetOf].
-func (l *RPC) Forward(r *http.Request, node, path string, target record.Target) (*http.Response, error) {
+func (l *AdminRPC) Forward(r *http.Request, node, path string, target record.Target) (*http.Response, error) {
 	out := &http.Request{
 		Method: r.Method, Header: targetHeader(target), ContentLength: r.ContentLength,
 		URL: &url.URL{Scheme: "http", Host: net.JoinHostPort(node, "0"), Path: path, RawQuery: r.URL.RawQuery},
@@ -98,7 +98,7 @@ func (l *RPC) Forward(r *http.Request, node, path string, target record.Target) 
 }
 
 // call sends a request and decodes the JSON response into into, unless that is nil.
-func (l *RPC) call(ctx context.Context, node, method, path string, header http.Header, into any) error {
+func (l *AdminRPC) call(ctx context.Context, node, method, path string, header http.Header, into any) error {
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+net.JoinHostPort(node, "0")+path, http.NoBody)
 	if err != nil {
 		return fmt.Errorf("transport: create request to node %q for %s: %w", node, path, err)

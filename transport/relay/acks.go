@@ -21,16 +21,16 @@ type ackScheduler struct {
 	relay *Relay
 
 	mu      sync.Mutex // guards the following fields
-	due     map[*stream]struct{}
+	due     map[*gatewayStream]struct{}
 	running bool
 }
 
 func newAckScheduler(rl *Relay) *ackScheduler {
-	return &ackScheduler{relay: rl, due: make(map[*stream]struct{})}
+	return &ackScheduler{relay: rl, due: make(map[*gatewayStream]struct{})}
 }
 
 // schedule acknowledges the stream's frames within ackDelay.
-func (a *ackScheduler) schedule(st *stream) {
+func (a *ackScheduler) schedule(st *gatewayStream) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.due[st] = struct{}{}
@@ -50,7 +50,7 @@ func (a *ackScheduler) run() {
 		}
 		a.mu.Lock()
 		due := a.due
-		a.due = make(map[*stream]struct{})
+		a.due = make(map[*gatewayStream]struct{})
 		a.running = len(due) > 0
 		a.mu.Unlock()
 		if len(due) == 0 {
@@ -63,9 +63,9 @@ func (a *ackScheduler) run() {
 	}
 }
 
-// frameTracker tracks which retained frames have been received, confirmed by clients, and
-// acknowledged to the owner. It is guarded by stream.mu.
-type frameTracker struct {
+// frameAckTracker tracks which retained frames have been received, confirmed by clients, and
+// acknowledged to the owner. It is guarded by gatewayStream.mu.
+type frameAckTracker struct {
 	last     uint64 // last frame received
 	due      int    // frames received since the last acknowledgement
 	dueBytes int
@@ -96,7 +96,7 @@ func retainedBytes(f record.Frame) int {
 
 // advance records a retained frame, which clients must confirm if confirm is set. It reports
 // whether to acknowledge now or to schedule an acknowledgement.
-func (p *frameTracker) advance(number uint64, bytes int, confirm bool) (now, later bool) {
+func (p *frameAckTracker) advance(number uint64, bytes int, confirm bool) (now, later bool) {
 	p.last = number
 	p.due++
 	p.unprobedBytes += bytes
@@ -111,7 +111,7 @@ func (p *frameTracker) advance(number uint64, bytes int, confirm bool) (now, lat
 
 // delivered returns the last frame that has been queued for all sockets and confirmed by all
 // clients with sessions.
-func (p *frameTracker) delivered(all socketSet) (settled uint64) {
+func (p *frameAckTracker) delivered(all socketSet) (settled uint64) {
 	if p.sessions {
 		settled, p.sessions = all.confirmed(p.last)
 		p.release(settled)
@@ -124,7 +124,7 @@ func (p *frameTracker) delivered(all socketSet) (settled uint64) {
 }
 
 // release drops the unconfirmed frames up to number.
-func (p *frameTracker) release(number uint64) {
+func (p *frameAckTracker) release(number uint64) {
 	n := 0
 	for n < len(p.unconfirmed) && p.unconfirmed[n].number <= number {
 		p.unconfirmedBytes -= p.unconfirmed[n].bytes
@@ -134,14 +134,14 @@ func (p *frameTracker) release(number uint64) {
 }
 
 // shouldAck resets the counters and reports whether number needs to be acknowledged.
-func (p *frameTracker) shouldAck(number uint64) bool {
+func (p *frameAckTracker) shouldAck(number uint64) bool {
 	p.due, p.dueBytes = 0, 0
 	return !p.stopped && number > p.acked
 }
 
 // behind reports whether the unconfirmed frames exceed limit. If so, clients that have not
 // confirmed the returned frame must be closed.
-func (p *frameTracker) behind(limit int) (number uint64, ok bool) {
+func (p *frameAckTracker) behind(limit int) (number uint64, ok bool) {
 	if p.unconfirmedBytes <= limit {
 		return 0, false
 	}
@@ -149,7 +149,7 @@ func (p *frameTracker) behind(limit int) (number uint64, ok bool) {
 }
 
 // probe reports whether to probe the clients now or to check again later.
-func (p *frameTracker) probe() (now, later bool) {
+func (p *frameAckTracker) probe() (now, later bool) {
 	if !p.sessions || p.probed >= p.last {
 		return false, false
 	}

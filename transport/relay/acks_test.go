@@ -10,7 +10,7 @@ import (
 func TestFrameTracker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 2048
-		p := frameTracker{sessions: true}
+		p := frameAckTracker{sessions: true}
 		for number := uint64(1); number <= ackFrames; number++ {
 			now, later := p.advance(number, 10, true)
 			if now != (number == ackFrames) || later != (number == 1) {

@@ -6,12 +6,12 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// epochTable keeps messages in order after a loss. It is guarded by receiver.mu.
+// streamEpochTable keeps messages in order after a loss. It is guarded by messageReceiver.mu.
 //
 // When a message or close is lost, its stream is interrupted: nothing later takes effect until the
 // gateway reattaches and resends. Each message carries the epoch in which it arrived, so queued
 // messages from an earlier epoch are recognized as stale.
-type epochTable struct {
+type streamEpochTable struct {
 	streams map[wire.StreamID]*inboundStream // streams with a socket, under the current ownership
 	newest  uint64                           // highest epoch number assigned
 }
@@ -19,7 +19,7 @@ type epochTable struct {
 // inboundStream is the owner's side of a stream. It lasts from the first FrameOpen or attach until
 // the last socket closes or the ownership ends.
 type inboundStream struct {
-	epoch   epoch
+	epoch   streamEpoch
 	sockets map[actor.SocketID]inboundSocket
 }
 
@@ -28,45 +28,47 @@ type inboundSocket struct {
 	openedIn uint64 // the interrupted epoch in which it was opened, if any
 }
 
-// epoch is a period between interruptions or attaches. Its number is unique.
+// streamEpoch is a period between interruptions or attaches. Its number is unique.
 //
 // A stream that starts without an attach is interrupted, because the gateway may not know yet that
 // a previous owner lost its messages.
-type epoch struct {
+type streamEpoch struct {
 	number      uint64
 	interrupted bool // only sockets opened in this epoch may deliver messages
 	notified    bool // the gateway was told to reattach
 }
 
-func newEpochTable() epochTable { return epochTable{streams: make(map[wire.StreamID]*inboundStream)} }
+func newEpochTable() streamEpochTable {
+	return streamEpochTable{streams: make(map[wire.StreamID]*inboundStream)}
+}
 
 // epoch returns a stream's current epoch. An unknown stream is interrupted.
-func (t *epochTable) epoch(id wire.StreamID) epoch {
+func (t *streamEpochTable) epoch(id wire.StreamID) streamEpoch {
 	if s := t.streams[id]; s != nil {
 		return s.epoch
 	}
-	return epoch{interrupted: true}
+	return streamEpoch{interrupted: true}
 }
 
-func (t *epochTable) socket(id wire.StreamID, socket actor.SocketID) (now inboundSocket, open bool) {
+func (t *streamEpochTable) socket(id wire.StreamID, socket actor.SocketID) (now inboundSocket, open bool) {
 	if s := t.streams[id]; s != nil {
 		now, open = s.sockets[socket]
 	}
 	return now, open
 }
 
-func (t *epochTable) getOrCreate(id wire.StreamID) *inboundStream {
+func (t *streamEpochTable) getOrCreate(id wire.StreamID) *inboundStream {
 	s := t.streams[id]
 	if s == nil {
 		t.newest++
-		s = &inboundStream{epoch: epoch{number: t.newest, interrupted: true}, sockets: make(map[actor.SocketID]inboundSocket)}
+		s = &inboundStream{epoch: streamEpoch{number: t.newest, interrupted: true}, sockets: make(map[actor.SocketID]inboundSocket)}
 		t.streams[id] = s
 	}
 	return s
 }
 
 // observe updates the set of sockets from an outgoing frame.
-func (t *epochTable) observe(id wire.StreamID, f record.Frame) {
+func (t *streamEpochTable) observe(id wire.StreamID, f record.Frame) {
 	switch f.Kind {
 	case record.FrameOpen:
 		t.opened(id, f.Socket)
@@ -84,7 +86,7 @@ func (t *epochTable) observe(id wire.StreamID, f record.Frame) {
 
 // opened adds a socket. A new socket has lost nothing, so it need not wait for an attach. Its
 // gateway may have no reason to send one.
-func (t *epochTable) opened(id wire.StreamID, socket actor.SocketID) {
+func (t *streamEpochTable) opened(id wire.StreamID, socket actor.SocketID) {
 	s, now := t.getOrCreate(id), inboundSocket{}
 	if s.epoch.interrupted {
 		now.openedIn = s.epoch.number
@@ -92,7 +94,7 @@ func (t *epochTable) opened(id wire.StreamID, socket actor.SocketID) {
 	s.sockets[socket] = now
 }
 
-func (t *epochTable) remove(id wire.StreamID, sockets ...actor.SocketID) {
+func (t *streamEpochTable) remove(id wire.StreamID, sockets ...actor.SocketID) {
 	s := t.streams[id]
 	if s == nil {
 		return
@@ -106,7 +108,7 @@ func (t *epochTable) remove(id wire.StreamID, sockets ...actor.SocketID) {
 }
 
 // disowned removes and returns the streams of objects that this node no longer owns.
-func (t *epochTable) disowned(gateway uint64, of func(actor.ID) bool) (ended []wire.StreamID) {
+func (t *streamEpochTable) disowned(gateway uint64, of func(actor.ID) bool) (ended []wire.StreamID) {
 	for id := range t.streams {
 		if id.Gateway == gateway && of(id.Object) {
 			ended = append(ended, id)
@@ -117,28 +119,28 @@ func (t *epochTable) disowned(gateway uint64, of func(actor.ID) bool) (ended []w
 }
 
 // attached starts an uninterrupted epoch, in which the gateway resends its messages.
-func (t *epochTable) attached(id wire.StreamID, sockets []actor.SocketID) {
+func (t *streamEpochTable) attached(id wire.StreamID, sockets []actor.SocketID) {
 	s := t.getOrCreate(id)
 	t.newest++
-	s.epoch = epoch{number: t.newest}
+	s.epoch = streamEpoch{number: t.newest}
 	for _, socket := range sockets {
 		s.sockets[socket] = inboundSocket{}
 	}
 }
 
 // interrupt starts an interrupted epoch. It reports false if the epoch has changed since a arrived.
-func (t *epochTable) interrupt(a inboundMessage) bool {
+func (t *streamEpochTable) interrupt(a inboundMessage) bool {
 	s := t.streams[a.id]
 	if s == nil || s.epoch != a.epoch {
 		return false
 	}
 	t.newest++
-	s.epoch = epoch{number: t.newest, interrupted: true, notified: true}
+	s.epoch = streamEpoch{number: t.newest, interrupted: true, notified: true}
 	return true
 }
 
 // mute makes all of a socket's messages stale, including those in the mailbox.
-func (t *epochTable) mute(id wire.StreamID, socket actor.SocketID) {
+func (t *streamEpochTable) mute(id wire.StreamID, socket actor.SocketID) {
 	if now, open := t.socket(id, socket); open {
 		now.muted = true
 		t.streams[id].sockets[socket] = now
@@ -146,7 +148,7 @@ func (t *epochTable) mute(id wire.StreamID, socket actor.SocketID) {
 }
 
 // needsResend reports whether a must be dropped because an earlier message may be missing.
-func (t *epochTable) needsResend(a inboundMessage) bool {
+func (t *streamEpochTable) needsResend(a inboundMessage) bool {
 	if !a.epoch.interrupted {
 		return false
 	}
@@ -155,10 +157,10 @@ func (t *epochTable) needsResend(a inboundMessage) bool {
 }
 
 // current reports whether a arrived in the current epoch.
-func (t *epochTable) current(a inboundMessage) bool { return t.epoch(a.id) == a.epoch }
+func (t *streamEpochTable) current(a inboundMessage) bool { return t.epoch(a.id) == a.epoch }
 
 // stale reports whether a must not take effect.
-func (t *epochTable) stale(a inboundMessage) bool {
+func (t *streamEpochTable) stale(a inboundMessage) bool {
 	now, _ := t.socket(a.id, a.socket)
 	return now.muted || !t.current(a)
 }

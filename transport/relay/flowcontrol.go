@@ -22,26 +22,26 @@ const (
 type flowControl struct {
 	spawn func(func()) bool
 
-	mu         sync.Mutex // guards the following fields
-	used       int        // bytes in flight
-	waiting    []flusher  // FIFO
-	waits      map[flusher]struct{}
-	turn       flusher     // may bypass the waiting streams
-	waking     bool        // wake is running
-	progressed bool        // bytes were released since the timer was set
-	timer      *time.Timer // nil if no stream is waiting
+	mu         sync.Mutex     // guards the following fields
+	used       int            // bytes in flight
+	waiting    []windowWaiter // FIFO
+	waits      map[windowWaiter]struct{}
+	turn       windowWaiter // may bypass the waiting streams
+	waking     bool         // wake is running
+	progressed bool         // bytes were released since the timer was set
+	timer      *time.Timer  // nil if no stream is waiting
 }
 
-// flusher is a stream that waits for the window.
-type flusher interface{ flush() }
+// windowWaiter is a stream that waits for the window.
+type windowWaiter interface{ flush() }
 
 func newFlowControl(spawn func(func()) bool) *flowControl {
-	return &flowControl{spawn: spawn, waits: make(map[flusher]struct{})}
+	return &flowControl{spawn: spawn, waits: make(map[windowWaiter]struct{})}
 }
 
 // acquire reports whether a stream with inFlight bytes outstanding may send size more. If not, the
 // stream is flushed when its turn comes.
-func (c *flowControl) acquire(st flusher, size, inFlight int) bool {
+func (c *flowControl) acquire(st windowWaiter, size, inFlight int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if inFlight+size > wire.MinStreamWindow && (c.used >= linkWindow || len(c.waiting) > 0 && c.turn != st) {

@@ -19,7 +19,7 @@ const openWait = 5 * time.Second
 
 // pendingOpen is the state of a socket between its request and FrameOpen.
 type pendingOpen struct {
-	// Both belong to the latest attempt, and are guarded by stream.mu until the response arrives.
+	// Both belong to the latest attempt, and are guarded by gatewayStream.mu until the response arrives.
 	route  ownerRoute
 	result chan error // buffered
 }
@@ -34,12 +34,12 @@ func (o *pendingOpen) finish(err error) {
 
 // Prepare connects the socket's gateway to owner, before the WebSocket request is sent there. After
 // an error the request certainly did not run.
-func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.SocketID, session bool, owner link.Owner) error {
+func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.SocketID, session bool, owner link.ShardOwner) error {
 	to, err := rl.routeTo(ctx, owner)
 	if err != nil {
 		return fmt.Errorf("%w: %w", actor.ErrNotOwner, err)
 	}
-	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newStream, func(st *stream) {
+	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newStream, func(st *gatewayStream) {
 		s := st.sockets[socket]
 		if s == nil {
 			s = &socketState{id: socket, opening: new(pendingOpen), session: session}
@@ -68,13 +68,13 @@ func (rl *Relay) Open(w http.ResponseWriter, st *http.Request, target record.Tar
 	returned := false
 	defer func() {
 		if !returned { // dispatch panicked during an ordinary response
-			rl.streams.with(id, nil, func(st *stream) { st.removeLocked(socket) })
+			rl.streams.with(id, nil, func(st *gatewayStream) { st.removeLocked(socket) })
 		}
 	}()
 	err := dispatch(held)
 	returned = true
 	if err != nil && isRejection(err) || err == nil && !held.switched {
-		rl.streams.with(id, nil, func(st *stream) { st.removeLocked(socket) })
+		rl.streams.with(id, nil, func(st *gatewayStream) { st.removeLocked(socket) })
 		return err
 	}
 	if err == nil {
@@ -92,7 +92,7 @@ func (rl *Relay) Open(w http.ResponseWriter, st *http.Request, target record.Tar
 // awaitOpen waits until the gateway has received FrameOpen.
 func (rl *Relay) awaitOpen(ctx context.Context, id wire.StreamID, socket actor.SocketID) error {
 	var o *pendingOpen
-	st := rl.streams.with(id, nil, func(st *stream) {
+	st := rl.streams.with(id, nil, func(st *gatewayStream) {
 		if s := st.sockets[socket]; s != nil {
 			o = s.opening
 		}

@@ -13,11 +13,11 @@ import (
 
 // inboundLink is the owner's end of a socket link.
 type inboundLink struct {
-	*wire.Link
+	*wire.MultiplexedConn
 
 	relay    *Relay
 	gateways []*remoteGateway
-	receiver *receiver
+	receiver *messageReceiver
 }
 
 // remoteGateway represents a peer's gateway to the local runtime.
@@ -29,7 +29,7 @@ type remoteGateway struct {
 // Accept serves a socket link from a peer until it closes.
 func (rl *Relay) Accept(conn net.Conn) {
 	l := &inboundLink{relay: rl}
-	l.Link = wire.NewLink(conn, rl.cfg.QueueBytes, rl.cfg.Heartbeat, rl.cfg.Budget, rl.cfg.Events.StreamsReset)
+	l.MultiplexedConn = wire.NewLink(conn, rl.cfg.QueueBytes, rl.cfg.Heartbeat, rl.cfg.Budget, rl.cfg.Events.StreamsReset)
 	l.receiver = newReceiver(rl, newRemoteAccounts(rl.cfg.Budget), l.moved, l.deliver)
 	if !rl.tasks.add() {
 		conn.Close() //nolint:errcheck // the connection is being discarded

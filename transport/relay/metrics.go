@@ -8,19 +8,19 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Events are optional hooks for metrics. They must not block.
-type Events struct {
-	OwnerTimedOut func(sockets int)    // sockets were closed because their object had no owner
-	LinkClosed    func(end CloseCause) // an established link closed, at either end
-	StreamsReset  func(streams int)    // a link's queue overflowed
+// MetricHooks are optional hooks for metrics. They must not block.
+type MetricHooks struct {
+	OwnerTimedOut func(sockets int)        // sockets were closed because their object had no owner
+	LinkClosed    func(end LinkCloseCause) // an established link closed, at either end
+	StreamsReset  func(streams int)        // a link's queue overflowed
 }
 
-func (e Events) withDefaults() Events {
+func (e MetricHooks) withDefaults() MetricHooks {
 	if e.OwnerTimedOut == nil {
 		e.OwnerTimedOut = func(int) {}
 	}
 	if e.LinkClosed == nil {
-		e.LinkClosed = func(CloseCause) {}
+		e.LinkClosed = func(LinkCloseCause) {}
 	}
 	if e.StreamsReset == nil {
 		e.StreamsReset = func(int) {}
@@ -28,31 +28,31 @@ func (e Events) withDefaults() Events {
 	return e
 }
 
-// CloseCause is the reason that a socket link closed.
-type CloseCause uint8
+// LinkCloseCause is the reason that a socket link closed.
+type LinkCloseCause uint8
 
 // The possible causes.
 const (
-	Idle          CloseCause = iota // no socket needed it
-	Closing                         // this node is shutting down
-	TimedOut                        // missed heartbeats or a blocked write
-	Broken                          // closed by the peer or the network
-	ProtocolError                   // malformed or unsupported data
+	Idle          LinkCloseCause = iota // no socket needed it
+	Closing                             // this node is shutting down
+	TimedOut                            // missed heartbeats or a blocked write
+	Broken                              // closed by the peer or the network
+	ProtocolError                       // malformed or unsupported data
 )
 
 // String returns the metric label.
-func (e CloseCause) String() string {
+func (e LinkCloseCause) String() string {
 	return [...]string{"idle", "closing", "timeout", "broken", "protocol_error"}[e]
 }
 
 // CloseCauses returns all causes.
-func CloseCauses() []CloseCause {
-	return []CloseCause{Idle, Closing, TimedOut, Broken, ProtocolError}
+func CloseCauses() []LinkCloseCause {
+	return []LinkCloseCause{Idle, Closing, TimedOut, Broken, ProtocolError}
 }
 
 var errLinkIdle = errors.New("transport: socket link is idle")
 
-func closeCauseOf(cause error) CloseCause {
+func closeCauseOf(cause error) LinkCloseCause {
 	switch {
 	case errors.Is(cause, errLinkIdle):
 		return Idle

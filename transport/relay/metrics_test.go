@@ -14,7 +14,7 @@ import (
 func TestCloseCauses(t *testing.T) {
 	for _, tc := range []struct {
 		cause error
-		want  CloseCause
+		want  LinkCloseCause
 	}{
 		{errLinkIdle, Idle},
 		{problem.ErrClosed, Closing},

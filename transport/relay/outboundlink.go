@@ -24,7 +24,7 @@ const helloWait = 5 * time.Second
 // outboundLink is the gateway's end of a socket link. All local gateways share it.
 type outboundLink struct {
 	*flowControl
-	*wire.Link // set, like err, before ready is closed
+	*wire.MultiplexedConn // set, like err, before ready is closed
 
 	err error
 
@@ -106,7 +106,9 @@ func (l *outboundLink) handleMessage(id wire.StreamID, message []byte) error {
 	return nil
 }
 
-func (l *outboundLink) attach(id wire.StreamID, a wire.Attach) { l.Send(id, wire.AppendAttach(nil, a)) }
+func (l *outboundLink) attach(id wire.StreamID, a wire.AttachRequest) {
+	l.Send(id, wire.AppendAttach(nil, a))
+}
 
 func (l *outboundLink) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
 	dst := make([]byte, 0, 32+len(m.Data))
@@ -117,18 +119,20 @@ func (l *outboundLink) acknowledge(id wire.StreamID, frame uint64) {
 	l.Send(id, wire.AppendAck(nil, frame))
 }
 
-func (l *outboundLink) closed(id wire.StreamID, socket actor.SocketID, c wire.Closing) {
+func (l *outboundLink) closed(id wire.StreamID, socket actor.SocketID, c wire.SocketClosed) {
 	l.Send(id, wire.AppendClosed(nil, socket, c))
 }
 
 func (l *outboundLink) broken() bool { return l.Broken() }
 
-func (l *outboundLink) leadsTo(owner link.Owner) bool { return !owner.Local && owner.Node == l.node }
+func (l *outboundLink) leadsTo(owner link.ShardOwner) bool {
+	return !owner.Local && owner.Node == l.node
+}
 
 // abort breaks the link if it is established.
 func (l *outboundLink) abort(cause error) {
-	if l.Link != nil {
-		l.Link.Abort(cause)
+	if l.MultiplexedConn != nil {
+		l.MultiplexedConn.Abort(cause)
 	}
 }
 
@@ -178,10 +182,10 @@ func (p *linkPool) get(node string) *outboundLink {
 }
 
 // connected installs a link's connection, and aborts it if the relay has been closed meanwhile.
-func (p *linkPool) connected(l *outboundLink, c *wire.Link) {
+func (p *linkPool) connected(l *outboundLink, c *wire.MultiplexedConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l.Link = c
+	l.MultiplexedConn = c
 	if p.relay.tasks.ctx.Err() != nil {
 		c.Abort(problem.ErrClosed)
 	}
@@ -230,7 +234,7 @@ func (p *linkPool) closeIdle(busy map[ownerRoute]bool, idle time.Duration) bool 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.byNode {
-		if l.Link != nil && !busy[l] && time.Since(l.used) >= idle && l.Queue.Empty() {
+		if l.MultiplexedConn != nil && !busy[l] && time.Since(l.used) >= idle && l.Queue.Empty() {
 			l.abort(errLinkIdle)
 		}
 	}
@@ -242,7 +246,7 @@ func (p *linkPool) addStats(s *Stats) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.byNode {
-		if l.Link != nil && !l.Broken() {
+		if l.MultiplexedConn != nil && !l.Broken() {
 			s.OwnerLinks++
 			s.InFlightBytes += l.flowControl.inFlight()
 			s.QueuedBytes += l.Queue.Size()

@@ -20,7 +20,7 @@ const (
 	maxSearchPause = time.Second
 )
 
-// pendingAttach is an outstanding attach request. It is guarded by stream.mu.
+// pendingAttach is an outstanding attach request. It is guarded by gatewayStream.mu.
 type pendingAttach struct {
 	to   ownerRoute    // nil if there is none
 	done chan struct{} // closed on reply or cancellation
@@ -42,7 +42,7 @@ func (q *pendingAttach) finish() {
 
 // ownerSearch is the goroutine that finds a stream's owner and attaches to it.
 type ownerSearch struct {
-	stream *stream
+	stream *gatewayStream
 	relay  *Relay
 }
 
@@ -89,7 +89,7 @@ func (s *ownerSearch) backOff() {
 
 // try attaches to one node, and reports whether the search is done. It gives up early if the
 // resolver names another owner, since this one may be frozen.
-func (s *ownerSearch) try(owner link.Owner, changed <-chan struct{}) bool {
+func (s *ownerSearch) try(owner link.ShardOwner, changed <-chan struct{}) bool {
 	st, tasks := s.stream, s.relay.tasks
 	select {
 	case s.relay.searchSlots <- struct{}{}:
@@ -133,7 +133,7 @@ func (s *ownerSearch) try(owner link.Owner, changed <-chan struct{}) bool {
 }
 
 // awaitOther waits until the resolver names a different owner or ctx is done.
-func (s *ownerSearch) awaitOther(ctx context.Context, owner link.Owner, changed <-chan struct{}) {
+func (s *ownerSearch) awaitOther(ctx context.Context, owner link.ShardOwner, changed <-chan struct{}) {
 	for now, ok := owner, true; !ok || now == owner; now, ok, changed = s.relay.resolver.Owner(s.stream.id.Object) {
 		select {
 		case <-changed:
@@ -144,7 +144,7 @@ func (s *ownerSearch) awaitOther(ctx context.Context, owner link.Owner, changed 
 }
 
 // prepare registers an attach request. The channel is nil if no attach is needed.
-func (s *ownerSearch) prepare(to ownerRoute) (reply <-chan struct{}, a wire.Attach) {
+func (s *ownerSearch) prepare(to ownerRoute) (reply <-chan struct{}, a wire.AttachRequest) {
 	st := s.stream
 	s.relay.streams.withLocked(st, func() {
 		st.attaching.finish()
@@ -160,7 +160,7 @@ func (s *ownerSearch) prepare(to ownerRoute) (reply <-chan struct{}, a wire.Atta
 }
 
 // attach sends the request, unless it has been canceled.
-func (s *ownerSearch) attach(to ownerRoute, a wire.Attach) {
+func (s *ownerSearch) attach(to ownerRoute, a wire.AttachRequest) {
 	st := s.stream
 	st.mu.Lock()
 	st.out.pause()
@@ -201,7 +201,7 @@ func (s *ownerSearch) giveUp() {
 		}
 		ended = st.sockets.connected()
 		for _, id := range ended {
-			st.closeLocked(id, wire.Closing{Info: actor.CloseInfo{Code: code, Reason: reason}})
+			st.closeLocked(id, wire.SocketClosed{Info: actor.CloseInfo{Code: code, Reason: reason}})
 		}
 	})
 	if len(ended) > 0 {
@@ -211,7 +211,7 @@ func (s *ownerSearch) giveUp() {
 }
 
 // routeTo returns the route to a node, and dials it if necessary.
-func (rl *Relay) routeTo(ctx context.Context, owner link.Owner) (ownerRoute, error) {
+func (rl *Relay) routeTo(ctx context.Context, owner link.ShardOwner) (ownerRoute, error) {
 	if owner.Local {
 		return rl.local, nil
 	}
@@ -226,12 +226,12 @@ const maxSearches = 64
 type ownerWatcher struct {
 	relay *Relay
 
-	mu      sync.Mutex // guards streams and stream.watched
-	streams map[<-chan struct{}]map[*stream]struct{}
+	mu      sync.Mutex // guards streams and gatewayStream.watched
+	streams map[<-chan struct{}]map[*gatewayStream]struct{}
 }
 
 // watch checks the stream's owner now and after each change.
-func (w *ownerWatcher) watch(st *stream) {
+func (w *ownerWatcher) watch(st *gatewayStream) {
 	owner, ok, changed := w.relay.resolver.Owner(st.id.Object)
 	w.relay.streams.withLocked(st, func() {
 		w.register(st, changed)
@@ -241,7 +241,7 @@ func (w *ownerWatcher) watch(st *stream) {
 	})
 }
 
-func (w *ownerWatcher) register(st *stream, changed <-chan struct{}) {
+func (w *ownerWatcher) register(st *gatewayStream, changed <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.forgetLocked(st)
@@ -249,7 +249,7 @@ func (w *ownerWatcher) register(st *stream, changed <-chan struct{}) {
 		if !w.relay.tasks.spawn(func() { w.await(changed) }) {
 			return
 		}
-		w.streams[changed] = make(map[*stream]struct{})
+		w.streams[changed] = make(map[*gatewayStream]struct{})
 	}
 	w.streams[changed][st] = struct{}{}
 	st.watched = changed
@@ -276,13 +276,13 @@ func (w *ownerWatcher) await(changed <-chan struct{}) {
 	}
 }
 
-func (w *ownerWatcher) forget(st *stream) {
+func (w *ownerWatcher) forget(st *gatewayStream) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.forgetLocked(st)
 }
 
-func (w *ownerWatcher) forgetLocked(st *stream) {
+func (w *ownerWatcher) forgetLocked(st *gatewayStream) {
 	if st.watched != nil {
 		delete(w.streams[st.watched], st)
 		st.watched = nil

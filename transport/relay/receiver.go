@@ -14,18 +14,18 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// receiver passes one node's messages to the local runtime without blocking. Messages for an object
+// messageReceiver passes one node's messages to the local runtime without blocking. Messages for an object
 // whose mailbox is full wait in a backlog.
-type receiver struct {
+type messageReceiver struct {
 	relay    *Relay
 	moved    func(id wire.StreamID)                 // tells the gateway to reattach
 	reply    func(id wire.StreamID, f record.Frame) // sends a frame to the gateway
 	noWait   context.Context                        // already canceled, for non-blocking calls
-	accounts *remoteAccounts                        // nil for local gateways, which count their own messages
+	accounts *peerMemoryAccounts                    // nil for local gateways, which count their own messages
 
 	mu       sync.Mutex // guards the following fields
-	epochs   epochTable
-	backlogs backlogs
+	epochs   streamEpochTable
+	backlogs mailboxOverflowQueues
 }
 
 // inboundMessage is a message or a close from a gateway.
@@ -34,14 +34,14 @@ type inboundMessage struct {
 	socket actor.SocketID
 	number uint64
 	m      actor.Message
-	epoch  epoch
-	closed *wire.Closing
+	epoch  streamEpoch
+	closed *wire.SocketClosed
 }
 
-func newReceiver(rl *Relay, g *remoteAccounts, moved func(id wire.StreamID), reply func(id wire.StreamID, f record.Frame)) *receiver {
+func newReceiver(rl *Relay, g *peerMemoryAccounts, moved func(id wire.StreamID), reply func(id wire.StreamID, f record.Frame)) *messageReceiver {
 	now, cancel := context.WithCancel(context.Background())
 	cancel()
-	in := &receiver{
+	in := &messageReceiver{
 		relay: rl, moved: moved, reply: reply, noWait: now, accounts: g,
 		epochs: newEpochTable(), backlogs: newBacklogs(maxBacklogBytes, g),
 	}
@@ -51,7 +51,7 @@ func newReceiver(rl *Relay, g *remoteAccounts, moved func(id wire.StreamID), rep
 	return in
 }
 
-func (in *receiver) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
+func (in *messageReceiver) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
 	in.mu.Lock()
 	a := inboundMessage{id: id, socket: socket, number: number, m: m, epoch: in.epochs.epoch(id)}
 	if in.epochs.needsResend(a) {
@@ -79,7 +79,7 @@ func (in *receiver) message(id wire.StreamID, socket actor.SocketID, number uint
 }
 
 // closed handles a socket's close, in order with its messages.
-func (in *receiver) closed(id wire.StreamID, socket actor.SocketID, c wire.Closing) {
+func (in *messageReceiver) closed(id wire.StreamID, socket actor.SocketID, c wire.SocketClosed) {
 	in.mu.Lock()
 	a := inboundMessage{id: id, socket: socket, closed: &c, epoch: in.epochs.epoch(id)}
 	behind, resend := in.backlogs.has(id.Object), in.epochs.needsResend(a)
@@ -96,25 +96,25 @@ func (in *receiver) closed(id wire.StreamID, socket actor.SocketID, c wire.Closi
 
 // requestAttach tells the gateway to reattach if the stream is unknown here. It also does so for
 // the close of an unknown socket, whose handshake may have failed.
-func (in *receiver) requestAttach(a inboundMessage) {
+func (in *messageReceiver) requestAttach(a inboundMessage) {
 	if a.epoch.number == 0 || a.closed != nil && !a.epoch.notified {
 		in.moved(a.id)
 	}
 }
 
-func (in *receiver) observe(id wire.StreamID, f record.Frame) {
+func (in *messageReceiver) observe(id wire.StreamID, f record.Frame) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.epochs.observe(id, f)
 }
 
-func (in *receiver) disowned(gateway uint64, of func(actor.ID) bool) (ended []wire.StreamID) {
+func (in *messageReceiver) disowned(gateway uint64, of func(actor.ID) bool) (ended []wire.StreamID) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.epochs.disowned(gateway, of)
 }
 
-func (in *receiver) attach(id wire.StreamID, a wire.Attach) {
+func (in *messageReceiver) attach(id wire.StreamID, a wire.AttachRequest) {
 	in.mu.Lock()
 	in.epochs.attached(id, a.Sockets)
 	in.mu.Unlock()
@@ -127,7 +127,7 @@ func (in *receiver) attach(id wire.StreamID, a wire.Attach) {
 }
 
 // submit passes a message to the runtime.
-func (in *receiver) submit(ctx context.Context, a inboundMessage) error {
+func (in *messageReceiver) submit(ctx context.Context, a inboundMessage) error {
 	return in.relay.host.Take(ctx, record.InboundMessage{
 		Object: a.id.Object, Socket: a.socket, Number: a.number, Message: a.m,
 		Stale: func() bool { return in.stale(a) },
@@ -136,14 +136,14 @@ func (in *receiver) submit(ctx context.Context, a inboundMessage) error {
 	})
 }
 
-func (in *receiver) stale(a inboundMessage) bool {
+func (in *messageReceiver) stale(a inboundMessage) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.epochs.stale(a)
 }
 
 // submitClose passes a close to the runtime.
-func (in *receiver) submitClose(a inboundMessage) {
+func (in *messageReceiver) submitClose(a inboundMessage) {
 	err := in.relay.host.CloseSocket(record.InboundClose{
 		Object: a.id.Object, Socket: a.socket, Info: a.closed.Info, Cause: a.closed.Cause,
 		Stale: func() bool {
@@ -165,7 +165,7 @@ func (in *receiver) submitClose(a inboundMessage) {
 }
 
 // enqueue adds a message to its object's backlog.
-func (in *receiver) enqueue(a inboundMessage) {
+func (in *messageReceiver) enqueue(a inboundMessage) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if first := in.backlogs.push(a); first {
@@ -174,7 +174,7 @@ func (in *receiver) enqueue(a inboundMessage) {
 }
 
 // drainBacklog submits an object's backlog as its mailbox frees up.
-func (in *receiver) drainBacklog(object actor.ID) {
+func (in *messageReceiver) drainBacklog(object actor.ID) {
 	ctx := in.relay.tasks.ctx
 	for {
 		in.mu.Lock()
@@ -201,7 +201,7 @@ func (in *receiver) drainBacklog(object actor.ID) {
 
 // lost handles a message that may not have taken effect. Normally the gateway resends it. If a
 // retry would not help, the socket is closed.
-func (in *receiver) lost(a inboundMessage, err error) {
+func (in *messageReceiver) lost(a inboundMessage, err error) {
 	in.relay.log.Debug("socket message lost", "object", a.id.Object.String(), "socket", a.socket.String(), "number", a.number, "error", err)
 	f := record.Frame{Kind: record.FrameClose, Socket: a.socket}
 	fault, broken := errors.AsType[*actor.FaultError](err)
@@ -225,7 +225,7 @@ func (in *receiver) lost(a inboundMessage, err error) {
 }
 
 // interrupt tells the gateway to reattach, unless the epoch has changed since a arrived.
-func (in *receiver) interrupt(a inboundMessage) {
+func (in *messageReceiver) interrupt(a inboundMessage) {
 	in.mu.Lock()
 	interrupted := in.epochs.interrupt(a)
 	in.mu.Unlock()
@@ -235,7 +235,7 @@ func (in *receiver) interrupt(a inboundMessage) {
 }
 
 // evict closes a peer's socket when the memory budget selects it.
-func (in *receiver) evict(id wire.StreamID, socket actor.SocketID) {
+func (in *messageReceiver) evict(id wire.StreamID, socket actor.SocketID) {
 	in.lost(inboundMessage{id: id, socket: socket}, actor.ErrOverloaded)
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -246,31 +246,31 @@ func (in *receiver) evict(id wire.StreamID, socket actor.SocketID) {
 	})
 }
 
-func (in *receiver) streamCount() int {
+func (in *messageReceiver) streamCount() int {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return len(in.epochs.streams)
 }
 
-// backlogs queues messages for objects whose mailboxes are full. It is guarded by receiver.mu.
-type backlogs struct {
+// mailboxOverflowQueues queues messages for objects whose mailboxes are full. It is guarded by messageReceiver.mu.
+type mailboxOverflowQueues struct {
 	limit    int
-	accounts *remoteAccounts // may be nil
+	accounts *peerMemoryAccounts // may be nil
 
 	byObject map[actor.ID]*[]inboundMessage // an entry stays until its last message has been submitted
 	bytes    int
 }
 
-func newBacklogs(limit int, g *remoteAccounts) backlogs {
-	return backlogs{limit: limit, accounts: g, byObject: make(map[actor.ID]*[]inboundMessage)}
+func newBacklogs(limit int, g *peerMemoryAccounts) mailboxOverflowQueues {
+	return mailboxOverflowQueues{limit: limit, accounts: g, byObject: make(map[actor.ID]*[]inboundMessage)}
 }
 
-func (b *backlogs) has(object actor.ID) bool { return b.byObject[object] != nil }
+func (b *mailboxOverflowQueues) has(object actor.ID) bool { return b.byObject[object] != nil }
 
-func (b *backlogs) full(size int) bool { return b.bytes+size > b.limit }
+func (b *mailboxOverflowQueues) full(size int) bool { return b.bytes+size > b.limit }
 
 // push appends a message and reports whether it started a new backlog.
-func (b *backlogs) push(a inboundMessage) (first bool) {
+func (b *mailboxOverflowQueues) push(a inboundMessage) (first bool) {
 	backlog := b.byObject[a.id.Object]
 	if first = backlog == nil; first {
 		backlog = new([]inboundMessage)
@@ -283,7 +283,7 @@ func (b *backlogs) push(a inboundMessage) (first bool) {
 
 // next removes the oldest message; the caller must release its bytes from accounts. If the backlog
 // is empty, next deletes it and reports false.
-func (b *backlogs) next(object actor.ID) (a inboundMessage, ok bool) {
+func (b *mailboxOverflowQueues) next(object actor.ID) (a inboundMessage, ok bool) {
 	backlog := b.byObject[object]
 	if len(*backlog) == 0 {
 		delete(b.byObject, object)
@@ -296,7 +296,7 @@ func (b *backlogs) next(object actor.ID) (a inboundMessage, ok bool) {
 	return a, true
 }
 
-func (b *backlogs) drop(object actor.ID) {
+func (b *mailboxOverflowQueues) drop(object actor.ID) {
 	for _, a := range *b.byObject[object] {
 		b.count(a, -len(a.m.Data))
 	}
@@ -304,7 +304,7 @@ func (b *backlogs) drop(object actor.ID) {
 }
 
 // discardData frees the payloads of the messages that stale selects.
-func (b *backlogs) discardData(object actor.ID, stale func(a inboundMessage) bool) {
+func (b *mailboxOverflowQueues) discardData(object actor.ID, stale func(a inboundMessage) bool) {
 	if !b.has(object) {
 		return
 	}
@@ -317,14 +317,14 @@ func (b *backlogs) discardData(object actor.ID, stale func(a inboundMessage) boo
 	}
 }
 
-func (b *backlogs) count(a inboundMessage, bytes int) {
+func (b *mailboxOverflowQueues) count(a inboundMessage, bytes int) {
 	b.bytes += bytes
 	b.accounts.add(a.id, a.socket, int64(bytes))
 }
 
-// remoteAccounts counts the unhandled messages of a peer's sockets against the memory budget. Their
+// peerMemoryAccounts counts the unhandled messages of a peer's sockets against the memory budget. Their
 // client IPs are unknown here, so they count as one client. A nil value counts nothing.
-type remoteAccounts struct {
+type peerMemoryAccounts struct {
 	budget *membudget.Budget
 	evict  func(id wire.StreamID, socket actor.SocketID) // must not block
 
@@ -332,12 +332,12 @@ type remoteAccounts struct {
 	bySocket map[actor.SocketID]*membudget.Account // only non-empty accounts
 }
 
-func newRemoteAccounts(l *membudget.Budget) *remoteAccounts {
-	return &remoteAccounts{budget: l, bySocket: make(map[actor.SocketID]*membudget.Account)}
+func newRemoteAccounts(l *membudget.Budget) *peerMemoryAccounts {
+	return &peerMemoryAccounts{budget: l, bySocket: make(map[actor.SocketID]*membudget.Account)}
 }
 
 // add adjusts a socket's account by bytes, which may be negative.
-func (g *remoteAccounts) add(id wire.StreamID, socket actor.SocketID, bytes int64) {
+func (g *peerMemoryAccounts) add(id wire.StreamID, socket actor.SocketID, bytes int64) {
 	if g == nil || bytes == 0 {
 		return
 	}

@@ -17,7 +17,7 @@ import (
 
 // busyHost rejects the first message and queues the rest.
 type busyHost struct {
-	Host
+	SocketHost
 
 	rejected bool
 	waiting  []record.InboundMessage
@@ -49,7 +49,7 @@ func TestNoDeliveryAfterRejectedMessage(t *testing.T) {
 	in.observe(id, record.Frame{Kind: record.FrameOpen, Socket: socket})
 	in.message(id, socket, 1, actor.Message{})
 	in.message(id, socket, 2, actor.Message{})
-	in.closed(id, socket, wire.Closing{})
+	in.closed(id, socket, wire.SocketClosed{})
 	if len(host.waiting) != 1 || !host.waiting[0].Stale() {
 		t.Errorf("the second of %d messages takes effect without the first", 1+len(host.waiting))
 	}
@@ -183,13 +183,13 @@ func TestEvictionKeepsResentMessages(t *testing.T) {
 			return nil
 		}
 		id, socket := wire.StreamID{Gateway: 4, Object: actor.ID{1}}, record.NewSocketID(4, 1)
-		var in *receiver
+		var in *messageReceiver
 		say := func(size int) {
 			in.message(id, socket, 1, actor.Message{Kind: actor.Binary, Data: make([]byte, size)})
 		}
 		in = newReceiver(c.relay, newRemoteAccounts(l), func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) {
 			if f.Kind == record.FrameClose {
-				in.attach(id, wire.Attach{Sockets: []actor.SocketID{socket}})
+				in.attach(id, wire.AttachRequest{Sockets: []actor.SocketID{socket}})
 				say(1000)
 			}
 		})

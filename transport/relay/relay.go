@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Host is the socket interface of the local object runtime.
-type Host interface {
+// SocketHost is the socket interface of the local object runtime.
+type SocketHost interface {
 	Take(ctx context.Context, a record.InboundMessage) error
 	CloseSocket(c record.InboundClose) error
 	Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error
@@ -61,7 +61,7 @@ type Config struct {
 	// OwnerTimeout is how long sockets stay open while their object has no owner. Default 30 s.
 	OwnerTimeout time.Duration
 
-	Events Events
+	Events MetricHooks
 
 	// Budget is the node's memory budget. If nil, the relay creates its own.
 	Budget *membudget.Budget
@@ -83,13 +83,13 @@ func (c *Config) Validate() error {
 // Relay connects local gateways to the owners of their objects, and local objects to remote
 // gateways.
 //
-// The lock order is frameSink.mu, streamSlot.mu, stream.mu; then the locks of Relay, linkPool or
+// The lock order is frameSink.mu, streamTableSlot.mu, gatewayStream.mu; then the locks of Relay, linkPool or
 // ownerWatcher; then those of queues, flow control and receivers; and taskGroup.mu last. Only
 // frameSink.mu is held while a gateway receives a frame. No lock is held during I/O or a call to
 // the host.
 type Relay struct {
-	host        Host
-	resolver    link.Resolver
+	host        SocketHost
+	resolver    link.OwnerResolver
 	cfg         Config
 	log         *slog.Logger
 	local       *localRoute
@@ -107,7 +107,7 @@ type Relay struct {
 }
 
 // New returns a relay. dial connects to a node by name, with link.ProtocolSockets.
-func New(cfg Config, host Host, resolver link.Resolver,
+func New(cfg Config, host SocketHost, resolver link.OwnerResolver,
 	dial func(ctx context.Context, node string) (net.Conn, error), log *slog.Logger,
 ) (*Relay, error) {
 	if err := cfg.Validate(); err != nil {
@@ -118,7 +118,7 @@ func New(cfg Config, host Host, resolver link.Resolver,
 		searchSlots: make(chan struct{}, maxSearches), inbound: make(map[*inboundLink]struct{}),
 	}
 	rl.links = &linkPool{relay: rl, dial: dial, byNode: make(map[string]*outboundLink)}
-	rl.watcher = &ownerWatcher{relay: rl, streams: make(map[<-chan struct{}]map[*stream]struct{})}
+	rl.watcher = &ownerWatcher{relay: rl, streams: make(map[<-chan struct{}]map[*gatewayStream]struct{})}
 	rl.local = newLocalRoute(rl)
 	rl.acks = newAckScheduler(rl)
 	rl.expiry = &sessionExpiry{relay: rl}
@@ -132,15 +132,15 @@ func New(cfg Config, host Host, resolver link.Resolver,
 // not block; the caller must limit its unacknowledged messages.
 func (rl *Relay) Message(object actor.ID, socket actor.SocketID, number uint64, m actor.Message) {
 	id := wire.StreamID{Gateway: socket.Gateway(), Object: object}
-	if st := rl.streams.with(id, nil, func(st *stream) { st.messageLocked(socket, number, m) }); st != nil {
+	if st := rl.streams.with(id, nil, func(st *gatewayStream) { st.messageLocked(socket, number, m) }); st != nil {
 		st.flush()
 	}
 }
 
 // SocketClosed reports a close to the object, and retries until that is durable.
 func (rl *Relay) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
-	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newStream, func(st *stream) {
-		st.closeLocked(socket, wire.Closing{Info: info, Cause: cause})
+	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newStream, func(st *gatewayStream) {
+		st.closeLocked(socket, wire.SocketClosed{Info: info, Cause: cause})
 	})
 }
 
@@ -165,9 +165,9 @@ func (rl *Relay) Close(ctx context.Context) {
 	rl.tasks.wait()
 }
 
-func (rl *Relay) newStream(id wire.StreamID) *stream {
+func (rl *Relay) newStream(id wire.StreamID) *gatewayStream {
 	gateway := rl.cfg.Gateways[id.Gateway]
-	st := &stream{relay: rl, id: id, sockets: make(socketSet), sink: frameSink{object: id.Object, gateway: gateway}}
+	st := &gatewayStream{relay: rl, id: id, sockets: make(socketSet), sink: frameSink{object: id.Object, gateway: gateway}}
 	st.sink.clients, _ = gateway.(ClientGateway)
 	st.out.idle.L = &st.mu
 	return st
@@ -196,7 +196,7 @@ func (rl *Relay) deliver(from ownerRoute, id wire.StreamID, f record.Frame) {
 // the FrameClose may have been dropped while the stream had no route.
 func (rl *Relay) gone(id wire.StreamID, socket actor.SocketID) {
 	open := false
-	st := rl.streams.with(id, nil, func(st *stream) {
+	st := rl.streams.with(id, nil, func(st *gatewayStream) {
 		s := st.sockets[socket]
 		open = s != nil && !s.disconnected
 		st.removeLocked(socket)
@@ -208,13 +208,13 @@ func (rl *Relay) gone(id wire.StreamID, socket actor.SocketID) {
 
 // moved handles an owner's request to reattach.
 func (rl *Relay) moved(from ownerRoute, id wire.StreamID) {
-	rl.streams.with(id, nil, func(st *stream) { st.lostLocked(from) })
+	rl.streams.with(id, nil, func(st *gatewayStream) { st.lostLocked(from) })
 }
 
 // lost handles a broken link.
 func (rl *Relay) lost(from ownerRoute) {
 	for _, st := range rl.streams.all() {
-		rl.streams.with(st.id, nil, func(st *stream) { st.lostLocked(from) })
+		rl.streams.with(st.id, nil, func(st *gatewayStream) { st.lostLocked(from) })
 	}
 }
 

@@ -11,22 +11,22 @@ import (
 // do not block, and those that send must be called without locks. Results arrive through
 // Relay.deliver, moved and lost.
 type ownerRoute interface {
-	attach(id wire.StreamID, a wire.Attach)
+	attach(id wire.StreamID, a wire.AttachRequest)
 	message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message)
 	acknowledge(id wire.StreamID, frame uint64)
-	closed(id wire.StreamID, socket actor.SocketID, c wire.Closing)
+	closed(id wire.StreamID, socket actor.SocketID, c wire.SocketClosed)
 	broken() bool
-	leadsTo(owner link.Owner) bool
+	leadsTo(owner link.ShardOwner) bool
 
 	// See flowControl.
-	acquire(waiter flusher, size, inFlight int) bool
+	acquire(waiter windowWaiter, size, inFlight int) bool
 	release(size int)
 }
 
 // localRoute is the route to local objects.
 type localRoute struct {
 	relay    *Relay
-	receiver *receiver
+	receiver *messageReceiver
 }
 
 func newLocalRoute(rl *Relay) *localRoute {
@@ -36,13 +36,13 @@ func newLocalRoute(rl *Relay) *localRoute {
 	return o
 }
 
-func (o *localRoute) attach(id wire.StreamID, a wire.Attach) { o.receiver.attach(id, a) }
+func (o *localRoute) attach(id wire.StreamID, a wire.AttachRequest) { o.receiver.attach(id, a) }
 
 func (o *localRoute) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
 	o.receiver.message(id, socket, number, m)
 }
 
-func (o *localRoute) closed(id wire.StreamID, socket actor.SocketID, c wire.Closing) {
+func (o *localRoute) closed(id wire.StreamID, socket actor.SocketID, c wire.SocketClosed) {
 	o.receiver.closed(id, socket, c)
 }
 
@@ -52,9 +52,9 @@ func (o *localRoute) acknowledge(id wire.StreamID, frame uint64) {
 
 func (o *localRoute) broken() bool { return false }
 
-func (o *localRoute) leadsTo(owner link.Owner) bool { return owner.Local }
+func (o *localRoute) leadsTo(owner link.ShardOwner) bool { return owner.Local }
 
 // acquire always succeeds, because local delivery does not copy messages.
-func (o *localRoute) acquire(flusher, int, int) bool { return true }
+func (o *localRoute) acquire(windowWaiter, int, int) bool { return true }
 
 func (o *localRoute) release(int) {}

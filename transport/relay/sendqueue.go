@@ -9,7 +9,7 @@ import (
 
 // sendQueue orders a stream's messages to the owner. One goroutine sends at a time. Sending pauses
 // during an attach request, or a message could enter the new epoch ahead of the resent ones. It is
-// guarded by stream.mu.
+// guarded by gatewayStream.mu.
 type sendQueue struct {
 	ready    []*socketState // sockets with something to send
 	inFlight int            // bytes sent but not acknowledged
@@ -23,7 +23,7 @@ type sendQueue struct {
 type outboundMessage struct {
 	socket  actor.SocketID
 	message unackedMessage
-	closing *wire.Closing // nil for a message
+	closing *wire.SocketClosed // nil for a message
 }
 
 func (p outboundMessage) send(to ownerRoute, id wire.StreamID) {
@@ -49,7 +49,7 @@ func (q *sendQueue) requeue(all socketSet) {
 
 // next returns the next item to send. It reports false if there is none or the link's window is
 // full; in the latter case waiter is flushed later.
-func (q *sendQueue) next(to ownerRoute, waiter flusher) (p outboundMessage, ok bool) {
+func (q *sendQueue) next(to ownerRoute, waiter windowWaiter) (p outboundMessage, ok bool) {
 	for !q.paused && len(q.ready) > 0 {
 		s := q.ready[0]
 		if s.sent < len(s.unacked) {

@@ -20,7 +20,7 @@ type limitedRoute struct {
 	sent   []string
 }
 
-func (w *limitedRoute) acquire(_ flusher, size, _ int) bool {
+func (w *limitedRoute) acquire(_ windowWaiter, size, _ int) bool {
 	if size > w.credit {
 		return false
 	}
@@ -34,7 +34,7 @@ func (w *limitedRoute) message(_ wire.StreamID, _ actor.SocketID, number uint64,
 	w.sent = append(w.sent, fmt.Sprint(number))
 }
 
-func (w *limitedRoute) closed(wire.StreamID, actor.SocketID, wire.Closing) {
+func (w *limitedRoute) closed(wire.StreamID, actor.SocketID, wire.SocketClosed) {
 	w.sent = append(w.sent, "closed")
 }
 
@@ -46,7 +46,7 @@ func TestSendQueue(t *testing.T) {
 		s.add(unackedMessage{number + 1, actor.Message{Data: make([]byte, 10)}})
 		o.add(s)
 	}
-	s.markClosed(&wire.Closing{})
+	s.markClosed(&wire.SocketClosed{})
 	o.add(s)
 	send := func(w *limitedRoute, want ...string) {
 		t.Helper()
@@ -78,7 +78,7 @@ func TestSendQueuePause(t *testing.T) {
 		var mu sync.Mutex
 		var o sendQueue
 		o.idle.L = &mu
-		o.add(&socketState{closing: &wire.Closing{}})
+		o.add(&socketState{closing: &wire.SocketClosed{}})
 		if !o.trySend() || o.trySend() {
 			t.Error("two may send at a time, or none")
 		}

@@ -22,20 +22,20 @@ const (
 	probeBytes  = 512 << 10
 )
 
-// SocketDetached implements gateway.Sessions. Until the client resumes or resumeTimeout passes, the
+// SocketDetached implements gateway.SessionResumer. Until the client resumes or resumeTimeout passes, the
 // object is not notified and the client's unconfirmed frames are not acknowledged.
 func (rl *Relay) SocketDetached(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	id := wire.StreamID{Gateway: socket.Gateway(), Object: object}
 	detached := false
-	rl.streams.with(id, rl.newStream, func(st *stream) { detached = st.detachLocked(socket, info) })
+	rl.streams.with(id, rl.newStream, func(st *gatewayStream) { detached = st.detachLocked(socket, info) })
 	if detached {
 		rl.expiry.add(id, socket)
 	}
 }
 
-// Confirmed implements gateway.Sessions.
+// Confirmed implements gateway.SessionResumer.
 func (rl *Relay) Confirmed(object actor.ID, socket actor.SocketID, number uint64) {
-	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, nil, func(st *stream) {
+	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, nil, func(st *gatewayStream) {
 		if s := st.sockets[socket]; s != nil && number > s.confirmed {
 			s.confirmed = min(number, st.frames.last)
 			rl.acks.schedule(st)
@@ -45,23 +45,23 @@ func (rl *Relay) Confirmed(object actor.ID, socket actor.SocketID, number uint64
 
 // detachLocked keeps a socket for a resume. If it has no session, detachLocked closes it and
 // reports false.
-func (st *stream) detachLocked(socket actor.SocketID, info actor.CloseInfo) bool {
+func (st *gatewayStream) detachLocked(socket actor.SocketID, info actor.CloseInfo) bool {
 	s := st.sockets[socket]
 	if s == nil || !s.session || s.closing != nil {
-		st.closeLocked(socket, wire.Closing{Info: info})
+		st.closeLocked(socket, wire.SocketClosed{Info: info})
 		return false
 	}
 	if s.opening != nil { // the object may still accept it
 		s.opening, s.confirmed = nil, st.frames.last
 		st.frames.sessions = true
 	}
-	s.disconnected, s.detached = true, &wire.Closing{Info: info}
+	s.disconnected, s.detached = true, &wire.SocketClosed{Info: info}
 	st.chargeLocked(s)
 	return true
 }
 
 // deliveredLocked returns the number up to which the owner may discard retained frames.
-func (st *stream) deliveredLocked() uint64 {
+func (st *gatewayStream) deliveredLocked() uint64 {
 	if st.relay.cfg.fault.Has(fault.AckUnconfirmed) {
 		return st.frames.delivered(nil)
 	}
@@ -72,13 +72,13 @@ const reasonBehind = "the client is too far behind"
 
 // closeLaggingLocked closes the sessions with too many unconfirmed frames. It returns those that
 // are still connected.
-func (st *stream) closeLaggingLocked() (ended []actor.SocketID) {
+func (st *gatewayStream) closeLaggingLocked() (ended []actor.SocketID) {
 	half, behind := st.frames.behind(st.relay.cfg.Budget.UnconfirmedLimit())
 	if !behind {
 		return nil
 	}
 	for _, s := range st.sockets.behind(half) {
-		end := wire.Closing{Info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reasonBehind}}
+		end := wire.SocketClosed{Info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reasonBehind}}
 		if s.detached != nil {
 			end = *s.detached
 		} else {
@@ -91,7 +91,7 @@ func (st *stream) closeLaggingLocked() (ended []actor.SocketID) {
 
 // retire drops detached sockets at shutdown without notifying the object, so that they can resume
 // elsewhere. Their unconfirmed frames are never acknowledged.
-func (st *stream) retire() {
+func (st *gatewayStream) retire() {
 	st.relay.streams.withLocked(st, func() {
 		for _, s := range st.sockets {
 			st.retireLocked(s)
@@ -100,7 +100,7 @@ func (st *stream) retire() {
 }
 
 // retireLocked forgets a detached socket once the object has acknowledged all of its messages.
-func (st *stream) retireLocked(s *socketState) {
+func (st *gatewayStream) retireLocked(s *socketState) {
 	if s.detached == nil || s.closing != nil {
 		return
 	}
@@ -170,7 +170,7 @@ func (d *sessionExpiry) run() {
 
 // expireSession closes a socket if it is still detached.
 func (rl *Relay) expireSession(a detachedSocket) {
-	rl.streams.with(a.id, nil, func(st *stream) {
+	rl.streams.with(a.id, nil, func(st *gatewayStream) {
 		if s := st.sockets[a.socket]; s != nil && s.detached != nil && s.closing == nil {
 			st.closeLocked(a.socket, *s.detached)
 		}

@@ -14,15 +14,15 @@ type socketState struct {
 	opening      *pendingOpen // nil once the object has accepted it
 	disconnected bool         // closed at the gateway
 	unacked      []unackedMessage
-	bytes        int           // total size of unacked
-	sent         int           // how many of unacked were sent on the current route
-	closing      *wire.Closing // a close that the object has not confirmed
+	bytes        int                // total size of unacked
+	sent         int                // how many of unacked were sent on the current route
+	closing      *wire.SocketClosed // a close that the object has not confirmed
 	closeSent    bool
 
-	session   bool          // the client has a session key
-	confirmed uint64        // last retained frame that the client confirmed
-	replayed  uint64        // number of FrameOpen or of the last replayed frame
-	detached  *wire.Closing // the close to report unless the client resumes
+	session   bool               // the client has a session key
+	confirmed uint64             // last retained frame that the client confirmed
+	replayed  uint64             // number of FrameOpen or of the last replayed frame
+	detached  *wire.SocketClosed // the close to report unless the client resumes
 
 	// account counts unacked if the client is disconnected or is an object. Otherwise it is nil,
 	// and the gateway counts the messages.
@@ -85,7 +85,7 @@ func (s *socketState) openAccount(l *membudget.Budget, evict func()) {
 	}
 }
 
-func (s *socketState) markClosed(c *wire.Closing) {
+func (s *socketState) markClosed(c *wire.SocketClosed) {
 	s.closing = c
 	s.closeSent = false
 	s.disconnected = true
@@ -105,7 +105,7 @@ func (s *socketState) advanceReplay(number uint64) bool {
 	return true
 }
 
-// socketSet holds a stream's sockets. It is guarded by stream.mu.
+// socketSet holds a stream's sockets. It is guarded by gatewayStream.mu.
 type socketSet map[actor.SocketID]*socketState
 
 // accepted returns the sockets that the object has or may have accepted.

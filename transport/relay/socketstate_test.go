@@ -12,8 +12,8 @@ func TestSocketSet(t *testing.T) {
 	all := socketSet{}
 	for i, s := range []*socketState{
 		{session: true, confirmed: 5},
-		{session: true, confirmed: 3, disconnected: true, detached: &wire.Closing{}},
-		{session: true, confirmed: 1, closing: &wire.Closing{}, disconnected: true},
+		{session: true, confirmed: 3, disconnected: true, detached: &wire.SocketClosed{}},
+		{session: true, confirmed: 1, closing: &wire.SocketClosed{}, disconnected: true},
 		{session: true, opening: new(pendingOpen)},
 		{},
 	} {

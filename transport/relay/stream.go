@@ -15,12 +15,12 @@ import (
 
 var errLinkBroke = errors.New("transport: socket link to the owner failed")
 
-// stream is the gateway's side of the traffic between one gateway and one object.
+// gatewayStream is the gateway's side of the traffic between one gateway and one object.
 //
 // A stream has at most one route, and drops frames from any other, which fences deposed owners. It
 // switches routes only when a node proves its ownership with FrameAttached. Without a route, its
 // sockets stay open and their messages are buffered.
-type stream struct {
+type gatewayStream struct {
 	relay *Relay
 	id    wire.StreamID
 
@@ -36,10 +36,10 @@ type stream struct {
 	searching     bool
 	watched       <-chan struct{} // guarded by ownerWatcher.mu
 	out           sendQueue
-	frames        frameTracker
+	frames        frameAckTracker
 }
 
-func (st *stream) messageLocked(socket actor.SocketID, number uint64, m actor.Message) {
+func (st *gatewayStream) messageLocked(socket actor.SocketID, number uint64, m actor.Message) {
 	if s := st.sockets[socket]; s != nil && !s.disconnected { // otherwise the gateway is about to close it
 		s.add(unackedMessage{number, m})
 		st.out.add(s)
@@ -47,7 +47,7 @@ func (st *stream) messageLocked(socket actor.SocketID, number uint64, m actor.Me
 }
 
 // closeLocked queues a socket's close for the owner, after its messages.
-func (st *stream) closeLocked(socket actor.SocketID, c wire.Closing) {
+func (st *gatewayStream) closeLocked(socket actor.SocketID, c wire.SocketClosed) {
 	s := st.sockets[socket]
 	if s == nil {
 		s = &socketState{id: socket}
@@ -67,7 +67,7 @@ func (st *stream) closeLocked(socket actor.SocketID, c wire.Closing) {
 }
 
 // flush sends queued messages, unless another goroutine is already doing so.
-func (st *stream) flush() {
+func (st *gatewayStream) flush() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if !st.out.trySend() {
@@ -87,13 +87,13 @@ func (st *stream) flush() {
 }
 
 // handleFrame passes a frame to the gateway if it comes from the owner.
-func (st *stream) handleFrame(from ownerRoute, f record.Frame) {
+func (st *gatewayStream) handleFrame(from ownerRoute, f record.Frame) {
 	if ack := st.deliver(from, f); ack {
 		st.acknowledge()
 	}
 }
 
-func (st *stream) deliver(from ownerRoute, f record.Frame) (ack bool) {
+func (st *gatewayStream) deliver(from ownerRoute, f record.Frame) (ack bool) {
 	st.sink.mu.Lock()
 	defer st.sink.mu.Unlock()
 	v := st.applyFrame(from, f)
@@ -107,8 +107,8 @@ func (st *stream) deliver(from ownerRoute, f record.Frame) (ack bool) {
 	return v.ack
 }
 
-// frameAction is the work that a frame causes outside stream.mu.
-type frameAction struct {
+// deferredFrameWork is the work that a frame causes outside gatewayStream.mu.
+type deferredFrameWork struct {
 	deliver bool             // pass the frame to the gateway
 	ended   []actor.SocketID // sockets to close
 	opened  *pendingOpen     // handshake to complete
@@ -116,7 +116,7 @@ type frameAction struct {
 }
 
 // applyFrame updates the stream's state. The caller holds sink.mu.
-func (st *stream) applyFrame(from ownerRoute, f record.Frame) (v frameAction) {
+func (st *gatewayStream) applyFrame(from ownerRoute, f record.Frame) (v deferredFrameWork) {
 	st.relay.streams.withLocked(st, func() {
 		if f.Kind == record.FrameAttached {
 			if st.attaching.to == from {
@@ -154,7 +154,7 @@ func (st *stream) applyFrame(from ownerRoute, f record.Frame) (v frameAction) {
 // adoptRouteLocked handles FrameOpen from a new route. The stream's first socket adopts that route,
 // since only an owner sends FrameOpen. If there are other sockets, they may have missed frames, so
 // the stream reattaches and the frame is replayed.
-func (st *stream) adoptRouteLocked(from ownerRoute) bool {
+func (st *gatewayStream) adoptRouteLocked(from ownerRoute) bool {
 	if st.route == nil && !st.sockets.needOwner() {
 		st.setRouteLocked(from)
 		return true
@@ -164,7 +164,7 @@ func (st *stream) adoptRouteLocked(from ownerRoute) bool {
 }
 
 // seenLocked reports whether a retained frame is a duplicate, and records it otherwise.
-func (st *stream) seenLocked(f record.Frame, v *frameAction) bool {
+func (st *gatewayStream) seenLocked(f record.Frame, v *deferredFrameWork) bool {
 	if f.Number == 0 || f.Kind == record.FrameAck {
 		return false
 	}
@@ -182,7 +182,7 @@ func (st *stream) seenLocked(f record.Frame, v *frameAction) bool {
 }
 
 // acknowledge reports delivered frames to the owner, probes clients, and closes lagging sessions.
-func (st *stream) acknowledge() {
+func (st *gatewayStream) acknowledge() {
 	var to ownerRoute
 	var frame uint64
 	var ended []actor.SocketID
@@ -206,17 +206,17 @@ func (st *stream) acknowledge() {
 	st.sink.close(ended, reasonBehind)
 }
 
-func (st *stream) lastFrame() uint64 {
+func (st *gatewayStream) lastFrame() uint64 {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return st.frames.last
 }
 
 // openLocked handles FrameOpen.
-func (st *stream) openLocked(s *socketState, f record.Frame) (wanted bool, opened *pendingOpen) {
+func (st *gatewayStream) openLocked(s *socketState, f record.Frame) (wanted bool, opened *pendingOpen) {
 	if s == nil {
 		// The handshake was abandoned, but the object considers the socket open.
-		st.closeLocked(f.Socket, wire.Closing{Info: abnormalClose("client disconnected during the handshake")})
+		st.closeLocked(f.Socket, wire.SocketClosed{Info: abnormalClose("client disconnected during the handshake")})
 		return false, nil
 	}
 	opened, s.opening = s.opening, nil
@@ -229,25 +229,25 @@ func (st *stream) openLocked(s *socketState, f record.Frame) (wanted bool, opene
 
 // closedByOwnerLocked handles FrameClose. A close without a number may come from the runtime, so
 // the object still has to be notified.
-func (st *stream) closedByOwnerLocked(s *socketState, f record.Frame) (ok bool) {
+func (st *gatewayStream) closedByOwnerLocked(s *socketState, f record.Frame) (ok bool) {
 	ok = !s.disconnected
 	if f.Number > 0 {
 		st.removeLocked(s.id)
 		return ok
 	}
-	st.closeLocked(s.id, wire.Closing{Info: actor.CloseInfo{Code: f.Code, Reason: f.Reason}})
+	st.closeLocked(s.id, wire.SocketClosed{Info: actor.CloseInfo{Code: f.Code, Reason: f.Reason}})
 	return ok
 }
 
 // supersedeLocked handles a connection whose session was resumed elsewhere, and reports whether the
 // gateway gets the frame. A client gateway that still reads from the connection reports the close
 // itself, after the last message.
-func (st *stream) supersedeLocked(s *socketState, f record.Frame) bool {
+func (st *gatewayStream) supersedeLocked(s *socketState, f record.Frame) bool {
 	connected := s != nil && !s.disconnected
 	if connected && s.opening == nil && st.sink.clients != nil {
 		s.session = false
 	} else {
-		st.closeLocked(f.Socket, wire.Closing{Info: abnormalClose(f.Reason)})
+		st.closeLocked(f.Socket, wire.SocketClosed{Info: abnormalClose(f.Reason)})
 	}
 	st.relay.acks.schedule(st) // the connection no longer holds back acknowledgements
 	return connected
@@ -255,7 +255,7 @@ func (st *stream) supersedeLocked(s *socketState, f record.Frame) bool {
 
 // attachedLocked handles FrameAttached. It returns the connected sockets that the object does not
 // know.
-func (st *stream) attachedLocked(from ownerRoute, gone []actor.SocketID) (ended []actor.SocketID) {
+func (st *gatewayStream) attachedLocked(from ownerRoute, gone []actor.SocketID) (ended []actor.SocketID) {
 	for _, id := range gone {
 		s := st.sockets[id]
 		if s == nil || s.opening != nil {
@@ -271,7 +271,7 @@ func (st *stream) attachedLocked(from ownerRoute, gone []actor.SocketID) (ended 
 }
 
 // setRouteLocked switches to a route and resends everything unacknowledged.
-func (st *stream) setRouteLocked(from ownerRoute) {
+func (st *gatewayStream) setRouteLocked(from ownerRoute) {
 	st.out.releaseAll(st.route)
 	st.route, st.attachedAt = from, time.Now()
 	st.frames.acked = 0 // the new owner has not seen earlier acknowledgements
@@ -291,7 +291,7 @@ func (st *stream) setRouteLocked(from ownerRoute) {
 
 // lostLocked invalidates a route. Pending handshakes fail only if its link broke; otherwise their
 // own responses decide the outcome.
-func (st *stream) lostLocked(from ownerRoute) {
+func (st *gatewayStream) lostLocked(from ownerRoute) {
 	if st.attaching.to == from {
 		st.attaching.finish()
 	}
@@ -308,18 +308,18 @@ func (st *stream) lostLocked(from ownerRoute) {
 }
 
 // searchLocked starts an owner search unless one is running.
-func (st *stream) searchLocked() {
+func (st *gatewayStream) searchLocked() {
 	if !st.searching {
 		st.searching = st.relay.tasks.spawn((&ownerSearch{stream: st, relay: st.relay}).run)
 	}
 }
 
 // chargeLocked counts a socket's buffered messages against the memory budget from now on.
-func (st *stream) chargeLocked(s *socketState) {
+func (st *gatewayStream) chargeLocked(s *socketState) {
 	s.openAccount(st.relay.cfg.Budget, func() { st.evict(s.id) })
 }
 
-func (st *stream) removeLocked(id actor.SocketID) {
+func (st *gatewayStream) removeLocked(id actor.SocketID) {
 	if s := st.sockets[id]; s != nil {
 		st.out.release(st.route, s.dropAll())
 		if s.account != nil {
@@ -330,7 +330,7 @@ func (st *stream) removeLocked(id actor.SocketID) {
 }
 
 // evict closes a socket and drops its unacknowledged messages when the memory budget selects it.
-func (st *stream) evict(id actor.SocketID) {
+func (st *gatewayStream) evict(id actor.SocketID) {
 	const reason = "memory budget exceeded"
 	open := false
 	st.relay.streams.withLocked(st, func() {
@@ -341,7 +341,7 @@ func (st *stream) evict(id actor.SocketID) {
 		st.out.release(st.route, s.dropAll())
 		open = !s.disconnected
 		// This also ends a detached session, which must not be resumed with a gap.
-		st.closeLocked(id, wire.Closing{Info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reason}})
+		st.closeLocked(id, wire.SocketClosed{Info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reason}})
 	})
 	if open {
 		st.sink.close([]actor.SocketID{id}, reason)
@@ -349,7 +349,7 @@ func (st *stream) evict(id actor.SocketID) {
 }
 
 // markRoutes adds the routes that the stream uses or is about to use to busy.
-func (st *stream) markRoutes(busy map[ownerRoute]bool) {
+func (st *gatewayStream) markRoutes(busy map[ownerRoute]bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	busy[st.route] = true
@@ -362,7 +362,7 @@ func (st *stream) markRoutes(busy map[ownerRoute]bool) {
 }
 
 // awaitingOwner returns the number of connected sockets that have no route.
-func (st *stream) awaitingOwner() int {
+func (st *gatewayStream) awaitingOwner() int {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.route != nil {
@@ -378,7 +378,7 @@ type frameSink struct {
 	gateway record.Gateway
 	clients ClientGateway // nil unless gateway is a ClientGateway
 
-	mu sync.Mutex // held during a delivery; acquired before stream.mu
+	mu sync.Mutex // held during a delivery; acquired before gatewayStream.mu
 }
 
 // close closes sockets at the gateway with 1013.

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// scriptedHost is a Host controlled by the test.
+// scriptedHost is a SocketHost controlled by the test.
 type scriptedHost struct {
 	gateway record.Gateway // the relay's
 	take    func(record.InboundMessage) error
@@ -62,8 +62,8 @@ func (g *recordingGateway) received(kind record.FrameKind) bool {
 // localResolver resolves every object to this node.
 type localResolver struct{}
 
-func (localResolver) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) {
-	return link.Owner{Local: true}, true, nil
+func (localResolver) Owner(actor.ID) (link.ShardOwner, bool, <-chan struct{}) {
+	return link.ShardOwner{Local: true}, true, nil
 }
 func (localResolver) Replicas(actor.ID) []string { return nil }
 
@@ -89,7 +89,7 @@ func withStream(t *testing.T, f func(c *streamFixture)) {
 		if c.relay, err = New(cfg, c.host, owners, dial, slog.New(slog.DiscardHandler)); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.relay.Prepare(t.Context(), c.id.Object, c.socket, false, link.Owner{Local: true}); err != nil {
+		if err := c.relay.Prepare(t.Context(), c.id.Object, c.socket, false, link.ShardOwner{Local: true}); err != nil {
 			t.Fatal(err)
 		}
 		c.deliver(record.Frame{Kind: record.FrameOpen, Socket: c.socket, Number: 1})
@@ -129,7 +129,7 @@ func TestResendPreservesOrder(t *testing.T) {
 			go c.deliver(record.Frame{Kind: record.FrameAck, Socket: c.socket, Number: a.Number})
 			return nil
 		}
-		st := c.relay.streams.with(c.id, nil, func(st *stream) {
+		st := c.relay.streams.with(c.id, nil, func(st *gatewayStream) {
 			for n := uint64(1); n <= 3; n++ {
 				st.messageLocked(c.socket, n, actor.Message{Kind: actor.Text})
 			}
@@ -177,7 +177,7 @@ func TestAckReachesStreamAndGateway(t *testing.T) {
 		st.sink.mu.Unlock()
 		acked.Wait()
 		left := 0
-		c.relay.streams.with(c.id, nil, func(st *stream) { left = len(st.sockets[c.socket].unacked) })
+		c.relay.streams.with(c.id, nil, func(st *gatewayStream) { left = len(st.sockets[c.socket].unacked) })
 		if forgotten := left == 0; forgotten != c.gateway.received(record.FrameAck) {
 			t.Errorf("the stream released the message: %v, the gateway: %v, want the same", forgotten, !forgotten)
 		}
@@ -196,7 +196,7 @@ func TestAbortedHandshakeReleasesStream(t *testing.T) {
 			}()
 			st := httptest.NewRequest(http.MethodGet, "/", nil)
 			_ = c.relay.Open(httptest.NewRecorder(), st, target, socket, func(w http.ResponseWriter) error {
-				if err := c.relay.Prepare(st.Context(), target.ID, socket, false, link.Owner{Local: true}); err != nil {
+				if err := c.relay.Prepare(st.Context(), target.ID, socket, false, link.ShardOwner{Local: true}); err != nil {
 					t.Error(err)
 				}
 				w.WriteHeader(http.StatusOK)
@@ -218,13 +218,13 @@ func TestHandshakeSurvivesReattach(t *testing.T) {
 				target, socket := record.Target{ID: c.id.Object}, record.NewSocketID(2, 7)
 				reply := httptest.NewRecorder()
 				err := c.relay.Open(reply, st, target, socket, func(w http.ResponseWriter) error {
-					if err := c.relay.Prepare(st.Context(), target.ID, socket, false, link.Owner{Local: true}); err != nil {
+					if err := c.relay.Prepare(st.Context(), target.ID, socket, false, link.ShardOwner{Local: true}); err != nil {
 						t.Error(err)
 					}
 					if !others { // the object closes it, and so does its client
 						c.deliver(record.Frame{Kind: record.FrameClose, Socket: c.socket, Number: 2})
 					}
-					c.relay.local.closed(c.id, record.NewSocketID(2, 6), wire.Closing{})
+					c.relay.local.closed(c.id, record.NewSocketID(2, 6), wire.SocketClosed{})
 					w.WriteHeader(http.StatusSwitchingProtocols)
 					// As on a link, the frame arrives separately from the response.
 					time.AfterFunc(time.Second, func() { c.deliver(record.Frame{Kind: record.FrameOpen, Socket: socket, Number: 3}) })

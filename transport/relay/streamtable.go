@@ -12,18 +12,20 @@ const streamSlots = 32
 // streamTable holds the streams that have sockets. It is split into slots to reduce lock
 // contention.
 type streamTable struct {
-	slots [streamSlots]streamSlot
+	slots [streamSlots]streamTableSlot
 }
 
-type streamSlot struct {
+type streamTableSlot struct {
 	mu      sync.Mutex // guards the following fields
-	streams map[wire.StreamID]*stream
+	streams map[wire.StreamID]*gatewayStream
 	empty   chan struct{} // if not nil, closed when the slot becomes empty
 }
 
-func (t *streamTable) slot(id wire.StreamID) *streamSlot { return &t.slots[id.Object[0]%streamSlots] }
+func (t *streamTable) slot(id wire.StreamID) *streamTableSlot {
+	return &t.slots[id.Object[0]%streamSlots]
+}
 
-func (t *streamTable) get(id wire.StreamID) *stream {
+func (t *streamTable) get(id wire.StreamID) *gatewayStream {
 	slot := t.slot(id)
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
@@ -32,7 +34,7 @@ func (t *streamTable) get(id wire.StreamID) *stream {
 
 // with calls f on the locked stream. If the stream does not exist, it calls create, or returns nil
 // if create is nil. A stream left without sockets is removed.
-func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *stream, f func(st *stream)) *stream {
+func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *gatewayStream, f func(st *gatewayStream)) *gatewayStream {
 	slot := t.slot(id)
 	for {
 		slot.mu.Lock()
@@ -44,7 +46,7 @@ func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *stream,
 			}
 			st = create(id)
 			if slot.streams == nil {
-				slot.streams = make(map[wire.StreamID]*stream)
+				slot.streams = make(map[wire.StreamID]*gatewayStream)
 			}
 			slot.streams[id] = st
 		}
@@ -65,15 +67,15 @@ func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *stream,
 }
 
 // withLocked calls f with st locked, unless st has been removed.
-func (t *streamTable) withLocked(st *stream, f func()) {
-	t.with(st.id, nil, func(now *stream) {
+func (t *streamTable) withLocked(st *gatewayStream, f func()) {
+	t.with(st.id, nil, func(now *gatewayStream) {
 		if now == st {
 			f()
 		}
 	})
 }
 
-func (slot *streamSlot) forget(st *stream) {
+func (slot *streamTableSlot) forget(st *gatewayStream) {
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
 	st.mu.Lock()
@@ -90,8 +92,8 @@ func (slot *streamSlot) forget(st *stream) {
 	}
 }
 
-func (t *streamTable) all() []*stream {
-	var all []*stream
+func (t *streamTable) all() []*gatewayStream {
+	var all []*gatewayStream
 	for i := range t.slots {
 		slot := &t.slots[i]
 		slot.mu.Lock()

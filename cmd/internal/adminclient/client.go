@@ -113,14 +113,14 @@ func (c *Client) Send(ctx context.Context, method, path string, sent []byte, int
 
 // CheckDatabases runs an integrity check on the node's SQL databases and calls visit with each
 // result.
-func (c *Client) CheckDatabases(ctx context.Context, visit func(inspect.CheckResult)) error {
+func (c *Client) CheckDatabases(ctx context.Context, visit func(inspect.IntegrityCheckResult)) error {
 	result, err := c.Stream(ctx, "/sql/check", nil, 0)
 	if err != nil {
 		return err
 	}
 	defer result.Close()
 	for lines := json.NewDecoder(result); ; {
-		var found inspect.CheckResult
+		var found inspect.IntegrityCheckResult
 		if err := lines.Decode(&found); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {

@@ -62,16 +62,16 @@ func IsLocalHost(hostPort string) bool {
 	return err == nil && ip.IsLoopback()
 }
 
-type listenerKey struct{}
+type listenerContextKey struct{}
 
 // WithListener stores the listener's address in ctx.
 func WithListener(ctx context.Context, address net.Addr) context.Context {
-	return context.WithValue(ctx, listenerKey{}, address)
+	return context.WithValue(ctx, listenerContextKey{}, address)
 }
 
 // ListenerOf returns the address stored by WithListener, or else the connection's local address.
 func ListenerOf(ctx context.Context) net.Addr {
-	if address, ok := ctx.Value(listenerKey{}).(net.Addr); ok {
+	if address, ok := ctx.Value(listenerContextKey{}).(net.Addr); ok {
 		return address
 	}
 	address, _ := ctx.Value(http.LocalAddrContextKey).(net.Addr)

@@ -13,35 +13,35 @@ const maxKnown = 1024
 // ErrEvicted means that a pending connection was closed to make room for a newer one.
 var ErrEvicted = errors.New("transport: too many unauthenticated connections; closed the oldest")
 
-// PendingConns limits connections that have not authenticated yet.
+// PreAuthLimiter limits connections that have not authenticated yet.
 //
 // At a limit it closes the oldest connection, so an attacker cannot lock others out by holding
 // connections open. Addresses of known peers have a separate pool, without a per-address limit.
-type PendingConns struct {
+type PreAuthLimiter struct {
 	limit, perAddress int
 	known             *KnownPeers
 
 	mu      sync.Mutex     // guards the following fields
-	waiting []*PendingConn // the oldest first
+	waiting []*PreAuthConn // the oldest first
 	closed  bool
 }
 
-// PendingConn is an entry in PendingConns.
-type PendingConn struct {
+// PreAuthConn is an entry in PreAuthLimiter.
+type PreAuthConn struct {
 	Conn    net.Conn
 	address netip.Addr
 	known   bool
-	evicted bool // guarded by PendingConns.mu
+	evicted bool // guarded by PreAuthLimiter.mu
 }
 
-// NewPendingConns returns a set with limit connections per pool and perAddress per unknown address.
-func NewPendingConns(limit, perAddress int, known *KnownPeers) *PendingConns {
-	return &PendingConns{limit: limit, perAddress: perAddress, known: known}
+// NewPreAuthLimiter returns a set with limit connections per pool and perAddress per unknown address.
+func NewPreAuthLimiter(limit, perAddress int, known *KnownPeers) *PreAuthLimiter {
+	return &PreAuthLimiter{limit: limit, perAddress: perAddress, known: known}
 }
 
 // Admit adds a connection, evicting another if necessary. It reports false after Close.
-func (s *PendingConns) Admit(conn net.Conn) (next *PendingConn, ok bool) {
-	next = &PendingConn{Conn: conn, address: ClientAddress(ParseAddress(RemoteAddr(conn)))}
+func (s *PreAuthLimiter) Admit(conn net.Conn) (next *PreAuthConn, ok bool) {
+	next = &PreAuthConn{Conn: conn, address: ClientAddress(ParseAddress(RemoteAddr(conn)))}
 	next.known = s.known.has(next.address)
 	s.mu.Lock()
 	if s.closed {
@@ -62,8 +62,8 @@ func (s *PendingConns) Admit(conn net.Conn) (next *PendingConn, ok bool) {
 }
 
 // victimLocked returns the connection to evict in favor of next, or nil.
-func (s *PendingConns) victimLocked(next *PendingConn) *PendingConn {
-	var samePool, sameAddress []*PendingConn
+func (s *PreAuthLimiter) victimLocked(next *PreAuthConn) *PreAuthConn {
+	var samePool, sameAddress []*PreAuthConn
 	for _, w := range s.waiting {
 		if w.known != next.known {
 			continue
@@ -82,7 +82,7 @@ func (s *PendingConns) victimLocked(next *PendingConn) *PendingConn {
 	return nil
 }
 
-func (s *PendingConns) removeLocked(w *PendingConn) {
+func (s *PreAuthLimiter) removeLocked(w *PreAuthConn) {
 	if i := slices.Index(s.waiting, w); i >= 0 {
 		s.waiting = slices.Delete(s.waiting, i, i+1)
 	}
@@ -90,7 +90,7 @@ func (s *PendingConns) removeLocked(w *PendingConn) {
 
 // Release removes a connection and reports whether it had been evicted. If it authenticated, its
 // address becomes a known peer.
-func (s *PendingConns) Release(w *PendingConn, authenticated bool) (dropped bool) {
+func (s *PreAuthLimiter) Release(w *PreAuthConn, authenticated bool) (dropped bool) {
 	if authenticated {
 		s.known.Add(w.address)
 	}
@@ -101,7 +101,7 @@ func (s *PendingConns) Release(w *PendingConn, authenticated bool) (dropped bool
 }
 
 // Close closes all pending connections and rejects new ones.
-func (s *PendingConns) Close() {
+func (s *PreAuthLimiter) Close() {
 	s.mu.Lock()
 	waiting := s.waiting
 	s.waiting, s.closed = nil, true

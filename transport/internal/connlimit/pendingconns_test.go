@@ -25,9 +25,9 @@ func (c *fakeConn) Close() error {
 func TestPendingConnsEvictOldest(t *testing.T) {
 	known := &KnownPeers{}
 	known.Add(ClientAddress(ParseAddress("10.0.0.1:1")))
-	s := NewPendingConns(4, 2, known)
+	s := NewPreAuthLimiter(4, 2, known)
 	var calls []*fakeConn
-	admit := func(ip string) *PendingConn {
+	admit := func(ip string) *PreAuthConn {
 		t.Helper()
 		calls = append(calls, connFrom(ip))
 		guest, ok := s.Admit(calls[len(calls)-1])

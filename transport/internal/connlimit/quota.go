@@ -16,9 +16,9 @@ const (
 	minShare  = 64
 )
 
-// Quota is a semaphore that one IP address cannot exhaust. The per-address limit applies only when
+// PerAddressQuota is a semaphore that one IP address cannot exhaust. The per-address limit applies only when
 // slots are scarce, so that clients behind a NAT are normally unaffected. Slots are never revoked.
-type Quota struct {
+type PerAddressQuota struct {
 	limit int
 
 	mu        sync.Mutex // guards the following fields
@@ -27,12 +27,12 @@ type Quota struct {
 }
 
 // NewQuota returns a quota with limit slots.
-func NewQuota(limit int) *Quota {
-	return &Quota{limit: limit, byAddress: make(map[netip.Addr]int)}
+func NewQuota(limit int) *PerAddressQuota {
+	return &PerAddressQuota{limit: limit, byAddress: make(map[netip.Addr]int)}
 }
 
 // Acquire reserves a slot without blocking. The zero address is exempt from the per-address limit.
-func (s *Quota) Acquire(from netip.Addr) error {
+func (s *PerAddressQuota) Acquire(from netip.Addr) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -49,7 +49,7 @@ func (s *Quota) Acquire(from netip.Addr) error {
 }
 
 // Release frees a slot.
-func (s *Quota) Release(from netip.Addr) {
+func (s *PerAddressQuota) Release(from netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.used--

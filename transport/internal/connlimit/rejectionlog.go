@@ -29,10 +29,10 @@ type RejectionLog struct {
 	count   func()
 
 	mu        sync.Mutex // guards addresses
-	addresses map[netip.Addr]*addressState
+	addresses map[netip.Addr]*addressLogState
 }
 
-type addressState struct {
+type addressLogState struct {
 	loggedAt   time.Time
 	suppressed int
 	rate       *rate.Limiter
@@ -43,7 +43,7 @@ func NewRejectionLog(log *slog.Logger, level slog.Level, message string, count f
 	if count == nil {
 		count = func() {}
 	}
-	return &RejectionLog{log: log, level: level, message: message, count: count, addresses: make(map[netip.Addr]*addressState)}
+	return &RejectionLog{log: log, level: level, message: message, count: count, addresses: make(map[netip.Addr]*addressLogState)}
 }
 
 // Record counts a rejection of peer (host:port), and logs it with args unless the line is
@@ -85,7 +85,7 @@ func (r *RejectionLog) due(address netip.Addr, now time.Time) (suppressed int, d
 		}
 	}
 	if !ok {
-		state = &addressState{loggedAt: now, rate: rate.NewLimiter(rejectionRate, rejectionBurst)}
+		state = &addressLogState{loggedAt: now, rate: rate.NewLimiter(rejectionRate, rejectionBurst)}
 		state.rate.Allow()
 		r.addresses[address] = state
 		return 0, true

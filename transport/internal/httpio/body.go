@@ -18,30 +18,30 @@ import (
 // sees the response instead of a reset.
 const DiscardTimeout = 2 * time.Second
 
-// Body is a request body with a stall timeout and an optional deadline. The connection has a
+// TimeoutBody is a request body with a stall timeout and an optional deadline. The connection has a
 // deadline only during Read, because net/http keeps reading after the body to detect a disconnect.
-type Body struct {
+type TimeoutBody struct {
 	body    io.ReadCloser
 	conn    *http.ResponseController
 	stall   time.Duration
 	trailer http.Header
 
-	mu      sync.Mutex       // guards the following fields and the order of deadlines
-	limit   time.Time        // set by Response.SetReadDeadline; may be zero
-	began   time.Time        // start of the pending Read; zero if none
-	ended   bool             // the body was read to its end, or failed
-	stopped bool             // Finish was called
-	quota   *connlimit.Quota // non-nil while the body holds a slot
+	mu      sync.Mutex                 // guards the following fields and the order of deadlines
+	limit   time.Time                  // set by StatusWriter.SetReadDeadline; may be zero
+	began   time.Time                  // start of the pending Read; zero if none
+	ended   bool                       // the body was read to its end, or failed
+	stopped bool                       // Finish was called
+	quota   *connlimit.PerAddressQuota // non-nil while the body holds a slot
 	from    netip.Addr
 }
 
 // NewBody wraps body. At EOF it strips the reserved headers from trailer, which may be nil.
-func NewBody(body io.ReadCloser, conn *http.ResponseController, stall time.Duration, trailer http.Header) *Body {
-	return &Body{body: body, conn: conn, stall: stall, trailer: trailer}
+func NewBody(body io.ReadCloser, conn *http.ResponseController, stall time.Duration, trailer http.Header) *TimeoutBody {
+	return &TimeoutBody{body: body, conn: conn, stall: stall, trailer: trailer}
 }
 
 // AcquireSlot holds a slot of quota until the body has been read or Finish is called. b may be nil.
-func (b *Body) AcquireSlot(quota *connlimit.Quota, from netip.Addr) error {
+func (b *TimeoutBody) AcquireSlot(quota *connlimit.PerAddressQuota, from netip.Addr) error {
 	if b == nil {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (b *Body) AcquireSlot(quota *connlimit.Quota, from netip.Addr) error {
 	return nil
 }
 
-func (b *Body) releaseSlotLocked() {
+func (b *TimeoutBody) releaseSlotLocked() {
 	if b.quota != nil {
 		b.quota.Release(b.from)
 		b.quota = nil
@@ -62,7 +62,7 @@ func (b *Body) releaseSlotLocked() {
 }
 
 // Read implements io.Reader.
-func (b *Body) Read(p []byte) (int, error) {
+func (b *TimeoutBody) Read(p []byte) (int, error) {
 	if !b.begin() {
 		return 0, http.ErrBodyReadAfterClose
 	}
@@ -77,7 +77,7 @@ func (b *Body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (b *Body) begin() bool {
+func (b *TimeoutBody) begin() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.stopped {
@@ -88,7 +88,7 @@ func (b *Body) begin() bool {
 	return true
 }
 
-func (b *Body) end(err error) {
+func (b *TimeoutBody) end(err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.began = time.Time{}
@@ -101,17 +101,17 @@ func (b *Body) end(err error) {
 }
 
 // complete reports whether the body was read to its end, or cannot be read further.
-func (b *Body) complete() bool {
+func (b *TimeoutBody) complete() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.ended
 }
 
 // Close implements io.Closer.
-func (b *Body) Close() error { return b.body.Close() }
+func (b *TimeoutBody) Close() error { return b.body.Close() }
 
 // setLimit sets the deadline, which also applies to a pending Read.
-func (b *Body) setLimit(t time.Time) {
+func (b *TimeoutBody) setLimit(t time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.limit = t
@@ -122,7 +122,7 @@ func (b *Body) setLimit(t time.Time) {
 
 // Finish ends the use of the body. It interrupts a pending Read, for which net/http would wait
 // before responding. Otherwise it limits how long net/http may spend discarding the rest.
-func (b *Body) Finish() {
+func (b *TimeoutBody) Finish() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.stopped = true
@@ -136,7 +136,7 @@ func (b *Body) Finish() {
 	}
 }
 
-func (b *Body) applyLocked() {
+func (b *TimeoutBody) applyLocked() {
 	deadline := b.began.Add(b.stall)
 	if !b.limit.IsZero() && b.limit.Before(deadline) {
 		deadline = b.limit
@@ -145,4 +145,4 @@ func (b *Body) applyLocked() {
 }
 
 // setLocked ignores errors, which occur only on a closed connection.
-func (b *Body) setLocked(t time.Time) { _ = b.conn.SetReadDeadline(t) }
+func (b *TimeoutBody) setLocked(t time.Time) { _ = b.conn.SetReadDeadline(t) }

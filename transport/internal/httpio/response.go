@@ -8,13 +8,13 @@ import (
 
 var errUpgraded = errors.New("transport: connection was upgraded to a WebSocket")
 
-// Response is the ResponseWriter passed to the runtime. It records the status and intercepts 101,
+// StatusWriter is the ResponseWriter passed to the runtime. It records the status and intercepts 101,
 // because the WebSocket handshake is written later.
-type Response struct {
+type StatusWriter struct {
 	http.ResponseWriter
 
-	Body *Body      // the request body, or nil
-	Hook HeaderHook // optional
+	Body *TimeoutBody // the request body, or nil
+	Hook HeaderHook   // optional
 
 	Status   int  // 0 until the final headers are written
 	Upgraded bool // WriteHeader(101) was called
@@ -27,7 +27,7 @@ type HeaderHook interface {
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (r *Response) WriteHeader(status int) {
+func (r *StatusWriter) WriteHeader(status int) {
 	if status == http.StatusSwitchingProtocols {
 		r.Upgraded = true
 		return
@@ -42,7 +42,7 @@ func (r *Response) WriteHeader(status int) {
 	r.ResponseWriter.WriteHeader(status)
 }
 
-func (r *Response) finishHeaders(status int) {
+func (r *StatusWriter) finishHeaders(status int) {
 	h := r.Header()
 	if h.Get("Content-Type") == "" && status != http.StatusNoContent && status != http.StatusNotModified {
 		// Prevent content sniffing, which could turn user text into HTML on the origin that all
@@ -57,7 +57,7 @@ func (r *Response) finishHeaders(status int) {
 }
 
 // Write implements http.ResponseWriter.
-func (r *Response) Write(p []byte) (int, error) {
+func (r *StatusWriter) Write(p []byte) (int, error) {
 	if r.Upgraded {
 		return 0, errUpgraded
 	}
@@ -68,7 +68,7 @@ func (r *Response) Write(p []byte) (int, error) {
 }
 
 // FlushError sends what was written so far.
-func (r *Response) FlushError() error {
+func (r *StatusWriter) FlushError() error {
 	if r.Upgraded {
 		return errUpgraded
 	}
@@ -79,10 +79,10 @@ func (r *Response) FlushError() error {
 }
 
 // Flush implements http.Flusher. The next Write reports any error.
-func (r *Response) Flush() { _ = r.FlushError() }
+func (r *StatusWriter) Flush() { _ = r.FlushError() }
 
 // SetReadDeadline supports http.ResponseController. It combines t with the body's stall timeout.
-func (r *Response) SetReadDeadline(t time.Time) error {
+func (r *StatusWriter) SetReadDeadline(t time.Time) error {
 	if r.Body == nil {
 		return http.ErrNotSupported
 	}
@@ -91,4 +91,4 @@ func (r *Response) SetReadDeadline(t time.Time) error {
 }
 
 // Unwrap lets http.ResponseController reach the connection.
-func (r *Response) Unwrap() http.ResponseWriter { return r.ResponseWriter }
+func (r *StatusWriter) Unwrap() http.ResponseWriter { return r.ResponseWriter }

@@ -23,20 +23,20 @@ const (
 	KindMoved   = 17
 )
 
-// Attach asks an owner to replay the retained frames after Last, and to report which of Sockets it
+// AttachRequest asks an owner to replay the retained frames after Last, and to report which of Sockets it
 // does not know.
-type Attach struct {
+type AttachRequest struct {
 	Last    uint64
 	Sockets []actor.SocketID
 }
 
-// Closing reports to the object that a socket has closed.
-type Closing struct {
+// SocketClosed reports to the object that a socket has closed.
+type SocketClosed struct {
 	Info  actor.CloseInfo
 	Cause error
 }
 
-// Encodings of Closing.Cause.
+// Encodings of SocketClosed.Cause.
 const (
 	causeNone = iota
 	causeTooLarge
@@ -45,14 +45,14 @@ const (
 )
 
 // AppendAttach encodes a KindAttach message.
-func AppendAttach(dst []byte, a Attach) []byte {
+func AppendAttach(dst []byte, a AttachRequest) []byte {
 	dst = append(dst, KindAttach)
 	dst = binary.AppendUvarint(dst, a.Last)
 	return appendSockets(dst, a.Sockets)
 }
 
 // DecodeAttach decodes a KindAttach message.
-func DecodeAttach(body []byte) (a Attach, err error) {
+func DecodeAttach(body []byte) (a AttachRequest, err error) {
 	r := decoder{rest: body}
 	a.Last = r.uvarint()
 	a.Sockets = r.sockets()
@@ -93,7 +93,7 @@ func DecodeAck(body []byte) (frame uint64, err error) {
 }
 
 // AppendClosed encodes a KindClosed message.
-func AppendClosed(dst []byte, socket actor.SocketID, c Closing) []byte {
+func AppendClosed(dst []byte, socket actor.SocketID, c SocketClosed) []byte {
 	dst = append(dst, KindClosed)
 	dst = append(dst, socket[:]...)
 	dst = binary.AppendUvarint(dst, uint64(c.Info.Code))
@@ -115,7 +115,7 @@ func AppendClosed(dst []byte, socket actor.SocketID, c Closing) []byte {
 }
 
 // DecodeClosed decodes a KindClosed message.
-func DecodeClosed(body []byte) (socket actor.SocketID, c Closing, err error) {
+func DecodeClosed(body []byte) (socket actor.SocketID, c SocketClosed, err error) {
 	r := decoder{rest: body}
 	socket = r.socket()
 	c.Info.Code = r.code()

@@ -55,7 +55,7 @@ func TestFramesOnTheWire(t *testing.T) {
 func TestClosingsOnTheWire(t *testing.T) {
 	socket := record.NewSocketID(7, 9)
 	for _, cause := range []error{nil, problem.ErrMessageTooLarge, problem.ErrNotText, problem.ErrProtocol} {
-		c := Closing{Info: actor.CloseInfo{Code: 1009, Reason: "r", Clean: true}, Cause: cause}
+		c := SocketClosed{Info: actor.CloseInfo{Code: 1009, Reason: "r", Clean: true}, Cause: cause}
 		gotSocket, got, err := DecodeClosed(AppendClosed(nil, socket, c)[1:])
 		if err != nil || gotSocket != socket || got.Info != c.Info || !errors.Is(got.Cause, cause) || (cause == nil) != (got.Cause == nil) {
 			t.Errorf("%+v arrives as %+v, %v", c, got, err)
@@ -69,10 +69,10 @@ func FuzzSocketWire(f *testing.F) {
 	for _, frame := range testFrames() {
 		f.Add(AppendFrame(nil, 7, frame))
 	}
-	f.Add(AppendAttach(nil, Attach{Last: 9, Sockets: []actor.SocketID{socket}}))
+	f.Add(AppendAttach(nil, AttachRequest{Last: 9, Sockets: []actor.SocketID{socket}}))
 	f.Add(AppendMessage(nil, socket, 3, actor.Message{Kind: actor.Text, Data: []byte("x")}))
 	f.Add(AppendAck(nil, 77))
-	f.Add(AppendClosed(nil, socket, Closing{Info: actor.CloseInfo{Code: 1000}, Cause: problem.ErrNotText}))
+	f.Add(AppendClosed(nil, socket, SocketClosed{Info: actor.CloseInfo{Code: 1000}, Cause: problem.ErrNotText}))
 	f.Fuzz(func(t *testing.T, message []byte) {
 		if len(message) == 0 {
 			return
@@ -90,7 +90,7 @@ func FuzzSocketWire(f *testing.F) {
 				}
 			}
 		case KindAttach:
-			var a Attach
+			var a AttachRequest
 			if a, err = DecodeAttach(body); err == nil {
 				second, err := DecodeAttach(AppendAttach(nil, a)[1:])
 				if err != nil || !reflect.DeepEqual(a, second) {

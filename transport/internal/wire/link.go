@@ -23,9 +23,9 @@ const (
 // ErrProtocol means that the peer sent malformed or unsupported data.
 var ErrProtocol = errors.New("transport: socket link protocol error")
 
-// Link is one end of a socket link. It multiplexes messages in chunks and sends heartbeats while
+// MultiplexedConn is one end of a socket link. It multiplexes messages in chunks and sends heartbeats while
 // idle.
-type Link struct {
+type MultiplexedConn struct {
 	Conn      net.Conn
 	Queue     *fairQueue
 	heartbeat time.Duration
@@ -42,15 +42,15 @@ type Link struct {
 const missedHeartbeats = 3
 
 // NewLink wraps conn. If more than queueBytes are queued, it resets streams and calls onReset.
-func NewLink(conn net.Conn, queueBytes int, heartbeat time.Duration, l *membudget.Budget, onReset func(streams int)) *Link {
-	return &Link{
+func NewLink(conn net.Conn, queueBytes int, heartbeat time.Duration, l *membudget.Budget, onReset func(streams int)) *MultiplexedConn {
+	return &MultiplexedConn{
 		Conn: conn, Queue: newFairQueue(queueBytes, l), incoming: newReassembler(l),
 		heartbeat: heartbeat, onReset: onReset, done: make(chan struct{}),
 	}
 }
 
 // Send queues a message without blocking.
-func (c *Link) Send(id StreamID, message []byte) {
+func (c *MultiplexedConn) Send(id StreamID, message []byte) {
 	if resets := c.Queue.push(id, message); resets > 0 {
 		c.onReset(resets)
 	}
@@ -58,7 +58,7 @@ func (c *Link) Send(id StreamID, message []byte) {
 
 // Abort breaks the link and records the first cause. ReceiveLoop closes the connection, since that
 // can block.
-func (c *Link) Abort(cause error) {
+func (c *MultiplexedConn) Abort(cause error) {
 	c.once.Do(func() {
 		c.Cause = cause
 		close(c.done)
@@ -67,7 +67,7 @@ func (c *Link) Abort(cause error) {
 }
 
 // Broken reports whether Abort has been called.
-func (c *Link) Broken() bool {
+func (c *MultiplexedConn) Broken() bool {
 	select {
 	case <-c.done:
 		return true
@@ -77,7 +77,7 @@ func (c *Link) Broken() bool {
 }
 
 // SendLoop writes queued messages until the link breaks.
-func (c *Link) SendLoop() {
+func (c *MultiplexedConn) SendLoop() {
 	tick := time.NewTicker(c.heartbeat)
 	defer tick.Stop()
 	buf := make([]byte, 0, writeBytes+chunkHeaderBytes+chunkBytes)
@@ -110,7 +110,7 @@ func (c *Link) SendLoop() {
 
 // ReceiveLoop passes each message to handle, which may retain it, until the link breaks or handle
 // fails. It then closes the connection.
-func (c *Link) ReceiveLoop(handle func(id StreamID, message []byte) error) {
+func (c *MultiplexedConn) ReceiveLoop(handle func(id StreamID, message []byte) error) {
 	r := bufio.NewReaderSize(c.Conn, writeBytes)
 	var watched time.Time
 	defer c.Conn.Close() //nolint:errcheck // the connection is being discarded

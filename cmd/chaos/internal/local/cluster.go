@@ -278,7 +278,7 @@ func (c *Cluster) named(name string) *node {
 const applyDelay = 10 * time.Second
 
 // databaseReplicas maps an object ID to the check results of its database's replicas.
-type databaseReplicas map[string][]inspect.CheckResult
+type databaseReplicas map[string][]inspect.IntegrityCheckResult
 
 // CheckDatabases has each node check its SQL databases, and compares the replicas. No client may write meanwhile.
 func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error) {
@@ -294,7 +294,7 @@ func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error
 func (c *Cluster) checkReplicas(ctx context.Context) (databaseReplicas, error) {
 	all := make(databaseReplicas)
 	for _, node := range c.adminClients() {
-		if err := node.CheckDatabases(ctx, func(db inspect.CheckResult) { all[db.ID] = append(all[db.ID], db) }); err != nil {
+		if err := node.CheckDatabases(ctx, func(db inspect.IntegrityCheckResult) { all[db.ID] = append(all[db.ID], db) }); err != nil {
 			return nil, err
 		}
 	}
