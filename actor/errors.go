@@ -35,7 +35,7 @@ var (
 	ErrListOptions = errors.New("actor: list takes Start or StartAfter, not both, and a Limit that is not negative")
 	// ErrEncoding means that a value was stored with a different Encoding than requested.
 	ErrEncoding = errors.New("actor: the stored value has another encoding")
-	// ErrNoAlarm rejects SetAlarm for an object that does not implement Alarmer.
+	// ErrNoAlarm rejects SetAlarm for an object that does not implement AlarmHandler.
 	ErrNoAlarm = errors.New("actor: the class has no Alarm method")
 	// ErrTooMuchPending wraps ErrOverloaded. The object has MaxPending operations in progress.
 	ErrTooMuchPending = fmt.Errorf("%w: more than %d pending operations in one object", ErrOverloaded, MaxPending)

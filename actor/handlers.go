@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// Alarmer is implemented by objects that use an alarm. Alarm runs at least once for each alarm that
+// AlarmHandler is implemented by objects that use an alarm. Alarm runs at least once for each alarm that
 // comes due. After an error, panic or timeout it is retried up to 6 times, after 2, 4, ... 64 s
 // plus jitter, and then dropped.
-type Alarmer interface {
+type AlarmHandler interface {
 	Alarm(ctx context.Context, info AlarmInfo) error
 }
 
@@ -18,33 +18,33 @@ type AlarmInfo struct {
 	RetryCount int       // the number of earlier failed runs
 }
 
-// SocketMessenger is implemented by objects that receive WebSocket messages. The messages of one
+// SocketMessageHandler is implemented by objects that receive WebSocket messages. The messages of one
 // socket are handled one at a time, in order; different sockets interleave at yield points. A
 // returned error is only logged.
 //
 // After a failover a message is redelivered unless its handler has written or made an outgoing call.
 // A handler that does all of its writing between two yield points therefore takes effect exactly once.
-type SocketMessenger interface {
+type SocketMessageHandler interface {
 	SocketMessage(ctx context.Context, socket Socket, message Message) error
 }
 
-// SocketCloser is implemented by objects that want to know when a client closes its socket or is
+// SocketCloseHandler is implemented by objects that want to know when a client closes its socket or is
 // lost. It is not called for sockets that the object has closed. The socket is no longer in
 // [State.Sockets], and Send fails.
-type SocketCloser interface {
+type SocketCloseHandler interface {
 	SocketClose(ctx context.Context, socket Socket, info CloseInfo) error
 }
 
-// SocketErrorer is implemented by objects that want to know of protocol errors: an oversized
+// SocketErrorHandler is implemented by objects that want to know of protocol errors: an oversized
 // message, invalid UTF-8 or a malformed frame. SocketClose follows in the same event.
-type SocketErrorer interface {
+type SocketErrorHandler interface {
 	SocketError(ctx context.Context, socket Socket, err error) error
 }
 
-// Deactivator is implemented by objects that hold external resources. Deactivate is called once,
+// DeactivationHandler is implemented by objects that hold external resources. Deactivate is called once,
 // when the activation has ended and all its handlers have returned; cause is nil if the object was
 // idle. It cannot use storage, and the next activation may already be running. It is not called if
 // the process exits.
-type Deactivator interface {
+type DeactivationHandler interface {
 	Deactivate(cause error)
 }

@@ -61,7 +61,7 @@ type State interface {
 	// Pending registers an asynchronous operation, such as a timer, that completes in a later event.
 	// It keeps the object in memory for up to 15 minutes. Beyond MaxPending operations it returns
 	// ErrTooMuchPending.
-	Pending(ctx context.Context) (Pending, error)
+	Pending(ctx context.Context) (PendingOperation, error)
 
 	// BlockConcurrencyWhile runs f as a critical section: no other event runs, even at yield points.
 	// If f fails, panics or takes more than 30 s, the activation ends. Calls may be nested.
@@ -90,9 +90,9 @@ type AbortOptions struct {
 	DropAlarm bool  // do not retry the running alarm
 }
 
-// Pending is an asynchronous operation for which no goroutine of the object waits. See
+// PendingOperation is an asynchronous operation for which no goroutine of the object waits. See
 // [State.Pending].
-type Pending interface {
+type PendingOperation interface {
 	// Resume completes the operation and queues f, if not nil, as an event. Capacity was reserved up
 	// front, so it succeeds even when the mailbox is full. Any goroutine may call it. Only the first
 	// call counts, and f does not run if the activation ends first.

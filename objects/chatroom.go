@@ -206,7 +206,7 @@ func (c *chatRoom) broadcastUserCount(ctx context.Context) error {
 	}{"user_count", len(sockets)})
 }
 
-// SocketMessage implements actor.SocketMessenger.
+// SocketMessage implements actor.SocketMessageHandler.
 func (c *chatRoom) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	return sendError(ctx, socket, c.handle(ctx, socket, message))
 }
@@ -235,7 +235,7 @@ func (c *chatRoom) handle(ctx context.Context, socket actor.Socket, message acto
 	return nil
 }
 
-// SocketClose implements actor.SocketCloser.
+// SocketClose implements actor.SocketCloseHandler.
 func (c *chatRoom) SocketClose(ctx context.Context, _ actor.Socket, _ actor.CloseInfo) error {
 	return c.broadcastUserCount(ctx)
 }

@@ -123,7 +123,7 @@ func (d *documentEditor) broadcastCollaborators(ctx context.Context) error {
 	}{"collaborators", collaborators})
 }
 
-// SocketMessage implements actor.SocketMessenger.
+// SocketMessage implements actor.SocketMessageHandler.
 func (d *documentEditor) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	return sendError(ctx, socket, d.handle(ctx, socket, message))
 }
@@ -208,7 +208,7 @@ func (d *documentEditor) moveCursor(ctx context.Context, socket actor.Socket, in
 	}{"cursor_update", c.ID, c.Cursor, c.Selection}, socket)
 }
 
-// SocketClose implements actor.SocketCloser.
+// SocketClose implements actor.SocketCloseHandler.
 func (d *documentEditor) SocketClose(ctx context.Context, _ actor.Socket, _ actor.CloseInfo) error {
 	return d.broadcastCollaborators(ctx)
 }

@@ -189,7 +189,7 @@ func (g *gameSession) reset(ctx context.Context) (any, error) {
 	}{true}, g.save(ctx, "game_reset")
 }
 
-// SocketMessage implements actor.SocketMessenger.
+// SocketMessage implements actor.SocketMessageHandler.
 func (g *gameSession) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	return sendError(ctx, socket, g.handle(ctx, socket, message))
 }

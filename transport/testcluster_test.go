@@ -75,7 +75,7 @@ const (
 
 // testHost wraps a node's runtime to inject bugs.
 type testHost struct {
-	*host.Sockets
+	*host.GatewayAPI
 	cluster *testCluster
 }
 
@@ -90,7 +90,7 @@ func (h *testHost) Attach(object actor.ID, gateway uint64, sockets []actor.Socke
 	if h.is(variantNoOutbox) {
 		last = math.MaxUint64
 	}
-	return h.Sockets.Attach(object, gateway, sockets, last)
+	return h.GatewayAPI.Attach(object, gateway, sockets, last)
 }
 
 // Take implements relay.SocketHost.
@@ -98,7 +98,7 @@ func (h *testHost) Take(ctx context.Context, a record.InboundMessage) error {
 	if h.is(variantNoEpoch) {
 		a.Stale = nil
 	}
-	return h.Sockets.Take(ctx, a)
+	return h.GatewayAPI.Take(ctx, a)
 }
 
 type testNetwork struct{ *testNode }
@@ -228,7 +228,7 @@ func (f *testCluster) newNode(name string, start uint64, cfg relay.Config, socke
 	must(err)
 	loop, dialled := n.host.Sockets().ObjectGateway()
 	cfg.Gateways = map[uint64]record.Gateway{start << 1: g, loop: dialled}
-	n.relay, err = relay.New(cfg, &testHost{Sockets: n.host.Sockets(), cluster: f}, n, n.dialFor(link.ProtocolSockets), log)
+	n.relay, err = relay.New(cfg, &testHost{GatewayAPI: n.host.Sockets(), cluster: f}, n, n.dialFor(link.ProtocolSockets), log)
 	must(err)
 	n.peers = forward.NewClient(n.dialFor(link.ProtocolHTTP))
 	n.router = forward.NewRouter(forward.Config{Local: n.host, Resolver: n, Client: n.peers, Relay: n.relay})

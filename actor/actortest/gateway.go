@@ -133,7 +133,7 @@ func (s *Socket) receive(f record.Frame) {
 		s.auto = f.Auto
 	case record.FrameAck:
 		s.acked = append(s.acked, f.Number)
-	case record.FrameGone, record.FrameAttached: // sent only to a record.Attacher
+	case record.FrameGone, record.FrameAttached: // sent only to a record.ReattachingGateway
 	}
 }
 

@@ -37,7 +37,7 @@ type activation struct {
 
 	object    http.Handler // nil while starting
 	name      string
-	lifecycle lifecycle
+	lifecycle activationLifecycle
 	gate      inputGate
 	writes    writebuffer.Buffer
 	outputs   outputGate
@@ -191,9 +191,9 @@ func (act *activation) onWatchdog() {
 	}
 }
 
-// lifecycle tracks an activation from running through ended to settled. The channels are immutable;
+// activationLifecycle tracks an activation from running through ended to settled. The channels are immutable;
 // the other fields are guarded by activation.mu.
-type lifecycle struct {
+type activationLifecycle struct {
 	done    chan struct{} // closed when the activation ends
 	settled chan struct{} // closed when it is settled
 
@@ -205,24 +205,24 @@ type lifecycle struct {
 	successors []*event // unstarted events for the next activation
 }
 
-func newLifecycle() lifecycle {
-	return lifecycle{done: make(chan struct{}), settled: make(chan struct{})}
+func newLifecycle() activationLifecycle {
+	return activationLifecycle{done: make(chan struct{}), settled: make(chan struct{})}
 }
 
 // end must be called at most once.
-func (l *lifecycle) end() {
+func (l *activationLifecycle) end() {
 	l.ended = true
 	close(l.done)
 }
 
 // hold keeps the activation from settling until the matching release.
-func (l *lifecycle) hold() { l.holds++ }
+func (l *activationLifecycle) hold() { l.holds++ }
 
-func (l *lifecycle) release() { l.holds-- }
+func (l *activationLifecycle) release() { l.holds-- }
 
 // settle marks an ended activation as settled if it has no holds and its output gate is quiet. It
 // reports whether the activation is settled.
-func (l *lifecycle) settle(quiet bool) bool {
+func (l *activationLifecycle) settle(quiet bool) bool {
 	if !l.ended || l.holds > 0 || !quiet {
 		return false
 	}
@@ -235,13 +235,13 @@ func (l *lifecycle) settle(quiet bool) bool {
 }
 
 // remove reports true on its first call, whose caller removes the activation from the table.
-func (l *lifecycle) remove() bool {
+func (l *activationLifecycle) remove() bool {
 	first := !l.removed
 	l.removed = true
 	return first
 }
 
-func (l *lifecycle) takeSuccessors() []*event {
+func (l *activationLifecycle) takeSuccessors() []*event {
 	successors := l.successors
 	l.successors = nil
 	return successors

@@ -19,36 +19,36 @@ func (act *activation) end(cause error, culprit *event) {
 	act.mu.Lock()
 	switch {
 	case culprit == nil:
-		act.endAndUnlock(cause, blame{})
+		act.endAndUnlock(cause, failureBlame{})
 	case culprit.progress.finished:
 		act.mu.Unlock()
 	default:
-		act.endAndUnlock(cause, blame{culprits: culprit.attributionLocked()})
+		act.endAndUnlock(cause, failureBlame{culprits: culprit.attributionLocked()})
 	}
 }
 
 var errInterrupted = errors.New("actor: activation interrupted")
 
-// blame says who caused the end of an activation. A blamed invocation has failed and is not
+// failureBlame says who caused the end of an activation. A blamed invocation has failed and is not
 // redelivered. The zero value blames nobody.
-type blame struct {
-	culprits attribution
+type failureBlame struct {
+	culprits responsibleInvocations
 	reset    bool // the object reset itself: all open requests get the cause
 }
 
 // recurs reports whether redelivering an open message or close could end every later activation too.
 // That is so if the failed code is background work of the constructor, which each activation repeats.
-func (b blame) recurs(ev *event) bool {
+func (b failureBlame) recurs(ev *event) bool {
 	return ev.source.socket != nil && !ev.applied && b.culprits[1] != nil && b.culprits[1].trigger == events.Start
 }
 
 // covers reports whether the event's invocation has failed.
-func (b blame) covers(ev *event) bool {
+func (b failureBlame) covers(ev *event) bool {
 	return b.culprits.has(ev.invocation) || ev.kind == events.Close && b.recurs(ev)
 }
 
 // endAndUnlock is end for a caller that holds the lock.
-func (act *activation) endAndUnlock(cause error, b blame) {
+func (act *activation) endAndUnlock(cause error, b failureBlame) {
 	if act.lifecycle.ended {
 		act.mu.Unlock()
 		return
@@ -94,9 +94,9 @@ func (act *activation) endAndUnlock(cause error, b blame) {
 }
 
 // recordFailuresLocked returns a function that commits the failure batches of the blamed events.
-func (act *activation) recordFailuresLocked(cause error, b blame, unstarted []*event) (commit func()) {
+func (act *activation) recordFailuresLocked(cause error, b failureBlame, unstarted []*event) (commit func()) {
 	var blamed []*event
-	starts := act.object == nil && b != blame{} // a critical section can outlast the constructor
+	starts := act.object == nil && b != failureBlame{} // a critical section can outlast the constructor
 	for ev := range act.gate.open.all() {
 		if ev.isFirst() && b.covers(ev) {
 			blamed = append(blamed, ev)
@@ -123,10 +123,10 @@ func (act *activation) recordFailuresLocked(cause error, b blame, unstarted []*e
 }
 
 // reset ends the activation at the object's own request.
-func (act *activation) reset(reason error, culprits attribution) {
+func (act *activation) reset(reason error, culprits responsibleInvocations) {
 	act.log().Warn("object reset", "reason", reason)
 	act.mu.Lock()
-	act.endAndUnlock(aborted(reason), blame{culprits: culprits, reset: true})
+	act.endAndUnlock(aborted(reason), failureBlame{culprits: culprits, reset: true})
 }
 
 // aborted returns ErrAborted with its reason, if there is one.
@@ -260,9 +260,9 @@ func (ev *event) failureCommitted(err error) {
 // are acknowledged instead, by failureCommitted.
 func (ev *event) reportsFailure() bool { return ev.kind != events.Message && ev.kind != events.Close }
 
-// scheduleDeactivateLocked arranges for a Deactivator to be called after the last open event.
+// scheduleDeactivateLocked arranges for a DeactivationHandler to be called after the last open event.
 func (act *activation) scheduleDeactivateLocked(cause error) {
-	if deactivator, ok := unwrapObject(act.object).(actor.Deactivator); ok {
+	if deactivator, ok := unwrapObject(act.object).(actor.DeactivationHandler); ok {
 		act.lifecycle.deactivate = func() {
 			defer func() {
 				if p := recover(); p != nil {

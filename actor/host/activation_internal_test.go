@@ -95,7 +95,7 @@ func TestLifecycleSettlesWithoutHolds(t *testing.T) {
 // The list is compared with a slice, including removal during iteration.
 func TestOpenEventsBehaveLikeASlice(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	var open openEvents
+	var open unfinishedEventList
 	var model []*event
 	for step := range 2000 {
 		switch rng.IntN(5) {

@@ -22,7 +22,7 @@ type activationStartup struct {
 	event    *event
 	prev     *activation     // the previous activation, or nil
 	clears   bool            // started only to clear a quarantine
-	unlocked <-chan struct{} // closed when the objectLock is released; nil = it is not held
+	unlocked <-chan struct{} // closed when the adminWriteLock is released; nil = it is not held
 }
 
 // newStartup gives the input gate to the start event and queues the waiting events. The caller
@@ -83,7 +83,7 @@ func (s *activationStartup) prepare() error {
 		return err
 	}
 	err := s.load()
-	if newer, ok := errors.AsType[*VersionError](err); ok {
+	if newer, ok := errors.AsType[*StorageVersionError](err); ok {
 		act.log().Warn("object rejected: it was written by a newer version of its class", "stored", newer.Stored, "known", newer.Known)
 		return err
 	}
@@ -188,7 +188,7 @@ func (s *activationStartup) load() error {
 	if err != nil {
 		return err
 	}
-	var parts []*outbox.Part
+	var parts []*outbox.BatchFrames
 	var acknowledged []record.GatewayAck
 	if object.Frame > 0 {
 		acknowledged, err = from.Outbox(act.target.ID, func(first uint64, data []byte) error {
@@ -206,7 +206,7 @@ func (s *activationStartup) load() error {
 		return err
 	}
 	if object.Version > act.class.Version && !empty {
-		return &VersionError{Stored: object.Version, Known: act.class.Version}
+		return &StorageVersionError{Stored: object.Version, Known: act.class.Version}
 	}
 	act.mu.Lock()
 	if act.name == "" {
@@ -251,7 +251,7 @@ func (s *activationStartup) restoreSockets(records []store.Socket) {
 		}
 		ev := act.host.sockets.closeEvent(act.target.ID, socket.conn, info, nil)
 		ev.act = act
-		ev.source = socketSource{socket: socket}
+		ev.source = socketEventSource{socket: socket}
 		lost = append(lost, ev)
 	}
 	act.loadSupersededLocked(records)
@@ -289,19 +289,19 @@ func (s *activationStartup) construct(ctx context.Context, ev *event) {
 	act.startedLocked(object)
 }
 
-// VersionError rejects a request because a newer version of the class wrote the object's storage.
-type VersionError struct {
+// StorageVersionError rejects a request because a newer version of the class wrote the object's storage.
+type StorageVersionError struct {
 	Stored int // the version in the object's record
 	Known  int // the version of the class on this node
 }
 
 // Error implements error.
-func (e *VersionError) Error() string {
+func (e *StorageVersionError) Error() string {
 	return fmt.Sprintf("actor: the object was written by version %d of its class, and this node has version %d", e.Stored, e.Known)
 }
 
 // Unwrap returns actor.ErrOverloaded, which makes the error a rejection.
-func (e *VersionError) Unwrap() error { return actor.ErrOverloaded }
+func (e *StorageVersionError) Unwrap() error { return actor.ErrOverloaded }
 
 // migrate runs Class.Migrate if needed, and seals its writes in one batch with the new version. It
 // reports whether the activation continues.

@@ -23,7 +23,7 @@ type activationTable struct {
 	mu         sync.Mutex // guards the following fields, and each lruEntry; taken before activation.mu
 	byID       map[actor.ID]*activation
 	classes    map[*registeredClass]struct{} // classes that may have activations
-	locks      map[actor.ID]chan struct{}    // see objectLock; closed on release
+	locks      map[actor.ID]chan struct{}    // see adminWriteLock; closed on release
 	hibernated hibernatedSet
 	usedBytes  int64 // sum of Class.MemoryBytes
 	closed     bool  // new activations are rejected

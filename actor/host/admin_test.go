@@ -22,7 +22,7 @@ func incrementPage(ctx context.Context, s actor.State) error {
 	page := bytes.Repeat([]byte{1}, 256)
 	copy(page, old)
 	page[0]++
-	return errors.Join(err, host.StateOf(s).Pages().Write(ctx, []host.Page{{Number: 1, Data: page}}))
+	return errors.Join(err, host.StateOf(s).Pages().Write(ctx, []host.SQLPage{{Number: 1, Data: page}}))
 }
 
 func (b *testNode) setClasses(classes map[string]actor.Class) {
@@ -201,7 +201,7 @@ func TestImportMigratesFirst(t *testing.T) {
 }
 
 func (b *testNode) importPage() error {
-	return b.Host.Databases().Import(b.t.Context(), b.thing, true, func(yield func([]host.Page, error) bool) {
-		yield([]host.Page{{Number: 1, Data: make([]byte, 256)}}, nil)
+	return b.Host.Databases().Import(b.t.Context(), b.thing, true, func(yield func([]host.SQLPage, error) bool) {
+		yield([]host.SQLPage{{Number: 1, Data: make([]byte, 256)}}, nil)
 	})
 }

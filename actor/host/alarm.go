@@ -46,7 +46,7 @@ func (s *Storage) SetAlarm(ctx context.Context, at time.Time) error {
 	if _, err := act.holderLocked(ctx); err != nil {
 		return err
 	}
-	if _, ok := unwrapObject(act.object).(actor.Alarmer); !ok && act.object != nil {
+	if _, ok := unwrapObject(act.object).(actor.AlarmHandler); !ok && act.object != nil {
 		return actor.ErrNoAlarm
 	}
 	act.writes.ChangeAlarm(record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: due, Scheduled: due}})
@@ -96,7 +96,7 @@ func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 		act.flushAndUnlock()
 		return
 	}
-	object, ok := unwrapObject(act.object).(actor.Alarmer)
+	object, ok := unwrapObject(act.object).(actor.AlarmHandler)
 	act.mu.Unlock()
 	if ok {
 		limit := time.AfterFunc(act.class.AlarmTimeout, ev.expire)
@@ -144,7 +144,7 @@ type alarmScheduler struct {
 	store   *store.Store
 	shardOf func(actor.ID) uint32
 	log     *slog.Logger
-	timer   *schedule.Timer
+	timer   *schedule.ShardTimer
 	fault   fault.Set
 	deliver func(object actor.ID, ev *event) (full <-chan struct{}, err error)
 	// deferred is called when a run fails for a reason outside the object's code.
@@ -274,7 +274,7 @@ func alarmBackoff(err error) time.Duration {
 	if quarantined, ok := errors.AsType[*QuarantineError](err); ok {
 		return max(quarantined.Wait, transientRetryDelay)
 	}
-	if _, newer := errors.AsType[*VersionError](err); newer || errors.Is(err, actor.ErrClassMissing) || errors.Is(err, actor.ErrDamaged) {
+	if _, newer := errors.AsType[*StorageVersionError](err); newer || errors.Is(err, actor.ErrClassMissing) || errors.Is(err, actor.ErrDamaged) {
 		return unrunnableRetryDelay
 	}
 	return transientRetryDelay

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Classes is the class registry of a node.
-type Classes struct {
+// ClassRegistry is the class registry of a node.
+type ClassRegistry struct {
 	// Immutable.
 	cfg       *Config // holds the static classes
 	store     *store.Store
@@ -38,8 +38,8 @@ type classSet struct {
 }
 
 // newClasses validates and registers the static classes.
-func newClasses(cfg *Config, committer *batchCommitter, owned func() []uint32) (*Classes, error) {
-	t := &Classes{cfg: cfg, store: cfg.Store, committer: committer, owned: owned, changed: func() {}}
+func newClasses(cfg *Config, committer *batchCommitter, owned func() []uint32) (*ClassRegistry, error) {
+	t := &ClassRegistry{cfg: cfg, store: cfg.Store, committer: committer, owned: owned, changed: func() {}}
 	t.current.Store(&classSet{})
 	return t, t.Set(nil)
 }
@@ -51,7 +51,7 @@ func newClasses(cfg *Config, committer *batchCommitter, owned func() []uint32) (
 // Active objects keep their code until they are evicted or [Host.Reload] ends them. Objects of a
 // removed class become unreachable but keep their data. Nodes need not call Set simultaneously: a
 // request for a class that the owner lacks is rejected and retried.
-func (t *Classes) Set(classes map[string]actor.Class) error {
+func (t *ClassRegistry) Set(classes map[string]actor.Class) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	last := t.current.Load()
@@ -110,7 +110,7 @@ func (s *classSet) add(cfg *Config, c *registeredClass) error {
 }
 
 // IDs returns the ID source of the class with that name or alias.
-func (t *Classes) IDs(class string) (record.IDSource, bool) {
+func (t *ClassRegistry) IDs(class string) (record.IDSource, bool) {
 	now := t.current.Load()
 	c := cmp.Or(now.byName[class], now.byAlias[class])
 	if c == nil {
@@ -120,7 +120,7 @@ func (t *Classes) IDs(class string) (record.IDSource, bool) {
 }
 
 // IDsFrom returns the ID source for an ID name, even if no such class is registered.
-func (t *Classes) IDsFrom(idName string) record.IDSource {
+func (t *ClassRegistry) IDsFrom(idName string) record.IDSource {
 	if c, ok := t.current.Load().byIDName[idName]; ok {
 		return c.ids
 	}
@@ -128,7 +128,7 @@ func (t *Classes) IDsFrom(idName string) record.IDSource {
 }
 
 // List returns the registered classes, sorted by name.
-func (t *Classes) List() []record.ClassInfo {
+func (t *ClassRegistry) List() []record.ClassInfo {
 	byName := t.current.Load().byName
 	all := make([]record.ClassInfo, 0, len(byName))
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
@@ -139,7 +139,7 @@ func (t *Classes) List() []record.ClassInfo {
 }
 
 // nameOf returns the name of a class, or idName if it is not registered.
-func (t *Classes) nameOf(idName string) string {
+func (t *ClassRegistry) nameOf(idName string) string {
 	if c, ok := t.current.Load().byIDName[idName]; ok {
 		return c.name
 	}
@@ -147,7 +147,7 @@ func (t *Classes) nameOf(idName string) string {
 }
 
 // runnable returns the target's class, or ErrClassMissing if this node cannot run it.
-func (t *Classes) runnable(target record.Target) (*registeredClass, error) {
+func (t *ClassRegistry) runnable(target record.Target) (*registeredClass, error) {
 	class, ok := t.current.Load().byIDName[target.Class]
 	if !ok {
 		return nil, actor.ErrClassMissing
@@ -158,9 +158,9 @@ func (t *Classes) runnable(target record.Target) (*registeredClass, error) {
 	return class, nil
 }
 
-// target looks up the class of a stored object. It returns a VersionError if the object holds data
+// target looks up the class of a stored object. It returns a StorageVersionError if the object holds data
 // from a newer version of the class.
-func (t *Classes) target(object actor.ID) (record.Target, error) {
+func (t *ClassRegistry) target(object actor.ID) (record.Target, error) {
 	stored, ok, err := t.store.Object(object)
 	if err != nil {
 		return record.Target{}, err
@@ -174,7 +174,7 @@ func (t *Classes) target(object actor.ID) (record.Target, error) {
 	if class := t.current.Load().byIDName[stored.Class]; class != nil && stored.Version > class.Version {
 		empty, err := t.store.Empty(object)
 		if err == nil && !empty {
-			err = &VersionError{Stored: stored.Version, Known: class.Version}
+			err = &StorageVersionError{Stored: stored.Version, Known: class.Version}
 		}
 		if err != nil {
 			return record.Target{}, err
@@ -204,7 +204,7 @@ func (c *registeredClass) setDefaults(cfg *Config) {
 
 // CountObjects scans the shards that this node owns. It returns the number of stored objects by
 // Class.IDName, and the number of shards.
-func (t *Classes) CountObjects(ctx context.Context) (objects map[string]int, shards int, err error) {
+func (t *ClassRegistry) CountObjects(ctx context.Context) (objects map[string]int, shards int, err error) {
 	objects = make(map[string]int)
 	owned := t.owned()
 	for _, shard := range owned {
@@ -231,7 +231,7 @@ const deletePage = 256
 // DeleteObjects deletes the objects of an unregistered class from the shards that this node owns,
 // one batch per object. It stops early on an error or when ctx ends, and can be called again to
 // continue. Idempotency records remain until they expire.
-func (t *Classes) DeleteObjects(ctx context.Context, idName string) (deleted int, err error) {
+func (t *ClassRegistry) DeleteObjects(ctx context.Context, idName string) (deleted int, err error) {
 	if _, ok := t.current.Load().byIDName[idName]; ok {
 		return 0, ErrClassServed
 	}
@@ -267,7 +267,7 @@ func (t *Classes) DeleteObjects(ctx context.Context, idName string) (deleted int
 }
 
 // objectsOf returns one page of a class's objects, and the start of the next page.
-func (t *Classes) objectsOf(shard uint32, idName string, from actor.ID) (page []actor.ID, next actor.ID, more bool, err error) {
+func (t *ClassRegistry) objectsOf(shard uint32, idName string, from actor.ID) (page []actor.ID, next actor.ID, more bool, err error) {
 	err = t.store.Objects(shard, from, func(id actor.ID, record store.ObjectRecord) bool {
 		if more = len(page) == deletePage; more {
 			next = id
@@ -282,7 +282,7 @@ func (t *Classes) objectsOf(shard uint32, idName string, from actor.ID) (page []
 }
 
 // deletePage deletes objects concurrently. The end of ctx is not an error.
-func (t *Classes) deletePage(ctx context.Context, idName string, page []actor.ID) (deleted int, err error) {
+func (t *ClassRegistry) deletePage(ctx context.Context, idName string, page []actor.ID) (deleted int, err error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, id := range page {
@@ -302,7 +302,7 @@ func (t *Classes) deletePage(ctx context.Context, idName string, page []actor.ID
 }
 
 // deleteObject ends the object's activation and deletes everything that the object stores.
-func (t *Classes) deleteObject(ctx context.Context, idName string, id actor.ID) (existed bool, err error) {
+func (t *ClassRegistry) deleteObject(ctx context.Context, idName string, id actor.ID) (existed bool, err error) {
 	lock, err := t.host.lockObject(ctx, id, false)
 	if err != nil {
 		return false, err

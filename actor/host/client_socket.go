@@ -29,7 +29,7 @@ const (
 // ClientSocket implements actor.ClientSocket.
 type ClientSocket struct {
 	act     *activation
-	gateway *objectGateway
+	gateway *dialledSocketGateway
 	object  actor.ID
 	id      actor.SocketID
 	account *membudget.Account // counts queue and unsent until the socket is released
@@ -40,7 +40,7 @@ type ClientSocket struct {
 	auto   *actor.AutoReply
 	queue  queue[actor.Message] // received
 	closed *actor.SocketClosedError
-	change condition
+	change conditionVariable
 
 	gated       int                  // messages that wait at the output gate
 	unsent      queue[actor.Message] // wait for room in the window
@@ -358,8 +358,8 @@ func (c *ClientSocket) release(info actor.CloseInfo, report bool) {
 	}
 }
 
-// objectGateway is the gateway for sockets that objects on this node have dialled.
-type objectGateway struct {
+// dialledSocketGateway is the gateway for sockets that objects on this node have dialled.
+type dialledSocketGateway struct {
 	host  *Host
 	start uint64
 
@@ -368,11 +368,11 @@ type objectGateway struct {
 	sockets map[actor.ID]map[actor.SocketID]*ClientSocket // by target object
 }
 
-func newObjectGateway(h *Host, start uint64) *objectGateway {
-	return &objectGateway{host: h, start: start, sockets: make(map[actor.ID]map[actor.SocketID]*ClientSocket)}
+func newObjectGateway(h *Host, start uint64) *dialledSocketGateway {
+	return &dialledSocketGateway{host: h, start: start, sockets: make(map[actor.ID]map[actor.SocketID]*ClientSocket)}
 }
 
-func (g *objectGateway) register(act *activation, object actor.ID) *ClientSocket {
+func (g *dialledSocketGateway) register(act *activation, object actor.ID) *ClientSocket {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.number++
@@ -385,7 +385,7 @@ func (g *objectGateway) register(act *activation, object actor.ID) *ClientSocket
 	return c
 }
 
-func (g *objectGateway) forget(c *ClientSocket) {
+func (g *dialledSocketGateway) forget(c *ClientSocket) {
 	g.mu.Lock()
 	delete(g.sockets[c.object], c.id)
 	if len(g.sockets[c.object]) == 0 {
@@ -398,7 +398,7 @@ func (g *objectGateway) forget(c *ClientSocket) {
 }
 
 // Deliver implements Gateway.
-func (g *objectGateway) Deliver(object actor.ID, f record.Frame) {
+func (g *dialledSocketGateway) Deliver(object actor.ID, f record.Frame) {
 	receivers := g.receivers(object, f)
 	for _, c := range receivers {
 		c.handleFrame(f)
@@ -409,7 +409,7 @@ func (g *objectGateway) Deliver(object actor.ID, f record.Frame) {
 	}
 }
 
-func (g *objectGateway) receivers(object actor.ID, f record.Frame) (all []*ClientSocket) {
+func (g *dialledSocketGateway) receivers(object actor.ID, f record.Frame) (all []*ClientSocket) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	sockets := g.sockets[object]
@@ -497,7 +497,7 @@ func (c *ClientSocket) wakeListener() {
 	l.posted = true
 	c.mu.Unlock()
 
-	scope := Scope{act: c.act, inv: &invocation{trigger: events.Task, completed: true}, section: l.section}
+	scope := InvocationScope{act: c.act, inv: &invocation{trigger: events.Task, completed: true}, section: l.section}
 	scope.Post(func(ctx context.Context) {
 		m, _, err := c.next()
 		l.receive(ctx, m, err)

@@ -125,7 +125,7 @@ func (act *activation) committed(number uint64, err error) {
 }
 
 // commitUnbuffered commits a batch that bypasses the write buffer, and calls done without the lock.
-// The caller must have called lifecycle.hold; the hold is released after done.
+// The caller must have called activationLifecycle.hold; the hold is released after done.
 func (act *activation) commitUnbuffered(b *record.Batch, done func(err error)) {
 	b.Object = act.target.ID
 	act.host.committer.write(act.ownership, b, func(err error) {
@@ -134,7 +134,7 @@ func (act *activation) commitUnbuffered(b *record.Batch, done func(err error)) {
 	})
 }
 
-// releaseHold undoes one lifecycle.hold.
+// releaseHold undoes one activationLifecycle.hold.
 func (act *activation) releaseHold() {
 	act.mu.Lock()
 	act.lifecycle.release()

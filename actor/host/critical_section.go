@@ -15,9 +15,9 @@ type criticalSection struct {
 	outer    *criticalSection // nil at the top level
 	inner    int              // number of open child sections
 	ended    bool
-	by       *event      // the event that opened it
-	culprits attribution // blamed if it fails
-	limit    *time.Timer // ends the activation
+	by       *event                 // the event that opened it
+	culprits responsibleInvocations // blamed if it fails
+	limit    *time.Timer            // ends the activation
 }
 
 // live returns s or its nearest open ancestor, or nil if all have ended.
@@ -36,9 +36,9 @@ func (s *criticalSection) depth() (depth int) {
 	return depth
 }
 
-// sectionRoot is the root of an activation's tree of critical sections. It holds the excluded
+// criticalSectionRoot is the root of an activation's tree of critical sections. It holds the excluded
 // events.
-type sectionRoot struct {
+type criticalSectionRoot struct {
 	inner  int // number of open top-level sections
 	held   queue[*event]
 	drains bool         // a reload holds back all new events
@@ -46,7 +46,7 @@ type sectionRoot struct {
 }
 
 // allows reports whether an event may take the input gate.
-func (s *sectionRoot) allows(ev *event) bool {
+func (s *criticalSectionRoot) allows(ev *event) bool {
 	if s == nil {
 		return true
 	}
@@ -62,7 +62,7 @@ func (s *sectionRoot) allows(ev *event) bool {
 func (m *mailbox) beginSection(by *event, outer *criticalSection) *criticalSection {
 	s := &criticalSection{outer: outer.live(), by: by}
 	if m.sections == nil {
-		m.sections = new(sectionRoot)
+		m.sections = new(criticalSectionRoot)
 	}
 	if s.outer != nil {
 		s.outer.inner++
@@ -90,7 +90,7 @@ func (m *mailbox) endSection(s *criticalSection) (started http.Handler) {
 // drain permanently holds back unstarted events.
 func (m *mailbox) drain() {
 	if m.sections == nil {
-		m.sections = new(sectionRoot)
+		m.sections = new(criticalSectionRoot)
 	}
 	m.sections.drains = true
 	m.requeue()
@@ -107,10 +107,10 @@ func (m *mailbox) requeue() {
 	}
 }
 
-type sectionKey struct{}
+type criticalSectionKey struct{}
 
 func sectionOf(ctx context.Context) *criticalSection {
-	s, _ := ctx.Value(sectionKey{}).(*criticalSection)
+	s, _ := ctx.Value(criticalSectionKey{}).(*criticalSection)
 	return s
 }
 
@@ -132,7 +132,7 @@ func (s *State) Block(ctx context.Context) (inside context.Context, end func(err
 	started.limit = time.AfterFunc(blockTimeout, func() {
 		act.endSection(started, fmt.Errorf("a critical section took too long: %w", actor.ErrHandlerTimeout))
 	})
-	return context.WithValue(ctx, sectionKey{}, started), func(err error) { act.endSection(started, err) }, nil
+	return context.WithValue(ctx, criticalSectionKey{}, started), func(err error) { act.endSection(started, err) }, nil
 }
 
 // endSection ends a critical section, or resets the object if failure is not nil. Only the first

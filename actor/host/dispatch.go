@@ -170,7 +170,7 @@ func (h *Host) deliverStored(object actor.ID, ev *event) (full <-chan struct{}, 
 	return h.deliver(target, ev)
 }
 
-// target looks up the class of a stored object. It reports a VersionError here, because an
+// target looks up the class of a stored object. It reports a StorageVersionError here, because an
 // activation that fails to start does not notify an attaching gateway.
 func (h *Host) target(object actor.ID) (record.Target, error) {
 	if act := h.activations.get(object); act != nil {

@@ -28,13 +28,13 @@ type event struct {
 	epoch       uint64        // required ownership epoch; 0 means any
 
 	act    *activation                 // changes if the event moves to the next activation
-	links  eventLinks                  // guarded by act.mu
+	links  eventListNode               // guarded by act.mu
 	runner atomic.Pointer[eventRunner] // nil until the event runs
 
 	// Guarded by act.mu.
-	entered  *invocation // set by Scope.Enter; nil means the event's own
+	entered  *invocation // set by InvocationScope.Enter; nil means the event's own
 	progress eventProgress
-	effects  eventEffects
+	effects  eventBatchState
 }
 
 // eventProgress is the scheduling state of an event.
@@ -46,28 +46,28 @@ type eventProgress struct {
 	blockDepth int32            // nesting depth of BlockConcurrencyWhile
 	yielded    bool             // at a yield point
 	parked     bool             // waiting without a goroutine; see Pending
-	awaiting   bool             // in Pending.Await; the effects of other events count as its own
+	awaiting   bool             // in PendingOperation.Await; the effects of other events count as its own
 	reported   bool             // the watchdog has logged its stack
 	finished   bool
 	postponed  bool // it waits for a shard handover, and its handler has not started
 	throttled  bool // counted by largeEventThrottle
 }
 
-// eventEffects is the event's part in the current batch.
-type eventEffects struct {
+// eventBatchState is the event's part in the current batch.
+type eventBatchState struct {
 	writers     []*invocation // invocations whose first effect is in the batch
 	transaction *Transaction  // the innermost open transaction, or nil
 	migrates    bool          // the event runs Migrate, whose writes must form one batch
 
-	deferred   func(context.Context) error // see Pages.Defer; nil if there is nothing to check
-	deferredBy attribution                 // blamed if the check fails
+	deferred   func(context.Context) error // see SQLPageStore.Defer; nil if there is nothing to check
+	deferredBy responsibleInvocations      // blamed if the check fails
 }
 
 // isFirst reports whether the event runs the handler of its invocation, and not a continuation.
 func (ev *event) isFirst() bool { return ev.kind != events.Task }
 
 // inTransaction reports whether a transaction or migration forbids sealing the batch.
-func (e *eventEffects) inTransaction() bool { return e.transaction != nil || e.migrates }
+func (e *eventBatchState) inTransaction() bool { return e.transaction != nil || e.migrates }
 
 // fromClient reports whether the event is a client request. In a cluster, only object calls require
 // an ownership epoch.
@@ -312,38 +312,38 @@ func (act *activation) fail(inv *invocation, err error) {
 	}
 }
 
-// openEvents is an intrusive circular list of the events that have started and not finished, in
+// unfinishedEventList is an intrusive circular list of the events that have started and not finished, in
 // start order. The zero value is empty. It is guarded by activation.mu.
-type openEvents struct {
+type unfinishedEventList struct {
 	first *event
 }
 
-// eventLinks links an event into openEvents.
-type eventLinks struct {
+// eventListNode links an event into unfinishedEventList.
+type eventListNode struct {
 	prev, next *event
 }
 
-func (o *openEvents) empty() bool { return o.first == nil }
+func (o *unfinishedEventList) empty() bool { return o.first == nil }
 
-func (o *openEvents) add(ev *event) {
+func (o *unfinishedEventList) add(ev *event) {
 	if o.first == nil {
 		o.first = ev
-		ev.links = eventLinks{ev, ev}
+		ev.links = eventListNode{ev, ev}
 		return
 	}
 	last := o.first.links.prev
-	ev.links = eventLinks{last, o.first}
+	ev.links = eventListNode{last, o.first}
 	last.links.next = ev
 	o.first.links.prev = ev
 }
 
 // remove does nothing if ev is not in the list.
-func (o *openEvents) remove(ev *event) {
+func (o *unfinishedEventList) remove(ev *event) {
 	before, after := ev.links.prev, ev.links.next
 	if after == nil {
 		return
 	}
-	ev.links = eventLinks{}
+	ev.links = eventListNode{}
 	if after == ev {
 		o.first = nil
 		return
@@ -356,7 +356,7 @@ func (o *openEvents) remove(ev *event) {
 }
 
 // all iterates over the events. The loop body may remove the current one.
-func (o *openEvents) all() iter.Seq[*event] {
+func (o *unfinishedEventList) all() iter.Seq[*event] {
 	return func(yield func(*event) bool) {
 		for ev := o.first; ev != nil; {
 			next := ev.links.next
@@ -371,7 +371,7 @@ func (o *openEvents) all() iter.Seq[*event] {
 	}
 }
 
-func (o *openEvents) any(match func(ev *event) bool) bool {
+func (o *unfinishedEventList) any(match func(ev *event) bool) bool {
 	for ev := range o.all() {
 		if match(ev) {
 			return true

@@ -13,26 +13,26 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Sockets is the host's interface for local and remote gateways, which hold the client connections.
-type Sockets struct {
+// GatewayAPI is the host's interface for local and remote gateways, which hold the client connections.
+type GatewayAPI struct {
 	// Immutable.
 	host        *Host
 	gateways    *gateways.Registry
 	undelivered *undeliveredCloses
-	objects     *objectGateway
+	objects     *dialledSocketGateway
 }
 
 // AddGateway registers a gateway under its start number, replacing any previous one.
-func (s *Sockets) AddGateway(start uint64, gateway record.Gateway) { s.gateways.Add(start, gateway) }
+func (s *GatewayAPI) AddGateway(start uint64, gateway record.Gateway) { s.gateways.Add(start, gateway) }
 
 // RemoveGateway unregisters a gateway, unless it has been replaced. Its sockets stay open until the
 // network reports it dead.
-func (s *Sockets) RemoveGateway(start uint64, gateway record.Gateway) {
+func (s *GatewayAPI) RemoveGateway(start uint64, gateway record.Gateway) {
 	s.gateways.Remove(start, gateway)
 }
 
 // ObjectGateway returns the gateway for sockets that objects on this node have dialled.
-func (s *Sockets) ObjectGateway() (start uint64, gateway record.Gateway) {
+func (s *GatewayAPI) ObjectGateway() (start uint64, gateway record.Gateway) {
 	return s.objects.start, s.objects
 }
 
@@ -42,7 +42,7 @@ func (s *Sockets) ObjectGateway() (start uint64, gateway record.Gateway) {
 // Once ownership is proved, the gateway gets FrameAttached, which lists the sockets that the object
 // does not have, then the retained frames after last, then new frames. If the proof fails, it gets
 // nothing.
-func (s *Sockets) Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error {
+func (s *GatewayAPI) Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error {
 	h := s.host
 	ownership, err := h.committer.Ownership(object)
 	if err != nil {
@@ -73,7 +73,7 @@ func (s *Sockets) Attach(object actor.ID, gateway uint64, sockets []actor.Socket
 
 // Acknowledge reports that a gateway has queued the object's retained frames up to number. It does
 // not block.
-func (s *Sockets) Acknowledge(object actor.ID, gateway, number uint64) {
+func (s *GatewayAPI) Acknowledge(object actor.ID, gateway, number uint64) {
 	act := s.host.activations.get(object)
 	if act == nil {
 		return // acknowledgements are cumulative, so a later one covers this one
@@ -84,7 +84,7 @@ func (s *Sockets) Acknowledge(object actor.ID, gateway, number uint64) {
 }
 
 // Take is [Host.Message] for a gateway that redelivers lost messages.
-func (s *Sockets) Take(ctx context.Context, a record.InboundMessage) error {
+func (s *GatewayAPI) Take(ctx context.Context, a record.InboundMessage) error {
 	h := s.host
 	if h.work.isClosing() {
 		return actor.ErrClosing
@@ -94,7 +94,7 @@ func (s *Sockets) Take(ctx context.Context, a record.InboundMessage) error {
 		hold = func(n int64) { h.budget.Add(membudget.Objects, n) }
 	}
 	ev := newEvent(events.Message, a.Lost)
-	ev.size, ev.charge, ev.source = int64(len(a.Message.Data)), hold, socketSource{conn: a.Socket, number: a.Number}
+	ev.size, ev.charge, ev.source = int64(len(a.Message.Data)), hold, socketEventSource{conn: a.Socket, number: a.Number}
 	ev.body = func(ctx context.Context, ev *event) {
 		if h.shards.awaitHandover(ctx, ev) != nil {
 			return // the gateway redelivers the message
@@ -124,7 +124,7 @@ func (s *Sockets) Take(ctx context.Context, a record.InboundMessage) error {
 
 // CloseSocket is [Host.SocketClosed] for a gateway that redelivers lost closes. After an error the
 // close was not queued.
-func (s *Sockets) CloseSocket(c record.InboundClose) error {
+func (s *GatewayAPI) CloseSocket(c record.InboundClose) error {
 	ev := s.closeEvent(c.Object, c.Socket, c.Info, c.Cause)
 	tell := ev.body
 	ev.body = func(ctx context.Context, ev *event) {
@@ -173,7 +173,7 @@ func (h *Host) SocketClosed(object actor.ID, socket actor.SocketID, info actor.C
 
 // closeAfterLoss closes a socket whose message was lost, so that the client does not assume it was
 // handled.
-func (s *Sockets) closeAfterLoss(object actor.ID, socket actor.SocketID, cause error) {
+func (s *GatewayAPI) closeAfterLoss(object actor.ID, socket actor.SocketID, cause error) {
 	info := actor.CloseInfo{Code: closeInternal, Reason: "the outcome of a message is unknown"}
 	if isRejection(cause) {
 		info = actor.CloseInfo{Code: closeTryLater, Reason: "a message was rejected, try again"}
@@ -219,14 +219,14 @@ func (act *activation) endResumedSession(conn actor.SocketID) {
 }
 
 // deferClose saves an undelivered close for the object's next activation.
-func (s *Sockets) deferClose(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
+func (s *GatewayAPI) deferClose(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	s.undelivered.add(object, socket, info, func() bool {
 		_, err := s.host.committer.Ownership(object)
 		return err == nil
 	})
 }
 
-func (s *Sockets) closeEvent(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) *event {
+func (s *GatewayAPI) closeEvent(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) *event {
 	ev := newEvent(events.Close, func(error) { s.deferClose(object, socket, info) })
 	ev.source.conn = socket
 	ev.body = func(ctx context.Context, ev *event) { handleClose(ctx, ev, socket, info, cause) }
@@ -235,7 +235,7 @@ func (s *Sockets) closeEvent(object actor.ID, socket actor.SocketID, info actor.
 
 // onGatewayDead closes the sockets that active objects have lost with a gateway. Other objects find
 // out when they are activated.
-func (s *Sockets) onGatewayDead(gateway gateways.Dead) {
+func (s *GatewayAPI) onGatewayDead(gateway gateways.DeadGateway) {
 	for _, act := range s.host.activations.all() {
 		act.mu.Lock()
 		lost := act.sockets.lostWith(gateway)
@@ -246,7 +246,7 @@ func (s *Sockets) onGatewayDead(gateway gateways.Dead) {
 	}
 }
 
-// attachRequest asks to reconnect a gateway's sockets to an object. See Sockets.Attach.
+// attachRequest asks to reconnect a gateway's sockets to an object. See GatewayAPI.Attach.
 type attachRequest struct {
 	act     *activation
 	gateway uint64
@@ -311,7 +311,7 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	}
 	socket.number = ev.source.number
 	ev.source.socket = socket
-	messenger, ok := unwrapObject(act.object).(actor.SocketMessenger)
+	messenger, ok := unwrapObject(act.object).(actor.SocketMessageHandler)
 	act.mu.Unlock()
 	if !ok {
 		return
@@ -342,12 +342,12 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 	socket.hideLocked() // recorded with the first effect, so that an interrupted close is redelivered
 	object := unwrapObject(act.object)
 	act.mu.Unlock()
-	if errorer, ok := object.(actor.SocketErrorer); ok && cause != nil {
+	if errorer, ok := object.(actor.SocketErrorHandler); ok && cause != nil {
 		if err := errorer.SocketError(ctx, socket, cause); err != nil {
 			act.log().Warn("socket error handler failed", "socket", id.String(), "error", err)
 		}
 	}
-	if closer, ok := object.(actor.SocketCloser); ok {
+	if closer, ok := object.(actor.SocketCloseHandler); ok {
 		if err := closer.SocketClose(ctx, socket, info); err != nil {
 			act.log().Warn("socket close handler failed", "socket", id.String(), "error", err)
 		}

@@ -254,7 +254,7 @@ func TestAttach(t *testing.T) {
 	})
 }
 
-// attachingGateway implements record.Attacher.
+// attachingGateway implements record.ReattachingGateway.
 type attachingGateway struct{ *actortest.Gateway }
 
 func (attachingGateway) OwnershipEnded(func(actor.ID) bool) {}

@@ -60,7 +60,7 @@ const (
 // Host runs the objects of the shards that its node owns.
 type Host struct {
 	// Immutable.
-	classes   *Classes
+	classes   *ClassRegistry
 	store     *store.Store
 	committer *batchCommitter
 	log       *slog.Logger
@@ -70,14 +70,14 @@ type Host struct {
 	fault     fault.Set // empty except in tests
 
 	activations *activationTable
-	shards      *Shards
+	shards      *ShardOwnership
 	gateways    *gateways.Registry
-	sockets     *Sockets
+	sockets     *GatewayAPI
 	alarms      *alarmScheduler
 	keys        *idempotencySweeper
 	quarantines *quarantine.Tracker
 	runners     *runnerPool
-	conns       *connCache
+	conns       *sqlConnCache
 	callOrder   *callorder.Sequencer
 	throttle    *largeEventThrottle
 	work        *workTracker
@@ -101,7 +101,7 @@ func (c *Config) setDefaults() {
 	}
 }
 
-// New starts a host. It owns no shard until [Shards.SetOwnership] is called.
+// New starts a host. It owns no shard until [ShardOwnership.SetOwnership] is called.
 func New(cfg Config) (*Host, error) {
 	cfg.setDefaults()
 	alarms, expiries := schedule.NewTimer(), schedule.NewTimer()
@@ -130,7 +130,7 @@ func New(cfg Config) (*Host, error) {
 		work:        newWorkTracker(),
 	}
 	if h.network = cfg.Network; h.network == nil {
-		h.network = localNetwork{h}
+		h.network = standaloneNetwork{h}
 	}
 	h.gateways = gateways.NewRegistry(h.network.GatewayOver, h.standalone())
 	h.keys = &idempotencySweeper{
@@ -141,11 +141,11 @@ func New(cfg Config) (*Host, error) {
 		store: cfg.Store, shardOf: cfg.ShardOf, log: cfg.Log, timer: alarms, fault: cfg.fault,
 		deliver: h.deliverStored, deferred: h.events.AlarmDeferred,
 	}
-	h.sockets = &Sockets{
+	h.sockets = &GatewayAPI{
 		host: h, gateways: h.gateways, undelivered: new(undeliveredCloses), objects: newObjectGateway(h, record.ObjectGateway(cfg.Start)),
 	}
 	h.sockets.AddGateway(h.sockets.ObjectGateway())
-	h.shards = &Shards{
+	h.shards = &ShardOwnership{
 		shardOf: cfg.ShardOf, activations: h.activations, alarms: alarms, keys: expiries, gateways: h.gateways,
 		undelivered: h.sockets.undelivered, fault: cfg.fault,
 	}
@@ -159,22 +159,22 @@ func New(cfg Config) (*Host, error) {
 }
 
 // Classes returns the class registry.
-func (h *Host) Classes() *Classes { return h.classes }
+func (h *Host) Classes() *ClassRegistry { return h.classes }
 
-// IDs is [Classes.IDs].
+// IDs is [ClassRegistry.IDs].
 func (h *Host) IDs(class string) (record.IDSource, bool) { return h.classes.IDs(class) }
 
-// IDsFrom is [Classes.IDsFrom].
+// IDsFrom is [ClassRegistry.IDsFrom].
 func (h *Host) IDsFrom(idName string) record.IDSource { return h.classes.IDsFrom(idName) }
 
 // NewSequence returns a sequence that orders the calls of a caller that is not an object.
 func (h *Host) NewSequence() *callorder.Sequence { return h.callOrder.NewExternalSequence() }
 
 // Shards returns the interface through which the cluster reports ownership changes.
-func (h *Host) Shards() *Shards { return h.shards }
+func (h *Host) Shards() *ShardOwnership { return h.shards }
 
 // Sockets returns the interface for gateways.
-func (h *Host) Sockets() *Sockets { return h.sockets }
+func (h *Host) Sockets() *GatewayAPI { return h.sockets }
 
 // Close rejects new requests and messages with ErrClosing, waits for accepted events until ctx
 // ends, and then ends all activations. Sealed batches still commit. It returns an error if a
@@ -226,15 +226,15 @@ func (h *Host) CheckLiveness(ctx context.Context) error {
 	return nil
 }
 
-// localNetwork is the network of a standalone node. All objects are local, and a disconnected
+// standaloneNetwork is the network of a standalone node. All objects are local, and a disconnected
 // gateway never reconnects.
-type localNetwork struct{ *Host }
+type standaloneNetwork struct{ *Host }
 
 // GatewayOver implements record.Network.
-func (localNetwork) GatewayOver(uint64) bool { return true }
+func (standaloneNetwork) GatewayOver(uint64) bool { return true }
 
 // standalone reports whether the host runs without other nodes.
 func (h *Host) standalone() bool {
-	_, standalone := h.network.(localNetwork)
+	_, standalone := h.network.(standaloneNetwork)
 	return standalone
 }

@@ -217,7 +217,7 @@ type idempotencySweeper struct {
 	store     *store.Store
 	committer *batchCommitter
 	log       *slog.Logger
-	timer     *schedule.Timer
+	timer     *schedule.ShardTimer
 
 	mu        sync.Mutex // guards the following fields
 	pending   int        // batches in flight; the next round waits for them

@@ -14,11 +14,11 @@ import (
 type inputGate struct {
 	mailbox     mailbox
 	holder      *event
-	open        openEvents
+	open        unfinishedEventList
 	stuck       *event // timed out but still running
 	watchdog    watchdog
 	closed      bool  // the activation has ended
-	hasAwaiters bool  // some event may be in Pending.Await; see shareEffect
+	hasAwaiters bool  // some event may be in PendingOperation.Await; see shareEffect
 	parked      int32 // open events without a goroutine
 }
 
@@ -215,7 +215,7 @@ func (g *inputGate) any(began, waits func(ev *event) bool) bool {
 
 // failures returns functions that tell the callers of open invocations that the activation has
 // ended. Blamed invocations get the cause, the others their outcome.
-func (g *inputGate) failures(cause error, b blame, lost commitFailure) (tell []func()) {
+func (g *inputGate) failures(cause error, b failureBlame, lost commitFailure) (tell []func()) {
 	for ev := range g.open.all() {
 		blamed := b.covers(ev)
 		if !ev.isFirst() || blamed && !ev.reportsFailure() {
@@ -256,7 +256,7 @@ func (g *inputGate) unpark(ev *event) {
 	}
 }
 
-// shareEffect attributes an effect to every event in Pending.Await: a sealed batch or, if batch is
+// shareEffect attributes an effect to every event in PendingOperation.Await: a sealed batch or, if batch is
 // 0, a side effect.
 func (g *inputGate) shareEffect(batch uint64) {
 	if !g.hasAwaiters {

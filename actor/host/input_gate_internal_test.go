@@ -171,7 +171,7 @@ func TestGateFailsOpenEventsOnce(t *testing.T) {
 	open("wrote nothing", events.Request, 0)
 	open("wrote", events.Request, 1)
 	open("already responded", events.Request, 0).caller.take()
-	blames := blame{culprits: culprit.attributionLocked()}
+	blames := failureBlame{culprits: culprit.attributionLocked()}
 	for _, tell := range g.failures(cause, blames, commitFailure{}) {
 		tell()
 	}

@@ -22,8 +22,8 @@ type invocation struct {
 	trigger events.Kind      // the kind of the first event
 	key     *idempotency.Key // nil unless it is a request with an idempotency key
 
-	caller caller
-	source socketSource
+	caller waitingCaller
+	source socketEventSource
 
 	firstBatch uint64 // the first sealed batch that may hold its writes; 0 if there is none
 	escaped    bool   // an effect may have left the object, so no failure counts as a rejection
@@ -36,7 +36,7 @@ type invocation struct {
 // newEvent returns the first event of a new invocation. fail, which may be nil, is called if the
 // invocation produces no result.
 func newEvent(kind events.Kind, fail func(error)) *event {
-	return &event{kind: kind, invocation: &invocation{trigger: kind, caller: caller{fail: fail}, completed: kind == events.Task}}
+	return &event{kind: kind, invocation: &invocation{trigger: kind, caller: waitingCaller{fail: fail}, completed: kind == events.Task}}
 }
 
 // continuation returns a further event of the invocation.
@@ -75,15 +75,15 @@ func (inv *invocation) addBatch(batch uint64) {
 	}
 }
 
-// caller is the party that waits for the result of an invocation.
-type caller struct {
+// waitingCaller is the party that waits for the result of an invocation.
+type waitingCaller struct {
 	fail     func(err error) // reports that there will be no result; may be nil
 	skip     func() bool     // reports whether the caller has left; may be nil. Called without the lock
 	notified bool            // fail was called, or is about to be
 }
 
 // take returns fail the first time it is called, and nil afterwards.
-func (c *caller) take() (fail func(err error)) {
+func (c *waitingCaller) take() (fail func(err error)) {
 	if c.notified {
 		return nil
 	}
@@ -91,9 +91,9 @@ func (c *caller) take() (fail func(err error)) {
 	return c.fail
 }
 
-// socketSource is the socket from which a message or a close came. It is zero for other
+// socketEventSource is the socket from which a message or a close came. It is zero for other
 // invocations.
-type socketSource struct {
+type socketEventSource struct {
 	conn   actor.SocketID // zero if the event is not ordered with the socket's other events
 	number uint64         // the sequence number of a message within its connection
 	// socket is nil until the handler starts, unless the socket was lost before this activation.
@@ -102,18 +102,18 @@ type socketSource struct {
 }
 
 // closes returns the connection whose end a close event reports.
-func (s *socketSource) closes() actor.SocketID {
+func (s *socketEventSource) closes() actor.SocketID {
 	if s.socket != nil {
 		return s.socket.conn
 	}
 	return s.conn
 }
 
-// attribution names the invocations that are responsible for some running code: its writes count
+// responsibleInvocations names the invocations that are responsible for some running code: its writes count
 // as theirs, and so do its failures. The two entries are usually equal. The zero value names none.
-type attribution [2]*invocation
+type responsibleInvocations [2]*invocation
 
-func (a attribution) has(inv *invocation) bool { return a[0] == inv || a[1] == inv }
+func (a responsibleInvocations) has(inv *invocation) bool { return a[0] == inv || a[1] == inv }
 
 // running returns the invocation whose code the event is executing.
 func (ev *event) running() *invocation {
@@ -125,12 +125,12 @@ func (ev *event) running() *invocation {
 
 // attributionLocked returns the invocations responsible for the code that runs now. Code left over
 // from a completed handler, such as a queue consumer, also acts for the invocation that woke it.
-func (ev *event) attributionLocked() attribution {
+func (ev *event) attributionLocked() responsibleInvocations {
 	inv := ev.running()
 	if inv.completed {
-		return attribution{inv, ev.invocation}
+		return responsibleInvocations{inv, ev.invocation}
 	}
-	return attribution{inv, inv}
+	return responsibleInvocations{inv, inv}
 }
 
 // attributeWritesLocked assigns the writes since the previous call to the running code.
@@ -173,23 +173,23 @@ func (act *activation) markAppliedLocked(inv *invocation) {
 	}
 }
 
-// A Scope identifies an invocation and the critical section it was in. It is for classes that run
+// An InvocationScope identifies an invocation and the critical section it was in. It is for classes that run
 // continuations of several invocations in one event, as a JavaScript interpreter does. Scopes are
 // comparable.
-type Scope struct {
+type InvocationScope struct {
 	act     *activation
 	inv     *invocation
 	section *criticalSection
 }
 
 // Scope returns the scope of the running code. ctx must belong to the event that holds the gate.
-func (s *State) Scope(ctx context.Context) Scope {
-	return Scope{act: s.act, inv: eventOf(ctx).running(), section: sectionOf(ctx)}
+func (s *State) Scope(ctx context.Context) InvocationScope {
+	return InvocationScope{act: s.act, inv: eventOf(ctx).running(), section: sectionOf(ctx)}
 }
 
 // Enter attributes what the event of ctx does from now on to the scope's invocation: writes,
 // calls, pending work and failures. It does nothing unless that event holds the gate.
-func (s Scope) Enter(ctx context.Context) {
+func (s InvocationScope) Enter(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
 	if ev, err := s.act.holderLocked(ctx); err == nil {
@@ -200,7 +200,7 @@ func (s Scope) Enter(ctx context.Context) {
 
 // Complete reports that the scope's handler has finished during the event of ctx. If that event
 // writes, a message counts as handled with the same batch: other code may have written for it.
-func (s Scope) Complete(ctx context.Context) {
+func (s InvocationScope) Complete(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
 	if ev, err := s.act.holderLocked(ctx); err == nil {
@@ -212,8 +212,8 @@ func (s Scope) Complete(ctx context.Context) {
 
 // Post queues f as a continuation in the scope, regardless of the mailbox limit. Any goroutine may
 // call it. f does not run if the activation ends first.
-func (s Scope) Post(f func(ctx context.Context)) {
-	p := Pending{ev: s.inv.continuation(s.act)}
+func (s InvocationScope) Post(f func(ctx context.Context)) {
+	p := PendingOperation{ev: s.inv.continuation(s.act)}
 	s.act.mu.Lock()
 	if !s.act.lifecycle.ended {
 		s.act.gate.park(p.ev, s.section.live())

@@ -10,11 +10,11 @@ import (
 // against its limits. It is guarded by activation.mu.
 type mailbox struct {
 	waiting  queue[*event]
-	sections *sectionRoot // nil unless a critical section or a reload holds events back
-	lanes    socketLanes
-	events   int       // number of unstarted events
-	bytes    int64     // their total size
-	space    condition // capacity was freed
+	sections *criticalSectionRoot // nil unless a critical section or a reload holds events back
+	lanes    socketEventQueues
+	events   int               // number of unstarted events
+	bytes    int64             // their total size
+	space    conditionVariable // capacity was freed
 }
 
 // wait queues an event for the gate, or holds it back while a critical section excludes it.
@@ -50,7 +50,7 @@ func (m *mailbox) add(ev *event) {
 // count against the limits, or they could keep out the messages that they wait for. The gateway's
 // window limits them.
 func (m *mailbox) pause(conn actor.SocketID) {
-	paused := &socketLane{paused: true}
+	paused := &socketEventQueue{paused: true}
 	if old := m.lanes[conn]; old != nil {
 		queues := []*queue[*event]{&m.waiting, &old.waiting}
 		if m.sections != nil {
@@ -68,7 +68,7 @@ func (m *mailbox) pause(conn actor.SocketID) {
 		}
 	}
 	if m.lanes == nil {
-		m.lanes = make(socketLanes)
+		m.lanes = make(socketEventQueues)
 	}
 	m.lanes[conn] = paused
 }
@@ -118,17 +118,17 @@ func (m *mailbox) takeAll() []*event {
 	return m.lanes.takeAll(waiting)
 }
 
-// socketLanes serializes the events of each connection: one is queued for the input gate only after
+// socketEventQueues serializes the events of each connection: one is queued for the input gate only after
 // the previous one has ended. A lane exists while it is paused or has an event queued or running.
-type socketLanes map[actor.SocketID]*socketLane
+type socketEventQueues map[actor.SocketID]*socketEventQueue
 
-type socketLane struct {
+type socketEventQueue struct {
 	waiting queue[*event]
 	paused  bool // see mailbox.pause
 }
 
 // admit reports whether ev may be queued for the gate now; otherwise its lane keeps it.
-func (l *socketLanes) admit(ev *event) bool {
+func (l *socketEventQueues) admit(ev *event) bool {
 	if !ev.isFirst() || ev.source.conn == (actor.SocketID{}) {
 		return true
 	}
@@ -137,14 +137,14 @@ func (l *socketLanes) admit(ev *event) bool {
 		return false
 	}
 	if *l == nil {
-		*l = make(socketLanes)
+		*l = make(socketEventQueues)
 	}
-	(*l)[ev.source.conn] = &socketLane{}
+	(*l)[ev.source.conn] = &socketEventQueue{}
 	return true
 }
 
 // next returns the successor of the finished event ev in its lane, or nil.
-func (l *socketLanes) next(ev *event) *event {
+func (l *socketEventQueues) next(ev *event) *event {
 	busy, ok := (*l)[ev.source.conn]
 	if !ok || !ev.isFirst() {
 		return nil
@@ -158,11 +158,11 @@ func (l *socketLanes) next(ev *event) *event {
 
 // takeAll empties the lanes. It returns their events and the unstarted events of queued, preserving
 // the order within each connection.
-func (l *socketLanes) takeAll(queued []*event) []*event {
+func (l *socketEventQueues) takeAll(queued []*event) []*event {
 	var all []*event
 	for _, ev := range queued {
 		if !ev.progress.began.IsZero() {
-			continue // a yielded event is woken by lifecycle.done
+			continue // a yielded event is woken by activationLifecycle.done
 		}
 		all = append(all, ev)
 		if busy, ok := (*l)[ev.source.conn]; ok && ev.isFirst() {

@@ -63,7 +63,7 @@ func (q *quiz) broken(context.Context, struct{}) (struct{}, error) {
 	return struct{}{}, errors.New("secret: the password is x")
 }
 
-// Alarm implements actor.Alarmer.
+// Alarm implements actor.AlarmHandler.
 func (q *quiz) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	return actor.Put(ctx, q.state.Storage(), "players", []string{"the alarm"})
 }

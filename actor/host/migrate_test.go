@@ -207,9 +207,9 @@ func TestNewerObjectIsRejected(t *testing.T) {
 		b.MustCall(b.thing, "POST", "/put?key=old", "v")
 		b.MustCall(b.thing, "GET", "/set?in=1m", "")
 		b.upgrade(migratingClass(1, rename(1)))
-		newer := new(host.VersionError)
+		newer := new(host.StorageVersionError)
 		if err := b.StartCall(b.thing, "POST", "/put?key=old", "w").Err(); !errors.As(err,
-			&newer) || *newer != (host.VersionError{Stored: 2, Known: 1}) {
+			&newer) || *newer != (host.StorageVersionError{Stored: 2, Known: 1}) {
 			t.Errorf("a call to an older program = %v, want a VersionError", err)
 		}
 		if err := b.Host.Sockets().Attach(b.thing.ID, 2, nil, 0); !errors.As(err, &newer) {

@@ -37,7 +37,7 @@ type crashState struct {
 	saving   bool                   // a batch is in flight
 	failure  error                  // outcome of the last batch
 	fenced   bool                   // a commit has failed permanently
-	saved    condition              // saving ended
+	saved    conditionVariable      // saving ended
 	running  *event                 // the marked event
 }
 

@@ -44,21 +44,21 @@ func (q *queue[T]) takeAll() []T {
 	return items
 }
 
-// condition is a condition variable that can be used in a select. Its owner's mutex guards it. The
+// conditionVariable is a condition variable that can be used in a select. Its owner's mutex guards it. The
 // zero value is ready to use.
-type condition struct {
+type conditionVariable struct {
 	c chan struct{}
 }
 
 // waitLocked returns a channel that the next broadcast closes.
-func (s *condition) waitLocked() <-chan struct{} {
+func (s *conditionVariable) waitLocked() <-chan struct{} {
 	if s.c == nil {
 		s.c = make(chan struct{})
 	}
 	return s.c
 }
 
-func (s *condition) broadcast() {
+func (s *conditionVariable) broadcast() {
 	if s.c != nil {
 		close(s.c)
 		s.c = nil

@@ -104,7 +104,7 @@ type bodyPump struct {
 	data   []byte     // buffered bytes
 	err    error      // follows data; io.EOF at the end
 	closed bool       // stop was called
-	change condition
+	change conditionVariable
 }
 
 func startPump(body io.ReadCloser, conn *http.ResponseController) *bodyPump {

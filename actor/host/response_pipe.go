@@ -18,10 +18,10 @@ import (
 // responsePipe carries a response from a handler to its caller. The output gate pushes chunks
 // without blocking, and the caller receives them.
 type responsePipe struct {
-	mu        sync.Mutex    // guards the following fields
-	ready     chan struct{} // capacity 1; wakes the caller
-	notify    func()        // see whenReady; may be nil
-	space     condition     // chunks were received, or the caller left
+	mu        sync.Mutex        // guards the following fields
+	ready     chan struct{}     // capacity 1; wakes the caller
+	notify    func()            // see whenReady; may be nil
+	space     conditionVariable // chunks were received, or the caller left
 	chunks    []responseChunk
 	bytes     int           // flushed but not yet received
 	started   bool          // the caller has received the first chunk
@@ -32,7 +32,7 @@ type responsePipe struct {
 	next      *responsePipe // replaces this pipe after a resend
 	err       error         // no more chunks will follow
 
-	account *responseAccount // nil for local object calls; set before delivery
+	account *responseMemoryAccount // nil for local object calls; set before delivery
 }
 
 // responseChunk is a piece of a response.
@@ -301,9 +301,9 @@ func (b *responseBody) Close() error {
 	return nil
 }
 
-// responseAccount charges the chunks queued for a client to the memory budget. Chunks of up to
+// responseMemoryAccount charges the chunks queued for a client to the memory budget. Chunks of up to
 // firstBodyBytes are exempt. It is guarded by responsePipe.mu.
-type responseAccount struct {
+type responseMemoryAccount struct {
 	// Immutable.
 	budget *membudget.Budget
 	client netip.Addr
@@ -316,11 +316,11 @@ type responseAccount struct {
 // newClientPipe returns the response pipe for a request from the network.
 func newClientPipe(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *responsePipe {
 	a := newResponsePipe()
-	a.account = &responseAccount{budget: l, client: requestmeta.ClientIP(r.Context()), w: w, evict: a.evict}
+	a.account = &responseMemoryAccount{budget: l, client: requestmeta.ClientIP(r.Context()), w: w, evict: a.evict}
 	return a
 }
 
-func (r *responseAccount) add(n int) {
+func (r *responseMemoryAccount) add(n int) {
 	if r == nil || n <= firstBodyBytes {
 		return
 	}
@@ -330,7 +330,7 @@ func (r *responseAccount) add(n int) {
 	r.account.Add(int64(n))
 }
 
-func (r *responseAccount) close() {
+func (r *responseMemoryAccount) close() {
 	if r != nil && r.account != nil {
 		r.account.Close()
 	}

@@ -354,7 +354,7 @@ func (s *Socket) requestCloseLocked(unreachable time.Duration) {
 func (s *Socket) requestClose(unreachable time.Duration) {
 	act, host := s.act, s.act.host
 	gateway := host.gateways.Get(s.conn.Gateway())
-	_, buffers := gateway.(record.Attacher) // other gateways put every message straight into the mailbox
+	_, buffers := gateway.(record.ReattachingGateway) // other gateways put every message straight into the mailbox
 	if gateway != nil {
 		gateway.Deliver(act.target.ID, record.SupersedeFrame(s.conn))
 		unreachable = 0

@@ -14,13 +14,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
 )
 
-// Shards receives ownership changes and handover requests from the cluster.
-type Shards struct {
+// ShardOwnership receives ownership changes and handover requests from the cluster.
+type ShardOwnership struct {
 	// Immutable.
 	shardOf     func(actor.ID) uint32
 	activations *activationTable
-	alarms      *schedule.Timer
-	keys        *schedule.Timer // expiry of idempotency keys
+	alarms      *schedule.ShardTimer
+	keys        *schedule.ShardTimer // expiry of idempotency keys
 	gateways    *gateways.Registry
 	undelivered *undeliveredCloses
 	fault       fault.Set // empty except in tests
@@ -30,7 +30,7 @@ type Shards struct {
 
 // SetOwnership sets the ownership epoch of a shard; 0 means not owned. Activations of other epochs
 // are fenced.
-func (s *Shards) SetOwnership(shard uint32, ownership uint64) {
+func (s *ShardOwnership) SetOwnership(shard uint32, ownership uint64) {
 	for _, act := range s.activations.ofShard(shard) {
 		if act.ownership != ownership {
 			act.fence(actor.ErrNotOwner, 0)
@@ -49,12 +49,12 @@ func (s *Shards) SetOwnership(shard uint32, ownership uint64) {
 
 // AlarmSet reports that the state store has applied an alarm due at that Unix millisecond. It does
 // not block.
-func (s *Shards) AlarmSet(shard uint32, due int64) { s.alarms.Schedule(shard, due) }
+func (s *ShardOwnership) AlarmSet(shard uint32, due int64) { s.alarms.Schedule(shard, due) }
 
 // Yield removes the crash marks of running handlers just before a planned handover, so that the
 // next owner counts no strikes. Stuck handlers keep theirs. It does not wait for the commits, which
 // precede the handover in the log.
-func (s *Shards) Yield(shard uint32) {
+func (s *ShardOwnership) Yield(shard uint32) {
 	for _, act := range s.activations.ofShard(shard) {
 		act.updateQuarantineState(func(s *crashTracker) { s.yield(act.gate.stuck) })
 	}
@@ -80,7 +80,7 @@ const (
 // in progress and their outputs are sent, or when ctx ends. Alarms get half a second, and the
 // background work of a handler 400 ms. New requests then wait until Stay or SetOwnership, and are
 // rejected if the shard has moved.
-func (s *Shards) Leave(ctx context.Context, shard uint32) {
+func (s *ShardOwnership) Leave(ctx context.Context, shard uint32) {
 	if s.fault.Has(fault.EarlyHandover) {
 		return
 	}
@@ -110,7 +110,7 @@ func (s *Shards) Leave(ctx context.Context, shard uint32) {
 
 // tryDrain closes the barrier and reports whether the shard became idle in time. Object calls pass
 // while a handler is at a yield point, because it may be waiting for them.
-func (s *Shards) tryDrain(ctx context.Context, shard uint32) bool {
+func (s *ShardOwnership) tryDrain(ctx context.Context, shard uint32) bool {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
 	began := time.Now()
@@ -129,7 +129,7 @@ func (s *Shards) tryDrain(ctx context.Context, shard uint32) bool {
 
 // await polls until filter keeps none of the shard's activations, and reports false if ctx ends
 // first. It rescans the whole shard only when the previous candidates are done.
-func (s *Shards) await(ctx context.Context, shard uint32, every time.Duration, filter func([]*activation) []*activation) bool {
+func (s *ShardOwnership) await(ctx context.Context, shard uint32, every time.Duration, filter func([]*activation) []*activation) bool {
 	poll := time.NewTicker(every)
 	defer poll.Stop()
 	for busy := filter(s.activations.ofShard(shard)); len(busy) > 0; {
@@ -146,10 +146,10 @@ func (s *Shards) await(ctx context.Context, shard uint32, every time.Duration, f
 }
 
 // Stay opens the barrier after a completed or cancelled handover.
-func (s *Shards) Stay(shard uint32) { s.barriers.open(shard) }
+func (s *ShardOwnership) Stay(shard uint32) { s.barriers.open(shard) }
 
 // blocked is handoverBarriers.blocked for the shard of an object.
-func (s *Shards) blocked(object actor.ID, client bool) (changed <-chan struct{}) {
+func (s *ShardOwnership) blocked(object actor.ID, client bool) (changed <-chan struct{}) {
 	if s.barriers.allOpen() {
 		return nil
 	}
@@ -157,7 +157,7 @@ func (s *Shards) blocked(object actor.ID, client bool) (changed <-chan struct{})
 }
 
 // awaitBarrier waits until a request may pass. The error is ErrClosing or ErrCallerLeft.
-func (s *Shards) awaitBarrier(caller context.Context, object actor.ID, client bool, closing <-chan struct{}) error {
+func (s *ShardOwnership) awaitBarrier(caller context.Context, object actor.ID, client bool, closing <-chan struct{}) error {
 	for {
 		changed := s.blocked(object, client)
 		if changed == nil {
@@ -175,7 +175,7 @@ func (s *Shards) awaitBarrier(caller context.Context, object actor.ID, client bo
 
 // awaitHandover keeps the handler of a socket event from starting while its shard is about to
 // move. It returns ErrEnded if the shard has moved.
-func (s *Shards) awaitHandover(ctx context.Context, ev *event) error {
+func (s *ShardOwnership) awaitHandover(ctx context.Context, ev *event) error {
 	act := ev.act
 	for {
 		var wait <-chan struct{}

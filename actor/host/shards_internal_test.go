@@ -15,7 +15,7 @@ import (
 func TestLeaveClosesBarrierWhileDraining(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		class := sizedClass("A", 1)
-		s := &Shards{shardOf: func(object actor.ID) uint32 { return uint32(object[0]) }}
+		s := &ShardOwnership{shardOf: func(object actor.ID) uint32 { return uint32(object[0]) }}
 		s.activations = newTestTable(new([]*activation), class)
 		s.activations.shardOf = s.shardOf
 		act := mustBegin(t, s.activations, class, 1)
@@ -32,7 +32,7 @@ func TestLeaveClosesBarrierWhileDraining(t *testing.T) {
 				t.Error("a call to another shard has to wait")
 			}
 			act.mu.Lock()
-			act.gate.open = openEvents{}
+			act.gate.open = unfinishedEventList{}
 			act.mu.Unlock()
 		}()
 		began := time.Now()
@@ -82,7 +82,7 @@ func TestHandoverBarriers(t *testing.T) {
 }
 
 func TestBarrierWaitEnds(t *testing.T) {
-	s := &Shards{shardOf: func(actor.ID) uint32 { return 1 }}
+	s := &ShardOwnership{shardOf: func(actor.ID) uint32 { return 1 }}
 	s.barriers.close(1, false)
 	closing := make(chan struct{})
 	left, cancel := context.WithCancel(t.Context())

@@ -40,7 +40,7 @@ type Socket struct {
 	session    record.Session // zero if the client has no session
 	attachment []byte
 	number     uint64          // sequence number of the last message of conn whose handler started
-	paused     <-chan struct{} // holds back new messages until closed; see Shards.Leave
+	paused     <-chan struct{} // holds back new messages until closed; see ShardOwnership.Leave
 	recorded   uint64          // the highest number in a batch; a later message may still have to run again
 	closed     bool
 	superseded int32 // earlier connections that are still draining

@@ -131,7 +131,7 @@ func (t *socketTable) atGateway(gateway uint64) (all []*Socket) {
 }
 
 // lostWith returns the sockets that are lost with a gateway.
-func (t *socketTable) lostWith(gateway gateways.Dead) (lost []actor.SocketID) {
+func (t *socketTable) lostWith(gateway gateways.DeadGateway) (lost []actor.SocketID) {
 	for _, s := range t.atGateway(gateway.Start) {
 		if gateway.SessionsExpired || s.session == (record.Session{}) {
 			lost = append(lost, s.conn)

@@ -16,22 +16,22 @@ import (
 // ErrHasPages rejects an import that would overwrite a database without permission.
 var ErrHasPages = errors.New("actor: the object has a database")
 
-// Databases gives operators the [Pages] of the objects that a node owns. It needs no constructor to
+// SQLAdmin gives operators the [SQLPageStore] of the objects that a node owns. It needs no constructor to
 // succeed, so it also reaches an object whose database keeps it from starting.
-type Databases struct {
+type SQLAdmin struct {
 	host *Host
 }
 
 // Databases returns administrative access to the objects' SQL databases.
-func (h *Host) Databases() Databases { return Databases{h} }
+func (h *Host) Databases() SQLAdmin { return SQLAdmin{h} }
 
-// Pool is [Pages.Pool].
-func (d Databases) Pool() *compute.Pool { return d.host.conns.pool }
+// Pool is [SQLPageStore.Pool].
+func (d SQLAdmin) Pool() *compute.Pool { return d.host.conns.pool }
 
 // Snapshot returns an object's committed pages, including every acknowledged write, and the private
 // tables of its class. It neither activates nor blocks the object. The caller must close the
 // snapshot.
-func (d Databases) Snapshot(ctx context.Context, target record.Target) (pages *store.PageSnapshot, private []string, err error) {
+func (d SQLAdmin) Snapshot(ctx context.Context, target record.Target) (pages *store.PageSnapshot, private []string, err error) {
 	ownership, class, err := d.host.admit(target)
 	if err != nil {
 		return nil, nil, err
@@ -59,7 +59,7 @@ func (d Databases) Snapshot(ctx context.Context, target record.Target) (pages *s
 // The object handles no event meanwhile and starts again afterwards. Each batch must be in ascending
 // order and well below MaxBatchBytes, and the wait for it must be bounded. Without replace, an object
 // that has a first page is left alone, with ErrHasPages.
-func (d Databases) Import(ctx context.Context, target record.Target, replace bool, batches iter.Seq2[[]Page, error]) (err error) {
+func (d SQLAdmin) Import(ctx context.Context, target record.Target, replace bool, batches iter.Seq2[[]SQLPage, error]) (err error) {
 	h := d.host
 	if !h.committer.hasAdmin() {
 		return errAdminLevel
@@ -113,7 +113,7 @@ func (d Databases) Import(ctx context.Context, target record.Target, replace boo
 var errNotMigrated = errors.New("actor: the object must be migrated to the current version of its class before an import")
 
 // checkImport returns the object's record, or the reason why its pages must not be replaced.
-func (d Databases) checkImport(object actor.ID, class *registeredClass, replace bool) (stored store.ObjectRecord, err error) {
+func (d SQLAdmin) checkImport(object actor.ID, class *registeredClass, replace bool) (stored store.ObjectRecord, err error) {
 	from := d.host.store
 	if stored, _, err = from.Object(object); err != nil {
 		return stored, err
@@ -127,13 +127,13 @@ func (d Databases) checkImport(object actor.ID, class *registeredClass, replace 
 	case err != nil || empty || stored.Version == class.Version:
 		return stored, err
 	case stored.Version > class.Version:
-		return stored, &VersionError{Stored: stored.Version, Known: class.Version}
+		return stored, &StorageVersionError{Stored: stored.Version, Known: class.Version}
 	}
 	return stored, errNotMigrated
 }
 
 // start activates the object and waits until its constructor has run.
-func (d Databases) start(ctx context.Context, target record.Target) error {
+func (d SQLAdmin) start(ctx context.Context, target record.Target) error {
 	outcome := make(chan error, 2) // the activation can fail while the body runs
 	ev := newEvent(events.Import, func(err error) { outcome <- err })
 	ev.name = target.Name

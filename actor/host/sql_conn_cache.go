@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// CachedConn is an activation's database connection. Connections are large, so only the most
+// CachedSQLConn is an activation's database connection. Connections are large, so only the most
 // recently used ones stay open.
-type CachedConn interface {
+type CachedSQLConn interface {
 	// Free releases the connection's memory. Unless wait is set, it does nothing while the
 	// connection is in use. It may be called at any time, and repeatedly.
 	Free(wait bool)
@@ -20,54 +20,54 @@ type CachedConn interface {
 // connCacheDivisor limits the cache to a quarter of the memory budget.
 const connCacheDivisor = 4
 
-// connCache is a node's LRU cache of database connections, at most one per activation.
-type connCache struct {
+// sqlConnCache is a node's LRU cache of database connections, at most one per activation.
+type sqlConnCache struct {
 	// Immutable.
 	limit  int64
 	budget *membudget.Budget
 	pool   *compute.Pool // runs long queries
 
 	mu      sync.Mutex // guards the following fields; leaf lock
-	entries map[*activation]*connCacheEntry
+	entries map[*activation]*sqlConnCacheEntry
 	order   list.List // entries that hold memory, most recently used first
 	bytes   int64
 }
 
-type connCacheEntry struct {
-	conn    CachedConn
+type sqlConnCacheEntry struct {
+	conn    CachedSQLConn
 	bytes   int64
 	element *list.Element // nil if the connection holds no memory
 }
 
-func newConnCache(l *membudget.Budget) *connCache {
+func newConnCache(l *membudget.Budget) *sqlConnCache {
 	pool := compute.NewPool(max(1, runtime.GOMAXPROCS(0)-1), l)
-	return &connCache{limit: l.Limit() / connCacheDivisor, budget: l, pool: pool, entries: make(map[*activation]*connCacheEntry)}
+	return &sqlConnCache{limit: l.Limit() / connCacheDivisor, budget: l, pool: pool, entries: make(map[*activation]*sqlConnCacheEntry)}
 }
 
 // getOrAdd returns the activation's connection, registering candidate if there is none.
-func (c *connCache) getOrAdd(act *activation, candidate CachedConn) CachedConn {
+func (c *sqlConnCache) getOrAdd(act *activation, candidate CachedSQLConn) CachedSQLConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.entries[act] == nil {
-		c.entries[act] = &connCacheEntry{conn: candidate}
+		c.entries[act] = &sqlConnCacheEntry{conn: candidate}
 	}
 	return c.entries[act].conn
 }
 
 // use records a use and the current size of a connection, and evicts others if the cache is full.
-func (c *connCache) use(act *activation, bytes int64) {
+func (c *sqlConnCache) use(act *activation, bytes int64) {
 	c.mu.Lock()
 	entry := c.entries[act]
 	if entry == nil { // the activation has ended
 		c.mu.Unlock()
 		return
 	}
-	var old []CachedConn
+	var old []CachedSQLConn
 	c.emptyLocked(entry)
 	entry.element, entry.bytes = c.order.PushFront(entry), bytes
 	c.addLocked(bytes)
 	for c.bytes > c.limit && c.order.Len() > 1 {
-		last, _ := c.order.Back().Value.(*connCacheEntry)
+		last, _ := c.order.Back().Value.(*sqlConnCacheEntry)
 		c.emptyLocked(last)
 		old = append(old, last.conn)
 	}
@@ -77,12 +77,12 @@ func (c *connCache) use(act *activation, bytes int64) {
 	}
 }
 
-func (c *connCache) addLocked(bytes int64) {
+func (c *sqlConnCache) addLocked(bytes int64) {
 	c.bytes += bytes
 	c.budget.Add(membudget.Databases, bytes)
 }
 
-func (c *connCache) emptyLocked(entry *connCacheEntry) {
+func (c *sqlConnCache) emptyLocked(entry *sqlConnCacheEntry) {
 	if entry.element != nil {
 		c.order.Remove(entry.element)
 		c.addLocked(-entry.bytes)
@@ -91,7 +91,7 @@ func (c *connCache) emptyLocked(entry *connCacheEntry) {
 }
 
 // remove unregisters and returns the activation's connection, or nil.
-func (c *connCache) remove(act *activation) CachedConn {
+func (c *sqlConnCache) remove(act *activation) CachedSQLConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	entry := c.entries[act]
@@ -105,7 +105,7 @@ func (c *connCache) remove(act *activation) CachedConn {
 
 // ConnOf returns the activation's connection, registering candidate if there is none. The
 // connection is freed under memory pressure and when the activation ends.
-func ConnOf[R CachedConn](p Pages, candidate R) R {
+func ConnOf[R CachedSQLConn](p SQLPageStore, candidate R) R {
 	p.act.mu.Lock()
 	if p.act.lifecycle.ended {
 		p.act.mu.Unlock()
@@ -117,10 +117,10 @@ func ConnOf[R CachedConn](p Pages, candidate R) R {
 }
 
 // Keep records a use of the activation's connection and its current size.
-func (p Pages) Keep(bytes int64) { p.act.host.conns.use(p.act, bytes) }
+func (p SQLPageStore) Keep(bytes int64) { p.act.host.conns.use(p.act, bytes) }
 
 // Pool returns the node's pool for long computations.
-func (p Pages) Pool() *compute.Pool { return p.act.host.conns.pool }
+func (p SQLPageStore) Pool() *compute.Pool { return p.act.host.conns.pool }
 
 // freeConnLocked frees the activation's connection in the background.
 func (act *activation) freeConnLocked() {

@@ -8,24 +8,24 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Pages is the page storage in which package sqlite keeps an object's database. Pages share
+// SQLPageStore is the page storage in which package sqlite keeps an object's database. Pages share
 // batches, transactions and DeleteAll with the object's keys.
-type Pages struct {
+type SQLPageStore struct {
 	act *activation
 }
 
-// Page is a page with its number.
-type Page struct {
+// SQLPage is a page with its number.
+type SQLPage struct {
 	Number uint32 // at most record.MaxPageNumber
 	Data   []byte // at most record.MaxPageBytes; nil removes the page
 }
 
 // Pages returns the object's pages.
-func (s *State) Pages() Pages { return Pages{s.act} }
+func (s *State) Pages() SQLPageStore { return SQLPageStore{s.act} }
 
 // Undone returns a counter that changes whenever a rollback or DeleteAll reverts pages. A page
 // cache must check it before use.
-func (p Pages) Undone(ctx context.Context) (uint32, error) {
+func (p SQLPageStore) Undone(ctx context.Context) (uint32, error) {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
 	if _, err := p.act.holderLocked(ctx); err != nil {
@@ -35,7 +35,7 @@ func (p Pages) Undone(ctx context.Context) (uint32, error) {
 }
 
 // Read returns a page, or nil if it does not exist. The caller must not modify it.
-func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
+func (p SQLPageStore) Read(ctx context.Context, number uint32) ([]byte, error) {
 	if number > record.MaxPageNumber {
 		return nil, fmt.Errorf("actor: page number %d exceeds the limit of %d", number, record.MaxPageNumber)
 	}
@@ -59,7 +59,7 @@ func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
 
 // Write stores all the pages or, on error, none. It retains their data, which the caller must not
 // modify afterwards. It may return ErrBatchTooLarge.
-func (p Pages) Write(ctx context.Context, pages []Page) error {
+func (p SQLPageStore) Write(ctx context.Context, pages []SQLPage) error {
 	act := p.act
 	if !act.host.committer.hasPages() {
 		return act.storageFailed(actor.ErrSQLFeatureLevel)
@@ -96,7 +96,7 @@ func (p Pages) Write(ctx context.Context, pages []Page) error {
 //
 // In a transaction, check runs at the outermost Commit, and an error rolls back. Otherwise it runs
 // when the batch is sealed, and an error discards the batch and ends the activation.
-func (p Pages) Defer(ctx context.Context, check func(ctx context.Context) error) error {
+func (p SQLPageStore) Defer(ctx context.Context, check func(ctx context.Context) error) error {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
 	ev, err := p.act.holderLocked(ctx)
@@ -110,7 +110,7 @@ func (p Pages) Defer(ctx context.Context, check func(ctx context.Context) error)
 // OnRollback calls undo if the open transaction or an enclosing one is rolled back. Only the first
 // call in a transaction counts, and calls outside one are ignored. undo must not block or use the
 // object.
-func (p Pages) OnRollback(ctx context.Context, undo func()) error {
+func (p SQLPageStore) OnRollback(ctx context.Context, undo func()) error {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
 	ev, err := p.act.holderLocked(ctx)
@@ -123,7 +123,7 @@ func (p Pages) OnRollback(ctx context.Context, undo func()) error {
 	return nil
 }
 
-// checkDeferredLocked runs the pending check of Pages.Defer, if any, with the lock released.
+// checkDeferredLocked runs the pending check of SQLPageStore.Defer, if any, with the lock released.
 func (ev *event) checkDeferredLocked() (err error) {
 	check := ev.effects.deferred
 	if check == nil {
@@ -145,7 +145,7 @@ func (ev *event) checkDeferredLocked() (err error) {
 func (ev *event) enforceDeferredLocked() {
 	act := ev.act
 	if err := ev.checkDeferredLocked(); err != nil && !act.lifecycle.ended {
-		act.endAndUnlock(act.fault("deferred constraint violated", err.Error(), ""), blame{culprits: ev.effects.deferredBy})
+		act.endAndUnlock(act.fault("deferred constraint violated", err.Error(), ""), failureBlame{culprits: ev.effects.deferredBy})
 		act.mu.Lock()
 	}
 }

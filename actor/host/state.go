@@ -125,7 +125,7 @@ func (s *State) PauseTimeout(ctx context.Context, wait func()) error {
 
 // Reset implements actor.State.
 func (s *State) Reset(reason error) {
-	var culprits attribution
+	var culprits responsibleInvocations
 	s.act.mu.Lock()
 	if holder := s.act.gate.holder; holder != nil {
 		culprits = holder.attributionLocked()
@@ -187,14 +187,14 @@ func (s *State) OnSync(ctx context.Context, f func(err error)) error {
 	return s.act.emit(ctx, false, f)
 }
 
-// Pending implements actor.Pending.
-type Pending struct {
+// PendingOperation implements actor.PendingOperation.
+type PendingOperation struct {
 	ev   *event        // the parked continuation
 	done chan struct{} // created by Await, closed by Resume; guarded by act.mu
 }
 
 // Pending implements actor.State.
-func (s *State) Pending(ctx context.Context) (actor.Pending, error) {
+func (s *State) Pending(ctx context.Context) (actor.PendingOperation, error) {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
@@ -207,11 +207,11 @@ func (s *State) Pending(ctx context.Context) (actor.Pending, error) {
 	}
 	ev := by.running().continuation(act)
 	act.gate.park(ev, sectionOf(ctx).live())
-	return &Pending{ev: ev}, nil
+	return &PendingOperation{ev: ev}, nil
 }
 
-// Resume implements actor.Pending.
-func (p *Pending) Resume(f func(ctx context.Context)) {
+// Resume implements actor.PendingOperation.
+func (p *PendingOperation) Resume(f func(ctx context.Context)) {
 	act := p.ev.act
 	act.mu.Lock()
 	if !p.ev.progress.parked || p.ev.body != nil || act.lifecycle.ended {
@@ -228,7 +228,7 @@ func (p *Pending) Resume(f func(ctx context.Context)) {
 	}
 	p.ev.body = func(ctx context.Context, ev *event) {
 		if of := ev.progress.section; of != nil { // the continuation inherits the critical section
-			ctx = context.WithValue(ctx, sectionKey{}, of)
+			ctx = context.WithValue(ctx, criticalSectionKey{}, of)
 		}
 		f(ctx)
 	}
@@ -236,8 +236,8 @@ func (p *Pending) Resume(f func(ctx context.Context)) {
 	act.grantUntrackedAndUnlock()
 }
 
-// Await implements actor.Pending.
-func (p *Pending) Await(ctx context.Context) error {
+// Await implements actor.PendingOperation.
+func (p *PendingOperation) Await(ctx context.Context) error {
 	act := p.ev.act
 	act.mu.Lock()
 	ev, err := act.holderLocked(ctx)
@@ -265,5 +265,5 @@ func (p *Pending) Await(ctx context.Context) error {
 	}
 }
 
-// Done implements actor.Pending.
-func (p *Pending) Done() <-chan struct{} { return p.ev.act.lifecycle.done }
+// Done implements actor.PendingOperation.
+func (p *PendingOperation) Done() <-chan struct{} { return p.ev.act.lifecycle.done }

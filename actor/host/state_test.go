@@ -19,7 +19,7 @@ type sharedValue[T any] struct{ v T }
 
 func TestPendingWorkEndsInAnEventOfItsOwn(t *testing.T) {
 	var d traceLog
-	var work sharedValue[actor.Pending]
+	var work sharedValue[actor.PendingOperation]
 	class := behavior{serve: routes{
 		"/begin": func(s actor.State, _ http.ResponseWriter, r *http.Request) (err error) {
 			work.v, err = s.Pending(r.Context())
@@ -69,7 +69,7 @@ func TestPendingWorkEndsInAnEventOfItsOwn(t *testing.T) {
 
 func TestPendingWorkIsLimited(t *testing.T) {
 	inEvent(t, func(ctx context.Context, s actor.State) {
-		var first actor.Pending
+		var first actor.PendingOperation
 		for i := range actor.MaxPending {
 			work, err := s.Pending(ctx)
 			if err != nil {
@@ -91,7 +91,7 @@ func TestPendingWorkIsLimited(t *testing.T) {
 func TestAwaitSharesEffects(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		t.Run(fmt.Sprint(writes), func(t *testing.T) {
-			var response, work sharedValue[actor.Pending]
+			var response, work sharedValue[actor.PendingOperation]
 			class := behavior{serve: routes{"/await": func(s actor.State, w http.ResponseWriter, r *http.Request) (err error) {
 				if response.v, err = s.Pending(r.Context()); err != nil {
 					return err
@@ -129,7 +129,7 @@ func TestAwaitSharesEffects(t *testing.T) {
 
 func TestSectionSpansEvents(t *testing.T) {
 	var d traceLog
-	var in, out sharedValue[actor.Pending]
+	var in, out sharedValue[actor.PendingOperation]
 	var end sharedValue[func(error)]
 	class := behavior{serve: routes{
 		"/block": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -218,7 +218,7 @@ func TestNestedSections(t *testing.T) {
 // instead of restarting the object.
 func TestConstructorMayLeaveASectionOpen(t *testing.T) {
 	var d traceLog
-	var work sharedValue[actor.Pending]
+	var work sharedValue[actor.PendingOperation]
 	var end sharedValue[func(error)]
 	class := behavior{
 		start: func(ctx context.Context, s actor.State) error {

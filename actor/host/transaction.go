@@ -21,7 +21,7 @@ type Transaction struct {
 
 	// Guarded by act.mu.
 	ended bool
-	undo  func() // see Pages.OnRollback
+	undo  func() // see SQLPageStore.OnRollback
 }
 
 // Begin implements actor.Storage.

@@ -18,10 +18,10 @@ type workTracker struct {
 	running    atomic.Int64 // the pending events that have started
 	goroutines sync.WaitGroup
 
-	mu      sync.Mutex // guards the following fields; leaf lock
-	stopped bool       // closing is closed
-	ended   bool       // trySpawn fails
-	idle    condition  // pending fell to 0
+	mu      sync.Mutex        // guards the following fields; leaf lock
+	stopped bool              // closing is closed
+	ended   bool              // trySpawn fails
+	idle    conditionVariable // pending fell to 0
 }
 
 func newWorkTracker() *workTracker { return &workTracker{closing: make(chan struct{})} }

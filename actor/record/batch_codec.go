@@ -26,35 +26,35 @@ var ErrBadBatch = errors.New("actor: invalid batch")
 // prefixed with their length. A batch has exactly one encoding per version.
 const batchVersion = 2
 
-// section identifies a section of an encoded batch. Assigned values must never change.
-type section uint64
+// batchSectionID identifies a section of an encoded batch. Assigned values must never change.
+type batchSectionID uint64
 
 const (
-	sectionRecord       section = 2  // class, name
-	sectionWipe         section = 4  // no content
-	sectionWrites       section = 6  // list of: key, then 0 (delete) or length+1 and value
-	sectionAlarm        section = 8  // op, if; for AlarmSet also due, scheduled, retries (1 byte)
-	sectionSockets      section = 10 // list of: op, socket (16 bytes), operands
-	sectionAuto         section = 12 // 0, or 1 with request and reply
-	sectionFrame        section = 14 // sequence number
-	sectionPart         section = 16 // first sequence number, outbox part
-	sectionDelivered    section = 18 // list of delta-encoded part numbers
-	sectionAcknowledged section = 20 // list of: gateway (8 bytes), frame
+	sectionRecord       batchSectionID = 2  // class, name
+	sectionWipe         batchSectionID = 4  // no content
+	sectionWrites       batchSectionID = 6  // list of: key, then 0 (delete) or length+1 and value
+	sectionAlarm        batchSectionID = 8  // op, if; for AlarmSet also due, scheduled, retries (1 byte)
+	sectionSockets      batchSectionID = 10 // list of: op, socket (16 bytes), operands
+	sectionAuto         batchSectionID = 12 // 0, or 1 with request and reply
+	sectionFrame        batchSectionID = 14 // sequence number
+	sectionPart         batchSectionID = 16 // first sequence number, outbox part
+	sectionDelivered    batchSectionID = 18 // list of delta-encoded part numbers
+	sectionAcknowledged batchSectionID = 20 // list of: gateway (8 bytes), frame
 	// List of: op, key, expires; unless expired, client (16 bytes) and fingerprint (32 bytes); if
 	// completed, the response.
-	sectionIdempotency   section = 22
-	sectionQuarantine    section = 24 // see AppendQuarantine
-	sectionDeleteIfEmpty section = 26 // no content
-	sectionVersion       section = 28 // class version; since feature level 3
+	sectionIdempotency   batchSectionID = 22
+	sectionQuarantine    batchSectionID = 24 // see AppendQuarantine
+	sectionDeleteIfEmpty batchSectionID = 26 // no content
+	sectionVersion       batchSectionID = 28 // class version; since feature level 3
 	// List of: number, op (1 byte); unless removed, checksum (4 bytes) and length-prefixed patch.
 	// Since feature level 4.
-	sectionPages     section = 30
-	sectionChecksums section = 32 // no content; since feature level 6
-	sectionAdmin     section = 34 // op (1 byte); since feature level 6
+	sectionPages     batchSectionID = 30
+	sectionChecksums batchSectionID = 32 // no content; since feature level 6
+	sectionAdmin     batchSectionID = 34 // op (1 byte); since feature level 6
 
 	sectionLast = sectionAdmin
 	// sectionOptional is the bit that marks a section as skippable.
-	sectionOptional section = 1
+	sectionOptional batchSectionID = 1
 )
 
 // sectionLengthBytes is fixed so that a length can be filled in after the content is written.
@@ -90,7 +90,7 @@ func (b *Batch) AppendAs(dst []byte, version byte) []byte {
 }
 
 // has reports whether b needs section s.
-func (b *Batch) has(s section) bool {
+func (b *Batch) has(s batchSectionID) bool {
 	switch s {
 	case sectionRecord:
 		return b.Class != "" || b.Name != ""
@@ -131,7 +131,7 @@ func (b *Batch) has(s section) bool {
 	}
 }
 
-func (b *Batch) appendSection(dst []byte, s section) []byte {
+func (b *Batch) appendSection(dst []byte, s batchSectionID) []byte {
 	switch s {
 	case sectionRecord:
 		return AppendText(AppendText(dst, mustFitText(b.Class)), mustFitText(b.Name))
@@ -183,7 +183,7 @@ func DecodeBatch(data []byte) (*Batch, error) {
 // Decode is like DecodeBatch but overwrites b, reusing its slices.
 func (b *Batch) Decode(data []byte) error {
 	*b = Batch{Writes: b.Writes[:0], Pages: b.Pages[:0], Sockets: b.Sockets[:0]}
-	r := Reader{data: data}
+	r := FieldReader{data: data}
 	var err error
 	switch version := r.Byte(); {
 	case len(data) == 0:
@@ -201,9 +201,9 @@ func (b *Batch) Decode(data []byte) error {
 	return err
 }
 
-func (b *Batch) decodeSections(r *Reader) error {
+func (b *Batch) decodeSections(r *FieldReader) error {
 	copy(b.Object[:], r.Fixed(len(b.Object)))
-	last := section(0)
+	last := batchSectionID(0)
 	for range r.Byte() {
 		s, content := nextSection(r)
 		if r.bad || s <= last {
@@ -217,7 +217,7 @@ func (b *Batch) decodeSections(r *Reader) error {
 		case s > sectionLast:
 			return fmt.Errorf("%w: section %d is from a newer release; this binary supports up to %d", ErrBadBatch, s, sectionLast)
 		}
-		in := Reader{data: content}
+		in := FieldReader{data: content}
 		b.decodeSection(&in, s)
 		if !in.Done() || !b.has(s) {
 			return fmt.Errorf("%w: section %d of %d bytes is malformed", ErrBadBatch, s, len(content))
@@ -226,8 +226,8 @@ func (b *Batch) decodeSections(r *Reader) error {
 	return nil
 }
 
-func nextSection(r *Reader) (s section, content []byte) {
-	s = section(r.Uvarint())
+func nextSection(r *FieldReader) (s batchSectionID, content []byte) {
+	s = batchSectionID(r.Uvarint())
 	length := r.Fixed(sectionLengthBytes)
 	if length == nil || binary.BigEndian.Uint32(length) > math.MaxInt32 {
 		r.Fail()
@@ -236,7 +236,7 @@ func nextSection(r *Reader) (s section, content []byte) {
 	return s, r.Fixed(int(binary.BigEndian.Uint32(length)))
 }
 
-func (b *Batch) decodeSection(r *Reader, s section) {
+func (b *Batch) decodeSection(r *FieldReader, s batchSectionID) {
 	switch s {
 	case sectionRecord:
 		b.Class, b.Name = r.Text(MaxTextBytes), r.Text(MaxTextBytes)
@@ -284,7 +284,7 @@ func (b *Batch) decodeSection(r *Reader, s section) {
 
 // HasDeleteIfEmpty reports whether an encoded batch sets DeleteIfEmpty, without fully decoding it.
 func HasDeleteIfEmpty(data []byte) bool {
-	r := Reader{data: data}
+	r := FieldReader{data: data}
 	if r.Byte() == BatchVersion1 {
 		return r.Byte()&flagDeleteIfEmpty != 0
 	}

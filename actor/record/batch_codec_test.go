@@ -256,7 +256,7 @@ func withoutSkipped(data []byte) []byte {
 	}
 	const count = 1 + len(actor.ID{})
 	known := bytes.Clone(data[:count+1])
-	for r := (Reader{data: data[count+1:]}); len(r.data) > 0; {
+	for r := (FieldReader{data: data[count+1:]}); len(r.data) > 0; {
 		before := r.data
 		if s, _ := nextSection(&r); s&sectionOptional != 0 {
 			known[count]--

@@ -15,7 +15,7 @@ const (
 	MaxBlobBytes = 64 << 20 // a value or an attachment
 )
 
-// Minimum encoded sizes, for Reader.Count.
+// Minimum encoded sizes, for FieldReader.Count.
 const (
 	minWriteBytes  = 2
 	minSocketBytes = 1 + len(actor.SocketID{})
@@ -176,7 +176,7 @@ func mustFitBlob(b []byte) []byte {
 	return b
 }
 
-func (b *Batch) decodeWrites(r *Reader) {
+func (b *Batch) decodeWrites(r *FieldReader) {
 	n := r.Count(minWriteBytes)
 	b.Writes = slices.Grow(b.Writes, n)
 	for i := range n {
@@ -191,7 +191,7 @@ func (b *Batch) decodeWrites(r *Reader) {
 	}
 }
 
-func (b *Batch) decodeAlarm(r *Reader) {
+func (b *Batch) decodeAlarm(r *FieldReader) {
 	b.Alarm.Op = AlarmOp(r.Byte())
 	b.Alarm.If = r.Varint()
 	switch b.Alarm.Op {
@@ -203,7 +203,7 @@ func (b *Batch) decodeAlarm(r *Reader) {
 	}
 }
 
-func (b *Batch) decodeSockets(r *Reader) {
+func (b *Batch) decodeSockets(r *FieldReader) {
 	n := r.Count(minSocketBytes)
 	b.Sockets = slices.Grow(b.Sockets, n)
 	for range n {
@@ -232,7 +232,7 @@ func (b *Batch) decodeSockets(r *Reader) {
 	}
 }
 
-func (b *Batch) decodeDelivered(r *Reader) {
+func (b *Batch) decodeDelivered(r *FieldReader) {
 	last := uint64(0)
 	for range r.Count(1) {
 		step := r.Uvarint()
@@ -246,7 +246,7 @@ func (b *Batch) decodeDelivered(r *Reader) {
 }
 
 // ReadGatewayAcks is the inverse of AppendGatewayAcks. It never returns nil.
-func ReadGatewayAcks(r *Reader) []GatewayAck {
+func ReadGatewayAcks(r *FieldReader) []GatewayAck {
 	all := make([]GatewayAck, r.Count(minGatewayAckBytes))
 	for i := range all {
 		all[i] = GatewayAck{Gateway: r.uint64(), Frame: r.Uvarint()}
@@ -266,7 +266,7 @@ func AppendClassVersion(dst []byte, version int) []byte {
 }
 
 // ReadClassVersion is the inverse of AppendClassVersion.
-func ReadClassVersion(r *Reader) int {
+func ReadClassVersion(r *FieldReader) int {
 	version := r.Uvarint()
 	if version > actor.MaxClassVersion {
 		r.Fail()
@@ -283,7 +283,7 @@ func AppendAlarm(dst []byte, a Alarm) []byte {
 }
 
 // ReadAlarm is the inverse of AppendAlarm.
-func ReadAlarm(r *Reader) Alarm {
+func ReadAlarm(r *FieldReader) Alarm {
 	return Alarm{Due: r.Varint(), Scheduled: r.Varint(), Retries: r.Byte()}
 }
 
@@ -297,7 +297,7 @@ func AppendTexts(dst []byte, texts []string) []byte {
 }
 
 // ReadTexts reads a list of strings. It returns nil for an empty list.
-func ReadTexts(r *Reader) []string {
+func ReadTexts(r *FieldReader) []string {
 	n := r.Count(minTagBytes)
 	if n == 0 {
 		return nil

@@ -99,7 +99,7 @@ func (b *Batch) flags() byte {
 	return f
 }
 
-func (b *Batch) decodeVersion1(r *Reader) error {
+func (b *Batch) decodeVersion1(r *FieldReader) error {
 	flags := r.Byte()
 	if flags&(flagAutoSet|flagAutoClear) == flagAutoSet|flagAutoClear {
 		return fmt.Errorf("%w: flags %#x", ErrBadBatch, flags)

@@ -69,7 +69,7 @@ const (
 )
 
 // SupersedeFrame returns the FrameClose for a connection whose client has resumed its session on
-// another one. An Attacher must respond by forwarding the connection's remaining messages and then
+// another one. A ReattachingGateway must respond by forwarding the connection's remaining messages and then
 // reporting it closed. The frame may be delivered repeatedly.
 func SupersedeFrame(conn actor.SocketID) Frame {
 	return Frame{Kind: FrameClose, Socket: conn, Code: supersededCode, Reason: supersededReason}
@@ -86,9 +86,9 @@ type Gateway interface { //nolint:iface // shared by host and transport
 	Deliver(object actor.ID, frame Frame)
 }
 
-// Attacher is a Gateway whose sockets survive ownership changes. It reattaches them to the new
+// ReattachingGateway is a Gateway whose sockets survive ownership changes. It reattaches them to the new
 // owner, acknowledges retained frames, and resends unacknowledged messages.
-type Attacher interface { //nolint:iface // shared by host and transport
+type ReattachingGateway interface { //nolint:iface // shared by host and transport
 	// OwnershipEnded reports that this node's ownership epoch has ended for the selected objects.
 	// Frames still held by their output gates are dropped. It must not block.
 	OwnershipEnded(of func(object actor.ID) bool)
@@ -123,7 +123,7 @@ func (f *Frame) Append(dst []byte) []byte {
 
 // DecodeFrame is the inverse of Append. The frame's data aliases data.
 func DecodeFrame(data []byte) (Frame, error) {
-	r := Reader{data: data}
+	r := FieldReader{data: data}
 	f := Frame{Kind: FrameKind(r.Byte()), Number: r.Uvarint()}
 	copy(f.Socket[:], r.Fixed(len(f.Socket)))
 	switch f.Kind {
@@ -180,7 +180,7 @@ func appendSocketIDs(dst []byte, sockets []actor.SocketID) []byte {
 	return dst
 }
 
-func readSocketIDs(r *Reader) []actor.SocketID {
+func readSocketIDs(r *FieldReader) []actor.SocketID {
 	n := r.Count(len(actor.SocketID{}))
 	if n == 0 {
 		return nil
@@ -201,7 +201,7 @@ func AppendAutoReply(dst []byte, auto *actor.AutoReply) []byte {
 }
 
 // ReadAutoReply is the inverse of AppendAutoReply.
-func ReadAutoReply(r *Reader) *actor.AutoReply {
+func ReadAutoReply(r *FieldReader) *actor.AutoReply {
 	switch r.Byte() {
 	case 0:
 	case 1:

@@ -70,7 +70,7 @@ func appendIdempotency(dst []byte, changes []IdempotencyChange, clients bool) []
 	return dst
 }
 
-func (b *Batch) decodeIdempotency(r *Reader, clients bool) {
+func (b *Batch) decodeIdempotency(r *FieldReader, clients bool) {
 	n := r.Count(minIdempotencyBytes)
 	if n == 0 {
 		r.Fail()

@@ -80,7 +80,7 @@ func ChangePage(number uint32, old, page []byte) PageChange {
 // Apply returns the patched page without modifying old. It returns ErrCorrupt if the patch does not
 // fit old.
 func (c *PageChange) Apply(old []byte) ([]byte, error) {
-	r := Reader{data: c.Patch}
+	r := FieldReader{data: c.Patch}
 	page := make([]byte, r.Uvarint())
 	if c.Op == PageChanged {
 		if len(old) != len(page) {
@@ -135,7 +135,7 @@ func nextDifference(a, b []byte, at int) int {
 
 // validPatch reports whether patch is well-formed and stays within its page.
 func validPatch(patch []byte) bool {
-	r := Reader{data: patch}
+	r := FieldReader{data: patch}
 	size := r.Uvarint()
 	if size == 0 || size > MaxPageBytes {
 		return false
@@ -176,7 +176,7 @@ func appendPages(dst []byte, pages []PageChange) []byte {
 // maxPatchBytes leaves room for a whole page plus run headers.
 const maxPatchBytes = 2 * MaxPageBytes
 
-func (b *Batch) decodePages(r *Reader) {
+func (b *Batch) decodePages(r *FieldReader) {
 	n := r.Count(minPageBytes)
 	b.Pages = slices.Grow(b.Pages, n)
 	for i := range n {

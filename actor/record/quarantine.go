@@ -144,7 +144,7 @@ func AppendQuarantine(dst []byte, p *QuarantineState) []byte {
 }
 
 // ReadQuarantine is the inverse of AppendQuarantine.
-func ReadQuarantine(r *Reader) QuarantineState {
+func ReadQuarantine(r *FieldReader) QuarantineState {
 	p := QuarantineState{
 		Class: r.Text(MaxTextBytes), Name: r.Text(MaxTextBytes),
 		Marked: r.Uvarint(), Since: r.Varint(),

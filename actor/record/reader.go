@@ -8,28 +8,28 @@ import (
 // ErrCorrupt reports stored data that is invalid in every supported format.
 var ErrCorrupt = errors.New("actor: corrupt state")
 
-// Reader decodes fields from a byte slice. Errors are sticky: after a missing or non-canonical
+// FieldReader decodes fields from a byte slice. Errors are sticky: after a missing or non-canonical
 // field all reads return zero values, so a decoder checks Done once at the end. Returned slices
 // alias the input.
-type Reader struct {
+type FieldReader struct {
 	data []byte
 	bad  bool
 }
 
 // NewReader returns a reader of data.
-func NewReader(data []byte) Reader { return Reader{data: data} }
+func NewReader(data []byte) FieldReader { return FieldReader{data: data} }
 
 // Done reports whether all input was consumed without error.
-func (r *Reader) Done() bool { return !r.bad && len(r.data) == 0 }
+func (r *FieldReader) Done() bool { return !r.bad && len(r.data) == 0 }
 
 // Fail marks the input as malformed.
-func (r *Reader) Fail() {
+func (r *FieldReader) Fail() {
 	r.bad = true
 	r.data = nil
 }
 
 // Byte reads one byte.
-func (r *Reader) Byte() byte {
+func (r *FieldReader) Byte() byte {
 	if len(r.data) == 0 {
 		r.Fail()
 		return 0
@@ -40,7 +40,7 @@ func (r *Reader) Byte() byte {
 }
 
 // Fixed reads n bytes. It returns nil on failure.
-func (r *Reader) Fixed(n int) []byte {
+func (r *FieldReader) Fixed(n int) []byte {
 	if n > len(r.data) {
 		r.Fail()
 		return nil
@@ -51,7 +51,7 @@ func (r *Reader) Fixed(n int) []byte {
 }
 
 // uint64 reads 8 bytes, big endian.
-func (r *Reader) uint64() uint64 {
+func (r *FieldReader) uint64() uint64 {
 	if b := r.Fixed(8); b != nil {
 		return binary.BigEndian.Uint64(b)
 	}
@@ -59,7 +59,7 @@ func (r *Reader) uint64() uint64 {
 }
 
 // Uvarint reads an unsigned varint and rejects non-minimal encodings.
-func (r *Reader) Uvarint() uint64 {
+func (r *FieldReader) Uvarint() uint64 {
 	v, n := binary.Uvarint(r.data)
 	if n <= 0 || (n > 1 && r.data[n-1] == 0) {
 		r.Fail()
@@ -70,13 +70,13 @@ func (r *Reader) Uvarint() uint64 {
 }
 
 // Varint reads a zigzag varint.
-func (r *Reader) Varint() int64 {
+func (r *FieldReader) Varint() int64 {
 	u := r.Uvarint()
 	return int64(u>>1) ^ -int64(u&1)
 }
 
 // Bytes reads a length-prefixed slice of at most limit bytes.
-func (r *Reader) Bytes(limit int) []byte {
+func (r *FieldReader) Bytes(limit int) []byte {
 	n := r.Uvarint()
 	if n > uint64(limit) {
 		r.Fail()
@@ -86,7 +86,7 @@ func (r *Reader) Bytes(limit int) []byte {
 }
 
 // Rest reads the remaining input, and fails if it exceeds limit bytes.
-func (r *Reader) Rest(limit int) []byte {
+func (r *FieldReader) Rest(limit int) []byte {
 	if len(r.data) > limit {
 		r.Fail()
 		return nil
@@ -95,10 +95,10 @@ func (r *Reader) Rest(limit int) []byte {
 }
 
 // Text is like Bytes but returns a string.
-func (r *Reader) Text(limit int) string { return string(r.Bytes(limit)) }
+func (r *FieldReader) Text(limit int) string { return string(r.Bytes(limit)) }
 
 // Optional is the inverse of AppendOptional, for at most limit bytes.
-func (r *Reader) Optional(limit int) []byte {
+func (r *FieldReader) Optional(limit int) []byte {
 	n := r.Uvarint()
 	if n == 0 {
 		return nil
@@ -112,7 +112,7 @@ func (r *Reader) Optional(limit int) []byte {
 
 // Count reads the length of a list whose elements take at least size bytes each. It fails if they
 // cannot fit in the input, which limits what a decoder allocates.
-func (r *Reader) Count(size int) int {
+func (r *FieldReader) Count(size int) int {
 	n := r.Uvarint()
 	if n > uint64(len(r.data)/size) {
 		r.Fail()

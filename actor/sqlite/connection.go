@@ -32,7 +32,7 @@ type sessionState struct {
 	pragmas      map[string]string
 	lastInsertID int64        // last_insert_rowid()
 	changes      changeCounts // totals of closed connections
-	deferral     deferredKeys
+	deferral     deferredForeignKeys
 }
 
 func openConnection(ctx context.Context, pages pageStore, s *sessionState) (*connection, error) {

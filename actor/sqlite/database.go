@@ -22,7 +22,7 @@ import (
 // booleans (stored as 0 or 1), times (stored as RFC 3339 in UTC), nil, pointers to these, or a
 // driver.Valuer.
 type DB struct {
-	pages   host.Pages
+	pages   host.SQLPageStore
 	storage actor.Storage
 	restore atomic.Pointer[map[string]string] // pragmas to restore after a rollback
 
@@ -57,7 +57,7 @@ type Result struct {
 
 // Exec runs one or more statements and discards their rows. Only the last may have parameters.
 func (d *DB) Exec(ctx context.Context, query string, args ...any) (Result, error) {
-	c := &execution{query: query, args: args, discard: true}
+	c := &queryExecution{query: query, args: args, discard: true}
 	if err := d.run(ctx, c); err != nil {
 		return Result{}, err
 	}
@@ -67,7 +67,7 @@ func (d *DB) Exec(ctx context.Context, query string, args ...any) (Result, error
 // Rows runs one or more statements and returns the rows of the last. Each value is nil, int64,
 // float64, string or []byte. It returns [ErrResultTooLarge] if the rows exceed [MaxResultBytes].
 func (d *DB) Rows(ctx context.Context, query string, args ...any) (rows [][]any, result Result, err error) {
-	c := &execution{query: query, args: args}
+	c := &queryExecution{query: query, args: args}
 	if err := d.run(ctx, c); err != nil {
 		return nil, Result{}, err
 	}
@@ -80,7 +80,7 @@ func (d *DB) Size(ctx context.Context) (int64, error) {
 	return databaseSize(header), err
 }
 
-func (d *DB) run(ctx context.Context, c *execution) error {
+func (d *DB) run(ctx context.Context, c *queryExecution) error {
 	rollbacks, err := d.pages.Undone(ctx)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (d *DB) run(ctx context.Context, c *execution) error {
 	if !maps.Equal(pragmas, d.session.pragmas) { // a migration that fails must not leave foreign keys off
 		err = cmp.Or(err, d.pages.OnRollback(ctx, func() { d.restore.Store(new(pragmas)) }))
 	}
-	if d.session.deferral != (deferredKeys{}) {
+	if d.session.deferral != (deferredForeignKeys{}) {
 		return cmp.Or(err, d.pages.Defer(ctx, d.checkDeferred))
 	}
 	return err

@@ -54,7 +54,7 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.err }
 
 // translateError converts a library error to an *Error or to its root cause.
-func (c *execution) translateError(query string, err error) error {
+func (c *queryExecution) translateError(query string, err error) error {
 	var code sqlite3.ExtendedErrorCode
 	if _, done := errors.AsType[*Error](err); done || !errors.As(err, &code) {
 		return err

@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/compute"
 )
 
-// execution is one run of a query, which may contain several statements. It leaves no cursor open,
+// queryExecution is one run of a query, which may contain several statements. It leaves no cursor open,
 // because other events may write at a yield point and transactions may roll back.
-type execution struct {
+type queryExecution struct {
 	query   string
 	args    []any // for the last statement
 	discard bool  // do not collect rows
@@ -28,7 +28,7 @@ type execution struct {
 }
 
 // run executes the query within the watchdog's limits.
-func (c *execution) run(conn *connection, watch watchdog) error {
+func (c *queryExecution) run(conn *connection, watch watchdog) error {
 	c.conn, c.watch = conn, watch
 	c.watch.conn = conn
 	defer c.watch.job.End()
@@ -47,7 +47,7 @@ func (c *execution) run(conn *connection, watch watchdog) error {
 
 // runStatements runs the statements in order. On error, failed is the query text starting at the
 // failed statement.
-func (c *execution) runStatements() (failed string, err error) {
+func (c *queryExecution) runStatements() (failed string, err error) {
 	if s := c.conn.statements.find(c.query); s != nil {
 		return c.query, c.runLast(s)
 	}
@@ -80,7 +80,7 @@ func (c *execution) runStatements() (failed string, err error) {
 }
 
 // runLast runs the final statement, which takes the arguments and produces the result.
-func (c *execution) runLast(s *sqlite3.Stmt) error {
+func (c *queryExecution) runLast(s *sqlite3.Stmt) error {
 	if err := bind(s, c.args); err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (c *execution) runLast(s *sqlite3.Stmt) error {
 }
 
 // step runs a statement to completion, collecting its rows if keep is set.
-func (c *execution) step(s *sqlite3.Stmt, keep bool) (err error) {
+func (c *queryExecution) step(s *sqlite3.Stmt, keep bool) (err error) {
 	c.rows, c.watch.rowBytes = nil, 0
 	c.conn.file.committed = false
 	given, before := 0, c.conn.db.TotalChanges()
@@ -117,7 +117,7 @@ func (c *execution) step(s *sqlite3.Stmt, keep bool) (err error) {
 	return cmp.Or(c.conn.file.abortErr, s.Reset())
 }
 
-func (c *execution) keepRow(s *sqlite3.Stmt) error {
+func (c *queryExecution) keepRow(s *sqlite3.Stmt) error {
 	row := make([]any, s.DataCount())
 	if err := s.Columns(row...); err != nil {
 		return err

@@ -8,16 +8,16 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// deferredKeys tracks deferred foreign keys. SQLite commits after every statement, but these
+// deferredForeignKeys tracks deferred foreign keys. SQLite commits after every statement, but these
 // constraints need to hold only when the object's transaction or batch ends. A violating statement
 // is therefore committed, and the tables are checked at the end.
-type deferredKeys struct {
+type deferredForeignKeys struct {
 	all      bool // PRAGMA defer_foreign_keys is on
 	violated bool // a later statement may have resolved the violation
 }
 
 // commit runs a statement in its own SQLite transaction.
-func (c *execution) commit(s *sqlite3.Stmt, keep bool) error {
+func (c *queryExecution) commit(s *sqlite3.Stmt, keep bool) error {
 	d := &c.conn.authorizer.session.deferral
 	if !d.all || s.ReadOnly() {
 		// Fast path. After a violation, a second run determines whether the constraint is deferred.
@@ -44,7 +44,7 @@ func (c *execution) commit(s *sqlite3.Stmt, keep bool) error {
 func (d *DB) checkDeferred(ctx context.Context) error {
 	d.mu.Lock()
 	violated := d.session.deferral.violated
-	d.session.deferral = deferredKeys{}
+	d.session.deferral = deferredForeignKeys{}
 	d.mu.Unlock()
 	if !violated {
 		return nil

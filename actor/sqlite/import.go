@@ -39,13 +39,13 @@ func incomplete(header []byte) bool { return bytes.HasPrefix(header, []byte(impo
 
 // ImportBatches splits a file of size bytes, written by [Convert], into batches of up to 4 MiB.
 // Errors wrap [ErrInvalidFile].
-func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.Page, error] {
-	return func(yield func([]host.Page, error) bool) {
+func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.SQLPage, error] {
+	return func(yield func([]host.SQLPage, error) bool) {
 		first, err := readPage(file, 1)
 		if err == nil {
 			err = checkHeader(first.Data, size)
 		}
-		batch := []host.Page{first}
+		batch := []host.SQLPage{first}
 		for number := uint32(2); err == nil && int64(number) <= size/PageBytes; number++ {
 			if len(batch) == importPages {
 				if !yield(batch, nil) {
@@ -53,7 +53,7 @@ func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.Page, error] {
 				}
 				batch = nil
 			}
-			var page host.Page
+			var page host.SQLPage
 			page, err = readPage(file, number)
 			batch = append(batch, page)
 		}
@@ -65,10 +65,10 @@ func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.Page, error] {
 	}
 }
 
-func readPage(file io.Reader, number uint32) (host.Page, error) {
-	page := host.Page{Number: number, Data: make([]byte, PageBytes)}
+func readPage(file io.Reader, number uint32) (host.SQLPage, error) {
+	page := host.SQLPage{Number: number, Data: make([]byte, PageBytes)}
 	if _, err := io.ReadFull(file, page.Data); err != nil {
-		return host.Page{}, fmt.Errorf("%w: read page %d: %w", ErrInvalidFile, number, err)
+		return host.SQLPage{}, fmt.Errorf("%w: read page %d: %w", ErrInvalidFile, number, err)
 	}
 	return page, nil
 }

@@ -82,7 +82,7 @@ func (s Snapshot) Query(ctx context.Context, query string, maxRows int) (columns
 		return nil, nil, err
 	}
 	defer conn.close()
-	c := &execution{query: query, maxRows: maxRows}
+	c := &queryExecution{query: query, maxRows: maxRows}
 	if err := c.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
 		return nil, nil, err
 	}
@@ -96,7 +96,7 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 		return nil, err
 	}
 	defer conn.close()
-	schema := &execution{query: `SELECT name, type, sql FROM sqlite_schema WHERE sql NOT NULL AND name NOT GLOB 'sqlite_*'
+	schema := &queryExecution{query: `SELECT name, type, sql FROM sqlite_schema WHERE sql NOT NULL AND name NOT GLOB 'sqlite_*'
 		AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow') ORDER BY tbl_name, name != tbl_name, name`}
 	if err := schema.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 		t := Table{Name: fmt.Sprint(row[0]), Type: fmt.Sprint(row[1]), SQL: fmt.Sprint(row[2])}
 		if t.Private = s.private(t.Name); t.Type == "table" && !t.Private && !conn.broken {
 			// Unlike count(*), this can be interrupted.
-			count := &execution{query: `SELECT count(1) FROM "` + strings.ReplaceAll(t.Name, `"`, `""`) + `"`}
+			count := &queryExecution{query: `SELECT count(1) FROM "` + strings.ReplaceAll(t.Name, `"`, `""`) + `"`}
 			if count.run(conn, newWatchdog(ctx, s.Pool, time.Until(until))) == nil {
 				rows, _ := count.rows[0][0].(int64)
 				t.Rows = &rows
@@ -125,7 +125,7 @@ func (s Snapshot) Check(ctx context.Context) error {
 		return err
 	}
 	defer conn.close()
-	c := &execution{query: `PRAGMA integrity_check(1)`}
+	c := &queryExecution{query: `PRAGMA integrity_check(1)`}
 	if err := c.run(conn, newWatchdog(ctx, s.Pool, maxCheckTime)); err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (p *readOnlyPages) Read(_ context.Context, number uint32) ([]byte, error) {
 }
 
 // Write implements pageStore.
-func (p *readOnlyPages) Write(context.Context, []host.Page) error {
+func (p *readOnlyPages) Write(context.Context, []host.SQLPage) error {
 	return errors.New("sqlite: a snapshot is read-only")
 }
 
@@ -175,7 +175,7 @@ func (s Snapshot) private(table string) bool {
 // private tables, their indexes and FTS shadow tables, and ANALYZE samples. Any access to a row
 // reads its root page, so views and pragmas cannot bypass the check.
 func (s Snapshot) privateRoots(ctx context.Context, conn *connection) (map[uint32]string, error) {
-	trees := &execution{query: `SELECT rootpage, tbl_name, tbl_name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
+	trees := &queryExecution{query: `SELECT rootpage, tbl_name, tbl_name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
 		FROM sqlite_schema WHERE rootpage > 0`}
 	if err := trees.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
 		return nil, err

@@ -32,7 +32,7 @@ type pageFile struct {
 // pageStore is the storage behind a pageFile: a live object or a snapshot.
 type pageStore interface {
 	Read(ctx context.Context, number uint32) ([]byte, error)
-	Write(ctx context.Context, pages []host.Page) error
+	Write(ctx context.Context, pages []host.SQLPage) error
 }
 
 // Offset of the page count in the database header, and the header's size.
@@ -113,9 +113,9 @@ func (f *pageFile) commit() error {
 	if f.abortErr != nil {
 		return f.fail(f.abortErr, sqlite3.ABORT)
 	}
-	pages := make([]host.Page, 0, len(f.written))
+	pages := make([]host.SQLPage, 0, len(f.written))
 	for _, number := range slices.Sorted(maps.Keys(f.written)) {
-		pages = append(pages, host.Page{Number: number, Data: f.written[number]})
+		pages = append(pages, host.SQLPage{Number: number, Data: f.written[number]})
 	}
 	first := f.written[1]
 	f.written = nil

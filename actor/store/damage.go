@@ -69,16 +69,16 @@ func (s *Store) DamagedCount() (n int) {
 	return n
 }
 
-// skipLog lets the proposer of a batch find out that the batch was committed but skipped. The mark
+// skippedBatches lets the proposer of a batch find out that the batch was committed but skipped. The mark
 // cannot serve for that, since a repair may have removed it by the time the proposer looks.
-type skipLog struct {
+type skippedBatches struct {
 	count atomic.Uint64
 
 	mu   sync.Mutex          // guards last
 	last map[actor.ID]uint64 // count after the object's last skipped batch
 }
 
-func (l *skipLog) add(id actor.ID) {
+func (l *skippedBatches) add(id actor.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last[id] = l.count.Add(1)

@@ -21,8 +21,8 @@ type IdempotencyRecord struct {
 	Response    []byte // encoded; nil if the request has only started
 }
 
-// ExpiredKey identifies an idempotency record that can be deleted.
-type ExpiredKey struct {
+// ExpiredIdempotencyKey identifies an idempotency record that can be deleted.
+type ExpiredIdempotencyKey struct {
 	Object  actor.ID
 	Key     string
 	Expires int64
@@ -70,7 +70,7 @@ func appendExpiryKey(dst []byte, shard uint32, expires int64, id actor.ID, key s
 	return append(append(dst, id[:]...), key...)
 }
 
-func splitExpiryKey(key []byte) (k ExpiredKey, ok bool) {
+func splitExpiryKey(key []byte) (k ExpiredIdempotencyKey, ok bool) {
 	if len(key) <= dueKeyBytes {
 		return k, false
 	}
@@ -195,7 +195,7 @@ func (s *Store) IdempotencyTotals(id actor.ID) (record.IdempotencyTotals, error)
 
 // ExpiredKeys returns up to limit of the shard's records that expire by until, oldest first. next
 // is the expiry of the first remaining record, or 0.
-func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []ExpiredKey, next int64, err error) {
+func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []ExpiredIdempotencyKey, next int64, err error) {
 	prefix := appendKindKey(nil, shard, kindExpiry)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, _ []byte) (bool, error) {
@@ -296,7 +296,7 @@ func (s *Store) ClientIdempotencyTotals(id actor.ID, client record.ClientID) (re
 }
 
 // OldestKeys returns up to limit of a client's records that expire by until, oldest first.
-func (s *Store) OldestKeys(id actor.ID, client record.ClientID, until int64, limit int) (oldest []ExpiredKey, err error) {
+func (s *Store) OldestKeys(id actor.ID, client record.ClientID, until int64, limit int) (oldest []ExpiredIdempotencyKey, err error) {
 	prefix := appendClientKey(nil, s.shardOf(id), id, client)
 	span := pebble.IterOptions{LowerBound: append(prefix[:clientKeyBytes:clientKeyBytes], 0), UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, _ []byte) (bool, error) {
@@ -304,7 +304,7 @@ func (s *Store) OldestKeys(id actor.ID, client record.ClientID, until int64, lim
 		if expires > until || len(oldest) == limit {
 			return false, nil
 		}
-		oldest = append(oldest, ExpiredKey{Object: id, Key: string(key[clientKeyBytes+8:]), Expires: expires})
+		oldest = append(oldest, ExpiredIdempotencyKey{Object: id, Key: string(key[clientKeyBytes+8:]), Expires: expires})
 		return true, nil
 	})
 	return oldest, err

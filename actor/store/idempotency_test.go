@@ -37,15 +37,15 @@ func checkIdempotency(s *Store, id actor.ID, o *modelObject) error {
 
 // checkExpiries checks ExpiredKeys at every relevant cutoff time.
 func checkExpiries(s *Store, m *storeModel, shard uint32) error {
-	var all []ExpiredKey
+	var all []ExpiredIdempotencyKey
 	for id, o := range m.objects {
 		if testShardOf(id) == shard {
 			for _, key := range slices.Collect(maps.Keys(o.idempotency)) {
-				all = append(all, ExpiredKey{Object: id, Key: key, Expires: o.idempotency[key].Expires})
+				all = append(all, ExpiredIdempotencyKey{Object: id, Key: key, Expires: o.idempotency[key].Expires})
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b ExpiredKey) int {
+	slices.SortFunc(all, func(a, b ExpiredIdempotencyKey) int {
 		return cmp.Or(cmp.Compare(a.Expires, b.Expires), bytes.Compare(a.Object[:], b.Object[:]), cmp.Compare(a.Key, b.Key))
 	})
 	for limit := range len(all) + 2 {

@@ -180,7 +180,7 @@ func decodePosition(data []byte) (index uint64, header []byte, err error) {
 	return index, header, finishRecord(&r, "position", data)
 }
 
-func newRecordReader(data []byte) record.Reader {
+func newRecordReader(data []byte) record.FieldReader {
 	r := record.NewReader(data)
 	if r.Byte() != recordVersion {
 		r.Fail()
@@ -188,7 +188,7 @@ func newRecordReader(data []byte) record.Reader {
 	return r
 }
 
-func finishRecord(r *record.Reader, kind string, data []byte) error {
+func finishRecord(r *record.FieldReader, kind string, data []byte) error {
 	if !r.Done() {
 		return fmt.Errorf("%w: %s record %x", record.ErrCorrupt, kind, data[:min(len(data), 64)])
 	}

@@ -174,7 +174,7 @@ func TestKeyLayoutNeverChanges(t *testing.T) {
 	if _, _, ok := splitDueKey(appendObjectKey(nil, 2, kindDue, id)); ok {
 		t.Error("splitDueKey of a key that is too short: ok")
 	}
-	expired := ExpiredKey{Object: id, Key: "a", Expires: -1}
+	expired := ExpiredIdempotencyKey{Object: id, Key: "a", Expires: -1}
 	if got, ok := splitExpiryKey(appendExpiryKey(nil, 2, -1, id, "a")); got != expired || !ok {
 		t.Errorf("splitExpiryKey = %+v, %v, want %+v", got, ok, expired)
 	}

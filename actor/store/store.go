@@ -58,7 +58,7 @@ type Store struct {
 	alarmSet func(shard uint32, due int64)
 	log      *slog.Logger
 
-	skips skipLog
+	skips skippedBatches
 
 	mu       sync.RWMutex // guards the following fields; never held while calling Pebble
 	closed   bool
@@ -98,7 +98,7 @@ func Open(cfg Config) (*Store, error) {
 		shardOf:  cfg.ShardOf,
 		alarmSet: cfg.AlarmSet,
 		log:      cfg.Log,
-		skips:    skipLog{last: make(map[actor.ID]uint64)},
+		skips:    skippedBatches{last: make(map[actor.ID]uint64)},
 		appliers: make(map[uint32]*applier),
 	}, nil
 }

@@ -62,7 +62,7 @@ func (r *roomObject) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	}
 }
 
-// SocketMessage implements actor.SocketMessenger.
+// SocketMessage implements actor.SocketMessageHandler.
 func (r *roomObject) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	r.last++
 	line := socket.Tags()[0] + " " + string(message.Data)
@@ -71,7 +71,7 @@ func (r *roomObject) SocketMessage(ctx context.Context, socket actor.Socket, mes
 		r.state.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: fmt.Appendf(nil, "%d %s", r.last, line)}, actor.BroadcastOptions{}))
 }
 
-// SocketClose implements actor.SocketCloser.
+// SocketClose implements actor.SocketCloseHandler.
 func (r *roomObject) SocketClose(ctx context.Context, socket actor.Socket, _ actor.CloseInfo) error {
 	key := "left/" + socket.Tags()[0]
 	times, _, err := actor.Get[int](ctx, r.storage, key)

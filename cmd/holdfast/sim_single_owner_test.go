@@ -114,7 +114,7 @@ func (p *probeObject) route(r *http.Request) (result probeResponse, err error) {
 	return result, fmt.Errorf("probe: no verb %q", verb)
 }
 
-// Alarm implements actor.Alarmer.
+// Alarm implements actor.AlarmHandler.
 func (p *probeObject) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	if time.Now().Before(info.Scheduled) {
 		p.watch.fault(fmt.Errorf("an alarm that was due at %v fired at %v", info.Scheduled, time.Now()))

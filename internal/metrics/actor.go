@@ -147,7 +147,7 @@ func rejectReason(err error) string {
 	if _, ok := errors.AsType[*host.QuarantineError](err); ok {
 		return "quarantined"
 	}
-	if _, ok := errors.AsType[*host.VersionError](err); ok {
+	if _, ok := errors.AsType[*host.StorageVersionError](err); ok {
 		return "class_outdated"
 	}
 	for _, r := range [...]struct {

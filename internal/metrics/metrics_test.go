@@ -81,7 +81,7 @@ func TestLabelsOfEvents(t *testing.T) {
 	}
 	for _, err := range []error{
 		actor.ErrMailboxFull, actor.ErrStuck, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRejected,
-		&host.QuarantineError{}, &host.VersionError{}, actor.ErrDamaged, actor.ErrClassMissing, actor.ErrOutcomeUnknown, errors.New("anything"),
+		&host.QuarantineError{}, &host.StorageVersionError{}, actor.ErrDamaged, actor.ErrClassMissing, actor.ErrOutcomeUnknown, errors.New("anything"),
 	} {
 		in("rejection", rejectReasons(), rejectReason(err))
 		in("commit", commitOutcomes(), commitOutcome(err))
@@ -89,7 +89,7 @@ func TestLabelsOfEvents(t *testing.T) {
 	}
 	for _, err := range []error{
 		&actor.FaultError{}, actor.ErrHandlerTimeout, actor.ErrAborted, actor.ErrResponseTooLarge, actor.ErrOutcomeUnknown,
-		&host.QuarantineError{}, &host.VersionError{}, actor.ErrDamaged,
+		&host.QuarantineError{}, &host.StorageVersionError{}, actor.ErrDamaged,
 		actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRejected, errors.New("anything"),
 	} {
 		in("end", endCauses(), endCause(err))

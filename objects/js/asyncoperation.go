@@ -18,7 +18,7 @@ var errEnded = fmt.Errorf("js: %w", actor.ErrEnded)
 type asyncOperation struct {
 	object  *object
 	ctx     context.Context // of the event that began it
-	pending actor.Pending
+	pending actor.PendingOperation
 	finish  func(ended error) // set by Resume; guarded by operationSet.mu
 }
 

@@ -25,8 +25,8 @@ type object struct {
 
 	usage              usage
 	exclusives         exclusionStack
-	postponed          map[host.Scope][]engine.Job // see postpone; changed in any turn of the VM
-	database           *sqlite.DB                  // nil until first use
+	postponed          map[host.InvocationScope][]engine.Job // see postpone; changed in any turn of the VM
+	database           *sqlite.DB                            // nil until first use
 	sockets            socketTable
 	operations         operationSet
 	sends              sendBuffer
@@ -204,7 +204,7 @@ func free(values []engine.Value) {
 	}
 }
 
-// Alarm implements actor.Alarmer.
+// Alarm implements actor.AlarmHandler.
 func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	return o.deliver(ctx, "alarm", func() ([]engine.Value, error) {
 		about := o.vm.js.Object()
@@ -216,10 +216,10 @@ func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 }
 
 var _ interface {
-	actor.Alarmer
-	actor.SocketMessenger
-	actor.SocketCloser
-	actor.SocketErrorer
+	actor.AlarmHandler
+	actor.SocketMessageHandler
+	actor.SocketCloseHandler
+	actor.SocketErrorHandler
 } = (*object)(nil)
 
 // milliseconds converts a time to a JavaScript timestamp.

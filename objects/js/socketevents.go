@@ -68,7 +68,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 	})
 }
 
-// SocketMessage implements actor.SocketMessenger.
+// SocketMessage implements actor.SocketMessageHandler.
 func (o *object) SocketMessage(ctx context.Context, live actor.Socket, message actor.Message) error {
 	if upstream := o.sockets.upstream(live); upstream != nil {
 		if err := upstream.Send(ctx, message); err != nil {
@@ -91,7 +91,7 @@ func (v *vm) dispatchMessage(socket engine.Value, message actor.Message) error {
 	return v.web.DispatchMessage(socket, string(message.Data), nil, false)
 }
 
-// SocketClose implements actor.SocketCloser.
+// SocketClose implements actor.SocketCloseHandler.
 func (o *object) SocketClose(ctx context.Context, live actor.Socket, info actor.CloseInfo) error {
 	if upstream := o.sockets.upstream(live); upstream != nil {
 		delete(o.sockets.connected, live.ID())
@@ -110,7 +110,7 @@ func (o *object) SocketClose(ctx context.Context, live actor.Socket, info actor.
 	return err
 }
 
-// SocketError implements actor.SocketErrorer.
+// SocketError implements actor.SocketErrorHandler.
 func (o *object) SocketError(ctx context.Context, live actor.Socket, cause error) error {
 	if o.sockets.upstream(live) != nil {
 		return nil // the close follows

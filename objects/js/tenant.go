@@ -42,8 +42,8 @@ type tenant interface {
 // await the same promise; each continuation must still run as the tenant that registered it.
 type continuationScope struct {
 	tenant      tenant
-	invocation  host.Scope       // zero for a Worker request
-	transaction *exclusiveRegion // the transaction whose callback the code belongs to, or nil
+	invocation  host.InvocationScope // zero for a Worker request
+	transaction *exclusiveRegion     // the transaction whose callback the code belongs to, or nil
 }
 
 // checkTransaction returns an exception if the code belongs to an abandoned transaction. Its earlier
@@ -112,7 +112,7 @@ func (o *object) postpone(s *continuationScope, job engine.Job) bool {
 		return true
 	}
 	if o.postponed == nil {
-		o.postponed = make(map[host.Scope][]engine.Job)
+		o.postponed = make(map[host.InvocationScope][]engine.Job)
 	}
 	o.postponed[s.invocation] = []engine.Job{job}
 	w := &asyncOperation{object: o}

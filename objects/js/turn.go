@@ -52,7 +52,7 @@ type turn struct {
 	unhandled []engine.Value // reasons of unhandled rejections
 
 	failedWrites []failedWrite
-	completed    []host.Scope // invocations whose handlers have finished
+	completed    []host.InvocationScope // invocations whose handlers have finished
 }
 
 // streamChunk is stream output that waits for the end of the turn.

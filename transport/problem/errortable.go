@@ -80,7 +80,7 @@ func rejections() []errorMapping {
 				"Nothing was done; try again after Retry-After.",
 		},
 		{
-			match: is[*host.VersionError], status: later, code: "class_outdated",
+			match: is[*host.StorageVersionError], status: later, code: "class_outdated",
 			wireCode: "newer_version:", details: versionDetails, parse: parseVersion,
 			message: "The object was written by a newer version of its class than its owner runs. " +
 				"Nothing was done. Upgrade all nodes to that version.",

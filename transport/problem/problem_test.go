@@ -27,7 +27,7 @@ func TestOf(t *testing.T) {
 		{&host.QuarantineError{Wait: time.Minute}, 503, "quarantined"},
 		{actor.ErrStuck, 503, "overloaded"},
 		{ErrBusy, 503, "overloaded"},
-		{&host.VersionError{Stored: 2, Known: 1}, 503, "class_outdated"},
+		{&host.StorageVersionError{Stored: 2, Known: 1}, 503, "class_outdated"},
 		{actor.ErrDamaged, 503, "object_damaged"},
 		{ErrClientQuota, 429, "too_many_requests"},
 		{actor.ErrOverloaded, 503, "overloaded"},

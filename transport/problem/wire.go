@@ -104,12 +104,12 @@ func parseQuarantine(text string) error {
 }
 
 func versionDetails(err error) string {
-	v, _ := errors.AsType[*host.VersionError](err)
+	v, _ := errors.AsType[*host.StorageVersionError](err)
 	return fmt.Sprintf("%d %d", v.Stored, v.Known)
 }
 
 func parseVersion(text string) error {
-	newer := new(host.VersionError)
+	newer := new(host.StorageVersionError)
 	_, _ = fmt.Sscanf(text, "%d %d", &newer.Stored, &newer.Known) // the rejection holds even if this is malformed
 	return newer
 }

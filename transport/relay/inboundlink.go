@@ -138,7 +138,7 @@ func (g *remoteGateway) Deliver(object actor.ID, f record.Frame) {
 	g.link.deliver(wire.StreamID{Gateway: g.start, Object: object}, f)
 }
 
-// OwnershipEnded implements record.Attacher.
+// OwnershipEnded implements record.ReattachingGateway.
 func (g *remoteGateway) OwnershipEnded(of func(actor.ID) bool) {
 	for _, id := range g.link.receiver.disowned(g.start, of) {
 		g.link.moved(id)

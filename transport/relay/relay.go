@@ -231,7 +231,7 @@ func (g *localGateway) Deliver(object actor.ID, f record.Frame) {
 	g.relay.deliver(g.relay.local, id, f)
 }
 
-// OwnershipEnded implements record.Attacher.
+// OwnershipEnded implements record.ReattachingGateway.
 func (g *localGateway) OwnershipEnded(of func(actor.ID) bool) {
 	g.relay.local.receiver.disowned(g.start, of)
 	for _, st := range g.relay.streams.all() {

@@ -95,16 +95,16 @@ func (r *Registry) NeedsRetention(start uint64, sessions bool) bool {
 		return false
 	}
 	gateway := r.Get(start)
-	_, attaches := gateway.(record.Attacher)
+	_, attaches := gateway.(record.ReattachingGateway)
 	return attaches || gateway == nil
 }
 
 // OwnershipEnded notifies the gateways that the ownership epoch of the selected objects has ended.
 func (r *Registry) OwnershipEnded(of func(actor.ID) bool) {
-	var attachers []record.Attacher
+	var attachers []record.ReattachingGateway
 	r.mu.RLock()
 	for _, gateway := range r.byStart {
-		if attacher, ok := gateway.(record.Attacher); ok {
+		if attacher, ok := gateway.(record.ReattachingGateway); ok {
 			attachers = append(attachers, attacher)
 		}
 	}
@@ -144,15 +144,15 @@ func LostClose() actor.CloseInfo {
 	return actor.CloseInfo{Code: 1006, Reason: "the node that held the connection is gone"}
 }
 
-// Dead identifies a dead gateway. SessionsExpired is set once its sessions can no longer be
+// DeadGateway identifies a dead gateway. SessionsExpired is set once its sessions can no longer be
 // resumed.
-type Dead struct {
+type DeadGateway struct {
 	Start           uint64
 	SessionsExpired bool
 }
 
 // collectDead returns the gateways to report, and whether any are still missing.
-func (r *Registry) collectDead() (dead []Dead, waiting bool) {
+func (r *Registry) collectDead() (dead []DeadGateway, waiting bool) {
 	r.mu.RLock()
 	starts := slices.Collect(maps.Keys(r.missing))
 	r.mu.RUnlock()
@@ -170,7 +170,7 @@ func (r *Registry) collectDead() (dead []Dead, waiting bool) {
 		}
 		if expired || !a.reported {
 			a.reported = true
-			dead = append(dead, Dead{start, expired})
+			dead = append(dead, DeadGateway{start, expired})
 		}
 	}
 	return dead, len(r.missing) > 0
@@ -178,7 +178,7 @@ func (r *Registry) collectDead() (dead []Dead, waiting bool) {
 
 // Watch calls lost when a gateway is found dead, and again when its sessions expire. It returns
 // when closing is closed.
-func (r *Registry) Watch(closing <-chan struct{}, lost func(Dead)) {
+func (r *Registry) Watch(closing <-chan struct{}, lost func(DeadGateway)) {
 	timer := time.NewTimer(pollInterval)
 	defer timer.Stop()
 	for {
@@ -194,7 +194,7 @@ func (r *Registry) Watch(closing <-chan struct{}, lost func(Dead)) {
 			case <-closing:
 				return
 			}
-			var dead []Dead
+			var dead []DeadGateway
 			dead, waiting = r.collectDead()
 			for _, gateway := range dead {
 				lost(gateway)

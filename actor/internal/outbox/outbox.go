@@ -13,9 +13,9 @@ import (
 // Overhead estimates the memory that a retained frame uses besides its data.
 func Overhead(f *record.Frame) int { return 192 + record.FrameBytes(f) }
 
-// cursor is a gateway's position in the outbox. It keeps acknowledgements cheap while the outbox
+// gatewayCursor is a gateway's position in the outbox. It keeps acknowledgements cheap while the outbox
 // is large because another gateway is behind.
-type cursor struct {
+type gatewayCursor struct {
 	last     uint64 // sequence number of the last acknowledged frame
 	retained int    // acknowledged frames whose parts are still needed
 }
@@ -29,19 +29,19 @@ type cursor struct {
 // deleting batch therefore also records each gateway's position, from which the next owner resumes
 // without a gap.
 type Outbox struct {
-	parts     []*Part           // in ascending order
-	cursors   map[uint64]cursor // by gateway
-	Bytes     int               // memory used by parts
-	delivered []uint64          // parts that the next batch deletes
-	Last      uint64            // last sequence number assigned
-	Released  uint64            // all frames up to this one were sent or dropped
+	parts     []*BatchFrames           // in ascending order
+	cursors   map[uint64]gatewayCursor // by gateway
+	Bytes     int                      // memory used by parts
+	delivered []uint64                 // parts that the next batch deletes
+	Last      uint64                   // last sequence number assigned
+	Released  uint64                   // all frames up to this one were sent or dropped
 
 	acksChanged  bool                // acknowledged may be out of date
 	acknowledged []record.GatewayAck // gateway positions as of the last sealed batch
 }
 
-// Part holds the retained frames of one batch.
-type Part struct {
+// BatchFrames holds the retained frames of one batch.
+type BatchFrames struct {
 	frames  []RetainedFrame // sorted by sequence number
 	first   uint64
 	bytes   int
@@ -77,8 +77,8 @@ func (o *Outbox) Add(frames []RetainedFrame, limit int) (dropped []uint64) {
 	return dropped
 }
 
-func newPart(frames []RetainedFrame) *Part {
-	p := &Part{frames: frames, first: frames[0].Frame.Number, unacked: len(frames)}
+func newPart(frames []RetainedFrame) *BatchFrames {
+	p := &BatchFrames{frames: frames, first: frames[0].Frame.Number, unacked: len(frames)}
 	for i, k := range frames {
 		if p.bytes += Overhead(k.Frame); i == 0 || !SameData(frames[i-1].Frame.Data, k.Frame.Data) {
 			p.bytes += len(k.Frame.Data)
@@ -87,18 +87,18 @@ func newPart(frames []RetainedFrame) *Part {
 	return p
 }
 
-func (o *Outbox) put(p *Part) {
+func (o *Outbox) put(p *BatchFrames) {
 	if o.cursors == nil {
-		o.cursors = make(map[uint64]cursor)
+		o.cursors = make(map[uint64]gatewayCursor)
 	}
 	o.parts = append(o.parts, p)
 	o.Bytes += p.bytes
 }
 
-func (p *Part) last() uint64 { return p.frames[len(p.frames)-1].Frame.Number }
+func (p *BatchFrames) last() uint64 { return p.frames[len(p.frames)-1].Frame.Number }
 
 // slowestGateway returns the gateway of the first unacknowledged frame.
-func (p *Part) slowestGateway() uint64 {
+func (p *BatchFrames) slowestGateway() uint64 {
 	for _, k := range p.frames {
 		if !k.acked {
 			return k.Gateway
@@ -118,7 +118,7 @@ func (o *Outbox) Acknowledge(gateway, number uint64) {
 			if k := &p.frames[i]; k.Gateway == gateway {
 				k.acked, o.acksChanged = true, true
 				p.unacked--
-				o.cursors[gateway] = cursor{last: k.Frame.Number, retained: o.cursors[gateway].retained + 1}
+				o.cursors[gateway] = gatewayCursor{last: k.Frame.Number, retained: o.cursors[gateway].retained + 1}
 			}
 		}
 		if p.unacked == 0 {
@@ -134,7 +134,7 @@ func (o *Outbox) Acknowledge(gateway, number uint64) {
 }
 
 // release accounts for the removal of a part whose frames are all acknowledged.
-func (o *Outbox) release(p *Part) {
+func (o *Outbox) release(p *BatchFrames) {
 	for _, k := range p.frames {
 		c := o.cursors[k.Gateway]
 		c.retained--
@@ -150,7 +150,7 @@ func (o *Outbox) partAfter(number uint64) int {
 }
 
 // frameAfter returns the index of the first frame after number.
-func (p *Part) frameAfter(number uint64) int {
+func (p *BatchFrames) frameAfter(number uint64) int {
 	return sort.Search(len(p.frames), func(i int) bool { return p.frames[i].Frame.Number > number })
 }
 
@@ -195,7 +195,7 @@ func (o *Outbox) lastRetained(gateway, number uint64) uint64 {
 }
 
 // Load initializes the outbox from stored state.
-func (o *Outbox) Load(parts []*Part, acknowledged []record.GatewayAck) {
+func (o *Outbox) Load(parts []*BatchFrames, acknowledged []record.GatewayAck) {
 	for _, part := range parts {
 		o.put(part)
 	}
@@ -265,7 +265,7 @@ func AppendPart(dst []byte, frames []RetainedFrame) []byte {
 
 // DecodePart is the inverse of AppendPart. first is the expected sequence number of the first
 // frame. The frames alias data.
-func DecodePart(first uint64, data []byte) (*Part, error) {
+func DecodePart(first uint64, data []byte) (*BatchFrames, error) {
 	r := record.NewReader(data)
 	if r.Byte() != partVersion {
 		r.Fail()

@@ -85,7 +85,7 @@ func TestOutboxRecordsGatewayPositions(t *testing.T) {
 	}
 
 	next := Outbox{Released: 5}
-	next.Load([]*Part{newPart(makeFrames(1, 10, 7, 8)), newPart(makeFrames(4, 10, 7, 8))}, notified.Acknowledged)
+	next.Load([]*BatchFrames{newPart(makeFrames(1, 10, 7, 8)), newPart(makeFrames(4, 10, 7, 8))}, notified.Acknowledged)
 	if got := numbers(next.After(7, 0)); !slices.Equal(got, []uint64{4}) {
 		t.Errorf("the next owner sends %v to the gateway that is ahead, want 4", got)
 	}

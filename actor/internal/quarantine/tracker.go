@@ -33,7 +33,7 @@ type Tracker struct {
 	owned     func() []uint32 // the shards of this node
 
 	nonEmpty atomic.Bool // until may have entries; keeps the common case lock-free
-	marks    recentMarks
+	marks    recentCrashMarks
 
 	mu      sync.Mutex // guards the following fields
 	until   map[actor.ID]time.Time
@@ -50,7 +50,7 @@ type failureRing struct {
 // the shards of this node.
 func NewTracker(store *store.Store, ownership func(actor.ID) (uint64, error), owned func() []uint32) *Tracker {
 	return &Tracker{
-		store: store, ownership: ownership, owned: owned, marks: recentMarks{found: make(map[actor.ID]time.Time)},
+		store: store, ownership: ownership, owned: owned, marks: recentCrashMarks{found: make(map[actor.ID]time.Time)},
 		until: make(map[actor.ID]time.Time), failing: make(map[actor.ID]*failureRing),
 	}
 }
@@ -171,14 +171,14 @@ const (
 	markWindow = 10 * time.Second
 )
 
-// recentMarks holds the objects on which a previous owner's mark was found within markWindow.
-type recentMarks struct {
+// recentCrashMarks holds the objects on which a previous owner's mark was found within markWindow.
+type recentCrashMarks struct {
 	mu    sync.Mutex // guards found
 	found map[actor.ID]time.Time
 }
 
 // add records a mark and returns a copy of the set, which is capped at maxIsolatedMarks+1.
-func (c *recentMarks) add(object actor.ID, now time.Time) map[actor.ID]time.Time {
+func (c *recentCrashMarks) add(object actor.ID, now time.Time) map[actor.ID]time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.found, func(_ actor.ID, at time.Time) bool { return now.Sub(at) >= markWindow })

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Timer tracks the earliest due time of each owned shard. It is safe for concurrent use.
-type Timer struct {
+// ShardTimer tracks the earliest due time of each owned shard. It is safe for concurrent use.
+type ShardTimer struct {
 	wake  chan struct{} // capacity 1; never closed
 	stop  chan struct{}
 	probe chan struct{} // see Probe
@@ -19,27 +19,27 @@ type Timer struct {
 }
 
 // NewTimer returns a timer that has no shards and is not started.
-func NewTimer() *Timer {
-	return &Timer{wake: make(chan struct{}, 1), stop: make(chan struct{}), probe: make(chan struct{}), next: make(map[uint32]int64)}
+func NewTimer() *ShardTimer {
+	return &ShardTimer{wake: make(chan struct{}, 1), stop: make(chan struct{}), probe: make(chan struct{}), next: make(map[uint32]int64)}
 }
 
 // Start calls tick repeatedly on a new goroutine. tick handles the due work and returns the delay
 // until the next call. If ok is false, the timer sleeps until it is woken.
-func (t *Timer) Start(tick func(now time.Time) (wait time.Duration, ok bool)) {
+func (t *ShardTimer) Start(tick func(now time.Time) (wait time.Duration, ok bool)) {
 	t.wg.Go(func() { t.loop(tick) })
 }
 
 // Probe returns a channel from which the timer's goroutine receives between ticks. A completed send
 // shows that it is alive.
-func (t *Timer) Probe() chan<- struct{} { return t.probe }
+func (t *ShardTimer) Probe() chan<- struct{} { return t.probe }
 
 // Close stops the timer and waits for its goroutine.
-func (t *Timer) Close() {
+func (t *ShardTimer) Close() {
 	close(t.stop)
 	t.wg.Wait()
 }
 
-func (t *Timer) loop(tick func(now time.Time) (time.Duration, bool)) {
+func (t *ShardTimer) loop(tick func(now time.Time) (time.Duration, bool)) {
 	for {
 		var due <-chan time.Time
 		var timer *time.Timer
@@ -61,7 +61,7 @@ func (t *Timer) loop(tick func(now time.Time) (time.Duration, bool)) {
 }
 
 // Wake requests an immediate tick.
-func (t *Timer) Wake() {
+func (t *ShardTimer) Wake() {
 	select {
 	case t.wake <- struct{}{}:
 	default:
@@ -69,7 +69,7 @@ func (t *Timer) Wake() {
 }
 
 // SetOwned adds a shard, which is due immediately, or removes it.
-func (t *Timer) SetOwned(shard uint32, owned bool) {
+func (t *ShardTimer) SetOwned(shard uint32, owned bool) {
 	t.mu.Lock()
 	if owned {
 		t.next[shard] = 1
@@ -81,14 +81,14 @@ func (t *Timer) SetOwned(shard uint32, owned bool) {
 }
 
 // Owned returns the owned shards in ascending order.
-func (t *Timer) Owned() []uint32 {
+func (t *ShardTimer) Owned() []uint32 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Sorted(maps.Keys(t.next))
 }
 
 // Schedule makes an owned shard due no later than due. It does not block.
-func (t *Timer) Schedule(shard uint32, due int64) {
+func (t *ShardTimer) Schedule(shard uint32, due int64) {
 	t.mu.Lock()
 	next, owned := t.next[shard]
 	sooner := owned && (next == 0 || due < next)
@@ -102,10 +102,10 @@ func (t *Timer) Schedule(shard uint32, due int64) {
 }
 
 // ScheduleNow makes an owned shard due immediately.
-func (t *Timer) ScheduleNow(shard uint32) { t.Schedule(shard, 1) }
+func (t *ShardTimer) ScheduleNow(shard uint32) { t.Schedule(shard, 1) }
 
 // TakeDue returns the shards that are due at ms, and clears their due times.
-func (t *Timer) TakeDue(ms int64) (shards []uint32) {
+func (t *ShardTimer) TakeDue(ms int64) (shards []uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for shard, next := range t.next {
@@ -118,7 +118,7 @@ func (t *Timer) TakeDue(ms int64) (shards []uint32) {
 }
 
 // Earliest returns the earliest due time, or 0 if there is none.
-func (t *Timer) Earliest() (first int64) {
+func (t *ShardTimer) Earliest() (first int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, next := range t.next {

@@ -45,7 +45,7 @@ func New(budget *membudget.Budget) Buffer {
 
 // Load initializes the buffer from stored state. empty means that the object has a record but no
 // data.
-func (w *Buffer) Load(object store.ObjectRecord, empty bool, parts []*outbox.Part, acknowledged []record.GatewayAck) {
+func (w *Buffer) Load(object store.ObjectRecord, empty bool, parts []*outbox.BatchFrames, acknowledged []record.GatewayAck) {
 	w.stored = storedObject{exists: true, name: object.Name, version: object.Version, maybeEmpty: empty, bank: object.Bank}
 	w.reply = object.Auto
 	w.Frames.load(object.Frame, parts, acknowledged)

@@ -78,7 +78,7 @@ func (r *RetainedFrames) Unacknowledged(gateway uint64) []*record.Frame {
 }
 
 // load initializes the outbox from stored state. last is the last sequence number assigned.
-func (r *RetainedFrames) load(last uint64, parts []*outbox.Part, acknowledged []record.GatewayAck) {
+func (r *RetainedFrames) load(last uint64, parts []*outbox.BatchFrames, acknowledged []record.GatewayAck) {
 	r.outbox.Last = last
 	r.outbox.Released = last
 	r.charge(func() { r.outbox.Load(parts, acknowledged) })

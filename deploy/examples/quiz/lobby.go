@@ -63,7 +63,7 @@ func (l *Lobby) join(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// Alarm implements actor.Alarmer. It starts a room that is not full after maxWait.
+// Alarm implements actor.AlarmHandler. It starts a room that is not full after maxWait.
 func (l *Lobby) Alarm(ctx context.Context, _ actor.AlarmInfo) error { return l.makeRoom(ctx) }
 
 // makeRoom sends all waiting players to a new room, which is created when the first one connects.

@@ -93,7 +93,7 @@ func (r *Room) join(w http.ResponseWriter, req *http.Request) error {
 	return r.publish(ctx, game)
 }
 
-// SocketMessage implements actor.SocketMessenger. It handles a player's answer.
+// SocketMessage implements actor.SocketMessageHandler. It handles a player's answer.
 func (r *Room) SocketMessage(ctx context.Context, socket actor.Socket, in actor.Message) error {
 	game, err := r.load(ctx)
 	if err != nil {
@@ -111,7 +111,7 @@ func (r *Room) SocketMessage(ctx context.Context, socket actor.Socket, in actor.
 	return socket.Send(ctx, now)
 }
 
-// Alarm implements actor.Alarmer. It advances to the next question or deletes a finished game.
+// Alarm implements actor.AlarmHandler. It advances to the next question or deletes a finished game.
 func (r *Room) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	game, err := r.load(ctx)
 	switch {

@@ -151,7 +151,7 @@ func (d *delayedCounters) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// SocketMessage implements actor.SocketMessenger.
+// SocketMessage implements actor.SocketMessageHandler.
 func (d *delayedCounters) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	err := d.after(ctx, awaitBeforeWrite, func(ctx context.Context) error {
 		if err := d.increment(ctx, string(message.Data)); err != nil {

@@ -19,12 +19,12 @@ const overloadedRetry = 100 * time.Millisecond
 // next activation.
 var errLocked = fmt.Errorf("%w: an operator is changing its storage", errReloaded)
 
-// objectLock serializes an administrative write with the activations of its object. An activation
+// adminWriteLock serializes an administrative write with the activations of its object. An activation
 // caches stored state and encodes pages as patches against it, so nothing else may change that state
 // during its lifetime. The lock takes the place of an activation: all batches of the previous one
 // have an outcome before the lock is granted, and the next one reads nothing until it is released.
 // No code of the class runs, so the lock also works for objects that cannot start.
-type objectLock struct {
+type adminWriteLock struct {
 	host      *Host
 	object    actor.ID
 	ownership uint64
@@ -33,12 +33,12 @@ type objectLock struct {
 
 // lockObject ends the object's activation and returns the lock, which the caller must release. If
 // graceful is set, running handlers first get the time that [Host.Reload] gives them.
-func (h *Host) lockObject(ctx context.Context, object actor.ID, graceful bool) (_ *objectLock, err error) {
+func (h *Host) lockObject(ctx context.Context, object actor.ID, graceful bool) (_ *adminWriteLock, err error) {
 	act, err := h.activations.lock(ctx, object)
 	if err != nil {
 		return nil, err
 	}
-	l := &objectLock{host: h, object: object}
+	l := &adminWriteLock{host: h, object: object}
 	l.refs.Store(1)
 	if act != nil {
 		err = act.endForOperator(ctx, graceful)
@@ -72,14 +72,14 @@ func (act *activation) endForOperator(ctx context.Context, graceful bool) error 
 }
 
 // release unlocks the object as soon as all batches of the lock have an outcome.
-func (l *objectLock) release() {
+func (l *adminWriteLock) release() {
 	if l.refs.Add(-1) == 0 {
 		l.host.activations.unlock(l.object)
 	}
 }
 
 // propose starts to commit a batch and returns a channel that receives its outcome.
-func (l *objectLock) propose(b *record.Batch) <-chan error {
+func (l *adminWriteLock) propose(b *record.Batch) <-chan error {
 	b.Object = l.object
 	h, outcome := l.host, make(chan error, 1)
 	data := h.committer.encode(b)
@@ -94,7 +94,7 @@ func (l *objectLock) propose(b *record.Batch) <-chan error {
 }
 
 // commit makes a batch durable. It retries while the shard is overloaded.
-func (l *objectLock) commit(ctx context.Context, b *record.Batch) error {
+func (l *adminWriteLock) commit(ctx context.Context, b *record.Batch) error {
 	for ctx.Err() == nil {
 		select {
 		case err := <-l.propose(b):
