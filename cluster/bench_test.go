@@ -239,7 +239,7 @@ func (c *loopbackCluster) checkPreferredOwners() error {
 	preferred := 0
 	for _, n := range c.nodes {
 		t := n.Node.control.Table()
-		for _, r := range n.replicas.reports(c.b.Context(), group.Round{}) {
+		for _, r := range n.replicas.reports(c.b.Context(), group.RebalanceRound{}) {
 			voters := 0
 			for _, replica := range r.Replicas {
 				voters += btoi(replica.Voter)

@@ -52,7 +52,7 @@ func (c *eventCounter) events() Events {
 				c.add("over")
 			}
 		},
-		OwnershipEnded: func(_ placement.ShardID, cause group.EndCause) { c.add("ended %s", cause) },
+		OwnershipEnded: func(_ placement.ShardID, cause group.OwnershipEndCause) { c.add("ended %s", cause) },
 		SnapshotInstalled: func(_ placement.ShardID, bytes int64, _ time.Duration, err error) {
 			c.add("installed %t %s", bytes > 0, outcome(err))
 		},

@@ -137,7 +137,7 @@ type clusterNode struct {
 	name     string
 	fs       vfs.FS
 	control  *control.MemoryStore
-	endpoint *memnet.Endpoint
+	endpoint *memnet.GossipTransport
 	network  Network
 
 	cancel context.CancelFunc
@@ -341,15 +341,15 @@ func (m *testCluster) controlSettled(names ...string) error {
 }
 
 // reportOf returns the report of the shard's owner.
-func (m *testCluster) reportOf(shard placement.ShardID) (group.Report, error) {
+func (m *testCluster) reportOf(shard placement.ShardID) (group.MembershipReport, error) {
 	for _, n := range m.up() {
-		for _, r := range n.replicas.reports(m.t.Context(), group.Round{}) {
+		for _, r := range n.replicas.reports(m.t.Context(), group.RebalanceRound{}) {
 			if r.Shard == shard && r.Ownership > 0 {
 				return r, nil
 			}
 		}
 	}
-	return group.Report{}, fmt.Errorf("shard %d has no owner", shard)
+	return group.MembershipReport{}, fmt.Errorf("shard %d has no owner", shard)
 }
 
 // put retries a write on all nodes until it is not rejected.

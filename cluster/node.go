@@ -34,13 +34,13 @@ type Node struct {
 	db       *raftlog.DB
 	table    *table.Table // as of Open; use only its immutable fields
 	control  *control.Group
-	host     *group.Host // resources shared by all replicas
-	replicas *replicaSet
-	owners   *Owners
+	host     *group.SharedResources // resources shared by all replicas
+	replicas *localReplicaSet
+	owners   *OwnerLocator
 	peers    *peerNetwork // nil on a standalone node
 	rpc      *rpcHandler
 
-	controllers atomic.Pointer[controllers] // nil before Start and on a standalone node
+	controllers atomic.Pointer[reconcileLoops] // nil before Start and on a standalone node
 
 	mu    sync.Mutex // guards the following field
 	phase lifecyclePhase
@@ -121,8 +121,8 @@ func (n *Node) open(ctx context.Context) (err error) {
 }
 
 // newHost starts the resources shared by all local replicas.
-func (n *Node) newHost() *group.Host {
-	h := &group.Host{
+func (n *Node) newHost() *group.SharedResources {
+	h := &group.SharedResources{
 		DB: n.db, Spool: spool.New(n.cfg.FS, n.dir.Join(datadir.SnapshotDir), n.space), Space: n.space,
 		Budget: group.NewInflightBudget(n.cfg.Limits.InFlightBytes), Timeout: time.Duration(n.table.HeartbeatMS) * time.Millisecond,
 		Events: n.cfg.Events.Events, Log: n.cfg.Log, Faults: n.cfg.faults, SnapshotEntries: n.cfg.snapshotEntries,
@@ -174,21 +174,21 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	return nil
 }
 
-// controllers are the reconciliation loops of a started node that has a network.
-type controllers struct {
+// reconcileLoops are the reconciliation loops of a started node that has a network.
+type reconcileLoops struct {
 	replicas   *replicaManager
 	rebalancer *control.Rebalancer
 }
 
-func (n *Node) startControllers(h *replicaManager) *controllers {
+func (n *Node) startControllers(h *replicaManager) *reconcileLoops {
 	h.start()
-	return &controllers{replicas: h, rebalancer: control.StartRebalancer(control.RebalancerConfig{
+	return &reconcileLoops{replicas: h, rebalancer: control.StartRebalancer(control.RebalancerConfig{
 		Group: n.control, Nodes: rebalancerClient{self: n.Name(), rpc: n.rpc, peers: n.peers}, Node: n.Name(),
 		GracePeriod: n.cfg.Network.GracePeriod, Stepped: n.cfg.Events.ShardStepped, Log: n.cfg.Log, Faults: n.cfg.faults,
 	})}
 }
 
-func (c *controllers) close() {
+func (c *reconcileLoops) close() {
 	c.rebalancer.Close()
 	c.replicas.close()
 }
@@ -229,7 +229,7 @@ func (n *Node) IDSecret() []byte { return n.table.IDSecret }
 func (n *Node) Shards() int { return len(n.table.Shards) }
 
 // Owners returns the node's view of shard ownership.
-func (n *Node) Owners() *Owners { return n.owners }
+func (n *Node) Owners() *OwnerLocator { return n.owners }
 
 // Ownership returns the current ownership epoch if this node owns the shard, and group.ErrNotOwner
 // otherwise.

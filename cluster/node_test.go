@@ -101,7 +101,7 @@ func TestStartWaitsForNoTimer(t *testing.T) {
 func TestManyWriters(t *testing.T) {
 	n := startNode(t, testConfig(vfs.NewMem(), control.NewMemoryStore()))
 	defer n.stop(t)
-	histories := make([]*batchlist.History, n.Shards())
+	histories := make([]*batchlist.ProposalHistory, n.Shards())
 	var running sync.WaitGroup
 	for shard := range placement.ShardID(n.Shards()) {
 		h := batchlist.NewHistory(group.ErrRejected)

@@ -103,7 +103,7 @@ type ShardOverview struct {
 	Replicas []ReplicaOverview  `json:"replicas"`
 	// Step is the current rebalancing step. It is nil if there is none or if the control leader did
 	// not respond.
-	Step *StepOverview `json:"step"`
+	Step *RebalanceStepOverview `json:"step"`
 }
 
 // ReplicaOverview describes a replica in a shard's Raft configuration or in the cluster table.
@@ -132,26 +132,26 @@ const (
 	RoleOutside  = "outside"
 )
 
-// StepOverview describes a rebalancing step.
-type StepOverview struct {
+// RebalanceStepOverview describes a rebalancing step.
+type RebalanceStepOverview struct {
 	Step string           `json:"step"`
 	Node placement.NodeID `json:"node"`
 }
 
-// nodeView is one node's contribution to an Overview.
-type nodeView struct {
-	Draining     bool                `json:"draining"`
-	StorageFull  bool                `json:"storage_full"`
-	LogStalled   bool                `json:"log_stalled"`
-	LeadsControl bool                `json:"leads_control"`
-	Steps        []control.ShardStep `json:"steps,omitempty"` // control leader only
-	Owned        []group.Report      `json:"owned,omitempty"` // owned and leaderless shards
-	Replicas     []replicaView       `json:"replicas,omitempty"`
-	Failed       []failedReplicaView `json:"failed,omitempty"`
+// nodeOverviewReport is one node's contribution to an Overview.
+type nodeOverviewReport struct {
+	Draining     bool                     `json:"draining"`
+	StorageFull  bool                     `json:"storage_full"`
+	LogStalled   bool                     `json:"log_stalled"`
+	LeadsControl bool                     `json:"leads_control"`
+	Steps        []control.ShardStep      `json:"steps,omitempty"` // control leader only
+	Owned        []group.MembershipReport `json:"owned,omitempty"` // owned and leaderless shards
+	Replicas     []openReplicaReport      `json:"replicas,omitempty"`
+	Failed       []failedReplicaReport    `json:"failed,omitempty"`
 }
 
-// replicaView describes an open replica in a nodeView.
-type replicaView struct {
+// openReplicaReport describes an open replica in a nodeOverviewReport.
+type openReplicaReport struct {
 	Shard     placement.ShardID `json:"shard"`
 	ID        raft.ServerID     `json:"id"`
 	Term      uint64            `json:"term"`
@@ -161,8 +161,8 @@ type replicaView struct {
 	Stalled   bool              `json:"stalled,omitempty"`
 }
 
-// failedReplicaView describes a replica that could not be opened.
-type failedReplicaView struct {
+// failedReplicaReport describes a replica that could not be opened.
+type failedReplicaReport struct {
 	Shard  placement.ShardID `json:"shard"`
 	Number uint64            `json:"number"`
 	Reason string            `json:"reason"`
@@ -189,8 +189,8 @@ func (n *Node) Overview(ctx context.Context) Overview {
 }
 
 // fetchViews queries all live nodes concurrently.
-func (n *Node) fetchViews(ctx context.Context, t *table.Table) map[string]*nodeView {
-	views := make(map[string]*nodeView)
+func (n *Node) fetchViews(ctx context.Context, t *table.Table) map[string]*nodeOverviewReport {
+	views := make(map[string]*nodeOverviewReport)
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -225,12 +225,12 @@ func (n *Node) fetchViews(ctx context.Context, t *table.Table) map[string]*nodeV
 }
 
 // localView describes this node. It proves each ownership that it reports.
-func (n *Node) localView(ctx context.Context) nodeView {
+func (n *Node) localView(ctx context.Context) nodeOverviewReport {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
-	v := nodeView{
+	v := nodeOverviewReport{
 		Draining: n.rpc.draining.Load(), StorageFull: n.space.Full(), LogStalled: n.db.Stalled(),
-		Owned: n.replicas.reports(ctx, group.Round{}),
+		Owned: n.replicas.reports(ctx, group.RebalanceRound{}),
 	}
 	_, v.LeadsControl = n.control.Leader()
 	if d := n.controllers.Load(); d != nil && v.LeadsControl {
@@ -241,15 +241,15 @@ func (n *Node) localView(ctx context.Context) nodeView {
 		if g := n.replicas.get(id); g != nil {
 			v.Replicas = append(v.Replicas, newReplicaView(g))
 		} else if f := n.replicas.failure(id); f.err != nil {
-			v.Failed = append(v.Failed, failedReplicaView{Shard: id, Number: f.number, Reason: f.err.Error()})
+			v.Failed = append(v.Failed, failedReplicaReport{Shard: id, Number: f.number, Reason: f.err.Error()})
 		}
 	}
 	return v
 }
 
-func newReplicaView(g *group.Group) replicaView {
+func newReplicaView(g *group.Group) openReplicaReport {
 	s := g.Status()
-	h := replicaView{
+	h := openReplicaReport{
 		Shard: s.Shard, ID: g.ID().ServerID(), Term: s.Term,
 		Applied: s.DispatchedIndex, Committed: s.CommitIndex, Stalled: s.Stalled,
 	}
@@ -259,7 +259,7 @@ func newReplicaView(g *group.Group) replicaView {
 	return h
 }
 
-func (n *Node) nodeOverviews(views map[string]*nodeView) []NodeOverview {
+func (n *Node) nodeOverviews(views map[string]*nodeOverviewReport) []NodeOverview {
 	at := make(map[placement.NodeID]gossip.Member)
 	if n.peers != nil {
 		for _, member := range n.peers.members.All() {

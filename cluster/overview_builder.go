@@ -19,15 +19,15 @@ type overviewBuilder struct {
 	wanted      [][]placement.NodeID
 	unreachable map[string]bool // alive in gossip, but did not respond
 	reports     map[placement.ShardID]control.ShardReport
-	views       map[raft.ServerID]replicaView
+	views       map[raft.ServerID]openReplicaReport
 	failed      map[uint64]string // open errors by replica number
 	steps       map[placement.ShardID]control.ShardStep
 }
 
-func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*nodeView) *overviewBuilder {
+func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*nodeOverviewReport) *overviewBuilder {
 	c := &overviewBuilder{
 		table: t, wanted: t.Wanted(), unreachable: make(map[string]bool), reports: make(map[placement.ShardID]control.ShardReport),
-		views: make(map[raft.ServerID]replicaView), failed: make(map[uint64]string), steps: make(map[placement.ShardID]control.ShardStep),
+		views: make(map[raft.ServerID]openReplicaReport), failed: make(map[uint64]string), steps: make(map[placement.ShardID]control.ShardStep),
 	}
 	for _, node := range nodes {
 		c.unreachable[string(node.Name)] = node.Alive && !node.Responded
@@ -58,7 +58,7 @@ func (b *overviewBuilder) shard(id placement.ShardID) ShardOverview {
 		s.Owner, s.Ownership, s.Term = placement.NodeID(o.Node), o.Report.Ownership, b.views[o.Report.Leader].Term
 	}
 	if m, ok := b.steps[id]; ok {
-		s.Step = &StepOverview{Step: m.Step.String(), Node: m.Node}
+		s.Step = &RebalanceStepOverview{Step: m.Step.String(), Node: m.Node}
 	}
 	if s.Owner == "" {
 		s.State = b.ownerlessCondition(s.Replicas)
@@ -104,7 +104,7 @@ func (b *overviewBuilder) replicas(id placement.ShardID) []ReplicaOverview {
 }
 
 // replica describes a replica as reported by its own node.
-func (b *overviewBuilder) replica(id raft.ServerID, owner group.Report) ReplicaOverview {
+func (b *overviewBuilder) replica(id raft.ServerID, owner group.MembershipReport) ReplicaOverview {
 	var view ReplicaOverview
 	if parsed, err := replica.Parse(id); err == nil {
 		view.Node, view.Number = placement.NodeID(parsed.Node), parsed.Number

@@ -113,7 +113,7 @@ func checkHealthyOverview(o Overview, nodes int) error {
 type shardFixture struct {
 	table *table.Table
 	nodes []NodeOverview
-	views map[string]*nodeView
+	views map[string]*nodeOverviewReport
 }
 
 func fixtureDirectory(number uint64) replica.DirectoryID { return replica.DirectoryID{byte(number)} }
@@ -123,18 +123,18 @@ func fixtureReplica(node string, number uint64) replica.ID {
 }
 
 func newShardFixture() *shardFixture {
-	s := &shardFixture{table: &table.Table{Nodes: map[string]table.Node{}, Shards: make([]table.Shard, 1)}, views: map[string]*nodeView{}}
-	report := group.Report{Ownership: 40, Configuration: 9, Leader: fixtureReplica("a", 1).ServerID()}
+	s := &shardFixture{table: &table.Table{Nodes: map[string]table.Node{}, Shards: make([]table.Shard, 1)}, views: map[string]*nodeOverviewReport{}}
+	report := group.MembershipReport{Ownership: 40, Configuration: 9, Leader: fixtureReplica("a", 1).ServerID()}
 	for i, name := range []string{"a", "b", "c"} {
 		r := fixtureReplica(name, uint64(i+1))
 		s.table.Shards[0].Wanted = append(s.table.Shards[0].Wanted, name)
 		s.table.Shards[0].Replicas = append(s.table.Shards[0].Replicas,
 			table.Replica{Node: name, DirectoryID: r.Directory.String(), Number: r.Number})
 		s.nodes = append(s.nodes, NodeOverview{Name: placement.NodeID(name), Alive: true, Responded: true})
-		s.views[name] = &nodeView{Replicas: []replicaView{{ID: r.ServerID(), Term: 7, Applied: 100, Committed: 100}}}
+		s.views[name] = &nodeOverviewReport{Replicas: []openReplicaReport{{ID: r.ServerID(), Term: 7, Applied: 100, Committed: 100}}}
 		report.Replicas = append(report.Replicas, raftlib.ReplicaReport{ID: r.ServerID(), Voter: true, Healthy: true})
 	}
-	s.views["a"].Owned = []group.Report{report}
+	s.views["a"].Owned = []group.MembershipReport{report}
 	return s
 }
 
@@ -161,10 +161,10 @@ func (s *shardFixture) kill(name string) {
 func (s *shardFixture) orphan(name string) {
 	r := s.views["a"].Owned[0]
 	r.Ownership, r.Leader = 0, ""
-	s.views[name].Owned = []group.Report{r}
+	s.views[name].Owned = []group.MembershipReport{r}
 }
 
-func (s *shardFixture) owned() *group.Report { return &s.views["a"].Owned[0] }
+func (s *shardFixture) owned() *group.MembershipReport { return &s.views["a"].Owned[0] }
 
 func TestShardConditions(t *testing.T) {
 	for _, tc := range []struct {
@@ -176,7 +176,7 @@ func TestShardConditions(t *testing.T) {
 		{"unhealthy voter", func(s *shardFixture) { s.owned().Replicas[2].Healthy = false }, ConditionReduced},
 		{"a voter has stopped", func(s *shardFixture) { s.views["c"].Replicas[0].Stopped = "entry of version 9" }, ConditionReduced},
 		{"a replica could not be opened", func(s *shardFixture) {
-			s.views["c"] = &nodeView{Failed: []failedReplicaView{{Number: 3, Reason: "acknowledged writes are missing"}}}
+			s.views["c"] = &nodeOverviewReport{Failed: []failedReplicaReport{{Number: 3, Reason: "acknowledged writes are missing"}}}
 		}, ConditionReduced},
 		{"follower did not report", func(s *shardFixture) { s.silence("c") }, ConditionOK},
 		{"a step", func(s *shardFixture) {
@@ -224,7 +224,7 @@ func TestReplicaOverviews(t *testing.T) {
 	d := fixtureReplica("d", 4)
 	s.table.Shards[0].Replicas = append(s.table.Shards[0].Replicas, table.Replica{Node: "d", DirectoryID: d.Directory.String(), Number: 4})
 	// A deposed owner still claims the shard.
-	s.views["b"].Owned = []group.Report{{
+	s.views["b"].Owned = []group.MembershipReport{{
 		Ownership: 39, Configuration: 99, Leader: fixtureReplica("b", 2).ServerID(),
 		Replicas: []raftlib.ReplicaReport{{ID: raft.ServerID("b")}},
 	}}

@@ -64,35 +64,35 @@ type Owner struct {
 }
 
 // OwnerHint names the last known owner of a shard and its ownership epoch.
-type OwnerHint = gossip.Hint
+type OwnerHint = gossip.OwnerHint
 
-// Owners locates shard owners using local replicas, hints from peers and the cluster table. Results
+// OwnerLocator locates shard owners using local replicas, hints from peers and the cluster table. Results
 // may be stale, which is safe because a node rejects requests for shards it does not own.
-type Owners struct {
+type OwnerLocator struct {
 	self     string
-	hints    *gossip.Hints
+	hints    *gossip.OwnerHintCache
 	notifier *ownerNotifier
 
 	// Immutable after Open.
-	replicas *replicaSet
+	replicas *localReplicaSet
 	table    func() *table.Table                         // returns the latest table
 	address  func(node string) (address string, ok bool) // returns a node's peer address
 }
 
-func newOwners(self string, nodes func() int) *Owners {
+func newOwners(self string, nodes func() int) *OwnerLocator {
 	notifier := newOwnerNotifier()
-	return &Owners{self: self, hints: gossip.NewHints(nodes, notifier.notify), notifier: notifier}
+	return &OwnerLocator{self: self, hints: gossip.NewHints(nodes, notifier.notify), notifier: notifier}
 }
 
 // attach completes initialization once the cluster table is known.
-func (o *Owners) attach(r *replicaSet, newest func() *table.Table, address func(string) (string, bool)) {
+func (o *OwnerLocator) attach(r *localReplicaSet, newest func() *table.Table, address func(string) (string, bool)) {
 	o.replicas = r
 	o.table = newest
 	o.address = address
 }
 
 // Of returns the presumed owner of the shard.
-func (o *Owners) Of(shard placement.ShardID) Owner {
+func (o *OwnerLocator) Of(shard placement.ShardID) Owner {
 	changed := o.notifier.watch(shard) // before reading, so that no change is missed
 	if g := o.replicas.get(shard); g != nil {
 		if _, err := g.Ownership(); err == nil {
@@ -112,7 +112,7 @@ func (o *Owners) Of(shard placement.ShardID) Owner {
 
 // guess returns the local replica's leader, else the hinted owner, else the preferred owner. A hint
 // that names this node is stale, since the caller has ruled out local ownership.
-func (o *Owners) guess(shard placement.ShardID) string {
+func (o *OwnerLocator) guess(shard placement.ShardID) string {
 	if g := o.replicas.get(shard); g != nil {
 		if leader := g.Leader(); leader != "" {
 			return leader
@@ -129,7 +129,7 @@ func (o *Owners) guess(shard placement.ShardID) string {
 
 // Holders returns the other nodes that should hold a replica of the shard, preferred owner first.
 // Callers fall back to them when hints are wrong.
-func (o *Owners) Holders(shard placement.ShardID) []string {
+func (o *OwnerLocator) Holders(shard placement.ShardID) []string {
 	t := o.table()
 	if int64(shard) >= int64(len(t.Shards)) {
 		return nil
@@ -138,14 +138,14 @@ func (o *Owners) Holders(shard placement.ShardID) []string {
 }
 
 // Learn records a hint from a peer's response. Invalid hints are ignored.
-func (o *Owners) Learn(hint OwnerHint) {
+func (o *OwnerLocator) Learn(hint OwnerHint) {
 	if int64(hint.Shard) < int64(len(o.table().Shards)) && hint.Ownership > 0 && replica.ValidateName(string(hint.Node)) == nil {
 		o.hints.Learn(hint)
 	}
 }
 
 // Hint returns the newest hint for a shard, to include in a response.
-func (o *Owners) Hint(shard placement.ShardID) (OwnerHint, bool) {
+func (o *OwnerLocator) Hint(shard placement.ShardID) (OwnerHint, bool) {
 	hint, ok := o.hints.Owner(shard)
 	if g := o.replicas.get(shard); g != nil {
 		if own, known := hintOf(shard, g); known && own.Ownership > hint.Ownership {
@@ -155,7 +155,7 @@ func (o *Owners) Hint(shard placement.ShardID) (OwnerHint, bool) {
 	return hint, ok
 }
 
-func (o *Owners) onOwnershipChanged(shard placement.ShardID, ownership uint64) {
+func (o *OwnerLocator) onOwnershipChanged(shard placement.ShardID, ownership uint64) {
 	if ownership > 0 {
 		o.hints.Announce(OwnerHint{Shard: shard, Node: placement.NodeID(o.self), Ownership: ownership})
 	}
@@ -163,7 +163,7 @@ func (o *Owners) onOwnershipChanged(shard placement.ShardID, ownership uint64) {
 }
 
 // learnFromReplica saves a replica's view of the owner as a hint before the replica is deleted.
-func (o *Owners) learnFromReplica(shard placement.ShardID, g *group.Group) {
+func (o *OwnerLocator) learnFromReplica(shard placement.ShardID, g *group.Group) {
 	if hint, ok := hintOf(shard, g); ok {
 		o.hints.Learn(hint)
 	}

@@ -50,7 +50,7 @@ func TestOwnersGuess(t *testing.T) {
 		t.Errorf("Of a shard of which nothing is known = %+v, want the next holder", got)
 	}
 	changed := o.Of(1).Changed
-	o.Learn(gossip.Hint{Shard: 1, Node: "d", Ownership: 7})
+	o.Learn(gossip.OwnerHint{Shard: 1, Node: "d", Ownership: 7})
 	select {
 	case <-changed:
 	default:
@@ -59,11 +59,11 @@ func TestOwnersGuess(t *testing.T) {
 	if got := o.Of(1); got.Node != "d" {
 		t.Errorf("Of a shard with a hint = %+v, want d", got)
 	}
-	o.Learn(gossip.Hint{Shard: 0, Node: "c", Ownership: 1})
+	o.Learn(gossip.OwnerHint{Shard: 0, Node: "c", Ownership: 1})
 	if got := o.Of(0); got.Node != "" {
 		t.Errorf("Of a shard whose owner is not there = %+v, want none", got)
 	}
-	o.Learn(gossip.Hint{Shard: 9, Node: "d", Ownership: 7})
+	o.Learn(gossip.OwnerHint{Shard: 9, Node: "d", Ownership: 7})
 	if _, ok := o.Hint(9); ok {
 		t.Error("a hint for an invalid shard was stored")
 	}

@@ -32,8 +32,8 @@ var errNoAddress = errors.New("cluster: peer address unknown")
 type peerNetwork struct {
 	// Immutable after openPeers.
 	cfg          peersConfig
-	members      *gossip.Members
-	seeds        *gossip.Seeds
+	members      *gossip.MemberTracker
+	seeds        *gossip.SeedDiscovery
 	cancel       context.CancelFunc
 	addrsChanged chan struct{} // capacity 1: gossip addresses may have changed
 	unverified   chan struct{} // capacity 1: a dead member is reported alive
@@ -47,7 +47,7 @@ type peersConfig struct {
 	network *Network
 	dir     *datadir.Dir
 	start   uint64
-	hints   *gossip.Hints
+	hints   *gossip.OwnerHintCache
 	timeout time.Duration // heartbeat timeout
 	clock   func() time.Duration
 	changed func() // called when membership changes; must not block
@@ -68,7 +68,7 @@ func openPeers(cfg peersConfig) (*peerNetwork, error) {
 	cfg.network.Handle(func(conn net.Conn) { p.mux.Load().Serve(conn) })
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel
-	p.seeds = &gossip.Seeds{
+	p.seeds = &gossip.SeedDiscovery{
 		Targets: append(gossip.LoadAddrs(cfg.dir), cfg.network.Join...), Port: DefaultGossipPort, Resolver: cfg.network.resolver,
 		Quiet: len(cfg.network.Join) == 0, Log: cfg.log,
 	}

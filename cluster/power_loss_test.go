@@ -23,13 +23,13 @@ import (
 type crashRun struct {
 	cfg       Config
 	fs        *testdisk.CrashFS
-	histories []*batchlist.History
+	histories []*batchlist.ProposalHistory
 	round     int
 }
 
 // crashPoint holds the client histories at the time of a crash.
 type crashPoint struct {
-	histories []*batchlist.History
+	histories []*batchlist.ProposalHistory
 }
 
 func newCrashRun(seed int64, f fault.Set) *crashRun {

@@ -104,7 +104,7 @@ func TestRealNetwork(t *testing.T) {
 	whole := func() error {
 		owned := 0
 		for _, n := range nodes {
-			for _, r := range n.replicas.reports(t.Context(), group.Round{}) {
+			for _, r := range n.replicas.reports(t.Context(), group.RebalanceRound{}) {
 				if r.Ownership > 0 && len(r.Replicas) == placement.ReplicationFactor {
 					owned++
 				}

@@ -27,8 +27,8 @@ import (
 type replicaManager struct {
 	// Immutable.
 	dir        *datadir.Dir
-	host       *group.Host
-	replicas   *replicaSet
+	host       *group.SharedResources
+	replicas   *localReplicaSet
 	transport  func(wire.GroupID, replica.ID) (raft.Transport, error)
 	beforeDrop func(placement.ShardID, *group.Group) // called before a dropped replica is closed
 	table      func() *table.Table                   // returns the latest table

@@ -52,7 +52,7 @@ func TestReconcileCleansUpFailedOpen(t *testing.T) {
 	defer state.Close(t)
 	errTransport := errors.New("no transport")
 	h := &replicaManager{
-		dir: dir, host: &group.Host{DB: db, State: state}, replicas: newReplicaSet(1), log: slog.New(slog.DiscardHandler),
+		dir: dir, host: &group.SharedResources{DB: db, State: state}, replicas: newReplicaSet(1), log: slog.New(slog.DiscardHandler),
 		transport: func(wire.GroupID, replica.ID) (raft.Transport, error) {
 			log, err := db.OpenLog(0, 7)
 			if err != nil {

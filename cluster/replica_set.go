@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// replicaSet holds the local shard replicas and the errors of replicas that could not be opened.
-type replicaSet struct {
+// localReplicaSet holds the local shard replicas and the errors of replicas that could not be opened.
+type localReplicaSet struct {
 	groups []atomic.Pointer[group.Group] // by shard; nil if not open. The length is fixed.
 
 	mu     sync.Mutex // guards the following field
@@ -25,19 +25,19 @@ type failedReplica struct {
 	err    error // ErrDataLoss if acknowledged writes are missing
 }
 
-func newReplicaSet(shards int) *replicaSet {
-	return &replicaSet{groups: make([]atomic.Pointer[group.Group], shards), failed: make(map[placement.ShardID]failedReplica)}
+func newReplicaSet(shards int) *localReplicaSet {
+	return &localReplicaSet{groups: make([]atomic.Pointer[group.Group], shards), failed: make(map[placement.ShardID]failedReplica)}
 }
 
 // get returns the shard's local replica, or nil.
-func (r *replicaSet) get(shard placement.ShardID) *group.Group {
+func (r *localReplicaSet) get(shard placement.ShardID) *group.Group {
 	if r == nil || int64(shard) >= int64(len(r.groups)) {
 		return nil
 	}
 	return r.groups[shard].Load()
 }
 
-func (r *replicaSet) all() []*group.Group {
+func (r *localReplicaSet) all() []*group.Group {
 	groups := make([]*group.Group, 0, len(r.groups))
 	for i := range r.groups {
 		if g := r.groups[i].Load(); g != nil {
@@ -47,14 +47,14 @@ func (r *replicaSet) all() []*group.Group {
 	return groups
 }
 
-func (r *replicaSet) markFailed(shard placement.ShardID, number uint64, err error) {
+func (r *localReplicaSet) markFailed(shard placement.ShardID, number uint64, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.failed[shard] = failedReplica{number: number, err: err}
 }
 
 // failure returns the shard's failed replica, or the zero value.
-func (r *replicaSet) failure(shard placement.ShardID) failedReplica {
+func (r *localReplicaSet) failure(shard placement.ShardID) failedReplica {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.failed[shard]
@@ -62,7 +62,7 @@ func (r *replicaSet) failure(shard placement.ShardID) failedReplica {
 
 // lost returns the numbers of the replicas that lost acknowledged writes. The rebalancer replaces
 // them.
-func (r *replicaSet) lost() []uint64 {
+func (r *localReplicaSet) lost() []uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var numbers []uint64
@@ -75,7 +75,7 @@ func (r *replicaSet) lost() []uint64 {
 }
 
 // stopped returns the numbers of the replicas that stopped with an intact log and need an operator.
-func (r *replicaSet) stopped() []uint64 {
+func (r *localReplicaSet) stopped() []uint64 {
 	var numbers []uint64
 	for _, g := range r.all() {
 		if g.Failed() != nil {
@@ -86,8 +86,8 @@ func (r *replicaSet) stopped() []uint64 {
 }
 
 // reports returns a report for each local replica that owns its shard or knows no leader.
-func (r *replicaSet) reports(ctx context.Context, at group.Round) []group.Report {
-	all := make([]group.Report, len(r.groups))
+func (r *localReplicaSet) reports(ctx context.Context, at group.RebalanceRound) []group.MembershipReport {
+	all := make([]group.MembershipReport, len(r.groups))
 	known := make([]bool, len(r.groups))
 	var wg sync.WaitGroup
 	for i := range r.groups {
@@ -102,7 +102,7 @@ func (r *replicaSet) reports(ctx context.Context, at group.Round) []group.Report
 		wg.Go(func() { all[i], known[i] = g.Report(ctx, at) })
 	}
 	wg.Wait()
-	var reports []group.Report
+	var reports []group.MembershipReport
 	for i, report := range all {
 		if known[i] {
 			reports = append(reports, report)
@@ -112,7 +112,7 @@ func (r *replicaSet) reports(ctx context.Context, at group.Round) []group.Report
 }
 
 // change executes a rebalancing step on a shard that this node owns.
-func (r *replicaSet) change(ctx context.Context, c group.Change) error {
+func (r *localReplicaSet) change(ctx context.Context, c group.MembershipChange) error {
 	g := r.get(c.Shard)
 	if g == nil {
 		return group.ErrNotOwner
@@ -121,7 +121,7 @@ func (r *replicaSet) change(ctx context.Context, c group.Change) error {
 }
 
 // close stops all replicas.
-func (r *replicaSet) close() {
+func (r *localReplicaSet) close() {
 	var closing sync.WaitGroup
 	for _, g := range r.all() {
 		closing.Go(g.Close)
@@ -130,7 +130,7 @@ func (r *replicaSet) close() {
 }
 
 // handOverAll hands over all owned shards concurrently.
-func (r *replicaSet) handOverAll(ctx context.Context) error {
+func (r *localReplicaSet) handOverAll(ctx context.Context) error {
 	groups := r.all()
 	errs := make([]error, len(groups))
 	var wg sync.WaitGroup

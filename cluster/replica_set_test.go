@@ -24,13 +24,13 @@ func TestReplicaSet(t *testing.T) {
 	if f := r.failure(3); f.number != 0 || f.err != nil {
 		t.Errorf("failure of a shard that had none = %+v", f)
 	}
-	if r.get(3) != nil || r.get(99) != nil || (*replicaSet)(nil).get(0) != nil {
+	if r.get(3) != nil || r.get(99) != nil || (*localReplicaSet)(nil).get(0) != nil {
 		t.Error("a shard that is not held has a replica")
 	}
-	if err := r.change(t.Context(), group.Change{Shard: 3}); !errors.Is(err, group.ErrNotOwner) {
+	if err := r.change(t.Context(), group.MembershipChange{Shard: 3}); !errors.Is(err, group.ErrNotOwner) {
 		t.Errorf("change of a shard that is not held = %v, want ErrNotOwner", err)
 	}
-	if got := r.reports(t.Context(), group.Round{}); len(got) != 0 {
+	if got := r.reports(t.Context(), group.RebalanceRound{}); len(got) != 0 {
 		t.Errorf("reports = %+v, want none", got)
 	}
 }

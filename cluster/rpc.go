@@ -20,14 +20,14 @@ const rpcVersion = 1
 
 // peerRequest is an RPC request. At most one field is set; an empty request is a ping.
 type peerRequest struct {
-	Promise      *promiseRequest              `json:"promise,omitempty"`
+	Promise      *bootstrapPromiseRequest     `json:"promise,omitempty"`
 	Join         *table.JoinNode              `json:"join,omitempty"`
 	Decommission *control.DecommissionRequest `json:"leave,omitempty"`
 	Membership   *control.MembershipRequest   `json:"known,omitempty"`
 	// Report requests the node's report for a rebalancer round.
-	Report *group.Round         `json:"owned,omitempty"`
-	Change *group.Change        `json:"change,omitempty"`
-	Write  *table.WriteMetadata `json:"write,omitempty"`
+	Report *group.RebalanceRound   `json:"owned,omitempty"`
+	Change *group.MembershipChange `json:"change,omitempty"`
+	Write  *table.WriteMetadata    `json:"write,omitempty"`
 	// View requests the node's contribution to an Overview.
 	View *struct{} `json:"view,omitempty"`
 }
@@ -35,14 +35,14 @@ type peerRequest struct {
 type peerResponse struct {
 	control.Response
 
-	Promise  *promiseResponse `json:"promise,omitempty"`
-	Owned    []group.Report   `json:"owned,omitempty"`
-	Draining bool             `json:"draining,omitempty"`
-	// Draining, Lost and Stopped are as in control.Report.
+	Promise  *bootstrapPromiseResponse `json:"promise,omitempty"`
+	Owned    []group.MembershipReport  `json:"owned,omitempty"`
+	Draining bool                      `json:"draining,omitempty"`
+	// Draining, Lost and Stopped are as in control.NodeReport.
 	Lost    []uint64 `json:"lost,omitempty"`
 	Stopped []uint64 `json:"stopped,omitempty"`
 
-	View *nodeView `json:"view,omitempty"`
+	View *nodeOverviewReport `json:"view,omitempty"`
 }
 
 func reject(reason string) peerResponse {
@@ -108,22 +108,22 @@ func serveRPC(handle func(context.Context, peerRequest) peerResponse) func(conte
 type rpcHandler struct {
 	// Immutable.
 	level int // highest feature level that this node supports
-	view  func(context.Context) nodeView
+	view  func(context.Context) nodeOverviewReport
 
-	bootstrap atomic.Pointer[bootstrapper] // nil unless the node had to bootstrap
-	joined    atomic.Pointer[joinedNode]   // nil until the node has joined its cluster
-	draining  atomic.Bool                  // the node accepts no new ownership
+	bootstrap atomic.Pointer[bootstrapper]     // nil unless the node had to bootstrap
+	joined    atomic.Pointer[joinedComponents] // nil until the node has joined its cluster
+	draining  atomic.Bool                      // the node accepts no new ownership
 }
 
-// joinedNode holds the components that exist once the node has joined a cluster.
-type joinedNode struct {
+// joinedComponents holds the components that exist once the node has joined a cluster.
+type joinedComponents struct {
 	control  *control.Group
-	replicas *replicaSet
+	replicas *localReplicaSet
 }
 
 // setJoined enables the requests that need cluster membership.
-func (h *rpcHandler) setJoined(g *control.Group, r *replicaSet) {
-	h.joined.Store(&joinedNode{control: g, replicas: r})
+func (h *rpcHandler) setJoined(g *control.Group, r *localReplicaSet) {
+	h.joined.Store(&joinedComponents{control: g, replicas: r})
 }
 
 // handle serves one request. isAlive reports whether gossip sees a node with a given directory.
@@ -162,9 +162,9 @@ func (h *rpcHandler) handle(ctx context.Context, req peerRequest, isAlive func(r
 }
 
 // handlePromise serves a candidate that wants to form a cluster.
-func (h *rpcHandler) handlePromise(req promiseRequest) peerResponse {
+func (h *rpcHandler) handlePromise(req bootstrapPromiseRequest) peerResponse {
 	if m := h.joined.Load(); m != nil {
-		return peerResponse{Promise: &promiseResponse{ClusterID: m.control.Table().ClusterID}}
+		return peerResponse{Promise: &bootstrapPromiseResponse{ClusterID: m.control.Table().ClusterID}}
 	}
 	b := h.bootstrap.Load()
 	if b == nil {
@@ -178,9 +178,9 @@ func (h *rpcHandler) handlePromise(req promiseRequest) peerResponse {
 }
 
 // report returns this node's report for a rebalancer round.
-func (h *rpcHandler) report(ctx context.Context, at group.Round) control.Report {
+func (h *rpcHandler) report(ctx context.Context, at group.RebalanceRound) control.NodeReport {
 	r := h.joined.Load().replicas
-	return control.Report{
+	return control.NodeReport{
 		Owned: r.reports(ctx, at), Lost: r.lost(), Stopped: r.stopped(), Draining: h.draining.Load(), FeatureLevel: h.level,
 	}
 }
@@ -193,29 +193,29 @@ func (h *rpcHandler) clusterSize() int {
 	return 1
 }
 
-// rebalancerClient implements control.Nodes with RPCs, and with direct calls for the local node.
+// rebalancerClient implements control.NodeClient with RPCs, and with direct calls for the local node.
 type rebalancerClient struct {
 	self  string
 	rpc   *rpcHandler
 	peers *peerNetwork
 }
 
-// IsAlive implements control.Nodes.
+// IsAlive implements control.NodeClient.
 func (r rebalancerClient) IsAlive(directory replica.DirectoryID) bool {
 	return r.peers.members.IsAlive(directory)
 }
 
-// Report implements control.Nodes.
-func (r rebalancerClient) Report(ctx context.Context, node string, at group.Round) (control.Report, error) {
+// Report implements control.NodeClient.
+func (r rebalancerClient) Report(ctx context.Context, node string, at group.RebalanceRound) (control.NodeReport, error) {
 	if node == r.self {
 		return r.rpc.report(ctx, at), nil
 	}
 	a, err := r.peers.call(ctx, node, peerRequest{Report: &at})
-	return control.Report{Owned: a.Owned, Lost: a.Lost, Stopped: a.Stopped, Draining: a.Draining, FeatureLevel: a.FeatureLevel}, err
+	return control.NodeReport{Owned: a.Owned, Lost: a.Lost, Stopped: a.Stopped, Draining: a.Draining, FeatureLevel: a.FeatureLevel}, err
 }
 
-// Change implements control.Nodes.
-func (r rebalancerClient) Change(ctx context.Context, owner string, c group.Change) error {
+// Change implements control.NodeClient.
+func (r rebalancerClient) Change(ctx context.Context, owner string, c group.MembershipChange) error {
 	if owner == r.self {
 		ctx, cancel := context.WithTimeout(ctx, raftnet.RequestTimeout) // same limit as an RPC
 		defer cancel()

@@ -33,7 +33,7 @@ type Status struct {
 	ControlLeader string
 	LeadsControl  bool
 	// Rebalance is the rebalancer's progress. It is zero unless this node is the control leader.
-	Rebalance control.Progress
+	Rebalance control.RebalanceProgress
 }
 
 // NodeStatus describes a member according to the cluster table and gossip.

@@ -37,7 +37,7 @@ func overviewOf(worst cluster.Condition) cluster.Overview {
 			},
 			{
 				Shard: 1, State: cluster.ConditionMoving, Owner: "n1", Ownership: 4, Term: 5, Wanted: nodeIDs("n2", "n1"),
-				Step: &cluster.StepOverview{Step: "promote", Node: "n2"}, Replicas: []cluster.ReplicaOverview{
+				Step: &cluster.RebalanceStepOverview{Step: "promote", Node: "n2"}, Replicas: []cluster.ReplicaOverview{
 					{Node: "n1", Role: cluster.RoleVoter, Healthy: &yes, Lag: &lag},
 					{Node: "n2", Role: cluster.RoleNonvoter, Healthy: &no},
 					{Node: "n3", Role: cluster.RoleOutside},

@@ -12,7 +12,7 @@ type replicaMove struct {
 //
 // The loop terminates: each move reduces a bound violation, adds a zone to a set, or evens out two
 // loads, and never undoes a gain earlier in that list.
-func (l *layout) balance() {
+func (l *assignmentBuilder) balance() {
 	budget := 0 // limit on optional moves
 	for _, fresh := range l.fresh {
 		budget += btoi(fresh) * (9*len(l.sets)/(2*len(l.nodes)) + 3)
@@ -30,9 +30,9 @@ func (l *layout) balance() {
 
 // bestMove returns the best move, with to == none if there is none, and whether a load bound
 // requires it.
-func (l *layout) bestMove() (best replicaMove, needed bool) {
+func (l *assignmentBuilder) bestMove() (best replicaMove, needed bool) {
 	best.to = none
-	var bestRank rank
+	var bestRank candidateRank
 	targets := l.targets()
 	for shard, set := range l.sets {
 		for slot, from := range set {
@@ -53,7 +53,7 @@ func (l *layout) bestMove() (best replicaMove, needed bool) {
 
 // targets returns the candidate destinations: the new nodes, or all nodes while a bound is
 // violated.
-func (l *layout) targets() []int {
+func (l *assignmentBuilder) targets() []int {
 	var all, fresh []int
 	broken := false
 	for node, load := range l.load {
@@ -70,19 +70,19 @@ func (l *layout) targets() []int {
 }
 
 // needed reports whether the move would reduce a violation of the load bounds.
-func (l *layout) needed(from, to int) bool {
+func (l *assignmentBuilder) needed(from, to int) bool {
 	return l.load[from] > l.high && l.load[to] < l.high || l.load[to] < l.low && l.load[from] > l.low
 }
 
 // rate ranks a move and reports whether it is worthwhile. Only a needed move may reduce a set's
 // zone diversity.
-func (l *layout) rate(m replicaMove) (r rank, worth bool) {
+func (l *assignmentBuilder) rate(m replicaMove) (r candidateRank, worth bool) {
 	from, to := l.load[m.from], l.load[m.to]
 	needed := l.needed(m.from, m.to)
 	gain := l.zoneGain(m.shard, m.from, m.to)
 	wider := gain > 0 && from > l.low && to < l.full
 	nearer := gain >= 0 && from >= to+2
-	r = rank{
+	r = candidateRank{
 		btoi(needed),
 		btoi(gain >= 0 && from > l.full),
 		gain,

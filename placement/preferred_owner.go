@@ -8,7 +8,7 @@ import "slices"
 // The bounds can always be met. Splitting each shard's ownership equally over its set gives every
 // node a third of its replica count, which is within the bounds, and a fractional assignment
 // implies an integral one.
-func (l *layout) chooseOwners() []int {
+func (l *assignmentBuilder) chooseOwners() []int {
 	count := make([]int, len(l.nodes))
 	for shard, owner := range l.owner {
 		if owner != none && l.has(shard, owner) { // balance may have moved the replica
@@ -34,10 +34,10 @@ func (l *layout) chooseOwners() []int {
 	return l.owner
 }
 
-func (l *layout) pickOwner(shard int, count []int) int {
-	best, bestRank := none, rank{}
+func (l *assignmentBuilder) pickOwner(shard int, count []int) int {
+	best, bestRank := none, candidateRank{}
 	for _, node := range l.sets[shard] {
-		r := rank{btoi(node == l.ring[shard]), -count[node]}
+		r := candidateRank{btoi(node == l.ring[shard]), -count[node]}
 		if best == none || r.above(bestRank, l.affinity[shard][node], l.affinity[shard][best]) {
 			best, bestRank = node, r
 		}
@@ -47,7 +47,7 @@ func (l *layout) pickOwner(shard int, count []int) int {
 
 // followRing switches shards to the ring's choice where sets and bounds allow. It repeats because
 // one switch can make room for another.
-func (l *layout) followRing(count []int) {
+func (l *assignmentBuilder) followRing(count []int) {
 	for moved := true; moved; {
 		moved = false
 		for shard, owner := range l.owner {
@@ -64,7 +64,7 @@ func (l *layout) followRing(count []int) {
 }
 
 // pullOwnership moves one shard to an underloaded node from the most loaded node that can reach it.
-func (l *layout) pullOwnership(target int, count []int) bool {
+func (l *assignmentBuilder) pullOwnership(target int, count []int) bool {
 	sources := make([]int, len(l.nodes))
 	for node := range sources {
 		sources[node] = node
@@ -80,7 +80,7 @@ func (l *layout) pullOwnership(target int, count []int) bool {
 
 // pushOwnership shifts one unit of ownership from a node to any node that may accepts, along the
 // shortest augmenting path of shards. It reports whether a path exists.
-func (l *layout) pushOwnership(from int, count []int, may func(to int) bool) bool {
+func (l *assignmentBuilder) pushOwnership(from int, count []int, may func(to int) bool) bool {
 	via := make([]int, len(l.nodes)) // the shard through which each node was reached
 	for node := range via {
 		via[node] = none
@@ -112,7 +112,7 @@ func (l *layout) pushOwnership(from int, count []int, may func(to int) bool) boo
 }
 
 // moveAlong applies an augmenting path, from end back to start.
-func (l *layout) moveAlong(via []int, start, end int) {
+func (l *assignmentBuilder) moveAlong(via []int, start, end int) {
 	for node := end; node != start; {
 		shard := via[node]
 		node, l.owner[shard] = l.owner[shard], node

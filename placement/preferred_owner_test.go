@@ -8,7 +8,7 @@ import (
 // The bound can only be met through a chain, because the overloaded node shares all its shards with
 // a full node.
 func TestPushOwnership(t *testing.T) {
-	l := &layout{
+	l := &assignmentBuilder{
 		nodes: sorted(nodes(3)),
 		sets:  [][]int{{0, 1}, {0, 1}, {0, 1}, {1, 2}, {1, 2}},
 		owner: []int{0, 0, 0, 1, 1},

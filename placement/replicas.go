@@ -46,9 +46,9 @@ func Wanted(shards int, members []Member, current [][]NodeID) [][]NodeID {
 	return wanted
 }
 
-// layout is the working state of Wanted. Nodes are represented as indexes into nodes, which is
+// assignmentBuilder is the working state of Wanted. Nodes are represented as indexes into nodes, which is
 // sorted by name so that ties break deterministically.
-type layout struct {
+type assignmentBuilder struct {
 	// Immutable after newLayout.
 	nodes    []Member
 	ring     []int      // by shard: the ring's choice of owner
@@ -71,11 +71,11 @@ type layout struct {
 const none = -1
 
 // newLayout starts from the current placement, without former members.
-func newLayout(shards int, members []Member, current [][]NodeID) *layout {
+func newLayout(shards int, members []Member, current [][]NodeID) *assignmentBuilder {
 	ranked := holders(shards, members, current)
 	nodes := sorted(ranked)
 	n, size := len(nodes), min(ReplicationFactor, len(nodes))
-	l := &layout{
+	l := &assignmentBuilder{
 		nodes:    nodes,
 		size:     size,
 		minOwned: 3*shards/(4*min(n, shards)) - 1,
@@ -114,7 +114,7 @@ func newLayout(shards int, members []Member, current [][]NodeID) *layout {
 }
 
 // keep copies the remaining members of a replica set, normalizing their order.
-func (l *layout) keep(shard int, set []NodeID, index map[NodeID]int) {
+func (l *assignmentBuilder) keep(shard int, set []NodeID, index map[NodeID]int) {
 	for i, id := range set {
 		node, member := index[id]
 		if !member || l.has(shard, node) || len(l.sets[shard]) == l.size {
@@ -131,7 +131,7 @@ func (l *layout) keep(shard int, set []NodeID, index map[NodeID]int) {
 
 // fill completes all replica sets, smallest first, so that every shard has one replica before any
 // has two.
-func (l *layout) fill() {
+func (l *assignmentBuilder) fill() {
 	for size := range l.size {
 		for shard, set := range l.sets {
 			if len(set) > size {
@@ -146,13 +146,13 @@ func (l *layout) fill() {
 
 // best returns the next node for a replica set. Among nodes with room it prefers a new zone, then
 // the ring's choice, then below-average load, then the rendezvous score.
-func (l *layout) best(shard int) int {
-	best, bestRank := none, rank{}
+func (l *assignmentBuilder) best(shard int) int {
+	best, bestRank := none, candidateRank{}
 	for node := range l.nodes {
 		if l.has(shard, node) {
 			continue
 		}
-		r := rank{
+		r := candidateRank{
 			btoi(l.load[node] < l.full),
 			l.zoneGain(shard, none, node),
 			btoi(node == l.ring[shard]),
@@ -166,7 +166,7 @@ func (l *layout) best(shard int) int {
 }
 
 // zoneGain returns the change in a set's number of zones if to replaces from, which may be none.
-func (l *layout) zoneGain(shard, from, to int) int {
+func (l *assignmentBuilder) zoneGain(shard, from, to int) int {
 	lost, won := from != none, true
 	for _, node := range l.sets[shard] {
 		if node != from {
@@ -177,13 +177,13 @@ func (l *layout) zoneGain(shard, from, to int) int {
 	return btoi(won) - btoi(lost)
 }
 
-func (l *layout) has(shard, node int) bool { return slices.Contains(l.sets[shard], node) }
+func (l *assignmentBuilder) has(shard, node int) bool { return slices.Contains(l.sets[shard], node) }
 
-// rank orders candidates lexicographically; higher is better.
-type rank [5]int
+// candidateRank orders candidates lexicographically; higher is better.
+type candidateRank [5]int
 
 // above reports whether r beats other. Affinity breaks ties.
-func (r rank) above(other rank, affinity, otherAffinity uint64) bool {
+func (r candidateRank) above(other candidateRank, affinity, otherAffinity uint64) bool {
 	if c := slices.Compare(r[:], other[:]); c != 0 {
 		return c > 0
 	}

@@ -104,7 +104,7 @@ func NewRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x706c6
 func (c *Cluster) Add(name string, expect int, join ...string) *Node {
 	n := &Node{
 		cluster: c, name: name, Disk: NewDisk(), control: newControlStore(),
-		join: join, expect: expect, proc: &process{}, stopped: true,
+		join: join, expect: expect, proc: &nodeProcess{}, stopped: true,
 	}
 	c.nodes[name] = n
 	return n

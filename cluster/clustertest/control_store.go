@@ -20,7 +20,7 @@ type controlStore struct {
 	last      uint64
 	values    map[string][]byte
 	numbers   map[string]uint64
-	snapshots []*controlSnapshot // oldest first
+	snapshots []*controlSnapshotSink // oldest first
 }
 
 func newControlStore() *controlStore {
@@ -125,8 +125,8 @@ func (c *controlStore) GetUint64(key []byte) (uint64, error) {
 	return c.numbers[string(key)], nil
 }
 
-// controlSnapshot is a raft.SnapshotSink. Close adds it to the store.
-type controlSnapshot struct {
+// controlSnapshotSink is a raft.SnapshotSink. Close adds it to the store.
+type controlSnapshotSink struct {
 	store   *controlStore
 	meta    raft.SnapshotMeta
 	content bytes.Buffer
@@ -135,7 +135,7 @@ type controlSnapshot struct {
 func (c *controlStore) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, _ raft.Transport,
 ) (raft.SnapshotSink, error) {
-	return &controlSnapshot{store: c, meta: raft.SnapshotMeta{
+	return &controlSnapshotSink{store: c, meta: raft.SnapshotMeta{
 		Version: version, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term,
 		Configuration: configuration, ConfigurationIndex: configurationIndex,
 	}}, nil
@@ -164,11 +164,11 @@ func (c *controlStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error
 	return nil, nil, fmt.Errorf("clustertest: no control snapshot %s", id)
 }
 
-func (s *controlSnapshot) Write(p []byte) (int, error) { return s.content.Write(p) }
-func (s *controlSnapshot) ID() string                  { return s.meta.ID }
-func (s *controlSnapshot) Cancel() error               { return nil }
+func (s *controlSnapshotSink) Write(p []byte) (int, error) { return s.content.Write(p) }
+func (s *controlSnapshotSink) ID() string                  { return s.meta.ID }
+func (s *controlSnapshotSink) Cancel() error               { return nil }
 
-func (s *controlSnapshot) Close() error {
+func (s *controlSnapshotSink) Close() error {
 	const kept = 2
 	s.meta.Size = int64(s.content.Len())
 	s.store.mu.Lock()

@@ -23,11 +23,11 @@ type Disk struct {
 	// opening suspends hangs. Pebble holds a mutex while it opens a database, and virtual time does
 	// not advance while a goroutine waits for a mutex.
 	opening bool
-	trigger *hangTrigger
+	trigger *diskHangTrigger
 }
 
-// hangTrigger is the state of HangAfter.
-type hangTrigger struct {
+// diskHangTrigger is the state of HangAfter.
+type diskHangTrigger struct {
 	dir   string
 	syncs int // syncs still to let through
 	armed bool
@@ -87,7 +87,7 @@ func (d *Disk) Resume() {
 func (d *Disk) HangAfter(dir string, syncs int) (fired <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.trigger = &hangTrigger{dir: "/" + dir + "/", syncs: syncs, fired: make(chan struct{})}
+	d.trigger = &diskHangTrigger{dir: "/" + dir + "/", syncs: syncs, fired: make(chan struct{})}
 	return d.trigger.fired
 }
 

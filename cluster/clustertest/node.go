@@ -23,12 +23,12 @@ type Node struct {
 	control *controlStore
 	join    []string // hosts
 	expect  int
-	proc    *process // the current or last run
+	proc    *nodeProcess // the current or last run
 	stopped bool
 }
 
-// process is one run of a node.
-type process struct {
+// nodeProcess is one run of a node.
+type nodeProcess struct {
 	host      *Host
 	cancel    context.CancelFunc
 	started   chan struct{} // closed once holdfast.Start has set the following fields
@@ -38,7 +38,7 @@ type process struct {
 }
 
 // detach marks the node as stopped and returns its last process.
-func (n *Node) detach() *process {
+func (n *Node) detach() *nodeProcess {
 	n.stopped = true
 	return n.proc
 }
@@ -74,7 +74,7 @@ func (n *Node) Internals() Internals { return n.proc.internals }
 func (n *Node) StartAsync() {
 	c := n.cluster
 	ctx, cancel := context.WithCancel(context.Background())
-	proc := &process{host: c.Network.Boot(n.name), cancel: cancel, started: make(chan struct{})}
+	proc := &nodeProcess{host: c.Network.Boot(n.name), cancel: cancel, started: make(chan struct{})}
 	n.proc, n.stopped = proc, false
 	config := holdfast.Config{
 		Dir: "/data", Name: n.name, Shards: c.Shards,

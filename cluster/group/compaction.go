@@ -36,7 +36,7 @@ type logCompactor struct {
 	newest atomic.Uint64 // index of the latest snapshot
 }
 
-func newLogCompactor(g *Group, h *Host, snapshots *snapshotStore) *logCompactor {
+func newLogCompactor(g *Group, h *SharedResources, snapshots *snapshotStore) *logCompactor {
 	c := &logCompactor{snapshots: snapshots, members: g.members, events: g.events, log: g.log, short: h.Faults.Has(fault.ShortLog)}
 	c.due.request = func() { h.Snapshots.enqueue(c) }
 	c.due.limit = cmp.Or(h.SnapshotEntries, snapshotEntries)

@@ -106,8 +106,8 @@ func (t *ElectionTrigger) Close() {
 	t.running.Wait()
 }
 
-// campaigner is the part of raftlib.Raft that an electionTimer uses.
-type campaigner interface {
+// electionStarter is the part of raftlib.Raft that an electionTimer uses.
+type electionStarter interface {
 	State() raft.RaftState
 	LastContact() time.Time
 	Campaign() error
@@ -115,7 +115,7 @@ type campaigner interface {
 
 // electionTimer tracks the heartbeat deadline of one replica.
 type electionTimer struct {
-	raft     campaigner
+	raft     electionStarter
 	members  *membership
 	health   *replicaHealth
 	opened   time.Time
@@ -147,8 +147,8 @@ func (e *electionTimer) check(now time.Time) (next time.Time, again bool) {
 	return now.Add(e.timeout / rechecksPerTimeout), true
 }
 
-// leaderView gives a leader's view of its lease and its followers.
-type leaderView struct {
+// leaseAndFollowerView gives a leader's view of its lease and its followers.
+type leaseAndFollowerView struct {
 	me        raft.ServerID
 	raft      *raftlib.Raft
 	members   *membership
@@ -158,7 +158,7 @@ type leaderView struct {
 // confirmed reports whether this replica is provably the leader in term. With other voters that
 // requires a lease. The state is read before the term, to detect leadership that was lost and
 // regained.
-func (l *leaderView) confirmed(term uint64) bool {
+func (l *leaseAndFollowerView) confirmed(term uint64) bool {
 	if l.transport != nil {
 		return l.transport.HoldsLease(term)
 	}
@@ -166,7 +166,7 @@ func (l *leaderView) confirmed(term uint64) bool {
 }
 
 // follower returns whether a follower is responding, and its match index.
-func (l *leaderView) follower(id raft.ServerID) (healthy bool, matched uint64) {
+func (l *leaseAndFollowerView) follower(id raft.ServerID) (healthy bool, matched uint64) {
 	if l.transport == nil {
 		return false, 0
 	}
@@ -175,7 +175,7 @@ func (l *leaderView) follower(id raft.ServerID) (healthy bool, matched uint64) {
 
 // replication summarizes the followers. One whose match index is not yet known does not count as
 // lagging.
-func (l *leaderView) replication() (r Replication) {
+func (l *leaseAndFollowerView) replication() (r ReplicationStatus) {
 	last := l.raft.LastIndex()
 	for _, server := range l.raft.GetConfiguration().Configuration().Servers {
 		if server.ID == l.me {

@@ -15,7 +15,7 @@ type Events struct {
 	// has ended and all its proposals are resolved. Calls for one shard are serialized.
 	OwnershipChanged func(shard placement.ShardID, epoch uint64)
 	// OwnershipEnded reports the cause, just before OwnershipChanged is called with 0.
-	OwnershipEnded func(shard placement.ShardID, cause EndCause)
+	OwnershipEnded func(shard placement.ShardID, cause OwnershipEndCause)
 	// DrainShard is called before a handover, while this node still owns the shard. It returns when
 	// running requests have finished or ctx is done. HandoverDone follows whether or not the
 	// handover succeeds. Handovers of one shard do not overlap.
@@ -39,26 +39,26 @@ type Events struct {
 	ReplicaStopped func(shard placement.ShardID, err error)
 }
 
-// EndCause is the reason why an ownership ended.
-type EndCause uint8
+// OwnershipEndCause is the reason why an ownership ended.
+type OwnershipEndCause uint8
 
 // Causes for the end of an ownership.
 const (
-	EndHandedOver     EndCause = iota // drain or rebalance
-	EndLostLeadership                 // another leader was elected, or the quorum was lost
-	EndNotApplied                     // an entry failed; a new epoch usually follows
-	EndStopped                        // the state machine failed
-	EndClosed                         // the node is stopping, or the replica was removed
+	EndHandedOver     OwnershipEndCause = iota // drain or rebalance
+	EndLostLeadership                          // another leader was elected, or the quorum was lost
+	EndNotApplied                              // an entry failed; a new epoch usually follows
+	EndStopped                                 // the state machine failed
+	EndClosed                                  // the node is stopping, or the replica was removed
 )
 
 // String returns the metric label of the cause.
-func (e EndCause) String() string {
+func (e OwnershipEndCause) String() string {
 	return [...]string{"handed_over", "leadership_lost", "not_applied", "replica_stopped", "closed"}[e]
 }
 
 // EndCauses returns all causes.
-func EndCauses() []EndCause {
-	return []EndCause{EndHandedOver, EndLostLeadership, EndNotApplied, EndStopped, EndClosed}
+func EndCauses() []OwnershipEndCause {
+	return []OwnershipEndCause{EndHandedOver, EndLostLeadership, EndNotApplied, EndStopped, EndClosed}
 }
 
 // WithDefaults returns e with every nil callback replaced by a no-op.
@@ -67,7 +67,7 @@ func (e Events) WithDefaults() Events {
 		e.OwnershipChanged = func(placement.ShardID, uint64) {}
 	}
 	if e.OwnershipEnded == nil {
-		e.OwnershipEnded = func(placement.ShardID, EndCause) {}
+		e.OwnershipEnded = func(placement.ShardID, OwnershipEndCause) {}
 	}
 	if e.DrainShard == nil {
 		e.DrainShard = func(context.Context, placement.ShardID) {}

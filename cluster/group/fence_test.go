@@ -78,7 +78,7 @@ func (tr *leaselessShard) open(id replica.ID, all raft.Configuration, f fault.Se
 		tr.t.Fatal(err)
 	}
 	state := batchlist.Open(tr.t, fs, "state")
-	host := &Host{
+	host := &SharedResources{
 		DB: db, Spool: spool.New(fs, "/", nil), State: state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
 		Timeout: raftlib.DefaultHeartbeatTimeout, Log: log, Faults: f,
 	}
@@ -223,7 +223,7 @@ func TestFailedTransferDetectsMissingFence(t *testing.T) {
 }
 
 // failedTransfer proposes continuously during a failing transfer and checks the history.
-func failedTransfer(t *testing.T, f fault.Set) (*batchlist.History, error) {
+func failedTransfer(t *testing.T, f fault.Set) (*batchlist.ProposalHistory, error) {
 	t.Helper()
 	tr := newLeaselessShard(t, f)
 	defer tr.close()

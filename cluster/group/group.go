@@ -27,7 +27,7 @@ type Group struct {
 	shard  placement.ShardID
 	me     replica.ID
 	raft   *raftlib.Raft
-	lead   *leaderView
+	lead   *leaseAndFollowerView
 	fsm    *shardFSM
 	events *Events
 	log    *slog.Logger
@@ -35,15 +35,15 @@ type Group struct {
 	health    *replicaHealth
 	members   *membership
 	proposals *proposalPipeline
-	changes   *changeGuard
+	changes   *staleChangeGuard
 	handovers *handoverManager
 	compactor *logCompactor
 	election  *electionTimer
 	loop      *leaderLoop
 }
 
-// Host holds the resources shared by all groups of a node.
-type Host struct {
+// SharedResources holds the resources shared by all groups of a node.
+type SharedResources struct {
 	DB        *raftlog.DB
 	Spool     *spool.Dir
 	State     StateMachine
@@ -74,7 +74,7 @@ type Config struct {
 }
 
 // Open starts a replica.
-func (h *Host) Open(cfg Config) (*Group, error) {
+func (h *SharedResources) Open(cfg Config) (*Group, error) {
 	store, err := h.DB.OpenLog(cfg.Shard, cfg.Me.Number)
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (h *Host) Open(cfg Config) (*Group, error) {
 
 // prepare creates the state machine, finishes an interrupted snapshot install, checks that log and
 // state are consistent, and bootstraps a new group.
-func (g *Group) prepare(h *Host, snapshots *snapshotStore, bootstrap raft.Configuration) error {
+func (g *Group) prepare(h *SharedResources, snapshots *snapshotStore, bootstrap raft.Configuration) error {
 	position, header, err := h.State.Position(uint32(g.shard))
 	if err != nil {
 		return fmt.Errorf("cluster: start shard %d: read position of the state: %w", g.shard, err)
@@ -148,7 +148,7 @@ func (g *Group) prepare(h *Host, snapshots *snapshotStore, bootstrap raft.Config
 }
 
 // start attaches the transport and starts the leader loop.
-func (g *Group) start(h *Host, cfg Config) error {
+func (g *Group) start(h *SharedResources, cfg Config) error {
 	g.proposals.raft = g.raft
 	if h.Faults.Has(fault.RejectProposals) {
 		g.proposals.raft = &rejectingProposer{proposer: g.raft}
@@ -160,8 +160,8 @@ func (g *Group) start(h *Host, cfg Config) error {
 	if transport != nil {
 		transport.Attach(g.raft.Raft)
 	}
-	g.lead = &leaderView{me: g.me.ServerID(), raft: g.raft, members: g.members, transport: transport}
-	g.changes = &changeGuard{owned: g.proposals.ownership, acceptStale: h.Faults.Has(fault.AcceptStaleRound)}
+	g.lead = &leaseAndFollowerView{me: g.me.ServerID(), raft: g.raft, members: g.members, transport: transport}
+	g.changes = &staleChangeGuard{owned: g.proposals.ownership, acceptStale: h.Faults.Has(fault.AcceptStaleRound)}
 	g.handovers = newHandoverManager(g, transport, h.Timeout)
 	g.election = &electionTimer{
 		raft: g.raft, members: g.members, health: g.health, opened: time.Now(), timeout: h.Timeout,
@@ -291,7 +291,7 @@ func (g *Group) Prove(epoch uint64, done func(error)) {
 
 // Status describes this node's replica of a shard.
 type Status struct {
-	Replication
+	ReplicationStatus
 
 	Shard placement.ShardID
 	// Ownership is the current epoch, or 0 if this node is not the owner.
@@ -316,8 +316,8 @@ type Status struct {
 	Stalled bool
 }
 
-// Replication is the owner's view of a shard's replicas. It is zero on other nodes.
-type Replication struct {
+// ReplicationStatus is the owner's view of a shard's replicas. It is zero on other nodes.
+type ReplicationStatus struct {
 	Wanted  int    // replicas in the wanted placement; set by the caller of Status
 	Healthy int    // responding replicas, including the owner
 	Lag     uint64 // entries by which the slowest healthy replica lags
@@ -334,7 +334,7 @@ func (g *Group) Status() Status {
 	s.FirstIndex, _ = g.compactor.snapshots.log.Bounds()
 	if epoch, err := g.proposals.ownership(); err == nil {
 		s.Ownership = epoch
-		s.Replication = g.lead.replication()
+		s.ReplicationStatus = g.lead.replication()
 	}
 	return s
 }

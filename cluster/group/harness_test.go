@@ -138,7 +138,7 @@ func (n *testNode) open(q *testShard, first raft.Configuration) (err error) {
 	if n.transport, err = n.mux.Open(wire.ShardGroup(0), n.id.Number); err != nil {
 		return err
 	}
-	host := &Host{
+	host := &SharedResources{
 		DB: n.db, Spool: spool.New(n.fs, "snapshots", nil), State: n.state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
 		Snapshots: n.snapshots, Elections: n.elections, Timeout: raftlib.DefaultHeartbeatTimeout, SnapshotEntries: q.snapshotEntries,
 		Log: slog.New(slog.DiscardHandler), Faults: q.faults,
@@ -209,7 +209,7 @@ func (q *testShard) owner(except int) (int, uint64) {
 
 // write proposes a batch to the owner, wherever that is, until it is committed or
 // its outcome is unknown.
-func (q *testShard) write(h *batchlist.History, batch string) error {
+func (q *testShard) write(h *batchlist.ProposalHistory, batch string) error {
 	q.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); {
 		at, epoch := q.owner(-1)
@@ -292,8 +292,8 @@ func (q *testShard) step(kind placement.StepKind, i int) {
 	for range 50 {
 		at, _ := q.owner(-1)
 		g := q.nodes[at].group.Load()
-		report, _ := g.Report(context.Background(), Round{})
-		err = g.Change(context.Background(), Change{
+		report, _ := g.Report(context.Background(), RebalanceRound{})
+		err = g.Change(context.Background(), MembershipChange{
 			Kind: kind, Replica: q.nodes[i].id.ServerID(), Ownership: report.Ownership, Configuration: report.Configuration,
 		})
 		if err == nil {
@@ -309,7 +309,7 @@ func (q *testShard) caughtUp(i int) {
 	q.t.Helper()
 	for range 2000 {
 		at, _ := q.owner(-1)
-		report, ok := q.nodes[at].group.Load().Report(context.Background(), Round{})
+		report, ok := q.nodes[at].group.Load().Report(context.Background(), RebalanceRound{})
 		for _, r := range report.Replicas {
 			if ok && r.ID == q.nodes[i].id.ServerID() && r.CaughtUp {
 				return

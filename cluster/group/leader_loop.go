@@ -110,7 +110,7 @@ func (l *leaderLoop) open(term uint64) bool {
 
 // serve blocks until the epoch opened in term must end. It returns the cause and, for a handover,
 // the request.
-func (l *leaderLoop) serve(ctx context.Context, term uint64) (*handoverRequest, EndCause) {
+func (l *leaderLoop) serve(ctx context.Context, term uint64) (*handoverRequest, OwnershipEndCause) {
 	for {
 		select {
 		case <-l.raft.LeaderCh():
@@ -143,7 +143,7 @@ func (l *leaderLoop) serve(ctx context.Context, term uint64) (*handoverRequest, 
 }
 
 // end ends the current epoch, if any, and announces that after all its proposals are resolved.
-func (l *leaderLoop) end(drain bool, cause EndCause) {
+func (l *leaderLoop) end(drain bool, cause OwnershipEndCause) {
 	epoch := l.proposals.end(drain, l.health.failed)
 	if epoch == 0 {
 		return

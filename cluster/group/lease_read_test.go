@@ -20,7 +20,7 @@ var errStaleRead = errors.New("stale read")
 // ownership.
 type staleReadChecker struct {
 	q *testShard
-	h *batchlist.History
+	h *batchlist.ProposalHistory
 
 	mu    sync.Mutex // guards the following fields
 	acked string     // the newest acknowledged batch
@@ -141,7 +141,7 @@ func readsUnderFaults(t *testing.T, f fault.Set) error {
 }
 
 // checkUnordered checks a history but ignores proposal order, which is undefined across nodes.
-func checkUnordered(h *batchlist.History, list []string) error {
+func checkUnordered(h *batchlist.ProposalHistory, list []string) error {
 	var errs []error
 	for batch, result := range h.Copy().Results {
 		has := slices.Contains(list, batch)

@@ -99,7 +99,7 @@ func (n *testNode) write(epoch uint64, batch string) error {
 }
 
 // lostRun pipelines batches through a lossyProposer and checks the history against the state.
-func lostRun(t *testing.T, err error) (*batchlist.History, error) {
+func lostRun(t *testing.T, err error) (*batchlist.ProposalHistory, error) {
 	t.Helper()
 	q := startAlone(t, dropEntries(err, 3, 4, 9, 15))
 	defer q.close()

@@ -56,8 +56,8 @@ func (m *membership) configuration(r *raftlib.Raft) (index uint64, committed boo
 	return now.Index, slices.Equal(now.Servers, r.GetConfiguration().Configuration().Servers)
 }
 
-// Change is a membership change or handover that the control leader requests from a shard's owner.
-type Change struct {
+// MembershipChange is a membership change or handover that the control leader requests from a shard's owner.
+type MembershipChange struct {
 	Shard placement.ShardID  `json:"shard"`
 	Kind  placement.StepKind `json:"kind"`
 	// Replica is the replica to add, promote, demote, remove or hand over to.
@@ -67,22 +67,22 @@ type Change struct {
 	Ownership     uint64 `json:"ownership"`
 	Configuration uint64 `json:"configuration"`
 	// Round must be the latest round for which the owner has reported.
-	Round Round `json:"look"` // the key that older nodes expect
+	Round RebalanceRound `json:"look"` // the key that older nodes expect
 }
 
-// Round identifies one pass of the rebalancer over all shards. Rounds are ordered by the control
+// RebalanceRound identifies one pass of the rebalancer over all shards. Rounds are ordered by the control
 // leader's term, then by number.
-type Round struct {
+type RebalanceRound struct {
 	Term   uint64 `json:"term"`
 	Number uint64 `json:"number"`
 }
 
-func (l Round) before(other Round) bool {
+func (l RebalanceRound) before(other RebalanceRound) bool {
 	return l.Term < other.Term || l.Term == other.Term && l.Number < other.Number
 }
 
-// Report describes a shard's replicas to the rebalancer.
-type Report struct {
+// MembershipReport describes a shard's replicas to the rebalancer.
+type MembershipReport struct {
 	Shard placement.ShardID `json:"shard"`
 	// Ownership is the reporting owner's epoch, or 0 in a LeaderlessReport.
 	Ownership uint64 `json:"ownership"`
@@ -96,24 +96,24 @@ type Report struct {
 
 var errStaleRound = errors.New("cluster: change replicas: the request is from a stale rebalancer round")
 
-// changeGuard rejects membership changes that are not based on the latest report.
-type changeGuard struct {
+// staleChangeGuard rejects membership changes that are not based on the latest report.
+type staleChangeGuard struct {
 	// Set once, when the replica starts.
 	owned       func() (uint64, error) // returns the current epoch
 	acceptStale bool                   // injected bug: fault.AcceptStaleRound
 
-	mu      sync.Mutex // guards the following fields
-	newest  Round      // latest round reported
+	mu      sync.Mutex     // guards the following fields
+	newest  RebalanceRound // latest round reported
 	ongoing int
 }
 
 // report records a round and returns the current epoch. It fails if the round is stale or this
 // replica is not the owner. Read-only callers pass the zero Round.
-func (c *changeGuard) report(at Round) (epoch uint64, busy, ok bool) {
+func (c *staleChangeGuard) report(at RebalanceRound) (epoch uint64, busy, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	epoch, err := c.owned()
-	if err != nil || at != (Round{}) && at.before(c.newest) {
+	if err != nil || at != (RebalanceRound{}) && at.before(c.newest) {
 		return 0, false, false
 	}
 	if c.newest.before(at) {
@@ -123,7 +123,7 @@ func (c *changeGuard) report(at Round) (epoch uint64, busy, ok bool) {
 }
 
 // begin admits a change. If it returns nil, the caller must call end.
-func (c *changeGuard) begin(next Change) error {
+func (c *staleChangeGuard) begin(next MembershipChange) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now, err := c.owned(); err != nil || now != next.Ownership {
@@ -136,7 +136,7 @@ func (c *changeGuard) begin(next Change) error {
 	return nil
 }
 
-func (c *changeGuard) end() {
+func (c *staleChangeGuard) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ongoing--
@@ -150,10 +150,10 @@ const reportTimeout = time.Second
 //
 // After Report, changes from earlier rounds are rejected. A decision based on the report therefore
 // stays valid until the epoch ends or the next round starts. A change in progress sets Busy.
-func (g *Group) Report(ctx context.Context, at Round) (r Report, ok bool) {
+func (g *Group) Report(ctx context.Context, at RebalanceRound) (r MembershipReport, ok bool) {
 	epoch, busy, ok := g.changes.report(at)
 	if !ok {
-		return Report{}, false
+		return MembershipReport{}, false
 	}
 	replicas := g.raft.Replicas(g.me.ServerID(), g.lead.follower)
 	index, committed := g.members.configuration(g.raft)
@@ -164,14 +164,14 @@ func (g *Group) Report(ctx context.Context, at Round) (r Report, ok bool) {
 	select {
 	case err := <-proved:
 		if err != nil {
-			return Report{}, false
+			return MembershipReport{}, false
 		}
 	case <-timer.C:
-		return Report{}, false
+		return MembershipReport{}, false
 	case <-ctx.Done():
-		return Report{}, false
+		return MembershipReport{}, false
 	}
-	return Report{
+	return MembershipReport{
 		Shard: g.shard, Ownership: epoch, Configuration: index, Busy: busy || !committed,
 		Leader: g.me.ServerID(), Replicas: replicas,
 	}, true
@@ -179,20 +179,20 @@ func (g *Group) Report(ctx context.Context, at Round) (r Report, ok bool) {
 
 // LeaderlessReport returns this replica's latest configuration if it knows no leader. The
 // rebalancer uses it to detect a shard that has lost its quorum.
-func (g *Group) LeaderlessReport() (r Report, ok bool) {
+func (g *Group) LeaderlessReport() (r MembershipReport, ok bool) {
 	if _, leader := g.raft.LeaderWithID(); leader != "" {
-		return Report{}, false
+		return MembershipReport{}, false
 	}
 	noProgress := func(raft.ServerID) (bool, uint64) { return false, 0 }
 	replicas := g.raft.Replicas(g.me.ServerID(), noProgress)
 	index, _ := g.members.configuration(g.raft)
-	return Report{Shard: g.shard, Configuration: index, Replicas: replicas}, len(replicas) > 0
+	return MembershipReport{Shard: g.shard, Configuration: index, Replicas: replicas}, len(replicas) > 0
 }
 
 // Change performs a membership change or a handover and waits for it. After an error the outcome is
 // unknown. Only a handover observes ctx: a membership change must count as in progress until it
 // commits, leadership is lost, or the replica is aborted.
-func (g *Group) Change(ctx context.Context, c Change) error {
+func (g *Group) Change(ctx context.Context, c MembershipChange) error {
 	if err := g.changes.begin(c); err != nil {
 		return err
 	}

@@ -19,24 +19,24 @@ func TestStaleChangesAreRejected(t *testing.T) {
 		at, _ := q.owner(-1)
 		g, ctx := q.nodes[at].group.Load(), context.Background()
 		other := q.nodes[(at+1)%3].id.ServerID()
-		report := func(l Round) Change {
+		report := func(l RebalanceRound) MembershipChange {
 			t.Helper()
 			r, ok := g.Report(ctx, l)
 			if !ok || r.Busy {
 				t.Fatalf("report at round %v = %+v, %v", l, r, ok)
 			}
-			return Change{Kind: stepDemote, Replica: other, Ownership: r.Ownership, Configuration: r.Configuration, Round: l}
+			return MembershipChange{Kind: stepDemote, Replica: other, Ownership: r.Ownership, Configuration: r.Configuration, Round: l}
 		}
-		first := report(Round{Term: 3, Number: 1})
-		second := report(Round{Term: 3, Number: 2})
+		first := report(RebalanceRound{Term: 3, Number: 1})
+		second := report(RebalanceRound{Term: 3, Number: 2})
 		if err := g.Change(ctx, first); !errors.Is(err, errStaleRound) {
 			t.Errorf("change from the previous round = %v, want errStaleRound", err)
 		}
-		third := report(Round{Term: 4, Number: 1})
+		third := report(RebalanceRound{Term: 4, Number: 1})
 		if err := g.Change(ctx, second); !errors.Is(err, errStaleRound) {
 			t.Errorf("change of the control leader before = %v, want errStaleRound", err)
 		}
-		if _, ok := g.Report(ctx, Round{Term: 3, Number: 9}); ok {
+		if _, ok := g.Report(ctx, RebalanceRound{Term: 3, Number: 9}); ok {
 			t.Error("report to a control leader that was replaced = ok")
 		}
 		if err := q.nodes[(at+2)%3].group.Load().Change(ctx, third); !errors.Is(err, ErrNotOwner) {
@@ -49,7 +49,7 @@ func TestStaleChangesAreRejected(t *testing.T) {
 		if err := g.Change(ctx, third); err == nil {
 			t.Error("change for the configuration before = nil, want an error")
 		}
-		fourth := report(Round{Term: 4, Number: 2})
+		fourth := report(RebalanceRound{Term: 4, Number: 2})
 		fourth.Kind = stepPromote
 		fourth.Ownership--
 		if err := g.Change(ctx, fourth); !errors.Is(err, ErrNotOwner) {
@@ -78,16 +78,16 @@ func lateAdd(t *testing.T, f fault.Set) {
 		defer q.close()
 		at, _ := q.owner(-1)
 		g, ctx := q.nodes[at].group.Load(), context.Background()
-		r, _ := g.Report(ctx, Round{Term: 1, Number: 1})
-		late := Change{
+		r, _ := g.Report(ctx, RebalanceRound{Term: 1, Number: 1})
+		late := MembershipChange{
 			Kind: stepAdd, Replica: q.nodes[2].id.ServerID(), Ownership: r.Ownership, Configuration: r.Configuration,
-			Round: Round{Term: 1, Number: 1},
+			Round: RebalanceRound{Term: 1, Number: 1},
 		}
-		if r, ok := g.Report(ctx, Round{Term: 2, Number: 1}); !ok || len(r.Replicas) != 2 {
+		if r, ok := g.Report(ctx, RebalanceRound{Term: 2, Number: 1}); !ok || len(r.Replicas) != 2 {
 			t.Fatalf("report to the next control leader = %+v, %v", r, ok)
 		}
 		err := g.Change(ctx, late)
-		after, _ := g.Report(ctx, Round{})
+		after, _ := g.Report(ctx, RebalanceRound{})
 		if harm := len(after.Replicas) != 2; harm != f.Has(fault.AcceptStaleRound) || (err == nil) != f.Has(fault.AcceptStaleRound) {
 			t.Errorf("with %+v the late step gives %v and %d replicas", f, err, len(after.Replicas))
 		}
@@ -101,20 +101,20 @@ func TestReportDuringChange(t *testing.T) {
 		defer q.close()
 		at, _ := q.owner(-1)
 		g, ctx := q.nodes[at].group.Load(), context.Background()
-		first := Round{Term: 1, Number: 1}
+		first := RebalanceRound{Term: 1, Number: 1}
 		r, _ := g.Report(ctx, first)
-		c := Change{
+		c := MembershipChange{
 			Kind: stepDemote, Replica: q.nodes[(at+1)%3].id.ServerID(), Ownership: r.Ownership,
 			Configuration: r.Configuration, Round: first,
 		}
 		if err := g.changes.begin(c); err != nil {
 			t.Fatal(err)
 		}
-		if r, ok := g.Report(ctx, Round{Term: 2, Number: 1}); !ok || !r.Busy {
+		if r, ok := g.Report(ctx, RebalanceRound{Term: 2, Number: 1}); !ok || !r.Busy {
 			t.Errorf("report while a change is being made = %+v, %v, want busy", r, ok)
 		}
 		g.changes.end()
-		if r, ok := g.Report(ctx, Round{Term: 2, Number: 2}); !ok || r.Busy {
+		if r, ok := g.Report(ctx, RebalanceRound{Term: 2, Number: 2}); !ok || r.Busy {
 			t.Errorf("report after the change = %+v, %v, want not busy", r, ok)
 		}
 	})
@@ -122,21 +122,21 @@ func TestReportDuringChange(t *testing.T) {
 
 func TestChangeGuard(t *testing.T) {
 	var epoch uint64
-	c := &changeGuard{owned: func() (uint64, error) {
+	c := &staleChangeGuard{owned: func() (uint64, error) {
 		if epoch == 0 {
 			return 0, ErrNotOwner
 		}
 		return epoch, nil
 	}}
-	if _, _, ok := c.report(Round{Term: 1, Number: 1}); ok {
+	if _, _, ok := c.report(RebalanceRound{Term: 1, Number: 1}); ok {
 		t.Error("report of a replica that owns nothing = ok")
 	}
 	epoch = 9
-	first, second := Round{Term: 1, Number: 1}, Round{Term: 2, Number: 1}
+	first, second := RebalanceRound{Term: 1, Number: 1}, RebalanceRound{Term: 2, Number: 1}
 	if own, busy, ok := c.report(first); own != 9 || busy || !ok {
 		t.Errorf("report = %d, busy %v, %v, want 9", own, busy, ok)
 	}
-	if err := c.begin(Change{Ownership: 9, Round: first}); err != nil {
+	if err := c.begin(MembershipChange{Ownership: 9, Round: first}); err != nil {
 		t.Errorf("begin for the latest round = %v", err)
 	}
 	if _, busy, ok := c.report(second); !busy || !ok {
@@ -146,14 +146,14 @@ func TestChangeGuard(t *testing.T) {
 	if _, _, ok := c.report(first); ok {
 		t.Error("report to an earlier control leader = ok")
 	}
-	if _, busy, ok := c.report(Round{}); busy || !ok {
+	if _, busy, ok := c.report(RebalanceRound{}); busy || !ok {
 		t.Errorf("read-only report = busy %v, %v, want ok", busy, ok)
 	}
-	if err := c.begin(Change{Ownership: 9, Round: first}); !errors.Is(err, errStaleRound) {
+	if err := c.begin(MembershipChange{Ownership: 9, Round: first}); !errors.Is(err, errStaleRound) {
 		t.Errorf("begin for an earlier round = %v, want errStaleRound", err)
 	}
 	epoch = 12
-	if err := c.begin(Change{Ownership: 9, Round: second}); !errors.Is(err, ErrNotOwner) {
+	if err := c.begin(MembershipChange{Ownership: 9, Round: second}); !errors.Is(err, ErrNotOwner) {
 		t.Errorf("begin of an earlier ownership = %v, want ErrNotOwner", err)
 	}
 }

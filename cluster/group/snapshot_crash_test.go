@@ -189,7 +189,7 @@ func (r *installRun) verifyRecovery(t *testing.T, fs vfs.FS, done bool) error {
 		return err
 	}
 	defer n.close(t)
-	host := &Host{
+	host := &SharedResources{
 		DB: n.db, Spool: n.snapshots.spool, State: n.state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
 		Timeout: raftlib.DefaultHeartbeatTimeout, Log: slog.New(slog.DiscardHandler),
 	}

@@ -74,7 +74,7 @@ func TestCloseDoesNotWaitForStalledQuorum(t *testing.T) {
 			leader.Propose(epoch, []byte("x"), func(err error) { written <- err })
 			for range cap(changed) { // one waits for its commit, the other for its turn
 				go func() {
-					changed <- leader.Change(context.Background(), Change{Kind: stepAdd, Replica: "n9/0000000000000009/9", Ownership: epoch})
+					changed <- leader.Change(context.Background(), MembershipChange{Kind: stepAdd, Replica: "n9/0000000000000009/9", Ownership: epoch})
 				}()
 			}
 			time.Sleep(delay)

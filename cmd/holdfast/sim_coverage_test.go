@@ -99,7 +99,7 @@ func (c *coverage) watch(node string, e *cluster.Events) {
 		}
 		next.OwnershipChanged(shard, ownership)
 	}
-	e.OwnershipEnded = func(shard placement.ShardID, cause group.EndCause) {
+	e.OwnershipEnded = func(shard placement.ShardID, cause group.OwnershipEndCause) {
 		note(shard, "over: "+cause.String())
 		next.OwnershipEnded(shard, cause)
 	}

@@ -42,7 +42,7 @@ func (m *Registry) addOwnership(e *cluster.Events) {
 			acquired.Inc()
 		}
 	}
-	e.OwnershipEnded = func(_ placement.ShardID, cause group.EndCause) { ended.of(cause.String()).Inc() }
+	e.OwnershipEnded = func(_ placement.ShardID, cause group.OwnershipEndCause) { ended.of(cause.String()).Inc() }
 	e.ShardStepped = func(_ placement.ShardID, step placement.StepKind, err error) {
 		steps.of(step.String()).of(okOrError(err)).Inc()
 	}

@@ -14,7 +14,7 @@ import (
 // ownerResolver maps objects to the nodes that own their shards.
 type ownerResolver struct {
 	node   *cluster.Node
-	owners *cluster.Owners
+	owners *cluster.OwnerLocator
 }
 
 func newOwnerResolver(n *cluster.Node) ownerResolver {

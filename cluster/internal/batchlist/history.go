@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// History records a client's proposals to one shard, in order, and their results.
-type History struct {
+// ProposalHistory records a client's proposals to one shard, in order, and their results.
+type ProposalHistory struct {
 	rejected error
 
 	mu         sync.Mutex // guards the following fields
@@ -26,22 +26,22 @@ type Proposal struct {
 
 // NewHistory returns an empty history. A result that wraps rejected means that the batch was not
 // applied.
-func NewHistory(rejected error) *History {
-	return &History{rejected: rejected, Results: map[string]error{}}
+func NewHistory(rejected error) *ProposalHistory {
+	return &ProposalHistory{rejected: rejected, Results: map[string]error{}}
 }
 
 // Copy returns a snapshot of the history.
-func (h *History) Copy() *History {
+func (h *ProposalHistory) Copy() *ProposalHistory {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return &History{
+	return &ProposalHistory{
 		rejected: h.rejected, Proposed: slices.Clone(h.Proposed),
 		Results: maps.Clone(h.Results), duplicates: slices.Clone(h.duplicates),
 	}
 }
 
 // Record records a proposal and returns its done function.
-func (h *History) Record(ownership uint64, batch string) func(error) {
+func (h *ProposalHistory) Record(ownership uint64, batch string) func(error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.Proposed = append(h.Proposed, Proposal{batch, ownership})
@@ -58,7 +58,7 @@ func (h *History) Record(ownership uint64, batch string) func(error) {
 // Check verifies the applied batches against the history. They must include every acknowledged
 // batch and no rejected or unproposed one, without duplicates, in proposal order, and without gaps
 // within an ownership epoch.
-func (h *History) Check(state []string) error {
+func (h *ProposalHistory) Check(state []string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	order := map[string]int{}

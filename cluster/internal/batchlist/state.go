@@ -34,7 +34,7 @@ type State struct {
 // Open opens or creates the state in dir.
 func Open(tb testing.TB, fs vfs.FS, dir string) *State {
 	tb.Helper()
-	opts := &pebble.Options{FS: fs, FormatMajorVersion: pebble.FormatNewest, Logger: quietPebble{}, MemTableSize: 4 << 20}
+	opts := &pebble.Options{FS: fs, FormatMajorVersion: pebble.FormatNewest, Logger: silentPebbleLogger{}, MemTableSize: 4 << 20}
 	if fs != vfs.Default {
 		opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	}
@@ -45,11 +45,11 @@ func Open(tb testing.TB, fs vfs.FS, dir string) *State {
 	return &State{db: db, counts: map[uint32]uint64{}}
 }
 
-type quietPebble struct{}
+type silentPebbleLogger struct{}
 
-func (quietPebble) Infof(string, ...any)  {}
-func (quietPebble) Errorf(string, ...any) {}
-func (quietPebble) Fatalf(format string, args ...any) {
+func (silentPebbleLogger) Infof(string, ...any)  {}
+func (silentPebbleLogger) Errorf(string, ...any) {}
+func (silentPebbleLogger) Fatalf(format string, args ...any) {
 	panic(fmt.Sprintf(format, args...))
 }
 

@@ -85,7 +85,7 @@ func (f *fsm) StoreConfiguration(index uint64, c raft.Configuration) {
 	next := *f.table
 	f.mu.Unlock()
 	next.Index = index
-	next.Configuration = table.Configuration{Index: index, Servers: raftlib.StoredServers(c)}
+	next.Configuration = table.ControlGroupMembership{Index: index, Servers: raftlib.StoredServers(c)}
 	f.mu.Lock()
 	f.table = &next
 	f.mu.Unlock()

@@ -353,7 +353,7 @@ func (g *Group) RaiseLevelStandalone(node string, level int) error {
 	if t.FeatureLevel >= level {
 		return nil
 	}
-	return g.propose(table.Command{Raise: &table.RaiseLevel{Level: level, Directories: []string{t.Nodes[node].DirectoryID}}})
+	return g.propose(table.Command{Raise: &table.RaiseFeatureLevel{Level: level, Directories: []string{t.Nodes[node].DirectoryID}}})
 }
 
 // Resign transfers leadership if this replica is the leader and has peers.

@@ -11,25 +11,25 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// leaderState is the rebalancer's in-memory state for one term. A new leader rebuilds it.
-type leaderState struct {
+// rebalancerTermState is the rebalancer's in-memory state for one term. A new leader rebuilds it.
+type rebalancerTermState struct {
 	roundReports // of the current round
 
-	round     group.Round     // the current round
-	alive     map[string]bool // gossip state in this round
+	round     group.RebalanceRound // the current round
+	alive     map[string]bool      // gossip state in this round
 	downSince map[string]time.Time
 	fresh     map[uint64]bool // numbers of new replicas that no owner has reported yet
 	placed    string          // the member list of the last placement
 }
 
-func newLeaderState(term uint64) leaderState {
-	return leaderState{
-		round: group.Round{Term: term, Number: 1}, downSince: make(map[string]time.Time),
+func newLeaderState(term uint64) rebalancerTermState {
+	return rebalancerTermState{
+		round: group.RebalanceRound{Term: term, Number: 1}, downSince: make(map[string]time.Time),
 		fresh: make(map[uint64]bool), roundReports: newRoundReports(),
 	}
 }
 
-func (s *leaderState) updateLiveness(t *table.Table, isAlive func(name string, node table.Node) bool, now time.Time) {
+func (s *rebalancerTermState) updateLiveness(t *table.Table, isAlive func(name string, node table.Node) bool, now time.Time) {
 	s.alive = make(map[string]bool, len(t.Nodes))
 	for name, node := range t.Nodes {
 		s.alive[name] = isAlive(name, node)
@@ -46,10 +46,10 @@ func (s *leaderState) updateLiveness(t *table.Table, isAlive func(name string, n
 	}
 }
 
-// Report is a node's response in a rebalancer round.
-type Report struct {
+// NodeReport is a node's response in a rebalancer round.
+type NodeReport struct {
 	// Owned describes the node's replicas that own their shard or know no leader.
-	Owned []group.Report
+	Owned []group.MembershipReport
 	// Lost lists the numbers of replicas that lost data. Stopped lists replicas that need an
 	// operator and must not be promoted or made leader.
 	Lost    []uint64
@@ -62,7 +62,7 @@ type Report struct {
 // ShardReport is the report of one shard together with its sender.
 type ShardReport struct {
 	Node   string
-	Report group.Report
+	Report group.MembershipReport
 }
 
 // Newer reports whether o supersedes another report of the same shard. The higher ownership epoch
@@ -90,7 +90,7 @@ func newRoundReports() roundReports {
 	}
 }
 
-func (r *roundReports) add(node string, nodeReport Report) {
+func (r *roundReports) add(node string, nodeReport NodeReport) {
 	for _, report := range nodeReport.Owned {
 		next := ShardReport{Node: node, Report: report}
 		if now, ok := r.owned[report.Shard]; !ok || next.Newer(now) {
@@ -110,7 +110,7 @@ func (r *roundReports) add(node string, nodeReport Report) {
 // placementGroup converts a report for placement.Next. A replica does not count as caught up if its
 // node is draining or did not report: a stopping node is not polled once it has left gossip,
 // although its replicas still respond.
-func (r *roundReports) placementGroup(t *table.Table, report group.Report) placement.Group {
+func (r *roundReports) placementGroup(t *table.Table, report group.MembershipReport) placement.Group {
 	g := placement.Group{Leader: placement.ReplicaID(report.Leader), Busy: report.Busy}
 	for _, have := range report.Replicas {
 		id, err := replica.Parse(have.ID)
@@ -129,7 +129,7 @@ func (r *roundReports) placementGroup(t *table.Table, report group.Report) place
 // diffReplicas compares a shard's replicas in the table with its Raft configuration. drops lists
 // the replica numbers to delete from the table. waiting is the number already assigned to the
 // replica that step adds, or 0.
-func (s *leaderState) diffReplicas(shard table.Shard, r group.Report, step placement.Step, gone func(table.Replica) bool) (drops []uint64,
+func (s *rebalancerTermState) diffReplicas(shard table.Shard, r group.MembershipReport, step placement.Step, gone func(table.Replica) bool) (drops []uint64,
 	waiting uint64, err error,
 ) {
 	for _, replica := range shard.Replicas {

@@ -53,8 +53,8 @@ func planPlacement(t *table.Table) *table.PlaceShards {
 
 // planFeatureLevel returns a command that raises the feature level to the highest that all members
 // support, or nil if the cluster is already there.
-func planFeatureLevel(t *table.Table, levels map[string]int) *table.RaiseLevel {
-	c := &table.RaiseLevel{Level: table.NewestFeatureLevel}
+func planFeatureLevel(t *table.Table, levels map[string]int) *table.RaiseFeatureLevel {
+	c := &table.RaiseFeatureLevel{Level: table.NewestFeatureLevel}
 	for name, node := range t.Nodes {
 		c.Level = min(c.Level, levels[name])
 		c.Directories = append(c.Directories, node.DirectoryID)

@@ -89,8 +89,8 @@ func TestLeaderState(t *testing.T) {
 		t.Errorf("alive = %v, away = %v, want only a away", k.alive, k.downSince)
 	}
 
-	k.add("a", Report{Owned: []group.Report{{Shard: 1, Ownership: 5}, {Shard: 2, Configuration: 7}}, FeatureLevel: 2})
-	k.add("b", Report{Owned: []group.Report{{Shard: 1, Ownership: 3, Configuration: 99}, {Shard: 2, Configuration: 8}}, Draining: true})
+	k.add("a", NodeReport{Owned: []group.MembershipReport{{Shard: 1, Ownership: 5}, {Shard: 2, Configuration: 7}}, FeatureLevel: 2})
+	k.add("b", NodeReport{Owned: []group.MembershipReport{{Shard: 1, Ownership: 3, Configuration: 99}, {Shard: 2, Configuration: 8}}, Draining: true})
 	if k.owned[1].Node != "a" || k.owned[2].Node != "b" {
 		t.Errorf("owned = %+v, want the later ownership, and the newest configuration of those without an owner", k.owned)
 	}
@@ -111,7 +111,7 @@ func TestDiffReplicas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := group.Report{Replicas: []raftlib.ReplicaReport{{ID: id.ServerID()}}}
+	r := group.MembershipReport{Replicas: []raftlib.ReplicaReport{{ID: id.ServerID()}}}
 	add := placement.Step{Kind: placement.StepAddNonvoter, Node: "c"}
 	stays := func(table.Replica) bool { return false }
 	k.fresh[3] = true

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Progress is the result of the rebalancer's last round. It is zero except on the control leader.
-type Progress struct {
+// RebalanceProgress is the result of the rebalancer's last round. It is zero except on the control leader.
+type RebalanceProgress struct {
 	// Leading reports whether this node is the control leader.
 	Leading bool
 	// Steps lists the current steps in shard order.
@@ -27,8 +27,8 @@ type ShardStep struct {
 }
 
 // progressOf summarizes steps, which is indexed by shard.
-func progressOf(steps []placement.Step) Progress {
-	m := Progress{Settled: true}
+func progressOf(steps []placement.Step) RebalanceProgress {
+	m := RebalanceProgress{Settled: true}
 	for i, step := range steps {
 		if step.Kind == placement.StepNone {
 			continue
@@ -75,7 +75,7 @@ func (l *progressLogger) logLostShards(steps []placement.Step) {
 }
 
 // logProgress records one round. A short period in which shards only wait is not logged.
-func (l *progressLogger) logProgress(m Progress, now time.Time) {
+func (l *progressLogger) logProgress(m RebalanceProgress, now time.Time) {
 	left, moved := 0, len(l.seen)
 	for _, move := range m.Steps {
 		if move.Step == placement.StepLost {

@@ -13,8 +13,8 @@ import (
 )
 
 func TestProgressLogger(t *testing.T) {
-	steps := func(kind placement.StepKind, shards ...placement.ShardID) Progress {
-		m := Progress{Settled: len(shards) == 0}
+	steps := func(kind placement.StepKind, shards ...placement.ShardID) RebalanceProgress {
+		m := RebalanceProgress{Settled: len(shards) == 0}
 		for _, shard := range shards {
 			m.Steps = append(m.Steps, ShardStep{Shard: shard, Step: kind})
 		}
@@ -22,7 +22,7 @@ func TestProgressLogger(t *testing.T) {
 	}
 	type round struct {
 		at    time.Duration
-		moves Progress
+		moves RebalanceProgress
 	}
 	for _, tc := range []struct {
 		name   string

@@ -28,20 +28,20 @@ const (
 	MaxConcurrentRPCs = 16
 )
 
-// Nodes gives the rebalancer access to all nodes, including the local one.
-type Nodes interface {
+// NodeClient gives the rebalancer access to all nodes, including the local one.
+type NodeClient interface {
 	// IsAlive reports whether gossip sees a node with the given data directory.
 	IsAlive(directory replica.DirectoryID) bool
 	// Report fetches a node's report for a round.
-	Report(ctx context.Context, node string, at group.Round) (Report, error)
+	Report(ctx context.Context, node string, at group.RebalanceRound) (NodeReport, error)
 	// Change asks a shard's owner to execute a step. After an error the outcome is unknown.
-	Change(ctx context.Context, owner string, c group.Change) error
+	Change(ctx context.Context, owner string, c group.MembershipChange) error
 }
 
 // RebalancerConfig configures a Rebalancer.
 type RebalancerConfig struct {
 	Group       *Group
-	Nodes       Nodes
+	Nodes       NodeClient
 	Node        string        // name of the local node
 	GracePeriod time.Duration // how long a node must be down before it is replaced
 	// Stepped is called with the result of each shard step.
@@ -64,10 +64,10 @@ type Rebalancer struct {
 	running      sync.WaitGroup
 
 	// Owned by run.
-	state       leaderState
+	state       rebalancerTermState
 	progressLog *progressLogger
 
-	progress atomic.Pointer[Progress] // as of the last round
+	progress atomic.Pointer[RebalanceProgress] // as of the last round
 }
 
 // StartRebalancer starts a Rebalancer, which runs until Close.
@@ -95,17 +95,17 @@ func (rb *Rebalancer) Wake() {
 }
 
 // Progress returns the result of the last round.
-func (rb *Rebalancer) Progress() Progress {
+func (rb *Rebalancer) Progress() RebalanceProgress {
 	if m := rb.progress.Load(); m != nil {
 		return *m
 	}
-	return Progress{}
+	return RebalanceProgress{}
 }
 
 func (rb *Rebalancer) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if rb.group.raft.State() != raft.Leader {
-			rb.progress.Store(&Progress{})
+			rb.progress.Store(&RebalanceProgress{})
 			select {
 			case <-rb.group.raft.LeaderCh():
 			case <-ctx.Done():
@@ -174,25 +174,25 @@ func (rb *Rebalancer) pause(ctx context.Context, d time.Duration) {
 }
 
 // reconcile runs one round.
-func (rb *Rebalancer) reconcile(ctx context.Context) (Progress, error) {
+func (rb *Rebalancer) reconcile(ctx context.Context) (RebalanceProgress, error) {
 	// A node is alive only if gossip shows the same directory as the table.
 	rb.state.updateLiveness(rb.group.Table(), func(name string, node table.Node) bool {
 		directory, err := replica.ParseDirectoryID(node.DirectoryID)
 		return name == rb.cfg.Node || err == nil && rb.cfg.Nodes.IsAlive(directory)
 	}, time.Now())
 	if err := rb.updateNodeStates(); err != nil {
-		return Progress{}, err
+		return RebalanceProgress{}, err
 	}
 	kind, err := rb.stepControl(ctx)
 	if err != nil {
-		return Progress{}, err
+		return RebalanceProgress{}, err
 	}
 	if err := rb.updatePlacement(); err != nil {
-		return Progress{}, err
+		return RebalanceProgress{}, err
 	}
 	rb.collectReports(ctx)
 	if err := rb.raiseFeatureLevel(); err != nil {
-		return Progress{}, err
+		return RebalanceProgress{}, err
 	}
 	progress, err := rb.stepShards(ctx)
 	progress.Settled = progress.Settled && kind == placement.StepNone
@@ -304,9 +304,9 @@ func (rb *Rebalancer) stepControl(ctx context.Context) (placement.StepKind, erro
 }
 
 // removeLeftNodes deletes nodes from the table that have left and are out of the control group.
-func (rb *Rebalancer) removeLeftNodes(nodes []member) error {
+func (rb *Rebalancer) removeLeftNodes(nodes []voterCandidate) error {
 	for name, node := range rb.group.Table().Nodes {
-		present := slices.ContainsFunc(nodes, func(n member) bool { return n.name == name && n.present })
+		present := slices.ContainsFunc(nodes, func(n voterCandidate) bool { return n.name == name && n.present })
 		if node.State != table.Left || present {
 			continue
 		}
@@ -319,7 +319,7 @@ func (rb *Rebalancer) removeLeftNodes(nodes []member) error {
 }
 
 // stepShards executes at most one step per shard and waits for all of them.
-func (rb *Rebalancer) stepShards(ctx context.Context) (Progress, error) {
+func (rb *Rebalancer) stepShards(ctx context.Context) (RebalanceProgress, error) {
 	t := rb.group.Table()
 	steps := make([]placement.Step, len(t.Shards))
 	numbers := make(map[placement.ShardID]uint64) // shards to step, with the number of a replica to add
@@ -350,7 +350,7 @@ func (rb *Rebalancer) stepShards(ctx context.Context) (Progress, error) {
 		}
 	}
 	if err := rb.executeSteps(ctx, steps, numbers, errs); err != nil {
-		return Progress{}, err
+		return RebalanceProgress{}, err
 	}
 	rb.progressLog.logLostShards(steps)
 	progress := progressOf(steps)
@@ -384,7 +384,7 @@ func (rb *Rebalancer) executeSteps(ctx context.Context, steps []placement.Step, 
 // prepareStep updates the table before a step: it drops replicas that have left the group, and
 // assigns a number to a replica that the step adds. That replica's node opens it while the owner
 // adds it.
-func (rb *Rebalancer) prepareStep(t *table.Table, r group.Report, step *placement.Step) (number uint64, err error) {
+func (rb *Rebalancer) prepareStep(t *table.Table, r group.MembershipReport, step *placement.Step) (number uint64, err error) {
 	if r.Busy {
 		return 0, nil
 	}
@@ -438,7 +438,7 @@ func (rb *Rebalancer) allocateReplica(t *table.Table, shard placement.ShardID, s
 // executeStep asks the shard's owner to execute a step.
 func (rb *Rebalancer) executeStep(ctx context.Context, shard placement.ShardID, o ShardReport, step placement.Step, number uint64) error {
 	t := rb.group.Table()
-	c := group.Change{
+	c := group.MembershipChange{
 		Shard: shard, Kind: step.Kind, Replica: raft.ServerID(step.Replica),
 		Ownership: o.Report.Ownership, Configuration: o.Report.Configuration, Round: rb.state.round,
 	}

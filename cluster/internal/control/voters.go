@@ -19,8 +19,8 @@ const (
 	smallClusterVoters = 3
 )
 
-// member describes a node and its replica of the control group.
-type member struct {
+// voterCandidate describes a node and its replica of the control group.
+type voterCandidate struct {
 	id   raft.ServerID
 	name string
 	zone string
@@ -33,14 +33,14 @@ type member struct {
 	caughtUp bool
 }
 
-func (n member) ready() bool { return n.present && n.healthy && n.caughtUp }
+func (n voterCandidate) ready() bool { return n.present && n.healthy && n.caughtUp }
 
 // nextStep returns the next change to the control group's configuration, or StepNone if none is
 // needed or possible. Every node becomes a member, and chooseVoters selects the voters. No step
 // leaves the group without a healthy quorum, and a single voter grows to three only once both new
 // replicas have caught up.
-func nextStep(nodes []member, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
-	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b member) int { return cmp.Compare(a.id, b.id) })
+func nextStep(nodes []voterCandidate, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
+	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b voterCandidate) int { return cmp.Compare(a.id, b.id) })
 	target := chooseVoters(nodes, leader)
 	voters := 0
 	for _, n := range nodes {
@@ -60,7 +60,7 @@ func nextStep(nodes []member, leader raft.ServerID) (placement.StepKind, raft.Se
 	}
 	missing := 0
 	for _, id := range target {
-		if !slices.ContainsFunc(nodes, func(n member) bool { return n.id == id && n.voter }) {
+		if !slices.ContainsFunc(nodes, func(n voterCandidate) bool { return n.id == id && n.voter }) {
 			missing++
 		}
 	}
@@ -69,7 +69,7 @@ func nextStep(nodes []member, leader raft.ServerID) (placement.StepKind, raft.Se
 		return placement.StepPromote, promotable[0]
 	}
 	if missing > 0 && voters <= len(target) && !slices.ContainsFunc(nodes,
-		func(n member) bool { return n.voter && n.state == table.Left }) {
+		func(n voterCandidate) bool { return n.voter && n.state == table.Left }) {
 		return placement.StepWait, ""
 	}
 	return retireVoter(nodes, target, leader)
@@ -77,14 +77,14 @@ func nextStep(nodes []member, leader raft.ServerID) (placement.StepKind, raft.Se
 
 // retireVoter demotes or removes one surplus voter, preferring departed and then unhealthy ones. A
 // surplus leader transfers leadership first.
-func retireVoter(nodes []member, target []raft.ServerID, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
-	var surplus []member
+func retireVoter(nodes []voterCandidate, target []raft.ServerID, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
+	var surplus []voterCandidate
 	for _, n := range nodes {
 		if n.voter && !slices.Contains(target, n.id) {
 			surplus = append(surplus, n)
 		}
 	}
-	slices.SortStableFunc(surplus, func(a, b member) int {
+	slices.SortStableFunc(surplus, func(a, b voterCandidate) int {
 		return cmp.Or(btoi(b.state == table.Left)-btoi(a.state == table.Left), btoi(a.healthy)-btoi(b.healthy))
 	})
 	for _, gone := range surplus {
@@ -116,8 +116,8 @@ func retireVoter(nodes []member, target []raft.ServerID, leader raft.ServerID) (
 
 // chooseVoters selects the target voters. It prefers the leader, then healthy voters, then healthy
 // nodes, then the least represented zone.
-func chooseVoters(nodes []member, leader raft.ServerID) []raft.ServerID {
-	var eligible []member
+func chooseVoters(nodes []voterCandidate, leader raft.ServerID) []raft.ServerID {
+	var eligible []voterCandidate
 	for _, n := range nodes {
 		if n.state == table.In {
 			eligible = append(eligible, n)
@@ -155,7 +155,7 @@ func (p voterRank) above(other voterRank) bool {
 	return slices.Compare(p[:], other[:]) > 0
 }
 
-func rank(n member, leader raft.ServerID, zones map[string]int) voterRank {
+func rank(n voterCandidate, leader raft.ServerID, zones map[string]int) voterRank {
 	return voterRank{btoi(n.id == leader), btoi(n.voter && n.healthy), btoi(n.healthy), -zones[n.zone]}
 }
 
@@ -167,14 +167,14 @@ func btoi(b bool) int {
 }
 
 // members merges the table's nodes with the control group's configuration.
-func members(t *table.Table, replicas []raftlib.ReplicaReport) ([]member, error) {
-	byID := make(map[raft.ServerID]member)
+func members(t *table.Table, replicas []raftlib.ReplicaReport) ([]voterCandidate, error) {
+	byID := make(map[raft.ServerID]voterCandidate)
 	for name, node := range t.Nodes {
 		replica, err := node.Replica(name)
 		if err != nil {
 			return nil, err
 		}
-		byID[replica.ServerID()] = member{id: replica.ServerID(), name: name, zone: node.Zone, state: node.State}
+		byID[replica.ServerID()] = voterCandidate{id: replica.ServerID(), name: name, zone: node.Zone, state: node.State}
 	}
 	for _, r := range replicas {
 		n, ok := byID[r.ID]
@@ -183,7 +183,7 @@ func members(t *table.Table, replicas []raftlib.ReplicaReport) ([]member, error)
 			if err != nil {
 				return nil, err
 			}
-			n = member{id: r.ID, name: replica.Node, state: table.Left}
+			n = voterCandidate{id: r.ID, name: replica.Node, state: table.Left}
 		}
 		n.present = true
 		n.voter = r.Voter

@@ -13,11 +13,11 @@ import (
 
 // groupModel is a control group whose changes take effect immediately.
 type groupModel struct {
-	nodes  []member
+	nodes  []voterCandidate
 	leader raft.ServerID
 }
 
-func (w *groupModel) of(id raft.ServerID) *member {
+func (w *groupModel) of(id raft.ServerID) *voterCandidate {
 	for i := range w.nodes {
 		if w.nodes[i].id == id {
 			return &w.nodes[i]
@@ -87,7 +87,7 @@ func TestNextStepConverges(t *testing.T) {
 		w := &groupModel{leader: "n0"}
 		states := []table.NodeState{table.In, table.In, table.In, table.In, table.Gone, table.Leaving, table.Left}
 		for i := range 1 + random.IntN(8) {
-			n := member{
+			n := voterCandidate{
 				id: raft.ServerID(fmt.Sprint("n", i)), name: fmt.Sprint("n", i), zone: fmt.Sprint(random.IntN(3)),
 				state: states[random.IntN(len(states))], present: random.IntN(3) > 0, healthy: random.IntN(4) > 0, caughtUp: random.IntN(4) > 0,
 			}
@@ -143,8 +143,8 @@ func TestNextStepConverges(t *testing.T) {
 }
 
 func TestNextStep(t *testing.T) {
-	node := func(id string, state table.NodeState, flags string) member {
-		n := member{id: raft.ServerID(id), name: id, state: state}
+	node := func(id string, state table.NodeState, flags string) voterCandidate {
+		n := voterCandidate{id: raft.ServerID(id), name: id, state: state}
 		for _, f := range flags {
 			switch f {
 			case 'p':
@@ -161,25 +161,25 @@ func TestNextStep(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		name  string
-		nodes []member
+		nodes []voterCandidate
 		want  placement.StepKind
 		id    raft.ServerID
 	}{
-		{"alone", []member{node("a", table.In, "vhc")}, placement.StepNone, ""},
-		{"two nodes keep one voter", []member{node("a", table.In, "vhc"), node("b", table.In, "phc")}, placement.StepNone, ""},
+		{"alone", []voterCandidate{node("a", table.In, "vhc")}, placement.StepNone, ""},
+		{"two nodes keep one voter", []voterCandidate{node("a", table.In, "vhc"), node("b", table.In, "phc")}, placement.StepNone, ""},
 		{
 			"one to three waits for both",
-			[]member{node("a", table.In, "vhc"), node("b", table.In, "phc"), node("c", table.In, "ph")},
+			[]voterCandidate{node("a", table.In, "vhc"), node("b", table.In, "phc"), node("c", table.In, "ph")},
 			placement.StepWait, "",
 		},
 		{
 			"both are ready",
-			[]member{node("a", table.In, "vhc"), node("b", table.In, "phc"), node("c", table.In, "phc")},
+			[]voterCandidate{node("a", table.In, "vhc"), node("b", table.In, "phc"), node("c", table.In, "phc")},
 			placement.StepPromote, "b",
 		},
 		{
 			"lost disk goes first",
-			[]member{
+			[]voterCandidate{
 				node("a", table.In, "vhc"), node("b", table.In, "vhc"), node("c", table.In, "p"),
 				node("old", table.Left, "v"),
 			},
@@ -187,13 +187,13 @@ func TestNextStep(t *testing.T) {
 		},
 		{
 			"no quorum without it",
-			[]member{
+			[]voterCandidate{
 				node("a", table.In, "vhc"), node("b", table.In, "v"), node("c", table.In, "p"),
 				node("old", table.Left, "vh"),
 			},
 			placement.StepNone, "",
 		},
-		{"leader leaves", []member{
+		{"leader leaves", []voterCandidate{
 			node("a", table.Leaving, "vhc"), node("b", table.In, "vhc"), node("c", table.In, "vhc"),
 			node("d", table.In, "vhc"),
 		}, placement.StepTransfer, "b"},

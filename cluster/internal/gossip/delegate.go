@@ -22,16 +22,16 @@ func decodeMember(n *memberlist.Node) (Member, error) {
 }
 
 // eventDelegate receives memberlist's events about all members, including this node.
-type eventDelegate Members
+type eventDelegate MemberTracker
 
 // NotifyJoin implements memberlist.EventDelegate.
-func (e *eventDelegate) NotifyJoin(n *memberlist.Node) { (*Members)(e).update(n, true) }
+func (e *eventDelegate) NotifyJoin(n *memberlist.Node) { (*MemberTracker)(e).update(n, true) }
 
 // NotifyUpdate implements memberlist.EventDelegate.
-func (e *eventDelegate) NotifyUpdate(n *memberlist.Node) { (*Members)(e).update(n, true) }
+func (e *eventDelegate) NotifyUpdate(n *memberlist.Node) { (*MemberTracker)(e).update(n, true) }
 
 // NotifyLeave implements memberlist.EventDelegate: the node left, or is dead.
-func (e *eventDelegate) NotifyLeave(n *memberlist.Node) { (*Members)(e).update(n, false) }
+func (e *eventDelegate) NotifyLeave(n *memberlist.Node) { (*MemberTracker)(e).update(n, false) }
 
 // NotifyConflict implements memberlist.ConflictDelegate: two members have the same name and start
 // number. memberlist keeps the first.
@@ -47,14 +47,14 @@ func (e *eventDelegate) NotifyConflict(existing, other *memberlist.Node) {
 	}
 }
 
-// clusterFilter prevents two clusters from merging by accident.
-type clusterFilter Members
+// foreignClusterFilter prevents two clusters from merging by accident.
+type foreignClusterFilter MemberTracker
 
 // NotifyAlive implements memberlist.AliveDelegate.
-func (f *clusterFilter) NotifyAlive(n *memberlist.Node) error { return f.admit(n) }
+func (f *foreignClusterFilter) NotifyAlive(n *memberlist.Node) error { return f.admit(n) }
 
 // NotifyMerge implements memberlist.MergeDelegate.
-func (f *clusterFilter) NotifyMerge(peers []*memberlist.Node) error {
+func (f *foreignClusterFilter) NotifyMerge(peers []*memberlist.Node) error {
 	for _, n := range peers {
 		if err := f.admit(n); err != nil {
 			return err
@@ -65,7 +65,7 @@ func (f *clusterFilter) NotifyMerge(peers []*memberlist.Node) error {
 
 // admit rejects members of another cluster. An empty cluster ID matches any, so that new nodes can
 // discover a cluster.
-func (f *clusterFilter) admit(n *memberlist.Node) error {
+func (f *foreignClusterFilter) admit(n *memberlist.Node) error {
 	member, err := decodeMember(n)
 	if err != nil {
 		return err
@@ -79,11 +79,11 @@ func (f *clusterFilter) admit(n *memberlist.Node) error {
 	return nil
 }
 
-// dataDelegate supplies this node's metadata to memberlist and exchanges owner hints.
-type dataDelegate Members
+// metaAndHintDelegate supplies this node's metadata to memberlist and exchanges owner hints.
+type metaAndHintDelegate MemberTracker
 
 // NodeMeta implements memberlist.Delegate.
-func (d *dataDelegate) NodeMeta(limit int) []byte {
+func (d *metaAndHintDelegate) NodeMeta(limit int) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	meta := d.meta.append(nil)
@@ -95,15 +95,15 @@ func (d *dataDelegate) NodeMeta(limit int) []byte {
 }
 
 // NotifyMsg implements memberlist.Delegate.
-func (d *dataDelegate) NotifyMsg(message []byte) { d.cfg.Hints.merge(message) }
+func (d *metaAndHintDelegate) NotifyMsg(message []byte) { d.cfg.Hints.merge(message) }
 
 // GetBroadcasts implements memberlist.Delegate.
-func (d *dataDelegate) GetBroadcasts(overhead, limit int) [][]byte {
+func (d *metaAndHintDelegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.cfg.Hints.broadcasts(overhead, limit)
 }
 
 // LocalState implements memberlist.Delegate.
-func (d *dataDelegate) LocalState(bool) []byte { return d.cfg.Hints.all() }
+func (d *metaAndHintDelegate) LocalState(bool) []byte { return d.cfg.Hints.all() }
 
 // MergeRemoteState implements memberlist.Delegate.
-func (d *dataDelegate) MergeRemoteState(state []byte, _ bool) { d.cfg.Hints.merge(state) }
+func (d *metaAndHintDelegate) MergeRemoteState(state []byte, _ bool) { d.cfg.Hints.merge(state) }

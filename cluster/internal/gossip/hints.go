@@ -20,34 +20,34 @@ const hintVersion = 1
 // reaches the rest.
 const hintRetransmit = 3
 
-// Hint names the last known owner of a shard. It may be stale.
-type Hint struct {
+// OwnerHint names the last known owner of a shard. It may be stale.
+type OwnerHint struct {
 	Shard     placement.ShardID
 	Node      placement.NodeID
 	Ownership uint64 // ownership epoch; higher is newer
 }
 
-// Hints caches the newest hint for each shard. Hints spread through gossip and in responses.
-type Hints struct {
+// OwnerHintCache caches the newest hint for each shard. Hints spread through gossip and in responses.
+type OwnerHintCache struct {
 	queue    memberlist.TransmitLimitedQueue
 	onChange func(placement.ShardID)
 
 	mu      sync.Mutex // guards byShard
-	byShard map[placement.ShardID]Hint
+	byShard map[placement.ShardID]OwnerHint
 }
 
 // NewHints returns an empty cache. nodes returns the cluster size. onChange is called when a
 // shard's hint changes and must not block.
-func NewHints(nodes func() int, onChange func(placement.ShardID)) *Hints {
-	return &Hints{
+func NewHints(nodes func() int, onChange func(placement.ShardID)) *OwnerHintCache {
+	return &OwnerHintCache{
 		queue:    memberlist.TransmitLimitedQueue{NumNodes: nodes, RetransmitMult: hintRetransmit},
 		onChange: onChange,
-		byShard:  make(map[placement.ShardID]Hint),
+		byShard:  make(map[placement.ShardID]OwnerHint),
 	}
 }
 
 // Owner returns the newest hint of a shard.
-func (h *Hints) Owner(shard placement.ShardID) (Hint, bool) {
+func (h *OwnerHintCache) Owner(shard placement.ShardID) (OwnerHint, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	hint, ok := h.byShard[shard]
@@ -55,7 +55,7 @@ func (h *Hints) Owner(shard placement.ShardID) (Hint, bool) {
 }
 
 // Learn stores hint if it is newer than the cached one, and reports whether it was.
-func (h *Hints) Learn(hint Hint) bool {
+func (h *OwnerHintCache) Learn(hint OwnerHint) bool {
 	h.mu.Lock()
 	now, ok := h.byShard[hint.Shard]
 	fresh := !ok || now.Ownership < hint.Ownership
@@ -70,24 +70,24 @@ func (h *Hints) Learn(hint Hint) bool {
 }
 
 // Announce stores and broadcasts a hint for a shard that this node owns.
-func (h *Hints) Announce(hint Hint) {
+func (h *OwnerHintCache) Announce(hint OwnerHint) {
 	if h.Learn(hint) {
-		h.queue.QueueBroadcast(hintBroadcast{shard: hint.Shard, message: appendHints(nil, []Hint{hint})})
+		h.queue.QueueBroadcast(hintBroadcast{shard: hint.Shard, message: appendHints(nil, []OwnerHint{hint})})
 	}
 }
 
-func (h *Hints) broadcasts(overhead, limit int) [][]byte {
+func (h *OwnerHintCache) broadcasts(overhead, limit int) [][]byte {
 	return h.queue.GetBroadcasts(overhead, limit)
 }
 
-func (h *Hints) all() []byte {
+func (h *OwnerHintCache) all() []byte {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return appendHints(nil, slices.Collect(maps.Values(h.byShard)))
 }
 
 // merge stores hints received through gossip. Hints are optional, so malformed ones are dropped.
-func (h *Hints) merge(message []byte) {
+func (h *OwnerHintCache) merge(message []byte) {
 	list, err := decodeHints(message)
 	if err != nil {
 		return
@@ -99,7 +99,7 @@ func (h *Hints) merge(message []byte) {
 
 // appendHints encodes a version byte, the count, and each hint's shard, epoch and length-prefixed
 // node name.
-func appendHints(dst []byte, list []Hint) []byte {
+func appendHints(dst []byte, list []OwnerHint) []byte {
 	dst = append(dst, hintVersion)
 	dst = binary.AppendUvarint(dst, uint64(len(list)))
 	for _, hint := range list {
@@ -112,7 +112,7 @@ func appendHints(dst []byte, list []Hint) []byte {
 
 var errHints = errors.New("cluster: malformed or unsupported owner hints")
 
-func decodeHints(data []byte) ([]Hint, error) {
+func decodeHints(data []byte) ([]OwnerHint, error) {
 	if len(data) == 0 || data[0] != hintVersion {
 		return nil, errHints
 	}
@@ -121,7 +121,7 @@ func decodeHints(data []byte) ([]Hint, error) {
 	if count > placement.MaxShards {
 		return nil, errHints
 	}
-	list := make([]Hint, 0, count)
+	list := make([]OwnerHint, 0, count)
 	for range count {
 		shard := r.Uvarint()
 		ownership := r.Uvarint()
@@ -129,7 +129,7 @@ func decodeHints(data []byte) ([]Hint, error) {
 		if shard >= placement.MaxShards || ownership == 0 || replica.ValidateName(node) != nil {
 			return nil, errHints
 		}
-		list = append(list, Hint{Shard: placement.ShardID(shard), Ownership: ownership, Node: placement.NodeID(node)})
+		list = append(list, OwnerHint{Shard: placement.ShardID(shard), Ownership: ownership, Node: placement.NodeID(node)})
 	}
 	if !r.Done() {
 		return nil, errHints

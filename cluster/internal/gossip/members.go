@@ -59,14 +59,14 @@ type Config struct {
 	Transport    memberlist.Transport
 	Changed      func() // called when a member changes; must not block
 	OnUnverified func() // see Unverified; must not block; nil disables verification
-	Hints        *Hints
+	Hints        *OwnerHintCache
 	Log          *slog.Logger
 	// Slowdown multiplies the gossip intervals, for tests that cover days of virtual time.
 	Slowdown int
 }
 
-// Members runs the gossip protocol and tracks the members.
-type Members struct {
+// MemberTracker runs the gossip protocol and tracks the members.
+type MemberTracker struct {
 	// Immutable after New.
 	list    *memberlist.Memberlist
 	cfg     Config
@@ -88,19 +88,19 @@ const broadcastTimeout = 2 * time.Second
 const maxBroadcastSlowdown = 50
 
 // New starts gossip. Use Seeds to find other members.
-func New(cfg Config) (*Members, error) {
-	m := &Members{cfg: cfg, timeout: broadcastTimeout, meta: cfg.Meta, started: time.Now(), known: make(map[string]Member)}
+func New(cfg Config) (*MemberTracker, error) {
+	m := &MemberTracker{cfg: cfg, timeout: broadcastTimeout, meta: cfg.Meta, started: time.Now(), known: make(map[string]Member)}
 	conf := memberlist.DefaultLANConfig()
 	conf.Name = gossipName(cfg.Node, cfg.Start)
 	conf.Transport = cfg.Transport
 	if cfg.Keys != nil {
 		conf.Keyring = cfg.Keys.ring
 	}
-	conf.Delegate = (*dataDelegate)(m)
+	conf.Delegate = (*metaAndHintDelegate)(m)
 	conf.Events = (*eventDelegate)(m)
 	conf.Conflict = (*eventDelegate)(m)
-	conf.Alive = (*clusterFilter)(m)
-	conf.Merge = (*clusterFilter)(m)
+	conf.Alive = (*foreignClusterFilter)(m)
+	conf.Merge = (*foreignClusterFilter)(m)
 	conf.LogOutput = io.Discard // redundant with the events logged here
 	conf.GossipToTheDeadTime = 10 * time.Second
 	if cfg.Slowdown > 1 {
@@ -122,10 +122,10 @@ func New(cfg Config) (*Members, error) {
 }
 
 // Self returns this node's advertised gossip address.
-func (m *Members) Self() string { return m.self }
+func (m *MemberTracker) Self() string { return m.self }
 
 // Scale multiplies an interval by Config.Slowdown.
-func (m *Members) Scale(pause time.Duration) time.Duration { return scale(pause, m.cfg.Slowdown) }
+func (m *MemberTracker) Scale(pause time.Duration) time.Duration { return scale(pause, m.cfg.Slowdown) }
 
 func scale(d time.Duration, factor int) time.Duration { return d * time.Duration(max(1, factor)) }
 
@@ -164,7 +164,7 @@ func splitPort(address string) (host string, port int, err error) {
 }
 
 // join exchanges state with the given addresses. It succeeds if at least one responds.
-func (m *Members) join(addresses []string) (int, error) {
+func (m *MemberTracker) join(addresses []string) (int, error) {
 	n, err := m.list.Join(addresses)
 	if n > 0 {
 		return n, nil
@@ -173,7 +173,7 @@ func (m *Members) join(addresses []string) (int, error) {
 }
 
 // SetCluster announces this node's cluster ID and waits briefly for the update to spread.
-func (m *Members) SetCluster(id string) {
+func (m *MemberTracker) SetCluster(id string) {
 	m.mu.Lock()
 	m.meta.Cluster = id
 	m.mu.Unlock()
@@ -183,7 +183,7 @@ func (m *Members) SetCluster(id string) {
 }
 
 // All returns one member per node name, sorted by name. It prefers the latest live run.
-func (m *Members) All() []Member {
+func (m *MemberTracker) All() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	newest := make(map[placement.NodeID]Member, len(m.known))
@@ -199,7 +199,7 @@ func (m *Members) All() []Member {
 }
 
 // Address returns the peer address of a node's latest run.
-func (m *Members) Address(node placement.NodeID) (string, bool) {
+func (m *MemberTracker) Address(node placement.NodeID) (string, bool) {
 	for _, member := range m.All() {
 		if member.Node == node {
 			return member.PeerAddr, true
@@ -209,7 +209,7 @@ func (m *Members) Address(node placement.NodeID) (string, bool) {
 }
 
 // GossipAddrs returns the sorted gossip addresses of up to maxCachedAddrs other live members.
-func (m *Members) GossipAddrs() []string {
+func (m *MemberTracker) GossipAddrs() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var addresses []string
@@ -223,7 +223,7 @@ func (m *Members) GossipAddrs() []string {
 }
 
 // IsAlive reports whether a member with the given data directory is alive.
-func (m *Members) IsAlive(directory replica.DirectoryID) bool {
+func (m *MemberTracker) IsAlive(directory replica.DirectoryID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, member := range m.known {
@@ -235,7 +235,7 @@ func (m *Members) IsAlive(directory replica.DirectoryID) bool {
 }
 
 // Leave announces this node's departure so that peers need not wait for failure detection.
-func (m *Members) Leave() error {
+func (m *MemberTracker) Leave() error {
 	if err := m.list.Leave(m.timeout); err != nil {
 		return fmt.Errorf("cluster: leave gossip: %w", err)
 	}
@@ -243,7 +243,7 @@ func (m *Members) Leave() error {
 }
 
 // Close stops gossip without notifying peers.
-func (m *Members) Close() error {
+func (m *MemberTracker) Close() error {
 	if err := m.list.Shutdown(); err != nil {
 		return fmt.Errorf("cluster: stop gossip: %w", err)
 	}
@@ -251,7 +251,7 @@ func (m *Members) Close() error {
 }
 
 // update records a membership event.
-func (m *Members) update(n *memberlist.Node, alive bool) {
+func (m *MemberTracker) update(n *memberlist.Node, alive bool) {
 	member, err := decodeMember(n)
 	if err != nil {
 		m.cfg.Log.Warn("ignoring peer with unsupported gossip metadata", "member", n.Name, "error", err)
@@ -286,7 +286,7 @@ func (m *Members) update(n *memberlist.Node, alive bool) {
 }
 
 // notify logs and reports a change of member.
-func (m *Members) notify(wasAlive bool, member Member) {
+func (m *MemberTracker) notify(wasAlive bool, member Member) {
 	if wasAlive != member.Alive && member.Node != m.cfg.Node {
 		m.mu.Lock()
 		restarted := m.supersededLocked(member)
@@ -305,7 +305,7 @@ func (m *Members) notify(wasAlive bool, member Member) {
 }
 
 // supersededLocked reports whether a later start of the same directory is known.
-func (m *Members) supersededLocked(member Member) bool {
+func (m *MemberTracker) supersededLocked(member Member) bool {
 	for _, other := range m.known {
 		if other.Node == member.Node && other.Directory == member.Directory && other.Start > member.Start {
 			return true
@@ -316,7 +316,7 @@ func (m *Members) supersededLocked(member Member) bool {
 
 // Unverified returns the dead members that gossip reports alive again. They count as dead until
 // MarkVerified is called, because gossip packets can be replayed.
-func (m *Members) Unverified() []Member {
+func (m *MemberTracker) Unverified() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var all []Member
@@ -329,7 +329,7 @@ func (m *Members) Unverified() []Member {
 }
 
 // MarkVerified marks a member alive after it responded directly, unless it has died again since.
-func (m *Members) MarkVerified(member Member) {
+func (m *MemberTracker) MarkVerified(member Member) {
 	name := gossipName(member.Node, member.Start)
 	m.mu.Lock()
 	now, ok := m.known[name]
@@ -346,7 +346,7 @@ func (m *Members) MarkVerified(member Member) {
 }
 
 // NameConflict returns a live member with this node's name but a different directory and address.
-func (m *Members) NameConflict() (Member, bool) {
+func (m *MemberTracker) NameConflict() (Member, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.duplicate != (Member{}) {
@@ -365,7 +365,7 @@ const StartExpiry = 30 * time.Second
 
 // StartEnded reports whether the data directory has been started again or the given run has not
 // been alive for StartExpiry.
-func (m *Members) StartEnded(node placement.NodeID, directory replica.DirectoryID, start uint64, now time.Time) bool {
+func (m *MemberTracker) StartEnded(node placement.NodeID, directory replica.DirectoryID, start uint64, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	silentSince := m.started

@@ -26,9 +26,9 @@ const (
 )
 
 type testMember struct {
-	*Members
-	end   *memnet.Endpoint
-	hints *Hints
+	*MemberTracker
+	end   *memnet.GossipTransport
+	hints *OwnerHintCache
 }
 
 func startMember(t *testing.T, n *memnet.GossipNetwork, name string, start uint64, cluster string, key []byte) *testMember {
@@ -36,7 +36,7 @@ func startMember(t *testing.T, n *memnet.GossipNetwork, name string, start uint6
 	g := &testMember{end: n.Open()}
 	g.hints = NewHints(func() int { return 3 }, func(placement.ShardID) {})
 	var err error
-	g.Members, err = New(Config{
+	g.MemberTracker, err = New(Config{
 		Node: placement.NodeID(name), Start: start, Keys: ring(t, key), Transport: g.end, Hints: g.hints,
 		Meta:    Meta{Cluster: cluster, Directory: replica.DirectoryID{byte(start)}, Zone: "z", PeerAddr: name + ":7000"},
 		Changed: func() {}, Log: slog.New(slog.DiscardHandler),
@@ -164,13 +164,13 @@ func TestNewestHintWins(t *testing.T) {
 		if _, err := b.join([]string{a.end.Address.String()}); err != nil {
 			t.Fatal(err)
 		}
-		a.hints.Announce(Hint{Shard: 7, Node: "a", Ownership: 12})
-		b.hints.Learn(Hint{Shard: 7, Node: "b", Ownership: 11})
+		a.hints.Announce(OwnerHint{Shard: 7, Node: "a", Ownership: 12})
+		b.hints.Learn(OwnerHint{Shard: 7, Node: "b", Ownership: 11})
 		time.Sleep(5 * time.Second)
 		if hint, ok := b.hints.Owner(7); !ok || hint.Node != "a" || hint.Ownership != 12 {
 			t.Errorf("owner(7) = %v, %v, want a under 12", hint, ok)
 		}
-		if a.hints.Learn(Hint{Shard: 7, Node: "b", Ownership: 12}) {
+		if a.hints.Learn(OwnerHint{Shard: 7, Node: "b", Ownership: 12}) {
 			t.Error("a hint that is not newer was taken")
 		}
 		stopAll(t, a, b)
@@ -205,7 +205,7 @@ func TestResolveSeeds(t *testing.T) {
 		hosts: map[string][]string{"pods": {"10.0.0.1", "fd00::1"}, "one": {"10.0.0.9"}},
 		srv:   map[string][]*net.SRV{"_gossip._tcp.x": {{Target: "one.", Port: 99}, {Target: "pods.", Port: 98}}},
 	}
-	s := &Seeds{Port: 7946, Resolver: r}
+	s := &SeedDiscovery{Port: 7946, Resolver: r}
 	for target, want := range map[string][]string{
 		"pods":           {"10.0.0.1:7946", "[fd00::1]:7946"},
 		"pods:1":         {"10.0.0.1:1", "[fd00::1]:1"},
@@ -229,10 +229,10 @@ func TestJoinRetriesUntilDNSResolves(t *testing.T) {
 		n := memnet.NewGossip()
 		a, b := startMember(t, n, "a", 1, oneCluster, nil), startMember(t, n, "b", 1, "", nil)
 		r := &fakeResolver{hosts: make(map[string][]string)}
-		s := &Seeds{Targets: []string{"peers"}, Port: 7946, Resolver: r, Log: slog.New(slog.DiscardHandler)}
+		s := &SeedDiscovery{Targets: []string{"peers"}, Port: 7946, Resolver: r, Log: slog.New(slog.DiscardHandler)}
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
-		wg.Go(func() { s.Run(ctx, b.Members) })
+		wg.Go(func() { s.Run(ctx, b.MemberTracker) })
 		time.Sleep(time.Hour)
 		r.mu.Lock()
 		r.hosts["peers"] = []string{a.end.Address.IP.String(), b.end.Address.IP.String()}
@@ -251,10 +251,10 @@ func TestRejoinAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
 		a, b := startMember(t, n, "a", 1, oneCluster, nil), startMember(t, n, "b", 1, oneCluster, nil)
-		s := &Seeds{Targets: []string{a.end.Address.String()}, Port: 7946, Resolver: &fakeResolver{}, Log: slog.New(slog.DiscardHandler)}
+		s := &SeedDiscovery{Targets: []string{a.end.Address.String()}, Port: 7946, Resolver: &fakeResolver{}, Log: slog.New(slog.DiscardHandler)}
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
-		wg.Go(func() { s.Run(ctx, b.Members) })
+		wg.Go(func() { s.Run(ctx, b.MemberTracker) })
 		time.Sleep(10 * time.Second)
 		n.Cut(a.end, b.end, true)
 		time.Sleep(10 * time.Minute)
@@ -286,7 +286,7 @@ func FuzzDecodeMemberMeta(f *testing.F) {
 }
 
 func FuzzDecodeHints(f *testing.F) {
-	f.Add(appendHints(nil, []Hint{{Shard: 3, Node: "a", Ownership: 9}}))
+	f.Add(appendHints(nil, []OwnerHint{{Shard: 3, Node: "a", Ownership: 9}}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		list, err := decodeHints(data)
 		if err != nil {
@@ -331,7 +331,7 @@ func TestStartEnded(t *testing.T) {
 		{"not met for long", nil, StartExpiry, true},
 		{"another directory of the name", []Member{member(8, true, 2, 0)}, StartExpiry - 1, false},
 	} {
-		m := &Members{started: began, known: make(map[string]Member)}
+		m := &MemberTracker{started: began, known: make(map[string]Member)}
 		for _, member := range test.known {
 			m.known[gossipName(member.Node, member.Start)] = member
 		}
@@ -343,7 +343,7 @@ func TestStartEnded(t *testing.T) {
 
 func TestPeerEventLogLevels(t *testing.T) {
 	var log bytes.Buffer
-	m := &Members{
+	m := &MemberTracker{
 		cfg:   Config{Node: "a", Changed: func() {}, Log: slog.New(slog.NewTextHandler(&log, nil))},
 		known: make(map[string]Member),
 	}

@@ -31,8 +31,8 @@ type Resolver interface {
 	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
 }
 
-// Seeds discovers peers from a list of addresses or DNS names, which need not resolve yet.
-type Seeds struct {
+// SeedDiscovery discovers peers from a list of addresses or DNS names, which need not resolve yet.
+type SeedDiscovery struct {
 	Targets  []string // host:port, host, or a DNS name with SRV records
 	Port     int      // default port
 	Resolver Resolver
@@ -43,7 +43,7 @@ type Seeds struct {
 }
 
 // LastError explains why the last attempt reached no seed. It is empty after a success.
-func (s *Seeds) LastError() string {
+func (s *SeedDiscovery) LastError() string {
 	if reason := s.lastError.Load(); reason != nil {
 		return *reason
 	}
@@ -71,7 +71,7 @@ func formatJoinError(err error) string {
 }
 
 // Run keeps joining the seeds until ctx ends.
-func (s *Seeds) Run(ctx context.Context, m *Members) {
+func (s *SeedDiscovery) Run(ctx context.Context, m *MemberTracker) {
 	pause := minJoinBackoff
 	for {
 		reached, err := s.joinOnce(ctx, m)
@@ -109,7 +109,7 @@ func (s *Seeds) Run(ctx context.Context, m *Members) {
 }
 
 // joinOnce resolves all targets and joins every address except this node's own.
-func (s *Seeds) joinOnce(ctx context.Context, m *Members) (reached int, err error) {
+func (s *SeedDiscovery) joinOnce(ctx context.Context, m *MemberTracker) (reached int, err error) {
 	var addresses []string
 	for _, target := range s.Targets {
 		found, failure := s.resolve(ctx, target)
@@ -130,7 +130,7 @@ func (s *Seeds) joinOnce(ctx context.Context, m *Members) (reached int, err erro
 
 // resolve returns all addresses of a target. A target without a port is first looked up as an SRV
 // name.
-func (s *Seeds) resolve(ctx context.Context, target string) ([]string, error) {
+func (s *SeedDiscovery) resolve(ctx context.Context, target string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	host, port, err := splitPort(target)
@@ -152,7 +152,7 @@ func (s *Seeds) resolve(ctx context.Context, target string) ([]string, error) {
 	return s.lookup(ctx, host, port)
 }
 
-func (s *Seeds) lookup(ctx context.Context, host string, port int) ([]string, error) {
+func (s *SeedDiscovery) lookup(ctx context.Context, host string, port int) ([]string, error) {
 	if net.ParseIP(host) != nil {
 		return []string{net.JoinHostPort(host, strconv.Itoa(port))}, nil
 	}

@@ -86,7 +86,7 @@ func (n *StreamNetwork) Reset() {
 // GossipNetwork is a Network of anonymous gossip members, whose datagrams can be replayed.
 type GossipNetwork struct {
 	network  *Network
-	attacker func() *Endpoint // opened on first use, so that members are numbered from 10.0.0.1
+	attacker func() *GossipTransport // opened on first use, so that members are numbered from 10.0.0.1
 
 	mu        sync.Mutex // guards the following fields
 	members   int
@@ -114,7 +114,7 @@ func NewGossip() *GossipNetwork {
 }
 
 // Open returns a new endpoint with a unique address.
-func (n *GossipNetwork) Open() *Endpoint {
+func (n *GossipNetwork) Open() *GossipTransport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.members++
@@ -122,7 +122,7 @@ func (n *GossipNetwork) Open() *Endpoint {
 }
 
 // Cut blocks or restores both directions between a and b.
-func (n *GossipNetwork) Cut(a, b *Endpoint, is bool) {
+func (n *GossipNetwork) Cut(a, b *GossipTransport, is bool) {
 	n.network.Cut(a.host.name, b.host.name, is)
 	n.network.Cut(b.host.name, a.host.name, is)
 }

@@ -14,15 +14,15 @@ type conn struct {
 	// Immutable.
 	host          *Host
 	peer          *conn
-	in, out       *stream
+	in, out       *oneWayStream
 	local, remote addr
 }
 
 // newPair makes both ends of a connection to a listener.
 func newPair(from *Host, to *listener) (mine, theirs *conn) {
 	n := from.network
-	there := &stream{link: n.link(from.name, to.host.name), back: n.link(to.host.name, from.name)}
-	back := &stream{link: there.back, back: there.link}
+	there := &oneWayStream{link: n.link(from.name, to.host.name), back: n.link(to.host.name, from.name)}
+	back := &oneWayStream{link: there.back, back: there.link}
 	mine = &conn{host: from, in: back, out: there, local: addr(from.name), remote: to.address}
 	theirs = &conn{host: to.host, in: there, out: back, local: to.address, remote: addr(from.name)}
 	mine.peer, theirs.peer = theirs, mine
@@ -37,15 +37,15 @@ func (c *conn) RemoteAddr() net.Addr        { return c.remote }
 // Close closes this end. Data already written is still delivered.
 func (c *conn) Close() error {
 	c.host.untrack(c)
-	c.in.change(func(s *stream) { s.readerGone = true })
-	c.out.change(func(s *stream) { s.writerGone = true })
+	c.in.change(func(s *oneWayStream) { s.readerGone = true })
+	c.out.change(func(s *oneWayStream) { s.writerGone = true })
 	return nil
 }
 
 // reset fails this end without notifying the peer.
 func (c *conn) reset() {
-	c.in.change(func(s *stream) { s.readErr = errConnectionReset })
-	c.out.change(func(s *stream) { s.writeErr = errConnectionReset })
+	c.in.change(func(s *oneWayStream) { s.readErr = errConnectionReset })
+	c.out.change(func(s *oneWayStream) { s.writeErr = errConnectionReset })
 }
 
 func (c *conn) SetDeadline(t time.Time) error {
@@ -53,26 +53,26 @@ func (c *conn) SetDeadline(t time.Time) error {
 }
 
 func (c *conn) SetReadDeadline(t time.Time) error {
-	c.in.change(func(s *stream) { s.readBy = t })
+	c.in.change(func(s *oneWayStream) { s.readBy = t })
 	return nil
 }
 
 func (c *conn) SetWriteDeadline(t time.Time) error {
-	c.out.change(func(s *stream) { s.writeBy = t })
+	c.out.change(func(s *oneWayStream) { s.writeBy = t })
 	return nil
 }
 
 // bufferBytes is the amount of unread data at which writes block.
 const bufferBytes = 256 << 10
 
-// stream is one direction of a connection.
-type stream struct {
+// oneWayStream is one direction of a connection.
+type oneWayStream struct {
 	// Immutable.
 	link *link // carries the data
 	back *link // carries the reader's close to the writer
 
 	mu         sync.Mutex // guards the following fields
-	segments   []segment
+	segments   []bufferedWrite
 	bytes      int
 	last       time.Time // when the newest segment arrives
 	readErr    error
@@ -84,27 +84,27 @@ type stream struct {
 	changed    chan struct{} // closed and cleared on each change; nil without waiters
 }
 
-// segment is the data of one write.
-type segment struct {
+// bufferedWrite is the data of one write.
+type bufferedWrite struct {
 	at   time.Time // arrival time
 	data []byte
 }
 
-func (s *stream) change(f func(*stream)) {
+func (s *oneWayStream) change(f func(*oneWayStream)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(s)
 	s.changedLocked()
 }
 
-func (s *stream) changedLocked() {
+func (s *oneWayStream) changedLocked() {
 	if s.changed != nil {
 		close(s.changed)
 		s.changed = nil
 	}
 }
 
-func (s *stream) read(p []byte) (int, error) {
+func (s *oneWayStream) read(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
@@ -130,7 +130,7 @@ func (s *stream) read(p []byte) (int, error) {
 }
 
 // arrivalLocked returns when the next segment or EOF arrives, or zero if it has arrived.
-func (s *stream) arrivalLocked() time.Time {
+func (s *oneWayStream) arrivalLocked() time.Time {
 	at := s.last
 	if len(s.segments) > 0 {
 		at = s.segments[0].at
@@ -141,7 +141,7 @@ func (s *stream) arrivalLocked() time.Time {
 	return at
 }
 
-func (s *stream) dequeueLocked(p []byte) (int, error) {
+func (s *oneWayStream) dequeueLocked(p []byte) (int, error) {
 	if len(s.segments) == 0 {
 		return 0, io.EOF
 	}
@@ -155,7 +155,7 @@ func (s *stream) dequeueLocked(p []byte) (int, error) {
 	return n, nil
 }
 
-func (s *stream) write(p []byte) (int, error) {
+func (s *oneWayStream) write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	written := 0
@@ -185,20 +185,20 @@ func (s *stream) write(p []byte) (int, error) {
 }
 
 // sendLocked queues a segment, preserving order.
-func (s *stream) sendLocked(p []byte) {
+func (s *oneWayStream) sendLocked(p []byte) {
 	delay, _ := s.link.sampleDelay()
 	if at := time.Now().Add(delay); at.After(s.last) {
 		s.last = at
 	}
 	s.last = s.last.Add(s.link.transmitTime(len(p)))
-	s.segments = append(s.segments, segment{at: s.last, data: append([]byte(nil), p...)})
+	s.segments = append(s.segments, bufferedWrite{at: s.last, data: append([]byte(nil), p...)})
 	s.bytes += len(p)
 	s.changedLocked()
 }
 
 // waitLocked releases the lock until the stream or link changes, until is reached, or deadline
 // passes.
-func (s *stream) waitLocked(linkChanged <-chan struct{}, until, deadline time.Time) error {
+func (s *oneWayStream) waitLocked(linkChanged <-chan struct{}, until, deadline time.Time) error {
 	var arrived, expired <-chan time.Time
 	if !until.IsZero() {
 		timer := time.NewTimer(time.Until(until))

@@ -11,9 +11,9 @@ import (
 
 const gossipPort = 7946
 
-// Endpoint is a memberlist.Transport whose datagrams can be lost, delayed and reordered.
+// GossipTransport is a memberlist.Transport whose datagrams can be lost, delayed and reordered.
 // memberlist.MockTransport is unsuitable because it blocks on dead members.
-type Endpoint struct {
+type GossipTransport struct {
 	host    *Host
 	Address *net.UDPAddr
 	streams *listener
@@ -21,10 +21,10 @@ type Endpoint struct {
 }
 
 // Gossip returns a new gossip transport for the host.
-func (h *Host) Gossip() *Endpoint {
+func (h *Host) Gossip() *GossipTransport {
 	n := h.network
 	n.mu.Lock()
-	g := &Endpoint{host: h, Address: &net.UDPAddr{IP: n.ips[h.name], Port: gossipPort}, packets: make(chan *memberlist.Packet, 256)}
+	g := &GossipTransport{host: h, Address: &net.UDPAddr{IP: n.ips[h.name], Port: gossipPort}, packets: make(chan *memberlist.Packet, 256)}
 	n.gossip[g.Address.String()] = g
 	n.mu.Unlock()
 	g.streams = h.listen(g.Address.String())
@@ -32,12 +32,12 @@ func (h *Host) Gossip() *Endpoint {
 }
 
 // FinalAdvertiseAddr implements memberlist.Transport.
-func (g *Endpoint) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+func (g *GossipTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return g.Address.IP, g.Address.Port, nil
 }
 
 // WriteTo implements memberlist.Transport.
-func (g *Endpoint) WriteTo(b []byte, address string) (time.Time, error) {
+func (g *GossipTransport) WriteTo(b []byte, address string) (time.Time, error) {
 	now := time.Now()
 	n := g.host.network
 	n.gossiped.Add(int64(len(b)))
@@ -67,7 +67,7 @@ func (g *Endpoint) WriteTo(b []byte, address string) (time.Time, error) {
 }
 
 // deliver queues a datagram, or drops it if the queue is full.
-func (g *Endpoint) deliver(packet *memberlist.Packet) {
+func (g *GossipTransport) deliver(packet *memberlist.Packet) {
 	packet.Timestamp = time.Now()
 	select {
 	case g.packets <- packet:
@@ -76,43 +76,43 @@ func (g *Endpoint) deliver(packet *memberlist.Packet) {
 }
 
 // PacketCh implements memberlist.Transport.
-func (g *Endpoint) PacketCh() <-chan *memberlist.Packet { return g.packets }
+func (g *GossipTransport) PacketCh() <-chan *memberlist.Packet { return g.packets }
 
 // DialTimeout implements memberlist.Transport.
-func (g *Endpoint) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+func (g *GossipTransport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	c, err := g.host.Dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	return countedConn{c, &g.host.network.gossiped}, nil
+	return byteCountingConn{c, &g.host.network.gossiped}, nil
 }
 
-// countedConn counts the bytes read and written.
-type countedConn struct {
+// byteCountingConn counts the bytes read and written.
+type byteCountingConn struct {
 	net.Conn
 
 	bytes *atomic.Int64
 }
 
-func (c countedConn) Read(p []byte) (int, error) {
+func (c byteCountingConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	c.bytes.Add(int64(n))
 	return n, err
 }
 
-func (c countedConn) Write(p []byte) (int, error) {
+func (c byteCountingConn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	c.bytes.Add(int64(n))
 	return n, err
 }
 
 // StreamCh implements memberlist.Transport.
-func (g *Endpoint) StreamCh() <-chan net.Conn { return g.streams.waiting }
+func (g *GossipTransport) StreamCh() <-chan net.Conn { return g.streams.waiting }
 
 // Shutdown implements memberlist.Transport.
-func (g *Endpoint) Shutdown() error {
+func (g *GossipTransport) Shutdown() error {
 	n := g.host.network
 	n.mu.Lock()
 	if n.gossip[g.Address.String()] == g {

@@ -58,7 +58,7 @@ func (h *Host) Down(powerLoss bool) {
 	n.Interrupt(h.name, true)
 	n.mu.Lock()
 	delete(n.hosts, h.name)
-	maps.DeleteFunc(n.gossip, func(_ string, e *Endpoint) bool { return e.host == h })
+	maps.DeleteFunc(n.gossip, func(_ string, e *GossipTransport) bool { return e.host == h })
 	n.mu.Unlock()
 	h.mu.Lock()
 	h.down = true

@@ -32,9 +32,9 @@ type Network struct {
 	hosts     map[string]*Host  // hosts that are up
 	ips       map[string]net.IP // stable across reboots; gossip needs IP addresses
 	links     map[[2]string]*link
-	halfOpen  map[string][]*conn   // by powered-off host: remote ends not yet reset
-	gossip    map[string]*Endpoint // by address
-	listeners map[string]*listener // by address
+	halfOpen  map[string][]*conn          // by powered-off host: remote ends not yet reset
+	gossip    map[string]*GossipTransport // by address
+	listeners map[string]*listener        // by address
 }
 
 // LinkConfig describes the delay and faults of one direction between two hosts.
@@ -56,7 +56,7 @@ var errConnectionReset = errors.New("connection reset by peer")
 func NewNetwork(seed uint64) *Network {
 	return &Network{
 		seed: seed, hosts: make(map[string]*Host), ips: make(map[string]net.IP),
-		links: make(map[[2]string]*link), halfOpen: make(map[string][]*conn), gossip: make(map[string]*Endpoint),
+		links: make(map[[2]string]*link), halfOpen: make(map[string][]*conn), gossip: make(map[string]*GossipTransport),
 		listeners: make(map[string]*listener),
 	}
 }

@@ -52,8 +52,8 @@ type DB struct {
 	closed  bool         // guarded by closing
 }
 
-// logMeta says which data directory a log database belongs to.
-type logMeta struct {
+// databaseIdentity says which data directory a log database belongs to.
+type databaseIdentity struct {
 	Version   int    `json:"version"`
 	Directory string `json:"directory"`
 }
@@ -119,7 +119,7 @@ func Open(cfg Config) (*DB, error) {
 func (d *DB) checkMeta(directory replica.DirectoryID, create bool) error {
 	data, err := d.get(metaKey("format"))
 	if errors.Is(err, pebble.ErrNotFound) && create {
-		data, err := json.Marshal(logMeta{Version: logFormatVersion, Directory: directory.String()})
+		data, err := json.Marshal(databaseIdentity{Version: logFormatVersion, Directory: directory.String()})
 		if err != nil {
 			return fmt.Errorf("cluster: encode format of the log database: %w", err)
 		}
@@ -128,7 +128,7 @@ func (d *DB) checkMeta(directory replica.DirectoryID, create bool) error {
 	if err != nil {
 		return fmt.Errorf("cluster: read format of log database %s: %w: %w", d.path, codec.ErrCorrupt, err)
 	}
-	var meta logMeta
+	var meta databaseIdentity
 	if err := json.Unmarshal(data, &meta); err != nil {
 		return fmt.Errorf("cluster: decode format of log database %s: %w: %w", d.path, codec.ErrCorrupt, err)
 	}
@@ -274,10 +274,10 @@ const (
 	keyStable         = 's' // followed by the raft.StableStore key
 )
 
-// replicaKeys is the key prefix of one replica.
-type replicaKeys []byte
+// replicaKeyPrefix is the key prefix of one replica.
+type replicaKeyPrefix []byte
 
-func keysOf(shard placement.ShardID, number uint64) replicaKeys {
+func keysOf(shard placement.ShardID, number uint64) replicaKeyPrefix {
 	prefix := binary.BigEndian.AppendUint32([]byte{'g'}, uint32(shard))
 	return binary.BigEndian.AppendUint64(prefix, number)
 }
@@ -285,30 +285,30 @@ func keysOf(shard placement.ShardID, number uint64) replicaKeys {
 func replicaNumber(key []byte) uint64 { return binary.BigEndian.Uint64(key[5:]) }
 
 // of returns the key, or key prefix, of the given kind.
-func (k replicaKeys) of(kind byte) []byte {
+func (k replicaKeyPrefix) of(kind byte) []byte {
 	return append(append(make([]byte, 0, len(k)+9), k...), kind)
 }
 
 // entry returns the key of a log entry.
-func (k replicaKeys) entry(index uint64) []byte {
+func (k replicaKeyPrefix) entry(index uint64) []byte {
 	return binary.BigEndian.AppendUint64(k.of(keyLog), index)
 }
 
 // index reads the index out of the key of a log entry.
-func (k replicaKeys) index(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(k)+1:]) }
+func (k replicaKeyPrefix) index(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(k)+1:]) }
 
 // putEntry writes an entry's key to dst, which must be entryBytes long.
-func (k replicaKeys) putEntry(dst []byte, index uint64) {
+func (k replicaKeyPrefix) putEntry(dst []byte, index uint64) {
 	n := copy(dst, k)
 	dst[n] = keyLog
 	binary.BigEndian.PutUint64(dst[n+1:], index)
 }
 
 // entryBytes returns the length of the key of a log entry.
-func (k replicaKeys) entryBytes() int { return len(k) + 9 }
+func (k replicaKeyPrefix) entryBytes() int { return len(k) + 9 }
 
 // stable returns the database key for a raft.StableStore key.
-func (k replicaKeys) stable(name []byte) []byte { return append(k.of(keyStable), name...) }
+func (k replicaKeyPrefix) stable(name []byte) []byte { return append(k.of(keyStable), name...) }
 
 // stallDetector tracks the oldest write in progress. Queries take no lock, so they never block.
 type stallDetector struct {

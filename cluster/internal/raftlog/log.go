@@ -23,7 +23,7 @@ type Log struct {
 
 	// Immutable after OpenLog.
 	db   *DB
-	keys replicaKeys
+	keys replicaKeyPrefix
 
 	mu    sync.Mutex // guards the following field
 	cache logCache

@@ -17,7 +17,7 @@ var errKeyNotFound = errors.New("not found")
 // stableStore is the raft.StableStore for one replica's term and vote.
 type stableStore struct {
 	db   *DB
-	keys replicaKeys
+	keys replicaKeyPrefix
 
 	// vote buffers the term of a vote until its candidate is stored. Only Raft's main loop uses it.
 	vote uint64

@@ -57,7 +57,7 @@ func (m *Mux) receive(conn net.Conn) error {
 	if h.Kind == wire.ConnRequests {
 		return m.serveRequests(conn, r)
 	}
-	m.accepted.replace(inboundKey{node: h.Node, kind: h.Kind}, conn)
+	m.accepted.replace(inboundLinkKey{node: h.Node, kind: h.Kind}, conn)
 	a := &inboundConn{
 		mux: m, conn: conn, hello: h, wake: make(chan struct{}, 1),
 		partials: make(map[uint64]*partialMessage), senders: make(map[uint64][]byte),
@@ -86,7 +86,7 @@ type inboundConn struct {
 
 // partialMessage is a multi-frame message being reassembled.
 type partialMessage struct {
-	address wire.Address
+	address wire.ReplicaRoute
 	total   uint64
 	data    []byte
 }
@@ -202,7 +202,7 @@ func (a *inboundConn) handleFrame(data []byte) error {
 }
 
 // dispatch passes a request to the addressed replica.
-func (a *inboundConn) dispatch(address wire.Address, id uint64, data []byte) error {
+func (a *inboundConn) dispatch(address wire.ReplicaRoute, id uint64, data []byte) error {
 	m, err := wire.DecodeMessage(data)
 	if err != nil {
 		return err
@@ -287,28 +287,28 @@ func (a *inboundConn) write() {
 // maxInbound limits the accepted connections.
 const maxInbound = 1024
 
-// inboundConns tracks incoming connections and their goroutines.
-type inboundConns struct {
+// inboundConnSet tracks incoming connections and their goroutines.
+type inboundConnSet struct {
 	running sync.WaitGroup
 
 	mu     sync.Mutex // guards the following fields
 	conns  map[net.Conn]struct{}
-	newest map[inboundKey]net.Conn // the peer's newest connection for control or appends
+	newest map[inboundLinkKey]net.Conn // the peer's newest connection for control or appends
 	closed bool
 }
 
-// inboundKey identifies a link, which has at most one live connection.
-type inboundKey struct {
+// inboundLinkKey identifies a link, which has at most one live connection.
+type inboundLinkKey struct {
 	node string
 	kind wire.ConnKind
 }
 
-func newInboundConns() *inboundConns {
-	return &inboundConns{conns: make(map[net.Conn]struct{}), newest: make(map[inboundKey]net.Conn)}
+func newInboundConns() *inboundConnSet {
+	return &inboundConnSet{conns: make(map[net.Conn]struct{}), newest: make(map[inboundLinkKey]net.Conn)}
 }
 
 // serve runs receive on a new goroutine, or closes conn if the connection limit is reached.
-func (a *inboundConns) serve(conn net.Conn, receive func(net.Conn)) {
+func (a *inboundConnSet) serve(conn net.Conn, receive func(net.Conn)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.closed || len(a.conns) >= maxInbound {
@@ -322,7 +322,7 @@ func (a *inboundConns) serve(conn net.Conn, receive func(net.Conn)) {
 	})
 }
 
-func (a *inboundConns) forget(conn net.Conn) {
+func (a *inboundConnSet) forget(conn net.Conn) {
 	conn.Close() //nolint:errcheck // the peer reconnects
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -335,7 +335,7 @@ func (a *inboundConns) forget(conn net.Conn) {
 }
 
 // replace closes the previous connection of the same link, which may be half-open.
-func (a *inboundConns) replace(key inboundKey, conn net.Conn) {
+func (a *inboundConnSet) replace(key inboundLinkKey, conn net.Conn) {
 	a.mu.Lock()
 	earlier := a.newest[key]
 	a.newest[key] = conn
@@ -346,7 +346,7 @@ func (a *inboundConns) replace(key inboundKey, conn net.Conn) {
 }
 
 // close closes all connections and rejects new ones.
-func (a *inboundConns) close() {
+func (a *inboundConnSet) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.closed = true
@@ -356,4 +356,4 @@ func (a *inboundConns) close() {
 }
 
 // wait waits for the serving goroutines. It must follow close.
-func (a *inboundConns) wait() { a.running.Wait() }
+func (a *inboundConnSet) wait() { a.running.Wait() }

@@ -20,7 +20,7 @@ import (
 
 // FuzzMuxConn checks that a node survives arbitrary input and stops serving at its end.
 func FuzzMuxConn(f *testing.F) {
-	address := wire.Address{Group: 1, Directory: replica.DirectoryID{2}, To: 2, From: 1}
+	address := wire.ReplicaRoute{Group: 1, Directory: replica.DirectoryID{2}, To: 2, From: 1}
 	start := wire.AppendHello(nil, wire.Hello{Kind: wire.ConnAppends, Node: "a", Directory: replica.DirectoryID{1}, Target: "b"})
 	for kind := wire.MessageAppend; kind <= wire.MessageSnapshot; kind++ {
 		m := wire.Message{Kind: kind, Term: 3, Index: 4, LogTerm: 2}
@@ -63,8 +63,8 @@ func FuzzMuxConn(f *testing.F) {
 
 // Unexpected frames close the connection.
 func TestMuxProtocolErrors(t *testing.T) {
-	address := wire.Address{Group: 1, Directory: replica.DirectoryID{2}, To: 2, From: 1}
-	part := func(kind wire.FrameKind, a wire.Address, id, total uint64, body string) []byte {
+	address := wire.ReplicaRoute{Group: 1, Directory: replica.DirectoryID{2}, To: 2, From: 1}
+	part := func(kind wire.FrameKind, a wire.ReplicaRoute, id, total uint64, body string) []byte {
 		dst := binary.AppendUvarint(wire.AppendAddress(wire.BeginFrame(nil, kind), a), id)
 		if kind == wire.FrameFirst {
 			dst = binary.AppendUvarint(dst, total)
@@ -142,7 +142,7 @@ func TestInboundConns(t *testing.T) {
 			near, far := net.Pipe()
 			t.Cleanup(func() { far.Close() })
 			a.serve(near, func(conn net.Conn) {
-				a.replace(inboundKey{"b", kind}, conn)
+				a.replace(inboundLinkKey{"b", kind}, conn)
 				open.Add(1)
 				_, _ = conn.Read(make([]byte, 1)) // until it is closed
 				open.Add(-1)

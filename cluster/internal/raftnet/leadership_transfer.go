@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// heldTicket is a transfer ticket that a follower issued to this leader.
-type heldTicket struct {
+// transferTicket is a transfer ticket that a follower issued to this leader.
+type transferTicket struct {
 	issuer raft.ServerID
 	term   uint64
 	number uint64
@@ -25,12 +25,12 @@ type heldTicket struct {
 var errDeclined = errors.New("cluster: the replica declined leadership")
 
 // requestTicket gets a ticket from the successor. It fails if the ticket may already have expired.
-func (t *Transport) requestTicket(id raft.ServerID) (*heldTicket, error) {
+func (t *Transport) requestTicket(id raft.ServerID) (*transferTicket, error) {
 	hooks := t.hooks.Load()
 	if hooks == nil {
 		return nil, errRPCCanceled
 	}
-	ticket := &heldTicket{issuer: id, term: hooks.term(), asked: t.mux.cfg.Clock()}
+	ticket := &transferTicket{issuer: id, term: hooks.term(), asked: t.mux.cfg.Clock()}
 	if hooks.state() != raft.Leader {
 		return nil, errRPCCanceled
 	}
@@ -138,10 +138,10 @@ func (t *Transport) FindSuccessor(ctx context.Context, to raft.ServerID, last ui
 // ticketTTL is the lifetime of a ticket, measured on the issuer's clock.
 const ticketTTL = 100 * time.Millisecond
 
-// ticketIssuer issues the single-use tickets that a leader needs to transfer leadership to this
+// transferTicketIssuer issues the single-use tickets that a leader needs to transfer leadership to this
 // replica. Raft's TimeoutNow has no term or expiry, so a delayed one could otherwise depose a later
 // leader during its lease.
-type ticketIssuer struct {
+type transferTicketIssuer struct {
 	mu     sync.Mutex // guards the following fields
 	number uint64     // the outstanding ticket, or 0
 	term   uint64
@@ -150,7 +150,7 @@ type ticketIssuer struct {
 }
 
 // issue returns a new ticket for the term and leader, invalidating the previous one.
-func (t *ticketIssuer) issue(term uint64, leader raft.ServerID, now time.Duration) uint64 {
+func (t *transferTicketIssuer) issue(term uint64, leader raft.ServerID, now time.Duration) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	// Random, so that a ticket from before a restart does not match.
@@ -163,7 +163,7 @@ func (t *ticketIssuer) issue(term uint64, leader raft.ServerID, now time.Duratio
 
 // redeem consumes a ticket and returns its remaining lifetime, which is positive only if it is
 // valid.
-func (t *ticketIssuer) redeem(number, term uint64, leader raft.ServerID, now time.Duration) time.Duration {
+func (t *transferTicketIssuer) redeem(number, term uint64, leader raft.ServerID, now time.Duration) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.number == 0 || number != t.number || term != t.term || leader != t.leader {

@@ -249,7 +249,7 @@ func TestTickets(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			var k ticketIssuer
+			var k transferTicketIssuer
 			if got := k.redeem(0, 0, "", 0); got > 0 {
 				t.Errorf("take without a ticket = %v, want none", got)
 			}

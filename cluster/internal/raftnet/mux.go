@@ -36,13 +36,13 @@ type Mux struct {
 	transports [wire.GroupCount]atomic.Pointer[Transport] // nil for groups without a local replica
 	ticking    atomic.Bool                                // a tick is scheduled
 	busy       chan struct{}                              // capacity 1; schedules a tick
-	accepted   *inboundConns
-	idle       idleConns
-	snapshots  *snapshotStreams
+	accepted   *inboundConnSet
+	idle       idleConnPool
+	snapshots  *outgoingSnapshotSet
 	running    sync.WaitGroup
 
 	mu     sync.Mutex // guards the following fields
-	peers  map[string]*peerLinks
+	peers  map[string]*peerLinkPair
 	closed bool
 }
 
@@ -72,8 +72,8 @@ type Config struct {
 
 var errNoHandler = errors.New("cluster: this node serves no peer requests")
 
-// peerLinks holds the two outgoing links to a node.
-type peerLinks struct {
+// peerLinkPair holds the two outgoing links to a node.
+type peerLinkPair struct {
 	control *peerLink
 	appends *peerLink
 }
@@ -96,7 +96,7 @@ func New(cfg Config) *Mux {
 		cfg.SnapshotSent = func(placement.ShardID, int64, time.Duration, error) {}
 	}
 	m := &Mux{
-		cfg: cfg, log: cfg.Log, busy: make(chan struct{}, 1), peers: make(map[string]*peerLinks),
+		cfg: cfg, log: cfg.Log, busy: make(chan struct{}, 1), peers: make(map[string]*peerLinkPair),
 		accepted: newInboundConns(), snapshots: newSnapshotStreams(),
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -122,7 +122,7 @@ func (m *Mux) Open(group wire.GroupID, number uint64) (*Transport, error) {
 }
 
 // receiver returns the addressed replica's receiver, or nil if it is not attached.
-func (m *Mux) receiver(a wire.Address) *rpcReceiver {
+func (m *Mux) receiver(a wire.ReplicaRoute) *rpcReceiver {
 	p := m.transports[a.Group].Load()
 	if p == nil || p.me.Directory != a.Directory || p.me.Number != a.To || p.hooks.Load() == nil {
 		return nil
@@ -131,7 +131,7 @@ func (m *Mux) receiver(a wire.Address) *rpcReceiver {
 }
 
 // peer returns the links to a node, creating them on first use.
-func (m *Mux) peer(node string) (*peerLinks, error) {
+func (m *Mux) peer(node string) (*peerLinkPair, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -139,7 +139,7 @@ func (m *Mux) peer(node string) (*peerLinks, error) {
 	}
 	p := m.peers[node]
 	if p == nil {
-		p = &peerLinks{control: newPeerLink(m, node, wire.ConnControl), appends: newPeerLink(m, node, wire.ConnAppends)}
+		p = &peerLinkPair{control: newPeerLink(m, node, wire.ConnControl), appends: newPeerLink(m, node, wire.ConnAppends)}
 		m.peers[node] = p
 	}
 	return p, nil

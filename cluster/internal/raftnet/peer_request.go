@@ -127,8 +127,8 @@ func (m *Mux) serveRequests(conn net.Conn, r *bufio.Reader) error {
 // half-open connection costs a full request timeout, and infrequent polls can afford a handshake.
 const idleTimeout = time.Second
 
-// idleConns pools at most one connection per node. The zero value is ready to use.
-type idleConns struct {
+// idleConnPool pools at most one connection per node. The zero value is ready to use.
+type idleConnPool struct {
 	mu     sync.Mutex // guards the following fields
 	conns  map[string]idleConn
 	closed bool
@@ -140,7 +140,7 @@ type idleConn struct {
 }
 
 // get removes and returns the connection to node, or nil.
-func (c *idleConns) get(node string) net.Conn {
+func (c *idleConnPool) get(node string) net.Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	idle, ok := c.conns[node]
@@ -152,7 +152,7 @@ func (c *idleConns) get(node string) net.Conn {
 }
 
 // put pools an idle connection, or closes it if the pool already has one.
-func (c *idleConns) put(node string, conn net.Conn) {
+func (c *idleConnPool) put(node string, conn net.Conn) {
 	c.mu.Lock()
 	_, has := c.conns[node]
 	keep := !has && !c.closed
@@ -168,7 +168,7 @@ func (c *idleConns) put(node string, conn net.Conn) {
 	}
 }
 
-func (c *idleConns) expire(node string, conn net.Conn) {
+func (c *idleConnPool) expire(node string, conn net.Conn) {
 	c.mu.Lock()
 	if c.conns[node].conn == conn {
 		delete(c.conns, node)
@@ -178,7 +178,7 @@ func (c *idleConns) expire(node string, conn net.Conn) {
 }
 
 // close closes all connections and disables pooling.
-func (c *idleConns) close() {
+func (c *idleConnPool) close() {
 	c.mu.Lock()
 	conns := c.conns
 	c.conns, c.closed = nil, true

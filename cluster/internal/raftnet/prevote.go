@@ -22,12 +22,12 @@ const (
 // logPosition identifies the last entry of a log.
 type logPosition struct{ term, index uint64 }
 
-// voteReservation prevents split votes, after which Raft waits up to two heartbeat timeouts.
+// preVoteReservation prevents split votes, after which Raft waits up to two heartbeat timeouts.
 //
 // A replica grants its pre-vote to one candidate at a time and does not campaign while that
 // reservation lasts. Between two candidates the newer log wins, and precedes breaks ties. A
 // reservation can only withhold pre-votes, so it cannot affect safety.
-type voteReservation struct {
+type preVoteReservation struct {
 	// Immutable after newVoteReservation.
 	group wire.GroupID
 	me    raft.ServerID
@@ -44,14 +44,14 @@ type voteReservation struct {
 	woken  time.Time     // when again was last closed
 }
 
-func newVoteReservation(group wire.GroupID, me raft.ServerID, heartbeat time.Duration) *voteReservation {
-	return &voteReservation{
+func newVoteReservation(group wire.GroupID, me raft.ServerID, heartbeat time.Duration) *preVoteReservation {
+	return &preVoteReservation{
 		group: group, me: me, ttl: heartbeat / reservationDivisor, pause: heartbeat / preVoteRetryDivisor, retry: make(chan struct{}),
 	}
 }
 
 // begin registers an outgoing pre-vote request until end is called.
-func (v *voteReservation) begin(log logPosition) (end func()) {
+func (v *preVoteReservation) begin(log logPosition) (end func()) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.asking++
@@ -65,7 +65,7 @@ func (v *voteReservation) begin(log logPosition) (end func()) {
 
 // mayCampaign reports whether this replica may campaign, and returns a channel that signals an
 // early retry.
-func (v *voteReservation) mayCampaign() (is bool, again <-chan struct{}) {
+func (v *preVoteReservation) mayCampaign() (is bool, again <-chan struct{}) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.to == v.me || !time.Now().Before(v.until), v.retry
@@ -73,7 +73,7 @@ func (v *voteReservation) mayCampaign() (is bool, again <-chan struct{}) {
 
 // mayGrant reports whether the candidate may be granted a pre-vote. With equal logs this replica
 // can claim precedence, but only briefly, because its own requests may not be getting through.
-func (v *voteReservation) mayGrant(candidate raft.ServerID, log logPosition) bool {
+func (v *preVoteReservation) mayGrant(candidate raft.ServerID, log logPosition) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	now := time.Now()
@@ -94,7 +94,7 @@ func (v *voteReservation) mayGrant(candidate raft.ServerID, log logPosition) boo
 
 // reserve reserves the vote for a candidate. It does not extend an existing reservation, so that
 // other candidates get a chance.
-func (v *voteReservation) reserve(candidate raft.ServerID) {
+func (v *preVoteReservation) reserve(candidate raft.ServerID) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if now := time.Now(); v.to != candidate || !now.Before(v.until) {
@@ -103,7 +103,7 @@ func (v *voteReservation) reserve(candidate raft.ServerID) {
 }
 
 // voted reserves the vote for the candidate that actually received it.
-func (v *voteReservation) voted(candidate raft.ServerID) {
+func (v *preVoteReservation) voted(candidate raft.ServerID) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.to, v.until = candidate, time.Now().Add(v.ttl)

@@ -21,11 +21,11 @@ type rpcReceiver struct {
 	opened      time.Duration // lease clock reading
 	consumer    chan raft.RPC // unbuffered, so a completed send means that processing has begun
 	closed      chan struct{}
-	reservation *voteReservation
+	reservation *preVoteReservation
 
 	inbox   inbox
 	handler atomic.Pointer[func(raft.RPC)] // Raft's heartbeat fast path
-	tickets ticketIssuer
+	tickets transferTicketIssuer
 
 	// changing is held while Raft processes a request that may change its term or leader. It
 	// disables the heartbeat fast path.

@@ -51,8 +51,8 @@ type outboundRPC struct {
 	err      error
 }
 
-func (c *outboundRPC) address() wire.Address {
-	return wire.Address{Group: c.transport.group, Directory: c.to.Directory, To: c.to.Number, From: c.transport.me.Number}
+func (c *outboundRPC) address() wire.ReplicaRoute {
+	return wire.ReplicaRoute{Group: c.transport.group, Directory: c.to.Directory, To: c.to.Number, From: c.transport.me.Number}
 }
 
 // abandoned reports whether the RPC was canceled or the replica has left the state in which it was

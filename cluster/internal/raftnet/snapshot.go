@@ -87,8 +87,8 @@ func (t *Transport) sendSnapshot(id raft.ServerID, m wire.Message, data io.Reade
 	return reply, nil
 }
 
-// snapshotStreams tracks a node's outgoing snapshots.
-type snapshotStreams struct {
+// outgoingSnapshotSet tracks a node's outgoing snapshots.
+type outgoingSnapshotSet struct {
 	slots chan struct{} // semaphore for active transfers
 
 	mu      sync.Mutex // guards the following fields
@@ -96,12 +96,12 @@ type snapshotStreams struct {
 	closed  bool
 }
 
-func newSnapshotStreams() *snapshotStreams {
-	return &snapshotStreams{slots: make(chan struct{}, maxSnapshots), streams: make(map[*snapshotStream]struct{})}
+func newSnapshotStreams() *outgoingSnapshotSet {
+	return &outgoingSnapshotSet{slots: make(chan struct{}, maxSnapshots), streams: make(map[*snapshotStream]struct{})}
 }
 
 // add registers a stream. It returns false after close.
-func (all *snapshotStreams) add(s *snapshotStream) bool {
+func (all *outgoingSnapshotSet) add(s *snapshotStream) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if !all.closed {
@@ -110,14 +110,14 @@ func (all *snapshotStreams) add(s *snapshotStream) bool {
 	return !all.closed
 }
 
-func (all *snapshotStreams) drop(s *snapshotStream) {
+func (all *outgoingSnapshotSet) drop(s *snapshotStream) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	delete(all.streams, s)
 }
 
 // tick aborts abandoned streams and reports whether any streams are registered.
-func (all *snapshotStreams) tick() bool {
+func (all *outgoingSnapshotSet) tick() bool {
 	list := all.list()
 	for _, s := range list {
 		if s.rpc.abandoned() {
@@ -127,14 +127,14 @@ func (all *snapshotStreams) tick() bool {
 	return len(list) > 0
 }
 
-func (all *snapshotStreams) list() []*snapshotStream {
+func (all *outgoingSnapshotSet) list() []*snapshotStream {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	return slices.Collect(maps.Keys(all.streams))
 }
 
 // close aborts all streams and rejects new ones.
-func (all *snapshotStreams) close() {
+func (all *outgoingSnapshotSet) close() {
 	all.mu.Lock()
 	all.closed = true
 	all.mu.Unlock()

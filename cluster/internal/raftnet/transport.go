@@ -23,7 +23,7 @@ type Transport struct {
 	closer sync.Once
 	ids    replicaIDCache
 	hooks  atomic.Pointer[raftAccessors]
-	ticket atomic.Pointer[heldTicket] // for the next TimeoutNow; may be nil
+	ticket atomic.Pointer[transferTicket] // for the next TimeoutNow; may be nil
 }
 
 // raftAccessors read the replica's Raft state. They may be called with locks held and must not

@@ -7,26 +7,26 @@ import (
 
 // Transition leads from one state to the next.
 type Transition[State comparable] struct {
-	Event
+	TransitionLabel
 	To State
 	// Violation describes the invariant that the transition breaks, if any.
 	Violation string
 }
 
-// Event describes a transition. It is formatted lazily, because a search creates millions.
-type Event struct {
+// TransitionLabel describes a transition. It is formatted lazily, because a search creates millions.
+type TransitionLabel struct {
 	text    string
 	numbers [3]int8
 }
 
-func event(text string, numbers ...int8) (e Event) {
+func event(text string, numbers ...int8) (e TransitionLabel) {
 	e.text = text
 	copy(e.numbers[:], numbers)
 	return e
 }
 
 // String implements fmt.Stringer.
-func (e Event) String() string {
+func (e TransitionLabel) String() string {
 	places := make([]any, strings.Count(e.text, "%d"))
 	for i := range places {
 		places[i] = e.numbers[i]

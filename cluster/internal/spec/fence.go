@@ -37,7 +37,7 @@ type FenceState struct {
 
 // Next returns the transitions from s.
 func (r FenceRules) Next(s FenceState) (steps []Transition[FenceState]) {
-	add := func(e Event, to FenceState, violation string) {
+	add := func(e TransitionLabel, to FenceState, violation string) {
 		steps = append(steps, Transition[FenceState]{e, to, violation})
 	}
 	for i := range int8(maxOwnerships) {
@@ -88,7 +88,7 @@ func earlier(waiting [maxProposals]bool, n int8) bool {
 }
 
 // apply checks a committed entry against the fence.
-func (r FenceRules) apply(s FenceState, i, n int8, add func(Event, FenceState, string)) {
+func (r FenceRules) apply(s FenceState, i, n int8, add func(TransitionLabel, FenceState, string)) {
 	s.waiting[i][n] = false
 	if s.current != i+1 && !r.IgnoreEpoch || n != s.applied && !r.IgnoreSequence && s.current == i+1 {
 		add(event("entry %d of %d commits and is fenced off", n+1, i+1), s, "")

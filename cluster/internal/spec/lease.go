@@ -111,7 +111,7 @@ func (m message) rank() int {
 
 // Next returns the transitions from s.
 func (r LeaseRules) Next(s LeaseState) (steps []Transition[LeaseState]) {
-	add := func(e Event, to LeaseState, violation string) {
+	add := func(e TransitionLabel, to LeaseState, violation string) {
 		to = to.canonical()
 		if violation == "" {
 			violation = r.violation(to)
@@ -205,7 +205,7 @@ func (r LeaseRules) mayVote(one replicaState) bool {
 
 // elect adds a transition for each quorum that could elect the candidate. In a leadership transfer,
 // voters ignore their current leader.
-func (r LeaseRules) elect(s LeaseState, candidate int8, transfer bool, add func(Event, LeaseState, string)) {
+func (r LeaseRules) elect(s LeaseState, candidate int8, transfer bool, add func(TransitionLabel, LeaseState, string)) {
 	term := s.replicas[candidate].term + 1
 	if term > maxTerm {
 		return
@@ -233,7 +233,7 @@ func (r LeaseRules) elect(s LeaseState, candidate int8, transfer bool, add func(
 	}
 }
 
-func (r LeaseRules) deliver(s LeaseState, k int, add func(Event, LeaseState, string)) {
+func (r LeaseRules) deliver(s LeaseState, k int, add func(TransitionLabel, LeaseState, string)) {
 	m := s.messages[k]
 	s.messages[k] = message{}
 	to := &s.replicas[m.to]

@@ -17,15 +17,15 @@ import (
 // CRC-32C of the payload, and a JSON payload. bbolt does not checksum data, and one flipped bit in
 // the ID secret would make every named object unreachable.
 type Command struct {
-	Form     *FormCluster   `json:"form,omitempty"`
-	Join     *JoinNode      `json:"join,omitempty"`
-	SetState *SetNodeState  `json:"mark,omitempty"`
-	Remove   *RemoveNode    `json:"forget,omitempty"`
-	Place    *PlaceShards   `json:"place,omitempty"`
-	Add      *AddReplica    `json:"add,omitempty"`
-	Drop     *DropReplica   `json:"drop,omitempty"`
-	Raise    *RaiseLevel    `json:"raise,omitempty"`
-	Write    *WriteMetadata `json:"write,omitempty"`
+	Form     *FormCluster       `json:"form,omitempty"`
+	Join     *JoinNode          `json:"join,omitempty"`
+	SetState *SetNodeState      `json:"mark,omitempty"`
+	Remove   *RemoveNode        `json:"forget,omitempty"`
+	Place    *PlaceShards       `json:"place,omitempty"`
+	Add      *AddReplica        `json:"add,omitempty"`
+	Drop     *DropReplica       `json:"drop,omitempty"`
+	Raise    *RaiseFeatureLevel `json:"raise,omitempty"`
+	Write    *WriteMetadata     `json:"write,omitempty"`
 }
 
 const commandHeaderBytes = 5

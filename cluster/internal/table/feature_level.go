@@ -26,14 +26,14 @@ const NewestFeatureLevel = 6
 // FirstFeatureLevel is assumed for nodes that report no level.
 const FirstFeatureLevel = 1
 
-// RaiseLevel raises the cluster's feature level. A build that predates this command exits on it.
-type RaiseLevel struct {
+// RaiseFeatureLevel raises the cluster's feature level. A build that predates this command exits on it.
+type RaiseFeatureLevel struct {
 	Level int `json:"level"`
 	// Directories identifies the nodes that support Level. It must cover all members.
 	Directories []string `json:"directories"`
 }
 
-func (c *RaiseLevel) apply(t *Table) (reason string) {
+func (c *RaiseFeatureLevel) apply(t *Table) (reason string) {
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {
 		if !slices.Contains(c.Directories, t.Nodes[name].DirectoryID) {
 			return fmt.Sprintf("node %q has not reported support for feature level %d", name, c.Level)

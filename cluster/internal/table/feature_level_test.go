@@ -18,7 +18,7 @@ func TestRaiseLevel(t *testing.T) {
 	}{
 		{2, nil, 1}, {2, []string{strings.Repeat("0", len(directory))}, 1}, {2, []string{"x", directory}, 2}, {1, []string{directory}, 2},
 	} {
-		reason := (&RaiseLevel{Level: test.level, Directories: test.directories}).apply(table)
+		reason := (&RaiseFeatureLevel{Level: test.level, Directories: test.directories}).apply(table)
 		if table.FeatureLevel != test.want ||
 			(reason == "") != (test.directories != nil && test.directories[len(test.directories)-1] == directory) {
 			t.Errorf("raise to %d with %v: level %d, %q, want level %d", test.level, test.directories, table.FeatureLevel, reason, test.want)

@@ -50,12 +50,12 @@ type Table struct {
 	Index uint64 `json:"index"`
 	// Configuration is the control group's latest committed configuration. It is tracked here
 	// because raft's GetConfiguration does not return the index.
-	Configuration Configuration `json:"configuration"`
-	Metadata      MetadataSet   `json:"documents,omitzero"`
+	Configuration ControlGroupMembership `json:"configuration"`
+	Metadata      MetadataSet            `json:"documents,omitzero"`
 }
 
-// Configuration is a Raft configuration of the control group with its log index.
-type Configuration struct {
+// ControlGroupMembership is a Raft configuration of the control group with its log index.
+type ControlGroupMembership struct {
 	Index   uint64                 `json:"index"`
 	Servers []raftlib.StoredServer `json:"servers,omitempty"`
 }

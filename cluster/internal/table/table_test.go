@@ -125,7 +125,7 @@ func TestDecodeErrors(t *testing.T) {
 func TestUnformedTableRoundTrip(t *testing.T) {
 	before := &Table{
 		Index:         3,
-		Configuration: Configuration{Index: 2, Servers: []raftlib.StoredServer{{ID: "a/0011223344556677/1", Address: "a"}}},
+		Configuration: ControlGroupMembership{Index: 2, Servers: []raftlib.StoredServer{{ID: "a/0011223344556677/1", Address: "a"}}},
 	}
 	data, err := before.Encode()
 	if err != nil {

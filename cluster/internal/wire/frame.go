@@ -115,8 +115,8 @@ const (
 	frameResponses  FrameKind = 5 // count, then ID and response of each
 )
 
-// Address identifies the source and destination replicas of a frame, relative to its connection.
-type Address struct {
+// ReplicaRoute identifies the source and destination replicas of a frame, relative to its connection.
+type ReplicaRoute struct {
 	Group     GroupID
 	Directory replica.DirectoryID // the receiver's
 	To        uint64              // the receiver's number
@@ -126,7 +126,7 @@ type Address struct {
 // Frame is a decoded frame of a message. IDs are unique on a connection.
 type Frame struct {
 	Kind    FrameKind
-	Address Address
+	Address ReplicaRoute
 	ID      uint64
 	Total   uint64 // message size; FrameFirst only
 	Body    []byte // aliases the frame
@@ -134,7 +134,7 @@ type Frame struct {
 
 // Heartbeat is one element of a FrameHeartbeats.
 type Heartbeat struct {
-	Address Address
+	Address ReplicaRoute
 	ID      uint64
 	Term    uint64
 }
@@ -151,20 +151,20 @@ func EndFrame(dst []byte, start int) []byte {
 }
 
 // AppendAddress adds an address to dst.
-func AppendAddress(dst []byte, a Address) []byte {
+func AppendAddress(dst []byte, a ReplicaRoute) []byte {
 	dst = binary.AppendUvarint(dst, uint64(a.Group))
 	dst = append(dst, a.Directory[:]...)
 	dst = binary.AppendUvarint(dst, a.To)
 	return binary.AppendUvarint(dst, a.From)
 }
 
-func readAddress(r *codec.Reader) Address {
+func readAddress(r *codec.Reader) ReplicaRoute {
 	group := r.Uvarint()
 	if group >= GroupCount {
 		r.Fail()
-		return Address{}
+		return ReplicaRoute{}
 	}
-	a := Address{Group: GroupID(group)}
+	a := ReplicaRoute{Group: GroupID(group)}
 	copy(a.Directory[:], r.Next(len(a.Directory)))
 	a.To, a.From = r.Uvarint(), r.Uvarint()
 	return a

@@ -62,7 +62,7 @@ func FuzzMessage(f *testing.F) {
 
 // FuzzFrame covers all frame headers.
 func FuzzFrame(f *testing.F) {
-	address := Address{Group: 256, Directory: replica.DirectoryID{1, 2, 3}, To: 1 << 50, From: 3}
+	address := ReplicaRoute{Group: 256, Directory: replica.DirectoryID{1, 2, 3}, To: 1 << 50, From: 3}
 	head := binary.AppendUvarint(AppendAddress(BeginFrame(nil, FrameMessage), address), 77)
 	f.Add(append(head, "message"...)[4:])
 	first := binary.AppendUvarint(binary.AppendUvarint(AppendAddress(BeginFrame(nil, FrameFirst), address), 77), MaxMessageBytes)
