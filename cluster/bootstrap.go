@@ -33,7 +33,7 @@ type bootstrapResult struct {
 type bootstrapper struct {
 	dir       *datadir.Dir
 	network   *Network
-	promises  *bootstrapPromiseStore
+	promises  *promiseStore
 	members   func() []gossip.Member // includes this node
 	call      func(ctx context.Context, node string, req peerRequest) (peerResponse, error)
 	wake      chan struct{} // capacity 1: membership changed
@@ -198,7 +198,7 @@ func (b *bootstrapper) campaign(ctx context.Context, members []gossip.Member) (r
 func (b *bootstrapper) collectPromises(ctx context.Context, others []string, mayWithdraw bool,
 ) (result bootstrapResult, waitingFor string, err error) {
 	for _, node := range others {
-		resp, err := b.call(ctx, node, peerRequest{Promise: &bootstrapPromiseRequest{Node: b.dir.Name(), Directory: b.dir.Identity().DirectoryID}})
+		resp, err := b.call(ctx, node, peerRequest{Promise: &promiseRequest{Node: b.dir.Name(), Directory: b.dir.Identity().DirectoryID}})
 		switch {
 		case err != nil:
 			return bootstrapResult{}, fmt.Sprintf("the promise of %s: %v", node, err), nil
@@ -219,15 +219,15 @@ func (b *bootstrapper) collectPromises(ctx context.Context, others []string, may
 }
 
 // handlePromise serves another candidate's promise request.
-func (b *bootstrapper) handlePromise(req bootstrapPromiseRequest) (bootstrapPromiseResponse, error) {
+func (b *bootstrapper) handlePromise(req promiseRequest) (promiseResponse, error) {
 	if req.Node == b.dir.Name() {
-		return bootstrapPromiseResponse{}, errors.New("cluster: promise: two nodes have the same name")
+		return promiseResponse{}, errors.New("cluster: promise: two nodes have the same name")
 	}
 	promise, err := b.promises.grant(req)
 	if err != nil {
-		return bootstrapPromiseResponse{}, err
+		return promiseResponse{}, err
 	}
-	return bootstrapPromiseResponse{Node: promise.Node, Directory: promise.Directory}, nil
+	return promiseResponse{Node: promise.Node, Directory: promise.Directory}, nil
 }
 
 // bootstrap waits until the node may form a cluster or is accepted by one. It records an acceptance

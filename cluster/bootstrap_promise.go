@@ -33,21 +33,21 @@ type bootstrapPromise struct {
 	Asked bool `json:"asked,omitempty"`
 }
 
-type bootstrapPromiseRequest struct {
+type promiseRequest struct {
 	Node      string `json:"node"`
 	Directory string `json:"directory"`
 }
 
-// bootstrapPromiseResponse names either the responder's cluster or the holder of its promise, which need not
+// promiseResponse names either the responder's cluster or the holder of its promise, which need not
 // be the requester.
-type bootstrapPromiseResponse struct {
+type promiseResponse struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	Node      string `json:"node,omitempty"`
 	Directory string `json:"directory,omitempty"`
 }
 
-// bootstrapPromiseStore persists this node's promise.
-type bootstrapPromiseStore struct {
+// promiseStore persists this node's promise.
+type promiseStore struct {
 	dir    *datadir.Dir
 	faults fault.Set
 
@@ -55,8 +55,8 @@ type bootstrapPromiseStore struct {
 	promise bootstrapPromise // zero if there is none
 }
 
-func openPromiseStore(dir *datadir.Dir, f fault.Set) (*bootstrapPromiseStore, error) {
-	p := &bootstrapPromiseStore{dir: dir, faults: f}
+func openPromiseStore(dir *datadir.Dir, f fault.Set) (*promiseStore, error) {
+	p := &promiseStore{dir: dir, faults: f}
 	data, err := dir.Read(promiseFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, nil
@@ -87,7 +87,7 @@ func decodePromise(data []byte) (bootstrapPromise, error) {
 	return promise, nil
 }
 
-func (p *bootstrapPromiseStore) current() bootstrapPromise {
+func (p *promiseStore) current() bootstrapPromise {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.promise
@@ -95,7 +95,7 @@ func (p *bootstrapPromiseStore) current() bootstrapPromise {
 
 // grant gives the promise to the requester if this node has made none or can still withdraw its own
 // candidacy. It returns the promise now in force, which is durable.
-func (p *bootstrapPromiseStore) grant(req bootstrapPromiseRequest) (bootstrapPromise, error) {
+func (p *promiseStore) grant(req promiseRequest) (bootstrapPromise, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	free := p.promise.Node == "" || p.isCandidateLocked() && !p.promise.Asked
@@ -115,7 +115,7 @@ func (p *bootstrapPromiseStore) grant(req bootstrapPromiseRequest) (bootstrapPro
 
 // promiseSelf makes this node a candidate and reports true, unless it has promised another node.
 // asked must be true before any peer is asked.
-func (p *bootstrapPromiseStore) promiseSelf(asked bool) (bool, error) {
+func (p *promiseStore) promiseSelf(asked bool) (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.promise.Node != "" && !p.isCandidateLocked() {
@@ -129,7 +129,7 @@ func (p *bootstrapPromiseStore) promiseSelf(asked bool) (bool, error) {
 }
 
 // remove deletes the promise after the node has joined a cluster.
-func (p *bootstrapPromiseStore) remove() error {
+func (p *promiseStore) remove() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.dir.Remove(promiseFile); err != nil {
@@ -139,11 +139,11 @@ func (p *bootstrapPromiseStore) remove() error {
 	return nil
 }
 
-func (p *bootstrapPromiseStore) isCandidateLocked() bool {
+func (p *promiseStore) isCandidateLocked() bool {
 	return p.promise.Node == p.dir.Name() && p.promise.Directory == p.dir.Identity().DirectoryID
 }
 
-func (p *bootstrapPromiseStore) storeLocked(next bootstrapPromise) error {
+func (p *promiseStore) storeLocked(next bootstrapPromise) error {
 	data, err := json.Marshal(next)
 	if err != nil {
 		return fmt.Errorf("cluster: encode promise: %w", err)

@@ -23,7 +23,7 @@ func TestPromiseStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	// crash returns the store as a power loss would leave it.
-	crash := func() *bootstrapPromiseStore {
+	crash := func() *promiseStore {
 		t.Helper()
 		left, err := datadir.Open(fs.CrashClone(vfs.CrashCloneCfg{}), testDir, "", "")
 		if err != nil {
@@ -35,8 +35,8 @@ func TestPromiseStore(t *testing.T) {
 		}
 		return after
 	}
-	c := bootstrapPromiseRequest{Node: "c", Directory: "00112233aabbccdd"}
-	d := bootstrapPromiseRequest{Node: "d", Directory: "00112233aabbccee"}
+	c := promiseRequest{Node: "c", Directory: "00112233aabbccdd"}
+	d := promiseRequest{Node: "d", Directory: "00112233aabbccee"}
 
 	if candidate, err := p.promiseSelf(false); err != nil || !candidate {
 		t.Fatalf("stand = %v, %v", candidate, err)

@@ -269,7 +269,7 @@ func TestDuplicateNodeName(t *testing.T) {
 	}
 	taken := true
 	f := &bootstrapper{
-		dir: dir, network: &Network{Join: []string{"n2"}}, promises: &bootstrapPromiseStore{dir: dir}, members: func() []gossip.Member { return nil },
+		dir: dir, network: &Network{Join: []string{"n2"}}, promises: &promiseStore{dir: dir}, members: func() []gossip.Member { return nil },
 		nameConflict: func() (gossip.Member, bool) { return gossip.Member{Node: "n1", PeerAddr: "10.0.0.1:7000"}, taken },
 		ping:         func(context.Context, gossip.Member) bool { return true },
 	}

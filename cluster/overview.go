@@ -138,8 +138,8 @@ type RebalanceStepOverview struct {
 	Node placement.NodeID `json:"node"`
 }
 
-// nodeOverviewReport is one node's contribution to an Overview.
-type nodeOverviewReport struct {
+// overviewReport is one node's contribution to an Overview.
+type overviewReport struct {
 	Draining     bool                     `json:"draining"`
 	StorageFull  bool                     `json:"storage_full"`
 	LogStalled   bool                     `json:"log_stalled"`
@@ -150,7 +150,7 @@ type nodeOverviewReport struct {
 	Failed       []failedReplicaReport    `json:"failed,omitempty"`
 }
 
-// openReplicaReport describes an open replica in a nodeOverviewReport.
+// openReplicaReport describes an open replica in a overviewReport.
 type openReplicaReport struct {
 	Shard     placement.ShardID `json:"shard"`
 	ID        raft.ServerID     `json:"id"`
@@ -189,8 +189,8 @@ func (n *Node) Overview(ctx context.Context) Overview {
 }
 
 // fetchViews queries all live nodes concurrently.
-func (n *Node) fetchViews(ctx context.Context, t *table.Table) map[string]*nodeOverviewReport {
-	views := make(map[string]*nodeOverviewReport)
+func (n *Node) fetchViews(ctx context.Context, t *table.Table) map[string]*overviewReport {
+	views := make(map[string]*overviewReport)
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -225,10 +225,10 @@ func (n *Node) fetchViews(ctx context.Context, t *table.Table) map[string]*nodeO
 }
 
 // localView describes this node. It proves each ownership that it reports.
-func (n *Node) localView(ctx context.Context) nodeOverviewReport {
+func (n *Node) localView(ctx context.Context) overviewReport {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
-	v := nodeOverviewReport{
+	v := overviewReport{
 		Draining: n.rpc.draining.Load(), StorageFull: n.space.Full(), LogStalled: n.db.Stalled(),
 		Owned: n.replicas.reports(ctx, group.RebalanceRound{}),
 	}
@@ -259,7 +259,7 @@ func newReplicaView(g *group.Group) openReplicaReport {
 	return h
 }
 
-func (n *Node) nodeOverviews(views map[string]*nodeOverviewReport) []NodeOverview {
+func (n *Node) nodeOverviews(views map[string]*overviewReport) []NodeOverview {
 	at := make(map[placement.NodeID]gossip.Member)
 	if n.peers != nil {
 		for _, member := range n.peers.members.All() {

@@ -24,10 +24,11 @@ type overviewBuilder struct {
 	steps       map[placement.ShardID]control.ShardStep
 }
 
-func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*nodeOverviewReport) *overviewBuilder {
+func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*overviewReport) *overviewBuilder {
 	c := &overviewBuilder{
 		table: t, wanted: t.Wanted(), unreachable: make(map[string]bool), reports: make(map[placement.ShardID]control.ShardReport),
-		views: make(map[raft.ServerID]openReplicaReport), failed: make(map[uint64]string), steps: make(map[placement.ShardID]control.ShardStep),
+		views: make(map[raft.ServerID]openReplicaReport), failed: make(map[uint64]string),
+		steps: make(map[placement.ShardID]control.ShardStep),
 	}
 	for _, node := range nodes {
 		c.unreachable[string(node.Name)] = node.Alive && !node.Responded

@@ -113,7 +113,7 @@ func checkHealthyOverview(o Overview, nodes int) error {
 type shardFixture struct {
 	table *table.Table
 	nodes []NodeOverview
-	views map[string]*nodeOverviewReport
+	views map[string]*overviewReport
 }
 
 func fixtureDirectory(number uint64) replica.DirectoryID { return replica.DirectoryID{byte(number)} }
@@ -123,7 +123,7 @@ func fixtureReplica(node string, number uint64) replica.ID {
 }
 
 func newShardFixture() *shardFixture {
-	s := &shardFixture{table: &table.Table{Nodes: map[string]table.Node{}, Shards: make([]table.Shard, 1)}, views: map[string]*nodeOverviewReport{}}
+	s := &shardFixture{table: &table.Table{Nodes: map[string]table.Node{}, Shards: make([]table.Shard, 1)}, views: map[string]*overviewReport{}}
 	report := group.MembershipReport{Ownership: 40, Configuration: 9, Leader: fixtureReplica("a", 1).ServerID()}
 	for i, name := range []string{"a", "b", "c"} {
 		r := fixtureReplica(name, uint64(i+1))
@@ -131,7 +131,7 @@ func newShardFixture() *shardFixture {
 		s.table.Shards[0].Replicas = append(s.table.Shards[0].Replicas,
 			table.Replica{Node: name, DirectoryID: r.Directory.String(), Number: r.Number})
 		s.nodes = append(s.nodes, NodeOverview{Name: placement.NodeID(name), Alive: true, Responded: true})
-		s.views[name] = &nodeOverviewReport{Replicas: []openReplicaReport{{ID: r.ServerID(), Term: 7, Applied: 100, Committed: 100}}}
+		s.views[name] = &overviewReport{Replicas: []openReplicaReport{{ID: r.ServerID(), Term: 7, Applied: 100, Committed: 100}}}
 		report.Replicas = append(report.Replicas, raftlib.ReplicaReport{ID: r.ServerID(), Voter: true, Healthy: true})
 	}
 	s.views["a"].Owned = []group.MembershipReport{report}
@@ -176,7 +176,7 @@ func TestShardConditions(t *testing.T) {
 		{"unhealthy voter", func(s *shardFixture) { s.owned().Replicas[2].Healthy = false }, ConditionReduced},
 		{"a voter has stopped", func(s *shardFixture) { s.views["c"].Replicas[0].Stopped = "entry of version 9" }, ConditionReduced},
 		{"a replica could not be opened", func(s *shardFixture) {
-			s.views["c"] = &nodeOverviewReport{Failed: []failedReplicaReport{{Number: 3, Reason: "acknowledged writes are missing"}}}
+			s.views["c"] = &overviewReport{Failed: []failedReplicaReport{{Number: 3, Reason: "acknowledged writes are missing"}}}
 		}, ConditionReduced},
 		{"follower did not report", func(s *shardFixture) { s.silence("c") }, ConditionOK},
 		{"a step", func(s *shardFixture) {

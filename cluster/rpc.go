@@ -20,7 +20,7 @@ const rpcVersion = 1
 
 // peerRequest is an RPC request. At most one field is set; an empty request is a ping.
 type peerRequest struct {
-	Promise      *bootstrapPromiseRequest     `json:"promise,omitempty"`
+	Promise      *promiseRequest              `json:"promise,omitempty"`
 	Join         *table.JoinNode              `json:"join,omitempty"`
 	Decommission *control.DecommissionRequest `json:"leave,omitempty"`
 	Membership   *control.MembershipRequest   `json:"known,omitempty"`
@@ -35,14 +35,14 @@ type peerRequest struct {
 type peerResponse struct {
 	control.Response
 
-	Promise  *bootstrapPromiseResponse `json:"promise,omitempty"`
-	Owned    []group.MembershipReport  `json:"owned,omitempty"`
-	Draining bool                      `json:"draining,omitempty"`
+	Promise  *promiseResponse         `json:"promise,omitempty"`
+	Owned    []group.MembershipReport `json:"owned,omitempty"`
+	Draining bool                     `json:"draining,omitempty"`
 	// Draining, Lost and Stopped are as in control.NodeReport.
 	Lost    []uint64 `json:"lost,omitempty"`
 	Stopped []uint64 `json:"stopped,omitempty"`
 
-	View *nodeOverviewReport `json:"view,omitempty"`
+	View *overviewReport `json:"view,omitempty"`
 }
 
 func reject(reason string) peerResponse {
@@ -108,7 +108,7 @@ func serveRPC(handle func(context.Context, peerRequest) peerResponse) func(conte
 type rpcHandler struct {
 	// Immutable.
 	level int // highest feature level that this node supports
-	view  func(context.Context) nodeOverviewReport
+	view  func(context.Context) overviewReport
 
 	bootstrap atomic.Pointer[bootstrapper]     // nil unless the node had to bootstrap
 	joined    atomic.Pointer[joinedComponents] // nil until the node has joined its cluster
@@ -162,9 +162,9 @@ func (h *rpcHandler) handle(ctx context.Context, req peerRequest, isAlive func(r
 }
 
 // handlePromise serves a candidate that wants to form a cluster.
-func (h *rpcHandler) handlePromise(req bootstrapPromiseRequest) peerResponse {
+func (h *rpcHandler) handlePromise(req promiseRequest) peerResponse {
 	if m := h.joined.Load(); m != nil {
-		return peerResponse{Promise: &bootstrapPromiseResponse{ClusterID: m.control.Table().ClusterID}}
+		return peerResponse{Promise: &promiseResponse{ClusterID: m.control.Table().ClusterID}}
 	}
 	b := h.bootstrap.Load()
 	if b == nil {

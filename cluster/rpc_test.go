@@ -13,7 +13,7 @@ func TestStartingNodeRejectsRPCs(t *testing.T) {
 	c := &rpcHandler{}
 	never := func(replica.DirectoryID) bool { return false }
 	for name, req := range map[string]peerRequest{
-		"promise": {Promise: &bootstrapPromiseRequest{}}, "owned": {Report: &group.RebalanceRound{}}, "nothing": {},
+		"promise": {Promise: &promiseRequest{}}, "owned": {Report: &group.RebalanceRound{}}, "nothing": {},
 	} {
 		if a := c.handle(t.Context(), req, never); a.Rejected != "the node is starting" {
 			t.Errorf("%s = %+v, want that it is starting", name, a)
@@ -26,12 +26,14 @@ func TestStartingNodeRejectsRPCs(t *testing.T) {
 
 func FuzzDecodeRPC(f *testing.F) {
 	for _, v := range []any{
-		peerRequest{Promise: &bootstrapPromiseRequest{Node: "a", Directory: "0011223344556677"}},
+		peerRequest{Promise: &promiseRequest{Node: "a", Directory: "0011223344556677"}},
 		peerRequest{Change: &group.MembershipChange{
 			Shard: 1, Kind: 3, Replica: "a/0011223344556677/9", Ownership: 3, Configuration: 4,
 			Round: group.RebalanceRound{Term: 2, Number: 1},
 		}},
-		peerResponse{Owned: []group.MembershipReport{{Shard: 1, Ownership: 7, Replicas: []raftlib.ReplicaReport{{ID: "a/0011223344556677/9", Voter: true}}}}},
+		peerResponse{Owned: []group.MembershipReport{
+			{Shard: 1, Ownership: 7, Replicas: []raftlib.ReplicaReport{{ID: "a/0011223344556677/9", Voter: true}}},
+		}},
 	} {
 		data, err := encodeRPC(v)
 		if err != nil {

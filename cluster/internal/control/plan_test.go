@@ -90,7 +90,9 @@ func TestLeaderState(t *testing.T) {
 	}
 
 	k.add("a", NodeReport{Owned: []group.MembershipReport{{Shard: 1, Ownership: 5}, {Shard: 2, Configuration: 7}}, FeatureLevel: 2})
-	k.add("b", NodeReport{Owned: []group.MembershipReport{{Shard: 1, Ownership: 3, Configuration: 99}, {Shard: 2, Configuration: 8}}, Draining: true})
+	k.add("b", NodeReport{
+		Owned: []group.MembershipReport{{Shard: 1, Ownership: 3, Configuration: 99}, {Shard: 2, Configuration: 8}}, Draining: true,
+	})
 	if k.owned[1].Node != "a" || k.owned[2].Node != "b" {
 		t.Errorf("owned = %+v, want the later ownership, and the newest configuration of those without an owner", k.owned)
 	}

@@ -129,9 +129,9 @@ func (r *roundReports) placementGroup(t *table.Table, report group.MembershipRep
 // diffReplicas compares a shard's replicas in the table with its Raft configuration. drops lists
 // the replica numbers to delete from the table. waiting is the number already assigned to the
 // replica that step adds, or 0.
-func (s *rebalancerTermState) diffReplicas(shard table.Shard, r group.MembershipReport, step placement.Step, gone func(table.Replica) bool) (drops []uint64,
-	waiting uint64, err error,
-) {
+func (s *rebalancerTermState) diffReplicas(shard table.Shard, r group.MembershipReport, step placement.Step,
+	gone func(table.Replica) bool,
+) (drops []uint64, waiting uint64, err error) {
 	for _, replica := range shard.Replicas {
 		id, err := replica.ID()
 		if err != nil {
