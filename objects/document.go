@@ -37,8 +37,8 @@ type document struct {
 	units      int
 }
 
-// revision is a stored edit. Length is the length of the text before the edit.
-type revision struct {
+// storedEdit is a stored edit. Length is the length of the text before the edit.
+type storedEdit struct {
 	Length int          `json:"length"`
 	Parts  []jsonSplice `json:"parts"`
 }
@@ -68,13 +68,13 @@ func (d *document) content() string { return string(utf16.Decode(d.text)) }
 func operationKey(version int) string { return fmt.Sprintf("operation/%016d", version) }
 
 // since returns the edits that came after a version.
-func (d *document) since(ctx context.Context, version int) iter.Seq2[actor.TypedEntry[revision], error] {
-	return scan[revision](ctx, d.storage, actor.ListOptions{Prefix: "operation/", Start: operationKey(version + 1)})
+func (d *document) since(ctx context.Context, version int) iter.Seq2[actor.TypedEntry[storedEdit], error] {
+	return scan[storedEdit](ctx, d.storage, actor.ListOptions{Prefix: "operation/", Start: operationKey(version + 1)})
 }
 
 // apply transforms an operation to fit the current text and stores it as the next version. It
 // returns the transformed operation. A rejected operation changes nothing.
-func (d *document) apply(ctx context.Context, op operation) (jsonObject, error) {
+func (d *document) apply(ctx context.Context, op clientEdit) (jsonObject, error) {
 	e, err := d.rebase(ctx, op)
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func (d *document) apply(ctx context.Context, op operation) (jsonObject, error) 
 	if d.splitsSurrogatePair(e) || len(d.text)+e.Growth() > maxDocumentUnits {
 		return nil, errInvalid
 	}
-	err = actor.Put(ctx, d.storage, operationKey(d.version+1), revision{len(d.text), partsOf(e)})
+	err = actor.Put(ctx, d.storage, operationKey(d.version+1), storedEdit{len(d.text), partsOf(e)})
 	if err != nil {
 		return nil, limitAs(err, errInvalid)
 	}
@@ -97,7 +97,7 @@ func (d *document) apply(ctx context.Context, op operation) (jsonObject, error) 
 }
 
 // rebase transforms an operation against all edits after its version.
-func (d *document) rebase(ctx context.Context, op operation) (Edit, error) {
+func (d *document) rebase(ctx context.Context, op clientEdit) (Edit, error) {
 	switch {
 	case op.version > d.version:
 		return nil, errInvalid
@@ -158,20 +158,20 @@ func (d *document) maybeCheckpoint(ctx context.Context) error {
 	)
 }
 
-// operation is an edit sent by a client: one splice of the text at a given version.
+// clientEdit is an edit sent by a client: one splice of the text at a given version.
 //
 //	{"type":"insert","position":n,"content":"…","version":n}
 //	{"type":"delete","position":n,"length":n,"version":n}
 //	{"type":"replace","position":n,"length":n,"content":"…","version":n}
-type operation struct {
+type clientEdit struct {
 	fields  jsonObject // as sent, including unknown fields
 	version int
 	splice  Splice
 }
 
 // parseOperation validates the fields of an operation. Ranges are checked by document.rebase.
-func parseOperation(in jsonObject) (operation, error) {
-	op := operation{fields: in}
+func parseOperation(in jsonObject) (clientEdit, error) {
+	op := clientEdit{fields: in}
 	kind, _ := in.text("type")
 	deletes, inserts := kind == "delete" || kind == "replace", kind == "insert" || kind == "replace"
 	var ok [4]bool
@@ -187,7 +187,7 @@ func parseOperation(in jsonObject) (operation, error) {
 		op.splice.Insert = utf16.Encode([]rune(content))
 	}
 	if slices.Contains(ok[:], false) || op.version < 0 || op.splice.At < 0 || op.splice.Delete < 0 {
-		return operation{}, errInvalid
+		return clientEdit{}, errInvalid
 	}
 	return op, nil
 }
@@ -220,7 +220,7 @@ func editOf(parts []jsonSplice) Edit {
 // An edit has several splices if it deletes around concurrently inserted text. It is then described
 // twice: as one replacement, for clients that only apply operations, and as "parts", for clients
 // that transform their own pending edits.
-func (op operation) withEdit(e Edit, text []uint16) jsonObject {
+func (op clientEdit) withEdit(e Edit, text []uint16) jsonObject {
 	// Other clients rely on "parts", so only the server may set it.
 	out := slices.DeleteFunc(slices.Clone(op.fields), func(m jsonMember) bool { return m.name == "parts" })
 	if len(e) == 1 {

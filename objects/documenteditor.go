@@ -143,7 +143,7 @@ func (d *documentEditor) handle(ctx context.Context, socket actor.Socket, messag
 	case "cursor":
 		return d.moveCursor(ctx, socket, in)
 	case "ping":
-		return send(ctx, socket, emptyMessage{"pong"})
+		return send(ctx, socket, typeOnlyMessage{"pong"})
 	}
 	return nil
 }

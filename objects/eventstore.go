@@ -119,7 +119,7 @@ func (s *eventStore) commit(ctx context.Context, e event) error {
 	if err != nil {
 		return err
 	}
-	changes := make([]rowChanges, len(s.projections))
+	changes := make([]projectionRowChanges, len(s.projections))
 	for i, p := range s.projections {
 		if changes[i], err = p.reducer(ctx, p, f); err != nil {
 			return err

@@ -29,11 +29,11 @@ type gameSession struct {
 }
 
 type game struct {
-	Status        gameStatus `json:"status"`
-	Board         [9]symbol  `json:"board"`
-	CurrentPlayer symbol     `json:"currentPlayer"`
-	Winner        symbol     `json:"winner"`
-	Moves         []move     `json:"moves"`
+	Status        gameStatus    `json:"status"`
+	Board         [9]playerMark `json:"board"`
+	CurrentPlayer playerMark    `json:"currentPlayer"`
+	Winner        playerMark    `json:"winner"`
+	Moves         []gameMove    `json:"moves"`
 }
 
 type gameStatus string
@@ -44,35 +44,35 @@ const (
 	finished gameStatus = "finished"
 )
 
-// symbol is the content of a cell, or the result of a game.
-type symbol string
+// playerMark is the content of a cell, or the result of a game.
+type playerMark string
 
 const (
-	empty   symbol = "" // null in JSON
-	playerX symbol = "X"
-	playerO symbol = "O"
-	draw    symbol = "draw" // only as a result
+	empty   playerMark = "" // null in JSON
+	playerX playerMark = "X"
+	playerO playerMark = "O"
+	draw    playerMark = "draw" // only as a result
 )
 
 // MarshalJSON implements json.Marshaler.
-func (s symbol) MarshalJSON() ([]byte, error) {
+func (s playerMark) MarshalJSON() ([]byte, error) {
 	if s == empty {
 		return []byte("null"), nil
 	}
 	return json.Marshal(string(s))
 }
 
-type move struct {
-	PlayerID  string `json:"playerId"`
-	Symbol    symbol `json:"symbol"`
-	Position  int    `json:"position"`
-	Timestamp int64  `json:"timestamp"`
+type gameMove struct {
+	PlayerID  string     `json:"playerId"`
+	Symbol    playerMark `json:"symbol"`
+	Position  int        `json:"position"`
+	Timestamp int64      `json:"timestamp"`
 }
 
 type player struct {
-	ID     string `json:"id"`
-	Symbol symbol `json:"symbol"`
-	Name   string `json:"name"`
+	ID     string     `json:"id"`
+	Symbol playerMark `json:"symbol"`
+	Name   string     `json:"name"`
 }
 
 // gameMessage is a socket message that carries the game state.
@@ -88,7 +88,7 @@ var (
 	errInvalidMove   = &clientError{http.StatusBadRequest, "Invalid move"}
 )
 
-func newGame() game { return game{Status: waiting, CurrentPlayer: playerX, Moves: []move{}} }
+func newGame() game { return game{Status: waiting, CurrentPlayer: playerX, Moves: []gameMove{}} }
 
 func newGameSession(ctx context.Context, state actor.State) (http.Handler, error) {
 	g := &gameSession{state: state, storage: state.Storage(), game: newGame()}
@@ -148,8 +148,8 @@ func (g *gameSession) join(w http.ResponseWriter, r *http.Request) error {
 	err = send(ctx, socket, struct {
 		gameMessage
 
-		PlayerID     string `json:"playerId"`
-		PlayerSymbol symbol `json:"playerSymbol"`
+		PlayerID     string     `json:"playerId"`
+		PlayerSymbol playerMark `json:"playerSymbol"`
 	}{gameMessage{"game_state", g.game}, p.ID, p.Symbol})
 	if err != nil {
 		return err
@@ -216,7 +216,7 @@ func (g *gameSession) handle(ctx context.Context, socket actor.Socket, message a
 			Timestamp  int64   `json:"timestamp"`
 		}{"chat", p.ID, p.Name, in.get("message"), now()})
 	case "ping":
-		return send(ctx, socket, emptyMessage{"pong"})
+		return send(ctx, socket, typeOnlyMessage{"pong"})
 	}
 	return nil
 }
@@ -244,18 +244,18 @@ func (g *gameSession) play(ctx context.Context, p player, in jsonObject) error {
 		return err
 	}
 	return broadcast(ctx, g.state, struct {
-		Type     string `json:"type"`
-		PlayerID string `json:"playerId"`
-		Position int    `json:"position"`
-		Symbol   symbol `json:"symbol"`
-		Game     game   `json:"gameState"`
+		Type     string     `json:"type"`
+		PlayerID string     `json:"playerId"`
+		Position int        `json:"position"`
+		Symbol   playerMark `json:"symbol"`
+		Game     game       `json:"gameState"`
 	}{"move", p.ID, position, p.Symbol, g.game})
 }
 
 // applyMove applies a valid move.
 func (g *game) applyMove(p player, position int) {
 	g.Board[position] = p.Symbol
-	g.Moves = append(g.Moves, move{p.ID, p.Symbol, position, now()})
+	g.Moves = append(g.Moves, gameMove{p.ID, p.Symbol, position, now()})
 	switch {
 	case g.won(p.Symbol):
 		g.Status, g.Winner = finished, p.Symbol
@@ -269,7 +269,7 @@ func (g *game) applyMove(p player, position int) {
 }
 
 // won reports whether a symbol fills a row, a column or a diagonal.
-func (g *game) won(s symbol) bool {
+func (g *game) won(s playerMark) bool {
 	for _, line := range [][3]int{
 		{0, 1, 2},
 		{3, 4, 5},

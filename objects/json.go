@@ -37,9 +37,9 @@ func readObject(r *http.Request) (jsonObject, error) {
 	case errors.As(err, &tooLarge):
 		// Drain the body: a client that is cut off while sending may miss the response.
 		_, _ = io.CopyN(io.Discard, r.Body, maxBodyBytes)
-		return nil, &bodyError{http.StatusRequestEntityTooLarge, "body_too_large", "The request body exceeds this class's size limit."}
+		return nil, &requestBodyError{http.StatusRequestEntityTooLarge, "body_too_large", "The request body exceeds this class's size limit."}
 	case err != nil:
-		return nil, &bodyError{http.StatusBadRequest, "bad_body", "The request body could not be read."}
+		return nil, &requestBodyError{http.StatusBadRequest, "bad_body", "The request body could not be read."}
 	}
 	return parseObject(data)
 }
@@ -49,7 +49,7 @@ func readObject(r *http.Request) (jsonObject, error) {
 func parseObject(data []byte) (jsonObject, error) {
 	data = bytes.ToValidUTF8(data, []byte("\uFFFD"))
 	if !json.Valid(data) || string(bytes.TrimSpace(data)) == "null" {
-		return nil, &bodyError{http.StatusBadRequest, "bad_json", "The request body must be a JSON object."}
+		return nil, &requestBodyError{http.StatusBadRequest, "bad_json", "The request body must be a JSON object."}
 	}
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	if first, err := decoder.Token(); err != nil || first != json.Delim('{') {

@@ -24,19 +24,19 @@ type projection struct {
 	// Immutable. The reducer returns the rows that an event changes, without changing them.
 	name    string
 	storage actor.Storage
-	reducer func(ctx context.Context, p *projection, f parsedEvent) (rowChanges, error)
+	reducer func(ctx context.Context, p *projection, f parsedEvent) (projectionRowChanges, error)
 	render  func(all jsonObject) any // builds the response from the rows, sorted by name
 
 	// Changes since the last snapshot.
-	changed rowChanges
+	changed projectionRowChanges
 	events  int
 	bytes   int
 }
 
-// rowChanges maps row names to new values. A nil value deletes the row.
-type rowChanges map[string]rawJSON
+// projectionRowChanges maps row names to new values. A nil value deletes the row.
+type projectionRowChanges map[string]rawJSON
 
-type snapshot struct {
+type projectionSnapshot struct {
 	Version   int64 `json:"version"`
 	CreatedAt int64 `json:"createdAt"`
 }
@@ -53,8 +53,8 @@ func loadProjections(ctx context.Context, storage actor.Storage) ([]*projection,
 		{name: "activity_log", reducer: activityLog, render: renderActivities},
 	}
 	for _, p := range projections {
-		p.storage, p.changed = storage, rowChanges{}
-		last, _, err := actor.Get[snapshot](ctx, storage, "snapshot/"+p.name)
+		p.storage, p.changed = storage, projectionRowChanges{}
+		last, _, err := actor.Get[projectionSnapshot](ctx, storage, "snapshot/"+p.name)
 		if err != nil {
 			return nil, err
 		}
@@ -89,7 +89,7 @@ func row[T any](ctx context.Context, p *projection, name string) (r T, ok bool, 
 }
 
 // apply records the changes of one event in memory.
-func (p *projection) apply(change rowChanges) {
+func (p *projection) apply(change projectionRowChanges) {
 	maps.Copy(p.changed, change)
 	p.events++
 	for _, r := range change {
@@ -115,8 +115,8 @@ func (p *projection) save(ctx context.Context, version int64) error {
 			return err
 		}
 	}
-	p.changed, p.events, p.bytes = rowChanges{}, 0, 0
-	return actor.Put(ctx, p.storage, "snapshot/"+p.name, snapshot{version, now()})
+	p.changed, p.events, p.bytes = projectionRowChanges{}, 0, 0
+	return actor.Put(ctx, p.storage, "snapshot/"+p.name, projectionSnapshot{version, now()})
 }
 
 // all returns all rows, sorted by name.
@@ -224,8 +224,8 @@ func scalarString(v rawJSON) (string, bool) {
 
 const maxActivities = 1000 // rows in activity_log
 
-// userTotal is a row of user_summary, keyed by user ID.
-type userTotal struct {
+// userSummaryRow is a row of user_summary, keyed by user ID.
+type userSummaryRow struct {
 	UserID     rawJSON `json:"userId,omitempty"`
 	Email      rawJSON `json:"email,omitempty"`
 	CreatedAt  int64   `json:"createdAt"`
@@ -233,15 +233,15 @@ type userTotal struct {
 	TotalSpent float64 `json:"totalSpent"`
 }
 
-func userSummary(ctx context.Context, p *projection, f parsedEvent) (rowChanges, error) {
+func userSummary(ctx context.Context, p *projection, f parsedEvent) (projectionRowChanges, error) {
 	switch f.kind {
 	case "UserCreated":
-		u := userTotal{UserID: f.data.get("userId"), Email: f.data.get("email"), CreatedAt: f.Timestamp}
-		return rowChanges{f.user: encode(u)}, nil
+		u := userSummaryRow{UserID: f.data.get("userId"), Email: f.data.get("email"), CreatedAt: f.Timestamp}
+		return projectionRowChanges{f.user: encode(u)}, nil
 	case "UserDeleted":
-		return rowChanges{f.user: nil}, nil
+		return projectionRowChanges{f.user: nil}, nil
 	case "OrderCompleted":
-		u, ok, err := row[userTotal](ctx, p, f.user)
+		u, ok, err := row[userSummaryRow](ctx, p, f.user)
 		if err != nil || !ok {
 			return nil, err
 		}
@@ -249,25 +249,25 @@ func userSummary(ctx context.Context, p *projection, f parsedEvent) (rowChanges,
 		if u.TotalSpent += f.sum; math.IsInf(u.TotalSpent, 0) {
 			return nil, errInvalid
 		}
-		return rowChanges{f.user: encode(u)}, nil
+		return projectionRowChanges{f.user: encode(u)}, nil
 	}
 	return nil, nil
 }
 
-// orderTotal is a row of order_totals, keyed by "daily/2006-01-02" or "monthly/2006-01" in UTC.
-type orderTotal struct {
+// orderTotalsRow is a row of order_totals, keyed by "daily/2006-01-02" or "monthly/2006-01" in UTC.
+type orderTotalsRow struct {
 	Count int64   `json:"count"`
 	Total float64 `json:"total"`
 }
 
-func orderTotals(ctx context.Context, p *projection, f parsedEvent) (rowChanges, error) {
+func orderTotals(ctx context.Context, p *projection, f parsedEvent) (projectionRowChanges, error) {
 	if f.kind != "OrderCompleted" {
 		return nil, nil
 	}
-	changed := rowChanges{}
+	changed := projectionRowChanges{}
 	for _, layout := range []string{"daily/2006-01-02", "monthly/2006-01"} {
 		name := time.UnixMilli(f.Timestamp).UTC().Format(layout)
-		t, _, err := row[orderTotal](ctx, p, name)
+		t, _, err := row[orderTotalsRow](ctx, p, name)
 		if err != nil {
 			return nil, err
 		}
@@ -295,17 +295,17 @@ func renderTotals(all jsonObject) any {
 	return totals
 }
 
-// activityEntry is a row of activity_log, keyed by event version.
-type activityEntry struct {
+// activityLogRow is a row of activity_log, keyed by event version.
+type activityLogRow struct {
 	EventID   string  `json:"eventId"`
 	Type      rawJSON `json:"type,omitempty"`
 	Timestamp int64   `json:"timestamp"`
 	Summary   string  `json:"summary"`
 }
 
-func activityLog(_ context.Context, _ *projection, f parsedEvent) (rowChanges, error) {
+func activityLog(_ context.Context, _ *projection, f parsedEvent) (projectionRowChanges, error) {
 	name := func(version int64) string { return fmt.Sprintf("%016d", version) }
-	changed := rowChanges{name(f.Version): encode(activityEntry{f.ID, f.Type, f.Timestamp, f.summary()})}
+	changed := projectionRowChanges{name(f.Version): encode(activityLogRow{f.ID, f.Type, f.Timestamp, f.summary()})}
 	if f.Version > maxActivities {
 		changed[name(f.Version-maxActivities)] = nil
 	}

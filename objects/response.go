@@ -27,15 +27,15 @@ var (
 	errInvalid  = &clientError{http.StatusBadRequest, "Invalid request"}
 )
 
-// bodyError reports an unusable request body. It is sent in the format of the runtime's own errors.
-type bodyError struct {
+// requestBodyError reports an unusable request body. It is sent in the format of the runtime's own errors.
+type requestBodyError struct {
 	status  int
 	code    string
 	message string
 }
 
 // Error implements error.
-func (e *bodyError) Error() string { return "objects: request body: " + e.message }
+func (e *requestBodyError) Error() string { return "objects: request body: " + e.message }
 
 // respond calls route and sends its result as JSON, or its error.
 func respond(w http.ResponseWriter, r *http.Request, route func(*http.Request) (any, error)) {
@@ -47,12 +47,12 @@ func respond(w http.ResponseWriter, r *http.Request, route func(*http.Request) (
 	writeResponse(w, http.StatusOK, "application/json", encode(value))
 }
 
-// respondError sends a clientError or bodyError. Any other error comes from the runtime and may
+// respondError sends a clientError or requestBodyError. Any other error comes from the runtime and may
 // have interrupted related writes, so respondError panics. The panic discards the event's writes,
 // ends the activation, and gives the client an error ID that also appears in the log.
 func respondError(w http.ResponseWriter, err error) {
 	var rejection *clientError
-	var body *bodyError
+	var body *requestBodyError
 	switch {
 	case errors.As(err, &rejection):
 		writeResponse(w, rejection.status, "text/plain;charset=UTF-8", []byte(rejection.text))

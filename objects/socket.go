@@ -49,8 +49,8 @@ func jsonMessage(value any) actor.Message {
 	return actor.Message{Kind: actor.Text, Data: encode(value)}
 }
 
-// emptyMessage is a socket message that has only a type.
-type emptyMessage struct {
+// typeOnlyMessage is a socket message that has only a type.
+type typeOnlyMessage struct {
 	Type string `json:"type"`
 }
 
@@ -60,11 +60,11 @@ type errorMessage struct {
 	Message string `json:"message"`
 }
 
-// sendError reports a clientError or bodyError to the sender of a message. Like respondError, it
+// sendError reports a clientError or requestBodyError to the sender of a message. Like respondError, it
 // panics on any other error.
 func sendError(ctx context.Context, socket actor.Socket, err error) error {
 	var rejection *clientError
-	var body *bodyError
+	var body *requestBodyError
 	switch {
 	case err == nil:
 		return nil

@@ -207,18 +207,18 @@ func checkHistory(ctx context.Context, client *http.Client, url string, ops []hi
 				}
 			}
 			if err = fetch(ctx, client, url+"/objects/"+object+"/events", &stored); err == nil {
-				var log []history.Entry
+				var log []history.LogEntry
 				for _, event := range stored.Events {
-					log = append(log, history.Entry{Token: event.Data, Number: event.Version})
+					log = append(log, history.LogEntry{Token: event.Data, Number: event.Version})
 				}
 				err = history.CheckLog(writes, log).Err()
 			}
 		case "ChatRoom":
 			var stored struct{ Messages []struct{ Text string } }
 			if err = fetch(ctx, client, url+"/objects/"+object+"/messages", &stored); err == nil {
-				var log []history.Entry
+				var log []history.LogEntry
 				for _, message := range stored.Messages {
-					log = append(log, history.Entry{Token: message.Text})
+					log = append(log, history.LogEntry{Token: message.Text})
 				}
 				err = history.CheckLog(writes, log).Err()
 			}

@@ -116,14 +116,14 @@ func (pc *projectClient) deploy(ctx context.Context, version string, percent int
 // runTrial asks all nodes to load a version. It fails if a node cannot, and warns about nodes that
 // do not report.
 func (pc *projectClient) runTrial(ctx context.Context, version string) error {
-	var started deployments.Trial
+	var started deployments.TrialLoadRequest
 	if err := pc.call(ctx, http.MethodPost, "/trial", url.Values{"version": {version}}, &started); err != nil {
 		return err
 	}
 	var pending []string
-	err := pc.pollTrial(ctx, trialTimeout, func(now deployments.TrialStatus) (bool, error) {
+	err := pc.pollTrial(ctx, trialTimeout, func(now deployments.TrialLoadStatus) (bool, error) {
 		pending = now.Pending
-		switch failed := slices.IndexFunc(now.Reports, func(r deployments.TrialReport) bool { return r.Error != "" }); {
+		switch failed := slices.IndexFunc(now.Reports, func(r deployments.TrialLoadReport) bool { return r.Error != "" }); {
 		case now.Number < started.Number: // the node has not seen our trial yet
 			return false, nil
 		case now.Number > started.Number:
@@ -146,7 +146,7 @@ func (pc *projectClient) runTrial(ctx context.Context, version string) error {
 // late.
 func (pc *projectClient) awaitRollout(ctx context.Context, number int) error {
 	var late []string
-	err := pc.pollTrial(ctx, rolloutTimeout, func(now deployments.TrialStatus) (bool, error) {
+	err := pc.pollTrial(ctx, rolloutTimeout, func(now deployments.TrialLoadStatus) (bool, error) {
 		late = nil
 		for _, r := range now.Reports {
 			if r.Deployment < number {
@@ -165,9 +165,9 @@ func (pc *projectClient) awaitRollout(ctx context.Context, number int) error {
 var errPollTimeout = errors.New("timed out waiting for nodes")
 
 // pollTrial polls the nodes' reports until done returns true, or fails with errPollTimeout.
-func (pc *projectClient) pollTrial(ctx context.Context, timeout time.Duration, done func(now deployments.TrialStatus) (bool, error)) error {
+func (pc *projectClient) pollTrial(ctx context.Context, timeout time.Duration, done func(deployments.TrialLoadStatus) (bool, error)) error {
 	for began := time.Now(); time.Since(began) < timeout; {
-		var now deployments.TrialStatus
+		var now deployments.TrialLoadStatus
 		if err := pc.call(ctx, http.MethodGet, "/trial", nil, &now); err != nil {
 			return err
 		}

@@ -65,7 +65,7 @@ func (e *extension) Configure(config *holdfast.Config) (cmd.Attachment, error) {
 	if err := command.CheckRange("js-reload-timeout", e.reloadTimeout, 0, deployments.MaxReloadTimeout); err != nil {
 		return nil, err
 	}
-	options := deployments.Options{FetchAllow: allow, ReloadTimeout: e.reloadTimeout}
+	options := deployments.ScriptHostOptions{FetchAllow: allow, ReloadTimeout: e.reloadTimeout}
 	if e.bundleFile != "" {
 		return attachment(deployments.NewFileWatcher(config, options, e.bundleFile))
 	}

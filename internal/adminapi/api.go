@@ -25,7 +25,7 @@ type API struct {
 	Cluster *cluster.Node
 	Host    *host.Host
 	Objects *objectclient.Client
-	Owners  ObjectOwners
+	Owners  OwnerForwarder
 	Classes *peers.ClassDirectory
 	SQL     *inspect.Service
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// ObjectOwners runs an admin operation on the node that owns an object. It is implemented by the
+// OwnerForwarder runs an admin operation on the node that owns an object. It is implemented by the
 // local host on a standalone node, and by peers.ObjectAdminRouter in a cluster.
-type ObjectOwners interface {
+type OwnerForwarder interface {
 	ClearQuarantine(ctx context.Context, target record.Target) error
 	ClearIdempotencyKeys(ctx context.Context, target record.Target) error
 }

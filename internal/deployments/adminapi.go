@@ -204,12 +204,12 @@ func (c *Controller) startTrial(r *http.Request) (any, error) {
 	return p.Trial, nil
 }
 
-// TrialStatus is the progress of a trial across the nodes.
-type TrialStatus struct {
-	Trial
+// TrialLoadStatus is the progress of a trial across the nodes.
+type TrialLoadStatus struct {
+	TrialLoadRequest
 
-	Reports []TrialReport `json:"reports"`
-	Pending []string      `json:"pending"` // live nodes that have not reported
+	Reports []TrialLoadReport `json:"reports"`
+	Pending []string          `json:"pending"` // live nodes that have not reported
 }
 
 func (c *Controller) getTrial(r *http.Request) (any, error) {
@@ -217,17 +217,17 @@ func (c *Controller) getTrial(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := TrialStatus{Trial: p.Trial, Reports: []TrialReport{}, Pending: []string{}}
+	t := TrialLoadStatus{TrialLoadRequest: p.Trial, Reports: []TrialLoadReport{}, Pending: []string{}}
 	if t.Version == "" {
 		return t, nil
 	}
-	t.Reports, err = actor.Invoke[[]TrialReport](r.Context(), c.registry.bundle(t.Version), "reports", t.Number)
+	t.Reports, err = actor.Invoke[[]TrialLoadReport](r.Context(), c.registry.bundle(t.Version), "reports", t.Number)
 	if err != nil {
 		return nil, err
 	}
 	for _, node := range c.host.node.Overview(r.Context()).Nodes {
 		name := string(node.Name)
-		if node.Alive && !slices.ContainsFunc(t.Reports, func(r TrialReport) bool { return r.Node == name }) {
+		if node.Alive && !slices.ContainsFunc(t.Reports, func(r TrialLoadReport) bool { return r.Node == name }) {
 			t.Pending = append(t.Pending, name)
 		}
 	}

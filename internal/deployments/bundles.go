@@ -30,8 +30,8 @@ type bundlePart struct {
 	Body   []byte `json:"body,omitempty"`
 }
 
-// TrialReport is one node's result of a trial.
-type TrialReport struct {
+// TrialLoadReport is one node's result of a trial.
+type TrialLoadReport struct {
 	Node       string `json:"node"`
 	Trial      int    `json:"trial"`
 	Error      string `json:"error,omitempty"` // why the version does not load; empty on success
@@ -42,16 +42,16 @@ type TrialReport struct {
 // object's name is the version ID.
 func newBundleClass() actor.Class {
 	return actor.ClassOf(
-		func(_ context.Context, state actor.State) (*bundleObject, error) {
-			return &bundleObject{state.Storage(), state.Name()}, nil
+		func(_ context.Context, state actor.State) (*bundleStorageObject, error) {
+			return &bundleStorageObject{state.Storage(), state.Name()}, nil
 		},
-		actor.Method("put", (*bundleObject).Put), actor.Method("get", (*bundleObject).Get),
-		actor.Method("pin", (*bundleObject).Pin), actor.Method("delete", (*bundleObject).Delete),
-		actor.Method("report", (*bundleObject).Report), actor.Method("reports", (*bundleObject).Reports),
+		actor.Method("put", (*bundleStorageObject).Put), actor.Method("get", (*bundleStorageObject).Get),
+		actor.Method("pin", (*bundleStorageObject).Pin), actor.Method("delete", (*bundleStorageObject).Delete),
+		actor.Method("report", (*bundleStorageObject).Report), actor.Method("reports", (*bundleStorageObject).Reports),
 	)
 }
 
-type bundleObject struct {
+type bundleStorageObject struct {
 	storage actor.Storage
 	id      string
 }
@@ -65,7 +65,7 @@ func partKey(number int) string { return "part/" + strconv.Itoa(number) }
 
 // Put stores a part. A different first part restarts an incomplete upload. Readers detect mixed
 // uploads by the hash.
-func (s *bundleObject) Put(ctx context.Context, p bundlePart) (struct{}, error) {
+func (s *bundleStorageObject) Put(ctx context.Context, p bundlePart) (struct{}, error) {
 	if p.Of < 1 || p.Of > maxParts || p.Number < 0 || p.Number >= p.Of || len(p.Body) > PartBytes {
 		return struct{}{}, &actor.Error{
 			Status: http.StatusBadRequest, Code: "bad_part",
@@ -94,7 +94,7 @@ func (s *bundleObject) Put(ctx context.Context, p bundlePart) (struct{}, error) 
 }
 
 // Get returns a part of a completed upload.
-func (s *bundleObject) Get(ctx context.Context, number int) (bundlePart, error) {
+func (s *bundleStorageObject) Get(ctx context.Context, number int) (bundlePart, error) {
 	parts, ok, err := s.storage.Get(ctx, "parts")
 	if err != nil {
 		return bundlePart{}, err
@@ -117,7 +117,7 @@ type projectRevision struct {
 
 // Pin announces a compare-and-swap on the given revision that adds the bundle to its project. It
 // reports false if the bundle is missing or incomplete.
-func (s *bundleObject) Pin(ctx context.Context, base projectRevision) (bool, error) {
+func (s *bundleStorageObject) Pin(ctx context.Context, base projectRevision) (bool, error) {
 	if err := s.verify(ctx); errors.Is(err, errNoBundle) {
 		return false, nil
 	} else if err != nil {
@@ -131,14 +131,14 @@ func (s *bundleObject) Pin(ctx context.Context, base projectRevision) (bool, err
 }
 
 // verify returns nil if the stored bundle is complete and has the right hash.
-func (s *bundleObject) verify(ctx context.Context) error {
+func (s *bundleStorageObject) verify(ctx context.Context) error {
 	_, err := assemble(s.id, func(number int) (bundlePart, error) { return s.Get(ctx, number) })
 	return err
 }
 
 // Delete removes the bundle and its reports, given a revision that does not list the bundle. It
 // does nothing unless that revision is later than every pin, and so reflects their outcome.
-func (s *bundleObject) Delete(ctx context.Context, seen projectRevision) (struct{}, error) {
+func (s *bundleStorageObject) Delete(ctx context.Context, seen projectRevision) (struct{}, error) {
 	pinned, ok, err := actor.Get[uint64](ctx, s.storage, pinKey)
 	if err != nil || ok && seen.Revision <= pinned {
 		return struct{}{}, err
@@ -147,14 +147,14 @@ func (s *bundleObject) Delete(ctx context.Context, seen projectRevision) (struct
 }
 
 // Report replaces a node's report.
-func (s *bundleObject) Report(ctx context.Context, r TrialReport) (struct{}, error) {
+func (s *bundleStorageObject) Report(ctx context.Context, r TrialLoadReport) (struct{}, error) {
 	return struct{}{}, actor.Put(ctx, s.storage, reportPrefix+r.Node, r)
 }
 
 // Reports returns the reports for a trial.
-func (s *bundleObject) Reports(ctx context.Context, trial int) ([]TrialReport, error) {
-	all, err := actor.List[TrialReport](ctx, s.storage, actor.ListOptions{Prefix: reportPrefix})
-	reports := []TrialReport{}
+func (s *bundleStorageObject) Reports(ctx context.Context, trial int) ([]TrialLoadReport, error) {
+	all, err := actor.List[TrialLoadReport](ctx, s.storage, actor.ListOptions{Prefix: reportPrefix})
+	reports := []TrialLoadReport{}
 	for _, r := range all {
 		if r.Value.Trial == trial {
 			reports = append(reports, r.Value)

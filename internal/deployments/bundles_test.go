@@ -78,7 +78,7 @@ func TestBundles(t *testing.T) {
 			t.Errorf("part %d of %d is taken", wrong[0], wrong[1])
 		}
 	}
-	for _, r := range []TrialReport{{Node: "a", Trial: 1}, {Node: "b", Trial: 2}, {Node: "a", Trial: 2, Error: "no"}} {
+	for _, r := range []TrialLoadReport{{Node: "a", Trial: 1}, {Node: "b", Trial: 2}, {Node: "a", Trial: 2, Error: "no"}} {
 		if _, err := actor.Invoke[struct{}](t.Context(), object, "report", r); err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +91,7 @@ func TestBundles(t *testing.T) {
 			t.Errorf("Fetch of a bundle that was deleted: %v, want errNoBundle", err)
 		}
 	}()
-	reports, err := actor.Invoke[[]TrialReport](t.Context(), object, "reports", 2)
+	reports, err := actor.Invoke[[]TrialLoadReport](t.Context(), object, "reports", 2)
 	if err != nil || len(reports) != 2 || reports[0].Error != "no" {
 		t.Errorf("reports = %v, %v", reports, err)
 	}
@@ -145,8 +145,8 @@ func TestStaleNodeCannotDeleteRecordedBundle(t *testing.T) {
 
 func TestPinToleratesOlderOwner(t *testing.T) {
 	older := actor.ClassOf(
-		func(context.Context, actor.State) (*bundleObject, error) { return new(bundleObject), nil },
-		actor.Method("get", (*bundleObject).Get),
+		func(context.Context, actor.State) (*bundleStorageObject, error) { return new(bundleStorageObject), nil },
+		actor.Method("get", (*bundleStorageObject).Get),
 	)
 	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": older}})
 	if err := pinBundle(t.Context(), objectCaller{node, node.Target("Bundle", "a")}, "a", 1); err != nil {

@@ -18,9 +18,9 @@ import (
 // projects that are deployed to the cluster.
 type Controller struct {
 	host       *ScriptHost
-	registry   registry
+	registry   projectStore
 	reconciler *reconciler
-	tail       tailService
+	tail       logTailService
 
 	hasNode atomic.Bool        // Attach was called
 	stop    context.CancelFunc // cancels the goroutines that Attach started
@@ -29,7 +29,7 @@ type Controller struct {
 
 // NewController adds the controller's handlers and log capture to config. key encrypts secrets; if it
 // is nil, the node cannot use them. Call Attach once the node has started.
-func NewController(config *holdfast.Config, options Options, key *holdfast.Key) (*Controller, error) {
+func NewController(config *holdfast.Config, options ScriptHostOptions, key *holdfast.Key) (*Controller, error) {
 	ring := &keyring{source: key}
 	if _, err := ring.keys(); err != nil { // remembers the initial keys
 		return nil, err
@@ -38,10 +38,10 @@ func NewController(config *holdfast.Config, options Options, key *holdfast.Key) 
 	config.Log = capture.wrap(cmp.Or(config.Log, slog.Default()))
 	host := NewScriptHost(config, options)
 	host.systemClasses = map[string]actor.Class{bundleClassName: newBundleClass(), tailBufferClass: newTailBufferClass()}
-	c := &Controller{host: host, registry: registry{host, ring.keys}, tail: tailService{host, capture}}
+	c := &Controller{host: host, registry: projectStore{host, ring.keys}, tail: logTailService{host, capture}}
 	c.reconciler = &reconciler{
 		host: host, registry: c.registry, capture: capture,
-		loaded: make(map[releaseKey]*release), lastReport: make(map[string]TrialReport),
+		loaded: make(map[versionAndSecrets]*loadedRelease), lastReport: make(map[string]TrialLoadReport),
 	}
 	config.AdminHandlers = c.adminHandlers()
 	maps.Copy(config.AdminHandlers, host.inspectHandlers(c.registry.fetchByPrefix))

@@ -24,7 +24,7 @@ type FileWatcher struct {
 
 // NewFileWatcher reads the bundle in file and adds its handlers to config. It fails on an invalid file,
 // before the node joins a cluster.
-func NewFileWatcher(config *holdfast.Config, options Options, file string) (f *FileWatcher, err error) {
+func NewFileWatcher(config *holdfast.Config, options ScriptHostOptions, file string) (f *FileWatcher, err error) {
 	f = &FileWatcher{file: file}
 	if f.first, err = f.read(); err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ import (
 const (
 	// tailBufferClass is unreachable for clients and projects, like bundleClassName.
 	tailBufferClass = "js/log-session"
-	// maxBufferedEntries limits a tailBuffer. The oldest entries are dropped first.
+	// maxBufferedEntries limits a logTailObject. The oldest entries are dropped first.
 	maxBufferedEntries = 10_000
 	// subscriptionTTL is how long a subscription outlives its last renewal.
 	subscriptionTTL = time.Minute
@@ -34,21 +34,21 @@ const (
 	subscriptionPrefix = "log/" // in the cluster metadata
 )
 
-// tailBuffer is the object that collects the entries of one subscription. They are numbered from 0.
-type tailBuffer struct {
+// logTailObject is the object that collects the entries of one subscription. They are numbered from 0.
+type logTailObject struct {
 	entries []LogEntry
 	dropped int
 }
 
 func newTailBufferClass() actor.Class {
 	return actor.ClassOf(
-		func(context.Context, actor.State) (*tailBuffer, error) { return new(tailBuffer), nil },
-		actor.Method("add", (*tailBuffer).Add), actor.Method("read", (*tailBuffer).Read),
+		func(context.Context, actor.State) (*logTailObject, error) { return new(logTailObject), nil },
+		actor.Method("add", (*logTailObject).Add), actor.Method("read", (*logTailObject).Read),
 	)
 }
 
 // Add appends entries.
-func (s *tailBuffer) Add(_ context.Context, entries []LogEntry) (struct{}, error) {
+func (s *logTailObject) Add(_ context.Context, entries []LogEntry) (struct{}, error) {
 	s.entries = append(s.entries, entries...)
 	if more := len(s.entries) - maxBufferedEntries; more > 0 {
 		s.entries = slices.Delete(s.entries, 0, more)
@@ -65,7 +65,7 @@ type LogPage struct {
 
 // Read returns entries starting at from. A number out of range, as after a reactivation, reads from
 // the oldest entry.
-func (s *tailBuffer) Read(_ context.Context, from int) (LogPage, error) {
+func (s *logTailObject) Read(_ context.Context, from int) (LogPage, error) {
 	first := from - s.dropped
 	if first < 0 || first > len(s.entries) {
 		first = 0
@@ -87,14 +87,14 @@ func activeSubscriptions(metadata map[string]holdfast.Metadata) map[string]tailS
 	return all
 }
 
-// tailService forwards this node's log entries and serves the tail endpoints.
-type tailService struct {
+// logTailService forwards this node's log entries and serves the tail endpoints.
+type logTailService struct {
 	host    *ScriptHost
 	capture *logCapture
 }
 
 // forward sends captured entries to their buffers until ctx ends.
-func (s tailService) forward(ctx context.Context) {
+func (s logTailService) forward(ctx context.Context) {
 	tick := time.NewTicker(TailInterval)
 	defer tick.Stop()
 	for {
@@ -121,7 +121,7 @@ func (s tailService) forward(ctx context.Context) {
 }
 
 // subscribe creates a subscription and returns its ID.
-func (s tailService) subscribe(r *http.Request) (any, error) {
+func (s logTailService) subscribe(r *http.Request) (any, error) {
 	query := r.URL.Query()
 	l := tailSubscription{Project: r.PathValue("project"), Class: query.Get("class"), Object: query.Get("object")}
 	if name := query.Get("name"); name != "" {
@@ -145,7 +145,7 @@ func (s tailService) subscribe(r *http.Request) (any, error) {
 	return id, s.renew(r.Context(), id, l, 0)
 }
 
-func (s tailService) renew(ctx context.Context, id string, l tailSubscription, revision uint64) error {
+func (s logTailService) renew(ctx context.Context, id string, l tailSubscription, revision uint64) error {
 	l.Until = time.Now().Add(subscriptionTTL)
 	body, err := json.Marshal(l)
 	if err != nil {
@@ -155,7 +155,7 @@ func (s tailService) renew(ctx context.Context, id string, l tailSubscription, r
 }
 
 // poll returns the next entries and renews the subscription.
-func (s tailService) poll(r *http.Request) (any, error) {
+func (s logTailService) poll(r *http.Request) (any, error) {
 	id := r.PathValue("session")
 	from, err := strconv.Atoi(r.URL.Query().Get("from"))
 	if err != nil {
@@ -171,7 +171,7 @@ func (s tailService) poll(r *http.Request) (any, error) {
 	return actor.Invoke[LogPage](r.Context(), s.host.node.Object(tailBufferClass, id), "read", from)
 }
 
-func (s tailService) unsubscribe(r *http.Request) (any, error) {
+func (s logTailService) unsubscribe(r *http.Request) (any, error) {
 	name := subscriptionPrefix + r.PathValue("session")
 	metadata, _ := s.host.node.Metadata()
 	return struct{}{}, s.host.node.PutMetadata(r.Context(), name, metadata[name].Revision, nil)
@@ -247,11 +247,11 @@ func (t *logCapture) add(project string, e *LogEntry) {
 
 // wrap returns a logger that also feeds the capture.
 func (t *logCapture) wrap(log *slog.Logger) *slog.Logger {
-	return slog.New(&captureHandler{Handler: log.Handler(), capture: t})
+	return slog.New(&logCaptureHandler{Handler: log.Handler(), capture: t})
 }
 
-// captureHandler is the slog.Handler of logCapture.wrap.
-type captureHandler struct {
+// logCaptureHandler is the slog.Handler of logCapture.wrap.
+type logCaptureHandler struct {
 	slog.Handler
 
 	capture *logCapture
@@ -259,22 +259,22 @@ type captureHandler struct {
 }
 
 // Enabled implements slog.Handler.
-func (h *captureHandler) Enabled(ctx context.Context, level slog.Level) bool {
+func (h *logCaptureHandler) Enabled(ctx context.Context, level slog.Level) bool {
 	return !h.capture.idle() || h.Handler.Enabled(ctx, level)
 }
 
 // WithAttrs implements slog.Handler.
-func (h *captureHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return &captureHandler{Handler: h.Handler.WithAttrs(attrs), capture: h.capture, attrs: slices.Concat(h.attrs, attrs)}
+func (h *logCaptureHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return &logCaptureHandler{Handler: h.Handler.WithAttrs(attrs), capture: h.capture, attrs: slices.Concat(h.attrs, attrs)}
 }
 
 // WithGroup implements slog.Handler.
-func (h *captureHandler) WithGroup(name string) slog.Handler {
-	return &captureHandler{Handler: h.Handler.WithGroup(name), capture: h.capture, attrs: h.attrs}
+func (h *logCaptureHandler) WithGroup(name string) slog.Handler {
+	return &logCaptureHandler{Handler: h.Handler.WithGroup(name), capture: h.capture, attrs: h.attrs}
 }
 
 // Handle implements slog.Handler.
-func (h *captureHandler) Handle(ctx context.Context, r slog.Record) error {
+func (h *logCaptureHandler) Handle(ctx context.Context, r slog.Record) error {
 	if !h.capture.idle() {
 		h.record(r)
 	}
@@ -285,7 +285,7 @@ func (h *captureHandler) Handle(ctx context.Context, r slog.Record) error {
 }
 
 // record captures r if its script or class attribute names a project.
-func (h *captureHandler) record(r slog.Record) {
+func (h *logCaptureHandler) record(r slog.Record) {
 	e := LogEntry{Time: r.Time, Level: r.Level, Text: r.Message}
 	project := ""
 	note := func(a slog.Attr) bool {

@@ -35,7 +35,7 @@ func TestLogCapture(t *testing.T) {
 }
 
 func TestTailBuffer(t *testing.T) {
-	s := new(tailBuffer)
+	s := new(logTailObject)
 	add := func(n int) {
 		if _, err := s.Add(t.Context(), make([]LogEntry, n)); err != nil {
 			t.Fatal(err)

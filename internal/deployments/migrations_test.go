@@ -10,7 +10,7 @@ func TestCheckMigrations(t *testing.T) {
 	type history = []bundle.Migration
 	create := func(tag string, classes ...string) bundle.Migration { return bundle.Migration{Tag: tag, New: classes} }
 	rename := func(tag, from, to string) bundle.Migration {
-		return bundle.Migration{Tag: tag, Renamed: []bundle.Rename{{From: from, To: to}}}
+		return bundle.Migration{Tag: tag, Renamed: []bundle.ClassRename{{From: from, To: to}}}
 	}
 	v1, v2 := create("v1", "A", "X"), rename("v2", "A", "B")
 	for name, c := range map[string]struct {

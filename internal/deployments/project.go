@@ -32,9 +32,9 @@ var (
 // Project is the replicated state of a project. The zero value is a new project.
 type Project struct {
 	// Versions are in order of upload.
-	Versions []Version  `json:"versions,omitempty"`
-	Trial    Trial      `json:"trial,omitzero"`
-	Deployed Deployment `json:"deployed,omitzero"`
+	Versions []Version        `json:"versions,omitempty"`
+	Trial    TrialLoadRequest `json:"trial,omitzero"`
+	Deployed Deployment       `json:"deployed,omitzero"`
 	// Previous is the version that was fully deployed before the current one, if any.
 	Previous string  `json:"before,omitempty"`
 	Secrets  Secrets `json:"secrets,omitzero"`
@@ -49,8 +49,8 @@ type Version struct {
 	Message string    `json:"message,omitempty"`
 }
 
-// Trial asks all nodes to load a version, without running it, and to report the result.
-type Trial struct {
+// TrialLoadRequest asks all nodes to load a version, without running it, and to report the result.
+type TrialLoadRequest struct {
 	Number  int    `json:"number"` // increases with each trial
 	Version string `json:"version"`
 }
@@ -99,7 +99,9 @@ func (p *Project) Find(id string) (Version, error) {
 	return Version{}, fmt.Errorf("%w: %q", errAmbiguous, id)
 }
 
-func (p *Project) startTrial(v Version) { p.Trial = Trial{Number: p.Trial.Number + 1, Version: v.ID} }
+func (p *Project) startTrial(v Version) {
+	p.Trial = TrialLoadRequest{Number: p.Trial.Number + 1, Version: v.ID}
+}
 
 // deploy assigns a version to percent of the objects; the others keep the stable version. after is
 // the deployment number that the caller last saw.
@@ -125,7 +127,7 @@ func (p *Project) deploy(v Version, percent, after int, now time.Time) error {
 
 // putSecret calls Secrets.Put and counts the change as a deployment, so that clients can wait for
 // it.
-func (p *Project) putSecret(keys Keys, name, value string, now time.Time) error {
+func (p *Project) putSecret(keys KeyEncryptionKeys, name, value string, now time.Time) error {
 	if err := p.Secrets.Put(keys, name, value); err != nil {
 		return err
 	}

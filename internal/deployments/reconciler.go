@@ -17,18 +17,18 @@ import (
 // reconciler makes a node run the versions that the cluster metadata lists as deployed.
 type reconciler struct {
 	host     *ScriptHost
-	registry registry
+	registry projectStore
 	capture  *logCapture
 
 	loadFailed atomic.Bool // a deployed version does not load here, and only an operator can fix that
 
 	// Owned by run.
-	loaded     map[releaseKey]*release // running and trial versions
-	lastReport map[string]TrialReport  // by project
+	loaded     map[versionAndSecrets]*loadedRelease // running and trial versions
+	lastReport map[string]TrialLoadReport           // by project
 }
 
-// releaseKey identifies a release: a version loaded with one revision of the secrets.
-type releaseKey struct {
+// versionAndSecrets identifies a release: a version loaded with one revision of the secrets.
+type versionAndSecrets struct {
 	version string
 	secrets int
 }
@@ -89,12 +89,12 @@ func (rc *reconciler) reconcile(ctx context.Context, metadata map[string]holdfas
 // applyDeployments activates the deployed versions and returns the deployment number of each
 // project that is up to date. A project whose version does not load keeps its previous one.
 func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]*Project) (map[string]int, error) {
-	last := make(map[string]rollout)
+	last := make(map[string]runningReleases)
 	for _, r := range *rc.host.active.Load() {
 		last[r.release.bundle.Script] = r
 	}
 	numbers := make(map[string]int)
-	var next []rollout
+	var next []runningReleases
 	var reserved []routeReservation
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(projects)) {
@@ -133,7 +133,7 @@ func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]
 	return numbers, errors.Join(errs...)
 }
 
-func (rc *reconciler) loadRollout(ctx context.Context, p *Project) (r rollout, err error) {
+func (rc *reconciler) loadRollout(ctx context.Context, p *Project) (r runningReleases, err error) {
 	if r.release, err = rc.load(ctx, p, p.Deployed.Version); err != nil || p.Deployed.Rest == "" {
 		return r, err
 	}
@@ -144,15 +144,15 @@ func (rc *reconciler) loadRollout(ctx context.Context, p *Project) (r rollout, e
 
 // prune drops the releases that are neither active nor on trial. The host closes those that were
 // active.
-func (rc *reconciler) prune(projects map[string]*Project, last map[string]rollout, next []rollout) {
-	wanted, active := make(map[releaseKey]bool), make(map[*release]bool)
+func (rc *reconciler) prune(projects map[string]*Project, last map[string]runningReleases, next []runningReleases) {
+	wanted, active := make(map[versionAndSecrets]bool), make(map[*loadedRelease]bool)
 	for _, p := range projects {
-		wanted[releaseKey{p.Trial.Version, p.Secrets.Revision}] = true
+		wanted[versionAndSecrets{p.Trial.Version, p.Secrets.Revision}] = true
 	}
 	for _, r := range next {
 		active[r.release], active[r.stable] = true, true
 	}
-	wasActive := make(map[*release]bool)
+	wasActive := make(map[*loadedRelease]bool)
 	for _, r := range last {
 		wasActive[r.release], wasActive[r.stable] = true, true
 	}
@@ -174,7 +174,7 @@ func (rc *reconciler) reportTrial(ctx context.Context, name string, p *Project, 
 		return nil
 	}
 	last := rc.lastReport[name]
-	report := TrialReport{Node: rc.host.node.Name(), Trial: p.Trial.Number, Deployment: runs}
+	report := TrialLoadReport{Node: rc.host.node.Name(), Trial: p.Trial.Number, Deployment: runs}
 	if report.Trial == last.Trial {
 		report.Error = last.Error
 	} else if _, err := rc.load(ctx, p, p.Trial.Version); err != nil {
@@ -195,8 +195,8 @@ func (rc *reconciler) reportTrial(ctx context.Context, name string, p *Project, 
 }
 
 // load returns the cached release of a version, or fetches and evaluates its bundle.
-func (rc *reconciler) load(ctx context.Context, p *Project, version string) (*release, error) {
-	e := releaseKey{version, p.Secrets.Revision}
+func (rc *reconciler) load(ctx context.Context, p *Project, version string) (*loadedRelease, error) {
+	e := versionAndSecrets{version, p.Secrets.Revision}
 	if r := rc.loaded[e]; r != nil {
 		return r, nil
 	}

@@ -14,17 +14,17 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// registry reads and writes the stored state of projects: a metadata entry for each project, and an
+// projectStore reads and writes the stored state of projects: a metadata entry for each project, and an
 // object for each bundle.
-type registry struct {
+type projectStore struct {
 	host *ScriptHost
-	keys func() (Keys, error)
+	keys func() (KeyEncryptionKeys, error)
 }
 
 // projectPrefix precedes a project's name in the cluster metadata.
 const projectPrefix = "project/"
 
-func (r registry) project(name string) (*Project, error) {
+func (r projectStore) project(name string) (*Project, error) {
 	metadata, _ := r.host.node.Metadata()
 	return projectOf(metadata[projectPrefix+name])
 }
@@ -39,7 +39,7 @@ func projectOf(item holdfast.Metadata) (*Project, error) {
 }
 
 // names returns the sorted names of all projects.
-func (r registry) names() []string {
+func (r projectStore) names() []string {
 	names := []string{}
 	metadata, _ := r.host.node.Metadata()
 	for name := range metadata {
@@ -53,7 +53,7 @@ func (r registry) names() []string {
 
 // update applies change to a project with compare-and-swap, and calls it again after a conflict. If
 // change fails, nothing is written. Reads on this node see the update once it has returned.
-func (r registry) update(ctx context.Context, name string, change func(p *Project) error) (*Project, error) {
+func (r projectStore) update(ctx context.Context, name string, change func(p *Project) error) (*Project, error) {
 	for {
 		metadata, _ := r.host.node.Metadata()
 		item := metadata[projectPrefix+name]
@@ -82,7 +82,7 @@ func (r registry) update(ctx context.Context, name string, change func(p *Projec
 }
 
 // reencrypt re-encrypts the secrets of all projects with the current keys, where necessary.
-func (r registry) reencrypt(ctx context.Context) error {
+func (r projectStore) reencrypt(ctx context.Context) error {
 	keys, err := r.keys()
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (r registry) reencrypt(ctx context.Context) error {
 const propagationTimeout = 10 * time.Second
 
 // awaitNewer waits until this node sees a later revision of the project.
-func (r registry) awaitNewer(ctx context.Context, name string, revision uint64) error {
+func (r projectStore) awaitNewer(ctx context.Context, name string, revision uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
 	for {
@@ -121,20 +121,20 @@ func (r registry) awaitNewer(ctx context.Context, name string, revision uint64) 
 }
 
 // bundle returns the object that stores a version's bundle.
-func (r registry) bundle(version string) *holdfast.Object {
+func (r projectStore) bundle(version string) *holdfast.Object {
 	return r.host.node.Object(bundleClassName, version)
 }
 
 const fetchTimeout = 20 * time.Second
 
-func (r registry) fetch(ctx context.Context, version string) (*bundle.Bundle, error) {
+func (r projectStore) fetch(ctx context.Context, version string) (*bundle.Bundle, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	return fetchBundle(ctx, r.bundle(version), version)
 }
 
 // loadBundle evaluates a bundle with the secrets of its project.
-func (r registry) loadBundle(ctx context.Context, p *Project, b *bundle.Bundle) (*release, error) {
+func (r projectStore) loadBundle(ctx context.Context, p *Project, b *bundle.Bundle) (*loadedRelease, error) {
 	keys, err := r.keys()
 	if err != nil {
 		return nil, err
@@ -147,7 +147,7 @@ func (r registry) loadBundle(ctx context.Context, p *Project, b *bundle.Bundle) 
 }
 
 // fetchByPrefix returns the bundle of the version with the given ID prefix.
-func (r registry) fetchByPrefix(ctx context.Context, project, version string) (*bundle.Bundle, error) {
+func (r projectStore) fetchByPrefix(ctx context.Context, project, version string) (*bundle.Bundle, error) {
 	select {
 	case <-r.host.ready:
 	default:
@@ -166,7 +166,7 @@ func (r registry) fetchByPrefix(ctx context.Context, project, version string) (*
 
 // deleteUnused deletes a bundle unless it is, or may be about to become, a version of the project.
 // A failure only wastes disk space.
-func (r registry) deleteUnused(ctx context.Context, project, version string) {
+func (r projectStore) deleteUnused(ctx context.Context, project, version string) {
 	p, err := r.project(project)
 	if err == nil {
 		if _, err = p.Find(version); errors.Is(err, errNoVersion) {

@@ -47,7 +47,7 @@ func (h *ScriptHost) route(r *http.Request) http.Handler {
 
 // exposesClass reports whether a project without a Worker has the class.
 func (h *ScriptHost) exposesClass(class string) bool {
-	return slices.ContainsFunc(*h.active.Load(), func(r rollout) bool {
+	return slices.ContainsFunc(*h.active.Load(), func(r runningReleases) bool {
 		return !r.release.script.HasWorker() && slices.Contains(r.release.bundle.Classes(), class)
 	})
 }
@@ -83,7 +83,7 @@ func writeError(w http.ResponseWriter, status int, code, message string) {
 
 // match returns the project whose Worker has the longest matching route, and that length as defined
 // by routes.match.
-func (h *ScriptHost) match(r *http.Request) (best rollout, length int) {
+func (h *ScriptHost) match(r *http.Request) (best runningReleases, length int) {
 	length = -1
 	for _, candidate := range *h.active.Load() {
 		if n := candidate.release.routes.match(r); candidate.release.script.HasWorker() && n > length {
@@ -118,7 +118,7 @@ func (h *ScriptHost) serveWorker(w http.ResponseWriter, r *http.Request, key []b
 }
 
 // serve passes a request to the Worker. It returns false if the release is closed.
-func (r *release) serve(w http.ResponseWriter, request *http.Request, objects js.Objects) bool {
+func (r *loadedRelease) serve(w http.ResponseWriter, request *http.Request, objects js.ObjectResolver) bool {
 	if !r.beginRequest() {
 		return false
 	}
@@ -144,8 +144,8 @@ func objectClass(path string) string {
 // objectResolver gives Workers access to the cluster's objects.
 type objectResolver struct{ node *holdfast.Node }
 
-// Object implements js.Objects.
-func (o objectResolver) Object(class, name, id string) (js.Object, error) {
+// Object implements js.ObjectResolver.
+func (o objectResolver) Object(class, name, id string) (js.ObjectHandle, error) {
 	var object *holdfast.Object
 	switch {
 	case name != "":
@@ -161,16 +161,16 @@ func (o objectResolver) Object(class, name, id string) (js.Object, error) {
 	return object, nil
 }
 
-// routes select the requests that a Worker gets. An empty list matches all requests.
-type routes []routePattern
+// routePatterns select the requests that a Worker gets. An empty list matches all requests.
+type routePatterns []routePattern
 
 // routePattern is a Wrangler route, such as example.com/chat/* or *.example.com/*.
 type routePattern struct {
 	host, path string
 }
 
-func newRoutes(patterns []string) routes {
-	all := make(routes, len(patterns))
+func newRoutes(patterns []string) routePatterns {
+	all := make(routePatterns, len(patterns))
 	for i, p := range patterns {
 		host, path, found := strings.Cut(p, "/")
 		all[i] = routePattern{host: strings.ToLower(host), path: "/" + path}
@@ -183,7 +183,7 @@ func newRoutes(patterns []string) routes {
 
 // match returns the length of the longest matching route, 0 if there are no routes, or -1 if none
 // matches.
-func (all routes) match(r *http.Request) int {
+func (all routePatterns) match(r *http.Request) int {
 	if len(all) == 0 {
 		return 0
 	}
@@ -220,7 +220,7 @@ func (p routePattern) matchPath(path string) bool {
 // routeReservation holds the routes and classes of a project that failed to load, so that no other
 // project gets its requests. Whether the project has a Worker is unknown.
 type routeReservation struct {
-	routes  routes
+	routes  routePatterns
 	classes []string
 }
 
@@ -231,17 +231,17 @@ func (c routeReservation) covers(r *http.Request, length int) bool {
 	return own > length || own == length && own > 0 || slices.Contains(c.classes, objectClass(r.URL.EscapedPath()))
 }
 
-// rollout is the running code of a project: one release, or two with the same classes during a
+// runningReleases is the running code of a project: one release, or two with the same classes during a
 // gradual rollout.
-type rollout struct {
-	release *release
-	stable  *release // nil unless the rollout is gradual
-	percent int      // share of release in a gradual rollout
+type runningReleases struct {
+	release *loadedRelease
+	stable  *loadedRelease // nil unless the rollout is gradual
+	percent int            // share of release in a gradual rollout
 }
 
 // releaseFor selects the release for an object ID or a request key. Raising the percentage never
 // moves a key back to the stable release.
-func (r rollout) releaseFor(key []byte) *release {
+func (r runningReleases) releaseFor(key []byte) *loadedRelease {
 	if r.stable == nil {
 		return r.release
 	}
@@ -254,7 +254,7 @@ func (r rollout) releaseFor(key []byte) *release {
 }
 
 // classes returns the project's classes by their qualified names.
-func (r rollout) classes() map[string]actor.Class {
+func (r runningReleases) classes() map[string]actor.Class {
 	classes := r.release.script.Classes()
 	if r.stable == nil {
 		return classes

@@ -47,7 +47,7 @@ type ScriptHost struct {
 	ready     chan struct{} // closed by the first activate
 	readyOnce sync.Once
 	mu        sync.Mutex // serializes activate
-	active    atomic.Pointer[[]rollout]
+	active    atomic.Pointer[[]runningReleases]
 	reserved  atomic.Pointer[[]routeReservation] // for deployed projects that failed to load
 	reloaded  chan struct{}                      // closed when no object runs code from before the last activate; guarded by mu
 	retiring  sync.WaitGroup                     // goroutines that reload objects and close old releases
@@ -55,12 +55,12 @@ type ScriptHost struct {
 	cancel    context.CancelFunc
 }
 
-// release is a loaded bundle.
-type release struct {
+// loadedRelease is a loaded bundle.
+type loadedRelease struct {
 	hash   string
 	bundle *bundle.Bundle
 	script *js.Script
-	routes routes
+	routes routePatterns
 
 	mu       sync.Mutex
 	closed   bool
@@ -68,7 +68,7 @@ type release struct {
 }
 
 // beginRequest counts a Worker request, unless the release is closed.
-func (r *release) beginRequest() bool {
+func (r *loadedRelease) beginRequest() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.closed {
@@ -78,7 +78,7 @@ func (r *release) beginRequest() bool {
 }
 
 // close rejects new Worker requests, waits for the running ones, and closes the script.
-func (r *release) close() {
+func (r *loadedRelease) close() {
 	r.mu.Lock()
 	r.closed = true
 	r.mu.Unlock()
@@ -86,8 +86,8 @@ func (r *release) close() {
 	r.script.Close()
 }
 
-// Options configure how a node runs JavaScript.
-type Options struct {
+// ScriptHostOptions configure how a node runs JavaScript.
+type ScriptHostOptions struct {
 	// FetchAllow lists the private networks that fetch may reach.
 	FetchAllow []netip.Prefix
 	// ReloadTimeout is how long a busy object may keep running old code after a deployment.
@@ -98,7 +98,7 @@ type Options struct {
 
 // NewScriptHost returns a host without projects, and sets the middleware and the admin handlers of
 // config. Call Attach once the node has started.
-func NewScriptHost(config *holdfast.Config, options Options) *ScriptHost {
+func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHost {
 	// Workers run in UTC. The engine reads TZ once, for its first heap; Go must have read the
 	// original value by then, for log timestamps.
 	_, _ = time.Now().Zone()
@@ -113,7 +113,7 @@ func NewScriptHost(config *holdfast.Config, options Options) *ScriptHost {
 		ready: make(chan struct{}), reloaded: make(chan struct{}),
 	}
 	close(h.reloaded)
-	h.active.Store(new([]rollout))
+	h.active.Store(new([]runningReleases))
 	h.reserved.Store(new([]routeReservation))
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	config.HTTP.Middleware, config.AdminHandlers = h.route, h.inspectHandlers(nil)
@@ -129,7 +129,7 @@ func (h *ScriptHost) Attach(node *holdfast.Node) {
 func (h *ScriptHost) markReady() { h.readyOnce.Do(func() { close(h.ready) }) }
 
 // load evaluates a bundle. The error includes the script's exception.
-func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[string]string) (*release, error) {
+func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[string]string) (*loadedRelease, error) {
 	hash, err := b.Hash()
 	if err != nil {
 		return nil, err
@@ -138,7 +138,7 @@ func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[str
 	if err != nil {
 		return nil, err
 	}
-	return &release{hash: hash, bundle: b, script: script, routes: newRoutes(b.Routes)}, nil
+	return &loadedRelease{hash: hash, bundle: b, script: script, routes: newRoutes(b.Routes)}, nil
 }
 
 // Run makes b the only project on the node. After an error nothing has changed.
@@ -154,7 +154,7 @@ func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
 	if err != nil {
 		return err
 	}
-	if err := h.activate([]rollout{{release: r}}); err != nil {
+	if err := h.activate([]runningReleases{{release: r}}); err != nil {
 		r.script.Close()
 		return err
 	}
@@ -164,7 +164,7 @@ func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
 // activate replaces the running projects. After an error nothing has changed. Active objects are
 // reloaded in the background once they are idle, and keep their data, alarms and hibernating
 // sockets.
-func (h *ScriptHost) activate(next []rollout) error {
+func (h *ScriptHost) activate(next []runningReleases) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	last := *h.active.Load()
@@ -203,7 +203,7 @@ func (h *ScriptHost) activate(next []rollout) error {
 }
 
 // warnShadowed logs the classes that clients cannot reach because a Go class has the same name.
-func (h *ScriptHost) warnShadowed(r *release) {
+func (h *ScriptHost) warnShadowed(r *loadedRelease) {
 	for _, class := range r.bundle.Classes() {
 		if _, taken := h.goClasses[class]; taken && !r.script.HasWorker() {
 			h.log.Warn("a Go class shadows this JavaScript class; rename it or add a Worker",
@@ -213,10 +213,10 @@ func (h *ScriptHost) warnShadowed(r *release) {
 }
 
 // reloadObjects restarts the active objects whose release has changed.
-func (h *ScriptHost) reloadObjects(last, next []rollout) {
+func (h *ScriptHost) reloadObjects(last, next []runningReleases) {
 	ctx, cancel := context.WithTimeout(h.ctx, h.reloadTimeout)
 	defer cancel()
-	now := make(map[string]rollout)
+	now := make(map[string]runningReleases)
 	for _, r := range next {
 		for class := range r.release.script.Classes() {
 			now[class] = r
@@ -236,16 +236,16 @@ func (h *ScriptHost) reloadObjects(last, next []rollout) {
 }
 
 // retire closes the replaced releases. No object may be running them.
-func (h *ScriptHost) retire(last, next []rollout) {
+func (h *ScriptHost) retire(last, next []runningReleases) {
 	if h.ctx.Err() != nil {
 		return // the runtime closes them
 	}
-	kept := make(map[*release]bool)
+	kept := make(map[*loadedRelease]bool)
 	for _, r := range next {
 		kept[r.release], kept[r.stable] = true, true
 	}
 	for _, was := range last {
-		for _, r := range []*release{was.release, was.stable} {
+		for _, r := range []*loadedRelease{was.release, was.stable} {
 			if r != nil && !kept[r] {
 				r.close()
 			}

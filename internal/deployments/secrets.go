@@ -24,13 +24,13 @@ const secretsKeyBytes = 32 // AES-256
 // ErrSecretsKey means that this node has no key that decrypts a secret.
 var ErrSecretsKey = errors.New("this node has no key that decrypts the secrets")
 
-// Keys are a node's key-encryption keys, 32 bytes each.
-type Keys struct {
+// KeyEncryptionKeys are a node's key-encryption keys, 32 bytes each.
+type KeyEncryptionKeys struct {
 	Current [][]byte // two during a key rotation
 	Retired [][]byte // removed by a rotation since the node started
 }
 
-func (k Keys) all() [][]byte { return slices.Concat(k.Current, k.Retired) }
+func (k KeyEncryptionKeys) all() [][]byte { return slices.Concat(k.Current, k.Retired) }
 
 // Secrets are the encrypted variables of a project. Values are encrypted with a random data key,
 // which is stored encrypted with each current key. The zero value is empty.
@@ -46,7 +46,7 @@ var secretName = regexp.MustCompile(`^[A-Za-z_$][A-Za-z0-9_$]{0,127}$`)
 
 // Put sets a secret, or deletes it if value is empty. The previous value need not be readable, and
 // other unreadable secrets are preserved.
-func (s *Secrets) Put(keys Keys, name, value string) error {
+func (s *Secrets) Put(keys KeyEncryptionKeys, name, value string) error {
 	if !secretName.MatchString(name) {
 		return fmt.Errorf("invalid secret name %q: use a JavaScript identifier of at most 128 letters, digits, _ and $", name)
 	}
@@ -71,7 +71,7 @@ func (s *Secrets) Put(keys Keys, name, value string) error {
 
 // Reencrypt ensures that each current key alone decrypts all readable secrets. It reports whether
 // that required a change.
-func (s *Secrets) Reencrypt(keys Keys) bool {
+func (s *Secrets) Reencrypt(keys KeyEncryptionKeys) bool {
 	plain, unreadable := s.decryptAll(keys.all())
 	insufficient := 0
 	for _, key := range keys.Current {
@@ -110,7 +110,7 @@ func (s *Secrets) seal(keys [][]byte, plain map[string]string, unreadable map[st
 }
 
 // Open decrypts all secrets. If one is unreadable, the error is an ErrSecretsKey that names it.
-func (s *Secrets) Open(keys Keys) (map[string]string, error) {
+func (s *Secrets) Open(keys KeyEncryptionKeys) (map[string]string, error) {
 	plain, unreadable := s.decryptAll(keys.all())
 	if len(unreadable) > 0 {
 		return nil, fmt.Errorf("%w %s: restore the previous key as the second line of the key file, "+
@@ -177,7 +177,7 @@ type keyring struct {
 	seen [][]byte
 }
 
-func (k *keyring) keys() (keys Keys, err error) {
+func (k *keyring) keys() (keys KeyEncryptionKeys, err error) {
 	if k.source == nil {
 		return keys, nil
 	}

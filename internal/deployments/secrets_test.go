@@ -9,7 +9,7 @@ import (
 )
 
 func TestSecrets(t *testing.T) {
-	keys := func(fills ...byte) (k Keys) {
+	keys := func(fills ...byte) (k KeyEncryptionKeys) {
 		for _, b := range fills {
 			k.Current = append(k.Current, bytes.Repeat([]byte{b}, secretsKeyBytes))
 		}
@@ -40,7 +40,7 @@ func TestSecrets(t *testing.T) {
 	}
 	// During a key rotation there are two keys, and their order differs between nodes.
 	for _, step := range []struct {
-		keys Keys
+		keys KeyEncryptionKeys
 		want bool
 	}{{keys(1), false}, {keys(1, 2), true}, {keys(2, 1), false}, {keys(2), false}} {
 		if got := s.Reencrypt(step.keys); got != step.want {

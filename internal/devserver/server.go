@@ -110,7 +110,7 @@ func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.P
 		Dir: filepath.Join(data, "node"), Name: "dev", Classes: s.Classes, Shards: singleNodeShards,
 		HTTPAddr: s.HTTPAddr, AdminAddr: s.adminAddr(), Log: NewConsoleLogger(s.Stderr),
 	}
-	host := deployments.NewScriptHost(&config, deployments.Options{FetchAllow: allow, Development: true})
+	host := deployments.NewScriptHost(&config, deployments.ScriptHostOptions{FetchAllow: allow, Development: true})
 	defer host.Close()
 	config.Log = warningsOnly(config.Log) // for the node; scripts keep the full log
 	node, err := holdfast.Start(ctx, config)
@@ -143,7 +143,7 @@ func (s *Server) watch(ctx context.Context, t bundleRunner) {
 }
 
 // build builds the project and returns the files to watch.
-func (s *Server) build(ctx context.Context) (*project.BuildResult, watchSet, error) {
+func (s *Server) build(ctx context.Context) (*project.BuildResult, watchedFiles, error) {
 	before := newWatchSet(listFiles(s.Dir)) // after an error all files are watched: esbuild does not report its inputs then
 	p, err := project.Read(s.Dir, s.Project)
 	if err != nil {
@@ -175,11 +175,11 @@ func (s *Server) build(ctx context.Context) (*project.BuildResult, watchSet, err
 // printf prints progress. A closed output does not stop the work.
 func printf(out io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(out, format, args...) }
 
-// watchSet holds the stamps of the files that a build read.
-type watchSet map[string]deployments.FileStamp
+// watchedFiles holds the stamps of the files that a build read.
+type watchedFiles map[string]deployments.FileStamp
 
-func newWatchSet(names []string) watchSet {
-	all := make(watchSet, len(names))
+func newWatchSet(names []string) watchedFiles {
+	all := make(watchedFiles, len(names))
 	for _, name := range names {
 		all[name], _ = deployments.StatFile(name) // a missing file may be created later
 	}
@@ -210,7 +210,7 @@ func listFiles(dirs ...string) (names []string) {
 
 // awaitChange returns when a file has changed or ctx ends. It polls, which needs no file
 // descriptors, for at most a tenth of the time.
-func (all watchSet) awaitChange(ctx context.Context) {
+func (all watchedFiles) awaitChange(ctx context.Context) {
 	for {
 		began := time.Now()
 		for name, before := range all {

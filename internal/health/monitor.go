@@ -16,7 +16,7 @@ type Monitor struct {
 	liveness livenessChecker
 	drainer  selfDrainer
 
-	member Member // immutable once opened is true
+	member MonitoredNode // immutable once opened is true
 
 	// Immutable once started is true.
 	catchUp *catchUpTracker // nil on a standalone node
@@ -25,8 +25,8 @@ type Monitor struct {
 	opened, started, stopping atomic.Bool
 }
 
-// Member is the subset of cluster.Node that a Monitor uses.
-type Member interface {
+// MonitoredNode is the subset of cluster.Node that a Monitor uses.
+type MonitoredNode interface {
 	Name() string
 	Status() cluster.Status
 	Draining() bool
@@ -41,7 +41,7 @@ func NewMonitor(drain func(context.Context) error, log *slog.Logger) *Monitor {
 
 // Opened records that all of the node's components exist. probe must return once each main loop
 // has made progress.
-func (m *Monitor) Opened(member Member, probe func(context.Context) error) {
+func (m *Monitor) Opened(member MonitoredNode, probe func(context.Context) error) {
 	m.member, m.liveness.probe = member, probe
 	m.opened.Store(true)
 }

@@ -7,21 +7,21 @@ import (
 	"slices"
 )
 
-// Kind classifies a violation.
-type Kind int
+// ViolationKind classifies a violation.
+type ViolationKind int
 
 // Kinds of violations.
 const (
-	Lost      Kind = iota // an acknowledged write is missing
-	Duplicate             // a number was returned twice, or a write took effect twice
-	Stale                 // a read missed a write that was acknowledged or read before it began
-	Reordered             // two writes took effect against their real-time order
-	Invalid               // a response is impossible for another reason
+	Lost      ViolationKind = iota // an acknowledged write is missing
+	Duplicate                      // a number was returned twice, or a write took effect twice
+	Stale                          // a read missed a write that was acknowledged or read before it began
+	Reordered                      // two writes took effect against their real-time order
+	Invalid                        // a response is impossible for another reason
 )
 
 // ViolationError describes a result that a linearizable object cannot produce.
 type ViolationError struct {
-	Kind  Kind
+	Kind  ViolationKind
 	Op    Op // the operation that shows the violation, if any
 	Other Op // the operation that Op contradicts; zero if it contradicts the final state
 	text  string
@@ -42,7 +42,7 @@ func (v Violations) Err() error {
 	return errors.Join(errs...)
 }
 
-func (v *Violations) add(kind Kind, o Op, format string, args ...any) {
+func (v *Violations) add(kind ViolationKind, o Op, format string, args ...any) {
 	*v = append(*v, ViolationError{Kind: kind, Op: o, text: fmt.Sprintf(format, args...)})
 }
 
@@ -100,8 +100,8 @@ func readsLast(o Op) int {
 	return 0
 }
 
-// Entry is an entry of a log.
-type Entry struct {
+// LogEntry is an entry of a log.
+type LogEntry struct {
 	Token  string
 	Number int64 // 0 if the log does not number its entries
 }
@@ -109,7 +109,7 @@ type Entry struct {
 // CheckLog checks the history of an append-only log against its final entries. Every acknowledged
 // write must appear exactly once, under its number and in real-time order, and no read may be
 // stale. The Number of a read is that of the newest entry it saw.
-func CheckLog(ops []Op, log []Entry) Violations {
+func CheckLog(ops []Op, log []LogEntry) Violations {
 	var found Violations
 	byToken := make(map[string]Op, len(ops))
 	var reads []Op

@@ -55,23 +55,23 @@ func TestCheckLog(t *testing.T) {
 	tests := []struct {
 		name    string
 		appends []Op
-		log     []Entry
+		log     []LogEntry
 		want    string
 	}{
-		{"in turn", []Op{a, b}, []Entry{{"a", 1}, {"b", 2}}, ""},
-		{"unknown that took effect", []Op{a, unknown, b}, []Entry{{"a", 1}, {"b", 2}, {"u", 3}}, ""},
-		{"unknown that did not", []Op{a, unknown, b}, []Entry{{"a", 1}, {"b", 2}}, ""},
-		{"without numbers", []Op{{Token: "a", Ended: at(1)}}, []Entry{{"a", 0}}, ""},
-		{"lost", []Op{a, b}, []Entry{{"a", 1}}, "lost"},
-		{"twice", []Op{a, b}, []Entry{{"a", 1}, {"b", 2}, {"a", 3}}, "twice"},
-		{"unknown that took effect twice", []Op{unknown}, []Entry{{"u", 1}, {"u", 2}}, "twice"},
-		{"gap", []Op{a}, []Entry{{"a", 2}}, "has number 2"},
-		{"renumbered", []Op{a, b}, []Entry{{"b", 1}, {"a", 2}}, "was acknowledged as"},
-		{"from nowhere", []Op{a}, []Entry{{"a", 1}, {"x", 2}}, "never appended"},
+		{"in turn", []Op{a, b}, []LogEntry{{"a", 1}, {"b", 2}}, ""},
+		{"unknown that took effect", []Op{a, unknown, b}, []LogEntry{{"a", 1}, {"b", 2}, {"u", 3}}, ""},
+		{"unknown that did not", []Op{a, unknown, b}, []LogEntry{{"a", 1}, {"b", 2}}, ""},
+		{"without numbers", []Op{{Token: "a", Ended: at(1)}}, []LogEntry{{"a", 0}}, ""},
+		{"lost", []Op{a, b}, []LogEntry{{"a", 1}}, "lost"},
+		{"twice", []Op{a, b}, []LogEntry{{"a", 1}, {"b", 2}, {"a", 3}}, "twice"},
+		{"unknown that took effect twice", []Op{unknown}, []LogEntry{{"u", 1}, {"u", 2}}, "twice"},
+		{"gap", []Op{a}, []LogEntry{{"a", 2}}, "has number 2"},
+		{"renumbered", []Op{a, b}, []LogEntry{{"b", 1}, {"a", 2}}, "was acknowledged as"},
+		{"from nowhere", []Op{a}, []LogEntry{{"a", 1}, {"x", 2}}, "never appended"},
 		{
 			"back in time",
 			[]Op{{Token: "a", Started: at(1), Ended: at(2)}, {Token: "b", Started: at(3), Ended: at(4)}},
-			[]Entry{{"b", 0}, {"a", 0}},
+			[]LogEntry{{"b", 0}, {"a", 0}},
 			"took effect after",
 		},
 	}
@@ -118,11 +118,11 @@ func TestCheckLogReads(t *testing.T) {
 	read := func(started, ended int, saw int64) Op {
 		return Op{Object: "l", Read: true, Started: at(started), Ended: at(ended), Number: saw}
 	}
-	both := []Entry{{"a", 1}, {"b", 2}}
+	both := []LogEntry{{"a", 1}, {"b", 2}}
 	tests := []struct {
 		name string
 		ops  []Op
-		log  []Entry
+		log  []LogEntry
 		want string
 	}{
 		{"in turn", []Op{a, read(3, 4, 1), b, read(5, 6, 2)}, both, ""},

@@ -56,8 +56,8 @@ func certificateExpiry(certificate *link.Credentials) float64 {
 	return float64(certificate.Expires().Unix())
 }
 
-// Sample is the state of a node at the time of one scrape.
-type Sample struct {
+// NodeSample is the state of a node at the time of one scrape.
+type NodeSample struct {
 	MaxActivations, MaxConnections, MaxRequests int
 
 	Cluster    cluster.Status
@@ -74,18 +74,18 @@ type Sample struct {
 type sampledGauge struct {
 	desc   *prometheus.Desc
 	values []string // label values
-	value  func(p *Sample) float64
+	value  func(p *NodeSample) float64
 }
 
 // nodeCollector computes all gauges of a scrape from a single Sample.
 type nodeCollector struct {
 	budget *membudget.Budget
-	sample func() *Sample
+	sample func() *NodeSample
 	gauges []sampledGauge
 }
 
 // RegisterGauges adds the gauges that describe an open node. sample is called once per scrape.
-func (m *Registry) RegisterGauges(budget *membudget.Budget, sample func() *Sample) {
+func (m *Registry) RegisterGauges(budget *membudget.Budget, sample func() *NodeSample) {
 	c := &nodeCollector{budget: budget, sample: sample}
 	c.addRuntime()
 	c.addMemory()
@@ -102,11 +102,11 @@ func (m *Registry) RegisterGauges(budget *membudget.Budget, sample func() *Sampl
 	m.registerer.MustRegister(c)
 }
 
-func (c *nodeCollector) gauge(name, help string, value func(p *Sample) float64) {
+func (c *nodeCollector) gauge(name, help string, value func(p *NodeSample) float64) {
 	c.gauges = append(c.gauges, sampledGauge{desc: prometheus.NewDesc(name, help, nil, nil), value: value})
 }
 
-func (c *nodeCollector) labelled(name, help, label string, values map[string]func(p *Sample) float64) {
+func (c *nodeCollector) labelled(name, help, label string, values map[string]func(p *NodeSample) float64) {
 	desc := prometheus.NewDesc(name, help, []string{label}, nil)
 	for v, value := range values {
 		c.gauges = append(c.gauges, sampledGauge{desc: desc, values: []string{v}, value: value})
@@ -129,58 +129,58 @@ func (c *nodeCollector) Collect(all chan<- prometheus.Metric) {
 }
 
 func (c *nodeCollector) addRuntime() {
-	c.gauge("activations", "Objects in memory.", func(p *Sample) float64 { return float64(p.Host.Activations) })
+	c.gauge("activations", "Objects in memory.", func(p *NodeSample) float64 { return float64(p.Host.Activations) })
 	c.gauge("activations_limit", "Maximum number of objects in memory. At the limit, idle objects are evicted, then requests are rejected.",
-		func(p *Sample) float64 { return float64(p.MaxActivations) })
+		func(p *NodeSample) float64 { return float64(p.MaxActivations) })
 	c.gauge("hibernated_objects",
 		"Objects that were evicted from memory and have open WebSockets. After a shard moves, its objects "+
-			"are counted only once they have been activated on this node.", func(p *Sample) float64 { return float64(p.Host.Hibernated) })
+			"are counted only once they have been activated on this node.", func(p *NodeSample) float64 { return float64(p.Host.Hibernated) })
 	c.gauge("quarantined_objects", "Quarantined objects on this node.",
-		func(p *Sample) float64 { return float64(p.Host.Quarantined) })
+		func(p *NodeSample) float64 { return float64(p.Host.Quarantined) })
 	c.gauge("damaged_objects", "Damaged objects in this node's replicas. They are rejected until an operator repairs them.",
-		func(p *Sample) float64 { return float64(p.Host.Damaged) })
+		func(p *NodeSample) float64 { return float64(p.Host.Damaged) })
 	c.gauge("stuck_handlers", "Handlers that timed out and have not returned.",
-		func(p *Sample) float64 { return float64(p.Host.Stuck) })
-	c.gauge("events_waiting", "Events waiting for an input gate.", func(p *Sample) float64 { return float64(p.Host.Waiting) })
+		func(p *NodeSample) float64 { return float64(p.Host.Stuck) })
+	c.gauge("events_waiting", "Events waiting for an input gate.", func(p *NodeSample) float64 { return float64(p.Host.Waiting) })
 	c.gauge("events_running", "Events in progress, excluding tasks.",
-		func(p *Sample) float64 { return float64(p.Host.Running) })
-	c.gauge("alarms_running", "Alarm handlers running. The limit is 256.", func(p *Sample) float64 { return float64(p.Host.AlarmRuns) })
+		func(p *NodeSample) float64 { return float64(p.Host.Running) })
+	c.gauge("alarms_running", "Alarm handlers running. The limit is 256.", func(p *NodeSample) float64 { return float64(p.Host.AlarmRuns) })
 	c.gauge("alarms_in_backoff", "Objects waiting to retry an alarm that the runtime rejected or interrupted.",
-		func(p *Sample) float64 { return float64(p.Host.AlarmsDeferred) })
+		func(p *NodeSample) float64 { return float64(p.Host.AlarmsDeferred) })
 	c.gauge("connections_limit", "Maximum number of client connections.",
-		func(p *Sample) float64 { return float64(p.MaxConnections) })
+		func(p *NodeSample) float64 { return float64(p.MaxConnections) })
 	c.gauge("requests_in_flight_limit", "Maximum number of client requests in flight.",
-		func(p *Sample) float64 { return float64(p.MaxRequests) })
+		func(p *NodeSample) float64 { return float64(p.MaxRequests) })
 }
 
 func (c *nodeCollector) addMemory() {
-	held := make(map[string]func(p *Sample) float64)
+	held := make(map[string]func(p *NodeSample) float64)
 	for _, kind := range membudget.Kinds() {
-		held[kind.String()] = func(*Sample) float64 { return float64(c.budget.Held(kind)) }
+		held[kind.String()] = func(*NodeSample) float64 { return float64(c.budget.Held(kind)) }
 	}
 	c.labelled("memory_budget_used_bytes", "Bytes charged to the memory budget, by kind.", "kind", held)
 	c.gauge("memory_budget_limit_bytes",
 		"Size of the memory budget. Backpressure starts at 80%; at the limit, the largest consumers are dropped.",
-		func(*Sample) float64 { return float64(c.budget.Limit()) })
+		func(*NodeSample) float64 { return float64(c.budget.Limit()) })
 }
 
 func (c *nodeCollector) addSockets() {
 	c.gauge("sockets_awaiting_owner", "Client WebSockets waiting for their object's shard to have an owner.",
-		func(p *Sample) float64 { return float64(p.Relay.SocketsAwaitingOwner) })
+		func(p *NodeSample) float64 { return float64(p.Relay.SocketsAwaitingOwner) })
 	c.labelled("socket_links", "Open socket links to other nodes, by the role of the remote node.", "to",
-		map[string]func(p *Sample) float64{
-			"owner":   func(p *Sample) float64 { return float64(p.Relay.OwnerLinks) },
-			"gateway": func(p *Sample) float64 { return float64(p.Relay.GatewayLinks) },
+		map[string]func(p *NodeSample) float64{
+			"owner":   func(p *NodeSample) float64 { return float64(p.Relay.OwnerLinks) },
+			"gateway": func(p *NodeSample) float64 { return float64(p.Relay.GatewayLinks) },
 		})
 	c.gauge("socket_link_queued_bytes", "Bytes queued on this node's socket links.",
-		func(p *Sample) float64 { return float64(p.Relay.QueuedBytes) })
+		func(p *NodeSample) float64 { return float64(p.Relay.QueuedBytes) })
 }
 
 func (c *nodeCollector) addReplicas() {
 	count := func(name, help string, is func(s group.Status) bool) {
-		c.gauge(name, help, func(p *Sample) float64 { return float64(p.count(is)) })
+		c.gauge(name, help, func(p *NodeSample) float64 { return float64(p.count(is)) })
 	}
-	c.gauge("shards", "Shards in the cluster.", func(p *Sample) float64 { return float64(p.Cluster.Total) })
+	c.gauge("shards", "Shards in the cluster.", func(p *NodeSample) float64 { return float64(p.Cluster.Total) })
 	count("shards_owned", "Shards owned by this node.", func(s group.Status) bool { return s.Ownership != 0 })
 	count("shards_under_replicated", "Shards owned by this node that have fewer reachable replicas than desired.",
 		func(s group.Status) bool { return s.Healthy < s.Wanted })
@@ -192,17 +192,17 @@ func (c *nodeCollector) addReplicas() {
 		func(s group.Status) bool { return s.Stalled })
 	c.gauge("replica_lag_entries",
 		"Largest lag, in log entries, of a reachable follower in the shards owned by this node.",
-		func(p *Sample) (lag float64) {
+		func(p *NodeSample) (lag float64) {
 			for _, s := range p.Cluster.Shards {
 				lag = max(lag, float64(s.Lag))
 			}
 			return lag
 		})
 	c.gauge("in_flight_bytes", "Bytes of proposed write batches awaiting an outcome.",
-		func(p *Sample) float64 { return float64(p.Cluster.InFlightBytes) })
+		func(p *NodeSample) float64 { return float64(p.Cluster.InFlightBytes) })
 }
 
-func (p *Sample) count(is func(s group.Status) bool) (n int) {
+func (p *NodeSample) count(is func(s group.Status) bool) (n int) {
 	for _, shard := range p.Cluster.Shards {
 		if is(shard) {
 			n++
@@ -213,22 +213,22 @@ func (p *Sample) count(is func(s group.Status) bool) (n int) {
 
 func (c *nodeCollector) addDisks() {
 	c.gauge("log_stalled", "1 while the Raft log's disk is unresponsive. The node's shards fail over.",
-		func(p *Sample) float64 { return boolValue(p.Cluster.LogStalled) })
+		func(p *NodeSample) float64 { return boolValue(p.Cluster.LogStalled) })
 	c.gauge("storage_full", "1 while writes are rejected for lack of disk space.",
-		func(p *Sample) float64 { return boolValue(p.Cluster.StorageFull) })
+		func(p *NodeSample) float64 { return boolValue(p.Cluster.StorageFull) })
 	c.gauge("data_disk_free_bytes", "Free space on the data directory's file system, or NaN if unknown.",
-		func(p *Sample) float64 { return p.diskValue(p.Disk.FreeBytes) })
+		func(p *NodeSample) float64 { return p.diskValue(p.Disk.FreeBytes) })
 	c.gauge("data_disk_size_bytes", "Size of the data directory's file system, or NaN if unknown.",
-		func(p *Sample) float64 { return p.diskValue(p.Disk.SizeBytes) })
+		func(p *NodeSample) float64 { return p.diskValue(p.Disk.SizeBytes) })
 	c.gauge("data_disk_reserve_bytes", "Free space below which writes are rejected.",
-		func(p *Sample) float64 { return float64(p.Disk.ReserveBytes) })
-	c.gauge("log_disk_bytes", "Disk space used by the Raft log.", func(p *Sample) float64 { return float64(p.LogBytes) })
-	c.gauge("state_disk_bytes", "Disk space used by the state store.", func(p *Sample) float64 { return float64(p.Store.DiskBytes) })
+		func(p *NodeSample) float64 { return float64(p.Disk.ReserveBytes) })
+	c.gauge("log_disk_bytes", "Disk space used by the Raft log.", func(p *NodeSample) float64 { return float64(p.LogBytes) })
+	c.gauge("state_disk_bytes", "Disk space used by the state store.", func(p *NodeSample) float64 { return float64(p.Store.DiskBytes) })
 	c.gauge("state_compaction_debt_bytes", "Estimated compaction backlog of the state store.",
-		func(p *Sample) float64 { return float64(p.Store.CompactionDebt) })
+		func(p *NodeSample) float64 { return float64(p.Store.CompactionDebt) })
 }
 
-func (p *Sample) diskValue(bytes uint64) float64 {
+func (p *NodeSample) diskValue(bytes uint64) float64 {
 	if p.Disk.SizeBytes == 0 {
 		return math.NaN()
 	}
@@ -236,33 +236,33 @@ func (p *Sample) diskValue(bytes uint64) float64 {
 }
 
 func (c *nodeCollector) addCluster() {
-	c.gauge("draining", "1 once the node has started draining.", func(p *Sample) float64 { return boolValue(p.Draining) })
+	c.gauge("draining", "1 once the node has started draining.", func(p *NodeSample) float64 { return boolValue(p.Draining) })
 	c.gauge("control_has_leader", "1 while this node knows the leader of the control group.",
-		func(p *Sample) float64 { return boolValue(p.Cluster.ControlLeader != "") })
+		func(p *NodeSample) float64 { return boolValue(p.Cluster.ControlLeader != "") })
 	c.gauge("control_leader", "1 while this node leads the control group.",
-		func(p *Sample) float64 { return boolValue(p.Cluster.LeadsControl) })
+		func(p *NodeSample) float64 { return boolValue(p.Cluster.LeadsControl) })
 	c.gauge("shards_without_owner", "Shards without a confirmed owner. Reported by the control leader; 0 on other nodes.",
-		func(p *Sample) float64 { return float64(p.ownerless()) })
+		func(p *NodeSample) float64 { return float64(p.ownerless()) })
 	c.gauge("shards_moving",
 		"Shards with a rebalance step pending. Reported by the control leader; 0 on other nodes.",
-		func(p *Sample) float64 { return float64(len(p.Cluster.Rebalance.Steps) - p.lost()) })
+		func(p *NodeSample) float64 { return float64(len(p.Cluster.Rebalance.Steps) - p.lost()) })
 	c.gauge("shards_lost", "Shards for which a majority of replicas lost their data. Reported by the control leader; 0 on other nodes.",
-		func(p *Sample) float64 { return float64(p.lost()) })
-	state := func(state string) func(p *Sample) float64 {
-		return func(p *Sample) float64 {
+		func(p *NodeSample) float64 { return float64(p.lost()) })
+	state := func(state string) func(p *NodeSample) float64 {
+		return func(p *NodeSample) float64 {
 			return float64(p.nodes(func(n cluster.NodeStatus) bool { return n.State == state }))
 		}
 	}
-	c.labelled("nodes", "Cluster members, by state.", "state", map[string]func(p *Sample) float64{
+	c.labelled("nodes", "Cluster members, by state.", "state", map[string]func(p *NodeSample) float64{
 		"in": state(""), "leaving": state("leaving"), "left": state("left"), "gone": state("gone"),
 	})
 	c.gauge("nodes_up", "Cluster members that gossip reports as alive, excluding decommissioned nodes.",
-		func(p *Sample) float64 {
+		func(p *NodeSample) float64 {
 			return float64(p.nodes(func(n cluster.NodeStatus) bool { return n.Alive && n.State != "left" }))
 		})
 }
 
-func (p *Sample) nodes(is func(n cluster.NodeStatus) bool) (count int) {
+func (p *NodeSample) nodes(is func(n cluster.NodeStatus) bool) (count int) {
 	for _, node := range p.Cluster.Nodes {
 		if is(node) {
 			count++
@@ -273,14 +273,14 @@ func (p *Sample) nodes(is func(n cluster.NodeStatus) bool) (count int) {
 
 // ownerless counts the shards without an owner. A standalone node has no rebalancer to report the
 // number.
-func (p *Sample) ownerless() int {
+func (p *NodeSample) ownerless() int {
 	if p.Standalone {
 		return p.Cluster.Total - p.count(func(s group.Status) bool { return s.Ownership != 0 })
 	}
 	return p.Cluster.Rebalance.Ownerless
 }
 
-func (p *Sample) lost() (n int) {
+func (p *NodeSample) lost() (n int) {
 	for _, move := range p.Cluster.Rebalance.Steps {
 		if move.Step == placement.StepLost {
 			n++

@@ -9,32 +9,32 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// replicator is the subset of cluster.Node that committer uses.
-type replicator interface {
+// shardReplicator is the subset of cluster.Node that committer uses.
+type shardReplicator interface {
 	Ownership(shard placement.ShardID) (uint64, error)
 	Propose(shard placement.ShardID, ownership uint64, batch []byte, done func(error))
 	Confirm(shard placement.ShardID, ownership uint64) error
 	Prove(shard placement.ShardID, ownership uint64, done func(error))
 }
 
-// committer connects the actor runtime to the Raft group of each object's shard.
-type committer struct {
-	node   replicator
+// raftCommitter connects the actor runtime to the Raft group of each object's shard.
+type raftCommitter struct {
+	node   shardReplicator
 	shards int
 }
 
-func (c committer) Ownership(object actor.ID) (uint64, error) {
+func (c raftCommitter) Ownership(object actor.ID) (uint64, error) {
 	ownership, err := c.node.Ownership(placement.ShardOf(object, c.shards))
 	return ownership, toActorError(err)
 }
 
-func (c committer) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
+func (c raftCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	c.node.Propose(placement.ShardOf(object, c.shards), ownership, batch, func(err error) { done(toActorError(err)) })
 }
 
 // Prove confirms ownership. With a valid lease it completes immediately and does not allocate;
 // otherwise it may have to commit a log entry.
-func (c committer) Prove(object actor.ID, ownership uint64, done func(error)) {
+func (c raftCommitter) Prove(object actor.ID, ownership uint64, done func(error)) {
 	shard := placement.ShardOf(object, c.shards)
 	if c.node.Confirm(shard, ownership) == nil {
 		done(nil)

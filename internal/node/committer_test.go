@@ -86,7 +86,7 @@ func TestCommitterWithoutALeaseWaitsForAProof(t *testing.T) {
 	node := &leaselessNode{}
 	var responses []error
 	for range 2 {
-		committer{node: node, shards: 4}.Prove(actor.ID{}, 7, func(err error) { responses = append(responses, err) })
+		raftCommitter{node: node, shards: 4}.Prove(actor.ID{}, 7, func(err error) { responses = append(responses, err) })
 	}
 	if len(responses) != 0 || len(node.asked) != 2 {
 		t.Fatalf("responses %v after %d proofs, want none after 2", responses, len(node.asked))
@@ -99,7 +99,7 @@ func TestCommitterWithoutALeaseWaitsForAProof(t *testing.T) {
 }
 
 func TestCommitterWithALeaseAllocatesNothing(t *testing.T) {
-	c := committer{node: &recordingNode{}, shards: 4}
+	c := raftCommitter{node: &recordingNode{}, shards: 4}
 	done := func(error) {}
 	if n := testing.AllocsPerRun(100, func() { c.Prove(actor.ID{}, 7, done) }); n != 0 {
 		t.Errorf("Prove allocates %v times, want 0", n)
@@ -109,7 +109,7 @@ func TestCommitterWithALeaseAllocatesNothing(t *testing.T) {
 func TestCommitterFindsShard(t *testing.T) {
 	const shards = 32
 	node := &recordingNode{err: group.ErrNotOwner}
-	c := committer{node: node, shards: shards}
+	c := raftCommitter{node: node, shards: shards}
 	for first := range 2 * shards {
 		object := actor.ID{7: byte(first)}
 		want := placement.ShardID(first % shards)

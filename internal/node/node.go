@@ -79,7 +79,7 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 		Version: cfg.Version, Revision: cfg.Revision, GoVersion: cfg.GoVersion, Classes: slices.Sorted(maps.Keys(cfg.Classes)),
 		External: cfg.Metrics, Health: n.health, MemoryLimit: cfg.Limits.ProcessBytes, Certificate: cfg.Cluster.certificate(),
 	})
-	if err := (&builder{Node: n, cfg: cfg}).run(ctx); err != nil {
+	if err := (&nodeBuilder{Node: n, cfg: cfg}).run(ctx); err != nil {
 		err = errors.Join(err, n.Shutdown(context.WithoutCancel(ctx)))
 		_ = bound.close() // closes the listeners that no server took over; the others report an error
 		return nil, err
@@ -122,8 +122,8 @@ func (n *Node) memoryUsage() uint64 {
 	return health.MemoryUsage() + uint64(max(0, n.budget.Held(membudget.Heaps)))
 }
 
-func (n *Node) sample(cfg *Config) *metrics.Sample {
-	s := &metrics.Sample{
+func (n *Node) sample(cfg *Config) *metrics.NodeSample {
+	s := &metrics.NodeSample{
 		MaxActivations: cfg.Limits.Objects, MaxConnections: cfg.resources.connections, MaxRequests: cfg.resources.requests,
 		Cluster: n.cluster.Status(), Disk: n.cluster.Disk(), LogBytes: n.cluster.LogDiskBytes(),
 		Standalone: n.peers == nil, Draining: n.cluster.Draining(), Host: n.host.Stats(), Relay: n.relay.Stats(),

@@ -26,15 +26,15 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// builder creates a node's components in dependency order. After an error, Shutdown closes the
+// nodeBuilder creates a node's components in dependency order. After an error, Shutdown closes the
 // components that exist.
-type builder struct {
+type nodeBuilder struct {
 	*Node
 
 	cfg *Config
 }
 
-func (n *builder) run(ctx context.Context) error {
+func (n *nodeBuilder) run(ctx context.Context) error {
 	cfg, m := n.cfg, n.metrics
 	// The admin listener starts first, because waiting for peers can take a long time.
 	n.admin = admin.New(admin.Config{
@@ -59,7 +59,7 @@ func (n *builder) run(ctx context.Context) error {
 	if err := n.openServer(); err != nil {
 		return err
 	}
-	m.RegisterGauges(n.budget, func() *metrics.Sample { return n.sample(cfg) })
+	m.RegisterGauges(n.budget, func() *metrics.NodeSample { return n.sample(cfg) })
 	n.health.Opened(n.cluster, func(ctx context.Context) error {
 		return errors.Join(n.host.CheckLiveness(ctx), n.cluster.CheckLiveness(ctx))
 	})
@@ -81,7 +81,7 @@ func (n *builder) run(ctx context.Context) error {
 	return nil
 }
 
-func (n *builder) openCluster(ctx context.Context) (err error) {
+func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	cfg := n.cfg
 	events := n.metrics.ClusterEvents()
 	// n.host is set before the first shard starts, and hence before these callbacks run.
@@ -127,7 +127,7 @@ func (n *builder) openCluster(ctx context.Context) (err error) {
 }
 
 // openLink starts the peer listener, which is needed to bootstrap or join a cluster.
-func (n *builder) openLink() (*cluster.Network, error) {
+func (n *nodeBuilder) openLink() (*cluster.Network, error) {
 	cfg := n.cfg
 	if cfg.Cluster == nil {
 		return nil, nil
@@ -154,7 +154,7 @@ func (n *builder) openLink() (*cluster.Network, error) {
 	return clusterNetwork(cfg.Cluster, peerLink, n.servers.listeners.peer.Addr(), members, gossipKeys)
 }
 
-func (n *builder) openStore() (err error) {
+func (n *nodeBuilder) openStore() (err error) {
 	cfg := n.cfg
 	n.store, err = store.Open(store.Config{
 		Dir:      n.cluster.StateDir(),
@@ -168,7 +168,7 @@ func (n *builder) openStore() (err error) {
 	return err
 }
 
-func (n *builder) openHost() (err error) {
+func (n *nodeBuilder) openHost() (err error) {
 	cfg := n.cfg
 	var network record.Network
 	if n.peers != nil {
@@ -178,7 +178,7 @@ func (n *builder) openHost() (err error) {
 		Classes:        cfg.Classes,
 		Secret:         n.cluster.IDSecret(),
 		Store:          n.store,
-		Committer:      committer{node: n.cluster, shards: n.cluster.Shards()},
+		Committer:      raftCommitter{node: n.cluster, shards: n.cluster.Shards()},
 		ShardOf:        n.shardOf,
 		Start:          n.cluster.StartID(),
 		Network:        network,
@@ -194,7 +194,7 @@ func (n *builder) openHost() (err error) {
 	return err
 }
 
-func (n *builder) openServer() (err error) {
+func (n *nodeBuilder) openServer() (err error) {
 	cfg, m := n.cfg, n.metrics
 	start := record.ClientGateway(n.cluster.StartID())
 	sockets, public := cfg.gatewayConfig(), cfg.serverConfig()
@@ -241,7 +241,7 @@ func (n *builder) openServer() (err error) {
 	return err
 }
 
-func (n *builder) shardOf(id actor.ID) uint32 {
+func (n *nodeBuilder) shardOf(id actor.ID) uint32 {
 	return uint32(placement.ShardOf(id, n.cluster.Shards()))
 }
 

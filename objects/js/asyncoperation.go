@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// errEnded completes the operations of a tenant that has ended.
+// errEnded completes the operations of a turn owner that has ended.
 var errEnded = fmt.Errorf("js: %w", actor.ErrEnded)
 
 // asyncOperation is a timer, fetch or other I/O of an object. Its completion is a separate event,
@@ -19,12 +19,12 @@ type asyncOperation struct {
 	object  *object
 	ctx     context.Context // of the event that began it
 	pending actor.PendingOperation
-	finish  func(ended error) // set by Resume; guarded by operationSet.mu
+	finish  func(ended error) // set by Resume; guarded by pendingOperations.mu
 }
 
-// operationSet holds the unfinished operations of an activation. Each is finished exactly once: in
+// pendingOperations holds the unfinished operations of an activation. Each is finished exactly once: in
 // a turn of the object or, to free its values, after the activation has ended.
-type operationSet struct {
+type pendingOperations struct {
 	ctx    context.Context // done when the activation has ended
 	cancel context.CancelFunc
 
@@ -33,12 +33,12 @@ type operationSet struct {
 	ended bool
 }
 
-func newOperationSet() operationSet {
+func newOperationSet() pendingOperations {
 	ctx, cancel := context.WithCancel(context.Background())
-	return operationSet{ctx: ctx, cancel: cancel}
+	return pendingOperations{ctx: ctx, cancel: cancel}
 }
 
-func (ws *operationSet) add(w *asyncOperation) {
+func (ws *pendingOperations) add(w *asyncOperation) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	if ws.open == nil {
@@ -48,14 +48,14 @@ func (ws *operationSet) add(w *asyncOperation) {
 }
 
 // busy reports whether any operation is unfinished.
-func (ws *operationSet) busy() bool {
+func (ws *pendingOperations) busy() bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	return len(ws.open) > 0
 }
 
 // remove reports whether the operation was in the set.
-func (ws *operationSet) remove(w *asyncOperation) bool {
+func (ws *pendingOperations) remove(w *asyncOperation) bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	_, open := ws.open[w]
@@ -64,7 +64,7 @@ func (ws *operationSet) remove(w *asyncOperation) bool {
 }
 
 // resumed stores an operation's completion, and reports whether the activation is alive to run it.
-func (ws *operationSet) resumed(w *asyncOperation, finish func(error)) bool {
+func (ws *pendingOperations) resumed(w *asyncOperation, finish func(error)) bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	w.finish = finish
@@ -75,7 +75,7 @@ func (ws *operationSet) resumed(w *asyncOperation, finish func(error)) bool {
 }
 
 // end returns the completions whose events will never run.
-func (ws *operationSet) end() (finish []func(error)) {
+func (ws *pendingOperations) end() (finish []func(error)) {
 	ws.cancel()
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -89,7 +89,7 @@ func (ws *operationSet) end() (finish []func(error)) {
 	return finish
 }
 
-// begin implements tenant.
+// begin implements turnOwner.
 func (o *object) begin(ctx context.Context, what string) (web.AsyncOp, error) {
 	if o.exclusives.inTransaction() {
 		return nil, engine.TypeError("A transaction may await only storage operations, not: %s.", what)

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// exclusionStack serializes the transactions and critical sections of one object.
+// exclusiveRegionStack serializes the transactions and critical sections of one object.
 //
 // A callback starts only when the turn has no other microtask, as in workerd. Otherwise unrelated
 // code would run inside it. From then on only the callback's own code runs, so whatever is requested
@@ -16,7 +16,7 @@ import (
 //
 // A transaction ends in the turn in which it starts, because it may await nothing but storage. A
 // critical section may span many turns.
-type exclusionStack struct {
+type exclusiveRegionStack struct {
 	open    []*exclusiveRegion
 	waiting []engine.Value // functions that start a callback, requested while none was open
 	// finished holds the ends of sections until the next section has begun, so that an object does
@@ -37,8 +37,8 @@ type exclusiveRegion struct {
 	end func(error) // ends a section
 }
 
-func exclusiveFunctions() map[string]objectFunction {
-	return map[string]objectFunction{
+func exclusiveFunctions() map[string]objectHostFunction {
+	return map[string]objectHostFunction{
 		"enqueue": enqueueExclusive, "begin": beginTransaction, "end": endTransaction, "block": beginSection, "unblock": endSection,
 	}
 }
@@ -50,7 +50,7 @@ func enqueueExclusive(o *object, args arguments) (engine.Value, error) {
 }
 
 // queueAt returns the callbacks that wait at a nesting depth.
-func (e *exclusionStack) queueAt(depth int) *[]engine.Value {
+func (e *exclusiveRegionStack) queueAt(depth int) *[]engine.Value {
 	if depth == 0 {
 		return &e.waiting
 	}
@@ -58,19 +58,19 @@ func (e *exclusionStack) queueAt(depth int) *[]engine.Value {
 }
 
 // push returns the ID by which JavaScript names x.
-func (e *exclusionStack) push(x *exclusiveRegion) engine.Value {
+func (e *exclusiveRegionStack) push(x *exclusiveRegion) engine.Value {
 	e.lastID++
 	x.id = e.lastID
 	e.open = append(e.open, x)
 	return engine.Number(float64(x.id))
 }
 
-func (e *exclusionStack) find(id engine.Value) int {
+func (e *exclusiveRegionStack) find(id engine.Value) int {
 	return slices.IndexFunc(e.open, func(x *exclusiveRegion) bool { return x.id == id.Int() })
 }
 
 // remove takes an entry off the stack. Callbacks that it has not awaited move to its parent.
-func (e *exclusionStack) remove(i int) {
+func (e *exclusiveRegionStack) remove(i int) {
 	parent := e.queueAt(i)
 	*parent = append(*parent, e.open[i].waiting...)
 	e.open[i].reject.Free()
@@ -78,7 +78,7 @@ func (e *exclusionStack) remove(i int) {
 }
 
 // innermostTransaction returns an index into open, or -1.
-func (e *exclusionStack) innermostTransaction() int {
+func (e *exclusiveRegionStack) innermostTransaction() int {
 	i := len(e.open) - 1
 	for i >= 0 && e.open[i].tx == nil {
 		i--
@@ -86,7 +86,7 @@ func (e *exclusionStack) innermostTransaction() int {
 	return i
 }
 
-func (e *exclusionStack) inTransaction() bool { return e.innermostTransaction() >= 0 }
+func (e *exclusiveRegionStack) inTransaction() bool { return e.innermostTransaction() >= 0 }
 
 func beginTransaction(o *object, args arguments) (engine.Value, error) {
 	tx, err := o.state.Storage().Begin(o.vm.turn.ctx)
@@ -95,7 +95,7 @@ func beginTransaction(o *object, args arguments) (engine.Value, error) {
 	}
 	region := &exclusiveRegion{tx: tx, reject: args.at(0).Dup()}
 	if t := o.vm.turn; !region.reject.IsUndefined() {
-		t.setScope(&continuationScope{tenant: o, invocation: o.state.Scope(t.ctx), transaction: region})
+		t.setScope(&continuationScope{turnOwner: o, invocation: o.state.Scope(t.ctx), transaction: region})
 	}
 	return o.exclusives.push(region), nil
 }
@@ -168,7 +168,7 @@ func endSection(o *object, args arguments) (engine.Value, error) {
 	return engine.Undefined(), nil
 }
 
-func (e *exclusionStack) endFinished() {
+func (e *exclusiveRegionStack) endFinished() {
 	for _, end := range e.finished {
 		end(nil)
 	}
@@ -176,7 +176,7 @@ func (e *exclusionStack) endFinished() {
 }
 
 // drain runs the microtasks of the turn, and starts waiting callbacks whenever there is none left.
-func (e *exclusionStack) drain(v *vm) error {
+func (e *exclusiveRegionStack) drain(v *vm) error {
 	for {
 		err := v.js.Drain()
 		switch queue := e.queueAt(len(e.open)); {
@@ -201,7 +201,7 @@ func (e *exclusionStack) drain(v *vm) error {
 const abandonedMessage = "The transaction was rolled back: its callback may await only storage operations."
 
 // abandonTransaction rolls back the innermost transaction, which cannot finish in this turn.
-func (e *exclusionStack) abandonTransaction(v *vm) error {
+func (e *exclusiveRegionStack) abandonTransaction(v *vm) error {
 	i := e.innermostTransaction()
 	e.open[i].tx.Rollback()
 	e.open[i].abandoned = true
@@ -218,7 +218,7 @@ func (e *exclusionStack) abandonTransaction(v *vm) error {
 }
 
 // free releases the values of an ended activation.
-func (e *exclusionStack) free() {
+func (e *exclusiveRegionStack) free() {
 	for len(e.open) > 0 {
 		e.remove(len(e.open) - 1)
 	}

@@ -92,18 +92,18 @@ const (
 	maxFailureBytes = 16 << 10 // per message and per stack trace
 )
 
-// Origin identifies the script, and the object if there is one, that produced a log entry or
+// LogSource identifies the script, and the object if there is one, that produced a log entry or
 // failure.
-type Origin struct {
+type LogSource struct {
 	Script  string `json:"script"`
 	Version string `json:"version,omitempty"`
 	Class   string `json:"class,omitempty"` // the node's name for the class; empty for the Worker
 	Object  string `json:"object,omitempty"`
 }
 
-// Failure is an error that a script did not catch.
-type Failure struct {
-	Origin
+// UncaughtError is an error that a script did not catch.
+type UncaughtError struct {
+	LogSource
 
 	ID      string    `json:"id"` // appears in the response and in the log
 	Time    time.Time `json:"time"`
@@ -115,10 +115,10 @@ type Failure struct {
 }
 
 // Failures returns the script's entries among the node's last 100 failures, newest first.
-func (rt *Runtime) Failures(script string) []Failure {
+func (rt *Runtime) Failures(script string) []UncaughtError {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	found := []Failure{}
+	found := []UncaughtError{}
 	for _, f := range slices.Backward(rt.failures) {
 		if f.Script == script {
 			found = append(found, f)
@@ -128,14 +128,14 @@ func (rt *Runtime) Failures(script string) []Failure {
 }
 
 // report logs an uncaught exception and adds it to the history.
-func (s *Script) report(from Origin, event string, err error) Failure {
+func (s *Script) report(from LogSource, event string, err error) UncaughtError {
 	if errors.Is(err, actor.ErrEnded) {
-		return Failure{} // not the script's fault, and the callers already have an error
+		return UncaughtError{} // not the script's fault, and the callers already have an error
 	}
 	id := make([]byte, 8)
 	rand.Read(id) // cannot fail
-	f := Failure{
-		Origin: from, ID: hex.EncodeToString(id), Time: time.Now(), Event: truncate(event, maxLineBytes),
+	f := UncaughtError{
+		LogSource: from, ID: hex.EncodeToString(id), Time: time.Now(), Event: truncate(event, maxLineBytes),
 		Message: truncate(thrownOf(err).Error(), maxFailureBytes), Stack: truncate(s.stacks.describe(err), maxFailureBytes),
 	}
 	rt := s.runtime
@@ -147,7 +147,7 @@ func (s *Script) report(from Origin, event string, err error) Failure {
 }
 
 // reset reports an error that ends an activation, and returns the reason to give to callers.
-func (s *Script) reset(from Origin, event string, err error) error {
+func (s *Script) reset(from LogSource, event string, err error) error {
 	s.report(from, event, err)
 	return errors.New(thrownOf(err).Message)
 }
@@ -159,10 +159,12 @@ func truncate(text string, limit int) string {
 	return strings.ToValidUTF8(text[:limit], "") + "…"
 }
 
-func (s *Script) origin() Origin { return Origin{Script: s.bundle.Script, Version: s.options.Version} }
+func (s *Script) origin() LogSource {
+	return LogSource{Script: s.bundle.Script, Version: s.options.Version}
+}
 
 // log returns the logger for a handler.
-func (rt *Runtime) log(from Origin, event string) *slog.Logger {
+func (rt *Runtime) log(from LogSource, event string) *slog.Logger {
 	who := []any{"script", from.Script}
 	if from.Class != "" {
 		who = []any{"class", from.Class, "object", from.Object}

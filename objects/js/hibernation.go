@@ -9,8 +9,8 @@ import (
 )
 
 // socketFunctions returns the WebSocket hibernation API.
-func socketFunctions() map[string]objectFunction {
-	return map[string]objectFunction{
+func socketFunctions() map[string]objectHostFunction {
+	return map[string]objectHostFunction{
 		"acceptWebSocket": acceptWebSocket, "getWebSockets": getWebSockets, "getTags": getTags,
 		"setAutoResponse": setAutoResponse, "getAutoResponse": getAutoResponse,
 	}

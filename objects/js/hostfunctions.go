@@ -23,9 +23,9 @@ const foreignIOMessage = "Cannot perform I/O on behalf of a different Durable Ob
 const globalScopeMessage = "Disallowed operation called within global scope. Asynchronous I/O (ex: fetch() or connect()), setting a timeout, " +
 	"and generating random values are not allowed within global scope. To fix this error, perform this operation within a handler."
 
-// objectFunction is a Go function that prelude.js calls for an object. args excludes the object's
+// objectHostFunction is a Go function that prelude.js calls for an object. args excludes the object's
 // ID, which comes first.
-type objectFunction func(o *object, args arguments) (engine.Value, error)
+type objectHostFunction func(o *object, args arguments) (engine.Value, error)
 
 // arguments is an argument list whose missing entries read as undefined.
 type arguments []engine.Value
@@ -40,7 +40,7 @@ func (a arguments) at(i int) engine.Value {
 // hostFunctions returns the host object for prelude.js.
 func (v *vm) hostFunctions() engine.Value {
 	functions := v.js.Object()
-	for _, group := range []map[string]objectFunction{
+	for _, group := range []map[string]objectHostFunction{
 		storageFunctions(), sqlFunctions(), exclusiveFunctions(), gateFunctions(), socketFunctions(),
 	} {
 		for name, f := range group {
@@ -75,13 +75,13 @@ func (v *vm) hostFunctions() engine.Value {
 	return functions
 }
 
-// running returns the object with the given tenant ID, or an error unless the current turn is that
+// running returns the object with the given turn owner ID, or an error unless the current turn is that
 // object's.
 func (v *vm) running(number engine.Value) (*object, error) {
-	if v.turn == nil || v.turn.tenant == nil {
+	if v.turn == nil || v.turn.turnOwner == nil {
 		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	if o, ok := v.turn.tenant.(*object); ok && o.usage.tenantID == number.Int() {
+	if o, ok := v.turn.turnOwner.(*object); ok && o.usage.turnOwnerID == number.Int() {
 		return o, nil
 	}
 	return nil, &engine.Error{Name: "Error", Message: foreignIOMessage}
@@ -93,7 +93,7 @@ func missing(args arguments) (engine.Value, error) {
 }
 
 // promised wraps the result of f in a fulfilled promise.
-func promised(f objectFunction) objectFunction {
+func promised(f objectHostFunction) objectHostFunction {
 	return func(o *object, args arguments) (engine.Value, error) {
 		value, err := f(o, args)
 		if err != nil {
@@ -142,23 +142,23 @@ func hostError(err error) error {
 	return err
 }
 
-// webHost implements web.Host by delegating to the tenant of the current turn.
-type webHost struct{ vm *vm }
+// webAPIHost implements web.Host by delegating to the turn owner of the current turn.
+type webAPIHost struct{ vm *vm }
 
 // Begin implements web.Host.
-func (h webHost) Begin(what string) (web.AsyncOp, error) {
+func (h webAPIHost) Begin(what string) (web.AsyncOp, error) {
 	t := h.vm.turn
-	if t == nil || t.tenant == nil {
+	if t == nil || t.turnOwner == nil {
 		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	return t.tenant.begin(t.ctx, what)
+	return t.turnOwner.begin(t.ctx, what)
 }
 
 // AfterCommit implements web.Host. An object's stream chunks are collected and pass the output gate
 // together at the end of the turn.
-func (h webHost) AfterCommit(f func(err error)) {
+func (h webAPIHost) AfterCommit(f func(err error)) {
 	if t := h.vm.turn; t != nil {
-		if _, gated := t.tenant.(*object); gated {
+		if _, gated := t.turnOwner.(*object); gated {
 			t.emitted = append(t.emitted, streamChunk{t.scope, f})
 			return
 		}
@@ -167,20 +167,20 @@ func (h webHost) AfterCommit(f func(err error)) {
 }
 
 // Log implements web.Host.
-func (h webHost) Log(level slog.Level, text string) {
+func (h webAPIHost) Log(level slog.Level, text string) {
 	if t := h.vm.turn; t != nil && t.mayLog() {
 		t.log().Log(t.ctx, level, text) //nolint:sloglint // the text is the program's
 	}
 }
 
 // Flag implements web.Host.
-func (h webHost) Flag(name string) bool { return h.vm.script.bundle.HasFlag(name) }
+func (h webAPIHost) Flag(name string) bool { return h.vm.script.bundle.HasFlag(name) }
 
 // Now implements web.Host.
-func (h webHost) Now() time.Time { return time.Now() }
+func (h webAPIHost) Now() time.Time { return time.Now() }
 
 // Fetch implements web.Host.
-func (h webHost) Fetch() http.RoundTripper {
+func (h webAPIHost) Fetch() http.RoundTripper {
 	account := h.vm.turn.usage
 	if account.fetches == nil {
 		account.fetches = &fetchLimiter{transport: h.vm.script.runtime.cfg.Fetch, slots: make(chan struct{}, maxConcurrentFetches)}
@@ -190,7 +190,7 @@ func (h webHost) Fetch() http.RoundTripper {
 
 // fetchAsset serves a request to the assets binding from the bundle's static files.
 func (v *vm) fetchAsset(args arguments) (engine.Value, error) {
-	if v.turn == nil || v.turn.tenant == nil {
+	if v.turn == nil || v.turn.turnOwner == nil {
 		return engine.Undefined(), &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
 	r, err := v.fetchRequest(args.at(0), args.at(1))

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 )
 
-// idempotentCalls extends the idempotency key of a client's request to the object calls that the
+// idempotencyKeyDeriver extends the idempotency key of a client's request to the object calls that the
 // Worker makes for it. The Worker runs again on a retry, and the objects replay their responses.
-type idempotentCalls struct {
+type idempotencyKeyDeriver struct {
 	key    *idempotency.Key
 	counts map[string]int // calls so far, by object and method; used only in turns
 
@@ -24,8 +24,8 @@ type idempotentCalls struct {
 	failure error      // the first error of a call that the client can act on
 }
 
-// newIdempotentCalls returns nil for a request without a key.
-func newIdempotentCalls(r *http.Request) (*idempotentCalls, error) {
+// newIdempotencyKeyDeriver returns nil for a request without a key.
+func newIdempotencyKeyDeriver(r *http.Request) (*idempotencyKeyDeriver, error) {
 	var body []byte
 	if idempotency.HasKey(r, actor.SocketID{}) && r.Body != nil {
 		var err error
@@ -38,12 +38,12 @@ func newIdempotentCalls(r *http.Request) (*idempotentCalls, error) {
 	if key == nil {
 		return nil, err
 	}
-	return &idempotentCalls{key: key, counts: make(map[string]int)}, nil
+	return &idempotencyKeyDeriver{key: key, counts: make(map[string]int)}, nil
 }
 
 // assignKey numbers calls per object and method, so that a call keeps its key when a retry skips or
 // reorders other calls.
-func (c *idempotentCalls) assignKey(object actor.ID, method string, r *http.Request) {
+func (c *idempotencyKeyDeriver) assignKey(object actor.ID, method string, r *http.Request) {
 	name := object.String() + "/" + method
 	c.counts[name]++
 	if r.Header == nil {
@@ -53,7 +53,7 @@ func (c *idempotentCalls) assignKey(object actor.ID, method string, r *http.Requ
 }
 
 // observe notes the error of a call.
-func (c *idempotentCalls) observe(err error) {
+func (c *idempotencyKeyDeriver) observe(err error) {
 	is := func(target error) bool { return errors.Is(err, target) }
 	switch {
 	case slices.ContainsFunc([]error{
@@ -75,7 +75,7 @@ func (c *idempotentCalls) observe(err error) {
 }
 
 // err returns the error that replaces a 500 from the Worker, or nil. c may be nil.
-func (c *idempotentCalls) err() error {
+func (c *idempotencyKeyDeriver) err() error {
 	if c == nil {
 		return nil
 	}

@@ -396,7 +396,7 @@ type roomStub struct {
 	target record.Target
 }
 
-func (n *roomNode) Object(class, name, _ string) (Object, error) {
+func (n *roomNode) Object(class, name, _ string) (ObjectHandle, error) {
 	return roomStub{n, n.Target(class, name)}, nil
 }
 

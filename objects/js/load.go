@@ -16,7 +16,7 @@ import (
 // load installs the global API and the bindings, and evaluates the script.
 func (v *vm) load() error {
 	var err error
-	v.web, err = v.script.runtime.web.Install(v.js, webHost{v})
+	v.web, err = v.script.runtime.web.Install(v.js, webAPIHost{v})
 	if err != nil {
 		return fmt.Errorf("js: install the web API: %w", err)
 	}
@@ -39,7 +39,7 @@ func (v *vm) load() error {
 }
 
 // evaluate runs a module and returns its exports.
-func (v *vm) evaluate(code engine.Code) (engine.Value, error) {
+func (v *vm) evaluate(code engine.CompiledModule) (engine.Value, error) {
 	exports, done, err := v.js.Load(code)
 	if err != nil {
 		return engine.Undefined(), err
@@ -89,12 +89,12 @@ func (v *vm) loadPrelude() (engine.Value, error) {
 }
 
 // templateOf returns an object template made from one of the prelude's sample instances.
-func templateOf(vm *engine.VM, made engine.Value, name string, fields ...string) (*engine.InstanceTemplate, error) {
+func templateOf(vm *engine.VM, made engine.Value, name string, fields ...string) (*engine.ObjectTemplate, error) {
 	sample, err := made.Get(name)
 	if err != nil {
 		return nil, err
 	}
-	return vm.NewInstanceTemplate(sample, fields...)
+	return vm.NewObjectTemplate(sample, fields...)
 }
 
 // makeEnv creates the script's bindings. Bindings of the same class share a class number, so their

@@ -23,19 +23,19 @@ type object struct {
 	state *host.State
 	this  engine.Value
 
-	usage              usage
-	exclusives         exclusionStack
-	postponed          map[host.InvocationScope][]engine.Job // see postpone; changed in any turn of the VM
-	database           *sqlite.DB                            // nil until first use
+	usage              resourceUsage
+	exclusives         exclusiveRegionStack
+	postponed          map[host.InvocationScope][]engine.PromiseJob // see postpone; changed in any turn of the VM
+	database           *sqlite.DB                                   // nil until first use
 	sockets            socketTable
-	operations         operationSet
-	sends              sendBuffer
+	operations         pendingOperations
+	sends              sendCoalescer
 	waiting            int  // handlers whose promise is not settled
 	hungCheckScheduled bool // a check for hung handlers is scheduled
 }
 
-// currentUsage implements tenant.
-func (o *object) currentUsage() *usage { return &o.usage }
+// currentUsage implements turnOwner.
+func (o *object) currentUsage() *resourceUsage { return &o.usage }
 
 // run runs f as a turn of the object, however long it has to wait for its VM.
 func (o *object) run(ctx context.Context, f func() error) error {
@@ -76,32 +76,32 @@ func (o *object) try(ctx context.Context, f func() error) error {
 
 // requireTurn returns an exception unless the current turn is the object's.
 func (o *object) requireTurn() error {
-	if o.vm.turn == nil || o.vm.turn.tenant != tenant(o) {
+	if o.vm.turn == nil || o.vm.turn.turnOwner != turnOwner(o) {
 		return &engine.Error{Name: "Error", Message: foreignIOMessage}
 	}
 	return nil
 }
 
-// suspend implements tenant.
+// suspend implements turnOwner.
 func (o *object) suspend(ctx context.Context, wait func()) error {
 	return o.state.PauseTimeout(ctx, wait)
 }
 
-// origin implements tenant.
-func (o *object) origin() Origin {
+// origin implements turnOwner.
+func (o *object) origin() LogSource {
 	s := o.class.script
 	from := s.origin()
 	from.Class, from.Object = s.targets[o.class.number].name, o.state.ID().String()
 	return from
 }
 
-// hold implements tenant.
+// hold implements turnOwner.
 func (o *object) hold(ctx context.Context) (release func(), err error) {
 	pending, err := o.state.Pending(ctx)
 	return func() { pending.Resume(nil) }, err
 }
 
-// fail implements tenant.
+// fail implements turnOwner.
 func (o *object) fail(cause error) { o.state.Interrupt(cause) }
 
 // failed reports the error, if any, of a handler that has no caller, and returns it with its fault
@@ -124,17 +124,17 @@ func (o *object) Deactivate(error) {
 		o.exclusives.free()
 		o.this.Free()
 	})
-	o.vm.removeTenant(o)
+	o.vm.removeTurnOwner(o)
 }
 
-// A consumeFunc reads a handler's result and reports whether it streams. The invocation then lasts
+// A resultConsumer reads a handler's result and reports whether it streams. The invocation then lasts
 // until the stream ends, so that what the producer does is not attributed to other invocations.
-type consumeFunc func(result engine.Value) (streams bool, err error)
+type resultConsumer func(result engine.Value) (streams bool, err error)
 
 // handle runs start, which calls a handler, as a turn, and waits with the input gate open until the
 // handler has finished. consume, if not nil, reads the result in the turn that produces it. After
 // ErrBusy the handler has not run.
-func (o *object) handle(ctx context.Context, event string, start func(settleFunc) error, consume consumeFunc) error {
+func (o *object) handle(ctx context.Context, event string, start func(handlerDoneFunc) error, consume resultConsumer) error {
 	c, own := &handlerResult{}, o.state.Scope(ctx)
 	err := o.try(ctx, func() error {
 		o.usage.reset(event)
@@ -143,7 +143,7 @@ func (o *object) handle(ctx context.Context, event string, start func(settleFunc
 			if err == nil && consume != nil {
 				streams, err = consume(value)
 			}
-			if t := o.vm.turn; !streams && t.tenant == tenant(o) { // a hung handler may be detected in any turn
+			if t := o.vm.turn; !streams && t.turnOwner == turnOwner(o) { // a hung handler may be detected in any turn
 				t.completed = append(t.completed, own)
 			}
 			c.settle(err)
@@ -170,8 +170,8 @@ func (o *object) handle(ctx context.Context, event string, start func(settleFunc
 }
 
 // method returns a start function for handle that calls a method with the values from args.
-func (o *object) method(name string, args func() ([]engine.Value, error)) func(settleFunc) error {
-	return func(settled settleFunc) error {
+func (o *object) method(name string, args func() ([]engine.Value, error)) func(handlerDoneFunc) error {
+	return func(settled handlerDoneFunc) error {
 		function, err := o.this.Get(name)
 		if err != nil {
 			return err
@@ -268,7 +268,7 @@ func (c *class) start(ctx context.Context, state actor.State) (*object, error) {
 	}()
 	const event = "constructor"
 	err := o.run(ctx, func() (err error) {
-		o.usage = usage{tenantID: o.vm.nextTenantID(), event: event}
+		o.usage = resourceUsage{turnOwnerID: o.vm.nextTurnOwnerID(), event: event}
 		o.this, err = o.construct()
 		return err
 	})
@@ -295,12 +295,12 @@ func (o *object) construct() (engine.Value, error) {
 	id := v.js.String(o.state.ID().String())
 	defer id.Free()
 	return v.classes.construct.Call(
-		engine.Undefined(), constructor, engine.Number(float64(o.usage.tenantID)), id, name, engine.Number(float64(o.class.number)), v.env,
+		engine.Undefined(), constructor, engine.Number(float64(o.usage.turnOwnerID)), id, name, engine.Number(float64(o.class.number)), v.env,
 	)
 }
 
-func gateFunctions() map[string]objectFunction {
-	return map[string]objectFunction{"abort": abort, "sync": synchronize}
+func gateFunctions() map[string]objectHostFunction {
+	return map[string]objectHostFunction{"abort": abort, "sync": synchronize}
 }
 
 // abort ends the activation and does not return. The engine unwinds the turn, uncatchably, before
@@ -317,14 +317,14 @@ func abort(o *object, args arguments) (engine.Value, error) {
 	return engine.Undefined(), nil
 }
 
-// waitUntil keeps a tenant alive until a promise is settled. It takes the tenant's ID, or undefined
-// for the current tenant, and the promise.
+// waitUntil keeps a turn owner alive until a promise is settled. It takes the turn owner's ID, or undefined
+// for the current turn owner, and the promise.
 func (v *vm) waitUntil(args arguments) (engine.Value, error) {
-	if v.turn == nil || v.turn.tenant == nil {
+	if v.turn == nil || v.turn.turnOwner == nil {
 		return engine.Undefined(), &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	p := v.turn.tenant
-	if !args.at(0).IsUndefined() && args.at(0).Int() != p.currentUsage().tenantID {
+	p := v.turn.turnOwner
+	if !args.at(0).IsUndefined() && args.at(0).Int() != p.currentUsage().turnOwnerID {
 		return engine.Undefined(), &engine.Error{Name: "Error", Message: foreignIOMessage}
 	}
 	release, err := p.hold(v.turn.ctx)
@@ -416,9 +416,9 @@ func (o *object) checkHung(ctx context.Context) {
 	})
 }
 
-// settleFunc receives a handler's result or exception, once, in the turn that produces it. It
+// handlerDoneFunc receives a handler's result or exception, once, in the turn that produces it. It
 // borrows the value.
-type settleFunc func(value engine.Value, err error)
+type handlerDoneFunc func(value engine.Value, err error)
 
 // handlerResult passes the end of a handler from a turn to the goroutine that waits for it.
 type handlerResult struct {
@@ -461,7 +461,7 @@ func (c *handlerResult) notify(wake func()) {
 }
 
 // call calls a handler and passes its eventual result to settled.
-func (v *vm) call(function, this engine.Value, args []engine.Value, settled settleFunc) error {
+func (v *vm) call(function, this engine.Value, args []engine.Value, settled handlerDoneFunc) error {
 	promise, err := function.Call(this, args...)
 	if exception, ok := errors.AsType[*engine.Exception](err); ok {
 		settled(engine.Undefined(), thrown(exception.Value()))
@@ -475,7 +475,7 @@ func (v *vm) call(function, this engine.Value, args []engine.Value, settled sett
 
 // await passes the eventual result of a promise to settled, and frees the promise. Any other value
 // is passed as it is.
-func (v *vm) await(promise engine.Value, settled settleFunc) error {
+func (v *vm) await(promise engine.Value, settled handlerDoneFunc) error {
 	defer promise.Free()
 	own := v.turn.scope
 	if err := v.js.Drain(); err != nil {
@@ -500,7 +500,7 @@ func (v *vm) await(promise engine.Value, settled settleFunc) error {
 }
 
 // watch adapts s to engine.Value.Watch.
-func (s settleFunc) watch(state engine.PromiseState, value engine.Value) {
+func (s handlerDoneFunc) watch(state engine.PromiseState, value engine.Value) {
 	switch state {
 	case engine.Fulfilled:
 		s(value, nil)

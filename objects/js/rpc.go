@@ -83,8 +83,8 @@ func (o *object) readArguments(r *http.Request) (*rpcPayload, error) {
 
 // callMethod calls an RPC method. args creates the array of arguments, and consume reads the
 // result.
-func (o *object) callMethod(ctx context.Context, method string, args func() (engine.Value, error), consume consumeFunc) error {
-	return o.handle(ctx, method, func(settled settleFunc) error {
+func (o *object) callMethod(ctx context.Context, method string, args func() (engine.Value, error), consume resultConsumer) error {
+	return o.handle(ctx, method, func(settled handlerDoneFunc) error {
 		list, err := args()
 		if err != nil {
 			return err

@@ -77,8 +77,8 @@ func TestAResetBreaksTheStub(t *testing.T) {
 // failingObjects resolves every name to an object whose calls fail.
 type failingObjects struct{ err error }
 
-func (f failingObjects) Object(_, _, _ string) (Object, error) { return f, nil }
-func (f failingObjects) ID() actor.ID                          { return actor.ID{} }
+func (f failingObjects) Object(_, _, _ string) (ObjectHandle, error) { return f, nil }
+func (f failingObjects) ID() actor.ID                                { return actor.ID{} }
 
 func (f failingObjects) Start(context.Context, *http.Request, func(*http.Response, error)) error {
 	return f.err

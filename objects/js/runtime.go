@@ -50,9 +50,9 @@ type Runtime struct {
 
 	mu       sync.Mutex // guards the following fields
 	scripts  map[*Script]struct{}
-	prelude  engine.Code // compiled by the first Load, as is web
+	prelude  engine.CompiledModule // compiled by the first Load, as is web
 	web      *web.Prelude
-	failures []Failure // the oldest first
+	failures []UncaughtError // the oldest first
 }
 
 // New returns a runtime without scripts. It starts nothing.

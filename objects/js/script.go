@@ -38,8 +38,8 @@ type Script struct {
 	runtime *Runtime
 	bundle  *bundle.Bundle
 	options LoadOptions
-	modules map[string]engine.Code
-	targets []boundClass // the bound and exported classes, by class number
+	modules map[string]engine.CompiledModule
+	targets []callableClass // the bound and exported classes, by class number
 	classes map[string]*class
 	worker  bool         // it has a default export
 	files   *assets.Site // nil without static files
@@ -67,7 +67,7 @@ func (rt *Runtime) Load(ctx context.Context, b *bundle.Bundle, options LoadOptio
 		return nil, err
 	}
 	s := &Script{
-		runtime: rt, bundle: b, options: options, modules: make(map[string]engine.Code),
+		runtime: rt, bundle: b, options: options, modules: make(map[string]engine.CompiledModule),
 		classes: make(map[string]*class), stacks: newStackMapper(b), files: assets.New(b),
 		objects: make([]atomic.Pointer[vm], rt.cfg.VMs), workers: make([]atomic.Pointer[vm], rt.cfg.Workers),
 	}
@@ -193,10 +193,10 @@ func (s *Script) assignVM(o *object, id actor.ID) error {
 	return s.join(own, o, &o.vm)
 }
 
-// join adds a tenant to the VM in slot. It sets home before the tenant becomes visible there.
-func (s *Script) join(slot *atomic.Pointer[vm], p tenant, home **vm) (err error) {
+// join adds a turn owner to the VM in slot. It sets home before the turn owner becomes visible there.
+func (s *Script) join(slot *atomic.Pointer[vm], p turnOwner, home **vm) (err error) {
 	for {
-		if *home, err = s.vmIn(slot); err != nil || (*home).addTenant(p) {
+		if *home, err = s.vmIn(slot); err != nil || (*home).addTurnOwner(p) {
 			return err
 		}
 	}
@@ -234,8 +234,8 @@ func (s *Script) nodeName(script, class string) string {
 	return s.options.Name(script, class)
 }
 
-// boundClass is a class whose objects the script can call.
-type boundClass struct {
+// callableClass is a class whose objects the script can call.
+type callableClass struct {
 	name   string // the node's name for it
 	native bool   // it is written in Go
 }
@@ -243,7 +243,7 @@ type boundClass struct {
 // classNumber returns the index of a class in targets. Load registers all classes while it creates
 // the first VM.
 func (s *Script) classNumber(script, class string) int {
-	t := boundClass{s.nodeName(script, class), script == bundle.NativeScript}
+	t := callableClass{s.nodeName(script, class), script == bundle.NativeScript}
 	if !slices.Contains(s.targets, t) {
 		s.targets = append(s.targets, t)
 	}
@@ -251,7 +251,7 @@ func (s *Script) classNumber(script, class string) int {
 }
 
 // find resolves an import.
-func (s *Script) find(importer, specifier string) (engine.Code, error) {
+func (s *Script) find(importer, specifier string) (engine.CompiledModule, error) {
 	names := []string{specifier}
 	if strings.HasPrefix(specifier, ".") {
 		names = append(names, path.Join(path.Dir(importer), specifier))
@@ -261,7 +261,7 @@ func (s *Script) find(importer, specifier string) (engine.Code, error) {
 			return code, nil
 		}
 	}
-	return engine.Code{}, fmt.Errorf(
+	return engine.CompiledModule{}, fmt.Errorf(
 		"no such module %q, imported by %q: it is not in the bundle, and this version of Holdfast does not have it", specifier, importer,
 	)
 }

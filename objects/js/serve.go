@@ -146,7 +146,7 @@ func copyStream(caller context.Context, w http.ResponseWriter, stream io.ReadClo
 
 // fail responds to a client whose handler has thrown. Details go only to the log unless
 // Config.ShowErrors is set.
-func (s *Script) fail(w http.ResponseWriter, from Origin, err error) {
+func (s *Script) fail(w http.ResponseWriter, from LogSource, err error) {
 	if rejection := rejectionOf(err); rejection != nil {
 		writeError(w, rejection)
 		return

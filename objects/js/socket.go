@@ -50,13 +50,13 @@ type socket struct {
 	dropped    bool // the upgrade will never complete
 	attachment []byte
 	closed     bool // by the object itself
-	round      int  // see sendBuffer.round
+	round      int  // see sendCoalescer.round
 }
 
 // SocketPair implements web.Host.
-func (h webHost) SocketPair() (client, server web.Socket, err error) {
+func (h webAPIHost) SocketPair() (client, server web.Socket, err error) {
 	s := &socket{vm: h.vm}
-	return &clientEnd{s}, s, nil
+	return &socketPairClient{s}, s, nil
 }
 
 // requireTurn returns an exception unless the current turn belongs to the socket's owner.
@@ -93,10 +93,10 @@ func (s *socket) Accept(self engine.Value) error {
 	if s.owner != nil {
 		return engine.TypeError("The WebSocket was accepted already.")
 	}
-	if s.vm.turn == nil || s.vm.turn.tenant == nil {
+	if s.vm.turn == nil || s.vm.turn.turnOwner == nil {
 		return &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	o, ok := s.vm.turn.tenant.(*object)
+	o, ok := s.vm.turn.turnOwner.(*object)
 	if !ok {
 		return &engine.Error{
 			Name:    "Error",
@@ -232,9 +232,9 @@ func (s *socket) Attachment() (engine.Value, error) {
 	return s.vm.js.Decode(s.attachment)
 }
 
-// clientEnd is the end of a WebSocketPair that goes into a response. server is nil in a Worker that
+// socketPairClient is the end of a WebSocketPair that goes into a response. server is nil in a Worker that
 // passes on an object's response.
-type clientEnd struct{ server *socket }
+type socketPairClient struct{ server *socket }
 
 // errClientEnd is thrown when a program uses the client end itself.
 func errClientEnd() error {
@@ -245,25 +245,25 @@ func errClientEnd() error {
 }
 
 // Accept implements web.Socket.
-func (*clientEnd) Accept(engine.Value) error { return errClientEnd() }
+func (*socketPairClient) Accept(engine.Value) error { return errClientEnd() }
 
 // Send implements web.Socket.
-func (*clientEnd) Send(string, []byte, bool) error { return errClientEnd() }
+func (*socketPairClient) Send(string, []byte, bool) error { return errClientEnd() }
 
 // Close implements web.Socket.
-func (*clientEnd) Close(int, string) error { return errClientEnd() }
+func (*socketPairClient) Close(int, string) error { return errClientEnd() }
 
 // Attach implements web.Socket.
-func (*clientEnd) Attach(engine.Value) error { return errClientEnd() }
+func (*socketPairClient) Attach(engine.Value) error { return errClientEnd() }
 
 // Attachment implements web.Socket.
-func (*clientEnd) Attachment() (engine.Value, error) { return engine.Null(), nil }
+func (*socketPairClient) Attachment() (engine.Value, error) { return engine.Null(), nil }
 
 // ReadyState implements web.Socket.
-func (*clientEnd) ReadyState() int { return stateOpen }
+func (*socketPairClient) ReadyState() int { return stateOpen }
 
 // Protocol implements web.Socket.
-func (*clientEnd) Protocol() string { return "" }
+func (*socketPairClient) Protocol() string { return "" }
 
 // socketTable has the WebSockets of an object, and keeps their JavaScript objects alive.
 type socketTable struct {
@@ -312,16 +312,16 @@ func (t *socketTable) free() {
 	}
 }
 
-// sendBuffer coalesces consecutive sends of the same message, as in a broadcast loop, into one
+// sendCoalescer coalesces consecutive sends of the same message, as in a broadcast loop, into one
 // frame per gateway. It is flushed before the turn's next output.
-type sendBuffer struct {
+type sendCoalescer struct {
 	message actor.Message
 	to      []actor.Socket
 	scope   *continuationScope // of the sender
 	round   int                // marks the sockets that are already in to
 }
 
-func (s *sendBuffer) add(to *socket, message actor.Message) error {
+func (s *sendCoalescer) add(to *socket, message actor.Message) error {
 	again := to.round == s.round // a repeated send must not be merged
 	if len(s.to) > 0 && (again || s.scope != to.vm.turn.scope || s.message.Kind != message.Kind || !bytes.Equal(s.message.Data, message.Data)) {
 		if err := s.flush(to.owner); err != nil {
@@ -337,7 +337,7 @@ func (s *sendBuffer) add(to *socket, message actor.Message) error {
 }
 
 // flush sends the buffered message.
-func (s *sendBuffer) flush(o *object) error {
+func (s *sendCoalescer) flush(o *object) error {
 	if len(s.to) == 0 {
 		return nil
 	}

@@ -37,7 +37,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 			maps.Copy(w.Header(), response.Header)
 			return other.proxy(w, r, protocol)
 		}
-		client, ok := behind.(*clientEnd)
+		client, ok := behind.(*socketPairClient)
 		if !ok || client.server == nil || client.server.owner != o || client.server.live != nil {
 			return engine.TypeError("The response has a WebSocket whose other end was not accepted: call accept() first, or acceptWebSocket().")
 		}

@@ -9,8 +9,8 @@ import (
 )
 
 // sqlFunctions returns the synchronous SQL API. Rows and keys written in a turn form one batch.
-func sqlFunctions() map[string]objectFunction {
-	return map[string]objectFunction{"execute": execute, "databaseSize": databaseSize}
+func sqlFunctions() map[string]objectHostFunction {
+	return map[string]objectHostFunction{"execute": execute, "databaseSize": databaseSize}
 }
 
 // db returns the object's database, opening it on first use.

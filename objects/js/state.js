@@ -138,8 +138,8 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 
 	// keep keeps an object or Worker request alive until a promise is settled. undefined means the
 	// current one.
-	function keep(tenant, promise) {
-		host.hold(tenant, resolve.call(Promise, promise));
+	function keep(turnOwner, promise) {
+		host.hold(turnOwner, resolve.call(Promise, promise));
 	}
 
 	// fitsJSON is a replacer that rejects values that JSON would drop or turn into an empty object.

@@ -12,8 +12,8 @@ import (
 
 // storageFunctions returns the key-value API. Its promises are already settled when JavaScript gets
 // them, so awaiting one lets no other event in.
-func storageFunctions() map[string]objectFunction {
-	return map[string]objectFunction{
+func storageFunctions() map[string]objectHostFunction {
+	return map[string]objectHostFunction{
 		"get": get, "getMany": getMany, "put": put, "putMany": putMany, "deleteMany": deleteMany, "list": list, "deleteAll": deleteAll,
 		"promiseGet": promised(get), "promisePut": promised(put),
 		"getAlarm": getAlarm, "setAlarm": setAlarm, "deleteAlarm": deleteAlarm,

@@ -36,7 +36,7 @@ func fetchScheme(method string) (scheme string, ok bool) {
 // stub backs a DurableObjectStub. Only turns of its owner may use it.
 type stub struct {
 	vm     *vm
-	owner  tenant
+	owner  turnOwner
 	target callee
 	native bool  // the class is written in Go
 	broken error // set after a lost call, so that no later call takes effect out of order
@@ -48,14 +48,14 @@ func (v *vm) newStub(args arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	s := &stub{vm: v, owner: v.turn.tenant, target: target, native: v.script.targets[args.at(0).Int()].native}
+	s := &stub{vm: v, owner: v.turn.turnOwner, target: target, native: v.script.targets[args.at(0).Int()].native}
 	return v.classes.stub.New(v.js.Handle(s, s.invoke), args.at(0), args.at(1).Dup(), args.at(2).Dup())
 }
 
 // invoke takes a method and an array of arguments, or undefined and the arguments of fetch. It returns a promise.
 func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error) {
 	v, args := s.vm, arguments(list)
-	if v.turn == nil || v.turn.tenant != s.owner {
+	if v.turn == nil || v.turn.turnOwner != s.owner {
 		return engine.Undefined(), &engine.Error{Name: "Error", Message: foreignIOMessage}
 	}
 	var r *http.Request
@@ -175,13 +175,13 @@ func (v *vm) fetchRequest(input, init engine.Value) (*http.Request, error) {
 		return nil, engine.TypeError("Invalid request: %v", err)
 	}
 	r.Header = outgoing.Header
-	if passed, ok := body.(*clientBody); ok {
+	if passed, ok := body.(*sizedRequestBody); ok {
 		r.ContentLength = passed.length
 	}
 	return r, nil
 }
 
-// call implements tenant. The call is sent, in stub order, when the turn's writes have committed.
+// call implements turnOwner. The call is sent, in stub order, when the turn's writes have committed.
 func (o *object) call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error {
 	work, err := o.begin(ctx, workCall)
 	if err != nil {
@@ -218,16 +218,16 @@ func startCall(ctx context.Context, stub actor.Stub, r *http.Request) (actor.Cli
 	return nil, call, err
 }
 
-// Objects resolves the objects that a Worker calls.
-type Objects interface {
+// ObjectResolver resolves the objects that a Worker calls.
+type ObjectResolver interface {
 	// Object returns the object with the given name, or else with the given ID (64 hexadecimal
 	// digits), or else a new unique object. class is the node's name for the class. It fails for an
 	// unknown class and for an invalid name or ID.
-	Object(class, name, id string) (Object, error)
+	Object(class, name, id string) (ObjectHandle, error)
 }
 
-// Object is a Worker's handle to an object.
-type Object interface {
+// ObjectHandle is a Worker's handle to an object.
+type ObjectHandle interface {
 	callee
 
 	// Start starts a call without waiting for it. Unless Start fails, done is called once, on
@@ -235,10 +235,10 @@ type Object interface {
 	Start(ctx context.Context, r *http.Request, done func(*http.Response, error)) error
 }
 
-// callee is an object that a tenant can call.
+// callee is an object that a turn owner can call.
 type callee interface{ ID() actor.ID }
 
-// resolve implements tenant.
+// resolve implements turnOwner.
 func (o *object) resolve(class, name, id string) (callee, error) {
 	namespace, err := o.state.Namespace(class)
 	if err != nil {
@@ -255,7 +255,7 @@ func (o *object) resolve(class, name, id string) (callee, error) {
 
 // resolve returns the object that stubs.js names by a class number and a name, an ID or neither.
 func (v *vm) resolve(args arguments) (callee, error) {
-	if v.turn == nil || v.turn.tenant == nil {
+	if v.turn == nil || v.turn.turnOwner == nil {
 		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
 	var name, id string
@@ -269,7 +269,7 @@ func (v *vm) resolve(args arguments) (callee, error) {
 			return nil, actor.ErrBadID
 		}
 	}
-	return v.turn.tenant.resolve(v.script.targets[args.at(0).Int()].name, name, id)
+	return v.turn.turnOwner.resolve(v.script.targets[args.at(0).Int()].name, name, id)
 }
 
 // idOf takes the arguments of resolve and returns the object's ID in hexadecimal.
@@ -298,7 +298,7 @@ type callResult struct {
 	payload  *rpcPayload // set instead of body for RPC
 	socket   web.Socket  // for status 101; nil if the socket belongs to the Worker's client
 	err      error       // set if there is no response
-	ended    error       // set if the calling tenant has ended
+	ended    error       // set if the calling turn owner has ended
 }
 
 // readCallResult reads as much of the response to r as JavaScript needs to continue. A remaining
@@ -338,19 +338,19 @@ func (a callResult) completion(settle func(callResult)) func(ended error) {
 	}
 }
 
-// contextBody is a body that is closed when a context ends.
-type contextBody struct {
+// closeOnCancelBody is a body that is closed when a context ends.
+type closeOnCancelBody struct {
 	io.ReadCloser
 
 	unbind func() bool
 }
 
 func closeWithContext(ctx context.Context, body io.ReadCloser) io.ReadCloser {
-	return &contextBody{body, context.AfterFunc(ctx, func() { _ = body.Close() })}
+	return &closeOnCancelBody{body, context.AfterFunc(ctx, func() { _ = body.Close() })}
 }
 
 // Close implements io.Closer.
-func (b *contextBody) Close() error {
+func (b *closeOnCancelBody) Close() error {
 	b.unbind()
 	return b.ReadCloser.Close()
 }
@@ -371,7 +371,7 @@ func (v *vm) result(a callResult) (engine.Value, error) {
 	response := &web.Response{Status: a.response.StatusCode, Header: header, Body: a.body, Encoded: header["Content-Encoding"] != nil}
 	if response.Status == http.StatusSwitchingProtocols {
 		var err error
-		if response.Socket, err = v.web.NewSocket(cmp.Or[web.Socket](a.socket, &clientEnd{})); err != nil {
+		if response.Socket, err = v.web.NewSocket(cmp.Or[web.Socket](a.socket, &socketPairClient{})); err != nil {
 			return engine.Undefined(), err
 		}
 		defer response.Socket.Free()

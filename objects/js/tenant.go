@@ -13,35 +13,35 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// A tenant is one of the objects or Worker requests that share a VM. Every turn belongs to one.
-type tenant interface {
-	// currentUsage returns the tenant's resource counters.
-	currentUsage() *usage
-	// origin identifies the tenant in logs.
-	origin() Origin
+// A turnOwner is one of the objects or Worker requests that share a VM. Every turn belongs to one.
+type turnOwner interface {
+	// currentUsage returns the turn owner's resource counters.
+	currentUsage() *resourceUsage
+	// origin identifies the turn owner in logs.
+	origin() LogSource
 	// scope returns the owner of the continuations that a turn with that context registers.
 	scope(ctx context.Context) *continuationScope
-	// postpone arranges for a continuation to run in a later turn of the tenant. It is called in a turn
-	// of another tenant, and reports false if that one is to run it.
-	postpone(s *continuationScope, job engine.Job) bool
+	// postpone arranges for a continuation to run in a later turn of the turn owner. It is called in a turn
+	// of another turn owner, and reports false if that one is to run it.
+	postpone(s *continuationScope, job engine.PromiseJob) bool
 	// begin registers an asynchronous operation. ctx is the turn's context.
 	begin(ctx context.Context, what string) (web.AsyncOp, error)
-	// resolve is Objects.Object for this tenant.
+	// resolve is Objects.Object for this turn owner.
 	resolve(class, name, id string) (callee, error)
 	// call calls an object, and passes the result to settle in a later turn.
 	call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error
 	// suspend runs wait with the handler timeout paused.
 	suspend(ctx context.Context, wait func()) error
-	// hold keeps the tenant alive until a turn calls release.
+	// hold keeps the turn owner alive until a turn calls release.
 	hold(ctx context.Context) (release func(), err error)
-	// fail ends the tenant for a reason that is not its fault. It must not be called in a turn.
+	// fail ends the turn owner for a reason that is not its fault. It must not be called in a turn.
 	fail(cause error)
 }
 
 // continuationScope is the owner of a promise continuation. Objects and Worker requests that share a VM can
-// await the same promise; each continuation must still run as the tenant that registered it.
+// await the same promise; each continuation must still run as the turn owner that registered it.
 type continuationScope struct {
-	tenant      tenant
+	turnOwner   turnOwner
 	invocation  host.InvocationScope // zero for a Worker request
 	transaction *exclusiveRegion     // the transaction whose callback the code belongs to, or nil
 }
@@ -55,18 +55,18 @@ func (s *continuationScope) checkTransaction() error {
 	return nil
 }
 
-// schedule implements engine.Config.Schedule. A continuation of the running tenant stays in this
-// turn, which preserves the order of microtasks. Any other gets a turn of its own tenant.
-func (v *vm) schedule(owner any, job engine.Job) (as any, now bool) {
+// schedule implements engine.Config.Schedule. A continuation of the running turn owner stays in this
+// turn, which preserves the order of microtasks. Any other gets a turn of its own turn owner.
+func (v *vm) schedule(owner any, job engine.PromiseJob) (as any, now bool) {
 	t := v.turn
 	s, ok := owner.(*continuationScope)
 	switch {
 	case !ok: // registered while the module was evaluated
-	case s.tenant == t.tenant:
+	case s.turnOwner == t.turnOwner:
 		if t.scope != nil {
 			t.enter(s)
 		}
-	case s.tenant.postpone(s, job):
+	case s.turnOwner.postpone(s, job):
 		return nil, false
 	}
 	return t.owner(), true
@@ -80,12 +80,12 @@ func (t *turn) owner() any {
 	return t.scope
 }
 
-// enter attributes the rest of the turn to an invocation of the same tenant.
+// enter attributes the rest of the turn to an invocation of the same turn owner.
 func (t *turn) enter(s *continuationScope) {
-	if o, ok := t.tenant.(*object); ok && s != t.scope {
+	if o, ok := t.turnOwner.(*object); ok && s != t.scope {
 		s.invocation.Enter(t.ctx)
 		if now := o.state.Scope(t.ctx); now != s.invocation { // the turn is in another critical section
-			s = &continuationScope{tenant: o, invocation: now, transaction: s.transaction}
+			s = &continuationScope{turnOwner: o, invocation: now, transaction: s.transaction}
 		}
 	}
 	t.scope = s
@@ -99,22 +99,22 @@ func (t *turn) setScope(s *continuationScope) {
 	t.vm.js.SwapFrame(frame).Free()
 }
 
-// scope implements tenant.
+// scope implements turnOwner.
 func (o *object) scope(ctx context.Context) *continuationScope {
-	return &continuationScope{tenant: o, invocation: o.state.Scope(ctx)}
+	return &continuationScope{turnOwner: o, invocation: o.state.Scope(ctx)}
 }
 
-// postpone implements tenant. The continuations of an ended activation are discarded: they could
+// postpone implements turnOwner. The continuations of an ended activation are discarded: they could
 // reveal writes that were lost with it.
-func (o *object) postpone(s *continuationScope, job engine.Job) bool {
+func (o *object) postpone(s *continuationScope, job engine.PromiseJob) bool {
 	if queued := o.postponed[s.invocation]; queued != nil {
 		o.postponed[s.invocation] = append(queued, job)
 		return true
 	}
 	if o.postponed == nil {
-		o.postponed = make(map[host.InvocationScope][]engine.Job)
+		o.postponed = make(map[host.InvocationScope][]engine.PromiseJob)
 	}
-	o.postponed[s.invocation] = []engine.Job{job}
+	o.postponed[s.invocation] = []engine.PromiseJob{job}
 	w := &asyncOperation{object: o}
 	o.operations.add(w)
 	w.resume(s.invocation.Post, func(ended error) {
@@ -125,21 +125,21 @@ func (o *object) postpone(s *continuationScope, job engine.Job) bool {
 	return true
 }
 
-// scope implements tenant.
+// scope implements turnOwner.
 func (c *workerRequest) scope(context.Context) *continuationScope { return &c.own }
 
-// postpone implements tenant. A Worker has no storage, so the continuations of a finished request
+// postpone implements turnOwner. A Worker has no storage, so the continuations of a finished request
 // are left to the request that triggers them.
-func (c *workerRequest) postpone(_ *continuationScope, job engine.Job) bool {
+func (c *workerRequest) postpone(_ *continuationScope, job engine.PromiseJob) bool {
 	if c.ctx.Err() != nil {
 		return false
 	}
 	c.count(1, 0)
-	workerOperation{c}.Resume(func(ended error) { resumeJobs(ended, job) })
+	workerAsyncOperation{c}.Resume(func(ended error) { resumeJobs(ended, job) })
 	return true
 }
 
-func resumeJobs(ended error, jobs ...engine.Job) {
+func resumeJobs(ended error, jobs ...engine.PromiseJob) {
 	for _, job := range jobs {
 		if ended != nil {
 			job.Free()
@@ -149,25 +149,27 @@ func resumeJobs(ended error, jobs ...engine.Job) {
 	}
 }
 
-// Limits that apply from the start of one handler of a tenant to the start of the next.
+// Limits that apply from the start of one handler of a turn owner to the start of the next.
 const (
 	maxLines             = 256  // console entries
 	maxFetches           = 1000 // outgoing requests, including redirects
 	maxConcurrentFetches = 6    // requests waiting for response headers at once; further ones queue
 )
 
-// usage counts the resources that a tenant has used since its latest handler started. As in
+// resourceUsage counts the resources that a turn owner has used since its latest handler started. As in
 // workerd, every new handler resets it. It is accessed only in turns.
-type usage struct {
-	tenantID int64  // identifies the tenant in the prelude
-	event    string // the name of the handler
-	cpu      time.Duration
-	lines    int
-	fetches  *fetchLimiter // nil until the first fetch
+type resourceUsage struct {
+	turnOwnerID int64  // identifies the turn owner in the prelude
+	event       string // the name of the handler
+	cpu         time.Duration
+	lines       int
+	fetches     *fetchLimiter // nil until the first fetch
 }
 
 // reset starts the count for a new handler.
-func (a *usage) reset(event string) { *a = usage{tenantID: a.tenantID, event: event} }
+func (a *resourceUsage) reset(event string) {
+	*a = resourceUsage{turnOwnerID: a.turnOwnerID, event: event}
+}
 
 // fetchLimiter enforces maxFetches and maxConcurrentFetches.
 type fetchLimiter struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// vmWaitTimeout is how long an event waits for a VM in which another tenant is running.
+// vmWaitTimeout is how long an event waits for a VM in which another turn owner is running.
 const vmWaitTimeout = 10 * time.Second
 
 // loadCPU is how long the top level of a script may execute.
@@ -38,17 +38,17 @@ var (
 // A turn is one entry into JavaScript: a handler call or the completion of an operation, with all
 // microtasks that follow. Only the goroutine that holds the VM may access it.
 type turn struct {
-	vm      *vm
-	tenant  tenant             // nil while the script is evaluated
-	scope   *continuationScope // of the running code; nil without a tenant
-	usage   *usage
-	ctx     context.Context // of the event that holds the gate
-	began   time.Duration   // in the VM's CPU time
-	limit   time.Duration   // for usage.cpu
-	yielded time.Duration   // the VM's CPU time at the last yield
-	ended   error           // why it was interrupted
+	vm        *vm
+	turnOwner turnOwner          // nil while the script is evaluated
+	scope     *continuationScope // of the running code; nil without a turn owner
+	usage     *resourceUsage
+	ctx       context.Context // of the event that holds the gate
+	began     time.Duration   // in the VM's CPU time
+	limit     time.Duration   // for usage.cpu
+	yielded   time.Duration   // the VM's CPU time at the last yield
+	ended     error           // why it was interrupted
 
-	emitted   []streamChunk  // see webHost.AfterCommit
+	emitted   []streamChunk  // see webAPIHost.AfterCommit
 	unhandled []engine.Value // reasons of unhandled rejections
 
 	failedWrites []failedWrite
@@ -97,11 +97,11 @@ func (v *vm) interrupt() bool {
 	switch {
 	case t == nil:
 		return false
-	case t.usage.cpu+v.js.CPU()-t.began >= t.limit, t.tenant != nil && v.busyFor() >= v.script.cpu()+handlerGrace/2:
+	case t.usage.cpu+v.js.CPU()-t.began >= t.limit, t.turnOwner != nil && v.busyFor() >= v.script.cpu()+handlerGrace/2:
 		t.ended = ErrCPU
 	case t.ctx.Err() != nil:
 		t.ended = errEnded
-	case t.tenant != nil:
+	case t.turnOwner != nil:
 		t.yield()
 	}
 	return t.ended != nil
@@ -120,15 +120,15 @@ func (t *turn) yield() {
 }
 
 // do runs f and the resulting microtasks as one turn. After ErrBusy, f has not run.
-func (v *vm) do(ctx context.Context, p tenant, f func() error) error {
+func (v *vm) do(ctx context.Context, p turnOwner, f func() error) error {
 	if err := v.acquire(ctx, p); err != nil {
 		return err
 	}
 	exhausted := v.js.Err()
 	defer v.release(exhausted)
-	t := &turn{vm: v, tenant: p, ctx: ctx, began: v.js.CPU(), limit: v.script.cpu()}
+	t := &turn{vm: v, turnOwner: p, ctx: ctx, began: v.js.CPU(), limit: v.script.cpu()}
 	if p == nil {
-		t.usage, t.limit = &usage{event: "load"}, min(v.script.runtime.cfg.CPU, loadCPU)
+		t.usage, t.limit = &resourceUsage{event: "load"}, min(v.script.runtime.cfg.CPU, loadCPU)
 	} else {
 		t.usage, t.scope = p.currentUsage(), p.scope(ctx)
 	}
@@ -199,11 +199,11 @@ func (t *turn) handled(reason engine.Value) {
 	})
 }
 
-func (t *turn) origin() Origin {
-	if t.tenant == nil {
+func (t *turn) origin() LogSource {
+	if t.turnOwner == nil {
 		return t.vm.script.origin()
 	}
-	return t.tenant.origin()
+	return t.turnOwner.origin()
 }
 
 func (t *turn) log() *slog.Logger { return t.vm.script.runtime.log(t.origin(), t.usage.event) }

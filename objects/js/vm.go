@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// vm is a JavaScript heap with an evaluated script and its tenants. The goroutine that has acquired
+// vm is a JavaScript heap with an evaluated script and its turn owners. The goroutine that has acquired
 // it may use the fields from js to counted.
 type vm struct {
 	script *Script
@@ -22,36 +22,36 @@ type vm struct {
 	lock   chan struct{}       // held during a turn
 	busy   atomic.Int64        // the start of the current turn as Runtime.age, or 0
 
-	js           *engine.VM
-	web          *web.API
-	classes      prelude
-	exports      engine.Value
-	env          engine.Value
-	turn         *turn
-	lastTenantID int64 // the last tenant ID issued
-	counted      int64 // the heap size last reported to the budget
+	js              *engine.VM
+	web             *web.API
+	classes         preludeEntryPoints
+	exports         engine.Value
+	env             engine.Value
+	turn            *turn
+	lastTurnOwnerID int64 // the last turn owner ID issued
+	counted         int64 // the heap size last reported to the budget
 
-	mu       sync.Mutex // guards the following fields
-	tenants  map[tenant]struct{}
-	closing  bool     // no tenant may join
-	cleanups []func() // run before the next turn
+	mu         sync.Mutex // guards the following fields
+	turnOwners map[turnOwner]struct{}
+	closing    bool     // no turn owner may join
+	cleanups   []func() // run before the next turn
 }
 
-// prelude holds the entry points that prelude.js returns.
-type prelude struct {
+// preludeEntryPoints holds the entry points that prelude.js returns.
+type preludeEntryPoints struct {
 	construct, serve, namespace, files, rpc, toJSON, parseJSON engine.Value
 
-	context, stub *engine.InstanceTemplate
+	context, stub *engine.ObjectTemplate
 }
 
-func (v *vm) nextTenantID() int64 {
-	v.lastTenantID++
-	return v.lastTenantID
+func (v *vm) nextTurnOwnerID() int64 {
+	v.lastTurnOwnerID++
+	return v.lastTurnOwnerID
 }
 
 // acquire locks the VM for a turn. Waiting does not count against the handler timeout. p may be nil
 // only while the VM loads.
-func (v *vm) acquire(ctx context.Context, p tenant) error {
+func (v *vm) acquire(ctx context.Context, p turnOwner) error {
 	select {
 	case v.lock <- struct{}{}:
 	default:
@@ -98,14 +98,14 @@ func (v *vm) tryCleanup() {
 // failure, if any, from before the turn.
 func (v *vm) release(exhausted error) {
 	rt, size := v.script.runtime, v.js.Memory()
-	changed := v.turn.tenant != nil && max(size-v.counted, v.counted-size) >= heapStep
+	changed := v.turn.turnOwner != nil && max(size-v.counted, v.counted-size) >= heapStep
 	if changed {
 		v.counted = size
 		rt.heaps.count(v, size)
 	}
-	loads, condemned := v.turn.tenant == nil, v.js.Err()
-	if errors.Is(condemned, engine.ErrBroken) && !loads { // before the next tenant can enter and take the blame
-		v.terminate(fmt.Errorf("the VM of the script has failed: %w", condemned), v.turn.tenant)
+	loads, condemned := v.turn.turnOwner == nil, v.js.Err()
+	if errors.Is(condemned, engine.ErrBroken) && !loads { // before the next turn owner can enter and take the blame
+		v.terminate(fmt.Errorf("the VM of the script has failed: %w", condemned), v.turn.turnOwner)
 	}
 	v.turn.free()
 	v.turn = nil
@@ -122,13 +122,13 @@ func (v *vm) release(exhausted error) {
 	}
 }
 
-// retire removes the VM from the pool and returns its tenants. It closes when the last of them
+// retire removes the VM from the pool and returns its turn owners. It closes when the last of them
 // leaves.
-func (v *vm) retire() []tenant {
+func (v *vm) retire() []turnOwner {
 	v.slot.CompareAndSwap(v, nil)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return slices.Collect(maps.Keys(v.tenants))
+	return slices.Collect(maps.Keys(v.turnOwners))
 }
 
 // drain retires a working VM and restarts its objects once their running handlers finish.
@@ -140,11 +140,11 @@ func (v *vm) drain() {
 			time.AfterFunc(waitUntilTimeout, func() { member.fail(ErrMemory) }) // it may stream forever
 		}
 	}
-	v.removeTenant(nil) // closes the VM if it is already empty
+	v.removeTurnOwner(nil) // closes the VM if it is already empty
 }
 
-// terminate ends all tenants of the VM except the culprit, which fails with the error of its turn.
-func (v *vm) terminate(cause error, culprit tenant) {
+// terminate ends all turn owners of the VM except the culprit, which fails with the error of its turn.
+func (v *vm) terminate(cause error, culprit turnOwner) {
 	for _, member := range v.retire() {
 		if member != culprit {
 			member.fail(cause)
@@ -168,21 +168,21 @@ func (v *vm) busyFor() time.Duration {
 	return 0
 }
 
-// addTenant reports false if the VM is about to close.
-func (v *vm) addTenant(p tenant) bool {
+// addTurnOwner reports false if the VM is about to close.
+func (v *vm) addTurnOwner(p turnOwner) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if !v.closing {
-		v.tenants[p] = struct{}{}
+		v.turnOwners[p] = struct{}{}
 	}
 	return !v.closing
 }
 
-// removeTenant closes a retired VM after its last tenant.
-func (v *vm) removeTenant(p tenant) {
+// removeTurnOwner closes a retired VM after its last turn owner.
+func (v *vm) removeTurnOwner(p turnOwner) {
 	v.mu.Lock()
-	delete(v.tenants, p)
-	v.closing = v.closing || len(v.tenants) == 0 && v.slot.Load() != v
+	delete(v.turnOwners, p)
+	v.closing = v.closing || len(v.turnOwners) == 0 && v.slot.Load() != v
 	over, dirty := v.closing, len(v.cleanups) > 0
 	v.mu.Unlock()
 	if over {
@@ -209,7 +209,7 @@ func (v *vm) runCleanups() {
 	}
 }
 
-// close frees a VM without tenants.
+// close frees a VM without turn owners.
 func (v *vm) close() {
 	v.lock <- struct{}{}
 	defer func() { <-v.lock }()
@@ -225,7 +225,7 @@ func (s *Script) newVM(slot *atomic.Pointer[vm]) (*vm, error) {
 	if s.runtime.heaps.full() {
 		return nil, errHeaps
 	}
-	v := &vm{script: s, slot: slot, lock: make(chan struct{}, 1), tenants: make(map[tenant]struct{})}
+	v := &vm{script: s, slot: slot, lock: make(chan struct{}, 1), turnOwners: make(map[turnOwner]struct{})}
 	var err error
 	v.js, err = engine.New(engine.Config{
 		MemoryLimit: s.runtime.cfg.MemoryBytes, Scheduler: s.runtime.scheduler,

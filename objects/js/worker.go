@@ -23,8 +23,8 @@ const maxBufferedBody = 16 << 10
 // malformed, or the Worker fails after such a call has failed, ServeWorker writes nothing and
 // returns that error for the caller to report. The body of such a request is read in full, so the
 // caller must limit it; see host.BufferKeyedBody.
-func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects Objects) error {
-	keyed, err := newIdempotentCalls(r)
+func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects ObjectResolver) error {
+	keyed, err := newIdempotencyKeyDeriver(r)
 	if err != nil {
 		return err
 	}
@@ -40,13 +40,13 @@ func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	return nil
 }
 
-func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Objects, keyed *idempotentCalls) (err error) {
+func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects ObjectResolver, keyed *idempotencyKeyDeriver) (err error) {
 	body, err := clientBodyOf(r)
 	if err != nil {
 		return err
 	}
 	c := &workerRequest{objects: objects, keyed: keyed, open: 1} // its first turn
-	c.own.tenant = c
+	c.own.turnOwner = c
 	c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(r.Context()))
 	s.background.Add(1)
 	if err := s.join(s.workerSlot(), c, &c.vm); err != nil {
@@ -100,7 +100,7 @@ func (s *Script) workerSlot() (slot *atomic.Pointer[vm]) {
 func (c *workerRequest) respond(request *web.Request) (*web.Response, error) {
 	var response *web.Response
 	err := c.vm.do(c.ctx, c, func() error {
-		c.usage = usage{tenantID: c.vm.nextTenantID(), event: fetchMethod}
+		c.usage = resourceUsage{turnOwnerID: c.vm.nextTurnOwnerID(), event: fetchMethod}
 		return c.fetch(request, func(value engine.Value, err error) {
 			if err == nil {
 				response, err = c.vm.web.ReadResponse(value)
@@ -130,9 +130,9 @@ func (c *workerRequest) respond(request *web.Request) (*web.Response, error) {
 }
 
 // fetch calls the default export, an object or a class with a method fetch. It runs in a turn.
-func (c *workerRequest) fetch(incoming *web.Request, settled settleFunc) error {
+func (c *workerRequest) fetch(incoming *web.Request, settled handlerDoneFunc) error {
 	v := c.vm
-	about, err := v.classes.context.New(engine.Number(float64(c.usage.tenantID)))
+	about, err := v.classes.context.New(engine.Number(float64(c.usage.turnOwnerID)))
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func setClientHeaders(r *http.Request) (scheme string) {
 // clientBodyOf buffers a short request body and streams any other.
 func clientBodyOf(r *http.Request) (web.Body, error) {
 	if r.ContentLength < 0 || r.ContentLength > maxBufferedBody {
-		return web.Body{Stream: &clientBody{io.NopCloser(r.Body), r.ContentLength}}, nil
+		return web.Body{Stream: &sizedRequestBody{io.NopCloser(r.Body), r.ContentLength}}, nil
 	}
 	whole := make([]byte, r.ContentLength)
 	if _, err := io.ReadFull(r.Body, whole); err != nil {
@@ -175,8 +175,8 @@ func clientBodyOf(r *http.Request) (web.Body, error) {
 	return web.Body{Bytes: whole}, nil
 }
 
-// clientBody is a streamed request body that keeps its length when it is passed to an object.
-type clientBody struct {
+// sizedRequestBody is a streamed request body that keeps its length when it is passed to an object.
+type sizedRequestBody struct {
 	io.ReadCloser
 
 	length int64 // -1 if unknown

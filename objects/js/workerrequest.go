@@ -23,13 +23,13 @@ const (
 type workerRequest struct {
 	// Immutable once the request has started.
 	vm      *vm
-	objects Objects
+	objects ObjectResolver
 	own     continuationScope
-	keyed   *idempotentCalls // nil if the request has no idempotency key
-	ctx     context.Context  // ends with the request
+	keyed   *idempotencyKeyDeriver // nil if the request has no idempotency key
+	ctx     context.Context        // ends with the request
 	cancel  context.CancelFunc
 
-	usage  usage // changed only in turns
+	usage  resourceUsage // changed only in turns
 	result handlerResult
 
 	mu      sync.Mutex    // guards the following fields
@@ -86,7 +86,7 @@ func (c *workerRequest) linger(clientLeft bool) {
 	}
 }
 
-// fail implements tenant. The client gets cause unless it already has a response.
+// fail implements turnOwner. The client gets cause unless it already has a response.
 func (c *workerRequest) fail(cause error) {
 	c.mu.Lock()
 	over := c.ended
@@ -100,34 +100,34 @@ func (c *workerRequest) fail(cause error) {
 	}
 	c.result.settle(cause)
 	c.cancel()
-	c.vm.removeTenant(c)
+	c.vm.removeTurnOwner(c)
 	c.vm.script.background.Done()
 }
 
-// currentUsage implements tenant.
-func (c *workerRequest) currentUsage() *usage { return &c.usage }
+// currentUsage implements turnOwner.
+func (c *workerRequest) currentUsage() *resourceUsage { return &c.usage }
 
-// origin implements tenant.
-func (c *workerRequest) origin() Origin { return c.vm.script.origin() }
+// origin implements turnOwner.
+func (c *workerRequest) origin() LogSource { return c.vm.script.origin() }
 
-// resolve implements tenant.
+// resolve implements turnOwner.
 func (c *workerRequest) resolve(class, name, id string) (callee, error) {
 	return c.objects.Object(class, name, id)
 }
 
-// suspend implements tenant.
+// suspend implements turnOwner.
 func (c *workerRequest) suspend(_ context.Context, wait func()) error {
 	wait()
 	return c.ctx.Err()
 }
 
-// hold implements tenant.
+// hold implements turnOwner.
 func (c *workerRequest) hold(context.Context) (release func(), err error) {
 	c.count(0, 1)
 	return func() { c.count(0, -1) }, nil
 }
 
-// begin implements tenant.
+// begin implements turnOwner.
 func (c *workerRequest) begin(context.Context, string) (web.AsyncOp, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -135,10 +135,10 @@ func (c *workerRequest) begin(context.Context, string) (web.AsyncOp, error) {
 		return nil, actor.ErrTooMuchPending
 	}
 	c.open++
-	return workerOperation{c}, nil
+	return workerAsyncOperation{c}, nil
 }
 
-// call implements tenant. The call starts in this turn, which keeps the calls of a stub in order.
+// call implements turnOwner. The call starts in this turn, which keeps the calls of a stub in order.
 func (c *workerRequest) call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error {
 	work, err := c.begin(ctx, workCall)
 	if err != nil {
@@ -149,7 +149,7 @@ func (c *workerRequest) call(ctx context.Context, target callee, r *http.Request
 		ctx, cancel = context.WithCancel(ctx)
 		context.AfterFunc(signal, cancel)
 	}
-	err = target.(Object).Start(ctx, r, func(response *http.Response, err error) { //nolint:errcheck // Workers resolve to nothing else
+	err = target.(ObjectHandle).Start(ctx, r, func(response *http.Response, err error) { //nolint:errcheck // Workers resolve to nothing else
 		if c.keyed != nil {
 			c.keyed.observe(err)
 		}
@@ -214,20 +214,20 @@ func (c *workerRequest) run(finish func(ended error)) {
 	c.fail(err)
 }
 
-// workerOperation is an asynchronous operation of a Worker request.
-type workerOperation struct{ request *workerRequest }
+// workerAsyncOperation is an asynchronous operation of a Worker request.
+type workerAsyncOperation struct{ request *workerRequest }
 
 // Context implements web.AsyncOp.
-func (t workerOperation) Context() context.Context { return t.request.ctx }
+func (t workerAsyncOperation) Context() context.Context { return t.request.ctx }
 
 // AfterCommit implements web.AsyncOp. A Worker writes nothing that could be lost.
-func (t workerOperation) AfterCommit(f func(err error)) { f(nil) }
+func (t workerAsyncOperation) AfterCommit(f func(err error)) { f(nil) }
 
 // Cancel implements web.AsyncOp.
-func (t workerOperation) Cancel() { t.request.count(-1, 0) }
+func (t workerAsyncOperation) Cancel() { t.request.count(-1, 0) }
 
 // Resume implements web.AsyncOp.
-func (t workerOperation) Resume(finish func(ended error)) {
+func (t workerAsyncOperation) Resume(finish func(ended error)) {
 	if t.request.enqueue(finish) {
 		go t.request.runResumed() // Script.Close waits for it
 	}

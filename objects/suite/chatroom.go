@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-func chatRoomCases() []classCase {
-	return []classCase{
+func chatRoomCases() []objectTestCase {
+	return []objectTestCase{
 		{"messages over HTTP", chatHTTP},
 		{"sockets", chatSockets},
 		{"leaving", chatLeaving},

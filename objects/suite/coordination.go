@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-func coordinationCases() []classCase {
-	return []classCase{
+func coordinationCases() []objectTestCase {
+	return []objectTestCase{
 		{"lock lifecycle", lockLifecycle},
 		{"fencing tokens", lockTokens},
 		{"list of locks", lockList},

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-func counterCases() []classCase {
-	return []classCase{
+func counterCases() []objectTestCase {
+	return []objectTestCase{
 		{"counts", counterCounts},
 		{"any method", counterMethods},
 		{"parallel increments", counterParallel},

@@ -11,8 +11,8 @@ import (
 	"unicode/utf16"
 )
 
-func documentEditorCases() []classCase {
-	return []classCase{
+func documentEditorCases() []objectTestCase {
+	return []objectTestCase{
 		{"operations over HTTP", documentHTTP},
 		{"sockets", documentSockets},
 		{"collaborators", documentCollaborators},
@@ -250,8 +250,8 @@ func documentTooOld(o *objectClient) {
 	o.document(strings.Repeat("x", versions)+"y", versions+1)
 }
 
-// passiveEditor is a client that shows only edits that the server has applied.
-type passiveEditor struct {
+// nonOptimisticEditorClient is a client that shows only edits that the server has applied.
+type nonOptimisticEditorClient struct {
 	*socket
 
 	text    []uint16
@@ -260,7 +260,7 @@ type passiveEditor struct {
 }
 
 // receive applies the next message.
-func (f *passiveEditor) receive() {
+func (f *nonOptimisticEditorClient) receive() {
 	f.t.Helper()
 	var m struct {
 		Type      string
@@ -293,7 +293,7 @@ func (f *passiveEditor) receive() {
 }
 
 // edit sends a random operation on the client's current text.
-func (f *passiveEditor) edit(r *rand.Rand, mark string) {
+func (f *nonOptimisticEditorClient) edit(r *rand.Rand, mark string) {
 	f.t.Helper()
 	position := r.IntN(len(f.text) + 1)
 	length := r.IntN(min(len(f.text)-position, 6) + 1)
@@ -311,11 +311,11 @@ func (f *passiveEditor) edit(r *rand.Rand, mark string) {
 func documentConverge(o *objectClient) {
 	r := rand.New(rand.NewPCG(7, 9))
 	o.operate(insertOp(0, "0123456789", 0), insertOp(0, "0123456789", 0), 1)
-	followers := make([]*passiveEditor, 4)
+	followers := make([]*nonOptimisticEditorClient, 4)
 	for i := range followers {
 		s := o.dial()
 		s.expect(`{"type":"document_state","document":{"content":"0123456789","version":1},"collaboratorId":"$uuid"}`)
-		followers[i] = &passiveEditor{socket: s, text: utf16.Encode([]rune("0123456789")), version: 1}
+		followers[i] = &nonOptimisticEditorClient{socket: s, text: utf16.Encode([]rune("0123456789")), version: 1}
 	}
 	version := 1
 	for round := range 60 {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-func eventStoreCases() []classCase {
-	return []classCase{
+func eventStoreCases() []objectTestCase {
+	return []objectTestCase{
 		{"appending", eventAppend},
 		{"expected version", eventConcurrency},
 		{"events are preserved", eventData},

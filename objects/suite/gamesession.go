@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-func gameSessionCases() []classCase {
-	return []classCase{
+func gameSessionCases() []objectTestCase {
+	return []objectTestCase{
 		{"state and reset", gameState},
 		{"joining", gameJoining},
 		{"a game that X wins", gameWon},

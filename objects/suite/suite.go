@@ -57,13 +57,13 @@ func Cases() []Case {
 	)
 }
 
-// classCase is a case that runs on a new object.
-type classCase struct {
+// objectTestCase is a case that runs on a new object.
+type objectTestCase struct {
 	name string
 	run  func(o *objectClient)
 }
 
-func class(name string, scripts []classCase) []Case {
+func class(name string, scripts []objectTestCase) []Case {
 	cases := make([]Case, len(scripts))
 	for i, s := range scripts {
 		cases[i] = Case{name + "/" + s.name, func(t *testing.T, target Target) {

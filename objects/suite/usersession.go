@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-func userSessionCases() []classCase {
-	return []classCase{
+func userSessionCases() []objectTestCase {
+	return []objectTestCase{
 		{"session lifecycle", sessionLifecycle},
 		{"data is preserved", sessionData},
 		{"invalid input", sessionInvalidInput},

@@ -75,14 +75,14 @@ type Binding struct {
 
 // Migration is one step in the history of a script's classes. It is applied once.
 type Migration struct {
-	Tag     string   `json:"tag"`
-	New     []string `json:"new,omitempty"`
-	Renamed []Rename `json:"renamed,omitempty"`
-	Deleted []string `json:"deleted,omitempty"`
+	Tag     string        `json:"tag"`
+	New     []string      `json:"new,omitempty"`
+	Renamed []ClassRename `json:"renamed,omitempty"`
+	Deleted []string      `json:"deleted,omitempty"`
 }
 
-// Rename renames a class. Its objects keep their IDs and their storage.
-type Rename struct {
+// ClassRename renames a class. Its objects keep their IDs and their storage.
+type ClassRename struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 }
@@ -188,12 +188,12 @@ type Assets struct {
 	NotFound string `json:"notFound"`
 	// WorkerFirst lists path patterns, such as /api/*, that go to the Worker even if a file
 	// matches. Paths that match a pattern starting with ! never go to the Worker.
-	WorkerFirst []string `json:"workerFirst,omitempty"`
-	Files       []File   `json:"files"`
+	WorkerFirst []string    `json:"workerFirst,omitempty"`
+	Files       []AssetFile `json:"files"`
 }
 
-// File is a static file.
-type File struct {
+// AssetFile is a static file.
+type AssetFile struct {
 	Path string `json:"path"` // absolute, starting with /
 	Type string `json:"type"` // the Content-Type header
 	Body []byte `json:"body"`

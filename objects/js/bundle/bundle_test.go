@@ -62,7 +62,7 @@ func TestClasses(t *testing.T) {
 		Script: "s",
 		Migrations: []Migration{
 			{Tag: "1", New: []string{"Room", "Old", "Gone"}},
-			{Tag: "2", Renamed: []Rename{{From: "Old", To: "Young"}}, Deleted: []string{"Gone"}},
+			{Tag: "2", Renamed: []ClassRename{{From: "Old", To: "Young"}}, Deleted: []string{"Gone"}},
 		},
 		Objects: []Binding{{Name: "A", Class: "Room"}, {Name: "B", Class: "Extra"}, {Name: "C", Class: "Theirs", Script: "other"}},
 	}
@@ -74,7 +74,7 @@ func TestClasses(t *testing.T) {
 func TestIDNamesSurviveRenames(t *testing.T) {
 	b := &Bundle{Script: "s", Migrations: []Migration{
 		{Tag: "1", New: []string{"Room", "Old"}},
-		{Tag: "2", Renamed: []Rename{{From: "Old", To: "Young"}}, Deleted: []string{"Room"}},
+		{Tag: "2", Renamed: []ClassRename{{From: "Old", To: "Young"}}, Deleted: []string{"Room"}},
 		{Tag: "3", New: []string{"Room", "Old"}},
 	}, Objects: []Binding{{Name: "X", Class: "Unannounced"}}}
 	want := map[string]string{"Room": "s/Room.2", "Young": "s/Old", "Old": "s/Old.2", "Unannounced": "s/Unannounced"}

@@ -23,15 +23,15 @@ var ErrTooLarge = errors.New("bundle: too large")
 // formatVersion is the only version of the encoding that Open accepts.
 const formatVersion = 1
 
-// envelope is the JSON document that is hashed and compressed.
-type envelope struct {
+// packedBundle is the JSON document that is hashed and compressed.
+type packedBundle struct {
 	*Bundle
 
 	Version int `json:"version"`
 }
 
 func (b *Bundle) encode() ([]byte, error) {
-	content, err := json.Marshal(envelope{b, formatVersion})
+	content, err := json.Marshal(packedBundle{b, formatVersion})
 	if err != nil {
 		return nil, fmt.Errorf("bundle: encode %s: %w", b.Script, err)
 	}
@@ -115,7 +115,7 @@ func Open(data []byte) (*Bundle, error) {
 	if header.Version != formatVersion {
 		return nil, fmt.Errorf("bundle: format version is %d, but this node reads version %d: upgrade the node", header.Version, formatVersion)
 	}
-	p := envelope{Bundle: new(Bundle)}
+	p := packedBundle{Bundle: new(Bundle)}
 	d := json.NewDecoder(bytes.NewReader(content))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&p); err != nil {

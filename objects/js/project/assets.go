@@ -24,7 +24,7 @@ func (p *Project) collectAssets(built *BuildResult) error {
 	}
 	a := &bundle.Assets{
 		Binding: s.Binding, HTML: cmp.Or(s.HTML, bundle.HTMLAutoSlash), NotFound: cmp.Or(s.NotFound, bundle.NotFoundNone),
-		WorkerFirst: s.WorkerFirst, Files: []bundle.File{},
+		WorkerFirst: s.WorkerFirst, Files: []bundle.AssetFile{},
 	}
 	built.Bundle.Assets = a
 	if s.Directory == "" {
@@ -71,7 +71,7 @@ func (p *Project) addAssets(built *BuildResult, root string) error {
 				bundle.MaxBytes>>20, bundle.ErrTooLarge)
 		}
 		built.Files = append(built.Files, file)
-		built.Bundle.Assets.Files = append(built.Bundle.Assets.Files, bundle.File{Path: "/" + name, Type: contentType(name), Body: body})
+		built.Bundle.Assets.Files = append(built.Bundle.Assets.Files, bundle.AssetFile{Path: "/" + name, Type: contentType(name), Body: body})
 		return nil
 	})
 }

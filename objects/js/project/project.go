@@ -176,7 +176,7 @@ func (p *Project) applySettings(b *bundle.Bundle) {
 	for _, m := range s.Migrations {
 		step := bundle.Migration{Tag: m.Tag, New: append(m.NewClasses, m.NewSQLiteClasses...), Deleted: m.DeletedClasses}
 		for _, r := range m.RenamedClasses {
-			step.Renamed = append(step.Renamed, bundle.Rename(r))
+			step.Renamed = append(step.Renamed, bundle.ClassRename(r))
 		}
 		b.Migrations = append(b.Migrations, step)
 	}

@@ -20,7 +20,7 @@ type settings struct {
 	Assets                *assetSettings             `json:"assets"`
 	Migrations            []migration                `json:"migrations"`
 	Vars                  map[string]json.RawMessage `json:"vars"`
-	Routes                routes                     `json:"routes"`
+	Routes                routeList                  `json:"routes"`
 	Route                 route                      `json:"route"`
 	Limits                limits                     `json:"limits"`
 	Build                 buildCommand               `json:"build"`
@@ -103,7 +103,7 @@ type route struct {
 	Pattern string
 }
 
-type routes []route
+type routeList []route
 
 // UnmarshalJSON accepts a string, or a table with the key "pattern".
 func (r *route) UnmarshalJSON(data []byte) error {

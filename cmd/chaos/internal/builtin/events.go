@@ -71,7 +71,7 @@ func readLogs(ctx context.Context, c *workload.Client, count int) error {
 func token(data json.RawMessage) string { return strings.Trim(string(data), `"`) }
 
 // finalLog returns the log from the final reads. ok is false if they are incomplete.
-func finalLog(recorded []workload.Op) (log []history.Entry, ok bool) {
+func finalLog(recorded []workload.Op) (log []history.LogEntry, ok bool) {
 	var asked int64 // events requested; a log with gaps returns fewer
 	for _, o := range recorded {
 		if !o.Final || !o.OK() {
@@ -79,7 +79,7 @@ func finalLog(recorded []workload.Op) (log []history.Entry, ok bool) {
 		}
 		page := decode[logPage](o)
 		for _, e := range page.Events {
-			log = append(log, history.Entry{Token: token(e.Data), Number: e.Version})
+			log = append(log, history.LogEntry{Token: token(e.Data), Number: e.Version})
 		}
 		asked += logPageSize
 		ok = asked >= page.CurrentVersion

@@ -25,7 +25,7 @@ type Site struct {
 
 // file is a static file with its ETag.
 type file struct {
-	bundle.File
+	bundle.AssetFile
 
 	etag string
 }
@@ -38,7 +38,7 @@ func New(b *bundle.Bundle) *Site {
 	all := make([]*file, len(b.Assets.Files))
 	for i, f := range b.Assets.Files {
 		sum := sha256.Sum256(f.Body)
-		all[i] = &file{File: f, etag: `"` + hex.EncodeToString(sum[:16]) + `"`}
+		all[i] = &file{AssetFile: f, etag: `"` + hex.EncodeToString(sum[:16]) + `"`}
 	}
 	return &Site{
 		config: *b.Assets, routes: newRouteTable(all, b.Assets.HTML), navigationFallback: b.HasFlag("assets_navigation_prefers_asset_serving"),
@@ -55,7 +55,7 @@ func (s *Site) Handles(r *http.Request) bool {
 			return false
 		}
 	}
-	if s.find(r.URL.Path) != (route{}) {
+	if s.find(r.URL.Path) != (fileOrRedirect{}) {
 		return true
 	}
 	navigation := s.navigationFallback && r.Header.Get("Sec-Fetch-Mode") == "navigate"
@@ -77,17 +77,17 @@ func matches(patterns []string, mark, name string) bool {
 	return false
 }
 
-// route is either a file or a redirect. The zero value means not found.
-type route struct {
+// fileOrRedirect is either a file or a redirect. The zero value means not found.
+type fileOrRedirect struct {
 	file     *file
 	redirect string
 }
 
-func (s *Site) find(name string) route {
+func (s *Site) find(name string) fileOrRedirect {
 	if f := s.routes.files[name]; f != nil {
-		return route{file: f}
+		return fileOrRedirect{file: f}
 	}
-	return route{redirect: s.routes.redirects[name]}
+	return fileOrRedirect{redirect: s.routes.redirects[name]}
 }
 
 // fallback returns the page to serve for a path that matches no file, or nil.
@@ -108,7 +108,7 @@ func (s *Site) fallback(name string) *file {
 // ServeHTTP implements http.Handler.
 func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f, status := s.find(r.URL.Path), http.StatusOK
-	if f == (route{}) {
+	if f == (fileOrRedirect{}) {
 		f.file = s.fallback(r.URL.Path)
 		if f.file == nil {
 			w.WriteHeader(http.StatusNotFound)

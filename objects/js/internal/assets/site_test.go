@@ -10,7 +10,7 @@ import (
 
 func siteOf(a bundle.Assets, names ...string) *Site {
 	for _, name := range names {
-		a.Files = append(a.Files, bundle.File{Path: name, Type: "text/plain", Body: []byte(name)})
+		a.Files = append(a.Files, bundle.AssetFile{Path: name, Type: "text/plain", Body: []byte(name)})
 	}
 	return New(&bundle.Bundle{Assets: &a, Flags: []string{"assets_navigation_prefers_asset_serving"}})
 }

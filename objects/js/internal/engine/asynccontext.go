@@ -19,8 +19,8 @@ type asyncContext struct {
 	frame Value // set by JavaScript, for AsyncLocalStorage
 }
 
-// contextTracker is the state of the tagging.
-type contextTracker struct {
+// asyncContextTracker is the state of the tagging.
+type asyncContextTracker struct {
 	current              asyncContext
 	ownerAtom, frameAtom lib.TJSAtom // private names, invisible to programs
 
@@ -44,7 +44,7 @@ func (vm *VM) openContexts() error {
 		return err
 	}
 	names := objectOf(sample).properties()
-	vm.contexts = contextTracker{ownerAtom: names[0].atom, frameAtom: names[1].atom, cursor: objectOf(sample).address}
+	vm.contexts = asyncContextTracker{ownerAtom: names[0].atom, frameAtom: names[1].atom, cursor: objectOf(sample).address}
 	vm.Promise() // never freed: once tagged, it keeps the shape of tagged functions alive
 	return nil
 }
@@ -101,7 +101,7 @@ func (vm *VM) tagContinuations() {
 	// A job that calls the then of a thenable has no function of its own; its promise is tagged.
 	jobs := vm.jobList()
 	for p := listNode(jobs).Fprev; p != jobs && p != c.lastJob; p = listNode(p).Fprev {
-		if args := (Job{vm, p}).args(); len(args) == thenableJobArgs {
+		if args := (PromiseJob{vm, p}).args(); len(args) == thenableJobArgs {
 			c.untagged = append(c.untagged, vm.value(args[0]).Dup())
 		}
 	}
@@ -180,7 +180,7 @@ func (vm *VM) contextOf(v Value) (c asyncContext, tagged bool) {
 // enterNextJob switches to the context of the first queued job. It reports false if Config.Schedule
 // has taken the job instead.
 func (vm *VM) enterNextJob() bool {
-	job := Job{vm, listNode(vm.jobList()).Fnext}
+	job := PromiseJob{vm, listNode(vm.jobList()).Fnext}
 	var carrier Value
 	switch args := job.args(); {
 	case len(args) == reactionJobArgs:
@@ -206,20 +206,20 @@ func (vm *VM) enterNextJob() bool {
 	return run
 }
 
-// A Job is a continuation that Config.Schedule has taken out of the queue. Either Requeue or Free
+// A PromiseJob is a continuation that Config.Schedule has taken out of the queue. Either Requeue or Free
 // must be called once, after Schedule has returned, unless the VM is closed.
-type Job struct {
+type PromiseJob struct {
 	vm      *VM
 	address uintptr
 }
 
-func (j Job) args() []lib.TJSValue {
+func (j PromiseJob) args() []lib.TJSValue {
 	entry := (*lib.TJSJobEntry)(pointer(j.address))
 	return unsafe.Slice(valueAt(j.address+unsafe.Sizeof(*entry), 0), entry.Fargc)
 }
 
 // Requeue appends the job to the queue, for the next Drain.
-func (j Job) Requeue() {
+func (j PromiseJob) Requeue() {
 	if j.vm.usable() {
 		j.vm.tagContinuations()
 		listAppend(j.vm.jobList(), j.address)
@@ -228,7 +228,7 @@ func (j Job) Requeue() {
 }
 
 // Free discards the job.
-func (j Job) Free() {
+func (j PromiseJob) Free() {
 	vm := j.vm
 	if !vm.usable() {
 		return

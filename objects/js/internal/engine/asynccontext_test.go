@@ -20,9 +20,9 @@ func TestContinuationsKeepTheirContext(t *testing.T) {
 		`Promise.all([shared]).then(() => check(id))`,
 		`(class extends Promise {}).resolve(shared).then(() => check(id))`,
 	} {
-		var postponed []Job
+		var postponed []PromiseJob
 		postpone := true
-		vm := newVM(t, Config{Schedule: func(owner any, job Job) (any, bool) {
+		vm := newVM(t, Config{Schedule: func(owner any, job PromiseJob) (any, bool) {
 			if owner == int64(2) && postpone {
 				postponed = append(postponed, job)
 				return nil, false

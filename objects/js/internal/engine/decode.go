@@ -286,7 +286,7 @@ func (d *decoder) shaped(begin func(Value) Value) (Value, error) {
 	case s.first.IsUndefined():
 		v, err = d.withKeys(s)
 	default:
-		v, err = d.vm.newWithShape(shapeSource{objectOf(s.first), d.empty})
+		v, err = d.vm.newWithShape(shapeTemplate{objectOf(s.first), d.empty})
 	}
 	if err != nil {
 		return Value{}, err

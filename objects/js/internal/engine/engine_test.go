@@ -238,7 +238,7 @@ func TestPromises(t *testing.T) {
 }
 
 func TestModules(t *testing.T) {
-	code := map[string]Code{}
+	code := map[string]CompiledModule{}
 	for name, source := range map[string]string{
 		"main.js":  "import { x, more } from './lib.js'; import { host } from 'host:it'; export const sum = x + more(host); export default import.meta.url;",
 		"./lib.js": "export let x = 1; export const more = (a) => a + 1; await null;",
@@ -256,11 +256,11 @@ func TestModules(t *testing.T) {
 		}
 		code[name] = c
 	}
-	vm := newVM(t, Config{Import: func(_, specifier string) (Code, error) {
+	vm := newVM(t, Config{Import: func(_, specifier string) (CompiledModule, error) {
 		if c, ok := code[specifier]; ok {
 			return c, nil
 		}
-		return Code{}, TypeError("no %s", specifier)
+		return CompiledModule{}, TypeError("no %s", specifier)
 	}})
 	if err := vm.Provide("host:it", map[string]Value{"host": Number(40)}); err != nil {
 		t.Fatal(err)

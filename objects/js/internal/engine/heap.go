@@ -8,9 +8,9 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// heap is the allocator of one VM, outside the Go heap. It tracks every block so that Close can
+// heapAllocator is the allocator of one VM, outside the Go heap. It tracks every block so that Close can
 // free them all, even after a QuickJS failure or a leaked reference.
-type heap struct {
+type heapAllocator struct {
 	blocks    map[uintptr]int64 // address to size
 	limit     int64
 	exhausted bool // an allocation has failed
@@ -20,9 +20,11 @@ type heap struct {
 // blockOverhead is the bookkeeping cost charged for each block, in bytes.
 const blockOverhead = 16
 
-func newHeap(limit int64) *heap { return &heap{blocks: map[uintptr]int64{}, limit: limit} }
+func newHeap(limit int64) *heapAllocator {
+	return &heapAllocator{blocks: map[uintptr]int64{}, limit: limit}
+}
 
-func (h *heap) alloc(tls *libc.TLS, size int64) uintptr {
+func (h *heapAllocator) alloc(tls *libc.TLS, size int64) uintptr {
 	if h.size.Load()+size > h.limit {
 		h.exhausted = true
 		return 0
@@ -37,7 +39,7 @@ func (h *heap) alloc(tls *libc.TLS, size int64) uintptr {
 	return p
 }
 
-func (h *heap) free(tls *libc.TLS, p uintptr) {
+func (h *heapAllocator) free(tls *libc.TLS, p uintptr) {
 	if p == 0 {
 		return
 	}
@@ -46,7 +48,7 @@ func (h *heap) free(tls *libc.TLS, p uintptr) {
 	libc.Xfree(tls, p)
 }
 
-func (h *heap) realloc(tls *libc.TLS, p uintptr, size int64) uintptr {
+func (h *heapAllocator) realloc(tls *libc.TLS, p uintptr, size int64) uintptr {
 	old := h.blocks[p]
 	if h.size.Load()+size-old > h.limit {
 		h.exhausted = true
@@ -63,7 +65,7 @@ func (h *heap) realloc(tls *libc.TLS, p uintptr, size int64) uintptr {
 	return q
 }
 
-func (h *heap) freeAll(tls *libc.TLS) {
+func (h *heapAllocator) freeAll(tls *libc.TLS) {
 	for p := range h.blocks {
 		libc.Xfree(tls, p)
 	}

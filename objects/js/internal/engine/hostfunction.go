@@ -15,7 +15,7 @@ import (
 // terminates the turn instead.
 type HostFunction func(this Value, args []Value) (Value, error)
 
-type hostEntry struct {
+type hostFunctionEntry struct {
 	call   HostFunction
 	inline bool // runs on the fiber; only for this package's functions, which always return
 	data   any  // the Go value of a handle
@@ -24,9 +24,9 @@ type hostEntry struct {
 // classHost is the QuickJS class ID of host functions: the first after the built-in classes.
 const classHost = lib.EJS_CLASS_INIT_COUNT
 
-// hostTable holds the Go functions of a VM. Their JavaScript objects refer to them by index.
-type hostTable struct {
-	functions  []hostEntry
+// hostFunctionTable holds the Go functions of a VM. Their JavaScript objects refer to them by index.
+type hostFunctionTable struct {
+	functions  []hostFunctionEntry
 	free       []int
 	freeBuffer uintptr           // the QuickJS function that frees an ArrayBuffer's memory
 	calls      []*hostCall       // free list
@@ -43,7 +43,7 @@ type hostCall struct {
 	run      func()
 }
 
-func (h *hostTable) newCall() *hostCall {
+func (h *hostFunctionTable) newCall() *hostCall {
 	if n := len(h.calls); n > 0 {
 		c := h.calls[n-1]
 		h.calls = h.calls[:n-1]
@@ -55,7 +55,7 @@ func (h *hostTable) newCall() *hostCall {
 }
 
 // endCall returns the outcome of c and recycles it.
-func (h *hostTable) endCall(c *hostCall) (Value, error) {
+func (h *hostFunctionTable) endCall(c *hostCall) (Value, error) {
 	result, err := c.result, c.err
 	*c = hostCall{args: c.args[:0], run: c.run}
 	h.calls = append(h.calls, c)
@@ -63,7 +63,7 @@ func (h *hostTable) endCall(c *hostCall) (Value, error) {
 }
 
 // register defines the class of host functions.
-func (h *hostTable) register(vm *VM) error {
+func (h *hostFunctionTable) register(vm *VM) error {
 	name, free := vm.cString("Function")
 	defer free()
 	class := (*lib.TJSClassDef)(pointer(vm.c.out))
@@ -83,17 +83,17 @@ func (h *hostTable) register(vm *VM) error {
 
 // Function returns a JavaScript function with the given name and length that calls f.
 func (vm *VM) Function(name string, length int, f HostFunction) Value {
-	return vm.function(name, length, hostEntry{call: f})
+	return vm.function(name, length, hostFunctionEntry{call: f})
 }
 
 func (vm *VM) inline(name string, length int, f HostFunction) Value {
-	return vm.function(name, length, hostEntry{call: f, inline: true})
+	return vm.function(name, length, hostFunctionEntry{call: f, inline: true})
 }
 
 // Handle returns a JavaScript function that calls f and carries the Go value data. Both are
 // released when the function is garbage collected.
 func (vm *VM) Handle(data any, f HostFunction) Value {
-	return vm.newHostObject(hostEntry{call: f, data: data})
+	return vm.newHostObject(hostFunctionEntry{call: f, data: data})
 }
 
 // HandleData returns the Go value of a handle, or nil if v is not a handle.
@@ -104,14 +104,14 @@ func (v Value) HandleData() any {
 	return v.vm.hosts.functions[objectOf(v).Fu.Fopaque-1].data
 }
 
-func (vm *VM) function(name string, length int, f hostEntry) Value {
+func (vm *VM) function(name string, length int, f hostFunctionEntry) Value {
 	v := vm.newHostObject(f)
 	v.define("length", Number(float64(length)), lib.MJS_PROP_CONFIGURABLE)
 	v.define("name", vm.String(name), lib.MJS_PROP_CONFIGURABLE)
 	return v
 }
 
-func (vm *VM) newHostObject(f hostEntry) Value {
+func (vm *VM) newHostObject(f hostFunctionEntry) Value {
 	if !vm.usable() {
 		return Value{}
 	}
@@ -137,7 +137,7 @@ func (vm *VM) finalize(tls *libc.TLS, _ uintptr, v lib.TJSValue) {
 		if w, ok := vm.hosts.functions[index-1].data.(*promiseWatcher); ok && w.release() {
 			vm.hosts.orphans = append(vm.hosts.orphans, w)
 		}
-		vm.hosts.functions[index-1] = hostEntry{}
+		vm.hosts.functions[index-1] = hostFunctionEntry{}
 		vm.hosts.free = append(vm.hosts.free, index-1)
 	}
 }

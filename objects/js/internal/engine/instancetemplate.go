@@ -8,11 +8,11 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// InstanceTemplate creates and inspects instances of a class without running JavaScript. The class
+// ObjectTemplate creates and inspects instances of a class without running JavaScript. The class
 // must keep all its state in private fields. A template is valid as long as its VM.
-type InstanceTemplate struct {
+type ObjectTemplate struct {
 	vm       *VM
-	template shapeSource
+	template shapeTemplate
 	fields   []privateField
 }
 
@@ -22,13 +22,13 @@ type privateField struct {
 	slot int
 }
 
-// NewInstanceTemplate returns a template for objects like sample. It takes ownership of sample,
+// NewObjectTemplate returns a template for objects like sample. It takes ownership of sample,
 // which user code must not have seen. Fields are numbered in the order of names, such as "#url".
-func (vm *VM) NewInstanceTemplate(sample Value, names ...string) (*InstanceTemplate, error) {
+func (vm *VM) NewObjectTemplate(sample Value, names ...string) (*ObjectTemplate, error) {
 	if !sample.IsObject() || objectOf(sample).Fclass_id != lib.EJS_CLASS_OBJECT {
 		return nil, errors.New("engine: create instance template: the sample is not an ordinary object")
 	}
-	t := &InstanceTemplate{vm: vm, template: shapeSource{objectOf(sample), vm.Object()}}
+	t := &ObjectTemplate{vm: vm, template: shapeTemplate{objectOf(sample), vm.Object()}}
 	properties := t.template.object.properties()
 	for _, name := range names {
 		slot := slices.IndexFunc(properties, func(p shapeProperty) bool {
@@ -45,7 +45,7 @@ func (vm *VM) NewInstanceTemplate(sample Value, names ...string) (*InstanceTempl
 
 // New returns an instance whose first fields are set to values, and takes ownership of them. The
 // other fields are undefined.
-func (t *InstanceTemplate) New(values ...Value) (Value, error) {
+func (t *ObjectTemplate) New(values ...Value) (Value, error) {
 	if !t.vm.usable() {
 		return Value{}, t.vm.unusable()
 	}
@@ -61,7 +61,7 @@ func (t *InstanceTemplate) New(values ...Value) (Value, error) {
 }
 
 // Matches reports whether v is an instance of the class or of a subclass.
-func (t *InstanceTemplate) Matches(v Value) bool {
+func (t *ObjectTemplate) Matches(v Value) bool {
 	if !v.IsObject() || !t.vm.usable() {
 		return false
 	}
@@ -75,12 +75,12 @@ func (t *InstanceTemplate) Matches(v Value) bool {
 }
 
 // Field returns a field of a matching value. The result is borrowed until JavaScript runs.
-func (t *InstanceTemplate) Field(v Value, number int) Value {
+func (t *ObjectTemplate) Field(v Value, number int) Value {
 	return t.vm.value(*objectOf(v).slot(t.fields[number].slot))
 }
 
 // SetField sets a field of a matching value and takes ownership of w.
-func (t *InstanceTemplate) SetField(v Value, number int, w Value) {
+func (t *ObjectTemplate) SetField(v Value, number int, w Value) {
 	old := t.Field(v, number)
 	*objectOf(v).slot(t.fields[number].slot) = w.js()
 	old.Free()

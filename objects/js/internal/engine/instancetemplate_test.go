@@ -24,9 +24,9 @@ func newEvaluator(t *testing.T) (*VM, func(source string) Value) {
 	}
 }
 
-func TestInstanceTemplate(t *testing.T) {
+func TestObjectTemplate(t *testing.T) {
 	vm, eval := newEvaluator(t)
-	m, err := vm.NewInstanceTemplate(eval(`class Pair { #a; #b = "b"; toString() { return this.#a + " " + this.#b } }; new Pair()`), "#b", "#a")
+	m, err := vm.NewObjectTemplate(eval(`class Pair { #a; #b = "b"; toString() { return this.#a + " " + this.#b } }; new Pair()`), "#b", "#a")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -353,7 +353,7 @@ func (p *jsonParser[C]) object() (Value, bool) {
 
 // withKnownShape returns an object with the shape of model.
 func (p *jsonParser[C]) withKnownShape(model *parsedShape, values []Value) (Value, bool) {
-	v, err := p.vm.newWithShape(shapeSource{objectOf(model.first), p.empty})
+	v, err := p.vm.newWithShape(shapeTemplate{objectOf(model.first), p.empty})
 	if err != nil {
 		return p.giveUp(values)
 	}

@@ -74,13 +74,13 @@ type jsonShape struct {
 	names [][]byte
 }
 
-type writeResult int
+type stringifyResult int
 
 const (
-	written       writeResult = iota
-	omitted                   // the value is undefined
-	needsFallback             // QuickJS must serialize the value
-	tooWide                   // a character is not in Latin-1
+	written       stringifyResult = iota
+	omitted                       // the value is undefined
+	needsFallback                 // QuickJS must serialize the value
+	tooWide                       // a character is not in Latin-1
 )
 
 // maxJSONDepth is the depth at which the fast path falls back to QuickJS, which detects cycles.
@@ -111,7 +111,7 @@ func (w *jsonWriter) put(s string) {
 	}
 }
 
-func (w *jsonWriter) value(v Value) writeResult {
+func (w *jsonWriter) value(v Value) stringifyResult {
 	if int64(len(w.out)) > w.vm.heap.limit { // the buffer is in the Go heap, outside the VM's memory limit
 		return needsFallback
 	}
@@ -147,7 +147,7 @@ func (w *jsonWriter) value(v Value) writeResult {
 	return written
 }
 
-func (w *jsonWriter) object(o object) writeResult {
+func (w *jsonWriter) object(o object) stringifyResult {
 	switch o.Fclass_id {
 	case lib.EJS_CLASS_OBJECT:
 		return w.plain(o)
@@ -157,10 +157,10 @@ func (w *jsonWriter) object(o object) writeResult {
 	return needsFallback
 }
 
-func (w *jsonWriter) plain(o object) writeResult {
+func (w *jsonWriter) plain(o object) stringifyResult {
 	s, ok := w.shapes[o.Fshape]
 	if !ok {
-		var result writeResult
+		var result stringifyResult
 		if s, result = w.shape(o); result != written {
 			return result
 		}
@@ -186,7 +186,7 @@ func (w *jsonWriter) plain(o object) writeResult {
 	return written
 }
 
-func (w *jsonWriter) array(o object) writeResult {
+func (w *jsonWriter) array(o object) stringifyResult {
 	items := *o.items()
 	if w.vm.value(*o.slot(0)).Float() != float64(items.count) || !w.lacksToJSON(o) {
 		return needsFallback
@@ -257,7 +257,7 @@ func (w *jsonWriter) lacksToJSON(o object) bool {
 	return true
 }
 
-func (w *jsonWriter) shape(o object) (*jsonShape, writeResult) {
+func (w *jsonWriter) shape(o object) (*jsonShape, stringifyResult) {
 	if !w.lacksToJSON(o) {
 		return nil, needsFallback
 	}

@@ -176,14 +176,14 @@ func (vm *VM) fillArray(array Value, n int) (uintptr, error) {
 	return p, nil
 }
 
-// shapeSource is an object whose shape is reused for new objects. It keeps that shape alive.
-type shapeSource struct {
+// shapeTemplate is an object whose shape is reused for new objects. It keeps that shape alive.
+type shapeTemplate struct {
 	object object
 	empty  Value // keeps the initial shape of all objects alive
 }
 
 // newWithShape returns a new object with the properties of t, all undefined.
-func (vm *VM) newWithShape(t shapeSource) (Value, error) {
+func (vm *VM) newWithShape(t shapeTemplate) (Value, error) {
 	v := vm.adopt(lib.XJS_NewObject(vm.c.tls, vm.c.context))
 	if v.IsUndefined() {
 		return v, vm.takeDeferredError()

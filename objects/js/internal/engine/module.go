@@ -9,23 +9,23 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// Code is a compiled ES module. Any number of VMs in this process may load it concurrently. It must
+// CompiledModule is a compiled ES module. Any number of VMs in this process may load it concurrently. It must
 // never be stored or sent, because QuickJS does not validate bytecode and its format changes
 // between versions.
-type Code struct {
+type CompiledModule struct {
 	Name     string // identifies the module in imports and stack traces
 	bytecode []byte
 }
 
 // Compile compiles an ES module. A syntax error is an *Exception whose Stack has the position.
-func Compile(name, source string) (Code, error) {
+func Compile(name, source string) (CompiledModule, error) {
 	vm, err := New(Config{MemoryLimit: 1 << 30})
 	if err != nil {
-		return Code{}, err
+		return CompiledModule{}, err
 	}
 	defer vm.Close()
 	vm.modules.compiling = true
-	code := Code{Name: name}
+	code := CompiledModule{Name: name}
 	result, err := vm.execute(func() lib.TJSValue {
 		module := vm.evaluate(name, source, lib.MJS_EVAL_TYPE_MODULE|lib.MJS_EVAL_FLAG_COMPILE_ONLY)
 		if int32(module.Ftag) == lib.EJS_TAG_EXCEPTION {
@@ -52,14 +52,14 @@ func withoutValue(err error) error {
 
 // moduleRegistry is the state of a VM's module loader.
 type moduleRegistry struct {
-	found     map[string]Code // results of Config.Import, by name
+	found     map[string]CompiledModule // results of Config.Import, by name
 	provided  map[string]bool
 	compiling bool // imports resolve to an empty module
 }
 
 // Load evaluates a module and its imports, and returns its namespace object. done is a promise that
 // settles after any top-level await; call Drain before checking its State.
-func (vm *VM) Load(code Code) (namespace, done Value, err error) {
+func (vm *VM) Load(code CompiledModule) (namespace, done Value, err error) {
 	done, err = vm.execute(func() lib.TJSValue {
 		module := vm.readModule(code)
 		if int32(module.Ftag) == lib.EJS_TAG_EXCEPTION {
@@ -86,7 +86,7 @@ func (vm *VM) Load(code Code) (namespace, done Value, err error) {
 func exception() lib.TJSValue { return lib.TJSValue{Ftag: lib.EJS_TAG_EXCEPTION} }
 
 // readModule creates a module from bytecode.
-func (vm *VM) readModule(code Code) lib.TJSValue {
+func (vm *VM) readModule(code CompiledModule) lib.TJSValue {
 	p := vm.heap.alloc(vm.c.tls, int64(len(code.bytecode))+1)
 	if p == 0 {
 		return lib.XJS_ThrowOutOfMemory(vm.c.tls, vm.c.context)
@@ -155,7 +155,7 @@ func (vm *VM) resolveModule(_ *libc.TLS, _, importer, specifier, _ uintptr) uint
 		vm.throw(TypeError("No such module %q, imported by %q", wanted, from))
 		return 0
 	default:
-		var code Code
+		var code CompiledModule
 		var err error
 		if !vm.runOnCaller(func() { code, err = vm.config.Import(from, wanted) }) {
 			vm.throwUncatchable()
@@ -166,7 +166,7 @@ func (vm *VM) resolveModule(_ *libc.TLS, _, importer, specifier, _ uintptr) uint
 			return 0
 		}
 		if vm.modules.found == nil {
-			vm.modules.found = map[string]Code{}
+			vm.modules.found = map[string]CompiledModule{}
 		}
 		vm.modules.found[code.Name] = code
 		wanted = code.Name

@@ -142,7 +142,7 @@ func (vm *VM) HasJobs() bool {
 // discardJobs drops the jobs of a terminated turn, except those that Config.Schedule takes.
 func (vm *VM) discardJobs() {
 	for vm.HasJobs() {
-		if job := (Job{vm, listNode(vm.jobList()).Fnext}); vm.enterNextJob() {
+		if job := (PromiseJob{vm, listNode(vm.jobList()).Fnext}); vm.enterNextJob() {
 			listRemove(job.address)
 			job.Free()
 		}

@@ -34,9 +34,9 @@ const (
 type Scheduler struct {
 	mu        sync.Mutex
 	free      int
-	starting  []*slotWaiter // new turns
-	preempted []*slotWaiter // VMs that used up their time slice
-	streak    int           // new turns served since the last preempted VM
+	starting  []*schedulerWaiter // new turns
+	preempted []*schedulerWaiter // VMs that used up their time slice
+	streak    int                // new turns served since the last preempted VM
 
 	spares     int  // slots that can still be lent
 	lent       int  // slots that stalled VMs will repay on release
@@ -45,7 +45,7 @@ type Scheduler struct {
 	progressed bool // a slot was released since the timer started
 }
 
-type slotWaiter struct {
+type schedulerWaiter struct {
 	since time.Time
 	epoch int       // set when woken
 	woken chan bool // true if handed a slot, false if it must compete for one
@@ -65,7 +65,7 @@ func (s *Scheduler) acquire(starting bool) (epoch int) {
 	if starting {
 		queue = &s.starting
 	}
-	var w *slotWaiter
+	var w *schedulerWaiter
 	for {
 		s.mu.Lock()
 		if s.free > 0 && (starting || len(s.starting) == 0) {
@@ -75,7 +75,7 @@ func (s *Scheduler) acquire(starting bool) (epoch int) {
 			return epoch
 		}
 		if w == nil {
-			w = &slotWaiter{since: time.Now(), woken: make(chan bool, 1)}
+			w = &schedulerWaiter{since: time.Now(), woken: make(chan bool, 1)}
 			*queue = append(*queue, w)
 		} else { // it lost the race and keeps its position
 			*queue = slices.Insert(*queue, 0, w)

@@ -31,13 +31,13 @@ type Config struct {
 	Interrupt func() bool
 	// Import resolves an import and must not use the VM. Results with the same Name are one module,
 	// evaluated once. If nil, only modules defined by Provide can be imported.
-	Import func(importer, specifier string) (Code, error)
+	Import func(importer, specifier string) (CompiledModule, error)
 	// Unhandled is called at the end of Drain for each unhandled rejection. It borrows reason.
 	Unhandled func(reason Value)
 	// Schedule is called before a promise job that was registered under another owner than the current
 	// one; see VM.SetOwner. If it returns true, the job runs now under the owner as. Otherwise
 	// Schedule has taken the job. It must not use the VM. If nil, every job runs under its own owner.
-	Schedule func(owner any, job Job) (as any, now bool)
+	Schedule func(owner any, job PromiseJob) (as any, now bool)
 }
 
 // VM is a JavaScript heap with one global object. The VM and its values must be used by one
@@ -45,17 +45,17 @@ type Config struct {
 type VM struct {
 	config Config
 	c      nativeState
-	heap   *heap
+	heap   *heapAllocator
 	fiber  fiber
-	hosts  hostTable
+	hosts  hostFunctionTable
 	turn   turnState
 
-	contexts   contextTracker
+	contexts   asyncContextTracker
 	modules    moduleRegistry
 	rejected   []unhandledRejection
 	intrinsics intrinsics
 	newError   Value // see SetErrorFactory
-	freeQueue  freeQueue
+	freeQueue  deferredFreeQueue
 
 	broken error // set after a QuickJS failure; nothing may run afterwards
 	closed bool
@@ -157,19 +157,19 @@ func (vm *VM) CollectGarbage() {
 
 func (vm *VM) usable() bool { return !vm.closed && vm.broken == nil }
 
-// freeQueue holds references released by Go's garbage collector until the next turn frees them.
-type freeQueue struct {
+// deferredFreeQueue holds references released by Go's garbage collector until the next turn frees them.
+type deferredFreeQueue struct {
 	mu     sync.Mutex
 	values []Value
 }
 
-func (d *freeQueue) add(v Value) {
+func (d *deferredFreeQueue) add(v Value) {
 	d.mu.Lock()
 	d.values = append(d.values, v)
 	d.mu.Unlock()
 }
 
-func (d *freeQueue) free() {
+func (d *deferredFreeQueue) free() {
 	d.mu.Lock()
 	values := d.values
 	d.values = nil
@@ -235,8 +235,8 @@ func (vm *VM) captureIntrinsics() error {
 func (vm *VM) pinShapes() {
 	vm.Object()
 	vm.Promise()
-	vm.newHostObject(hostEntry{})
-	vm.newHostObject(hostEntry{}).define("length", Number(0), lib.MJS_PROP_CONFIGURABLE)
+	vm.newHostObject(hostFunctionEntry{})
+	vm.newHostObject(hostFunctionEntry{}).define("length", Number(0), lib.MJS_PROP_CONFIGURABLE)
 }
 
 // peek reads a property of an object that user code cannot have modified, so no getter runs.

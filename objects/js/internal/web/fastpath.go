@@ -38,12 +38,12 @@ func (a *API) initTemplates() (err error) {
 	return err
 }
 
-func (a *API) newTemplate(class string, fields ...string) (*engine.InstanceTemplate, error) {
+func (a *API) newTemplate(class string, fields ...string) (*engine.ObjectTemplate, error) {
 	sample, err := a.call("sample", a.vm.String(class))
 	if err != nil {
 		return nil, fmt.Errorf("web: create template for %s: %w", class, err)
 	}
-	return a.vm.NewInstanceTemplate(sample, fields...)
+	return a.vm.NewObjectTemplate(sample, fields...)
 }
 
 func (a *API) messageFunctions() map[string]engine.HostFunction {
@@ -128,7 +128,7 @@ func (a *API) readResponseFast(v engine.Value) *Response {
 }
 
 // consumeBodyFast returns a body that JavaScript never accessed, and marks it as used.
-func (a *API) consumeBodyFast(m *engine.InstanceTemplate, v engine.Value) (Body, bool) {
+func (a *API) consumeBodyFast(m *engine.ObjectTemplate, v engine.Value) (Body, bool) {
 	source := m.Field(v, fieldPayload)
 	if source.Type() != engine.TypeString && source.HandleData() == nil {
 		return Body{}, source.IsUndefined()

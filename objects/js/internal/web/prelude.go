@@ -14,10 +14,10 @@ var sources embed.FS
 
 // Prelude is the compiled JavaScript of this package. It is safe for concurrent use by many VMs.
 type Prelude struct {
-	core engine.Code
+	core engine.CompiledModule
 
 	mu      sync.Mutex
-	modules map[string]engine.Code
+	modules map[string]engine.CompiledModule
 }
 
 // coreFiles returns the files of the module that every VM loads, in order of concatenation.
@@ -45,28 +45,28 @@ func Compile() (*Prelude, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Prelude{core: core, modules: map[string]engine.Code{}}, nil
+	return &Prelude{core: core, modules: map[string]engine.CompiledModule{}}, nil
 }
 
-func compile(name string, files []string) (engine.Code, error) {
+func compile(name string, files []string) (engine.CompiledModule, error) {
 	var source strings.Builder
 	for _, file := range files {
 		text, err := sources.ReadFile("prelude/" + file + ".js")
 		if err != nil {
-			return engine.Code{}, fmt.Errorf("web: compile %s: %w", name, err)
+			return engine.CompiledModule{}, fmt.Errorf("web: compile %s: %w", name, err)
 		}
 		source.Write(text)
 		source.WriteByte('\n')
 	}
 	code, err := engine.Compile(name, source.String())
 	if err != nil {
-		return engine.Code{}, fmt.Errorf("web: compile %s: %w", name, err)
+		return engine.CompiledModule{}, fmt.Errorf("web: compile %s: %w", name, err)
 	}
 	return code, nil
 }
 
 // module returns the code of a lazy module, compiling it on first use.
-func (p *Prelude) module(name string) (engine.Code, error) {
+func (p *Prelude) module(name string) (engine.CompiledModule, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	code, ok := p.modules[name]

@@ -22,7 +22,7 @@ type API struct {
 
 	functions         map[string]engine.Value // the prelude functions that Go calls
 	timers            timerScheduler
-	request, response *engine.InstanceTemplate
+	request, response *engine.ObjectTemplate
 
 	background sync.WaitGroup // goroutines of asynchronous operations
 	buffered   atomic.Int64   // bytes held by calls of readAll
@@ -70,7 +70,7 @@ func functionNames() []string {
 }
 
 // load runs a module of this package and returns its exports.
-func (a *API) load(code engine.Code) (engine.Value, error) {
+func (a *API) load(code engine.CompiledModule) (engine.Value, error) {
 	exports, done, err := a.vm.Load(code)
 	if err != nil {
 		return exports, fmt.Errorf("web: load %s: %w", code.Name, err)
