@@ -25,7 +25,7 @@ import (
 // Below the reserve, writes are rejected and reads continue. Writes resume when space is freed.
 func TestDiskFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fs := testdisk.NewFaultyFS()
+		fs := testdisk.NewFaultyFS(vfs.NewMem())
 		cfg := testConfig(fs, control.NewMemoryStore())
 		cfg.Limits.MinFreeBytes = 10 << 20
 		var mu sync.Mutex
@@ -99,8 +99,7 @@ func TestHelperFailingDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fs := testdisk.NewFaultyFS()
-	fs.FS = vfs.Default
+	fs := testdisk.NewFaultyFS(vfs.Default)
 	n := startNode(t, Config{Dir: dir, Name: "a", Bootstrap: BootstrapConfig{Shards: 2}, FS: fs, Fatal: func(err error) {
 		fmt.Fprintln(os.Stdout, "fatal", err)
 		os.Exit(fatalExit) //nolint:forbidigo // this process stands in for main
@@ -146,7 +145,7 @@ func TestFailedSyncIsFatal(t *testing.T) {
 }
 
 func TestDiskTooSmall(t *testing.T) {
-	fs := testdisk.NewFaultyFS()
+	fs := testdisk.NewFaultyFS(vfs.NewMem())
 	open := func(size, free uint64) error {
 		fs.Size.Store(size)
 		fs.Free.Store(free)

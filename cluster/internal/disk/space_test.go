@@ -6,13 +6,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/holdfast-dev/holdfast/cluster/internal/testdisk"
 )
 
 // A burst of writes must not consume the reserve between two measurements.
 func TestBurstCannotConsumeReserve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fs := testdisk.NewFaultyFS()
+		fs := testdisk.NewFaultyFS(vfs.NewMem())
 		fs.Free.Store(110)
 		s, err := Open(fs, "/", 10, slog.New(slog.DiscardHandler), func(bool, uint64) {})
 		if err != nil {
@@ -34,7 +36,7 @@ func TestBurstCannotConsumeReserve(t *testing.T) {
 
 func TestIdleMonitorDoesNotPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fs := testdisk.NewFaultyFS()
+		fs := testdisk.NewFaultyFS(vfs.NewMem())
 		s, err := Open(fs, "/", 10, slog.New(slog.DiscardHandler), func(bool, uint64) {})
 		if err != nil {
 			t.Fatal(err)

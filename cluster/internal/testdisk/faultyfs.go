@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// FaultyFS is an in-memory file system with adjustable free space and injectable I/O errors.
+// FaultyFS is a file system with adjustable free space and injectable I/O errors.
 type FaultyFS struct {
 	vfs.FS
 
@@ -16,10 +16,10 @@ type FaultyFS struct {
 	failed atomic.Pointer[error] // returned by writes and syncs
 }
 
-// NewFaultyFS returns an empty disk of 1 GiB.
-func NewFaultyFS() *FaultyFS {
+// NewFaultyFS wraps fs as an empty disk of 1 GiB.
+func NewFaultyFS(fs vfs.FS) *FaultyFS {
 	f := &FaultyFS{}
-	f.FS = Intercept(vfs.NewMem(), f.fault)
+	f.FS = Intercept(fs, f.fault)
 	f.Free.Store(1 << 30)
 	f.Size.Store(1 << 30)
 	return f
