@@ -43,12 +43,13 @@ type socket struct {
 
 // closeReason describes why and how a socket closes.
 type closeReason struct {
-	info      actor.CloseInfo
-	cause     error
-	byObject  bool // the object needs no notification
-	resumable bool // the connection broke, or the node is stopping
-	forced    bool // do not wait for the client's Close frame
-	draining  bool // messages that the client sent before it saw the Close frame are still forwarded
+	info       actor.CloseInfo
+	cause      error
+	byObject   bool // the object needs no notification
+	resumable  bool // the connection broke, or the node is stopping
+	superseded bool // the session has resumed on another connection
+	forced     bool // do not wait for the client's Close frame
+	draining   bool // messages that the client sent before it saw the Close frame are still forwarded
 }
 
 // abnormalClose describes a disconnect without a Close frame.
@@ -139,7 +140,7 @@ func (s *socket) supersede(code int, reason string) {
 	if s.closing != nil || s.done {
 		return
 	}
-	s.closing = &closeReason{info: actor.CloseInfo{Code: code, Reason: reason}, draining: true}
+	s.closing = &closeReason{info: actor.CloseInfo{Code: code, Reason: reason}, superseded: true, draining: true}
 	s.out.abort(encodeClose(code, reason)) // retained frames are replayed on the new connection
 	if s.closer.conn != nil {
 		s.armCloseTimerLocked(supersededWait)
@@ -151,6 +152,14 @@ func (s *socket) stopDraining() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopDrainingLocked()
+}
+
+// reportGapLocked makes a superseded connection that loses messages close with 1013. The owner then
+// ends the resumed session, whose client would otherwise not notice the loss.
+func (s *socket) reportGapLocked() {
+	if s.closing != nil && s.closing.superseded {
+		s.closing.info.Code = websocket.CloseTryAgainLater
+	}
 }
 
 func (s *socket) stopDrainingLocked() {
@@ -177,6 +186,7 @@ func (s *socket) reserve(size int) (number uint64, ok bool) {
 	for {
 		s.mu.Lock()
 		if s.closing != nil && !s.closing.draining {
+			s.reportGapLocked()
 			s.mu.Unlock()
 			return 0, false
 		}
@@ -229,8 +239,11 @@ func (s *socket) closeByGateway(code int, reason string, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopDrainingLocked()
+	restart := code == websocket.CloseServiceRestart
+	if !restart {
+		s.reportGapLocked()
+	}
 	if s.closing == nil && !s.done {
-		restart := code == websocket.CloseServiceRestart
 		e := &closeReason{info: actor.CloseInfo{Code: code, Reason: reason}, cause: cause, resumable: restart, draining: restart}
 		s.closeLocked(e, encodeClose(code, reason))
 	}
@@ -250,6 +263,7 @@ func (s *socket) evict() {
 	last := encodeClose(websocket.CloseTryAgainLater, reason)
 	s.out.abort(last)
 	s.stopDrainingLocked()
+	s.reportGapLocked()
 	if s.closing == nil {
 		s.closeLocked(tryLater(reason), last)
 	}

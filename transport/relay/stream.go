@@ -338,6 +338,9 @@ func (st *gatewayStream) evict(id actor.SocketID) {
 		if s == nil {
 			return
 		}
+		if len(s.unacked) > 0 {
+			s.closing = nil // 1013 replaces a pending close, to tell the owner that messages are missing
+		}
 		st.out.release(st.route, s.dropAll())
 		open = !s.disconnected
 		// This also ends a detached session, which must not be resumed with a gap.

@@ -237,3 +237,24 @@ func TestHandshakeSurvivesReattach(t *testing.T) {
 		})
 	}
 }
+
+// The owner ends a resumed session only if the old connection closes with 1013.
+func TestEvictionOfSupersededConnectionIsReported(t *testing.T) {
+	s := &socketState{id: record.NewSocketID(2, 2), disconnected: true}
+	s.add(unackedMessage{number: 1})
+	withStream(t, func(c *streamFixture) {
+		st := c.relay.streams.with(c.id, nil, func(st *gatewayStream) {
+			st.out.trySend() // the link is busy
+			st.sockets[s.id] = s
+			st.supersedeLocked(s, record.SupersedeFrame(s.id))
+		})
+		st.evict(s.id)
+		c.relay.streams.withLocked(st, func() {
+			if code := s.closing.Info.Code; code != 1013 {
+				t.Errorf("close code = %d, want 1013", code)
+			}
+			st.removeLocked(s.id)
+			st.out.doneSending()
+		})
+	})
+}
