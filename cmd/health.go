@@ -54,7 +54,7 @@ No token is required. Use this for container health checks in images without cur
 		if err != nil {
 			return err
 		}
-		if err := node.Printf(probeResult{Probe: probe, Result: reason}, "%s: %s\n", probe, reason); err != nil {
+		if err := node.Printf(healthResult{Probe: probe, Result: reason}, "%s: %s\n", probe, reason); err != nil {
 			return err
 		}
 		if reason != "ok" {
@@ -64,8 +64,8 @@ No token is required. Use this for container health checks in images without cur
 	})
 }
 
-// probeResult is the JSON output of the health command.
-type probeResult struct {
+// healthResult is the JSON output of the health command.
+type healthResult struct {
 	Probe  string `json:"probe"`
 	Result string `json:"result"` // "ok", or the reason for the failure
 }

@@ -44,11 +44,11 @@ type Extension interface {
 	AddFlags(flags *pflag.FlagSet)
 	// Configure modifies the node's configuration before it starts. The returned Attachment may be
 	// nil.
-	Configure(config *holdfast.Config) (Attachment, error)
+	Configure(config *holdfast.Config) (RunningExtension, error)
 }
 
-// Attachment is the part of an Extension that runs alongside a node.
-type Attachment interface {
+// RunningExtension is the part of an Extension that runs alongside a node.
+type RunningExtension interface {
 	// Attach is called once, after the node has started. An error stops the node.
 	Attach(ctx context.Context, node *holdfast.Node) error
 	// Close is called after the node has stopped or failed to start.

@@ -65,7 +65,7 @@ succeeds if it has both values. An unreachable API server is retried for two min
 		if err != nil {
 			return err
 		}
-		m := secretMaker{api: api, name: *name, namespace: *namespace}
+		m := kubeSecretCreator{api: api, name: *name, namespace: *namespace}
 		m.namespace = cmp.Or(m.namespace, api.Namespace)
 		created, err := m.run(cmd.Context())
 		if err != nil {
@@ -91,14 +91,14 @@ type makeSecretResult struct {
 	Created   bool   `json:"created"` // false if the Secret already existed
 }
 
-type secretMaker struct {
+type kubeSecretCreator struct {
 	api             *kube.Client
 	name, namespace string
 }
 
 // run creates the Secret or validates an existing one. Retrying is safe: if a response is lost, the
 // next attempt finds the Secret.
-func (m secretMaker) run(ctx context.Context) (created bool, err error) {
+func (m kubeSecretCreator) run(ctx context.Context) (created bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, makeSecretTimeout)
 	defer cancel()
 	secret := newSecret(m.namespace, m.name)
@@ -109,7 +109,7 @@ func (m secretMaker) run(ctx context.Context) (created bool, err error) {
 	return created, err
 }
 
-func (m secretMaker) try(ctx context.Context, secret kube.Secret) (created bool, err error) {
+func (m kubeSecretCreator) try(ctx context.Context, secret kube.Secret) (created bool, err error) {
 	err = m.api.CreateSecret(ctx, secret)
 	if cause, ok := errors.AsType[*kube.Error](err); ok && cause.Status == http.StatusConflict {
 		return false, m.validateExisting(ctx)
@@ -119,7 +119,7 @@ func (m secretMaker) try(ctx context.Context, secret kube.Secret) (created bool,
 
 // validateExisting checks that the Secret has both values. It assumes so if the service account may
 // not read the Secret.
-func (m secretMaker) validateExisting(ctx context.Context) error {
+func (m kubeSecretCreator) validateExisting(ctx context.Context) error {
 	secret, err := m.api.Secret(ctx, m.namespace, m.name)
 	if cause, ok := errors.AsType[*kube.Error](err); ok && cause.Status == http.StatusForbidden {
 		return nil

@@ -239,7 +239,7 @@ func TestMakeSecretGivesUp(t *testing.T) {
 				return nil, errUnreachable
 			})},
 		}
-		_, err := secretMaker{api: api, name: "keys", namespace: "there"}.run(t.Context())
+		_, err := kubeSecretCreator{api: api, name: "keys", namespace: "there"}.run(t.Context())
 		if took := time.Since(began); !errors.Is(err, errUnreachable) || took != makeSecretTimeout || tries < 100 {
 			t.Errorf("make-secret without an API server = %v after %v and %d tries, want %v after %v", err, took, tries, errUnreachable, makeSecretTimeout)
 		}

@@ -54,7 +54,7 @@ back. The command is idempotent, and decommissions continue after it times out.
 	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
 		ctx, cancel := context.WithTimeout(ctx, *timeout)
 		defer cancel()
-		d := scaleDown{
+		d := scaleDownCommand{
 			clusterPoller: node.poller(), prefix: *prefix, replicas: *replicas, force: *force, progress: s.Stdout,
 			decommission: node.decommission, recommission: node.recommission,
 		}
@@ -84,8 +84,8 @@ func validatePrefix(prefix string) error {
 	return nil
 }
 
-// scaleDown decommissions the nodes named prefix+N for N >= replicas.
-type scaleDown struct {
+// scaleDownCommand decommissions the nodes named prefix+N for N >= replicas.
+type scaleDownCommand struct {
 	clusterPoller
 
 	prefix   string
@@ -98,7 +98,7 @@ type scaleDown struct {
 }
 
 // run returns when all excess nodes have left.
-func (s scaleDown) run(ctx context.Context) ([]admin.DecommissionStatus, error) {
+func (s scaleDownCommand) run(ctx context.Context) ([]admin.DecommissionStatus, error) {
 	o, err := s.fetch(ctx)
 	if err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func (s scaleDown) run(ctx context.Context) ([]admin.DecommissionStatus, error) 
 }
 
 // excessNodes returns the nodes that still have to leave, highest ordinal first.
-func (s scaleDown) excessNodes(o cluster.Overview) ([]placement.NodeID, error) {
+func (s scaleDownCommand) excessNodes(o cluster.Overview) ([]placement.NodeID, error) {
 	numbers := make(map[placement.NodeID]int)
 	var leave, all []placement.NodeID
 	for _, node := range o.Nodes {
@@ -163,7 +163,7 @@ func ordinal(name, prefix string) (int, bool) {
 
 // precheck rejects, before anything changes, a scale-down that the control leader would reject
 // halfway through. The leader still makes the final decision.
-func (s scaleDown) precheck(o cluster.Overview, excess []placement.NodeID) error {
+func (s scaleDownCommand) precheck(o cluster.Overview, excess []placement.NodeID) error {
 	left, marked := 0, 0
 	for _, node := range o.Nodes {
 		switch {
@@ -190,7 +190,7 @@ func (s scaleDown) precheck(o cluster.Overview, excess []placement.NodeID) error
 
 // decommissionAll starts decommissioning the nodes. If one is rejected, it rolls back those that it
 // has started.
-func (s scaleDown) decommissionAll(ctx context.Context, o cluster.Overview, excess []placement.NodeID) error {
+func (s scaleDownCommand) decommissionAll(ctx context.Context, o cluster.Overview, excess []placement.NodeID) error {
 	var done []placement.NodeID
 	for _, node := range excess {
 		if decommissionStatus(o, node).State == "leaving" {
@@ -216,7 +216,7 @@ func (s scaleDown) decommissionAll(ctx context.Context, o cluster.Overview, exce
 
 // decommissionOne retries transient errors, because the responding node may be starting or
 // decommissioned.
-func (s scaleDown) decommissionOne(ctx context.Context, node placement.NodeID) error {
+func (s scaleDownCommand) decommissionOne(ctx context.Context, node placement.NodeID) error {
 	began := time.Now()
 	for {
 		_, err := s.decommission(ctx, node, s.force)
@@ -241,7 +241,7 @@ func (s scaleDown) decommissionOne(ctx context.Context, node placement.NodeID) e
 }
 
 // rollBack recommissions nodes and adds the result to cause.
-func (s scaleDown) rollBack(ctx context.Context, done []placement.NodeID, cause error) error {
+func (s scaleDownCommand) rollBack(ctx context.Context, done []placement.NodeID, cause error) error {
 	var errs []error
 	for _, node := range done {
 		if _, err := s.recommission(ctx, node); err != nil {

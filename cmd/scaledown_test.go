@@ -86,9 +86,9 @@ func (r *fakeStatefulSet) set(name placement.NodeID, verb, state string) (admin.
 	return admin.DecommissionStatus{}, &adminclient.ResponseError{Status: http.StatusNotFound, Code: "unknown_node"}
 }
 
-func (r *fakeStatefulSet) scaleDown(replicas int, force bool) (scaleDown, *bytes.Buffer) {
+func (r *fakeStatefulSet) scaleDown(replicas int, force bool) (scaleDownCommand, *bytes.Buffer) {
 	out := new(bytes.Buffer)
-	return scaleDown{
+	return scaleDownCommand{
 		clusterPoller: testPoller(r.overview), prefix: "h-", replicas: replicas, force: force, progress: out,
 		decommission: func(_ context.Context, node placement.NodeID, _ bool) (admin.DecommissionStatus, error) {
 			if r.failures > 0 {

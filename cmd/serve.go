@@ -92,7 +92,7 @@ func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStr
 	if err := injectBug(&cfg, s); err != nil {
 		return err
 	}
-	var attachment Attachment
+	var attachment RunningExtension
 	if extension != nil {
 		if attachment, err = extension.Configure(&cfg); err != nil {
 			return command.Usage(err)

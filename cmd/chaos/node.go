@@ -46,7 +46,7 @@ func runNode(ctx context.Context, p Program) (code int) {
 			fmt.Fprintf(os.Stderr, "listen for gossip at %s: %v\n", address, err)
 			return 1
 		}
-		proxy := netfault.Proxy(m.Link)
+		proxy := netfault.InProcessProxy(m.Link)
 		platform.Dial, platform.Gossip = proxy.Dial, proxy.Gossip(gossip)
 	}
 	streams := cmd.IOStreams{LookupEnv: os.LookupEnv, Stdout: os.Stdout, Stderr: os.Stderr, Die: func() { os.Exit(1) }}

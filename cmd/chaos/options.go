@@ -35,22 +35,22 @@ type options struct {
 	given     map[string][]string // flags set on the command line, saved for replay
 }
 
-// externalOptions selects an existing cluster. At most one of commands and release is set.
-type externalOptions struct {
+// externalClusterOptions selects an existing cluster. At most one of commands and release is set.
+type externalClusterOptions struct {
 	commands  string // path of the cluster file
 	release   string // StatefulSet on Kubernetes
 	tokenFile string
 	image     string
 }
 
-func (o externalOptions) any() bool { return o.commands != "" || o.release != "" }
+func (o externalClusterOptions) any() bool { return o.commands != "" || o.release != "" }
 
 // useNamespaces reports whether each node should get its own network namespace.
 func (o *options) useNamespaces() bool { return o.network && !o.cluster.external.any() }
 
 // clusterOptions selects the cluster under test.
 type clusterOptions struct {
-	external  externalOptions // if unset, the other fields describe a local cluster
+	external  externalClusterOptions // if unset, the other fields describe a local cluster
 	binary    string
 	upgradeTo string
 	nodes     int
@@ -105,7 +105,7 @@ func (o *options) add(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("commands", "kubernetes")
 }
 
-func (o *externalOptions) add(flags *pflag.FlagSet) {
+func (o *externalClusterOptions) add(flags *pflag.FlagSet) {
 	flags.StringVar(&o.commands, "commands", o.commands,
 		"test an existing cluster: file with its addresses and the shell commands that inject faults")
 	flags.StringVar(&o.release, "kubernetes", o.release, "test this StatefulSet of the Helm chart; must run in a pod in the same namespace")

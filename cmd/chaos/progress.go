@@ -33,7 +33,7 @@ type progressView interface {
 func openView(wanted string, progress io.Writer, interrupt func()) progressView {
 	out, isFile := progress.(*os.File)
 	if wanted == viewLine || !isFile || wanted == viewAuto && !(term.IsTerminal(out.Fd()) && term.IsTerminal(os.Stdin.Fd())) {
-		return tui.NewLineView(progress)
+		return tui.NewProgressLogger(progress)
 	}
 	return tui.Open(os.Stdin, out, interrupt)
 }
@@ -58,7 +58,7 @@ func (r *runner) sampleOwners(ctx context.Context) {
 		owners, _ := r.target.Monitor().Owners(asking) // empty if unknown
 		cancel()
 		r.mu.Lock()
-		r.samples = append(r.samples, report.OwnerSample{At: at, Owners: owners})
+		r.samples = append(r.samples, report.ShardOwnersSample{At: at, Owners: owners})
 		r.mu.Unlock()
 	}
 }
@@ -82,7 +82,7 @@ func (r *runner) showProgress(ctx context.Context) {
 		ops := r.load.Since(from)
 		from += len(ops)
 		f := report.Count(ops)
-		state.Traffic = append(state.Traffic, tui.Traffic{
+		state.Traffic = append(state.Traffic, tui.TrafficSample{
 			Length: at - looked, Done: f.Done, Rejected: f.Rejected, Unknown: f.Unknown, P50: f.P50, P99: f.P99,
 		})
 		looked = at

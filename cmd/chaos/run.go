@@ -32,14 +32,14 @@ const (
 // runner performs one chaos run.
 type runner struct {
 	options   *options
-	target    target
+	target    targetCluster
 	workloads []workload.Workload
 	load      *workload.Run
 	result    *report.Result
 	view      progressView
 
 	mu         sync.Mutex // guards the following fields
-	samples    []report.OwnerSample
+	samples    []report.ShardOwnersSample
 	phase      string   // current phase, for display
 	affected   []string // nodes affected by the current fault
 	past       []string // completed faults
@@ -122,7 +122,7 @@ func (r *runner) execute(ctx context.Context) {
 	if owners, _ := r.target.Monitor().Owners(ctx); len(owners) > 0 {
 		r.result.Shards = len(owners)
 	} else {
-		r.result.Skipped = append(r.result.Skipped, report.Skipped{
+		r.result.Skipped = append(r.result.Skipped, report.SkippedItem{
 			What: "owners and --max-gap",
 			Why:  "shard owners are unknown: owner faults hit any node, and outages are not checked",
 		})
@@ -200,14 +200,14 @@ func (r *runner) faults(ctx context.Context) (next func(n int, late bool) (plan.
 			if len(r.options.faults) > 0 {
 				return nil, fmt.Errorf("--faults: cannot inject %s: %w", kind.Name, err)
 			}
-			r.result.Skipped = append(r.result.Skipped, report.Skipped{What: kind.Name, Why: err.Error()})
+			r.result.Skipped = append(r.result.Skipped, report.SkippedItem{What: kind.Name, Why: err.Error()})
 			continue
 		}
 		kinds = append(kinds, kind)
 	}
 	impossible := plan.Unsupported()
 	for _, what := range slices.Sorted(maps.Keys(impossible)) {
-		r.result.Skipped = append(r.result.Skipped, report.Skipped{What: what, Why: impossible[what]})
+		r.result.Skipped = append(r.result.Skipped, report.SkippedItem{What: what, Why: impossible[what]})
 	}
 	generator := plan.NewGenerator(r.options.seed, kinds)
 	if generator.Len() == 0 {
@@ -218,7 +218,7 @@ func (r *runner) faults(ctx context.Context) (next func(n int, late bool) (plan.
 		if late && (r.options.duration > 0 || n >= len(kinds)) {
 			for range len(kinds) - n {
 				f, _ := generator.Next()
-				r.result.Skipped = append(r.result.Skipped, report.Skipped{What: f.Kind, Why: "not reached within --duration"})
+				r.result.Skipped = append(r.result.Skipped, report.SkippedItem{What: f.Kind, Why: "not reached within --duration"})
 			}
 			return plan.Fault{}, false
 		}
@@ -290,7 +290,7 @@ func (r *runner) conclude(ctx context.Context) {
 	r.result.Check(ctx, r.load, r.workloads)
 	r.checkDatabases(ctx)
 	r.mu.Lock()
-	r.result.Samples = slices.DeleteFunc(slices.Clone(r.samples), func(s report.OwnerSample) bool { return s.At > r.result.Length })
+	r.result.Samples = slices.DeleteFunc(slices.Clone(r.samples), func(s report.ShardOwnersSample) bool { return s.At > r.result.Length })
 	r.mu.Unlock()
 	r.result.CheckOutages(r.load.History(), r.options.maxGap)
 	r.result.Decide()
@@ -304,7 +304,7 @@ func (r *runner) checkDatabases(ctx context.Context) {
 	}
 	found, err := started.CheckDatabases(ctx)
 	if err != nil { // older releases do not support the check
-		r.result.Skipped = append(r.result.Skipped, report.Skipped{What: "SQL database check", Why: err.Error()})
+		r.result.Skipped = append(r.result.Skipped, report.SkippedItem{What: "SQL database check", Why: err.Error()})
 	}
 	r.result.Anomalies = append(r.result.Anomalies, found...)
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
 )
 
-// target is a cluster under test. One goroutine injects faults, while others may call Endpoints and
+// targetCluster is a cluster under test. One goroutine injects faults, while others may call Endpoints and
 // Monitor. Implementations also have a String method for the report.
-type target interface {
+type targetCluster interface {
 	// Endpoints returns the public listeners of all nodes, including those that are down.
 	Endpoints() []workload.Endpoint
 	// Monitor returns nil if no admin address is known.
@@ -36,7 +36,7 @@ type target interface {
 
 // openTarget starts a local cluster in dir, or connects to an existing one and undoes the faults
 // that an earlier run left.
-func openTarget(ctx context.Context, o *options, dir string, progress io.Writer) (target, error) {
+func openTarget(ctx context.Context, o *options, dir string, progress io.Writer) (targetCluster, error) {
 	switch {
 	case o.cluster.external.commands != "":
 		return external.Open(ctx, o.cluster.external.commands, progress)

@@ -25,11 +25,11 @@ const (
 	metricWritten = "holdfast_log_written_bytes_total"
 )
 
-// nodes is a cluster of node processes.
-type nodes []*process
+// processCluster is a cluster of node processes.
+type processCluster []*process
 
 // startNodes starts a cluster with new data directories under dir and waits until it has settled.
-func startNodes(ctx context.Context, o options, dir string, shards int, flags ...string) (nodes, error) {
+func startNodes(ctx context.Context, o options, dir string, shards int, flags ...string) (processCluster, error) {
 	key := filepath.Join(dir, "cluster-key")
 	if err := os.WriteFile(key, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
 		return nil, fmt.Errorf("cluster key: %w", err)
@@ -54,7 +54,7 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 		})
 	}
 	group.Wait()
-	up := nodes(slices.DeleteFunc(started[:], func(p *process) bool { return p == nil }))
+	up := processCluster(slices.DeleteFunc(started[:], func(p *process) bool { return p == nil }))
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, errors.Join(err, up.stop())
 	}
@@ -66,7 +66,7 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 
 // waitSettled waits until every shard has an owner, every node owns a shard, and neither ownership
 // nor any log has changed for the quiet period.
-func (n nodes) waitSettled(ctx context.Context, shards int, quiet time.Duration) error {
+func (n processCluster) waitSettled(ctx context.Context, shards int, quiet time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, formTimeout)
 	defer cancel()
 	var last string
@@ -94,7 +94,7 @@ func (n nodes) waitSettled(ctx context.Context, shards int, quiet time.Duration)
 	}
 }
 
-func (n nodes) pids() []int {
+func (n processCluster) pids() []int {
 	var pids []int
 	for _, node := range n {
 		pids = append(pids, node.cmd.Process.Pid)
@@ -102,7 +102,7 @@ func (n nodes) pids() []int {
 	return pids
 }
 
-func (n nodes) addresses() []string {
+func (n processCluster) addresses() []string {
 	var addresses []string
 	for _, node := range n {
 		addresses = append(addresses, node.httpAddr)
@@ -111,7 +111,7 @@ func (n nodes) addresses() []string {
 }
 
 // metric returns the value of a metric on each node.
-func (n nodes) metric(ctx context.Context, name string) (values []float64, err error) {
+func (n processCluster) metric(ctx context.Context, name string) (values []float64, err error) {
 	for _, node := range n {
 		metrics, err := node.scrape(ctx)
 		if err != nil {
@@ -127,7 +127,7 @@ func (n nodes) metric(ctx context.Context, name string) (values []float64, err e
 }
 
 // sum returns a metric, added up over the nodes.
-func (n nodes) sum(ctx context.Context, name string) (total float64, err error) {
+func (n processCluster) sum(ctx context.Context, name string) (total float64, err error) {
 	values, err := n.metric(ctx, name)
 	for _, value := range values {
 		total += value
@@ -137,7 +137,7 @@ func (n nodes) sum(ctx context.Context, name string) (total float64, err error) 
 
 // checkReplicated verifies that writes were replicated: each node's log must have grown by about
 // the same amount.
-func (n nodes) checkReplicated(ctx context.Context, before []float64) error {
+func (n processCluster) checkReplicated(ctx context.Context, before []float64) error {
 	after, err := n.metric(ctx, metricWritten)
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func (n nodes) checkReplicated(ctx context.Context, before []float64) error {
 }
 
 // stop kills the nodes.
-func (n nodes) stop() error {
+func (n processCluster) stop() error {
 	var errs []error
 	for _, node := range n {
 		errs = append(errs, node.kill())

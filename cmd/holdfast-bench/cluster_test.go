@@ -110,8 +110,8 @@ func TestParsePuts(t *testing.T) {
 // The ratio is the median of the per-round ratios, because both systems share the noise of a round.
 func TestAddSamples(t *testing.T) {
 	var table resultTable
-	addSamples(&table, "3 rounds", samples{{rate: 10, p50: 3}, {rate: 30, p50: 1}, {rate: 80, p50: 2}},
-		samples{{rate: 10, p50: 4}, {rate: 10, p50: 4}, {rate: 20, p50: 4}}, ">= 2")
+	addSamples(&table, "3 rounds", roundResults{{rate: 10, p50: 3}, {rate: 30, p50: 1}, {rate: 80, p50: 2}},
+		roundResults{{rate: 10, p50: 4}, {rate: 10, p50: 4}, {rate: 20, p50: 4}}, ">= 2")
 	got := table.rows[0]
 	want := resultRow{"durable writes/s, 3 rounds", "30", "10", "3.00", ">= 2"}
 	if got != want {
@@ -123,7 +123,7 @@ func TestAddSamples(t *testing.T) {
 }
 
 func TestSpread(t *testing.T) {
-	nearest, least, most := spread([members]samples{{{p50: 5}}, {{p50: 2}, {p50: 3}, {p50: 9}}, {{p50: 7}}})
+	nearest, least, most := spread([members]roundResults{{{p50: 5}}, {{p50: 2}, {p50: 3}, {p50: 9}}, {{p50: 7}}})
 	if nearest != 1 || least != 3 || most != 7 {
 		t.Errorf("spread = %d, %d, %d, want 1, 3, 7", nearest, least, most)
 	}

@@ -25,7 +25,7 @@ const members = 3
 
 // etcdCluster is a cluster of etcd processes.
 type etcdCluster struct {
-	nodes
+	processCluster
 	tool      string // path of the load generator
 	endpoints []string
 }
@@ -60,7 +60,7 @@ func startEtcd(ctx context.Context, o options, dir string) (*etcdCluster, error)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("etcd: %w", err), e.stop())
 		}
-		e.nodes = append(e.nodes, member)
+		e.processCluster = append(e.processCluster, member)
 	}
 	if err := e.waitUp(ctx); err != nil {
 		return nil, errors.Join(err, e.stop())

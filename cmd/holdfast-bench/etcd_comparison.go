@@ -15,8 +15,8 @@ const maxUnavailable = 100
 // warmUpPuts is enough for a first estimate of etcd's rate.
 const warmUpPuts = 2000
 
-// sample is the result of one system in one round.
-type sample struct {
+// roundResult is the result of one system in one round.
+type roundResult struct {
 	rate      float64 // writes per second
 	p50, p99  time.Duration
 	serverCPU time.Duration // per write, summed over the servers
@@ -25,10 +25,10 @@ type sample struct {
 	unavailable int // 503 and 504 responses; Holdfast only
 }
 
-// samples holds the results of one system in all rounds.
-type samples []sample
+// roundResults holds the results of one system in all rounds.
+type roundResults []roundResult
 
-func medianOf[T float64 | time.Duration](ts samples, field func(sample) T) T {
+func medianOf[T float64 | time.Duration](ts roundResults, field func(roundResult) T) T {
 	var values []T
 	for _, t := range ts {
 		values = append(values, field(t))
@@ -68,7 +68,7 @@ func measureAgainstEtcd(ctx context.Context, o options, dir string, t *resultTab
 type etcdComparison struct {
 	options
 
-	ours   nodes
+	ours   processCluster
 	theirs *etcdCluster
 
 	rate float64 // etcd's rate in its last sample
@@ -96,13 +96,13 @@ func (a *etcdComparison) throughput(ctx context.Context, t *resultTable, owner i
 	if _, err := many.run(ctx, a.slice); err != nil { // warm up
 		return err
 	}
-	var results [4]samples
+	var results [4]roundResults
 	for range a.rounds {
-		for i, take := range []func() (sample, error){
-			func() (sample, error) { return a.increments(ctx, many) },
-			func() (sample, error) { return a.increments(ctx, one) },
-			func() (sample, error) { return a.increments(ctx, direct) },
-			func() (sample, error) { return a.puts(ctx, p) },
+		for i, take := range []func() (roundResult, error){
+			func() (roundResult, error) { return a.increments(ctx, many) },
+			func() (roundResult, error) { return a.increments(ctx, one) },
+			func() (roundResult, error) { return a.increments(ctx, direct) },
+			func() (roundResult, error) { return a.puts(ctx, p) },
 		} {
 			result, err := take()
 			if err != nil {
@@ -128,12 +128,12 @@ func manyIncrements(clients int) func(client, request int) string {
 	}
 }
 
-func addSamples(t *resultTable, what string, ours, theirs samples, goal string) {
+func addSamples(t *resultTable, what string, ours, theirs roundResults, goal string) {
 	var ratios []float64
 	for i := range ours {
 		ratios = append(ratios, ours[i].rate/theirs[i].rate)
 	}
-	rate := func(t sample) float64 { return t.rate }
+	rate := func(t roundResult) float64 { return t.rate }
 	t.add(resultRow{
 		name:     "durable writes/s, " + what,
 		holdfast: fmt.Sprintf("%.0f", medianOf(ours, rate)),
@@ -143,12 +143,12 @@ func addSamples(t *resultTable, what string, ours, theirs samples, goal string) 
 	})
 	for _, figure := range []struct {
 		what  string
-		field func(sample) time.Duration
+		field func(roundResult) time.Duration
 	}{
-		{"  p50 latency", func(t sample) time.Duration { return t.p50 }},
-		{"  p99 latency", func(t sample) time.Duration { return t.p99 }},
-		{"  CPU of the servers, per write", func(t sample) time.Duration { return t.serverCPU }},
-		{"  CPU of the client, per write", func(t sample) time.Duration { return t.clientCPU }},
+		{"  p50 latency", func(t roundResult) time.Duration { return t.p50 }},
+		{"  p99 latency", func(t roundResult) time.Duration { return t.p99 }},
+		{"  CPU of the servers, per write", func(t roundResult) time.Duration { return t.serverCPU }},
+		{"  CPU of the client, per write", func(t roundResult) time.Duration { return t.clientCPU }},
 	} {
 		t.add(durations(figure.what, medianOf(ours, figure.field), medianOf(theirs, figure.field), "-"))
 	}
@@ -172,30 +172,30 @@ func durations(what string, ours, theirs time.Duration, goal string) resultRow {
 }
 
 // increments takes a sample of Holdfast.
-func (a *etcdComparison) increments(ctx context.Context, l httpLoad) (sample, error) {
+func (a *etcdComparison) increments(ctx context.Context, l httpLoad) (roundResult, error) {
 	before, err := usageOf(a.ours.pids()...)
 	if err != nil {
-		return sample{}, err
+		return roundResult{}, err
 	}
 	own, err := ownCPU()
 	if err != nil {
-		return sample{}, err
+		return roundResult{}, err
 	}
 	l.unavailable = maxUnavailable
 	result, err := l.run(ctx, a.slice)
 	if err != nil {
-		return sample{}, err
+		return roundResult{}, err
 	}
 	if len(result.latencies) == 0 {
-		return sample{}, fmt.Errorf("no write succeeded in %v", a.slice)
+		return roundResult{}, fmt.Errorf("no write succeeded in %v", a.slice)
 	}
 	ownAfter, err := ownCPU()
 	if err != nil {
-		return sample{}, err
+		return roundResult{}, err
 	}
 	after, err := usageOf(a.ours.pids()...)
 	writes := time.Duration(len(result.latencies))
-	return sample{
+	return roundResult{
 		rate: result.rate, p50: quantile(result.latencies, 0.5), p99: quantile(result.latencies, 0.99),
 		serverCPU: (after.cpu - before.cpu) / writes, clientCPU: (ownAfter - own) / writes,
 		unavailable: result.unavailable,
@@ -204,20 +204,20 @@ func (a *etcdComparison) increments(ctx context.Context, l httpLoad) (sample, er
 
 // puts takes a sample of etcd. Its load generator takes a count, which is estimated from the last
 // rate.
-func (a *etcdComparison) puts(ctx context.Context, p etcdLoad) (sample, error) {
+func (a *etcdComparison) puts(ctx context.Context, p etcdLoad) (roundResult, error) {
 	p.total = max(p.clients, int(a.rate*a.slice.Seconds()))
 	before, err := usageOf(a.theirs.pids()...)
 	if err != nil {
-		return sample{}, err
+		return roundResult{}, err
 	}
 	result, err := a.theirs.put(ctx, p)
 	if err != nil {
-		return sample{}, err
+		return roundResult{}, err
 	}
 	a.rate = result.rate
 	after, err := usageOf(a.theirs.pids()...)
 	writes := time.Duration(p.total)
-	return sample{
+	return roundResult{
 		rate: result.rate, p50: result.p50, p99: result.p99,
 		serverCPU: (after.cpu - before.cpu) / writes, clientCPU: result.cpu / writes,
 	}, err
@@ -226,7 +226,7 @@ func (a *etcdComparison) puts(ctx context.Context, p etcdLoad) (sample, error) {
 // latency measures sequential writes at each node. The fastest node is the object's owner or etcd's
 // leader; the others forward. It returns the index of the owner.
 func (a *etcdComparison) latency(ctx context.Context, t *resultTable) (owner int, err error) {
-	var ours, theirs [members]samples
+	var ours, theirs [members]roundResults
 	rate := 1.0 / time.Millisecond.Seconds() // sizes etcd's first sample
 	for range a.rounds {
 		for i := range members {
@@ -251,9 +251,9 @@ func (a *etcdComparison) latency(ctx context.Context, t *resultTable) (owner int
 }
 
 // spread returns the index of the fastest node, and the lowest and highest p50 latency.
-func spread(by [members]samples) (nearest int, least, most time.Duration) {
+func spread(by [members]roundResults) (nearest int, least, most time.Duration) {
 	for i, ts := range by {
-		p50 := medianOf(ts, func(t sample) time.Duration { return t.p50 })
+		p50 := medianOf(ts, func(t roundResult) time.Duration { return t.p50 })
 		if i == 0 || p50 < least {
 			nearest, least = i, p50
 		}

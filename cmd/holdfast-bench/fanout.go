@@ -55,7 +55,7 @@ func measureFanOut(ctx context.Context, o options, dir string, t *resultTable) (
 		var sum [2]time.Duration
 		for range fanOutMessages {
 			for i, side := range []struct {
-				audience *socketGroup
+				audience *chatRoomClients
 				message  []byte
 			}{{room, []byte(chatMessage)}, {loop, frame}} {
 				took, err := side.audience.broadcast(ctx, side.message)
@@ -79,8 +79,8 @@ func measureFanOut(ctx context.Context, o options, dir string, t *resultTable) (
 	return nil
 }
 
-// socketGroup is a set of sockets in one room. The first sends, and all receive.
-type socketGroup struct {
+// chatRoomClients is a set of sockets in one room. The first sends, and all receive.
+type chatRoomClients struct {
 	// Immutable after dialGroup.
 	sockets []*websocket.Conn
 	arrived chan struct{} // signaled when the last socket has the message
@@ -91,8 +91,8 @@ type socketGroup struct {
 	last    atomic.Pointer[[]byte]
 }
 
-func dialGroup(ctx context.Context, url string, size int) (*socketGroup, error) {
-	a := &socketGroup{arrived: make(chan struct{}, 1), failed: make(chan error, 1)}
+func dialGroup(ctx context.Context, url string, size int) (*chatRoomClients, error) {
+	a := &chatRoomClients{arrived: make(chan struct{}, 1), failed: make(chan error, 1)}
 	for range size {
 		socket, response, err := websocket.DefaultDialer.DialContext(ctx, url, http.Header{})
 		if err != nil {
@@ -107,7 +107,7 @@ func dialGroup(ctx context.Context, url string, size int) (*socketGroup, error) 
 }
 
 // read counts chat messages and ignores all others.
-func (a *socketGroup) read(socket *websocket.Conn) {
+func (a *chatRoomClients) read(socket *websocket.Conn) {
 	for {
 		_, data, err := socket.ReadMessage()
 		if err != nil {
@@ -128,7 +128,7 @@ func (a *socketGroup) read(socket *websocket.Conn) {
 }
 
 // broadcast sends a message and returns the time until all sockets have received it.
-func (a *socketGroup) broadcast(ctx context.Context, message []byte) (time.Duration, error) {
+func (a *chatRoomClients) broadcast(ctx context.Context, message []byte) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, arrivalTimeout)
 	defer cancel()
 	a.missing.Store(int64(len(a.sockets)))
@@ -146,7 +146,7 @@ func (a *socketGroup) broadcast(ctx context.Context, message []byte) (time.Durat
 	}
 }
 
-func (a *socketGroup) close() {
+func (a *chatRoomClients) close() {
 	for _, socket := range a.sockets {
 		socket.Close() //nolint:errcheck // the measurement is over
 	}

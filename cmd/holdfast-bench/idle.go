@@ -66,7 +66,7 @@ func idleUsage(ctx context.Context, o options, dir string, shards int) (cpu, res
 }
 
 // checkReplicas verifies that the idle nodes still replicate writes.
-func (n nodes) checkReplicas(ctx context.Context) error {
+func (n processCluster) checkReplicas(ctx context.Context) error {
 	before, err := n.metric(ctx, metricWritten)
 	if err != nil {
 		return err

@@ -22,15 +22,15 @@ import (
 //go:embed jsproject
 var jsProject embed.FS
 
-// classServer is a server under test that has the classes Counter and ChatRoom.
-type classServer struct {
+// serverUnderTest is a server under test that has the classes Counter and ChatRoom.
+type serverUnderTest struct {
 	*process
 
 	name string
 	root string // path prefix of the class name
 }
 
-func (s classServer) increments(clients, objects int) httpLoad {
+func (s serverUnderTest) increments(clients, objects int) httpLoad {
 	return httpLoad{addresses: []string{s.httpAddr}, clients: clients, path: func(client, request int) string {
 		return s.root + "Counter/js-" + strconv.Itoa((client+request*clients)%objects) + "/increment"
 	}}
@@ -46,7 +46,7 @@ const (
 
 // withServers returns a benchmark that runs measure on new servers. environment applies to the
 // Holdfast processes.
-func withServers(measure func(context.Context, options, *resultTable, []classServer) error, environment ...string) benchmark {
+func withServers(measure func(context.Context, options, *resultTable, []serverUnderTest) error, environment ...string) benchmark {
 	return func(ctx context.Context, o options, dir string, t *resultTable) error {
 		t.other = "other"
 		servers, err := startServers(ctx, o, dir, environment)
@@ -61,9 +61,9 @@ func withServers(measure func(context.Context, options, *resultTable, []classSer
 }
 
 // measureJSSpeed compares JavaScript classes with their Go equivalents and with workerd.
-func measureJSSpeed(ctx context.Context, o options, t *resultTable, servers []classServer) error {
+func measureJSSpeed(ctx context.Context, o options, t *resultTable, servers []serverUnderTest) error {
 	for _, objects := range []int{1, manyObjects} {
-		rates, err := medianRates(ctx, o, servers, func(ctx context.Context, s classServer) (float64, error) {
+		rates, err := medianRates(ctx, o, servers, func(ctx context.Context, s serverUnderTest) (float64, error) {
 			result, err := s.increments(o.clients, objects).run(ctx, o.slice)
 			return result.rate, err
 		})
@@ -76,8 +76,8 @@ func measureJSSpeed(ctx context.Context, o options, t *resultTable, servers []cl
 	if err := measureJSFanOut(ctx, o, t, servers); err != nil {
 		return err
 	}
-	workers := []classServer{servers[serverWorker], servers[serverWorkerd]}
-	rates, err := medianRates(ctx, o, workers, func(ctx context.Context, s classServer) (float64, error) {
+	workers := []serverUnderTest{servers[serverWorker], servers[serverWorkerd]}
+	rates, err := medianRates(ctx, o, workers, func(ctx context.Context, s serverUnderTest) (float64, error) {
 		words := httpLoad{addresses: []string{s.httpAddr}, clients: 1, path: func(int, int) string { return "/Words/count" }}
 		result, err := words.run(ctx, o.slice/4)
 		return result.rate, err
@@ -90,7 +90,7 @@ func measureJSSpeed(ctx context.Context, o options, t *resultTable, servers []cl
 
 // startServers starts the compared servers. The caller must kill those returned, even after an
 // error.
-func startServers(ctx context.Context, o options, dir string, environment []string) (servers []classServer, err error) {
+func startServers(ctx context.Context, o options, dir string, environment []string) (servers []serverUnderTest, err error) {
 	direct, err := packProject(ctx, dir, "direct")
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func startServers(ctx context.Context, o options, dir string, environment []stri
 		if err != nil {
 			return servers, err
 		}
-		servers = append(servers, classServer{p, s.name, s.root})
+		servers = append(servers, serverUnderTest{p, s.name, s.root})
 	}
 	module, err := jsProject.ReadFile("jsproject/index.js")
 	if err != nil {
@@ -116,7 +116,7 @@ func startServers(ctx context.Context, o options, dir string, environment []stri
 	if err != nil {
 		return servers, err
 	}
-	return append(servers, classServer{p, "workerd", "/"}), nil
+	return append(servers, serverUnderTest{p, "workerd", "/"}), nil
 }
 
 // packProject builds one environment of the project under dir and returns the path of the bundle.
@@ -146,7 +146,7 @@ func packProject(ctx context.Context, dir, environment string) (string, error) {
 
 // medianRates runs work on the servers in alternation and returns the median rate of each.
 func medianRates(
-	ctx context.Context, o options, servers []classServer, work func(context.Context, classServer) (float64, error),
+	ctx context.Context, o options, servers []serverUnderTest, work func(context.Context, serverUnderTest) (float64, error),
 ) ([]float64, error) {
 	rates := make([][]float64, len(servers))
 	for round := range o.rounds + 1 {
@@ -169,7 +169,7 @@ func medianRates(
 
 // addRates compares JavaScript, with and without a Worker, against Go and workerd. workerd always
 // uses a Worker.
-func addRates(t *resultTable, what string, servers []classServer, rates []float64, workerdAim string) {
+func addRates(t *resultTable, what string, servers []serverUnderTest, rates []float64, workerdAim string) {
 	for _, pair := range []struct {
 		ours, other int
 		aim         string
@@ -190,8 +190,8 @@ func ratioRow(what string, ours, other float64, goal string) resultRow {
 }
 
 // measureJSFanOut compares the rate of broadcast deliveries.
-func measureJSFanOut(ctx context.Context, o options, t *resultTable, servers []classServer) error {
-	groups := map[string]*socketGroup{}
+func measureJSFanOut(ctx context.Context, o options, t *resultTable, servers []serverUnderTest) error {
+	groups := map[string]*chatRoomClients{}
 	for _, s := range servers {
 		a, err := dialGroup(ctx, "ws://"+s.httpAddr+s.root+"ChatRoom/fanout", o.sockets)
 		if err != nil {
@@ -200,7 +200,7 @@ func measureJSFanOut(ctx context.Context, o options, t *resultTable, servers []c
 		defer a.close()
 		groups[s.name] = a
 	}
-	rates, err := medianRates(ctx, o, servers, func(ctx context.Context, s classServer) (float64, error) {
+	rates, err := medianRates(ctx, o, servers, func(ctx context.Context, s serverUnderTest) (float64, error) {
 		var took time.Duration
 		for range fanOutMessages {
 			one, err := groups[s.name].broadcast(ctx, []byte(chatMessage))
@@ -219,7 +219,7 @@ func measureJSFanOut(ctx context.Context, o options, t *resultTable, servers []c
 
 // measureJSMemory measures the memory of an idle active object. It uses resident memory because
 // JavaScript heaps are outside the Go heap, so the nodes should run with a low GOGC.
-func measureJSMemory(ctx context.Context, o options, t *resultTable, servers []classServer) error {
+func measureJSMemory(ctx context.Context, o options, t *resultTable, servers []serverUnderTest) error {
 	servers = servers[serverWorker:]
 	grown := make([]float64, len(servers))
 	for i, s := range servers {
@@ -245,7 +245,7 @@ func measureJSMemory(ctx context.Context, o options, t *resultTable, servers []c
 	return nil
 }
 
-func (s classServer) wake(ctx context.Context, prefix string, objects int) error {
+func (s serverUnderTest) wake(ctx context.Context, prefix string, objects int) error {
 	connection, err := dial(ctx, s.httpAddr)
 	if err != nil {
 		return err

@@ -76,15 +76,15 @@ func memoryRow(what string, bytes float64, count int, goal string) resultRow {
 	return resultRow{name: "bytes per " + what, holdfast: fmt.Sprintf("%.0f", bytes/float64(count)), other: "-", ratio: "-", goal: goal}
 }
 
-// memoryNode is a node that collects garbage often, so that its live heap metric is current.
-type memoryNode struct{ classServer }
+// heapMeasuredNode is a node that collects garbage often, so that its live heap metric is current.
+type heapMeasuredNode struct{ serverUnderTest }
 
-func startMemoryNode(ctx context.Context, o options, dir string, idle time.Duration) (memoryNode, error) {
+func startMemoryNode(ctx context.Context, o options, dir string, idle time.Duration) (heapMeasuredNode, error) {
 	p, err := startHoldfastEnv(ctx, []string{"GOGC=5"}, o, dir, "--idle-timeout", idle.String(), "--max-objects", strconv.Itoa(2*o.objects))
-	return memoryNode{classServer{process: p, root: "/objects/"}}, err
+	return heapMeasuredNode{serverUnderTest{process: p, root: "/objects/"}}, err
 }
 
-func (n memoryNode) socketBytes(ctx context.Context, o options) (float64, error) {
+func (n heapMeasuredNode) socketBytes(ctx context.Context, o options) (float64, error) {
 	before, err := n.heldBytes(ctx)
 	if err != nil {
 		return 0, err
@@ -105,14 +105,14 @@ func (n memoryNode) socketBytes(ctx context.Context, o options) (float64, error)
 }
 
 // waitEvicted returns when no object is in memory.
-func (n memoryNode) waitEvicted(ctx context.Context) error {
+func (n heapMeasuredNode) waitEvicted(ctx context.Context) error {
 	_, err := n.scrapeUntil(ctx, func(metrics map[string]float64) bool { return metrics[metricObjects] == 0 })
 	return err
 }
 
 // heldBytes returns the size of the live heap and stacks after two more GC cycles. Scraping
 // produces the garbage that triggers them.
-func (n memoryNode) heldBytes(ctx context.Context) (float64, error) {
+func (n heapMeasuredNode) heldBytes(ctx context.Context) (float64, error) {
 	start, err := n.scrape(ctx)
 	if err != nil {
 		return 0, err
@@ -123,7 +123,7 @@ func (n memoryNode) heldBytes(ctx context.Context) (float64, error) {
 	return metrics[metricLive] + metrics[metricStacks], err
 }
 
-func (n memoryNode) scrapeUntil(ctx context.Context, enough func(map[string]float64) bool) (map[string]float64, error) {
+func (n heapMeasuredNode) scrapeUntil(ctx context.Context, enough func(map[string]float64) bool) (map[string]float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	for {

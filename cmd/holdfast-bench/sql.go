@@ -15,21 +15,21 @@ const (
 	endlessStatements = 48
 )
 
-// rateTest is a named throughput measurement.
-type rateTest struct {
+// throughputTest is a named throughput measurement.
+type throughputTest struct {
 	name string
 	run  func() (perSecond float64, err error)
 }
 
-func (s sqlTarget) rateTest(ctx context.Context, o options, name, method string) rateTest {
-	return rateTest{name, func() (float64, error) {
+func (s sqlTarget) rateTest(ctx context.Context, o options, name, method string) throughputTest {
+	return throughputTest{name, func() (float64, error) {
 		result, err := s.load(method, o.clients, o.clients).run(ctx, o.slice)
 		return result.rate, err
 	}}
 }
 
 // compareRates runs the tests in alternation and compares the first with each of the others.
-func compareRates(o options, t *resultTable, goal string, all ...rateTest) error {
+func compareRates(o options, t *resultTable, goal string, all ...throughputTest) error {
 	rates := make([][]float64, len(all))
 	for range o.rounds {
 		for i, c := range all {
@@ -69,7 +69,7 @@ func measureSQL(ctx context.Context, o options, dir string, t *resultTable) (err
 		sql, keys string
 		plain     func(int) error
 	}{{"insert", "put", plain.insert}, {"select", "get", plain.find}} {
-		files := rateTest{"plain SQLite, WAL, synchronous=FULL, no HTTP", func() (float64, error) {
+		files := throughputTest{"plain SQLite, WAL, synchronous=FULL, no HTTP", func() (float64, error) {
 			return perSecond(ctx, o.clients, o.slice, m.plain)
 		}}
 		err := errors.Join(

@@ -46,7 +46,7 @@ func (s sqlTarget) runSteps(t *resultTable, stages []timedStep) error {
 }
 
 // restart kills the nodes, starts them on their data, and returns when they serve clients.
-func (n nodes) restart(ctx context.Context) error {
+func (n processCluster) restart(ctx context.Context) error {
 	if err := n.stop(); err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func measureLargeDatabase(ctx context.Context, o options, dir string, t *resultT
 	}
 	s, file := goTarget(node), filepath.Join(dir, "large.sqlite")
 	sql := func(args ...string) error {
-		return runHoldfast(ctx, o, append(append([]string{"sql"}, args...), "--admin", s.nodes[0].adminAddr)...)
+		return runHoldfast(ctx, o, append(append([]string{"sql"}, args...), "--admin", s.processCluster[0].adminAddr)...)
 	}
 	cold := func(method string) func() (string, error) {
 		return func() (string, error) {

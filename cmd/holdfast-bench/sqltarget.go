@@ -41,7 +41,7 @@ const maxAttempts = 20
 
 // sqlTarget is a node, cluster or workerd that serves numbered objects with one table each.
 type sqlTarget struct {
-	nodes
+	processCluster
 
 	root string // path prefix of the object number
 }
@@ -58,7 +58,7 @@ func (s sqlTarget) load(method string, clients, objects int) httpLoad {
 // each calls a method once on each object in [from, to).
 func (s sqlTarget) each(ctx context.Context, method string, clients, from, to int) error {
 	_, err := perSecond(ctx, clients, 0, func(client int) error {
-		connection, err := dial(ctx, s.nodes[client%len(s.nodes)].httpAddr)
+		connection, err := dial(ctx, s.processCluster[client%len(s.processCluster)].httpAddr)
 		if err != nil {
 			return err
 		}
@@ -90,7 +90,7 @@ func (s sqlTarget) growth(ctx context.Context, metric string, work func() error)
 
 // startSQLServers starts three servers: Go on Holdfast, JavaScript on Holdfast, and JavaScript on
 // workerd. The caller must stop those returned, even after an error.
-func startSQLServers(ctx context.Context, o options, dir string) (started nodes, err error) {
+func startSQLServers(ctx context.Context, o options, dir string) (started processCluster, err error) {
 	module, err := sqlProject.ReadFile("sqlproject/index.js")
 	if err := errors.Join(err, os.CopyFS(dir, sqlProject)); err != nil {
 		return nil, err
@@ -148,21 +148,21 @@ func perSecond(ctx context.Context, workers int, length time.Duration, work func
 	return float64(done.Load()) / time.Since(began).Seconds(), errors.Join(append(failures, ctx.Err())...)
 }
 
-// plainDatabases holds one SQLite file per worker.
-type plainDatabases []*plainDatabase
+// sqliteBaseline holds one SQLite file per worker.
+type sqliteBaseline []*sqliteBaselineFile
 
-type plainDatabase struct {
+type sqliteBaselineFile struct {
 	conn           *sqlite3.Conn
 	inserts, finds *sqlite3.Stmt
 }
 
-func openPlain(dir string, n int) (all plainDatabases, err error) {
+func openPlain(dir string, n int) (all sqliteBaseline, err error) {
 	for i := range n {
 		conn, err := sqlite3.Open("file:" + filepath.Join(dir, fmt.Sprintf("plain-%d.sqlite", i)))
 		if err != nil {
 			return all, err
 		}
-		db := &plainDatabase{conn: conn}
+		db := &sqliteBaselineFile{conn: conn}
 		all = append(all, db)
 		if err := conn.Exec(`PRAGMA journal_mode=wal; PRAGMA synchronous=full; ` + createRows); err != nil {
 			return all, err
@@ -177,21 +177,21 @@ func openPlain(dir string, n int) (all plainDatabases, err error) {
 	return all, nil
 }
 
-func (p plainDatabases) insert(i int) error {
+func (p sqliteBaseline) insert(i int) error {
 	if err := p[i].inserts.BindText(1, rowText); err != nil {
 		return err
 	}
 	return p[i].inserts.Exec()
 }
 
-func (p plainDatabases) find(i int) error {
+func (p sqliteBaseline) find(i int) error {
 	if p[i].finds.Step() {
 		_ = p[i].finds.ColumnText(0)
 	}
 	return p[i].finds.Reset()
 }
 
-func (p plainDatabases) close() error {
+func (p sqliteBaseline) close() error {
 	var err error
 	for _, db := range p {
 		err = errors.Join(err, db.inserts.Close(), db.finds.Close(), db.conn.Close())

@@ -35,7 +35,7 @@ type jsCluster struct {
 
 	t        *testing.T
 	level    int // feature level of nodes started from now on; 0 is the newest
-	attached map[string]cmd.Attachment
+	attached map[string]cmd.RunningExtension
 }
 
 // withJSCluster runs a parallel test on a new jsCluster.
@@ -49,7 +49,7 @@ func withJSCluster(t *testing.T, level int, test func(c *jsCluster)) {
 func runJSCluster(t *testing.T, level int, heartbeat time.Duration, test func(c *jsCluster)) {
 	t.Helper()
 	clustertest.Bubble(t, func(t *testing.T) {
-		c := &jsCluster{t: t, level: level, attached: make(map[string]cmd.Attachment)}
+		c := &jsCluster{t: t, level: level, attached: make(map[string]cmd.RunningExtension)}
 		c.Cluster = clustertest.New(t, 0, func(node string, config *holdfast.Config) {
 			config.Log, config.Limits.IdleTimeout = slog.New(slog.DiscardHandler), time.Minute
 			config.Classes = map[string]actor.Class{}

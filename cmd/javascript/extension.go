@@ -57,7 +57,7 @@ func addFetchFlag(flags *pflag.FlagSet, allow *[]string) {
 }
 
 // Configure implements cmd.Extension.
-func (e *extension) Configure(config *holdfast.Config) (cmd.Attachment, error) {
+func (e *extension) Configure(config *holdfast.Config) (cmd.RunningExtension, error) {
 	allow, err := parseNetworks(e.fetchAllow)
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (e *extension) Configure(config *holdfast.Config) (cmd.Attachment, error) {
 }
 
 // attachment keeps a nil pointer from becoming a non-nil interface value.
-func attachment(a cmd.Attachment, err error) (cmd.Attachment, error) {
+func attachment(a cmd.RunningExtension, err error) (cmd.RunningExtension, error) {
 	if err != nil {
 		return nil, err
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// image is the input to makeArchive.
-type image struct {
+// imageInputs is the input to makeArchive.
+type imageInputs struct {
 	name    string // includes the tag
 	version string
 	arch    string
@@ -29,8 +29,8 @@ const (
 	mediaIndex    = "application/vnd.oci.image.index.v1+json"
 )
 
-// descriptor points to a blob.
-type descriptor struct {
+// blobDescriptor points to a blob.
+type blobDescriptor struct {
 	MediaType   string            `json:"mediaType"`
 	Digest      string            `json:"digest"`
 	Size        int               `json:"size"`
@@ -43,13 +43,13 @@ type platform struct {
 	OS           string `json:"os"`
 }
 
-type config struct {
+type imageConfig struct {
 	platform
 
-	Created time.Time `json:"created"`
-	Config  settings  `json:"config"`
-	RootFS  rootFS    `json:"rootfs"`
-	History []history `json:"history"`
+	Created time.Time       `json:"created"`
+	Config  containerConfig `json:"config"`
+	RootFS  rootFS          `json:"rootfs"`
+	History []layerHistory  `json:"history"`
 }
 
 type rootFS struct {
@@ -57,22 +57,22 @@ type rootFS struct {
 	DiffIDs []string `json:"diff_ids"`
 }
 
-type history struct {
+type layerHistory struct {
 	Created   time.Time `json:"created"`
 	CreatedBy string    `json:"created_by"`
 }
 
 type manifest struct {
-	SchemaVersion int          `json:"schemaVersion"`
-	MediaType     string       `json:"mediaType"`
-	Config        descriptor   `json:"config"`
-	Layers        []descriptor `json:"layers"`
+	SchemaVersion int              `json:"schemaVersion"`
+	MediaType     string           `json:"mediaType"`
+	Config        blobDescriptor   `json:"config"`
+	Layers        []blobDescriptor `json:"layers"`
 }
 
-type index struct {
-	SchemaVersion int          `json:"schemaVersion"`
-	MediaType     string       `json:"mediaType"`
-	Manifests     []descriptor `json:"manifests"`
+type imageIndex struct {
+	SchemaVersion int              `json:"schemaVersion"`
+	MediaType     string           `json:"mediaType"`
+	Manifests     []blobDescriptor `json:"manifests"`
 }
 
 // dockerManifest is an element of manifest.json, which docker load reads.
@@ -84,16 +84,16 @@ type dockerManifest struct {
 
 // makeArchive returns a tar file that is both an OCI image layout and a Docker archive, and the
 // digest of its manifest.
-func makeArchive(i image) (archive []byte, digest string, err error) {
+func makeArchive(i imageInputs) (archive []byte, digest string, err error) {
 	layers, err := i.layers()
 	if err != nil {
 		return nil, "", err
 	}
-	var files []file
-	blob := func(mediaType string, content []byte) descriptor {
+	var files []tarEntry
+	blob := func(mediaType string, content []byte) blobDescriptor {
 		sum := sha256.Sum256(content)
-		d := descriptor{MediaType: mediaType, Digest: "sha256:" + hex.EncodeToString(sum[:]), Size: len(content)}
-		files = append(files, file{path: d.path(), mode: 0o644, content: content})
+		d := blobDescriptor{MediaType: mediaType, Digest: "sha256:" + hex.EncodeToString(sum[:]), Size: len(content)}
+		files = append(files, tarEntry{path: d.path(), mode: 0o644, content: content})
 		return d
 	}
 	document := func(v any) []byte {
@@ -104,13 +104,13 @@ func makeArchive(i image) (archive []byte, digest string, err error) {
 		return text
 	}
 	here := platform{Architecture: i.arch, OS: "linux"}
-	c := config{platform: here, Created: i.created, Config: i.settings(), RootFS: rootFS{Type: "layers"}}
+	c := imageConfig{platform: here, Created: i.created, Config: i.settings(), RootFS: rootFS{Type: "layers"}}
 	m := manifest{SchemaVersion: 2, MediaType: mediaManifest}
 	d := dockerManifest{RepoTags: []string{i.name}}
 	for _, l := range layers {
 		at := blob(mediaLayer, l.content)
 		c.RootFS.DiffIDs = append(c.RootFS.DiffIDs, at.Digest)
-		c.History = append(c.History, history{Created: i.created, CreatedBy: l.description})
+		c.History = append(c.History, layerHistory{Created: i.created, CreatedBy: l.description})
 		m.Layers = append(m.Layers, at)
 		d.Layers = append(d.Layers, at.path())
 	}
@@ -122,9 +122,11 @@ func makeArchive(i image) (archive []byte, digest string, err error) {
 	at.Annotations = map[string]string{"io.containerd.image.name": i.name, "org.opencontainers.image.ref.name": i.name}
 	files = append(
 		files,
-		file{path: "index.json", mode: 0o644, content: document(index{SchemaVersion: 2, MediaType: mediaIndex, Manifests: []descriptor{at}})},
-		file{path: "manifest.json", mode: 0o644, content: document([]dockerManifest{d})},
-		file{path: "oci-layout", mode: 0o644, content: []byte(`{"imageLayoutVersion":"1.0.0"}`)},
+		tarEntry{path: "index.json", mode: 0o644, content: document(imageIndex{
+			SchemaVersion: 2, MediaType: mediaIndex, Manifests: []blobDescriptor{at},
+		})},
+		tarEntry{path: "manifest.json", mode: 0o644, content: document([]dockerManifest{d})},
+		tarEntry{path: "oci-layout", mode: 0o644, content: []byte(`{"imageLayoutVersion":"1.0.0"}`)},
 	)
 	if err != nil {
 		return nil, "", fmt.Errorf("encode image metadata: %w", err)
@@ -134,7 +136,7 @@ func makeArchive(i image) (archive []byte, digest string, err error) {
 }
 
 // path returns the blob's path in the archive.
-func (d descriptor) path() string {
+func (d blobDescriptor) path() string {
 	return "blobs/sha256/" + strings.TrimPrefix(d.Digest, "sha256:")
 }
 
@@ -144,20 +146,20 @@ type layer struct {
 }
 
 // layers returns the image's layers, the most stable first.
-func (i image) layers() ([]layer, error) {
-	data, err := pack([]file{{path: dataPath[1:] + "/", mode: 0o755, owner: nonroot}}, i.created)
+func (i imageInputs) layers() ([]layer, error) {
+	data, err := pack([]tarEntry{{path: dataPath[1:] + "/", mode: 0o755, owner: nonroot}}, i.created)
 	if err != nil {
 		return nil, err
 	}
-	program, err := pack([]file{{path: binaryPath[1:], mode: 0o755, content: i.binary}}, i.created)
+	program, err := pack([]tarEntry{{path: binaryPath[1:], mode: 0o755, content: i.binary}}, i.created)
 	if err != nil {
 		return nil, err
 	}
 	return []layer{{"directory " + dataPath, data}, {"program " + binaryPath, program}}, nil
 }
 
-// file is a file, or a directory if its path ends in a slash.
-type file struct {
+// tarEntry is a file, or a directory if its path ends in a slash.
+type tarEntry struct {
 	path    string
 	mode    int64
 	owner   int // user and group
@@ -165,7 +167,7 @@ type file struct {
 }
 
 // pack returns a deterministic tar archive.
-func pack(files []file, at time.Time) ([]byte, error) {
+func pack(files []tarEntry, at time.Time) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
 	for _, f := range files {
@@ -196,8 +198,8 @@ const (
 	nonroot    = 65532 // user and group
 )
 
-// settings holds the execution parameters of an OCI image configuration.
-type settings struct {
+// containerConfig holds the execution parameters of an OCI image configuration.
+type containerConfig struct {
 	User         string              `json:"User"`
 	ExposedPorts map[string]struct{} `json:"ExposedPorts"`
 	Env          []string            `json:"Env"`
@@ -207,8 +209,8 @@ type settings struct {
 	Labels       map[string]string   `json:"Labels"`
 }
 
-func (i image) settings() settings {
-	s := settings{
+func (i imageInputs) settings() containerConfig {
+	s := containerConfig{
 		User:       "65532:65532",
 		Entrypoint: []string{binaryPath},
 		WorkingDir: "/",

@@ -117,7 +117,7 @@ func TestArchive(t *testing.T) {
 			t.Fatal(err)
 		}
 		files := unpack(t, archive)
-		blob := func(d descriptor) []byte {
+		blob := func(d blobDescriptor) []byte {
 			content := files[d.path()].content
 			sum := sha256.Sum256(content)
 			if d.Digest != "sha256:"+hex.EncodeToString(sum[:]) || d.Size != len(content) {
@@ -125,13 +125,13 @@ func TestArchive(t *testing.T) {
 			}
 			return content
 		}
-		i := decode[index](t, files["index.json"].content)
+		i := decode[imageIndex](t, files["index.json"].content)
 		if len(i.Manifests) != 1 || i.Manifests[0].Platform.Architecture != arch ||
 			i.Manifests[0].Annotations["io.containerd.image.name"] != "localhost/holdfast:test" {
 			t.Fatalf("index = %+v", i)
 		}
 		m := decode[manifest](t, blob(i.Manifests[0]))
-		c := decode[config](t, blob(m.Config))
+		c := decode[imageConfig](t, blob(m.Config))
 		d := decode[[]dockerManifest](t, files["manifest.json"].content)
 		if len(d) != 1 || d[0].RepoTags[0] != "localhost/holdfast:test" || d[0].Config != m.Config.path() || len(d[0].Layers) != len(m.Layers) {
 			t.Fatalf("manifest.json = %+v, and the OCI manifest %+v", d, m)
@@ -194,7 +194,7 @@ func TestSettingsMatchDockerfile(t *testing.T) {
 	_, last, _ := strings.Cut(string(content), "FROM scratch")
 	last = strings.NewReplacer(`"`, "", "\\\n", " ").Replace(last)
 	words := strings.Fields(last)
-	s := image{version: "$VERSION"}.settings()
+	s := imageInputs{version: "$VERSION"}.settings()
 	want := append([]string{
 		"USER " + s.User, "VOLUME " + dataPath, "ENTRYPOINT [" + s.Entrypoint[0] + "]",
 		"--chown=" + s.User + " /out/data " + dataPath,

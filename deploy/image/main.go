@@ -47,7 +47,7 @@ func run(args []string, lookupEnv func(string) (string, bool), stdout io.Writer)
 	if err := checkBinary(content, *arch); err != nil {
 		return fmt.Errorf("%s: %w", *binary, err)
 	}
-	archive, digest, err := makeArchive(image{name: *name, version: *version, arch: *arch, binary: content, created: created})
+	archive, digest, err := makeArchive(imageInputs{name: *name, version: *version, arch: *arch, binary: content, created: created})
 	if err != nil {
 		return err
 	}

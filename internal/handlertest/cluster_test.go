@@ -140,7 +140,7 @@ func (c *testCluster) check(err error) {
 }
 
 func (c *testCluster) start() {
-	attachments := make(map[string]cmd.Attachment)
+	attachments := make(map[string]cmd.RunningExtension)
 	c.Cluster = clustertest.New(c.t, *seedFlag, func(node string, config *holdfast.Config) {
 		config.Log = slog.New(slog.DiscardHandler)
 		if *logFlag {

@@ -39,11 +39,11 @@ type loadRun struct {
 	result  *report.Result
 
 	mu    sync.Mutex // guards the following field
-	steps []step
+	steps []reportStep
 }
 
-// step is the period from one mark to the next.
-type step struct {
+// reportStep is the period from one mark to the next.
+type reportStep struct {
 	name    string
 	start   time.Duration
 	planned bool // no request through the first endpoint may fail
@@ -54,7 +54,10 @@ func newLoad(o options) (*loadRun, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &loadRun{options: o, endpoints: endpoints, stopped: make(chan struct{}), done: make(chan struct{}), steps: []step{{name: "start"}}}
+	l := &loadRun{
+		options: o, endpoints: endpoints, stopped: make(chan struct{}), done: make(chan struct{}),
+		steps: []reportStep{{name: "start"}},
+	}
 	l.stop = sync.OnceFunc(func() { close(l.stopped) })
 	l.result = report.New(strings.Join(o.urls, ", "), rand.Uint64())
 	half := (o.objects + 1) / 2
@@ -101,7 +104,7 @@ func parseEndpoints(urls []string) ([]workload.Endpoint, error) {
 func (l *loadRun) mark(name string, planned bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.steps = append(l.steps, step{name, l.clients.Now(), planned})
+	l.steps = append(l.steps, reportStep{name, l.clients.Now(), planned})
 }
 
 // run generates load until the duration passes, stop is called or ctx ends, and then checks the

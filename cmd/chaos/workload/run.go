@@ -207,7 +207,7 @@ func check(workloads []Workload, history []Op, by func(Workload, []Op) []Anomaly
 	}
 	for _, w := range workloads {
 		guarantee := ""
-		if p, ok := w.(Guarantor); ok {
+		if p, ok := w.(GuaranteeDescriber); ok {
 			guarantee = p.Guarantee()
 		}
 		for _, a := range by(w, parts[w.Name()]) {

@@ -26,9 +26,9 @@ type LiveChecker interface {
 	CheckLive(history []Op) []Anomaly
 }
 
-// Guarantor is a workload that states its guarantee in one sentence, which reports show with each
+// GuaranteeDescriber is a workload that states its guarantee in one sentence, which reports show with each
 // violation.
-type Guarantor interface{ Guarantee() string }
+type GuaranteeDescriber interface{ Guarantee() string }
 
 // Outcome is the result of an operation as far as the client knows.
 type Outcome string
@@ -67,7 +67,7 @@ func (o Op) OK() bool { return o.Outcome == Done && o.Status < 300 }
 type Anomaly struct {
 	Workload  string `json:"workload"`
 	Object    string `json:"object"`
-	Guarantee string `json:"guarantee,omitempty"` // set if the workload is a Guarantor
+	Guarantee string `json:"guarantee,omitempty"` // set if the workload is a GuaranteeDescriber
 	Text      string `json:"text"`                // human-readable description
 	Ops       []int  `json:"ops"`                 // numbers of the operations that show the violation
 	// Undecided means that the check could not finish, for the reason in Text.

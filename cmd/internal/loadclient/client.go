@@ -23,20 +23,20 @@ const (
 	idleTimeout           = 90 * time.Second
 )
 
-// Kind classifies the outcome of a request.
-type Kind int
+// OutcomeKind classifies the outcome of a request.
+type OutcomeKind int
 
 // The kinds of outcome.
 const (
-	Succeeded  Kind = iota
-	Rejected        // certainly not applied
-	Unknown         // may have been applied
-	Unexpected      // an unexpected response; may have been applied
+	Succeeded  OutcomeKind = iota
+	Rejected               // certainly not applied
+	Unknown                // may have been applied
+	Unexpected             // an unexpected response; may have been applied
 )
 
 // Outcome is the result of a request.
 type Outcome struct {
-	Kind   Kind
+	Kind   OutcomeKind
 	Status int    // 0 if there was no response
 	Code   string // the runtime's error code, if any
 	Cause  string // description of the failure

@@ -47,7 +47,7 @@ func TestOutcomes(t *testing.T) {
 	gone.Close()
 	tests := []struct {
 		url     string
-		outcome Kind
+		outcome OutcomeKind
 		cause   string
 	}{
 		{server.URL + "/200", Succeeded, ""},

@@ -25,7 +25,7 @@ type alarmWorkload struct{}
 
 func (alarmWorkload) Name() string { return "alarms" }
 
-// Guarantee implements workload.Guarantor.
+// Guarantee implements workload.GuaranteeDescriber.
 func (alarmWorkload) Guarantee() string {
 	return "Every alarm fires promptly, and never early."
 }
@@ -127,21 +127,21 @@ func tooLate(recorded []workload.Op, set workload.Op, late time.Duration) bool {
 	return late > maxAlarmLateness
 }
 
-// alarmClock multiplexes named alarms onto the object's alarm.
+// multiAlarmObject multiplexes named alarms onto the object's alarm.
 //
 //	POST /set?name=…&in=milliseconds  {"name":…}
 //	GET  /fired                       {"waiting":n,"late":{name:milliseconds}}
 //
 // Storage: "due/<name>" holds a due time, "late/<name>" a lateness, and "armed" the time of the
 // object's alarm.
-type alarmClock struct{ storage actor.Storage }
+type multiAlarmObject struct{ storage actor.Storage }
 
-func newAlarmClock(_ context.Context, state actor.State) (http.Handler, error) {
-	return &alarmClock{state.Storage()}, nil
+func newMultiAlarmObject(_ context.Context, state actor.State) (http.Handler, error) {
+	return &multiAlarmObject{state.Storage()}, nil
 }
 
 // ServeHTTP implements http.Handler.
-func (a *alarmClock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (a *multiAlarmObject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var value any
 	var err error
 	if r.URL.Path == "/set" {
@@ -156,7 +156,7 @@ func (a *alarmClock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	json.NewEncoder(w).Encode(value) //nolint:errcheck // the client is gone
 }
 
-func (a *alarmClock) set(ctx context.Context, name, in string) (any, error) {
+func (a *multiAlarmObject) set(ctx context.Context, name, in string) (any, error) {
 	after, err := strconv.ParseInt(in, 10, 64)
 	if err != nil {
 		return nil, err
@@ -168,7 +168,7 @@ func (a *alarmClock) set(ctx context.Context, name, in string) (any, error) {
 }
 
 // arm sets the alarm to the earliest due time.
-func (a *alarmClock) arm(ctx context.Context) error {
+func (a *multiAlarmObject) arm(ctx context.Context) error {
 	due, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "due/"})
 	if err != nil || len(due) == 0 {
 		return err
@@ -185,7 +185,7 @@ func (a *alarmClock) arm(ctx context.Context) error {
 
 // Alarm fires the entry that it was set for even if that is not due, so an early alarm shows as
 // negative lateness.
-func (a *alarmClock) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
+func (a *multiAlarmObject) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	due, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "due/"})
 	if err != nil {
 		return err
@@ -209,7 +209,7 @@ func (a *alarmClock) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	return a.arm(ctx)
 }
 
-func (a *alarmClock) report(ctx context.Context) (any, error) {
+func (a *multiAlarmObject) report(ctx context.Context) (any, error) {
 	waiting, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "due/"})
 	if err != nil {
 		return nil, err

@@ -28,19 +28,19 @@ const (
 	awaitAfterReply = 200 * time.Millisecond
 )
 
-// awaitWorkload exercises handlers that wait for a timer before their first write, so that the
+// delayedWriteWorkload exercises handlers that wait for a timer before their first write, so that the
 // write happens in a continuation. Clients with an even number send WebSocket messages; the others
 // send requests with an idempotency key. Each message or request increments a counter of its own.
-type awaitWorkload struct{}
+type delayedWriteWorkload struct{}
 
-func (awaitWorkload) Name() string { return "awaits" }
+func (delayedWriteWorkload) Name() string { return "awaits" }
 
-// Guarantee implements workload.Guarantor.
-func (awaitWorkload) Guarantee() string {
+// Guarantee implements workload.GuaranteeDescriber.
+func (delayedWriteWorkload) Guarantee() string {
 	return "A message or keyed request takes effect once, even if its handler waits before writing."
 }
 
-func (awaitWorkload) Run(ctx context.Context, c *workload.Client) {
+func (delayedWriteWorkload) Run(ctx context.Context, c *workload.Client) {
 	sent := 0
 	nextName := func() string {
 		sent++
@@ -85,11 +85,11 @@ func sendIncrements(ctx context.Context, c *workload.Client, object string, next
 	return err
 }
 
-func (awaitWorkload) Read(ctx context.Context, c *workload.Client) error {
+func (delayedWriteWorkload) Read(ctx context.Context, c *workload.Client) error {
 	return readUsed(ctx, c, "/counts")
 }
 
-func (awaitWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+func (delayedWriteWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
 		var counts map[string]int
@@ -123,19 +123,19 @@ func (awaitWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// delayedCounters is the object of the workload awaits. It stores each counter under its name.
+// delayedCounterObject is the object of the workload awaits. It stores each counter under its name.
 //
 //	POST /increment?name=…  increments a counter
 //	GET  /socket            a WebSocket: each message names a counter to increment, and is echoed
 //	GET  /counts            {name: count}
-type delayedCounters struct{ state actor.State }
+type delayedCounterObject struct{ state actor.State }
 
-func newDelayedCounters(_ context.Context, state actor.State) (http.Handler, error) {
-	return &delayedCounters{state}, nil
+func newDelayedCounterObject(_ context.Context, state actor.State) (http.Handler, error) {
+	return &delayedCounterObject{state}, nil
 }
 
 // ServeHTTP implements http.Handler.
-func (d *delayedCounters) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (d *delayedCounterObject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch r.URL.Path {
 	case "/socket":
@@ -152,7 +152,7 @@ func (d *delayedCounters) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // SocketMessage implements actor.SocketMessageHandler.
-func (d *delayedCounters) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
+func (d *delayedCounterObject) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	err := d.after(ctx, awaitBeforeWrite, func(ctx context.Context) error {
 		if err := d.increment(ctx, string(message.Data)); err != nil {
 			return err
@@ -170,7 +170,7 @@ func (d *delayedCounters) SocketMessage(ctx context.Context, socket actor.Socket
 
 // after runs f as a separate event after the delay, like the code that follows an await in
 // JavaScript, and waits for its result.
-func (d *delayedCounters) after(ctx context.Context, delay time.Duration, f func(context.Context) error) error {
+func (d *delayedCounterObject) after(ctx context.Context, delay time.Duration, f func(context.Context) error) error {
 	timer, err := d.state.Pending(ctx)
 	if err != nil {
 		return err
@@ -193,7 +193,7 @@ func (d *delayedCounters) after(ctx context.Context, delay time.Duration, f func
 	return result
 }
 
-func (d *delayedCounters) increment(ctx context.Context, name string) error {
+func (d *delayedCounterObject) increment(ctx context.Context, name string) error {
 	count, _, err := actor.Get[int](ctx, d.state.Storage(), name)
 	if err != nil {
 		return err
@@ -201,7 +201,7 @@ func (d *delayedCounters) increment(ctx context.Context, name string) error {
 	return actor.Put(ctx, d.state.Storage(), name, count+1)
 }
 
-func (d *delayedCounters) writeCounts(ctx context.Context, w http.ResponseWriter) error {
+func (d *delayedCounterObject) writeCounts(ctx context.Context, w http.ResponseWriter) error {
 	counts, err := listByName[int](ctx, d.state.Storage(), "")
 	if err != nil {
 		return err

@@ -20,9 +20,9 @@ func Workloads() []workload.Workload {
 		counterWorkload{counters},
 		eventWorkload{logs},
 		registerWorkload{},
-		transferWorkload{},
-		stepWorkload{},
-		awaitWorkload{},
+		bankTransferWorkload{},
+		interruptedHandlerWorkload{},
+		delayedWriteWorkload{},
 		lockWorkload{},
 		chatWorkload{rooms},
 		documentWorkload{},
@@ -42,9 +42,9 @@ func Chat(rooms int) workload.Workload { return chatWorkload{rooms} }
 // Classes returns the classes that the workloads need in addition to the built-in classes.
 func Classes() map[string]actor.Class {
 	return map[string]actor.Class{
-		classAlarms: {New: newAlarmClock},
+		classAlarms: {New: newMultiAlarmObject},
 		classSteps:  {New: newTwoStepObject},
-		classAwaits: {New: newDelayedCounters},
+		classAwaits: {New: newDelayedCounterObject},
 	}
 }
 

@@ -33,7 +33,7 @@ type chatWorkload struct{ rooms int }
 
 func (chatWorkload) Name() string { return "chat" }
 
-// Guarantee implements workload.Guarantor.
+// Guarantee implements workload.GuaranteeDescriber.
 func (chatWorkload) Guarantee() string {
 	return "Every member receives every message exactly once and in the same order, across reconnects."
 }

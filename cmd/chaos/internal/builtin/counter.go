@@ -15,7 +15,7 @@ type counterWorkload struct{ objects int }
 
 func (counterWorkload) Name() string { return "counter" }
 
-// Guarantee implements workload.Guarantor.
+// Guarantee implements workload.GuaranteeDescriber.
 func (counterWorkload) Guarantee() string {
 	return "Every acknowledged increment is applied exactly once, and no read is stale."
 }

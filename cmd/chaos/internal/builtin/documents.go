@@ -20,7 +20,7 @@ type documentWorkload struct{}
 
 func (documentWorkload) Name() string { return "documents" }
 
-// Guarantee implements workload.Guarantor.
+// Guarantee implements workload.GuaranteeDescriber.
 func (documentWorkload) Guarantee() string {
 	return "Every acknowledged edit appears in the text intact and exactly once."
 }

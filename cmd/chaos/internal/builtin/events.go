@@ -21,7 +21,7 @@ type eventWorkload struct{ objects int }
 
 func (eventWorkload) Name() string { return "events" }
 
-// Guarantee implements workload.Guarantor.
+// Guarantee implements workload.GuaranteeDescriber.
 func (eventWorkload) Guarantee() string {
 	return "Every acknowledged event is stored exactly once, in order, under its version."
 }
@@ -40,8 +40,8 @@ func (w eventWorkload) Read(ctx context.Context, c *workload.Client) error {
 	return readLogs(ctx, c, w.objects)
 }
 
-// logPage is the response to GET /events.
-type logPage struct {
+// eventLogPage is the response to GET /events.
+type eventLogPage struct {
 	Events []struct {
 		Data    json.RawMessage
 		Version int64
@@ -61,7 +61,7 @@ func readLogs(ctx context.Context, c *workload.Client, count int) error {
 			if !o.OK() {
 				return opError(o)
 			}
-			more = decode[logPage](o).CurrentVersion >= int64(from+logPageSize)
+			more = decode[eventLogPage](o).CurrentVersion >= int64(from+logPageSize)
 		}
 	}
 	return nil
@@ -77,7 +77,7 @@ func finalLog(recorded []workload.Op) (log []history.LogEntry, ok bool) {
 		if !o.Final || !o.OK() {
 			continue
 		}
-		page := decode[logPage](o)
+		page := decode[eventLogPage](o)
 		for _, e := range page.Events {
 			log = append(log, history.LogEntry{Token: token(e.Data), Number: e.Version})
 		}

@@ -26,7 +26,7 @@ func (lockWorkload) Name() string { return "locks" }
 // CheckLive implements workload.LiveChecker.
 func (l lockWorkload) CheckLive(recorded []workload.Op) []workload.Anomaly { return l.Check(recorded) }
 
-// Guarantee implements workload.Guarantor.
+// Guarantee implements workload.GuaranteeDescriber.
 func (lockWorkload) Guarantee() string {
 	return "No two clients hold a lock at the same time, and fencing tokens grow."
 }
@@ -54,8 +54,8 @@ type lockResponse struct {
 // Read does nothing: the check needs no final state.
 func (lockWorkload) Read(context.Context, *workload.Client) error { return nil }
 
-// lockHold is an interval in which a client certainly held the lock.
-type lockHold struct {
+// lockHeldInterval is an interval in which a client certainly held the lock.
+type lockHeldInterval struct {
 	client     int
 	from, to   time.Duration
 	taken, end int // operation numbers
@@ -113,8 +113,8 @@ func checkTokens(object string, recorded []workload.Op) (found []workload.Anomal
 
 // holdsOf returns the intervals from each grant to its release or earliest possible expiry. The TTL
 // cannot start before the request does.
-func holdsOf(recorded []workload.Op) (holds []lockHold) {
-	open := make(map[int]lockHold)
+func holdsOf(recorded []workload.Op) (holds []lockHeldInterval) {
+	open := make(map[int]lockHeldInterval)
 	for _, o := range recorded {
 		h, holding := open[o.Client]
 		switch {
@@ -125,7 +125,7 @@ func holdsOf(recorded []workload.Op) (holds []lockHold) {
 			if holding { // extended or reacquired; holds of one client may overlap
 				holds = append(holds, h)
 			}
-			open[o.Client] = lockHold{client: o.Client, from: o.End, to: expires, taken: o.Number, end: o.Number}
+			open[o.Client] = lockHeldInterval{client: o.Client, from: o.End, to: expires, taken: o.Number, end: o.Number}
 		case holding && o.Request == "DELETE /lock/it":
 			h.to, h.end = min(h.to, o.Start), o.Number
 			holds = append(holds, h)
@@ -133,7 +133,7 @@ func holdsOf(recorded []workload.Op) (holds []lockHold) {
 		}
 	}
 	holds = slices.AppendSeq(holds, maps.Values(open))
-	holds = slices.DeleteFunc(holds, func(h lockHold) bool { return h.from >= h.to })
-	slices.SortFunc(holds, func(a, b lockHold) int { return int(a.from - b.from) })
+	holds = slices.DeleteFunc(holds, func(h lockHeldInterval) bool { return h.from >= h.to })
+	slices.SortFunc(holds, func(a, b lockHeldInterval) int { return int(a.from - b.from) })
 	return holds
 }

@@ -42,7 +42,7 @@ func (registerWorkload) CheckLive(recorded []workload.Op) (found []workload.Anom
 	return found
 }
 
-// Guarantee implements workload.Guarantor.
+// Guarantee implements workload.GuaranteeDescriber.
 func (registerWorkload) Guarantee() string {
 	return "All operations are linearizable."
 }
@@ -64,7 +64,7 @@ func (registerWorkload) Run(ctx context.Context, c *workload.Client) {
 		}
 		if _, read := versions[object]; !read || c.Random().IntN(4) == 0 {
 			if o := c.Do(ctx, object, get, versionOnlyPath, ""); o.OK() {
-				versions[object] = decode[logPage](o).CurrentVersion
+				versions[object] = decode[eventLogPage](o).CurrentVersion
 			}
 			continue
 		}

@@ -18,18 +18,18 @@ const (
 	betweenStep = 20 * time.Millisecond
 )
 
-// stepWorkload sends requests with an idempotency key whose handler writes, waits and writes again.
+// interruptedHandlerWorkload sends requests with an idempotency key whose handler writes, waits and writes again.
 // If the owner fails in between, a retry must not start the handler again.
-type stepWorkload struct{}
+type interruptedHandlerWorkload struct{}
 
-func (stepWorkload) Name() string { return "steps" }
+func (interruptedHandlerWorkload) Name() string { return "steps" }
 
-// Guarantee implements workload.Guarantor.
-func (stepWorkload) Guarantee() string {
+// Guarantee implements workload.GuaranteeDescriber.
+func (interruptedHandlerWorkload) Guarantee() string {
 	return "A request with an idempotency key starts at most once."
 }
 
-func (stepWorkload) Run(ctx context.Context, c *workload.Client) {
+func (interruptedHandlerWorkload) Run(ctx context.Context, c *workload.Client) {
 	for n := 0; c.Pace(ctx); n++ {
 		object, err := c.Object(ctx, classSteps, c.Random().IntN(stepObjects))
 		if err != nil {
@@ -40,22 +40,22 @@ func (stepWorkload) Run(ctx context.Context, c *workload.Client) {
 	}
 }
 
-func (stepWorkload) Read(ctx context.Context, c *workload.Client) error {
+func (interruptedHandlerWorkload) Read(ctx context.Context, c *workload.Client) error {
 	return readAll(ctx, c, classSteps, stepObjects, "/gone")
 }
 
-// stepCounts counts how often each step of a request ran.
-type stepCounts struct{ First, Second int }
+// handlerStepCounts counts how often each step of a request ran.
+type handlerStepCounts struct{ First, Second int }
 
-func (stepWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+func (interruptedHandlerWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
-		var last map[string]stepCounts
+		var last map[string]handlerStepCounts
 		sent := make(map[string][]int)
 		done := make(map[string]bool)
 		for _, o := range opsOf[object] {
 			if o.Final {
-				last = decode[map[string]stepCounts](o)
+				last = decode[map[string]handlerStepCounts](o)
 				continue
 			}
 			sent[o.Request] = append(sent[o.Request], o.Number)
@@ -71,7 +71,7 @@ func (stepWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 			switch {
 			case made.First > 1 || made.Second > 1:
 				text = fmt.Sprintf("%s under one key began %d times and ended %d times", call, made.First, made.Second)
-			case done[call] && made != stepCounts{1, 1}:
+			case done[call] && made != handlerStepCounts{1, 1}:
 				text = fmt.Sprintf("%s was acknowledged, but made its first step %d times and its second %d times", call, made.First, made.Second)
 			case made.Second > made.First:
 				text = fmt.Sprintf("the first step of %s is lost, and its second is not", call)
@@ -89,7 +89,7 @@ func (stepWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 //	POST /go?name=…  {}
 //	GET  /gone       {name:{"First":times,"Second":times}}
 //
-// Storage: "gone/<name>" holds the stepCounts of a request.
+// Storage: "gone/<name>" holds the handlerStepCounts of a request.
 type twoStepObject struct{ state actor.State }
 
 func newTwoStepObject(_ context.Context, state actor.State) (http.Handler, error) {
@@ -103,7 +103,7 @@ func (w *twoStepObject) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/go" {
 		err = w.runSteps(r.Context(), "gone/"+r.FormValue("name"))
 	} else {
-		value, err = listByName[stepCounts](r.Context(), w.state.Storage(), "gone/")
+		value, err = listByName[handlerStepCounts](r.Context(), w.state.Storage(), "gone/")
 	}
 	if err != nil {
 		panic(err) // discards the event's writes
@@ -114,7 +114,7 @@ func (w *twoStepObject) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 
 func (w *twoStepObject) runSteps(ctx context.Context, key string) error {
 	storage := w.state.Storage()
-	made, _, err := actor.Get[stepCounts](ctx, storage, key)
+	made, _, err := actor.Get[handlerStepCounts](ctx, storage, key)
 	if err != nil {
 		return err
 	}

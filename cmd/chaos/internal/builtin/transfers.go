@@ -16,33 +16,33 @@ const (
 	transferTimeout = time.Minute
 )
 
-// transferWorkload moves money between account objects. The debit and the credit each have an
+// bankTransferWorkload moves money between account objects. The debit and the credit each have an
 // idempotency key and are retried until done, so the total must not change.
-type transferWorkload struct{}
+type bankTransferWorkload struct{}
 
-// posting is the debit or credit of a transfer.
-type posting struct {
+// debitOrCredit is the debit or credit of a transfer.
+type debitOrCredit struct {
 	Transfer string `json:"transfer"`
 	Amount   int    `json:"amount"`
 }
 
-func (transferWorkload) Name() string { return "transfers" }
+func (bankTransferWorkload) Name() string { return "transfers" }
 
-// Guarantee implements workload.Guarantor.
-func (transferWorkload) Guarantee() string {
+// Guarantee implements workload.GuaranteeDescriber.
+func (bankTransferWorkload) Guarantee() string {
 	return "A request with an idempotency key takes effect exactly once, however often it is sent."
 }
 
-func (transferWorkload) Run(ctx context.Context, c *workload.Client) {
+func (bankTransferWorkload) Run(ctx context.Context, c *workload.Client) {
 	for n := 0; c.Pace(ctx); n++ {
 		from := c.Random().IntN(accounts)
 		to := (from + 1 + c.Random().IntN(accounts-1)) % accounts
 		name := fmt.Sprintf("%d-%d", c.Number(), n)
 		amount := 1 + c.Random().IntN(transferAmount)
 		finishing, cancel := context.WithTimeout(context.WithoutCancel(ctx), transferTimeout)
-		err := pay(finishing, c, from, posting{name, -amount})
+		err := pay(finishing, c, from, debitOrCredit{name, -amount})
 		if err == nil {
-			err = pay(finishing, c, to, posting{name, amount})
+			err = pay(finishing, c, to, debitOrCredit{name, amount})
 		}
 		cancel()
 		if err != nil {
@@ -51,7 +51,7 @@ func (transferWorkload) Run(ctx context.Context, c *workload.Client) {
 	}
 }
 
-func pay(ctx context.Context, c *workload.Client, account int, h posting) error {
+func pay(ctx context.Context, c *workload.Client, account int, h debitOrCredit) error {
 	object, err := c.Object(ctx, classEvents, account)
 	if err != nil {
 		return err
@@ -64,11 +64,11 @@ func pay(ctx context.Context, c *workload.Client, account int, h posting) error 
 	return opError(c.DoOnce(ctx, key, object, post, "/events", fmt.Sprintf(`{"eventType":"transfer","data":%s}`, data)))
 }
 
-func (transferWorkload) Read(ctx context.Context, c *workload.Client) error {
+func (bankTransferWorkload) Read(ctx context.Context, c *workload.Client) error {
 	return readLogs(ctx, c, accounts)
 }
 
-func (transferWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+func (bankTransferWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 	objects, opsOf := byObject(recorded)
 	sum := 0
 	unfinished := false
@@ -81,7 +81,7 @@ func (transferWorkload) Check(recorded []workload.Op) (found []workload.Anomaly)
 		}
 		times := make(map[string]int)
 		for _, e := range log {
-			var h posting
+			var h debitOrCredit
 			_ = json.Unmarshal([]byte(e.Token), &h) // encoded by pay
 			sum += h.Amount
 			times[h.Transfer]++
@@ -92,7 +92,7 @@ func (transferWorkload) Check(recorded []workload.Op) (found []workload.Anomaly)
 			if o.Final {
 				continue
 			}
-			var body struct{ Data posting }
+			var body struct{ Data debitOrCredit }
 			_ = json.Unmarshal([]byte(o.Body), &body) // as above
 			halves[body.Data.Transfer] = append(halves[body.Data.Transfer], o.Number)
 			done[body.Data.Transfer] = done[body.Data.Transfer] || o.OK()

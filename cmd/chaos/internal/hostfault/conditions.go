@@ -15,9 +15,9 @@ const pollInterval = 50 * time.Millisecond
 
 // Conditions are the clock and network faults of a node. The zero value means none.
 type Conditions struct {
-	Ahead time.Duration            // sum of all clock jumps; never decreases
-	Drift float64                  // relative error of the clock rate, greater than -1; negative is slow
-	Links map[string]netfault.Link // by the address of the other node
+	Ahead time.Duration                       // sum of all clock jumps; never decreases
+	Drift float64                             // relative error of the clock rate, greater than -1; negative is slow
+	Links map[string]netfault.LinkImpairments // by the address of the other node
 }
 
 // Write atomically replaces the conditions in a file.
@@ -82,7 +82,7 @@ func (m *Injector) driftLocked(now time.Duration) time.Duration {
 }
 
 // Link returns the impairments of the link to an address.
-func (m *Injector) Link(address string) netfault.Link {
+func (m *Injector) Link(address string) netfault.LinkImpairments {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.conditions.Links[address]

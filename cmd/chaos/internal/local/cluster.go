@@ -138,7 +138,7 @@ func (c *Cluster) add() (*node, error) {
 	name := fmt.Sprintf("node-%d", c.created)
 	n := &node{name: name, address: c.freeAddress(), port: lowestPort + c.created*portsOfNode}
 	n.dir, n.command = filepath.Join(c.cfg.Dir, name), c.cfg.Command
-	n.conditions.Links = make(map[string]netfault.Link)
+	n.conditions.Links = make(map[string]netfault.LinkImpairments)
 	n.env = append([]string{DiskModeVariable + "=" + n.diskModeFile(), ConditionsVariable + "=" + n.conditionsFile()}, c.cfg.Env...)
 	if c.cfg.Network == nil {
 		n.env = append(n.env, ProxyVariable+"="+n.hostPort(gossipPort))
@@ -277,8 +277,8 @@ func (c *Cluster) named(name string) *node {
 // applyDelay is how long replicas may differ after the last write.
 const applyDelay = 10 * time.Second
 
-// databaseReplicas maps an object ID to the check results of its database's replicas.
-type databaseReplicas map[string][]inspect.IntegrityCheckResult
+// replicaChecksByObject maps an object ID to the check results of its database's replicas.
+type replicaChecksByObject map[string][]inspect.IntegrityCheckResult
 
 // CheckDatabases has each node check its SQL databases, and compares the replicas. No client may write meanwhile.
 func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error) {
@@ -291,8 +291,8 @@ func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error
 	return second.anomalies(first), err
 }
 
-func (c *Cluster) checkReplicas(ctx context.Context) (databaseReplicas, error) {
-	all := make(databaseReplicas)
+func (c *Cluster) checkReplicas(ctx context.Context) (replicaChecksByObject, error) {
+	all := make(replicaChecksByObject)
 	for _, node := range c.adminClients() {
 		if err := node.CheckDatabases(ctx, func(db inspect.IntegrityCheckResult) { all[db.ID] = append(all[db.ID], db) }); err != nil {
 			return nil, err
@@ -304,7 +304,7 @@ func (c *Cluster) checkReplicas(ctx context.Context) (databaseReplicas, error) {
 // anomalies returns the databases that are corrupt, or whose replicas differ and are unchanged
 // since the earlier check. A database that is still being written, for example by an alarm, cannot
 // be compared.
-func (c databaseReplicas) anomalies(earlier databaseReplicas) (found []workload.Anomaly) {
+func (c replicaChecksByObject) anomalies(earlier replicaChecksByObject) (found []workload.Anomaly) {
 	for _, id := range slices.Sorted(maps.Keys(c)) {
 		first := c[id][0]
 		for _, replica := range c[id] {

@@ -14,14 +14,14 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// An injector injects one kind of fault. The caller must call a non-nil Undo even after an error.
-type injector func(ctx context.Context, c *Cluster, victims []*node) (plan.Undo, error)
+// A faultInjector injects one kind of fault. The caller must call a non-nil Undo even after an error.
+type faultInjector func(ctx context.Context, c *Cluster, victims []*node) (plan.Undo, error)
 
-func injectors() map[string]injector {
+func injectors() map[string]faultInjector {
 	cut := netfault.Impairment{Cut: true}
 	late := netfault.Impairment{Delay: 20 * time.Millisecond, Jitter: 40 * time.Millisecond}
 	const share, bytesPerSecond = 0.05, 1 << 20
-	return map[string]injector{
+	return map[string]faultInjector{
 		"kill":          each((*node).kill, startNode),
 		"stop":          each((*node).stop, startNode),
 		"force-stop":    each((*node).forceStop, startNode),
@@ -85,7 +85,7 @@ func (c *Cluster) Inject(ctx context.Context, f plan.Fault, owner string) (affec
 	return affected, undo, err
 }
 
-func (c *Cluster) victims(v plan.Victims, owner string) (victims []*node, err error) {
+func (c *Cluster) victims(v plan.VictimSelector, owner string) (victims []*node, err error) {
 	var names []string
 	for _, n := range c.all() {
 		names = append(names, n.name)
@@ -99,7 +99,7 @@ func (c *Cluster) victims(v plan.Victims, owner string) (victims []*node, err er
 }
 
 // each returns an injector that calls begin on all victims in parallel, and undoes it with end.
-func each(begin, end func(*node) error) injector {
+func each(begin, end func(*node) error) faultInjector {
 	return func(_ context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
 		undo := func(context.Context) error { return plan.Parallel(victims, end) }
 		return undo, plan.Parallel(victims, begin)
@@ -172,7 +172,7 @@ const (
 
 // impair returns an injector that impairs the links between the victims and their peers. Clients
 // are not affected.
-func impair(w netfault.Impairment, back bool, others int) injector {
+func impair(w netfault.Impairment, back bool, others int) faultInjector {
 	return func(_ context.Context, c *Cluster, victims []*node) (plan.Undo, error) {
 		set := func(w netfault.Impairment) error {
 			for _, victim := range victims {
@@ -202,7 +202,7 @@ func (c *Cluster) setImpairment(from, to *node, w netfault.Impairment) {
 	}
 	back := from.conditions.Links[to.hostPort(peerPort)].In
 	for _, port := range []int{peerPort, gossipPort} {
-		from.conditions.Links[to.hostPort(port)] = netfault.Link{Out: w, In: back}
-		to.conditions.Links[from.hostPort(port)] = netfault.Link{Out: back, In: w}
+		from.conditions.Links[to.hostPort(port)] = netfault.LinkImpairments{Out: w, In: back}
+		to.conditions.Links[from.hostPort(port)] = netfault.LinkImpairments{Out: back, In: w}
 	}
 }

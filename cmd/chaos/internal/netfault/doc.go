@@ -4,5 +4,5 @@
 // between them. That needs only a user namespace, not root, netem or a firewall. The hosts cannot
 // reach any other network, and disappear with the process.
 //
-// Where namespaces are unavailable, a [Proxy] in each node's process injects the same faults.
+// Where namespaces are unavailable, an [InProcessProxy] in each node's process injects the same faults.
 package netfault

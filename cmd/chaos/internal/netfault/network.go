@@ -14,18 +14,19 @@ type Network struct {
 
 	mu         sync.Mutex // guards the following fields
 	devices    map[netip.Addr]io.ReadWriteCloser
-	impairment map[route]Impairment
-	queues     map[route]*delayQueue
+	impairment map[directedHostPair]Impairment
+	queues     map[directedHostPair]*delayQueue
 	closed     bool
 }
 
-// route is one direction between two hosts.
-type route struct{ from, to netip.Addr }
+// directedHostPair is one direction between two hosts.
+type directedHostPair struct{ from, to netip.Addr }
 
 // NewNetwork returns a network without hosts.
 func NewNetwork() *Network {
 	return &Network{
-		devices: make(map[netip.Addr]io.ReadWriteCloser), impairment: make(map[route]Impairment), queues: make(map[route]*delayQueue),
+		devices: make(map[netip.Addr]io.ReadWriteCloser), impairment: make(map[directedHostPair]Impairment),
+		queues: make(map[directedHostPair]*delayQueue),
 	}
 }
 
@@ -34,10 +35,10 @@ func (n *Network) Set(from, to netip.Addr, w Impairment) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if w == (Impairment{}) {
-		delete(n.impairment, route{from, to})
+		delete(n.impairment, directedHostPair{from, to})
 		return
 	}
-	n.impairment[route{from, to}] = w
+	n.impairment[directedHostPair{from, to}] = w
 }
 
 // Close stops forwarding packets.
@@ -74,7 +75,7 @@ func (n *Network) forward(from netip.Addr, device io.Reader) {
 			return
 		}
 		if to, ok := destination(packet[:size]); ok {
-			n.send(route{from, to}, packet[:size])
+			n.send(directedHostPair{from, to}, packet[:size])
 		}
 	}
 }
@@ -88,7 +89,7 @@ func destination(packet []byte) (netip.Addr, bool) {
 }
 
 // send delivers a packet subject to its route's impairment. It does not retain the slice.
-func (n *Network) send(w route, packet []byte) {
+func (n *Network) send(w directedHostPair, packet []byte) {
 	n.mu.Lock()
 	impairment, device := n.impairment[w], n.devices[w.to]
 	n.mu.Unlock()
@@ -104,7 +105,7 @@ func (n *Network) send(w route, packet []byte) {
 	}
 }
 
-func (n *Network) sendLater(w route, impairment Impairment, packet []byte, device io.Writer) {
+func (n *Network) sendLater(w directedHostPair, impairment Impairment, packet []byte, device io.Writer) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	q := n.queues[w]

@@ -19,19 +19,19 @@ const (
 	window         = 64 // segments in flight per direction; their total is below maxQueued
 )
 
-// Link holds the impairments of both directions between two hosts.
-type Link struct{ Out, In Impairment }
+// LinkImpairments holds the impairments of both directions between two hosts.
+type LinkImpairments struct{ Out, In Impairment }
 
-// Proxy injects network faults inside a node's process. The function returns the current link to an
+// InProcessProxy injects network faults inside a node's process. The function returns the current link to an
 // address.
 //
 // Connections are impaired in both directions by the dialing node, and datagrams by their sender.
 // As with TCP, loss and partitions only delay a stream, and nothing is duplicated.
-type Proxy func(address string) Link
+type InProcessProxy func(address string) LinkImpairments
 
 // Dial opens a TCP connection. Its goroutines exit once both ends have closed it and the remaining
 // data is delivered.
-func (p Proxy) Dial(ctx context.Context, address string) (net.Conn, error) {
+func (p InProcessProxy) Dial(ctx context.Context, address string) (net.Conn, error) {
 	for link := p(address); link.Out.Cut || link.In.Cut; link = p(address) {
 		if !loadclient.Pause(ctx, retransmission) {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
@@ -46,22 +46,22 @@ func (p Proxy) Dial(ctx context.Context, address string) (net.Conn, error) {
 }
 
 // wrap returns a connection that impairs the traffic to and from far.
-func (p Proxy) wrap(far net.Conn, address string) net.Conn {
+func (p InProcessProxy) wrap(far net.Conn, address string) net.Conn {
 	near, inner := net.Pipe()
 	go pump(far, inner, func() Impairment { return p(address).Out })
 	go pump(inner, far, func() Impairment { return p(address).In })
 	return near
 }
 
-// segment is a part of a stream with its delivery time.
-type segment struct {
+// delayedChunk is a part of a stream with its delivery time.
+type delayedChunk struct {
 	bytes []byte
 	at    time.Time
 }
 
 // pump copies one direction of a connection, and then closes the destination.
 func pump(to, from net.Conn, impairment func() Impairment) {
-	segments := make(chan segment, window)
+	segments := make(chan delayedChunk, window)
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() {
@@ -71,8 +71,8 @@ func pump(to, from net.Conn, impairment func() Impairment) {
 		for {
 			size, err := from.Read(buffer)
 			at, _ := queue.arrival(impairment(), size, time.Now())
-			queue.bytes = 0                                      // the window limits the queue, without loss
-			segments <- segment{slices.Clone(buffer[:size]), at} // EOF is delayed too
+			queue.bytes = 0                                           // the window limits the queue, without loss
+			segments <- delayedChunk{slices.Clone(buffer[:size]), at} // EOF is delayed too
 			if err != nil {
 				return
 			}
@@ -91,18 +91,18 @@ func pump(to, from net.Conn, impairment func() Impairment) {
 }
 
 // Gossip wraps a transport to impair its datagrams and streams.
-func (p Proxy) Gossip(inner memberlist.Transport) memberlist.Transport {
-	return gossipTransport{inner, p}
+func (p InProcessProxy) Gossip(inner memberlist.Transport) memberlist.Transport {
+	return impairedGossipTransport{inner, p}
 }
 
-type gossipTransport struct {
+type impairedGossipTransport struct {
 	memberlist.Transport
 
-	proxy Proxy
+	proxy InProcessProxy
 }
 
 // WriteTo implements memberlist.Transport.
-func (g gossipTransport) WriteTo(datagram []byte, address string) (time.Time, error) {
+func (g impairedGossipTransport) WriteTo(datagram []byte, address string) (time.Time, error) {
 	impairment, now := g.proxy(address).Out, time.Now()
 	kept := slices.Clone(datagram)
 	for range impairment.copies() {
@@ -113,7 +113,7 @@ func (g gossipTransport) WriteTo(datagram []byte, address string) (time.Time, er
 }
 
 // DialTimeout implements memberlist.Transport.
-func (g gossipTransport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+func (g impairedGossipTransport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return g.proxy.Dial(ctx, address)

@@ -16,23 +16,23 @@ import (
 func TestProxyStreams(t *testing.T) {
 	const lasts = 5 * time.Second
 	for name, test := range map[string]struct {
-		link Link
+		link LinkImpairments
 		want time.Duration // round-trip time
 	}{
-		"clear":        {Link{}, 0},
-		"late":         {Link{Out: Impairment{Delay: time.Second}, In: Impairment{Delay: 2 * time.Second}}, 3 * time.Second},
-		"slow":         {Link{Out: Impairment{Rate: 2}}, 2 * time.Second},
-		"doubled":      {Link{Out: Impairment{Duplicate: 1}}, 0},
-		"cut outwards": {Link{Out: Impairment{Cut: true}}, lasts},
-		"lost inwards": {Link{In: Impairment{Loss: 1}}, lasts},
+		"clear":        {LinkImpairments{}, 0},
+		"late":         {LinkImpairments{Out: Impairment{Delay: time.Second}, In: Impairment{Delay: 2 * time.Second}}, 3 * time.Second},
+		"slow":         {LinkImpairments{Out: Impairment{Rate: 2}}, 2 * time.Second},
+		"doubled":      {LinkImpairments{Out: Impairment{Duplicate: 1}}, 0},
+		"cut outwards": {LinkImpairments{Out: Impairment{Cut: true}}, lasts},
+		"lost inwards": {LinkImpairments{In: Impairment{Loss: 1}}, lasts},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			started := time.Now()
-			proxy := Proxy(func(string) Link {
+			proxy := InProcessProxy(func(string) LinkImpairments {
 				if time.Since(started) < lasts {
 					return test.link
 				}
-				return Link{}
+				return LinkImpairments{}
 			})
 			far, echo := net.Pipe()
 			go io.Copy(echo, echo)
@@ -62,8 +62,8 @@ func (d recordingTransport) WriteTo(_ []byte, address string) (time.Time, error)
 
 func TestProxyGossip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		links := map[string]Link{"cut": {Out: Impairment{Cut: true}}, "doubled": {Out: Impairment{Duplicate: 1}}}
-		proxy := Proxy(func(address string) Link { return links[address] })
+		links := map[string]LinkImpairments{"cut": {Out: Impairment{Cut: true}}, "doubled": {Out: Impairment{Duplicate: 1}}}
+		proxy := InProcessProxy(func(address string) LinkImpairments { return links[address] })
 		for address, want := range map[string]int{"cut": 0, "clear": 1, "doubled": 2} {
 			inner := recordingTransport{sent: make(chan string, 3)}
 			proxy.Gossip(inner).WriteTo([]byte("x"), address)

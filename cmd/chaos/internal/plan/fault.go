@@ -13,7 +13,7 @@ import (
 // Fault is a fault to inject.
 type Fault struct {
 	Kind    string
-	Victims Victims
+	Victims VictimSelector
 	Length  time.Duration
 }
 
@@ -42,7 +42,7 @@ func ParseLine(line string) (Fault, error) {
 		if kind.Victims[0] == ClusterWide && word != string(ClusterWide) {
 			return Fault{}, fmt.Errorf("%s applies to the whole cluster, not to %q", kind.Name, word)
 		}
-		f.Victims = Victims(word)
+		f.Victims = VictimSelector(word)
 		if f.Victims.breaksQuorum() && (kind.Name == "disk-lost" || kind.Name == "disk-corrupt") {
 			return Fault{}, fmt.Errorf("%s of %s nodes destroys data permanently: name one node", kind.Name, word)
 		}

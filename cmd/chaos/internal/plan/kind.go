@@ -11,31 +11,31 @@ import (
 // Undo ends a fault. It may be slow, and must be called even if the injection was canceled.
 type Undo func(ctx context.Context) error
 
-// Victims selects the nodes that a fault affects.
-type Victims string
+// VictimSelector selects the nodes that a fault affects.
+type VictimSelector string
 
 // Victim selectors. A value with a slash, such as ChatRoom/lobby, selects the owner of that object.
 // Any other value is a node name.
 const (
-	ClusterWide Victims = "cluster"  // a cluster-wide operation
-	Any         Victims = "any"      // one node
-	Owner       Victims = "owner"    // a node that owns a shard
-	Majority    Victims = "majority" // more than half of the nodes
-	All         Victims = "all"
+	ClusterWide VictimSelector = "cluster"  // a cluster-wide operation
+	Any         VictimSelector = "any"      // one node
+	Owner       VictimSelector = "owner"    // a node that owns a shard
+	Majority    VictimSelector = "majority" // more than half of the nodes
+	All         VictimSelector = "all"
 )
 
 // Object returns the object whose owner v selects, if any.
-func (v Victims) Object() (class, name string, ok bool) { return strings.Cut(string(v), "/") }
+func (v VictimSelector) Object() (class, name string, ok bool) { return strings.Cut(string(v), "/") }
 
-func (v Victims) breaksQuorum() bool { return v == Majority || v == All }
+func (v VictimSelector) breaksQuorum() bool { return v == Majority || v == All }
 
 // Pick selects victims from nodes, which must not be empty. Increment turn for each fault to rotate
 // the choice. owner is the node that Owner selects, or "" if unknown.
-func (v Victims) Pick(nodes []string, turn int, owner string) ([]string, error) {
+func (v VictimSelector) Pick(nodes []string, turn int, owner string) ([]string, error) {
 	if v == Owner {
 		v = Any
 		if owner != "" {
-			v = Victims(owner)
+			v = VictimSelector(owner)
 		}
 	}
 	first := turn % len(nodes)
@@ -61,20 +61,20 @@ func (v Victims) Pick(nodes []string, turn int, owner string) ([]string, error) 
 type Kind struct {
 	Name        string
 	Description string
-	Victims     []Victims     // choices for random faults; the first is the default
-	Length      time.Duration // default duration
-	Network     bool          // needs network fault injection
+	Victims     []VictimSelector // choices for random faults; the first is the default
+	Length      time.Duration    // default duration
+	Network     bool             // needs network fault injection
 }
 
 // Kinds returns all kinds of faults.
 func Kinds() []Kind {
 	const short, long = 2 * time.Second, 5 * time.Second
-	one := []Victims{Any, Owner}
+	one := []VictimSelector{Any, Owner}
 	return []Kind{
-		{"kill", "SIGKILL, then restart", []Victims{Any, Owner, Majority, All}, short, false},
+		{"kill", "SIGKILL, then restart", []VictimSelector{Any, Owner, Majority, All}, short, false},
 		{"stop", "graceful stop with SIGTERM, then restart", one, short, false},
 		{"force-stop", "SIGTERM and, one second later, SIGKILL; then restart", one, short, false},
-		{"freeze", "SIGSTOP, then SIGCONT", []Victims{Any, Owner, Majority}, long, false},
+		{"freeze", "SIGSTOP, then SIGCONT", []VictimSelector{Any, Owner, Majority}, long, false},
 		{"starve", "let the process run for 10% of the time", one, long, false},
 		{"memory", "restart with a very small heap limit", one, long, false},
 		{"disk-full", "files cannot grow", one, long, false},
@@ -83,14 +83,14 @@ func Kinds() []Kind {
 		{"disk-slow", "each sync takes 100 ms longer", one, long, false},
 		{"disk-hang", "writes block; reads continue", one, long, false},
 		{"disk-fail", "every sync fails; then restart", one, short, false},
-		{"power", "power loss: SIGKILL, and unsynced writes are lost", []Victims{Any, Owner, Majority, All}, short, false},
+		{"power", "power loss: SIGKILL, and unsynced writes are lost", []VictimSelector{Any, Owner, Majority, All}, short, false},
 		{"clock-jump", "the lease clock jumps one hour ahead", one, short, false},
 		{"clock-drift", "the lease clock runs 5% slow", one, long, false},
-		{"replace", "add a node and decommission the victim", []Victims{Any}, 0, false},
-		{"restart-all", "rolling restart", []Victims{ClusterWide}, 0, false},
-		{"grow", "add a node, then decommission it", []Victims{ClusterWide}, short, false},
-		{"rotate-key", "cluster key rotation", []Victims{ClusterWide}, 0, false},
-		{"upgrade", "rolling upgrade to the binary of --upgrade-to", []Victims{ClusterWide}, 0, false},
+		{"replace", "add a node and decommission the victim", []VictimSelector{Any}, 0, false},
+		{"restart-all", "rolling restart", []VictimSelector{ClusterWide}, 0, false},
+		{"grow", "add a node, then decommission it", []VictimSelector{ClusterWide}, short, false},
+		{"rotate-key", "cluster key rotation", []VictimSelector{ClusterWide}, 0, false},
+		{"upgrade", "rolling upgrade to the binary of --upgrade-to", []VictimSelector{ClusterWide}, 0, false},
 		{"partition", "partition from all peers; clients can still connect", append(one, Majority), long, true},
 		{"partition-out", "drop packets to peers, but not from them", one, long, true},
 		{"partition-one", "partition from one peer", one, long, true},

@@ -75,7 +75,7 @@ func TestGenerator(t *testing.T) {
 func TestPick(t *testing.T) {
 	nodes := []string{"a", "b", "c", "d"}
 	tests := []struct {
-		who   Victims
+		who   VictimSelector
 		turn  int
 		owner string
 		want  string
@@ -94,7 +94,7 @@ func TestPick(t *testing.T) {
 			t.Errorf("%s.Pick() in turn %d = %v, %v, want %s", test.who, test.turn, got, err, test.want)
 		}
 	}
-	if _, err := Victims("e").Pick(nodes, 0, ""); err == nil {
+	if _, err := VictimSelector("e").Pick(nodes, 0, ""); err == nil {
 		t.Error("Pick() of e has no error: there is no such node")
 	}
 }

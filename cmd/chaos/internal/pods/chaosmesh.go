@@ -21,8 +21,8 @@ const (
 	meshLabel   = "holdfast-chaos" // label of the created resources; its value is the release
 )
 
-// meshProbe caches the result of testing Chaos Mesh.
-type meshProbe struct{ err error }
+// chaosMeshProbe caches the result of testing Chaos Mesh.
+type chaosMeshProbe struct{ err error }
 
 // networkChaos is a Chaos Mesh NetworkChaos resource.
 type networkChaos struct {
@@ -71,7 +71,7 @@ const (
 // controller.
 func mayImpairNetwork(ctx context.Context, c *Cluster) error {
 	if c.mesh == nil {
-		c.mesh = &meshProbe{c.tryMesh(ctx)}
+		c.mesh = &chaosMeshProbe{c.tryMesh(ctx)}
 	}
 	return c.mesh.err
 }

@@ -43,8 +43,8 @@ type Cluster struct {
 	service    string // headless service of the StatefulSet
 	sharedPIDs bool   // the pods set shareProcessNamespace
 	monitor    *monitor.Monitor
-	turn       int        // rotates the victims
-	mesh       *meshProbe // nil until first needed
+	turn       int             // rotates the victims
+	mesh       *chaosMeshProbe // nil until first needed
 
 	mu       sync.Mutex // guards the following field
 	replicas int

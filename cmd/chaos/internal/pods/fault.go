@@ -12,15 +12,15 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/podfault"
 )
 
-// An injector injects one kind of fault. The caller must call a non-nil Undo even after an error.
-type injector struct {
+// A faultInjector injects one kind of fault. The caller must call a non-nil Undo even after an error.
+type faultInjector struct {
 	do func(ctx context.Context, c *Cluster, f plan.Fault, victims []string) (plan.Undo, error)
 	// can returns the missing prerequisite, or nil.
 	can func(ctx context.Context, c *Cluster) error
 }
 
-func injectors() map[string]injector {
-	all := map[string]injector{
+func injectors() map[string]faultInjector {
+	all := map[string]faultInjector{
 		"stop":        {each((*Cluster).stop), mayStop},
 		"force-stop":  {each((*Cluster).forceStop), mayStop},
 		"disk-lost":   {each((*Cluster).loseVolume), mayLoseVolumes},
@@ -28,11 +28,13 @@ func injectors() map[string]injector {
 		"grow":        {grow, mayGrow},
 	}
 	for kind, needsSharedPIDs := range podfault.Kinds() {
-		all[kind] = injector{injectProcessFault, func(ctx context.Context, c *Cluster) error { return c.mayAddContainer(ctx, needsSharedPIDs) }}
+		all[kind] = faultInjector{injectProcessFault, func(ctx context.Context, c *Cluster) error {
+			return c.mayAddContainer(ctx, needsSharedPIDs)
+		}}
 	}
 	for _, kind := range plan.Kinds() {
 		if kind.Network {
-			all[kind.Name] = injector{impairNetwork, mayImpairNetwork}
+			all[kind.Name] = faultInjector{impairNetwork, mayImpairNetwork}
 		}
 	}
 	return all

@@ -12,8 +12,8 @@ import (
 // maxEvidence limits the operations listed for each anomaly.
 const maxEvidence = 40
 
-// findingGroup holds the findings of one workload.
-type findingGroup struct {
+// workloadFindings holds the findings of one workload.
+type workloadFindings struct {
 	Workload string
 	Text     string    // the violated guarantee
 	First    []finding // the earliest findings, shown expanded
@@ -21,7 +21,7 @@ type findingGroup struct {
 }
 
 // Count returns the number of findings.
-func (p findingGroup) Count() int { return len(p.First) + len(p.Rest) }
+func (p workloadFindings) Count() int { return len(p.First) + len(p.Rest) }
 
 const expandedFindings = 2
 
@@ -37,12 +37,12 @@ type finding struct {
 }
 
 // groupFindings groups findings by workload, in order of first appearance.
-func groupFindings(found []finding) (all []findingGroup) {
+func groupFindings(found []finding) (all []workloadFindings) {
 	for _, f := range found {
-		i := slices.IndexFunc(all, func(p findingGroup) bool { return p.Workload == f.Workload })
+		i := slices.IndexFunc(all, func(p workloadFindings) bool { return p.Workload == f.Workload })
 		if i < 0 {
 			i = len(all)
-			all = append(all, findingGroup{Workload: f.Workload, Text: f.Guarantee})
+			all = append(all, workloadFindings{Workload: f.Workload, Text: f.Guarantee})
 		}
 		if p := &all[i]; len(p.First) < expandedFindings {
 			p.First = append(p.First, f)

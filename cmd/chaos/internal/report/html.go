@@ -54,7 +54,7 @@ type pageData struct {
 	Ticks      []axisTick
 	Lines      []findingMarker
 	Events     []faultRow
-	Violations []findingGroup
+	Violations []workloadFindings
 }
 
 // timelineLane is a horizontal strip of the timeline.

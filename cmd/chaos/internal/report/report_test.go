@@ -20,8 +20,8 @@ func brokenRun() (*Result, []workload.Op) {
 	r := &Result{
 		Start: time.Unix(0, 0).UTC(), Length: 12 * time.Second, Seed: 7, Target: "3 processes", Shards: 2,
 		Faults:    []Fault{{What: "kill owner 2s", Nodes: []string{"node-1"}, Serving: true, Start: 3 * time.Second, Undone: 5 * time.Second, Recovered: 9 * time.Second}},
-		Skipped:   []Skipped{{"clock", "not here"}},
-		Samples:   []OwnerSample{{At: 0, Owners: []string{"node-1", "node-2"}}, {At: 4 * time.Second, Owners: []string{"", "node-2"}}},
+		Skipped:   []SkippedItem{{"clock", "not here"}},
+		Samples:   []ShardOwnersSample{{At: 0, Owners: []string{"node-1", "node-2"}}, {At: 4 * time.Second, Owners: []string{"", "node-2"}}},
 		Anomalies: []workload.Anomaly{{Workload: "counter", Object: history[1].Object, Text: "number 1 was given twice", Ops: []int{0, 1}}},
 	}
 	r.Decide()
@@ -125,7 +125,7 @@ func TestWhen(t *testing.T) {
 func TestMoves(t *testing.T) {
 	r := &Result{
 		Length: 20 * time.Second, Faults: []Fault{{What: "kill any", Nodes: []string{"a"}, Start: 2 * time.Second, Undone: 4 * time.Second}},
-		Samples: []OwnerSample{
+		Samples: []ShardOwnersSample{
 			{0, []string{"a", "b"}},
 			{2 * time.Second, []string{"", "b"}},
 			{3 * time.Second, []string{"b", "b"}},

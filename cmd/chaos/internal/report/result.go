@@ -40,12 +40,12 @@ type Result struct {
 	Verdict Verdict             `json:"verdict"`
 	Stats   Stats               `json:"stats"`
 
-	Faults    []Fault            `json:"faults"`
-	Skipped   []Skipped          `json:"skipped"`
-	Anomalies []workload.Anomaly `json:"anomalies"`
-	Exceeded  []string           `json:"exceeded"` // exceeded availability limits
-	Untested  []string           `json:"untested"` // reasons why the run is inconclusive
-	Samples   []OwnerSample      `json:"samples"`
+	Faults    []Fault             `json:"faults"`
+	Skipped   []SkippedItem       `json:"skipped"`
+	Anomalies []workload.Anomaly  `json:"anomalies"`
+	Exceeded  []string            `json:"exceeded"` // exceeded availability limits
+	Untested  []string            `json:"untested"` // reasons why the run is inconclusive
+	Samples   []ShardOwnersSample `json:"samples"`
 }
 
 // New returns the result of a run that begins now, on this machine.
@@ -84,14 +84,14 @@ func (f Fault) name() string {
 	return f.What + " (" + affected + ")"
 }
 
-// Skipped is a fault, workload or check that did not run.
-type Skipped struct {
+// SkippedItem is a fault, workload or check that did not run.
+type SkippedItem struct {
 	What string `json:"what"`
 	Why  string `json:"why"`
 }
 
-// OwnerSample holds the owner of each shard at one time. An owner is "" if absent or unknown.
-type OwnerSample struct {
+// ShardOwnersSample holds the owner of each shard at one time. An owner is "" if absent or unknown.
+type ShardOwnersSample struct {
 	At     time.Duration `json:"at"`
 	Owners []string      `json:"owners"`
 }
@@ -106,7 +106,7 @@ func (r *Result) Check(ctx context.Context, use *workload.Run, workloads []workl
 	var used []workload.Workload
 	for _, w := range workloads {
 		if err := use.Missing(w.Name()); err != nil {
-			r.Skipped = append(r.Skipped, Skipped{What: w.Name(), Why: err.Error()})
+			r.Skipped = append(r.Skipped, SkippedItem{What: w.Name(), Why: err.Error()})
 			continue
 		}
 		used = append(used, w)

@@ -19,15 +19,15 @@ const (
 	recent   = 10 // samples included in the statistics
 )
 
-// page is the content of a terminal screen.
-type page struct {
+// screenContent is the content of a terminal screen.
+type screenContent struct {
 	width, height int
 	lines         []string
 }
 
 // draw renders the state at the given terminal size.
 func draw(s State, width, height int) string {
-	p := &page{width: width, height: height}
+	p := &screenContent{width: width, height: height}
 	bold, soft := lipgloss.NewStyle().Bold(true), lipgloss.NewStyle().Faint(true)
 	p.add("%s  %s", bold.Render(s.At.Round(time.Second).String()), soft.Render(s.Title))
 	p.add("%-*s%s", margin, "now", bold.Render(s.Phase))
@@ -70,11 +70,11 @@ func draw(s State, width, height int) string {
 	return strings.Join(p.lines, "\n")
 }
 
-func (p *page) add(format string, args ...any) {
+func (p *screenContent) add(format string, args ...any) {
 	p.lines = append(p.lines, lipgloss.NewStyle().MaxWidth(p.width).Render(fmt.Sprintf(format, args...)))
 }
 
-func (p *page) node(n Node, shards int) {
+func (p *screenContent) node(n Node, shards int) {
 	state, color := "owns", lipgloss.Green
 	if n.Affected {
 		state, color = "hit ", lipgloss.Red
@@ -88,7 +88,7 @@ func (p *page) node(n Node, shards int) {
 }
 
 // shards draws a bar for each shard, whose height is the time since its last response.
-func (p *page) shards(quiet []time.Duration) {
+func (p *screenContent) shards(quiet []time.Duration) {
 	var cells strings.Builder
 	longest := time.Duration(0)
 	for _, d := range quiet {
@@ -111,7 +111,7 @@ func (p *page) shards(quiet []time.Duration) {
 	p.add("%-*s%s  %s", margin, "shards", &cells, text)
 }
 
-func (p *page) traffic(all []Traffic) {
+func (p *screenContent) traffic(all []TrafficSample) {
 	t := sumTraffic(all, recent)
 	ms := func(d time.Duration) time.Duration {
 		if d >= time.Second {
@@ -122,13 +122,13 @@ func (p *page) traffic(all []Traffic) {
 	p.add("%-*s%.0f/s, %d rejected, %d unknown; p50 %v, p99 %v", margin, "ops", t.rate(), t.Rejected, t.Unknown, ms(t.P50), ms(t.P99))
 	room := max(1, p.width-margin-1)
 	all = all[max(0, len(all)-room):]
-	p.sparkline("rate", all, func(t Traffic) float64 { return t.rate() })
+	p.sparkline("rate", all, func(t TrafficSample) float64 { return t.rate() })
 	// Latencies span orders of magnitude, so use a logarithmic scale.
-	p.sparkline("p99", all, func(t Traffic) float64 { return math.Log1p(t.P99.Seconds() * 1000) })
+	p.sparkline("p99", all, func(t TrafficSample) float64 { return math.Log1p(t.P99.Seconds() * 1000) })
 }
 
 // sparkline draws values relative to the largest.
-func (p *page) sparkline(name string, all []Traffic, value func(Traffic) float64) {
+func (p *screenContent) sparkline(name string, all []TrafficSample, value func(TrafficSample) float64) {
 	most := 0.0
 	for _, t := range all {
 		most = max(most, value(t))
@@ -152,8 +152,8 @@ type State struct {
 	Nodes []Node
 	// SinceResponse is the time since each shard's last response.
 	SinceResponse []time.Duration
-	Traffic       []Traffic // one entry per sampling interval
-	Faults        []string  // completed faults
+	Traffic       []TrafficSample // one entry per sampling interval
+	Faults        []string        // completed faults
 	Violations    []string
 }
 
@@ -164,15 +164,15 @@ type Node struct {
 	Affected bool // by the current fault
 }
 
-// Traffic summarizes the operations of one sampling interval.
-type Traffic struct {
+// TrafficSample summarizes the operations of one sampling interval.
+type TrafficSample struct {
 	Length                  time.Duration
 	Done, Rejected, Unknown int
 	P50, P99                time.Duration
 }
 
 // sumTraffic combines the last samples. Each quantile is the maximum over them.
-func sumTraffic(traffic []Traffic, samples int) (all Traffic) {
+func sumTraffic(traffic []TrafficSample, samples int) (all TrafficSample) {
 	for _, t := range traffic[max(0, len(traffic)-samples):] {
 		all.Length += t.Length
 		all.Done += t.Done
@@ -184,7 +184,7 @@ func sumTraffic(traffic []Traffic, samples int) (all Traffic) {
 }
 
 // rate returns the operations per second.
-func (t Traffic) rate() float64 {
+func (t TrafficSample) rate() float64 {
 	if t.Length <= 0 {
 		return 0
 	}

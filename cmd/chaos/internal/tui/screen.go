@@ -80,19 +80,19 @@ func (m teaModel) View() tea.View {
 
 const lineEvery = 5 * time.Second
 
-// LineView prints progress as periodic log lines.
-type LineView struct {
+// ProgressLogger prints progress as periodic log lines.
+type ProgressLogger struct {
 	out        io.Writer
 	lastLine   time.Duration
 	samples    int // updates since the last line
 	violations int // violations already printed
 }
 
-// NewLineView returns a view that writes to out.
-func NewLineView(out io.Writer) *LineView { return &LineView{out: out} }
+// NewProgressLogger returns a view that writes to out.
+func NewProgressLogger(out io.Writer) *ProgressLogger { return &ProgressLogger{out: out} }
 
 // Show prints new violations immediately, and statistics every lineEvery.
-func (l *LineView) Show(s State) {
+func (l *ProgressLogger) Show(s State) {
 	l.samples++
 	for _, text := range s.Violations[min(l.violations, len(s.Violations)):] {
 		fmt.Fprintf(l.out, "%6s  VIOLATED %s\n", s.At.Round(time.Second), text) //nolint:errcheck // progress output is best effort
@@ -109,4 +109,4 @@ func (l *LineView) Show(s State) {
 }
 
 // Close does nothing.
-func (l *LineView) Close() error { return nil }
+func (l *ProgressLogger) Close() error { return nil }

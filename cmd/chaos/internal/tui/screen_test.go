@@ -15,7 +15,7 @@ func state() State {
 	for i := range 60 {
 		s.Nodes = append(s.Nodes, Node{Name: fmt.Sprint("node-", i+1), Owned: i % 3, Affected: i == 1})
 		s.Faults = append(s.Faults, fmt.Sprint("fault ", i))
-		s.Traffic = append(s.Traffic, Traffic{Length: time.Second, Done: i, P99: time.Duration(i) * time.Millisecond})
+		s.Traffic = append(s.Traffic, TrafficSample{Length: time.Second, Done: i, P99: time.Duration(i) * time.Millisecond})
 	}
 	s.SinceResponse[3] = 4 * time.Second
 	return s
@@ -56,7 +56,7 @@ func TestInterrupt(t *testing.T) {
 // Statistics are printed every five seconds, and violations immediately.
 func TestLines(t *testing.T) {
 	var out strings.Builder
-	l := NewLineView(&out)
+	l := NewProgressLogger(&out)
 	s := state()
 	l.Show(s)
 	s.At += time.Second
