@@ -35,7 +35,8 @@ type Class struct {
 	IDName string
 
 	// Alias is a second name, which lets clients reach a class whose name contains a slash. It is
-	// ignored if another class has that name. If classes share an alias, the first by name gets it.
+	// ignored if another class has that name. If several classes share an alias, it refers to the
+	// class whose name sorts first.
 	Alias string
 
 	// Internal restricts the class to calls from other objects; clients get ErrInternalOnly.
@@ -87,7 +88,6 @@ type Example struct {
 	Body        string
 }
 
-// maxClassMailbox is the highest allowed Class.Mailbox.
 const maxClassMailbox = 1 << 20
 
 // Validate returns all configuration errors of the class, if it were registered under name.

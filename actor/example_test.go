@@ -69,7 +69,7 @@ func (p *Poll) vote(ctx context.Context, choice string) error {
 	return p.broadcast(ctx, choice)
 }
 
-// Alarm closes the poll, even if the node was down at that time.
+// Alarm closes the poll. If the node is down when the alarm is due, the alarm runs later.
 func (p *Poll) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	if err := actor.Put(ctx, p.state.Storage(), "closed", true); err != nil {
 		return err

@@ -243,10 +243,8 @@ func decodeError(status int, body []byte) *Error {
 	return &Error{Status: status, Code: b.Error.Code, Message: b.Error.Message, ID: b.Error.ID}
 }
 
-// maxReplyBytes limits the result of a method.
 const maxReplyBytes = 8 << 20
 
-// maxArgumentBytes limits the argument of a method.
 const maxArgumentBytes = 1 << 20
 
 // encodeJSON is json.Marshal without HTML escaping.

@@ -21,7 +21,7 @@ type Socket interface {
 	// does not mean that the client is still connected.
 	//
 	// A message sent after the handler's first write is retained, and arrives exactly once even across
-	// a failover. Other messages may then be lost or repeated.
+	// a failover. Messages sent before the first write may be lost or repeated in a failover.
 	Send(ctx context.Context, message Message) error
 	// SendText is Send for a text message.
 	SendText(ctx context.Context, text string) error
@@ -77,8 +77,8 @@ type CloseInfo struct {
 	Clean  bool
 }
 
-// AutoReply makes the node that holds a connection reply to the text message Request with Reply,
-// without waking the object. It is meant for heartbeats.
+// AutoReply defines a fixed response to one text message. When a client sends Request, the node
+// that holds the connection sends Reply without waking the object. It is meant for heartbeats.
 type AutoReply struct {
 	Request string
 	Reply   string

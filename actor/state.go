@@ -7,8 +7,8 @@ import (
 	"net/http"
 )
 
-// ID identifies an object. The first 16 bytes are derived from its name or random; the rest is a MAC
-// that binds them to the class and the cluster.
+// ID identifies an object. The first 16 bytes are either random or derived from the object's name.
+// The rest is a MAC that binds them to the class and the cluster.
 type ID [32]byte
 
 // String returns 64 hexadecimal digits.
@@ -21,8 +21,8 @@ type State interface {
 	ID() ID
 	// Class returns the name of the object's class.
 	Class() string
-	// Name returns the object's name. It is empty for an object with a unique ID, and for a named
-	// object that has stored nothing and was addressed only by ID.
+	// Name returns the object's name. The name is empty for an object with a unique ID. It is also
+	// empty for a named object that has stored nothing and was addressed only by ID.
 	Name() string
 	// Log returns a logger that adds the class and ID to each entry.
 	Log() *slog.Logger
@@ -44,8 +44,8 @@ type State interface {
 	// AutoReply returns the automatic reply, or nil.
 	AutoReply(ctx context.Context) (*AutoReply, error)
 
-	// Outside runs f, which calls an external service, with the input gate open: other events run
-	// meanwhile, and storage, sockets and stubs return ErrNotInHandler in f. It returns f's error.
+	// Outside runs f, which calls an external service, and lets other events run meanwhile. Inside f,
+	// storage, sockets and stubs return ErrNotInHandler. Outside returns f's error.
 	//
 	// f starts when all earlier writes have committed, together with the idempotency key or message
 	// number of the handler. Neither a retry nor a redelivery runs f again.
@@ -66,17 +66,18 @@ type State interface {
 	// BlockConcurrencyWhile runs f as a critical section: no other event runs, even at yield points.
 	// If f fails, panics or takes more than 30 s, the activation ends. Calls may be nested.
 	BlockConcurrencyWhile(ctx context.Context, f func(ctx context.Context) error) error
-	// Block opens a critical section that may span several events. Until end is called, only code
-	// that uses the context inside runs, including the completions of operations registered with it.
+	// Block opens a critical section that may span several events. Until end is called, only code that uses the
+	// returned context may run. That includes the completions of operations registered with that context.
 	//
-	// Any goroutine may call end; only the first call counts. An error, or a section longer than
-	// 30 s, resets the object. Sections nest up to MaxBlocks deep. If the constructor leaves one open,
-	// the object starts when it ends.
+	// Any goroutine may call end; only the first call counts. The object is reset if end receives an
+	// error or the section lasts longer than 30 s. Sections nest up to MaxBlocks deep. If the
+	// constructor leaves a section open, the object starts once that section ends.
 	Block(ctx context.Context) (inside context.Context, end func(error), err error)
 
 	// Abort ends the activation and the calling goroutine; deferred functions run. Writes since the
-	// last yield point are discarded, unless they end with Storage.DeleteAll: that is how an object
-	// deletes itself. Hibernatable sockets stay open, and the next event starts a new activation.
+	// last yield point are discarded, unless the last of them is Storage.DeleteAll. An object can
+	// therefore delete itself by calling DeleteAll and then Abort. Hibernatable sockets stay open, and
+	// the next event starts a new activation.
 	Abort(ctx context.Context, opt AbortOptions)
 	// Reset ends the activation from any goroutine. Open requests fail with an ErrAborted that wraps
 	// reason. The handler that holds the input gate counts as failed; other messages that have had no
@@ -90,15 +91,15 @@ type AbortOptions struct {
 	DropAlarm bool  // do not retry the running alarm
 }
 
-// PendingOperation is an asynchronous operation for which no goroutine of the object waits. See
-// [State.Pending].
+// PendingOperation is an asynchronous operation, such as a timer, that completes in a later event.
+// See [State.Pending].
 type PendingOperation interface {
 	// Resume completes the operation and queues f, if not nil, as an event. Capacity was reserved up
 	// front, so it succeeds even when the mailbox is full. Any goroutine may call it. Only the first
 	// call counts, and f does not run if the activation ends first.
 	Resume(f func(ctx context.Context))
-	// Await is a yield point that waits for Resume. It is for a handler whose result other events
-	// produce: if the activation fails after any of them had an effect, the outcome is unknown.
+	// Await is a yield point that waits for Resume. Use it when other events produce the handler's result.
+	// If the activation fails after any of those events had an effect, the handler's outcome is unknown.
 	Await(ctx context.Context) error
 	// Done is closed when the activation ends.
 	Done() <-chan struct{}

@@ -52,26 +52,27 @@ type Storage interface {
 	// DeleteAll removes all keys, the SQL database and the alarm. It fails in a transaction.
 	DeleteAll(ctx context.Context) error
 
-	// Alarm returns when the alarm fires next. While it runs there is none, unless it was set again.
+	// Alarm returns when the alarm fires next. While the alarm handler runs, the alarm counts as unset
+	// unless it has been set again.
 	Alarm(ctx context.Context) (at time.Time, ok bool, err error)
-	// SetAlarm replaces the alarm. It fires no earlier than at by the owner's clock. An alarm that is
-	// set by the alarm handler replaces any retry.
+	// SetAlarm replaces the alarm. The alarm never fires before the given time, as measured by the
+	// owner's clock. An alarm that is set by the alarm handler replaces any retry.
 	SetAlarm(ctx context.Context, at time.Time) error
 	// DeleteAlarm removes the alarm. A running handler continues, but is not retried.
 	DeleteAlarm(ctx context.Context) error
 
 	// Transaction runs f in a transaction, which is rolled back if f fails or panics.
 	Transaction(ctx context.Context, f func(ctx context.Context, tx Transaction) error) error
-	// Begin starts a transaction over keys, SQL and the alarm; sockets take no part. Until it ends,
+	// Begin starts a transaction that covers keys, SQL and the alarm, but not sockets. Until it ends,
 	// yield points and calls return ErrInTransaction. A handler that returns with an open transaction
 	// fails as if it had panicked. Transactions may be nested.
 	Begin(ctx context.Context) (Transaction, error)
 
 	// Sync is a yield point that returns when all earlier writes have committed.
 	Sync(ctx context.Context) error
-	// AfterCommit calls f when a response written now would be sent: all earlier writes have committed
-	// and this node is confirmed as the owner. It counts as an outgoing call, and is not a yield point.
-	// f must not block, and gets an error if the writes are lost.
+	// AfterCommit calls f once all earlier writes have committed and this node is confirmed as the
+	// owner. It counts as an outgoing call, and is not a yield point. f must not block, and gets an
+	// error if the writes are lost.
 	AfterCommit(ctx context.Context, f func(err error)) error
 }
 

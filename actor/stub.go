@@ -24,9 +24,9 @@ type Stub interface {
 	ID() ID
 	// Do is Start followed by Call.Response.
 	Do(ctx context.Context, r *http.Request) (*http.Response, error)
-	// Start starts a call. It is not a yield point: if the handler has written, the call is sent when
-	// the writes up to the next yield point have committed. The URL's host is ignored. A body of known
-	// length up to 1 MiB is read at once; any other is streamed by another goroutine.
+	// Start starts a call. It does not yield. If the handler has written to storage, the call is
+	// delayed until the handler yields or returns and those writes commit. The URL's host is ignored.
+	// A body of known length up to 1 MiB is read at once; any other is streamed by another goroutine.
 	Start(ctx context.Context, r *http.Request) (Call, error)
 	// Dial opens a WebSocket to the object. Unless the response has status 101, the socket is nil.
 	Dial(ctx context.Context, r *http.Request) (ClientSocket, *http.Response, error)
@@ -39,7 +39,7 @@ type Stub interface {
 type Call interface {
 	// Response is a yield point that waits for the response headers. Reading a streamed body also
 	// yields, and the body must be closed. A rejection means that the call did not run.
-	// ErrOutcomeUnknown, which includes an expired ctx, means that it may have.
+	// ErrOutcomeUnknown means that the call may have run; it is also returned if ctx expires.
 	Response(ctx context.Context) (*http.Response, error)
 	// Notify replaces Response for callers that do not wait. It calls f on another goroutine, which
 	// may read the body. f may run after the activation has ended, but not after the node has stopped.
@@ -54,8 +54,8 @@ type ClientSocket interface {
 	// Receive returns the next message, and is a yield point if it has to wait. After the last
 	// message it returns a *SocketClosedError.
 	Receive(ctx context.Context) (Message, error)
-	// Listen replaces Receive: receive runs as an event for each message, in order, and finally with
-	// the *SocketClosedError. Only the first call counts.
+	// Listen is the callback form of Receive. It runs receive as a separate event for each message, in
+	// order, and a last time with the *SocketClosedError. Only the first call counts.
 	Listen(ctx context.Context, receive func(ctx context.Context, m Message, err error)) error
 	// Send queues a message and never waits; a fast sender calls Drain for backpressure. A socket
 	// whose queue exhausts the node's memory budget is closed with 1013.

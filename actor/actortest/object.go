@@ -28,7 +28,6 @@ type Object struct {
 	callers atomic.Uint64 // last stub ID used by CallAsObject
 }
 
-// objectClass is the name under which NewObject registers the class.
 const objectClass = "Object"
 
 // callerStart is the start number of the fictitious node that CallAsObject calls from.
@@ -135,7 +134,6 @@ func (o *Object) Alarm() (at time.Time, ok bool) {
 	return time.UnixMilli(record.Due), ok
 }
 
-// advanceEpoch starts a new ownership epoch on all shards.
 func (n *Node) advanceEpoch() {
 	n.Committer.SetOutcome(nil)
 	n.Committer.NextOwnership()

@@ -41,7 +41,7 @@ func PositionOf(ctx context.Context) (Position, bool) {
 	return position(), true
 }
 
-// maxOpenCalls limits the unsettled calls of one stub.
+// maxOpenCalls limits how many calls of one stub may await a response at the same time.
 const maxOpenCalls = 1024
 
 // Sequence numbers the calls of one stub. A call is open, and may be resent, until its response

@@ -14,8 +14,9 @@ const (
 	// orderTimeout limits how long a call waits for its predecessors. It is then rejected, and the
 	// caller retries with an updated Base.
 	orderTimeout = 250 * time.Millisecond
-	// maxStubs limits the stubs that a Sequencer tracks. An evicted stub restarts from the Base of
-	// its next call. Base is never too high, so eviction can delay calls but not reorder them.
+	// maxStubs limits the stubs that a Sequencer tracks. An evicted stub restarts from the Base of its
+	// next call. Base never exceeds the number of a call that may still be sent, so eviction can delay
+	// calls but not reorder them.
 	maxStubs = 1 << 16
 )
 

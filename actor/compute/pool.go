@@ -60,8 +60,8 @@ func (j *Job) Yield(ctx context.Context) error {
 	}
 }
 
-// Grow reports the job's total memory use. After ErrMemory the job must end. A node's only large
-// job is never rejected, so that even a small node can run any statement.
+// Grow reports the job's total memory use. After ErrMemory the job must end. A large job is never
+// rejected while it is the only one, so that even a small node can run any statement.
 func (j *Job) Grow(bytes int64) error {
 	if bytes <= max(j.bytes, smallBytes) {
 		return nil

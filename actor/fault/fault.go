@@ -9,7 +9,7 @@ const (
 	NoOutputGate Fault = iota
 	// NoOwnershipProof releases outputs without confirming ownership.
 	NoOwnershipProof
-	// ReorderOutputs sends the first output last after an ownership proof.
+	// ReorderOutputs moves the first queued output behind the others after an ownership proof.
 	ReorderOutputs
 	// VolatileMarks does not persist the marks of long-running handlers.
 	VolatileMarks
@@ -43,6 +43,6 @@ const (
 	NoDeduplication
 	// AnySender accepts frames from any node.
 	AnySender
-	// AckUnconfirmed acknowledges frames that a client with a session has not confirmed.
+	// AckUnconfirmed acknowledges frames before the client of a resumable socket has confirmed receiving them.
 	AckUnconfirmed
 )

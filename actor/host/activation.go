@@ -17,11 +17,11 @@ import (
 //
 //	starting ── constructor ──► running ──► ended ──► settled
 //
-// It is settled once none of its batches is in flight. Only then may the next activation read
-// state.
+// An ended activation is settled once none of its batches is waiting to commit. Only then may the
+// next activation read state.
 //
-// Its components are state machines that do no I/O. They return the next action, such as an event
-// to run or an output to send, and the activation performs it.
+// The components of an activation are state machines that do no I/O. They return the next action,
+// such as an event to run or an output to send, and the activation performs it.
 //
 // A node holds hundreds of thousands of activations. Check BenchmarkIdleActivation before adding a
 // field: the allocator's next size class costs 128 bytes more.
@@ -72,8 +72,8 @@ func (act *activation) fault(reason, detail, stack string) error {
 
 var errPostEnded = errors.New("actor: the activation has ended before the event was posted")
 
-// post queues an event. After errPostEnded the caller must look up the next activation. With
-// ErrMailboxFull it returns a channel that is closed when there may be room.
+// post queues an event. After errPostEnded the caller must look up the next activation. If the
+// error is ErrMailboxFull, post also returns a channel that is closed when there may be room.
 func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 	act.mu.Lock()
 	if act.lifecycle.ended {
@@ -100,8 +100,8 @@ func (act *activation) queueLocked(ev *event) {
 	act.gate.queue(ev)
 }
 
-// grantLocked gives a free input gate to the first queued event, unless that event is throttled. It
-// returns the event if the caller has to run it.
+// grantLocked gives the input gate, if it is free, to the first queued event, unless that event is
+// throttled. It returns the event if the caller has to run it.
 func (act *activation) grantLocked() (start *event) {
 	next := act.gate.next()
 	if next == nil || !act.host.throttle.mayBegin(next) || !act.gate.grant(act.host.runners.now(), next.limit()) {
@@ -120,8 +120,8 @@ func (act *activation) grantAndUnlock() {
 	}
 }
 
-// grantUntrackedAndUnlock is grantAndUnlock for a goroutine that Host.Close does not wait for. If
-// the host has stopped, the event fails when the activation ends.
+// grantUntrackedAndUnlock is like grantAndUnlock, but may be called from a goroutine that
+// Host.Close does not wait for. If the host has stopped, the event fails when the activation ends.
 func (act *activation) grantUntrackedAndUnlock() {
 	start := act.grantLocked()
 	act.mu.Unlock()
@@ -161,7 +161,8 @@ func (act *activation) yield(ctx context.Context) (*event, error) {
 	return ev, nil
 }
 
-// onWatchdog marks, logs or times out the running handler, depending on how long it has run.
+// onWatchdog reacts to a slow handler. Depending on how long the handler has run, it stores a crash
+// mark, logs the stack or times the handler out.
 func (act *activation) onWatchdog() {
 	act.mu.Lock()
 	ev, ran, due := act.gate.checkWatchdog(act.host.runners.now())
@@ -191,8 +192,8 @@ func (act *activation) onWatchdog() {
 	}
 }
 
-// activationLifecycle tracks an activation from running through ended to settled. The channels are immutable;
-// the other fields are guarded by activation.mu.
+// activationLifecycle tracks whether an activation is running, ended or settled. The channels are
+// immutable; the other fields are guarded by activation.mu.
 type activationLifecycle struct {
 	done    chan struct{} // closed when the activation ends
 	settled chan struct{} // closed when it is settled
@@ -220,8 +221,8 @@ func (l *activationLifecycle) hold() { l.holds++ }
 
 func (l *activationLifecycle) release() { l.holds-- }
 
-// settle marks an ended activation as settled if it has no holds and its output gate is quiet. It
-// reports whether the activation is settled.
+// settle marks an ended activation as settled once every hold is released and no output is pending.
+// It reports whether the activation is settled.
 func (l *activationLifecycle) settle(quiet bool) bool {
 	if !l.ended || l.holds > 0 || !quiet {
 		return false
@@ -234,7 +235,7 @@ func (l *activationLifecycle) settle(quiet bool) bool {
 	return true
 }
 
-// remove reports true on its first call, whose caller removes the activation from the table.
+// remove returns true only the first time. That caller must remove the activation from the table.
 func (l *activationLifecycle) remove() bool {
 	first := !l.removed
 	l.removed = true

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// end ends the activation. Sealed batches still commit and their outputs are sent. The culprit's
-// caller gets cause, and other open invocations get their outcome. Queued events move to the next
-// activation in order, or fail with cause if the object never started.
+// end ends the activation. Sealed batches still commit and their outputs are sent. The invocation that caused
+// the end fails with cause. Other unfinished invocations are reported as rejected or as having an unknown
+// outcome. Queued events move to the next activation in order, or fail with cause if the object never started.
 func (act *activation) end(cause error, culprit *event) {
 	act.mu.Lock()
 	switch {
@@ -36,8 +36,9 @@ type failureBlame struct {
 	reset    bool // the object reset itself: all open requests get the cause
 }
 
-// recurs reports whether redelivering an open message or close could end every later activation too.
-// That is so if the failed code is background work of the constructor, which each activation repeats.
+// recurs reports whether the failure could repeat in every later activation if an unfinished
+// message or close event were redelivered. That is so if the failed code is background work of the
+// constructor, which each activation repeats.
 func (b failureBlame) recurs(ev *event) bool {
 	return ev.source.socket != nil && !ev.applied && b.culprits[1] != nil && b.culprits[1].trigger == events.Start
 }
@@ -47,7 +48,6 @@ func (b failureBlame) covers(ev *event) bool {
 	return b.culprits.has(ev.invocation) || ev.kind == events.Close && b.recurs(ev)
 }
 
-// endAndUnlock is end for a caller that holds the lock.
 func (act *activation) endAndUnlock(cause error, b failureBlame) {
 	if act.lifecycle.ended {
 		act.mu.Unlock()
@@ -93,7 +93,8 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 	act.releaseHold()
 }
 
-// recordFailuresLocked returns a function that commits the failure batches of the blamed events.
+// recordFailuresLocked returns a function that durably records the failure of the events that ended
+// the activation.
 func (act *activation) recordFailuresLocked(cause error, b failureBlame, unstarted []*event) (commit func()) {
 	var blamed []*event
 	starts := act.object == nil && b != failureBlame{} // a critical section can outlast the constructor
@@ -129,12 +130,11 @@ func (act *activation) reset(reason error, culprits responsibleInvocations) {
 	act.endAndUnlock(aborted(reason), failureBlame{culprits: culprits, reset: true})
 }
 
-// aborted returns ErrAborted with its reason, if there is one.
 func aborted(reason error) error {
 	switch {
 	case reason == nil:
 		return actor.ErrAborted
-	case isRejection(reason) || errors.Is(reason, actor.ErrOutcomeUnknown): // not wrapped: it is not the outcome of these requests
+	case isRejection(reason) || errors.Is(reason, actor.ErrOutcomeUnknown): // wrapping would misreport the outcome
 		return fmt.Errorf("%w: %s", actor.ErrAborted, reason.Error())
 	}
 	return fmt.Errorf("%w: %w", actor.ErrAborted, reason)
@@ -156,7 +156,7 @@ func (ev *event) endsWith(cause error) bool {
 }
 
 // fence ends the activation after a failed commit or a loss of ownership. It drops the outputs that
-// depend on batch or a later one; 0 drops all outputs.
+// wait for the given batch or a later one. If batch is 0, it drops all outputs.
 func (act *activation) fence(cause error, batch uint64) {
 	act.mu.Lock()
 	if !act.outputs.fence(cause, batch) {
@@ -174,14 +174,12 @@ func (act *activation) fence(cause error, batch uint64) {
 	act.releaseHold()
 }
 
-// dropOutputs fails outputs that will never be sent.
 func dropOutputs(outputs []gatedOutput, cause error) {
 	for _, o := range outputs {
 		o.send(o.ev.outcomeOf(cause))
 	}
 }
 
-// takeSuccessors removes and returns the events for the next activation.
 func (act *activation) takeSuccessors() []*event {
 	act.mu.Lock()
 	defer act.mu.Unlock()
@@ -205,9 +203,9 @@ func (h *Host) startSuccessor(act *activation) {
 	}
 }
 
-// failureBatchLocked returns the batch that records the failure of a blamed event, or nil. It
-// reschedules an alarm or consumes a message or close, which would otherwise be redelivered and
-// crash every new activation. unstarted holds the queued events that fail with ev.
+// failureBatchLocked returns the batch that records the failure of a blamed event, or nil. The batch
+// reschedules an alarm, or marks a message or close event as handled. Otherwise the event would be
+// redelivered and crash every new activation. unstarted holds the queued events that fail with ev.
 func (ev *event) failureBatchLocked(cause error, unstarted []*event) *record.Batch {
 	if ev == nil || ev.source.acked || isRejection(cause) || errors.Is(cause, actor.ErrOutcomeUnknown) || !ev.act.writes.HasRecord() {
 		return nil
@@ -241,7 +239,7 @@ func (ev *event) failureBatchLocked(cause error, unstarted []*event) *record.Bat
 	return nil
 }
 
-// failureCommitted reports the outcome of a failure batch to the gateway of a message or close.
+// failureCommitted tells the gateway whether its failed message or close event was durably marked as handled.
 func (ev *event) failureCommitted(err error) {
 	act, source := ev.act, &ev.source
 	switch {
@@ -256,11 +254,11 @@ func (ev *event) failureCommitted(err error) {
 	}
 }
 
-// reportsFailure reports whether the caller of a blamed event gets an error. Messages and closes
-// are acknowledged instead, by failureCommitted.
+// reportsFailure reports whether the caller of a blamed event gets an error. For socket events,
+// failureCommitted sends an acknowledgement instead.
 func (ev *event) reportsFailure() bool { return ev.kind != events.Message && ev.kind != events.Close }
 
-// scheduleDeactivateLocked arranges for a DeactivationHandler to be called after the last open event.
+// scheduleDeactivateLocked arranges for Deactivate to be called once all running events have finished.
 func (act *activation) scheduleDeactivateLocked(cause error) {
 	if deactivator, ok := unwrapObject(act.object).(actor.DeactivationHandler); ok {
 		act.lifecycle.deactivate = func() {
@@ -275,8 +273,8 @@ func (act *activation) scheduleDeactivateLocked(cause error) {
 	act.maybeDeactivateLocked()
 }
 
-// maybeDeactivateLocked starts the scheduled Deactivate if no event is open. Host.Close must still
-// be waiting, either for the calling goroutine or for the activation to settle.
+// maybeDeactivateLocked starts the scheduled Deactivate if no event is open. The caller must ensure that
+// Host.Close cannot have returned: either the calling goroutine is tracked, or the activation has not settled.
 func (act *activation) maybeDeactivateLocked() {
 	if last := act.lifecycle.deactivate; last != nil && act.lifecycle.ended && act.gate.open.empty() {
 		act.lifecycle.deactivate = nil

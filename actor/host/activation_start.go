@@ -22,7 +22,7 @@ type activationStartup struct {
 	event    *event
 	prev     *activation     // the previous activation, or nil
 	clears   bool            // started only to clear a quarantine
-	unlocked <-chan struct{} // closed when the adminWriteLock is released; nil = it is not held
+	unlocked <-chan struct{} // closed when the adminWriteLock is released; nil if there is no lock
 }
 
 // newStartup gives the input gate to the start event and queues the waiting events. The caller
@@ -93,8 +93,8 @@ func (s *activationStartup) prepare() error {
 	return nil
 }
 
-// awaitPredecessors waits until neither an earlier activation nor an operator can change the
-// object's stored state.
+// awaitPredecessors waits until earlier activations and administrative writes can no longer change
+// the object's stored state.
 func (s *activationStartup) awaitPredecessors() error {
 	act := s.act
 	if s.prev == nil && s.unlocked == nil {
@@ -128,8 +128,8 @@ func (s *activationStartup) resumeClock() error {
 	return nil
 }
 
-// checkQuarantineState turns a previous owner's crash mark into a strike, and waits until that is
-// durable. After an error the activation must end.
+// checkQuarantineState counts a strike against the object if a previous owner left a crash mark,
+// and waits until the strike is durable. After an error the activation must end.
 func (s *activationStartup) checkQuarantineState() error {
 	act := s.act
 	found, err := act.host.store.QuarantineState(act.target.ID)
@@ -173,7 +173,6 @@ func (s *activationStartup) checkQuarantineState() error {
 	return s.resumeClock()
 }
 
-// load reads the object's record, sockets and outbox.
 func (s *activationStartup) load() error {
 	act, from := s.act, s.act.host.store
 	object, ok, err := from.Object(act.target.ID)
@@ -213,20 +212,20 @@ func (s *activationStartup) load() error {
 		act.name = object.Name
 	}
 	act.writes.Load(object, empty, parts, acknowledged)
-	abandoned := object.Staged && !act.lifecycle.ended // by an import whose owner failed
+	abandoned := object.Staged && !act.lifecycle.ended // an import was interrupted by a failover
 	if abandoned {
 		act.lifecycle.hold()
 	}
 	act.mu.Unlock()
 	if abandoned {
-		act.commitUnbuffered(&record.Batch{Admin: record.AdminDiscard}, func(error) {}) // else the next activation retries
+		act.commitUnbuffered(&record.Batch{Admin: record.AdminDiscard}, func(error) {}) // on failure, the next activation retries
 	}
 	s.restoreSockets(sockets)
 	return nil
 }
 
-// restoreSockets installs the stored sockets and responds to waiting gateways. A socket with an
-// undelivered close or a dead gateway gets a close event ahead of all other events.
+// restoreSockets installs the stored sockets and responds to waiting gateways. If a socket was
+// closed or lost its gateway while the object was inactive, its close event is queued first.
 func (s *activationStartup) restoreSockets(records []store.Socket) {
 	act := s.act
 	act.mu.Lock()
@@ -303,8 +302,8 @@ func (e *StorageVersionError) Error() string {
 // Unwrap returns actor.ErrOverloaded, which makes the error a rejection.
 func (e *StorageVersionError) Unwrap() error { return actor.ErrOverloaded }
 
-// migrate runs Class.Migrate if needed, and seals its writes in one batch with the new version. It
-// reports whether the activation continues.
+// migrate runs Class.Migrate if needed. The migration's writes and the new version number go into
+// one batch. It reports whether the activation continues.
 func (s *activationStartup) migrate(ctx context.Context) bool {
 	act, ev := s.act, s.event
 	act.mu.Lock()

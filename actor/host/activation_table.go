@@ -43,9 +43,9 @@ func (a *activationTable) get(object actor.ID) *activation {
 	return a.byID[object]
 }
 
-// getOrStart returns the object's live activation, of any ownership epoch, or registers the one
-// that begin creates. prev is nil or has ended, but may not have settled. The error is ErrStuck,
-// ErrClosing or ErrOverloaded.
+// getOrStart returns the object's live activation, whatever its ownership epoch. If there is none,
+// it calls begin to create one. The previous activation, prev, is nil or has ended, but its batches
+// may still be committing. The error is ErrStuck, ErrClosing or ErrOverloaded.
 func (a *activationTable) getOrStart(
 	object actor.ID, class *registeredClass, begin func(prev *activation) *activation,
 ) (act *activation, began bool, err error) {
@@ -118,7 +118,6 @@ func (a *activationTable) unlistLocked(act *activation) {
 	}
 }
 
-// touch makes act the most recently used activation.
 func (a *activationTable) touch(act *activation, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -144,7 +143,6 @@ func (a *activationTable) removeLocked(act *activation) {
 
 func (a *activationTable) all() []*activation { return a.filter(func(actor.ID) bool { return true }) }
 
-// ofShard returns the activations of a shard's objects.
 func (a *activationTable) ofShard(shard uint32) []*activation {
 	return a.filter(func(object actor.ID) bool { return a.shardOf(object) == shard })
 }
@@ -160,7 +158,6 @@ func (a *activationTable) filter(of func(actor.ID) bool) (matches []*activation)
 	return matches
 }
 
-// forgetHibernated stops counting the hibernated objects of a shard.
 func (a *activationTable) forgetHibernated(shard uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -239,8 +236,8 @@ func (a *activationTable) evictIdleLocked(class *registeredClass, now time.Time)
 	return 0, false
 }
 
-// makeRoomLocked evicts idle activations until one more of the class fits. An empty table always
-// has room.
+// makeRoomLocked evicts idle activations until there is room for another object of the class. An
+// empty table always has room.
 func (a *activationTable) makeRoomLocked(class *registeredClass) bool {
 	for a.usedBytes > 0 && a.usedBytes+class.MemoryBytes > a.maxBytes {
 		if !a.evictOldestLocked() {
@@ -250,7 +247,6 @@ func (a *activationTable) makeRoomLocked(class *registeredClass) bool {
 	return true
 }
 
-// evictOldestLocked evicts the least recently used idle activation of any class.
 func (a *activationTable) evictOldestLocked() bool {
 	now := time.Now()
 	next := make(map[*registeredClass]*lruEntry, len(a.classes))
@@ -275,8 +271,8 @@ func (a *activationTable) evictOldestLocked() bool {
 	}
 }
 
-// evictLocked evicts an activation if it is idle. One that has a last batch to commit stays
-// in the table until it is settled.
+// evictLocked evicts an activation if it is idle. If the activation still has a final batch to
+// commit, it stays in the table until that commit ends.
 func (a *activationTable) evictLocked(act *activation, now time.Time) bool {
 	evicted := a.evict(act, now)
 	if !evicted.done {
@@ -299,8 +295,8 @@ func (act *activation) hasEnded() (ended, stuck bool) {
 	return act.lifecycle.ended, act.gate.stuck != nil
 }
 
-// evict ends the activation if it is idle. A final batch deletes acknowledged frames, or the record
-// of an empty object. The caller holds activationTable.mu.
+// evict ends the activation if it is idle. A final batch deletes acknowledged frames or, if the
+// object is empty, its record. The caller holds activationTable.mu.
 func (act *activation) evict(now time.Time) evictionResult {
 	act.mu.Lock()
 	defer act.mu.Unlock()
@@ -367,7 +363,7 @@ func (e *lruEntry) unlink() bool {
 	return true
 }
 
-// pushBack moves used to the most recent end of the list whose sentinel is e.
+// pushBack makes the given entry the most recently used. The receiver must be the list's sentinel.
 func (e *lruEntry) pushBack(used *lruEntry) {
 	used.unlink()
 	used.prev, used.next = e.prev, e

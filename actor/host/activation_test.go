@@ -112,14 +112,14 @@ func TestObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 				if i > 0 {
 					continue
 				}
-				advance(2 * time.Minute) // also over more than one activation
+				advance(2 * time.Minute) // long enough to span several activations
 			}
 			advance(2 * time.Minute)
 			if got := b.keys(); got != empty {
 				t.Errorf("after %s the Store has %d keys, want %d as before", life, got, empty)
 			}
 		}
-		// What is emptied just before the node stops is found at the object's next use.
+		// If an object is emptied just before the node stops, its next activation cleans up the record.
 		b.begin("/put?key=k", "v")
 		b.begin("/delete", "")
 		b.Restart()
@@ -184,7 +184,7 @@ func TestNumberOfActivationsIsLimited(t *testing.T) {
 				t.Errorf("%d activations, want at most 3", n)
 			}
 		}
-		// d took the place of b, which was used longest ago; b that of c.
+		// Object d evicted b, the least recently used. Reactivating b then evicted c.
 		d.want(t, "a b c d b")
 		for _, name := range []string{"a", "b", "d"} {
 			b.StartCall(b.Target("Thing", name), "GET", "/hold", "")

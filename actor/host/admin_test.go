@@ -80,7 +80,7 @@ func TestActivationWaitsForDeletionInFlight(t *testing.T) {
 	})
 }
 
-// An activation that ends while it waits for its predecessor must not let its successor overtake.
+// If an activation ends while waiting for its predecessor, its successor must still wait for that predecessor.
 func TestActivationWaitsForAllPredecessors(t *testing.T) {
 	inBubble(t, behavior{serve: routes{"/put": put, "/get": value}.serve}.class(), func(b *testNode) {
 		b.Committer.Hold()
@@ -156,7 +156,7 @@ func TestDamagedObjectIsRejectedUntilRepaired(t *testing.T) {
 	}
 }
 
-// The handler hides the cause, as every JavaScript handler does.
+// The handler hides the underlying storage error, as every JavaScript handler does.
 func TestUnavailableStorageUsesNoAlarmRetries(t *testing.T) {
 	var level, succeeded atomic.Int32
 	level.Store(3)

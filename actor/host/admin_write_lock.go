@@ -12,27 +12,27 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// overloadedRetry is the pause before an administrative batch that found no room is proposed again.
+// overloadedRetry is the delay before retrying an administrative batch that was rejected as overloaded.
 const overloadedRetry = 100 * time.Millisecond
 
 // errLocked ends an activation so that an operator can change its object. Queued events move to the
 // next activation.
 var errLocked = fmt.Errorf("%w: an operator is changing its storage", errReloaded)
 
-// adminWriteLock serializes an administrative write with the activations of its object. An activation
-// caches stored state and encodes pages as patches against it, so nothing else may change that state
-// during its lifetime. The lock takes the place of an activation: all batches of the previous one
-// have an outcome before the lock is granted, and the next one reads nothing until it is released.
+// adminWriteLock serializes an administrative write with the activations of its object. An
+// activation caches stored state and encodes pages as patches against it, so nothing else may
+// change that state during its lifetime. The lock is granted only after every batch of the previous
+// activation has committed or failed. The next activation reads nothing until the lock is released.
 // No code of the class runs, so the lock also works for objects that cannot start.
 type adminWriteLock struct {
 	host      *Host
 	object    actor.ID
 	ownership uint64
-	refs      atomic.Int32 // the holder and its batches in flight
+	refs      atomic.Int32 // one for the lock holder, plus one per uncommitted batch
 }
 
 // lockObject ends the object's activation and returns the lock, which the caller must release. If
-// graceful is set, running handlers first get the time that [Host.Reload] gives them.
+// graceful is set, running handlers first get the same grace period as in [Host.Reload].
 func (h *Host) lockObject(ctx context.Context, object actor.ID, graceful bool) (_ *adminWriteLock, err error) {
 	act, err := h.activations.lock(ctx, object)
 	if err != nil {
@@ -71,7 +71,7 @@ func (act *activation) endForOperator(ctx context.Context, graceful bool) error 
 	}
 }
 
-// release unlocks the object as soon as all batches of the lock have an outcome.
+// release unlocks the object once every batch proposed under the lock has committed or failed.
 func (l *adminWriteLock) release() {
 	if l.refs.Add(-1) == 0 {
 		l.host.activations.unlock(l.object)

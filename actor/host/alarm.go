@@ -65,8 +65,8 @@ func (s *Storage) DeleteAlarm(ctx context.Context) error {
 	return nil
 }
 
-// storageFailed returns err, which is nil or a failure of the node rather than of the object. An
-// alarm handler that fails after such a failure uses no retry.
+// storageFailed notes that a non-nil err is the node's fault, and returns err. If an alarm handler
+// fails afterwards, that attempt does not count against its retry limit.
 func (act *activation) storageFailed(err error) error {
 	if err == nil {
 		return nil
@@ -112,7 +112,7 @@ func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 // writes.
 func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err error)) {
 	act := ev.act
-	// Both checks precede the end of the run, so that their failure uses a retry.
+	// Run both checks before ending the alarm run, so that a failed check counts as a failed attempt.
 	ev.enforceFinished()
 	act.mu.Lock()
 	defer act.flushAndUnlock()
@@ -156,7 +156,6 @@ type alarmScheduler struct {
 	starved map[uint32]struct{}    // shards with due alarms that wait for a free slot
 }
 
-// start fires alarms in the background until the timer is closed.
 func (c *alarmScheduler) start() {
 	c.running = make(map[actor.ID]struct{})
 	c.backoff = make(map[actor.ID]time.Time)
@@ -230,8 +229,8 @@ func (c *alarmScheduler) fire(shard uint32, ms int64, limit int) {
 	}
 }
 
-// reserve claims a slot for a run, unless the object is running or backing off. If there is no
-// room, the shard is scanned again when any run ends.
+// reserve claims a slot for an alarm run, unless the object's alarm is already running or waiting
+// for a retry. If there is no room, the shard is scanned again when any run ends.
 func (c *alarmScheduler) reserve(shard uint32, object actor.ID) (start, room bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -274,7 +273,8 @@ func alarmBackoff(err error) time.Duration {
 	if quarantined, ok := errors.AsType[*QuarantineError](err); ok {
 		return max(quarantined.Wait, transientRetryDelay)
 	}
-	if _, newer := errors.AsType[*StorageVersionError](err); newer || errors.Is(err, actor.ErrClassMissing) || errors.Is(err, actor.ErrDamaged) {
+	if _, newer := errors.AsType[*StorageVersionError](err); newer ||
+		errors.Is(err, actor.ErrClassMissing) || errors.Is(err, actor.ErrDamaged) {
 		return unrunnableRetryDelay
 	}
 	return transientRetryDelay

@@ -403,7 +403,7 @@ func TestAlarmsFollowTheOwnership(t *testing.T) {
 	})
 }
 
-// An alarm with an uncommitted change neither runs nor makes the scheduler spin.
+// While a change to an alarm is uncommitted, the alarm must not run and the scheduler must not busy-loop.
 func TestAlarmIsMovedWhileItComesDue(t *testing.T) {
 	var d traceLog
 	inBubble(t, alarmClass(&d, nil), func(b *testNode) {
@@ -441,7 +441,7 @@ func TestLostAlarmCommitUsesNoRetry(t *testing.T) {
 	})
 }
 
-// A failing constructor postpones the alarm without using its retries.
+// A failing constructor postpones the alarm without counting against the retry limit.
 func TestAlarmsOfAnObjectThatDoesNotStart(t *testing.T) {
 	var broken atomic.Bool
 	var starts atomic.Int32
@@ -522,7 +522,7 @@ func TestAlarmsThatCannotRunDoNotStarveOthers(t *testing.T) {
 		for i := range gone {
 			b.MustCall(b.Target("Gone", fmt.Sprint(i)), "GET", "/set?in=1m", "")
 		}
-		delete(classes, "Gone") // the binary does not have it any more
+		delete(classes, "Gone") // simulate a binary without this class
 		b.Restart()
 		for i := range 8 {
 			b.MustCall(b.Target("Thing", fmt.Sprint(i)), "GET", "/set?in=2m", "")

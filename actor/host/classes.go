@@ -37,7 +37,6 @@ type classSet struct {
 	byIDName map[string]*registeredClass // targets and records use the ID name
 }
 
-// newClasses validates and registers the static classes.
 func newClasses(cfg *Config, committer *batchCommitter, owned func() []uint32) (*ClassRegistry, error) {
 	t := &ClassRegistry{cfg: cfg, store: cfg.Store, committer: committer, owned: owned, changed: func() {}}
 	t.current.Store(&classSet{})
@@ -235,7 +234,7 @@ func (t *ClassRegistry) DeleteObjects(ctx context.Context, idName string) (delet
 	if _, ok := t.current.Load().byIDName[idName]; ok {
 		return 0, ErrClassServed
 	}
-	// Activations outlive their class, and may create a record after the scan has passed it.
+	// An activation can outlive its class, and may store an object record after the scan has passed its ID.
 	var active []actor.ID
 	for _, act := range t.host.activations.all() {
 		if act.target.Class == idName {
@@ -266,7 +265,6 @@ func (t *ClassRegistry) DeleteObjects(ctx context.Context, idName string) (delet
 	return deleted, nil
 }
 
-// objectsOf returns one page of a class's objects, and the start of the next page.
 func (t *ClassRegistry) objectsOf(shard uint32, idName string, from actor.ID) (page []actor.ID, next actor.ID, more bool, err error) {
 	err = t.store.Objects(shard, from, func(id actor.ID, record store.ObjectRecord) bool {
 		if more = len(page) == deletePage; more {
@@ -308,7 +306,7 @@ func (t *ClassRegistry) deleteObject(ctx context.Context, idName string, id acto
 		return false, err
 	}
 	defer lock.release()
-	if _, restored := t.current.Load().byIDName[idName]; restored { // by a deployment since the command began
+	if _, restored := t.current.Load().byIDName[idName]; restored { // a deployment has restored the class meanwhile
 		return false, ErrClassServed
 	}
 	if _, existed, err = t.store.Object(id); !existed {

@@ -241,7 +241,7 @@ func (c *overloadedCommitter) Commit(object actor.ID, ownership uint64, batch []
 	c.Committer.Commit(object, ownership, batch, done)
 }
 
-// A cancelled deletion returns no error, but a lost batch does.
+// DeleteObjects returns no error when it is cancelled, but does when a batch is lost.
 func TestInterruptedDeletion(t *testing.T) {
 	inBubbleOf(t, migratingClass(0, nil), host.Config{}, func(b *testNode) {
 		b.MustCall(b.thing, "POST", "/put?key=k", "v")

@@ -16,12 +16,11 @@ import (
 )
 
 const (
-	// The send window of a ClientSocket: the messages that the receiver has not acknowledged. It
-	// keeps one sender from filling the receiver's mailbox. A single message may be larger.
+	// These constants limit the unacknowledged messages of a ClientSocket. The limits keep one sender
+	// from filling the receiver's mailbox. A single message may be larger.
 	clientWindowMessages = 128
 	clientWindowBytes    = 256 << 10
-	// queuedMessageBytes estimates the memory that a queued message uses besides its data.
-	queuedMessageBytes = 64
+	queuedMessageBytes   = 64
 
 	diallerEnded = "the dialling object's activation has ended" // a close reason
 )
@@ -32,7 +31,7 @@ type ClientSocket struct {
 	gateway *dialledSocketGateway
 	object  actor.ID
 	id      actor.SocketID
-	account *membudget.Account // counts queue and unsent until the socket is released
+	account *membudget.Account // charged for queued messages until the socket is released
 
 	mu     sync.Mutex // guards the following fields; acquired after act.mu
 	open   bool       // accepted by the object
@@ -184,7 +183,7 @@ func (c *ClientSocket) Close(ctx context.Context, code int, reason string) error
 	return c.emit(ctx, func() { c.shutdown(actor.CloseInfo{Code: code, Reason: reason, Clean: true}) })
 }
 
-// emit runs send behind the output gate.
+// emit queues send at the output gate, which runs it once earlier writes have committed.
 func (c *ClientSocket) emit(ctx context.Context, send func()) error {
 	c.act.mu.Lock()
 	defer c.act.flushAndUnlock()
@@ -219,7 +218,7 @@ func (c *ClientSocket) countLocked(m actor.Message, sign int64) {
 	}
 }
 
-// enqueue accepts a message that has passed the output gate.
+// enqueue queues a message for sending once it has passed the output gate.
 func (c *ClientSocket) enqueue(m actor.Message) {
 	c.mu.Lock()
 	if auto := c.auto; auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
@@ -234,8 +233,9 @@ func (c *ClientSocket) enqueue(m actor.Message) {
 	}
 }
 
-// flush sends queued messages while the window has room, and reports a pending close after the
-// last one. If the receiver's mailbox is full and mayBlock is false, it continues in the background.
+// flush sends queued messages while the send window has room. If the socket is closing, flush
+// notifies the receiver after the last message. If the receiver's mailbox is full and mayBlock is
+// false, it continues in the background.
 func (c *ClientSocket) flush(mayBlock bool) {
 	c.mu.Lock()
 	if c.flushing {
@@ -292,7 +292,6 @@ func (c *ClientSocket) sendNextLocked(mayBlock bool) error {
 	return nil
 }
 
-// acknowledgeLocked removes the messages up to number from the window.
 func (c *ClientSocket) acknowledgeLocked(number uint64) {
 	c.acked = max(c.acked, number)
 	for c.window.len() > 0 && c.sent-uint64(c.window.len()) < c.acked {
@@ -300,7 +299,6 @@ func (c *ClientSocket) acknowledgeLocked(number uint64) {
 	}
 }
 
-// receive queues a message from the other object.
 func (c *ClientSocket) receive(m actor.Message) {
 	c.mu.Lock()
 	if c.closed == nil {
@@ -461,7 +459,6 @@ func (c *ClientSocket) handleFrame(f record.Frame) {
 	}
 }
 
-// socketListener is the callback registered by ClientSocket.Listen.
 type socketListener struct {
 	receive func(ctx context.Context, m actor.Message, err error)
 	section *criticalSection // in which Listen was called
@@ -485,8 +482,8 @@ func (c *ClientSocket) Listen(ctx context.Context, receive func(ctx context.Cont
 	return nil
 }
 
-// wakeListener posts an event for the next message or the close. At most one is pending, which
-// preserves order.
+// wakeListener queues an event that delivers the next message or the close status. To preserve
+// order, only one such event is queued at a time.
 func (c *ClientSocket) wakeListener() {
 	c.mu.Lock()
 	l := c.listener

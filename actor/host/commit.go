@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// hasRoomLocked reports whether the batch can grow by that many bytes and still hold the pending
-// message numbers and the stored response.
+// hasRoomLocked reports whether the batch can grow by growth bytes. Space stays reserved for
+// message sequence numbers and for an idempotent request's response.
 func (act *activation) hasRoomLocked(growth int) bool {
 	ev := act.gate.holder
 	numbers := len(ev.effects.writers) * record.SocketChangeBytes(&record.SocketChange{})
@@ -84,8 +84,8 @@ func (act *activation) seal(ev *event) {
 	})
 }
 
-// buildBatchLocked builds the batch. It includes the sequence number of each message that has its
-// first effect here, which makes that effect exactly-once.
+// buildBatchLocked builds the batch. If the batch holds the first effect of a message, it also
+// stores the message's sequence number, so that a redelivery is ignored.
 func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 	w := &act.writes
 	act.gate.shareEffect(w.Current())
@@ -97,7 +97,7 @@ func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 		ev.acknowledgeLocked(inv)
 	}
 	ev.effects.writers = nil
-	for _, gateway := range w.Frames.Post() { // these have lost retained frames
+	for _, gateway := range w.Frames.Post() { // gateways whose retained frames were dropped
 		sockets := act.sockets.atGateway(gateway)
 		act.host.events.OutboxOverrun(act.class.name, len(sockets))
 		act.disconnectLocked("the gateway is too far behind", sockets...)
@@ -125,7 +125,7 @@ func (act *activation) committed(number uint64, err error) {
 }
 
 // commitUnbuffered commits a batch that bypasses the write buffer, and calls done without the lock.
-// The caller must have called activationLifecycle.hold; the hold is released after done.
+// The caller must have called activationLifecycle.hold. The hold is released after done returns.
 func (act *activation) commitUnbuffered(b *record.Batch, done func(err error)) {
 	b.Object = act.target.ID
 	act.host.committer.write(act.ownership, b, func(err error) {
@@ -134,7 +134,6 @@ func (act *activation) commitUnbuffered(b *record.Batch, done func(err error)) {
 	})
 }
 
-// releaseHold undoes one activationLifecycle.hold.
 func (act *activation) releaseHold() {
 	act.mu.Lock()
 	act.lifecycle.release()

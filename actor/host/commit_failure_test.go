@@ -41,10 +41,10 @@ func TestLostBatchIsInvisible(t *testing.T) {
 type outcomeCase struct {
 	name string
 	path string
-	// lose is the number of the batch that meets the outcome, counted from 1.
+	// lose is the number of the batch whose commit fails, counted from 1.
 	lose     int
 	rejected error // the caller's error if the batch is rejected
-	unknown  error // and if its outcome is unknown
+	unknown  error // the caller's error if the batch's outcome is unknown
 }
 
 func TestOutcomeOfLostBatch(t *testing.T) {
@@ -115,7 +115,7 @@ func TestOutcomeOfLostBatch(t *testing.T) {
 					b.wantErr(call, fmt.Sprintf("%s, outcome %d", c.name, outcome), want)
 				}
 				if c.path == "/put?key=k" {
-					// It changed nothing, so trying it again is safe, whatever became of the write.
+					// The read changed nothing, so it is safe to retry whether or not the write committed.
 					b.wantErr(reader, "the read on top of "+c.name, actor.ErrRejected)
 				}
 				b.Committer.SetOutcome(nil)
@@ -153,7 +153,7 @@ func TestWriterBehindLostBatchGetsUnknown(t *testing.T) {
 		b.Committer.SetOutcome(loseBatch(2, actortest.Reject))
 		b.Committer.Step(2)
 		b.wantErr(other, "the rejected write", actor.ErrRejected)
-		// The synced write is committed, and the response came after the other's batch.
+		// The synced write has committed, but the response depends on the other request's failed batch.
 		b.wantErr(syncing, "the call with a committed write", actor.ErrOutcomeUnknown)
 		if v := b.stored("a"); v != "v" {
 			t.Errorf("the committed write is %q, want v", v)
@@ -190,7 +190,7 @@ func TestLostOwnership(t *testing.T) {
 		read := b.begin("/value?key=k", "")
 		b.Committer.FailOwnership(actor.ErrNotOwner)
 		own(0)
-		// Its batch was submitted and is unresolved, so the outcome is unknown.
+		// The write's batch was submitted and has no result yet, so the outcome is unknown.
 		b.wantErr(write, "the write in flight", actor.ErrOutcomeUnknown)
 		b.wantErr(read, "the read in flight", actor.ErrNotOwner)
 		b.wantErr(waiting, "the call that waits outside", actor.ErrOutcomeUnknown)
@@ -237,10 +237,11 @@ func TestQueuedRequestsSurviveEpochChange(t *testing.T) {
 	})
 }
 
-// The loss of ownership and the outcomes of batches can arrive in any order. A rejection is always
-// accurate, and if the outcomes arrive first, each caller gets that of its own batch.
+// The loss of ownership and the outcomes of batches can arrive in any order. A request reported as rejected
+// must never have been applied. If the outcomes arrive first, each caller gets the outcome of its own batch.
 func TestOwnershipLossRacesWithCommits(t *testing.T) {
-	// The outcome of the second of three batches, and what its caller is told if the response comes first.
+	// The keys are outcomes of the second of three batches. The values are the errors that its caller
+	// gets if the outcome arrives before the loss of ownership.
 	outcomes := map[actortest.CommitOutcome]error{
 		actortest.Apply: nil, actortest.Reject: actor.ErrRejected,
 		actortest.UnknownApplied: actor.ErrOutcomeUnknown, actortest.UnknownDropped: actor.ErrOutcomeUnknown,

@@ -16,13 +16,12 @@ type Committer interface {
 	Ownership(object actor.ID) (uint64, error)
 
 	// Commit makes an encoded batch durable under an ownership epoch. It retains batch and does not
-	// block on I/O. Accepted batches of one object are applied and reported in order. If one is not
-	// applied, no later one of that epoch is.
+	// block on I/O. Accepted batches of one object are applied and reported in order. If a batch is
+	// not applied, neither are the object's later batches of that epoch.
 	//
-	// done is called exactly once, on any goroutine, possibly before Commit returns, and without a
-	// timeout. It gets nil after Store.Apply. ErrRejected, ErrNotOwner, ErrOverloaded and
-	// ErrStorageFull mean that the batch was certainly not applied; any other error is an unknown
-	// outcome.
+	// done is called exactly once, on any goroutine, possibly before Commit returns, and without a timeout. done
+	// receives nil once the state store has applied the batch. ErrRejected, ErrNotOwner, ErrOverloaded and
+	// ErrStorageFull mean that the batch was certainly not applied; any other error is an unknown outcome.
 	//
 	// A batch that exceeds a capacity limit is rejected before Commit returns. The epoch stays
 	// valid, and the caller must not submit batches that depend on the rejected one.
@@ -65,7 +64,6 @@ func (c *batchCommitter) Commit(object actor.ID, ownership uint64, batch []byte,
 	})
 }
 
-// write encodes and commits a batch.
 func (c *batchCommitter) write(ownership uint64, b *record.Batch, done func(error)) {
 	c.Commit(b.Object, ownership, c.encode(b), done)
 }
@@ -79,16 +77,12 @@ func (c *batchCommitter) encode(b *record.Batch) []byte {
 	return b.Append(nil)
 }
 
-// hasGatewayAcks reports whether batches can record acknowledgements per gateway.
 func (c *batchCommitter) hasGatewayAcks() bool { return c.featureLevel() >= levelSections }
 
-// hasClassVersions reports whether batches can record the class version.
 func (c *batchCommitter) hasClassVersions() bool { return c.featureLevel() >= levelVersions }
 
-// hasPages reports whether batches can have pages.
 func (c *batchCommitter) hasPages() bool { return c.featureLevel() >= levelPages }
 
-// hasAdmin reports whether batches can have checksums and administrative operations.
 func (c *batchCommitter) hasAdmin() bool { return c.featureLevel() >= levelAdmin }
 
 // levelSuperseded is the feature level at which superseded connections are stored.

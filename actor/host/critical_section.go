@@ -58,7 +58,6 @@ func (s *criticalSectionRoot) allows(ev *event) bool {
 	}
 }
 
-// beginSection opens a critical section within outer, which may be nil.
 func (m *mailbox) beginSection(by *event, outer *criticalSection) *criticalSection {
 	s := &criticalSection{outer: outer.live(), by: by}
 	if m.sections == nil {
@@ -73,8 +72,8 @@ func (m *mailbox) beginSection(by *event, outer *criticalSection) *criticalSecti
 	return s
 }
 
-// endSection ends a critical section, whose children move to its parent. It returns the object if
-// that completes its start.
+// endSection ends a critical section, whose children move to its parent. If the object was waiting
+// for this section in order to start, endSection returns the object.
 func (m *mailbox) endSection(s *criticalSection) (started http.Handler) {
 	s.ended = true
 	s.limit.Stop()

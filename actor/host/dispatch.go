@@ -25,7 +25,7 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 		return h.reject(actor.ErrClosing)
 	}
 	position, fromStub := callorder.PositionOf(r.Context())
-	// A Worker's calls are new work, like client requests: a shard that admitted them would not drain.
+	// Hold back a Worker's calls like client requests. Otherwise they would keep the shard from draining.
 	if err := h.shards.awaitBarrier(r.Context(), target.ID, !fromStub || position.External(), h.work.closing); err != nil {
 		if errors.Is(err, actor.ErrCallerLeft) {
 			return err
@@ -156,8 +156,8 @@ func (h *Host) deliver(target record.Target, ev *event) (full <-chan struct{}, e
 	return full, err
 }
 
-// deliverStored is deliver for an object whose class is read from its record. With ErrMailboxFull
-// it returns a channel that is closed when there may be room.
+// deliverStored is deliver for an object whose class is read from its record. If the error is
+// ErrMailboxFull, it also returns a channel that is closed when there may be room.
 func (h *Host) deliverStored(object actor.ID, ev *event) (full <-chan struct{}, err error) {
 	// Only the owner can tell that there is no record.
 	if _, err := h.committer.Ownership(object); err != nil {
@@ -170,8 +170,8 @@ func (h *Host) deliverStored(object actor.ID, ev *event) (full <-chan struct{}, 
 	return h.deliver(target, ev)
 }
 
-// target looks up the class of a stored object. It reports a StorageVersionError here, because an
-// activation that fails to start does not notify an attaching gateway.
+// target looks up the class of a stored object. The storage version is checked here, because an
+// activation that fails to start would not notify a gateway that is attaching.
 func (h *Host) target(object actor.ID) (record.Target, error) {
 	if act := h.activations.get(object); act != nil {
 		return act.target, nil
@@ -179,8 +179,8 @@ func (h *Host) target(object actor.ID) (record.Target, error) {
 	return h.classes.target(object)
 }
 
-// activation returns the object's activation, starting one if needed. posted reports that first,
-// which may be nil, was queued in a new activation.
+// activation returns the object's activation, starting one if needed. posted is true if a new
+// activation was started with the optional event first already queued.
 func (h *Host) activation(target record.Target, first *event) (act *activation, posted bool, err error) {
 	for {
 		ownership, class, err := h.mayRun(target, first)
@@ -197,8 +197,7 @@ func (h *Host) activation(target record.Target, first *event) (act *activation, 
 	}
 }
 
-// mayRun checks that the object may handle first on this node, and returns its ownership epoch and
-// class.
+// mayRun checks that this node may run the given event, and returns the object's ownership epoch and class.
 func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, class *registeredClass, err error) {
 	if ownership, err = h.committer.Ownership(target.ID); err != nil {
 		return 0, nil, err
@@ -221,8 +220,8 @@ func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, cla
 	return ownership, class, nil
 }
 
-// startActivation starts act as the successor of prev. first is queued beforehand, so that it fails
-// if the start does. prev and first may be nil.
+// startActivation starts act as the successor of prev. The event first is queued before startup, so
+// that a failed startup also fails that event. prev and first may be nil.
 func (h *Host) startActivation(act, prev *activation, first *event) *activation {
 	var waiting []*event
 	if prev != nil {
@@ -235,7 +234,6 @@ func (h *Host) startActivation(act, prev *activation, first *event) *activation 
 	return act
 }
 
-// eventDone updates the LRU order and the metrics after an event.
 func (h *Host) eventDone(act *activation, ev *event) {
 	now := time.Now()
 	h.activations.touch(act, now)

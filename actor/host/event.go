@@ -24,7 +24,7 @@ type event struct {
 	size        int64         // bytes counted against the mailbox
 	charge      func(int64)   // charges a message to the memory budget; may be nil
 	requestBody *bufferedBody // nil unless it is a request with a buffered body
-	name        string        // of the object, if the caller knows it
+	name        string        // the object's name, if the caller knows it
 	epoch       uint64        // required ownership epoch; 0 means any
 
 	act    *activation                 // changes if the event moves to the next activation
@@ -45,7 +45,7 @@ type eventProgress struct {
 	section    *criticalSection // the critical section at the last yield point, or nil
 	blockDepth int32            // nesting depth of BlockConcurrencyWhile
 	yielded    bool             // at a yield point
-	parked     bool             // waiting without a goroutine; see Pending
+	parked     bool             // waiting without a goroutine; see PendingOperation
 	awaiting   bool             // in PendingOperation.Await; the effects of other events count as its own
 	reported   bool             // the watchdog has logged its stack
 	finished   bool
@@ -53,7 +53,7 @@ type eventProgress struct {
 	throttled  bool // counted by largeEventThrottle
 }
 
-// eventBatchState is the event's part in the current batch.
+// eventBatchState tracks what an event has contributed to the current batch.
 type eventBatchState struct {
 	writers     []*invocation // invocations whose first effect is in the batch
 	transaction *Transaction  // the innermost open transaction, or nil
@@ -69,8 +69,8 @@ func (ev *event) isFirst() bool { return ev.kind != events.Task }
 // inTransaction reports whether a transaction or migration forbids sealing the batch.
 func (e *eventBatchState) inTransaction() bool { return e.transaction != nil || e.migrates }
 
-// fromClient reports whether the event is a client request. In a cluster, only object calls require
-// an ownership epoch.
+// fromClient reports whether the event is a client request. In a cluster, client requests are the
+// ones that specify no ownership epoch.
 func (ev *event) fromClient() bool { return ev.kind == events.Request && ev.epoch == 0 }
 
 // responseReserve returns the batch capacity reserved for storing an idempotent response.
@@ -118,8 +118,8 @@ func eventOf(ctx context.Context) *event {
 	return ev
 }
 
-// countsAgainstMailbox reports whether the mailbox limit applies to k. Closes are limited by the
-// number of sockets, and there is at most one alarm and one start.
+// countsAgainstMailbox reports whether the mailbox limit applies to k. Other kinds need no limit:
+// there is at most one close event per socket, one alarm event and one start event.
 func countsAgainstMailbox(k events.Kind) bool {
 	return k == events.Request || k == events.Message || k == events.Task
 }
@@ -141,7 +141,8 @@ func (ev *event) run() (next *event) {
 	return ev.finish()
 }
 
-// enforceFinished ends the activation if the handler returned with a wait or transaction open.
+// enforceFinished ends the activation if the handler returned while a yield or a transaction was
+// still in progress.
 func (ev *event) enforceFinished() {
 	if detail := ev.unfinished(); detail != "" {
 		ev.act.end(ev.act.fault("a handler returned too early", detail, ""), ev)
@@ -286,7 +287,6 @@ func (ev *event) expire() {
 	}
 }
 
-// report logs the stack of a slow handler.
 func (ev *event) report(ran time.Duration, expired bool) {
 	act := ev.act
 	stack := act.host.runners.stack(ev.runner.Load())
@@ -295,7 +295,6 @@ func (ev *event) report(ran time.Duration, expired bool) {
 	act.host.events.StackLogged(act.class.name)
 }
 
-// outcomeOf is invocation.outcome for a caller without the lock.
 func (ev *event) outcomeOf(cause error) error {
 	ev.act.mu.Lock()
 	defer ev.act.mu.Unlock()
@@ -318,7 +317,6 @@ type unfinishedEventList struct {
 	first *event
 }
 
-// eventListNode links an event into unfinishedEventList.
 type eventListNode struct {
 	prev, next *event
 }

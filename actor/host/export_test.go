@@ -28,12 +28,12 @@ func (h *Host) Disown(object actor.ID) {
 	h.activations.get(object).fence(actor.ErrNotOwner, 0)
 }
 
-// DeferClose saves an undelivered close.
+// DeferClose keeps a close event for delivery to the next activation.
 func (h *Host) DeferClose(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	h.sockets.deferClose(object, socket, info)
 }
 
-// UndeliveredCloses returns the number of saved closes.
+// UndeliveredCloses returns the number of close events awaiting delivery.
 func (h *Host) UndeliveredCloses() int { return h.sockets.undelivered.count() }
 
 // BudgetUsed returns the bytes charged to the memory budget.

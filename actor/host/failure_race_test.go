@@ -58,7 +58,7 @@ func TestAlarmOfALostActivationSettles(t *testing.T) {
 	})
 }
 
-// The queued close of a lost socket is delivered once, even across a panic.
+// A lost socket's queued close event is delivered once, even if a handler panics first.
 func TestLostSocketIsClosedOnce(t *testing.T) {
 	var d traceLog
 	first := true
@@ -221,7 +221,7 @@ func TestSlowCommitIsNoHandlerTimeout(t *testing.T) {
 	})
 }
 
-// A request cannot be rejected after a client has seen its frame.
+// A request must not be reported as rejected once a client has seen a frame that the handler sent.
 func TestSentFrameIsAnEffect(t *testing.T) {
 	dr := newLatch()
 	class := behavior{serve: routes{

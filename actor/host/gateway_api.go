@@ -39,9 +39,9 @@ func (s *GatewayAPI) ObjectGateway() (start uint64, gateway record.Gateway) {
 // Attach reconnects a gateway to an object after a failover or a broken link. It does not block,
 // and fails if this node cannot run the object.
 //
-// Once ownership is proved, the gateway gets FrameAttached, which lists the sockets that the object
-// does not have, then the retained frames after last, then new frames. If the proof fails, it gets
-// nothing.
+// Once this node has confirmed its ownership, the gateway receives FrameAttached, which lists the
+// sockets unknown to the object. Retained frames numbered above last follow, and then new frames.
+// If the ownership proof fails, the gateway receives nothing.
 func (s *GatewayAPI) Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error {
 	h := s.host
 	ownership, err := h.committer.Ownership(object)
@@ -83,7 +83,7 @@ func (s *GatewayAPI) Acknowledge(object actor.ID, gateway, number uint64) {
 	act.writes.Frames.Acknowledge(gateway, number)
 }
 
-// Take is [Host.Message] for a gateway that redelivers lost messages.
+// Take is like [Host.Message], but for a gateway that can resend a lost message.
 func (s *GatewayAPI) Take(ctx context.Context, a record.InboundMessage) error {
 	h := s.host
 	if h.work.isClosing() {
@@ -122,8 +122,8 @@ func (s *GatewayAPI) Take(ctx context.Context, a record.InboundMessage) error {
 	}
 }
 
-// CloseSocket is [Host.SocketClosed] for a gateway that redelivers lost closes. After an error the
-// close was not queued.
+// CloseSocket is like [Host.SocketClosed], but for a gateway that can resend a lost close event.
+// After an error the close was not queued.
 func (s *GatewayAPI) CloseSocket(c record.InboundClose) error {
 	ev := s.closeEvent(c.Object, c.Socket, c.Info, c.Cause)
 	tell := ev.body
@@ -178,16 +178,15 @@ func (s *GatewayAPI) closeAfterLoss(object actor.ID, socket actor.SocketID, caus
 	if isRejection(cause) {
 		info = actor.CloseInfo{Code: closeTryLater, Reason: "a message was rejected, try again"}
 	}
-	// This happens before the activation settles, so the next one sees the socket as closed and
-	// handles none of its later messages.
+	// Record the close before the next activation can start, so that it handles no later message of this socket.
 	s.deferClose(object, socket, info)
 	s.gateways.Deliver(socket.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: socket, Code: info.Code, Reason: info.Reason})
 	s.host.SocketClosed(object, socket, info, nil)
 }
 
-// disconnectLocked closes both ends of sockets whose clients must not continue with a gap. The
-// current batch detaches them from their connections and sessions, so neither a resume nor a
-// failover can revive them. The caller's event holds the gate.
+// disconnectLocked closes both ends of sockets whose clients would otherwise miss messages without
+// noticing. The current batch detaches them from their connections and sessions, so neither a
+// resume nor a failover can revive them. The caller's event holds the gate.
 func (act *activation) disconnectLocked(reason string, sockets ...*Socket) {
 	var conns []actor.SocketID
 	for _, socket := range sockets {
@@ -218,7 +217,7 @@ func (act *activation) endResumedSession(conn actor.SocketID) {
 	}
 }
 
-// deferClose saves an undelivered close for the object's next activation.
+// deferClose keeps a close event for delivery to the object's next activation.
 func (s *GatewayAPI) deferClose(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	s.undelivered.add(object, socket, info, func() bool {
 		_, err := s.host.committer.Ownership(object)
@@ -233,8 +232,8 @@ func (s *GatewayAPI) closeEvent(object actor.ID, socket actor.SocketID, info act
 	return ev
 }
 
-// onGatewayDead closes the sockets that active objects have lost with a gateway. Other objects find
-// out when they are activated.
+// onGatewayDead closes the active objects' sockets that were connected through the dead gateway.
+// Other objects find out when they are activated.
 func (s *GatewayAPI) onGatewayDead(gateway gateways.DeadGateway) {
 	for _, act := range s.host.activations.all() {
 		act.mu.Lock()
@@ -268,8 +267,8 @@ func (a attachRequest) submit() bool {
 	return true
 }
 
-// respondLocked queues the response at the output gate. All earlier frames are sent before it, so
-// the set of frames that the gateway missed is exact.
+// respondLocked queues the response at the output gate. All earlier frames are sent before the
+// response, so the host knows exactly which frames the gateway missed.
 func (a attachRequest) respondLocked() {
 	act := a.act
 	act.emitLocked(gatedOutput{ev: act.systemEvent(), send: func(err error) {
@@ -295,7 +294,7 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	act.mu.Lock()
 	socket := act.sockets.byConn[conn]
 	if socket == nil || socket.visible().closed {
-		// The object has closed the socket, or the record is gone. Tell the client to stop sending.
+		// The object has closed the socket, or the object's record has been deleted. Tell the client to stop sending.
 		if !act.lifecycle.ended {
 			act.sendFrameLocked(
 				ev, conn.Gateway(),
@@ -339,7 +338,7 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 		return
 	}
 	ev.source.socket = socket
-	socket.hideLocked() // recorded with the first effect, so that an interrupted close is redelivered
+	socket.hideLocked() // the close is stored only at the handler's first effect, so it can be redelivered until then
 	object := unwrapObject(act.object)
 	act.mu.Unlock()
 	if errorer, ok := object.(actor.SocketErrorHandler); ok && cause != nil {
@@ -354,8 +353,8 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 	}
 }
 
-// acknowledgeLocked lets the gateway forget the message of inv: with its first effect, or when
-// its handler returns without one.
+// acknowledgeLocked tells the gateway that it need not resend inv's message. It is called at the
+// handler's first effect, or when the handler returns without having had any effect.
 func (ev *event) acknowledgeLocked(inv *invocation) {
 	if inv.trigger != events.Message || inv.source.acked {
 		return
@@ -372,8 +371,8 @@ func (ev *event) acknowledgeLocked(inv *invocation) {
 	}})
 }
 
-// concludeLocked queues the acknowledgement of a finished message or close. If the writes are lost,
-// the gateway gets an error instead.
+// concludeLocked queues the acknowledgement of a message or close event whose handler has finished.
+// If the writes are lost, the gateway gets an error instead.
 func (ev *event) concludeLocked() {
 	act := ev.act
 	switch {
@@ -392,15 +391,14 @@ func (ev *event) concludeLocked() {
 	}
 }
 
-// undeliveredCloses holds socket closes until their object's next activation on this node. If the
-// shard moves, they are dropped and the gateway reports them to the new owner. The zero value is
-// empty.
+// undeliveredCloses holds socket close events until their object's next activation on this node. If the
+// shard moves, they are dropped and the gateway reports them to the new owner. The zero value is empty.
 type undeliveredCloses struct {
 	mu       sync.Mutex // guards the following field; leaf lock
 	byObject map[actor.ID]map[actor.SocketID]actor.CloseInfo
 }
 
-// add saves a close. It checks owned afterwards, so that a race with forget cannot leak the entry.
+// add stores a close event. It checks ownership afterwards, so that a concurrent forget cannot leak the entry.
 func (u *undeliveredCloses) add(object actor.ID, socket actor.SocketID, info actor.CloseInfo, owned func() bool) {
 	u.mu.Lock()
 	if u.byObject == nil {
@@ -416,7 +414,6 @@ func (u *undeliveredCloses) add(object actor.ID, socket actor.SocketID, info act
 	}
 }
 
-// take removes and returns the closes of an object.
 func (u *undeliveredCloses) take(object actor.ID) map[actor.SocketID]actor.CloseInfo {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -425,7 +422,6 @@ func (u *undeliveredCloses) take(object actor.ID) map[actor.SocketID]actor.Close
 	return closes
 }
 
-// forget drops the closes of the matching objects.
 func (u *undeliveredCloses) forget(of func(actor.ID) bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

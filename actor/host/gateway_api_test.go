@@ -50,8 +50,8 @@ func (l *closeRecorder) received() []string {
 	return slices.Clone(l.ends)
 }
 
-// The sockets of a missing gateway stay open until it is dead. The object then gets one close for
-// each, even if it was hibernating.
+// The sockets of a missing gateway stay open until it is dead. The object then gets one close event
+// per socket, even if it was hibernating.
 func TestSocketsOfAMissingGateway(t *testing.T) {
 	var over atomic.Bool
 	l := new(closeRecorder)
@@ -90,7 +90,7 @@ func TestSocketsOfAMissingGateway(t *testing.T) {
 	})
 }
 
-// A close that is lost while the object loads is delivered to the next activation.
+// A close event that is lost while the object loads is delivered to the next activation.
 func TestCloseThatIsLostDuringALoad(t *testing.T) {
 	var asked func()
 	l := new(closeRecorder)
@@ -200,7 +200,7 @@ func TestCloseIsAcknowledgedWhenItIsDurable(t *testing.T) {
 		if gone() != 1 {
 			t.Errorf("FrameGone came %d times, want once", gone())
 		}
-		// One that the object does not know any more is acknowledged too.
+		// Closing a socket that the object no longer knows is acknowledged too.
 		if err := b.Host.Sockets().CloseSocket(closing); err != nil {
 			t.Fatal(err)
 		}
@@ -215,8 +215,8 @@ func TestCloseIsAcknowledgedWhenItIsDurable(t *testing.T) {
 	})
 }
 
-// Attach responds in frame order, after an ownership proof, with the sockets that the object does
-// not have.
+// The response to Attach lists the sockets unknown to the object. It is sent after earlier frames
+// and after an ownership proof.
 func TestAttach(t *testing.T) {
 	l := new(closeRecorder)
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *testNode) {
@@ -324,7 +324,7 @@ func TestAttachHidesUncommittedClose(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.begin("/kick", "")
-		b.Committer.Step(1) // the write, for which the attachment has waited, but not the close
+		b.Committer.Step(1) // commit the write that Attach waits for, but not the socket close
 		synctest.Wait()
 		attached := false
 		for _, f := range g.Frames() {
@@ -349,7 +349,7 @@ func TestAttachHidesUncommittedClose(t *testing.T) {
 	})
 }
 
-// An undelivered close is kept only while this node owns the object.
+// An undelivered close event is kept only while this node owns the object.
 func TestUndeliveredClosesEndWithOwnership(t *testing.T) {
 	l := new(closeRecorder)
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *testNode) {

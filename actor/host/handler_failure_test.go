@@ -78,7 +78,7 @@ func TestPanicDropsTheWritesSinceTheLastYield(t *testing.T) {
 		inFlight := b.begin("/put?key=in-flight", "v")
 		gate.open()
 		synctest.Wait()
-		// The next activation starts when what the last one sealed is committed.
+		// The next activation starts once the previous activation's sealed batches have committed.
 		var queued []*actortest.Call
 		for _, key := range []string{"sealed", "unsealed", "earlier", "in-flight"} {
 			queued = append(queued, b.begin("/value?key="+key, ""))

@@ -233,7 +233,6 @@ type standaloneNetwork struct{ *Host }
 // GatewayOver implements record.Network.
 func (standaloneNetwork) GatewayOver(uint64) bool { return true }
 
-// standalone reports whether the host runs without other nodes.
 func (h *Host) standalone() bool {
 	_, standalone := h.network.(standaloneNetwork)
 	return standalone

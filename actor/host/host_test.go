@@ -49,7 +49,7 @@ func counter(tb testing.TB) (*actortest.Node, record.Target) {
 	return node, node.Target("Counter", "a")
 }
 
-// A read and a write that follows it need no lock.
+// A handler can read a value and then write it without taking a lock.
 func TestParallelIncrementsGiveEachNumberOnce(t *testing.T) {
 	node, a := counter(t)
 	const calls = 100

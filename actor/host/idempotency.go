@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// claimKey reports whether the handler should run. If the idempotency key is already known, it
-// queues the stored response or an error instead. Both reveal state, so they pass the output gate.
+// claimKey reports whether the handler should run. If the idempotency key is already known, it queues the
+// stored response or an error instead. Either result reveals stored state, so it must wait at the output gate.
 func (w *responseWriter) claimKey() (run bool) {
 	act, key := w.act, w.ev.key
 	if key == nil {
@@ -52,17 +52,15 @@ func (w *responseWriter) claimKey() (run bool) {
 		}})
 		return false
 	}
-	// The event now commits a batch even if it writes nothing: a start record or the response.
+	// Even if the handler writes nothing, a batch now records that the request started or stores its response.
 	act.writes.StartRequest(key)
 	return true
 }
 
-// replay converts a stored response for a retry.
 func replay(a *idempotency.Response) responseChunk {
 	return responseChunk{status: a.Status, header: a.ReplayHeader(), body: a.Body, end: true}
 }
 
-// idempotencyOutcome classifies the result of a lookup for metrics.
 func idempotencyOutcome(replayed bool, err error) events.IdempotencyOutcome {
 	switch {
 	case replayed:
@@ -82,8 +80,8 @@ func idempotencyOutcome(replayed bool, err error) events.IdempotencyOutcome {
 	}
 }
 
-// idempotencyLookup looks up the key of a request. That request holds the input gate, so no other
-// one starts or ends meanwhile.
+// idempotencyLookup looks up the key of a request. The request holds the input gate, so no other
+// request starts or ends during the lookup.
 type idempotencyLookup struct {
 	act *activation
 	key *idempotency.Key
@@ -118,7 +116,6 @@ func (l idempotencyLookup) find() (*idempotency.Response, error) {
 	return l.compare(record.Fingerprint, record.Response, actor.ErrPartiallyApplied)
 }
 
-// compare checks the request against an earlier one with the same key.
 func (l idempotencyLookup) compare(fingerprint record.Fingerprint, response []byte, errNoResponse error) (*idempotency.Response, error) {
 	switch {
 	case l.key.Fingerprint != fingerprint && !l.act.host.fault.Has(fault.OneFingerprint):
@@ -164,8 +161,8 @@ func headerBytes(h http.Header) (n int) {
 // minKeyRetention is the age below which an idempotency record is never evicted.
 const minKeyRetention = 10 * time.Minute
 
-// reserve checks the limits for a new key. If the client is over its share, its oldest records
-// beyond minKeyRetention are deleted in the request's first batch.
+// reserve checks the limits for a new key. If the client is over its quota, the request's first
+// batch deletes the client's oldest records. Records younger than minKeyRetention are kept.
 func (l idempotencyLookup) reserve() error {
 	act, host, key, object := l.act, l.act.host, l.key, l.act.target.ID
 	all, err := host.store.IdempotencyTotals(object)
@@ -208,8 +205,8 @@ const (
 	sweepInterval = 100 * time.Millisecond // between rounds
 )
 
-// idempotencySweeper deletes expired idempotency records, by the owner's clock. Each delete is
-// conditional on the record's expiry, so it needs no ordering with the object's own batches.
+// idempotencySweeper deletes expired idempotency records, by the owner's clock. A delete applies only if
+// the record's expiry time is unchanged, so it can safely race with the object's own batches.
 type idempotencySweeper struct {
 	// Immutable.
 	limits    idempotency.Limits
@@ -224,10 +221,9 @@ type idempotencySweeper struct {
 	notBefore time.Time  // earliest start of the next round
 }
 
-// start sweeps in the background until the timer is closed.
 func (k *idempotencySweeper) start() { k.timer.Start(k.sweep) }
 
-// clientOf returns the client against whose share a request's key counts.
+// clientOf returns the client whose quota is charged for the request's idempotency key.
 func (k *idempotencySweeper) clientOf(r *http.Request) record.ClientID {
 	return idempotency.ClientID(k.secret, requestmeta.ClientIP(r.Context()))
 }
@@ -318,7 +314,7 @@ func (k *idempotencySweeper) swept(shard uint32, err error) {
 	}
 }
 
-// clear durably deletes the object's records that forget returns.
+// clear durably deletes the idempotency records that the forget callback selects.
 func (k *idempotencySweeper) clear(
 	ctx context.Context, object actor.ID, forget func([]record.IdempotencyChange) []record.IdempotencyChange,
 ) error {
@@ -354,8 +350,8 @@ func (h *Host) ClearIdempotencyKeys(ctx context.Context, target record.Target) e
 		if act == nil {
 			return keys
 		}
-		// A running request needs its record in case it is interrupted. If it finishes meanwhile,
-		// the record gets a new expiry, which the conditional delete does not match.
+		// A running request needs its record in case it is interrupted. If the request finishes
+		// meanwhile, its record gets a new expiry time, so the conditional delete skips it.
 		act.mu.Lock()
 		defer act.mu.Unlock()
 		return act.writes.Requests.Without(keys)

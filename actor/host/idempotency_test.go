@@ -121,7 +121,7 @@ func TestRetryGetsTheResponse(t *testing.T) {
 	})
 }
 
-// Error responses are stored too, as are those of requests that write nothing or delete everything.
+// A response is stored even if it is an error, or if the request writes nothing or deletes everything.
 func TestResponsesAreStored(t *testing.T) {
 	var d traceLog
 	r := keyedRoutes()
@@ -273,8 +273,8 @@ func TestRetryWaitsForItsProof(t *testing.T) {
 	}
 }
 
-// For every batch outcome, with and without a crash: no write is applied twice, a response implies
-// that all writes are applied, and an interrupted request never runs again.
+// The test tries every batch outcome, with and without a crash. No write may be applied twice, and
+// an interrupted request must not run again. A response implies that all writes are applied.
 func TestIdempotentRequestTakesEffectOnce(t *testing.T) {
 	for _, variant := range []struct {
 		name   string
@@ -410,8 +410,8 @@ func TestSideEffectsWaitForStartRecord(t *testing.T) {
 	}
 }
 
-// The frames of an idempotent request are in its batch even if it writes nothing, so a retry cannot
-// duplicate them.
+// An idempotent request stores its frames in a batch even if it writes nothing else, so a retry
+// cannot duplicate them.
 func TestFramesOfIdempotentRequestAreSentOnce(t *testing.T) {
 	class := behavior{serve: routes{
 		"/socket": accept,
@@ -542,7 +542,7 @@ func TestBodyOfIdempotentRequest(t *testing.T) {
 		call := b.beginReader("slow", http.MethodPost, "/", slow)
 		for range 3 {
 			client.Write([]byte("x"))
-			advance(5 * time.Second) // it would be streamed without a key
+			advance(5 * time.Second) // without an idempotency key, this slow body would be streamed
 		}
 		client.Close()
 		b.wantKeyedResponse(call, "a slow body", "3 <nil>", false)
@@ -590,7 +590,7 @@ func TestIdempotentObjectCall(t *testing.T) {
 	})
 }
 
-// The owner deletes expired records, which leaves nothing of an otherwise empty object.
+// The owner deletes expired idempotency records. An object that stored nothing else then disappears.
 func TestIdempotencyKeysExpire(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *testNode) {
@@ -617,8 +617,7 @@ func TestIdempotencyKeysExpire(t *testing.T) {
 	})
 }
 
-// An expired key can be reused before its delete commits, and the late delete spares the new
-// record.
+// An expired key can be reused before its deletion commits. The late deletion must not remove the new record.
 func TestLateRemovalOfAKey(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *testNode) {

@@ -8,9 +8,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-// inputGate lets at most one event of an activation run. New events and events that return from a
-// yield point share one FIFO queue. It is guarded by activation.mu. The now parameters are readings
-// of runnerPool.now.
+// inputGate lets at most one event of an activation run. New events and events that return from a yield point
+// share one FIFO queue. It is guarded by activation.mu. Timestamps named now come from runnerPool.now.
 type inputGate struct {
 	mailbox     mailbox
 	holder      *event
@@ -42,13 +41,12 @@ func (g *inputGate) start(ev *event, now, limit time.Duration) {
 	g.begin(ev, now, limit)
 }
 
-// queue adds a new event to the mailbox.
 func (g *inputGate) queue(ev *event) {
 	ev.progress = eventProgress{posted: time.Now()}
 	g.mailbox.add(ev)
 }
 
-// pushFront queues events of size zero ahead of all others.
+// pushFront puts events at the front of the queue. The events must have size zero.
 func (g *inputGate) pushFront(first []*event) {
 	for _, ev := range first {
 		ev.progress = eventProgress{posted: time.Now()}
@@ -67,8 +65,8 @@ func (g *inputGate) next() *event {
 	return nil
 }
 
-// grant gives the gate to the event that next returned. It wakes the event's goroutine, or reports
-// true if the event has none and the caller must run it.
+// grant gives the gate to the event that next returned. If a goroutine is waiting to continue the
+// event, grant wakes it. Otherwise grant returns true, and the caller must run the event.
 func (g *inputGate) grant(now, limit time.Duration) (begins bool) {
 	ev := g.mailbox.waiting.pop()
 	g.holder = ev
@@ -103,7 +101,7 @@ func (g *inputGate) release(ev *event) bool {
 	return true
 }
 
-// yield puts the holder at a yield point, and frees the gate except in BlockConcurrencyWhile.
+// yield marks the running event as yielded. It frees the gate unless the event is inside BlockConcurrencyWhile.
 func (g *inputGate) yield(ev *event) {
 	ev.progress.yielded = true
 	if ev.progress.blockDepth == 0 {
@@ -141,8 +139,8 @@ const (
 	watchdogExpire                // end the activation
 )
 
-// checkWatchdog returns the holder, its running time and the action that is due. The timer may have
-// fired for an earlier event, so ev can be nil.
+// checkWatchdog returns the event that holds the gate, how long it has run, and the action that is
+// due. The timer may have fired for an earlier event, so ev can be nil.
 func (g *inputGate) checkWatchdog(now time.Duration) (ev *event, ran time.Duration, due watchdogAction) {
 	ev = g.holder
 	switch {
@@ -188,8 +186,7 @@ func (g *inputGate) finish(ev *event) (wasStuck bool) {
 	return wasStuck
 }
 
-// close shuts the gate permanently, drops the parked events, and returns the unstarted ones in
-// order.
+// close shuts the gate permanently and drops the parked events. It returns the unstarted events in order.
 func (g *inputGate) close() []*event {
 	g.closed = true
 	g.watchdog.stop()
@@ -207,14 +204,15 @@ func (g *inputGate) idle() bool {
 	return g.holder == nil && g.mailbox.waiting.len() == 0 && g.mailbox.sections == nil && !g.open.any(keeps)
 }
 
-// any reports whether an open event satisfies began or a queued event satisfies waits.
+// any reports whether began returns true for a started event, or waits returns true for a queued event.
 func (g *inputGate) any(began, waits func(ev *event) bool) bool {
 	return g.open.any(began) || slices.ContainsFunc(g.mailbox.waiting.all(), waits) ||
 		g.mailbox.sections != nil && slices.ContainsFunc(g.mailbox.sections.held.all(), waits)
 }
 
 // failures returns functions that tell the callers of open invocations that the activation has
-// ended. Blamed invocations get the cause, the others their outcome.
+// ended. Invocations that caused the end get the cause as their error. The others get the result of
+// invocation.outcome.
 func (g *inputGate) failures(cause error, b failureBlame, lost commitFailure) (tell []func()) {
 	for ev := range g.open.all() {
 		blamed := b.covers(ev)
@@ -256,8 +254,8 @@ func (g *inputGate) unpark(ev *event) {
 	}
 }
 
-// shareEffect attributes an effect to every event in PendingOperation.Await: a sealed batch or, if batch is
-// 0, a side effect.
+// shareEffect records an effect on every event that is waiting in PendingOperation.Await. The
+// effect is the given sealed batch, or an outgoing call if batch is 0.
 func (g *inputGate) shareEffect(batch uint64) {
 	if !g.hasAwaiters {
 		return

@@ -80,7 +80,7 @@ func TestGateAfterAYield(t *testing.T) {
 	g.queue(last)
 	g.release(other)
 	g.finish(other)
-	grantNext(t, g, waits, false) // before the one that came later
+	grantNext(t, g, waits, false) // it runs before the event that was queued later
 	select {
 	case <-resume:
 	default:

@@ -189,7 +189,7 @@ func TestTransactionRejectsYields(t *testing.T) {
 			_, errs["Do"] = ns.Unique().Do(ctx, inner)
 			_, _, errs["Dial"] = ns.Unique().Dial(ctx, inner)
 			wantAll(t, "in a transaction", errs, actor.ErrInTransaction)
-			// Writing is no outside wait; what is too much for the buffer waits in it.
+			// This Write is not a yield point: the data is buffered even though it exceeds the buffer size.
 			if n, err := w.Write(make([]byte, 200<<10)); n != 200<<10 || err != nil {
 				t.Errorf("Write in a transaction = %d, %v, want all of it", n, err)
 			}
@@ -328,7 +328,7 @@ func TestHandlersStartAfterTheConstructor(t *testing.T) {
 		g := b.NewGateway()
 		b.get("/")
 		d.want(t, "start started serve")
-		advance(2 * time.Hour) // evicted long ago when the alarm comes
+		advance(2 * time.Hour) // the object is evicted long before the alarm fires
 		d.want(t, "start started alarm")
 		s := g.Dial(b.thing, "/socket")
 		advance(2 * time.Minute)

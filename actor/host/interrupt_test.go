@@ -12,7 +12,7 @@ import (
 
 // The JavaScript runtime interrupts all objects of a VM when one of them is stuck.
 func TestInterruptedAlarmUsesNoRetries(t *testing.T) {
-	const interruptions = 10 // more than an alarm has retries
+	const interruptions = 10 // more than the alarm retry limit
 	var runs atomic.Int32
 	class := behavior{
 		serve: routes{"/set": setAlarm}.serve,

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// An invocation is a request, message, close or alarm with all its continuations. It owns the
-// state that must outlive a single event: the waiting caller, the message number or idempotency
-// key that prevents a second run, and the effects that decide the outcome after a failure.
+// An invocation is the handling of one request, socket event or alarm, including all its continuations. It
+// holds the state that outlives a single event, such as the waiting caller and the sequence number or
+// idempotency key. It also records the effects so far, which decide whether a failure counts as a rejection.
 //
 // The first event of an invocation runs the handler; its continuations have the kind events.Task.
 // Fields other than trigger and key are guarded by activation.mu.
@@ -39,7 +39,6 @@ func newEvent(kind events.Kind, fail func(error)) *event {
 	return &event{kind: kind, invocation: &invocation{trigger: kind, caller: waitingCaller{fail: fail}, completed: kind == events.Task}}
 }
 
-// continuation returns a further event of the invocation.
 func (inv *invocation) continuation(act *activation) *event {
 	return &event{kind: events.Task, invocation: inv, act: act}
 }
@@ -51,8 +50,8 @@ func (act *activation) systemEvent() *event {
 	return ev
 }
 
-// outcome returns the error for the caller when cause keeps the result from being delivered. It is
-// a rejection only if the invocation certainly had no effect.
+// outcome returns the error to report when the invocation is interrupted by cause. It is a
+// rejection only if the invocation certainly had no effect.
 func (inv *invocation) outcome(cause error, lost commitFailure) error {
 	switch {
 	case inv.escaped:
@@ -75,7 +74,6 @@ func (inv *invocation) addBatch(batch uint64) {
 	}
 }
 
-// waitingCaller is the party that waits for the result of an invocation.
 type waitingCaller struct {
 	fail     func(err error) // reports that there will be no result; may be nil
 	skip     func() bool     // reports whether the caller has left; may be nil. Called without the lock
@@ -91,8 +89,8 @@ func (c *waitingCaller) take() (fail func(err error)) {
 	return c.fail
 }
 
-// socketEventSource is the socket from which a message or a close came. It is zero for other
-// invocations.
+// socketEventSource identifies the socket that caused a message or close event. It is zero for
+// other invocations.
 type socketEventSource struct {
 	conn   actor.SocketID // zero if the event is not ordered with the socket's other events
 	number uint64         // the sequence number of a message within its connection
@@ -109,8 +107,8 @@ func (s *socketEventSource) closes() actor.SocketID {
 	return s.conn
 }
 
-// responsibleInvocations names the invocations that are responsible for some running code: its writes count
-// as theirs, and so do its failures. The two entries are usually equal. The zero value names none.
+// responsibleInvocations identifies the invocations to which the running code's writes and failures
+// are attributed. The two entries are usually equal. The zero value names none.
 type responsibleInvocations [2]*invocation
 
 func (a responsibleInvocations) has(inv *invocation) bool { return a[0] == inv || a[1] == inv }
@@ -123,8 +121,9 @@ func (ev *event) running() *invocation {
 	return ev.invocation
 }
 
-// attributionLocked returns the invocations responsible for the code that runs now. Code left over
-// from a completed handler, such as a queue consumer, also acts for the invocation that woke it.
+// attributionLocked returns the invocations responsible for the code that runs now. Some code, such
+// as a queue consumer, keeps running after its handler has completed. The invocation that wakes
+// such code shares the responsibility.
 func (ev *event) attributionLocked() responsibleInvocations {
 	inv := ev.running()
 	if inv.completed {
@@ -148,8 +147,8 @@ func (ev *event) addWriter(inv *invocation) {
 	}
 }
 
-// beginSideEffectLocked precedes the queueing of an outgoing call. It adds the message number to
-// the current batch, so that the output gate holds the call until the number is durable.
+// beginSideEffectLocked must be called before an outgoing call is queued. It adds the message
+// number to the current batch, so that the output gate holds the call until the number is durable.
 func (ev *event) beginSideEffectLocked() {
 	for _, inv := range ev.attributionLocked() {
 		ev.addWriter(inv)
@@ -157,8 +156,8 @@ func (ev *event) beginSideEffectLocked() {
 	}
 }
 
-// markAppliedLocked makes the current batch record that the invocation has taken effect, after
-// which a redelivered message or close is ignored. Only the first call has an effect.
+// markAppliedLocked records in the current batch that the invocation has taken effect. Redeliveries
+// of its socket event are then ignored. Only the first call has an effect.
 func (act *activation) markAppliedLocked(inv *invocation) {
 	if inv.applied {
 		return
@@ -187,8 +186,8 @@ func (s *State) Scope(ctx context.Context) InvocationScope {
 	return InvocationScope{act: s.act, inv: eventOf(ctx).running(), section: sectionOf(ctx)}
 }
 
-// Enter attributes what the event of ctx does from now on to the scope's invocation: writes,
-// calls, pending work and failures. It does nothing unless that event holds the gate.
+// Enter switches the event of ctx to the scope's invocation. Later writes, calls, pending work and
+// failures are attributed to that invocation. It does nothing unless that event holds the gate.
 func (s InvocationScope) Enter(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
@@ -198,8 +197,8 @@ func (s InvocationScope) Enter(ctx context.Context) {
 	}
 }
 
-// Complete reports that the scope's handler has finished during the event of ctx. If that event
-// writes, a message counts as handled with the same batch: other code may have written for it.
+// Complete reports that the scope's handler has finished during the event of ctx. If that event writes, its
+// batch also marks the scope's message as handled, because other code may have written on the handler's behalf.
 func (s InvocationScope) Complete(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()

@@ -17,7 +17,7 @@ const (
 	maxMailboxBytes     = 16 << 20
 	maxBufferedBody     = 1 << 20   // read before the event starts
 	responseBufferBytes = 64 << 10  // a response is flushed at this size
-	responseQueueBytes  = 256 << 10 // flushed but unread; more causes backpressure
+	responseQueueBytes  = 256 << 10 // flushed but unread bytes above which the handler must wait
 	maxAlarmRuns        = 256       // concurrent alarms per node
 )
 

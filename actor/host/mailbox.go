@@ -26,8 +26,8 @@ func (m *mailbox) wait(ev *event) {
 	}
 }
 
-// full returns nil if an event fits, or else a channel that is closed when there may be room. Any
-// size fits if no bytes are queued.
+// full returns nil if an event fits, or else a channel that is closed when there may be room. If no
+// bytes are queued, an event of any size fits.
 func (m *mailbox) full(size int64, limit int) <-chan struct{} {
 	if m.events >= limit || m.bytes > 0 && m.bytes+size > maxMailboxBytes {
 		return m.space.waitLocked()
@@ -35,7 +35,6 @@ func (m *mailbox) full(size int64, limit int) <-chan struct{} {
 	return nil
 }
 
-// add queues an unstarted event.
 func (m *mailbox) add(ev *event) {
 	if l := m.lanes[ev.source.conn]; l == nil || !l.paused || !ev.isFirst() {
 		m.events++
@@ -46,9 +45,9 @@ func (m *mailbox) add(ev *event) {
 	}
 }
 
-// pause holds back the events of a connection, none of which has begun, until unpause. They do not
-// count against the limits, or they could keep out the messages that they wait for. The gateway's
-// window limits them.
+// pause holds back a connection's events until unpause. None of them may have started. Paused
+// events do not count against the mailbox limits, because they could crowd out the older messages
+// that must run first. The gateway's send window bounds their number.
 func (m *mailbox) pause(conn actor.SocketID) {
 	paused := &socketEventQueue{paused: true}
 	if old := m.lanes[conn]; old != nil {
@@ -73,7 +72,6 @@ func (m *mailbox) pause(conn actor.SocketID) {
 	m.lanes[conn] = paused
 }
 
-// unpause admits the events that pause held back.
 func (m *mailbox) unpause(conn actor.SocketID) {
 	paused := m.lanes[conn]
 	if paused == nil { // the activation has ended
@@ -85,7 +83,7 @@ func (m *mailbox) unpause(conn actor.SocketID) {
 	}
 }
 
-// pushFront queues events of size zero ahead of all others.
+// pushFront puts events at the front of the queue. The events must have size zero.
 func (m *mailbox) pushFront(first []*event) {
 	m.events += len(first)
 	for _, ev := range append(first, m.waiting.takeAll()...) {
@@ -93,14 +91,14 @@ func (m *mailbox) pushFront(first []*event) {
 	}
 }
 
-// began stops counting an event.
+// began stops counting a started event against the mailbox limits.
 func (m *mailbox) began(ev *event) {
 	m.events--
 	m.bytes -= ev.size
 	m.space.broadcast()
 }
 
-// ended admits the next event in the lane of ev.
+// ended admits the next event from the same connection as ev.
 func (m *mailbox) ended(ev *event) {
 	if follower := m.lanes.next(ev); follower != nil {
 		m.wait(follower)
@@ -118,8 +116,9 @@ func (m *mailbox) takeAll() []*event {
 	return m.lanes.takeAll(waiting)
 }
 
-// socketEventQueues serializes the events of each connection: one is queued for the input gate only after
-// the previous one has ended. A lane exists while it is paused or has an event queued or running.
+// socketEventQueues serializes the events of each connection: one is queued for the input gate only
+// after the previous one has ended. A connection's queue (its lane) exists only while it is paused
+// or has an event queued or running.
 type socketEventQueues map[actor.SocketID]*socketEventQueue
 
 type socketEventQueue struct {
@@ -127,7 +126,7 @@ type socketEventQueue struct {
 	paused  bool // see mailbox.pause
 }
 
-// admit reports whether ev may be queued for the gate now; otherwise its lane keeps it.
+// admit reports whether ev may wait for the input gate now. If not, ev stays in its connection's queue.
 func (l *socketEventQueues) admit(ev *event) bool {
 	if !ev.isFirst() || ev.source.conn == (actor.SocketID{}) {
 		return true
@@ -143,7 +142,7 @@ func (l *socketEventQueues) admit(ev *event) bool {
 	return true
 }
 
-// next returns the successor of the finished event ev in its lane, or nil.
+// next returns the event that follows ev on the same connection, or nil.
 func (l *socketEventQueues) next(ev *event) *event {
 	busy, ok := (*l)[ev.source.conn]
 	if !ok || !ev.isFirst() {
@@ -156,8 +155,8 @@ func (l *socketEventQueues) next(ev *event) *event {
 	return nil
 }
 
-// takeAll empties the lanes. It returns their events and the unstarted events of queued, preserving
-// the order within each connection.
+// takeAll empties the per-connection queues. It returns their events merged with the unstarted
+// events in the queued argument, preserving the order within each connection.
 func (l *socketEventQueues) takeAll(queued []*event) []*event {
 	var all []*event
 	for _, ev := range queued {

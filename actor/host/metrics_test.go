@@ -55,7 +55,7 @@ func TestEventsAreReported(t *testing.T) {
 	})
 }
 
-// Every alarm outcome is reported, and runtime failures separately from handler failures.
+// Every alarm outcome is reported. Runtime failures are reported separately from handler failures.
 func TestAlarmOutcomesAreReported(t *testing.T) {
 	for name, tc := range map[string]struct {
 		alarm func(ctx context.Context, s actor.State) error
@@ -179,8 +179,8 @@ func TestBroadcastsAndOverrunsAreReported(t *testing.T) {
 	})
 }
 
-// Objects count as hibernated from the moment they leave memory with a socket open
-// until they are in memory again, or belong to another node.
+// An object counts as hibernated once it is evicted with an open socket. It stops counting when it
+// is reactivated or moves to another node.
 func TestHibernatedObjectsAreCounted(t *testing.T) {
 	class := behavior{
 		serve: routes{"/socket": accept, "/": func(actor.State, http.ResponseWriter, *http.Request) error { return nil }}.serve,

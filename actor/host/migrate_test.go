@@ -150,7 +150,7 @@ func TestFailedMigrationChangesNothing(t *testing.T) {
 				synctest.Wait()
 				want(t, "failed migrations", failed, 1)
 				want(t, "what is stored", fmt.Sprint(b.stored("old"), " ", b.stored("new"), " ", b.version()), "v - 0")
-				advance(2 * time.Hour) // the alarm is due, and due again
+				advance(2 * time.Hour) // long enough for the alarm to be retried
 				b.upgrade(migratingClass(1, rename(1)))
 				advance(2 * time.Hour) // longer than a quarantine
 				want(t, "what the mended migration has made", fmt.Sprint(b.get("/get?key=new"), " ", b.get("/get?key=rang")), "v, 0 to 1 yes")
@@ -201,7 +201,7 @@ func TestMigrationIsAtomic(t *testing.T) {
 	}
 }
 
-// An older program neither reads nor changes what a newer one has written.
+// An older class version neither reads nor changes data that a newer version has written.
 func TestNewerObjectIsRejected(t *testing.T) {
 	inBubbleOf(t, migratingClass(2, rename(2)), host.Config{}, func(b *testNode) {
 		b.MustCall(b.thing, "POST", "/put?key=old", "v")
@@ -210,10 +210,10 @@ func TestNewerObjectIsRejected(t *testing.T) {
 		newer := new(host.StorageVersionError)
 		if err := b.StartCall(b.thing, "POST", "/put?key=old", "w").Err(); !errors.As(err,
 			&newer) || *newer != (host.StorageVersionError{Stored: 2, Known: 1}) {
-			t.Errorf("a call to an older program = %v, want a VersionError", err)
+			t.Errorf("a call to an older program = %v, want a StorageVersionError", err)
 		}
 		if err := b.Host.Sockets().Attach(b.thing.ID, 2, nil, 0); !errors.As(err, &newer) {
-			t.Errorf("Attach at an older program = %v, want a VersionError at once", err)
+			t.Errorf("Attach at an older program = %v, want a StorageVersionError at once", err)
 		}
 		advance(time.Hour)
 		want(t, "what is stored", fmt.Sprint(b.stored("old"), " ", b.stored("rang"), " ", b.version()), "v - 2")

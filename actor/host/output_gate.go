@@ -11,7 +11,7 @@ import (
 )
 
 // outputGate is the FIFO queue of everything that could reveal a write. An output is released once
-// its batch has committed and this node is known to have owned the object after the output was
+// its batch has committed. This node must also have confirmed its ownership since the output was
 // queued. It is guarded by activation.mu.
 type outputGate struct {
 	queue   queue[gatedOutput]
@@ -21,7 +21,7 @@ type outputGate struct {
 	proved  func(error) // cached activation.onProof
 }
 
-// gatedOutput is a response, frame or call that waits for batch dep to commit.
+// gatedOutput is a response, frame or call that waits until the batch numbered dep has committed.
 type gatedOutput struct {
 	dep        uint64
 	ev         *event
@@ -73,8 +73,8 @@ func (g *outputGate) prove(reorder bool) (done func(error)) {
 	return g.proved
 }
 
-// proofDone applies the result of a proof. Since prove, the queue has only been appended to or
-// permanently emptied.
+// proofDone applies the result of a proof. It relies on the queue having only grown, or been
+// emptied for good, since the proof started.
 func (g *outputGate) proofDone(good bool) {
 	served := g.queue.all()
 	served = served[:min(int(g.proving), len(served))]
@@ -86,8 +86,8 @@ func (g *outputGate) proofDone(good bool) {
 	}
 }
 
-// detachFrom makes outputs depend on the previous batch, because a rollback has emptied the current
-// one and it will not be sealed.
+// detachFrom makes the outputs that wait for the current batch wait for the previous batch instead.
+// It is used when a rollback has emptied the current batch, which will then not be sealed.
 func (g *outputGate) detachFrom(current uint64) {
 	all := g.queue.all()
 	for i := range all {
@@ -97,8 +97,8 @@ func (g *outputGate) detachFrom(current uint64) {
 	}
 }
 
-// fence blocks the outputs that depend on batch or a later one. It reports false if they were
-// already blocked.
+// fence blocks the outputs that wait for the given batch or a later one. It reports false if they
+// were already blocked.
 func (g *outputGate) fence(cause error, batch uint64) bool {
 	if g.lost.covers(batch) {
 		return false
@@ -107,8 +107,8 @@ func (g *outputGate) fence(cause error, batch uint64) bool {
 	return true
 }
 
-// drop removes and returns the outputs that depend on failed or unsealed batches. The others may
-// still be sent, so their side effects count as escaped.
+// drop removes and returns the outputs that depend on failed or unsealed batches. The remaining
+// outputs may still be sent, so their side effects are assumed to have happened.
 func (g *outputGate) drop(current uint64) (dropped []gatedOutput) {
 	for _, o := range g.queue.takeAll() {
 		if g.lost.covers(o.dep) || o.dep >= current {
@@ -121,12 +121,10 @@ func (g *outputGate) drop(current uint64) (dropped []gatedOutput) {
 	return dropped
 }
 
-// hasSideEffects reports whether any queued output has a side effect.
 func (g *outputGate) hasSideEffects() bool {
 	return slices.ContainsFunc(g.queue.all(), func(o gatedOutput) bool { return o.sideEffect })
 }
 
-// any reports whether the event of a queued output satisfies match.
 func (g *outputGate) any(match func(ev *event) bool) bool {
 	return slices.ContainsFunc(g.queue.all(), func(o gatedOutput) bool { return match(o.ev) })
 }
@@ -140,18 +138,16 @@ type commitFailure struct {
 // covers reports whether batch is the failed batch or a later one.
 func (l commitFailure) covers(batch uint64) bool { return l.cause != nil && batch >= l.batch }
 
-// emitLocked queues an output, which depends on the current batch if that has writes, and otherwise
-// on the last sealed one. The activation must not have ended, and the caller must unlock with
-// flushAndUnlock.
+// emitLocked queues an output. The output waits for the current batch or, if that batch has no writes, for the
+// last sealed batch. The activation must not have ended, and the caller must unlock with flushAndUnlock.
 func (act *activation) emitLocked(o gatedOutput) {
 	o.dep, o.proved = act.writes.Dependency()
 	o.proved = o.proved || act.host.fault.Has(fault.NoOwnershipProof)
 	act.outputs.queue.push(o)
 }
 
-// emit queues an output behind the writes made so far. It does not seal the batch, so the output
-// also waits for the writes that follow before the next yield point. sideEffect says that sending
-// it is an outgoing call.
+// emit queues an output behind the writes made so far. It does not seal the batch, so the output also waits for
+// the writes that follow before the next yield point. sideEffect is true if the output is an outgoing call.
 func (act *activation) emit(ctx context.Context, sideEffect bool, send func(err error)) error {
 	act.mu.Lock()
 	defer act.flushAndUnlock()
@@ -217,8 +213,8 @@ func (act *activation) flushOneLocked() bool {
 		out.send(nil)
 		act.mu.Lock()
 	case outputProve:
-		// Only a batch sealed after the output was queued proves ownership. An earlier batch may
-		// have committed, and the shard moved, before the event began.
+		// Only a batch sealed after the output was queued proves ownership. An earlier batch proves
+		// nothing, because the shard may have moved between that commit and the start of the event.
 		if act.outputs.proved == nil { // cached to avoid an allocation per output
 			act.outputs.proved = act.onProof
 		}

@@ -143,8 +143,8 @@ func TestOutputsWaitForEarlierWrites(t *testing.T) {
 		b.wantBody(call, "setting the alarm", "")
 		advance(10 * time.Second)
 		d.want(t, "alarm-0")
-		// The run is over, its end is not durable: it is not there for the object,
-		// whatever reads that waits, and a crash would run it again.
+		// The alarm handler has finished, but the alarm's deletion has not committed. The object sees no
+		// alarm. A response that reveals this must wait, because a crash would run the alarm again.
 		call = b.begin("/has-alarm", "")
 		if call.Done() {
 			t.Error("a response was sent that shows an end which is not durable")
@@ -438,8 +438,8 @@ func TestLateProofKeepsTheOrder(t *testing.T) {
 	}
 }
 
-// A failed proof ends the activation. Requests with effects have an unknown outcome, other open
-// ones are rejected, and queued ones move to the next activation.
+// A failed proof ends the activation. Running requests have an unknown outcome if they had effects,
+// and are rejected otherwise. Queued requests move to the next activation.
 func TestLateRejectionOfAProof(t *testing.T) {
 	outside := newLatch()
 	class := behavior{serve: routes{
@@ -455,7 +455,7 @@ func TestLateRejectionOfAProof(t *testing.T) {
 		read := b.begin("/read", "")
 		outside.open()
 		synctest.Wait()
-		wrote := b.begin("/write?key=k", "v") // proved by its commit, but queued behind the read
+		wrote := b.begin("/write?key=k", "v") // needs no ownership proof, but is queued behind the read
 		want(t, "calls that are over before the proof", read.Done() || effect.Done() || wrote.Done(), false)
 		b.Committer.FailProofs(actor.ErrNotOwner)
 		b.Committer.ReleaseProofs()
@@ -468,7 +468,7 @@ func TestLateRejectionOfAProof(t *testing.T) {
 	})
 }
 
-// A late proof releases the outputs of an ended activation, but not those of a fenced one.
+// A late ownership proof still releases the outputs of an ended activation, unless the activation was fenced.
 func TestProofAfterTheEnd(t *testing.T) {
 	class := behavior{serve: routes{
 		"/read":  func(actor.State, http.ResponseWriter, *http.Request) error { return nil },

@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// markAfter is how long a handler runs before it gets a crash mark. An earlier crash is not
-	// attributed to the object.
+	// markAfter is how long a handler runs before it gets a crash mark. A node crash within that time
+	// is not attributed to the object.
 	markAfter = 250 * time.Millisecond
 	// reportAfter is how long a handler runs before its stack is logged.
 	reportAfter = 5 * time.Second
 )
 
-// crashTracker maintains an object's quarantine state: its strikes, and a mark while a slow handler
-// runs. Changes commit one at a time, in separate batches that no output waits for. It is guarded
-// by activation.mu.
+// crashTracker maintains an object's quarantine state: the strike count, and the crash mark that is
+// stored while a slow handler runs. Changes commit one at a time, in separate batches that no
+// output waits for. It is guarded by activation.mu.
 type crashTracker struct {
 	*crashState // allocated on first use
 
@@ -48,7 +48,7 @@ func (s *crashTracker) state() *crashState {
 	return s.crashState
 }
 
-// load sets the stored and the desired record.
+// load initializes both the stored quarantine state and the state that should be stored next.
 func (s *crashTracker) load(found, want record.QuarantineState) {
 	s.loaded = true
 	known := s.state()
@@ -56,8 +56,8 @@ func (s *crashTracker) load(found, want record.QuarantineState) {
 	known.want = want
 }
 
-// mark sets the crash mark for ev and reports whether it did. It does nothing before load, after
-// yield, or if a mark is set.
+// mark sets the crash mark for ev and reports whether it did. It does nothing if a mark is already
+// set, if load has not been called, or if yield has been called.
 func (s *crashTracker) mark(ev *event, p record.QuarantineState) bool {
 	if !s.loaded || s.yielded || s.state().running != nil {
 		return false
@@ -96,20 +96,19 @@ func (s *crashTracker) strike(class, name string, now time.Time) (p record.Quara
 
 func (s *crashTracker) clear() { s.state().want = record.QuarantineState{} }
 
-// dirty reports whether save should be called.
 func (s *crashTracker) dirty() bool {
 	return s.crashState != nil && !s.saving && !s.fenced && s.want != s.have
 }
 
-// save returns the record to commit. saveDone must follow before the next save.
+// save returns the record to commit. The caller must call saveDone before calling save again.
 func (s *crashTracker) save() record.QuarantineState {
 	s.saving = true
 	s.proposed = s.want
 	return s.want
 }
 
-// saveDone handles the outcome of a commit, and reports whether the next may start immediately.
-// After a capacity error, the retry waits for the end of an event.
+// saveDone handles the outcome of a commit, and reports whether the next may start immediately. If
+// the commit was rejected for lack of capacity, it is retried when the next event ends.
 func (s *crashTracker) saveDone(err error) (again bool) {
 	s.saving = false
 	s.failure = err
@@ -140,7 +139,6 @@ func (s *crashTracker) stored() (wait <-chan struct{}, err error) {
 	return nil, actor.ErrRejected // none of the waiting events has run
 }
 
-// updateQuarantineState applies change and starts to commit the result.
 func (act *activation) updateQuarantineState(change func(s *crashTracker)) {
 	act.mu.Lock()
 	change(&act.crashes)
@@ -149,8 +147,8 @@ func (act *activation) updateQuarantineState(change func(s *crashTracker)) {
 	commit()
 }
 
-// saveQuarantineStateLocked returns a function, to be called without the lock, that commits the crash
-// record if it has changed. The activation does not settle before the outcome is known.
+// saveQuarantineStateLocked returns a function that commits the quarantine state if it has changed.
+// Call that function without the lock. The activation does not settle before the outcome is known.
 func (act *activation) saveQuarantineStateLocked() (commit func()) {
 	if !act.crashes.dirty() {
 		return func() {}

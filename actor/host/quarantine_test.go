@@ -98,7 +98,7 @@ func checkQuarantine(b *testNode, dr *latch, breaks func(h *host.Host)) error {
 	if p := b.quarantineState(); p.Strikes == 0 {
 		return fmt.Errorf("%w: nothing is known of the object that crashed its node", errVariant)
 	}
-	// The last crash is found only now, and is the first strike again.
+	// This request discovers the last crash, which counts as a first strike again.
 	if err := b.begin("/", "").Err(); err != nil {
 		return fmt.Errorf("when the strikes have lapsed: %w", err)
 	}
@@ -156,7 +156,7 @@ func TestMarkEndsWithItsRun(t *testing.T) {
 	})
 }
 
-// Otherwise an immediate crash would lose the strike.
+// The strike must commit before the object runs, or an immediate crash would lose it.
 func TestStrikeIsDurableBeforeTheObjectRuns(t *testing.T) {
 	dr := newLatch()
 	inBubble(t, slow(dr), func(b *testNode) {
@@ -211,7 +211,7 @@ func checkFailures(b *testNode) error {
 		}
 		return nil
 	}
-	// 5 in 64 s are none, nor are 4 at once, and a minute later 4 again.
+	// Five panics spread over 64 s cause no strike. Neither do two bursts of four panics a minute apart.
 	if err := errors.Join(panics(20, 16*time.Second), panics(1, time.Minute), panics(4, 0)); err != nil {
 		return err
 	}
@@ -295,7 +295,7 @@ func TestClearQuarantine(t *testing.T) {
 		}
 		b.get("/")
 
-		// An object that runs with a strike is forgiven, too, as the next event.
+		// Clearing also removes the strike of an object that is still running.
 		b.crashIn(dr, time.Second)
 		b.get("/")
 		if err := b.Host.ClearQuarantine(b.t.Context(), b.thing); err != nil || b.quarantineState() != (record.QuarantineState{}) {
@@ -386,7 +386,8 @@ func (b *testNode) manyTargets(n int) (objects []record.Target) {
 	return objects
 }
 
-// Many simultaneous marks indicate an overloaded node and are not strikes. One or two are.
+// Many simultaneous crash marks indicate an overloaded node and cause no strikes. One or two marks
+// do cause strikes.
 func TestOverloadIsNoStrike(t *testing.T) {
 	for _, tt := range []struct{ objects, strikes, rejected int }{
 		{1, 1, 1}, {2, 2, 2}, {3, 0, 0}, {20, 0, 0},

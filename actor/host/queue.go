@@ -37,7 +37,6 @@ func (q *queue[T]) peek() *T {
 // all returns the items in order. The slice is valid until the next push or pop.
 func (q *queue[T]) all() []T { return q.items[q.head:] }
 
-// takeAll empties the queue.
 func (q *queue[T]) takeAll() []T {
 	items := q.items[q.head:]
 	q.items, q.head = nil, 0

@@ -10,7 +10,6 @@ import (
 )
 
 const (
-	// reloadInterval is the time between rounds of a reload.
 	reloadInterval = 10 * time.Millisecond
 	// reloadsPerRound limits the rate to 1,000 activations per second.
 	reloadsPerRound = 10
@@ -20,13 +19,12 @@ const (
 
 var errReloaded = errors.New("actor: the activation ended for a reload")
 
-// Reload ends the current activations of a class whose IDs match, so that their next events run the
-// latest code. It handles up to 1,000 per second, and returns when all have ended, or with
-// ErrClosing.
+// Reload ends the activations of the class's objects whose IDs satisfy match, so that their next events run the
+// latest code. It handles up to 1,000 per second, and returns when all have ended, or with ErrClosing.
 //
-// Until ctx ends, it waits for each object to become idle. It then holds back new events, gives
-// open ones 10 s, and interrupts the rest as in a failover. Queued events move to the next
-// activation in order. NoHibernate sockets are closed with 1012; others stay open.
+// Until ctx ends, it waits for each object to become idle. After ctx ends, Reload holds back new events and
+// gives running handlers 10 s to finish. Handlers that take longer are interrupted as in a failover. Queued
+// events move to the next activation in order. NoHibernate sockets are closed with 1012; others stay open.
 func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
 	var waiting queue[*pendingReload]
 	for _, act := range h.activations.all() {
@@ -68,7 +66,6 @@ func (s *State) Reload() {
 	})
 }
 
-// pendingReload is an activation that waits to be reloaded.
 type pendingReload struct {
 	act   *activation
 	since time.Time // when the mailbox began to hold back new events, or zero

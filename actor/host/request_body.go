@@ -19,10 +19,11 @@ import (
 )
 
 // prepareBody buffers a body of up to maxBufferedBody before the event starts, so that reading it
-// is not a yield point. A larger body, or a slow one of unknown length, is streamed by a pump.
+// is not a yield point. A bodyPump streams the body instead if it is larger, or if it arrives
+// slowly and has an unknown length.
 //
-// The caller must release whole unless it posts an event, and must stop pump before its own handler
-// returns.
+// The caller must release the buffered body unless it hands the body to an event. It must also stop
+// the pump before its own HTTP handler returns.
 func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *bufferedBody, pump *bodyPump, err error) {
 	keyed := idempotency.HasKey(r, actor.SocketID{})
 	switch {
@@ -49,9 +50,9 @@ func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (w
 	return whole, nil, nil
 }
 
-// BufferKeyedBody replaces the body of a request that has an idempotency key with a copy in memory,
-// under the same limits as for an object. It is for handlers that fingerprint the request before
-// they choose an object. The caller must call release, even after an error.
+// BufferKeyedBody reads the body of a request with an idempotency key into memory, and replaces the body
+// with that copy. The limits for requests to objects apply. It is for handlers that fingerprint the
+// request before they choose an object. The caller must call release, even after an error.
 func BufferKeyedBody(budget *membudget.Budget, w http.ResponseWriter, r *http.Request) (release func(), err error) {
 	if !idempotency.HasKey(r, actor.SocketID{}) {
 		return func() {}, nil
@@ -94,15 +95,15 @@ func bodyError(err error) error {
 type bodyPump struct {
 	// Immutable.
 	body io.ReadCloser
-	conn *http.ResponseController // of the client's connection; nil for a body that an object made
+	conn *http.ResponseController // controls the client's connection; nil if an object supplied the body
 	done chan struct{}            // closed when the goroutine has ended
-	// account is charged for the buffer; its eviction fails the read. It is nil for local object
-	// calls.
+	// account is charged for the buffer. If the account is evicted, the read fails. It is nil for
+	// local object calls.
 	account *membudget.Account
 
 	mu     sync.Mutex // guards the following fields
 	data   []byte     // buffered bytes
-	err    error      // follows data; io.EOF at the end
+	err    error      // returned once the buffered data is consumed; io.EOF at the end of the body
 	closed bool       // stop was called
 	change conditionVariable
 }
@@ -113,7 +114,6 @@ func startPump(body io.ReadCloser, conn *http.ResponseController) *bodyPump {
 	return p
 }
 
-// startClientPump starts to read the body of a request from the network.
 func startClientPump(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *bodyPump {
 	p := &bodyPump{body: r.Body, conn: http.NewResponseController(w), done: make(chan struct{})}
 	p.account = l.Open(membudget.Bodies, requestmeta.ClientIP(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
@@ -121,7 +121,6 @@ func startClientPump(l *membudget.Budget, w http.ResponseWriter, r *http.Request
 	return p
 }
 
-// countLocked reports a change in the buffer's size to the memory budget.
 func (p *bodyPump) countLocked(change int) {
 	if p.account != nil && !p.closed {
 		p.account.Add(int64(change))
@@ -157,8 +156,8 @@ func (p *bodyPump) run() {
 	}
 }
 
-// stop ends the pump. It interrupts a read from a client with a deadline, which makes the
-// connection unusable, and waits for the goroutine. A body supplied by an object is only closed.
+// stop ends the pump. For a client's body, stop interrupts the read by setting a deadline and waits for
+// the goroutine. The connection is unusable afterwards. A body supplied by an object is only closed.
 func (p *bodyPump) stop() {
 	p.mu.Lock()
 	p.countLocked(-len(p.data))
@@ -286,7 +285,7 @@ func (b *pumpReader) Read(p []byte) (int, error) {
 	}
 }
 
-// Close implements io.Closer. The call stops the pump at its end.
+// Close implements io.Closer. The pump is stopped when the request ends.
 func (b *pumpReader) Close() error { return nil }
 
 // BodyOf returns the body of a handler's request for use without the input gate. A buffered body is
@@ -306,8 +305,7 @@ const (
 	// firstBodyBytes is the initial buffer size. Bodies up to this size are not charged to the
 	// memory budget.
 	firstBodyBytes = 4 << 10
-	// bodyGrowth is the buffer's growth factor.
-	bodyGrowth = 8
+	bodyGrowth     = 8
 	// The deadline for buffering a body is bodyGrace plus one second per bodyRate bytes received.
 	bodyGrace = 5 * time.Second
 	bodyRate  = 1 << 10
@@ -324,8 +322,8 @@ var errResponseEvicted = fmt.Errorf(
 	actor.ErrOutcomeUnknown,
 )
 
-// bufferedBody holds a request body from its first byte until the event ends. If the memory budget
-// evicts it, the request is rejected, or loses its response if the handler has started.
+// bufferedBody holds a request body from its first byte until the event ends. If the memory budget evicts
+// the body before the handler starts, the request is rejected. A later eviction fails the response.
 type bufferedBody struct {
 	// Immutable.
 	budget *membudget.Budget
@@ -351,7 +349,6 @@ func objectBody(l *membudget.Budget, whole []byte) *bufferedBody {
 	return b
 }
 
-// evict is the memory budget's callback.
 func (b *bufferedBody) evict() {
 	b.mu.Lock()
 	a, runs := b.pipe, b.started
@@ -379,7 +376,6 @@ func (b *bufferedBody) adopt(data []byte) {
 	}
 }
 
-// release frees the body and its share of the memory budget.
 func (b *bufferedBody) release() {
 	if b == nil {
 		return

@@ -122,7 +122,7 @@ func TestBodyTimeout(t *testing.T) {
 		s := serve(b)
 		c := s.connect("Content-Length: 10")
 		s.write(c, "01234")
-		advance(5*time.Second + 5*time.Second/1024 - 1) // 5 s, and 1 s for each KiB that came
+		advance(5*time.Second + 5*time.Second/1024 - 1) // the deadline is 5 s plus 1 s per KiB received
 		s.errs.want(t, "")
 		advance(1)
 		s.errs.want(t, actor.ErrBodyTimeout.Error())
@@ -211,7 +211,7 @@ func TestLargeBodyIsStreamed(t *testing.T) {
 			b.wantBody(call, name+" length: the call", fmt.Sprint(3*mib-1))
 			d.want(t, fmt.Sprintf("%d:<nil>", 3*mib-1))
 		}
-		// Within the limit it is read whole, to the last byte.
+		// A body of exactly the size limit is read in full.
 		exact := bytes.Repeat([]byte("x"), mib)
 		b.wantBody(b.StartCall(b.thing, "POST", "/", string(exact)), "1 MiB", fmt.Sprint(mib))
 		d.want(t, fmt.Sprintf("start %d:<nil>", mib))
@@ -244,7 +244,7 @@ func TestClientDisconnect(t *testing.T) {
 		leave()
 		b.wantErr(running, "the call of a client that left", actor.ErrCallerLeft)
 		gate.open()
-		// The event goes on, and its context does not end with the client.
+		// The handler continues after the client disconnects, and its context is not cancelled.
 		d.want(t, "<nil>:<nil> <nil>:<nil>")
 		b.wantBody(block, "the other call", "")
 	})
@@ -385,7 +385,8 @@ func TestHeadersAndTrailers(t *testing.T) {
 	})
 }
 
-// Both arriving and queued bodies are evicted. Other clients are unaffected.
+// The budget evicts the largest client's request bodies, both arriving and queued. Other clients
+// are unaffected.
 func TestBudgetEvictsBodiesOfLargestConsumer(t *testing.T) {
 	const size = 512 << 10
 	hold := newLatch()
@@ -469,7 +470,7 @@ func TestBudgetEvictsResponsesOfLargestConsumer(t *testing.T) {
 	})
 }
 
-// A handler has another goroutine read a long body, and then waits until its caller leaves.
+// The handler reads a long body on a second goroutine, and then waits until its caller disconnects.
 func TestBodyAndCallerOutsideOfTheEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var read atomic.Int64

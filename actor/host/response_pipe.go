@@ -35,7 +35,6 @@ type responsePipe struct {
 	account *responseMemoryAccount // nil for local object calls; set before delivery
 }
 
-// responseChunk is a piece of a response.
 type responseChunk struct {
 	status  int         // only in the first chunk
 	header  http.Header // headers in the first chunk, trailers in the last
@@ -87,8 +86,8 @@ func (rp *responsePipe) push(p responseChunk) {
 	}
 }
 
-// onSettle settles c in its stub's sequence when the response starts, fails or is abandoned. If
-// retryable is set, ErrNotOwner resends the call instead.
+// onSettle arranges for call c to be marked as settled when its response starts, fails or is
+// abandoned. If retryable is set, ErrNotOwner resends the call instead.
 func (rp *responsePipe) onSettle(c *Call, retryable bool) {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
@@ -173,7 +172,7 @@ func (rp *responsePipe) hasChunk() bool {
 	return len(rp.chunks) > 0
 }
 
-// receive waits for the next chunk, or until left is closed.
+// receive waits until the next chunk arrives or the channel named left is closed.
 func (rp *responsePipe) receive(left <-chan struct{}) (responseChunk, error) {
 	for {
 		rp.mu.Lock()
@@ -313,7 +312,6 @@ type responseMemoryAccount struct {
 	account *membudget.Account // nil until the first large chunk
 }
 
-// newClientPipe returns the response pipe for a request from the network.
 func newClientPipe(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *responsePipe {
 	a := newResponsePipe()
 	a.account = &responseMemoryAccount{budget: l, client: requestmeta.ClientIP(r.Context()), w: w, evict: a.evict}
@@ -435,7 +433,6 @@ func (w *remoteResponseWriter) run(dispatch func() error) (err error) {
 	return dispatch()
 }
 
-// finish ends the response with the result of run.
 func (w *remoteResponseWriter) finish(err error) {
 	if err != nil {
 		w.pipe.fail(err)

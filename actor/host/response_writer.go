@@ -176,9 +176,9 @@ func (w *responseWriter) emit(end bool) {
 	w.act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) { w.release(p, err) }})
 }
 
-// abort fails the response of a handler that has panicked with http.ErrAbortHandler. Its writes
-// are committed and the activation continues. abort reports false if the panic has interrupted
-// something that must run to its end.
+// abort fails the response of a handler that has panicked with http.ErrAbortHandler. Its writes are
+// committed and the activation continues. abort returns false if the panic interrupted an operation
+// that must not be left unfinished.
 func (w *responseWriter) abort() bool {
 	act, ev := w.act, w.ev
 	act.mu.Lock()
@@ -223,7 +223,7 @@ func (w *responseWriter) trailer() http.Header {
 	return trailer
 }
 
-// trailerOf returns the fields of header that sent declares as trailers or that have
+// trailerOf returns the trailers in header: fields that the sent headers announced, and fields with
 // http.TrailerPrefix.
 func trailerOf(sent, header http.Header) http.Header {
 	trailer := make(http.Header)

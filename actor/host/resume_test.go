@@ -144,7 +144,7 @@ func checkResume(t *testing.T, prepare func(*host.Host), restart bool) (err erro
 		if got := b.get("/list"); got != list || !strings.Contains(got, old.ID().String()) {
 			t.Errorf("sockets %q, want %q", got, list)
 		}
-		// Its messages count again, and the object hears them; of the old connection none.
+		// The object receives messages from the new connection, but none from the old connection.
 		for _, text := range []string{"a", "b"} {
 			if err := now.Send(text); err != nil {
 				t.Error(err)
@@ -188,9 +188,8 @@ func TestResumeCheckerDetectsMissingReplay(t *testing.T) {
 	}
 }
 
-// replayAfterDoubleFailure returns the messages replayed to a client after its gateway and the
-// owner both failed, while another gateway lagged. The client had acknowledged two of four
-// messages.
+// replayAfterDoubleFailure returns the messages replayed to a client after both its gateway and the object's
+// owner failed. A second gateway is lagging at the time. The client had acknowledged two of four messages.
 func replayAfterDoubleFailure(t *testing.T, prepare func(*host.Host)) (got []string) {
 	t.Helper()
 	inChatRoom(t, func(b *testNode, _ *chatRoom, first, second *actortest.Gateway, over *atomic.Bool) {
@@ -222,7 +221,7 @@ func TestResumeHasNoGapAfterBothWereLost(t *testing.T) {
 	if got, want := replayAfterDoubleFailure(t, func(*host.Host) {}), []string{"three", "four"}; !slices.Equal(got, want) {
 		t.Errorf("the client that came back got %q, want %q", got, want)
 	}
-	// Batches that do not say how far single gateways are leave a gap.
+	// If batches omit each gateway's acknowledged position, the replay has a gap.
 	unmarked := func(c host.Committer) host.Committer { return ackDroppingCommitter{c} }
 	if got, want := replayAfterDoubleFailure(
 		t, func(h *host.Host) { h.WrapCommitter(unmarked) },
@@ -243,8 +242,8 @@ func (c ackDroppingCommitter) Commit(object actor.ID, ownership uint64, data []b
 	c.Committer.Commit(object, ownership, b.Append(nil), done)
 }
 
-// Without a resume the object gets one close: immediately, or after 30 s if the socket has a
-// session.
+// If the client does not resume, the object gets one close event. It comes after 30 s if the socket
+// has a session, and immediately otherwise.
 func TestSessionsEnd(t *testing.T) {
 	inChatRoom(t, func(b *testNode, h *chatRoom, first, _ *actortest.Gateway, over *atomic.Bool) {
 		first.Dial(b.thing, sessionPath)
@@ -331,8 +330,8 @@ func TestSessionsDiffer(t *testing.T) {
 	})
 }
 
-// The batch that drops a lagging gateway's frames also ends its sessions, so no client can resume
-// with a gap, even on the next owner.
+// The batch that drops a lagging gateway's frames also ends that gateway's sessions. No client can
+// then resume with missing messages, even on the next owner.
 func TestNoResumeAfterOutboxOverrun(t *testing.T) {
 	for _, next := range []bool{false, true} {
 		t.Run(fmt.Sprint("next owner: ", next), func(t *testing.T) {
@@ -360,7 +359,7 @@ func TestNoResumeAfterOutboxOverrun(t *testing.T) {
 					t.Errorf("after a cut: %v, %s %q, want a new session", err, actor.SessionHeader, header(call).Get(actor.SessionHeader))
 				}
 				time.Sleep(5 * time.Second)
-				// The previous owner may also have delivered it, without committing.
+				// The previous owner may also have delivered the close event, without committing.
 				if _, ends, _ := h.observed(); len(ends) != 1 && (!next || len(ends) != 2) {
 					t.Errorf("the object received the closes %v, want one", ends)
 				}
@@ -369,7 +368,7 @@ func TestNoResumeAfterOutboxOverrun(t *testing.T) {
 	}
 }
 
-// A key among the subprotocols is the same as one in the query, and the class sees neither.
+// A session key works the same in a subprotocol as in the query. The class sees it in neither case.
 func TestSessionAsSubprotocol(t *testing.T) {
 	var seen []string
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {

@@ -42,8 +42,8 @@ func HasSession(r *http.Request) (bool, error) {
 // OffersPlainProtocol reports whether the client offers PlainProtocol.
 func OffersPlainProtocol(r *http.Request) bool { return slices.Contains(offers(r), PlainProtocol) }
 
-// sessionOf returns the session of an upgrade request, and the request without the key and reserved
-// subprotocols.
+// sessionOf returns the session of an upgrade request. It also returns the request with the session
+// key and reserved subprotocols removed.
 func sessionOf(r *http.Request, socket actor.SocketID) (record.Session, *http.Request, error) {
 	if socket == (actor.SocketID{}) {
 		return record.Session{}, r, nil
@@ -68,8 +68,8 @@ func sessionOf(r *http.Request, socket actor.SocketID) (record.Session, *http.Re
 func hashSession(key, path string) record.Session { return sha256.Sum256([]byte(key + " " + path)) }
 
 // sessionKey extracts the key from the query or the subprotocols, and returns the remaining query.
-// The key must not be the only subprotocol: it is never selected, and browsers fail the handshake
-// if none is.
+// The client must offer another subprotocol besides the key. The server never selects the key, and
+// browsers fail the handshake if no subprotocol is selected.
 func sessionKey(r *http.Request) (key, query string, err error) {
 	keys, query := splitSession(r.URL.RawQuery)
 	all := offers(r)
@@ -107,7 +107,6 @@ func splitSession(query string) (keys []string, rest string) {
 	return keys, strings.Join(others, "&")
 }
 
-// offers returns the subprotocols that a request offers.
 func offers(r *http.Request) (all []string) {
 	for _, list := range r.Header.Values("Sec-Websocket-Protocol") {
 		for offer := range strings.SplitSeq(list, ",") {
@@ -240,7 +239,6 @@ func (s *Socket) missed(kept []*record.Frame) (missed []*record.Frame) {
 	return missed
 }
 
-// reaches reports whether a message is for that socket.
 func reaches(f *record.Frame, s *Socket) bool {
 	if f.Socket != (actor.SocketID{}) {
 		return f.Socket == s.conn
@@ -258,22 +256,21 @@ func resumeBytes(missed []*record.Frame) int {
 	return growth
 }
 
-// maxResumeFrame limits the new connection's FrameOpen, and the old connection's record.
+// maxResumeFrame bounds the encoded size of the new connection's FrameOpen and of the old connection's record.
 const maxResumeFrame = actor.MaxTags*actor.MaxTagBytes + actor.MaxProtocolBytes + 2*actor.MaxAutoReplyBytes + actor.MaxReasonBytes + 256
 
 // When a client resumes its session, its old connection may still have unhandled messages in the
 // mailbox or at the old gateway. That connection is superseded: it receives no more frames, but
-// delivers messages until its gateway reports it closed. The lane of the next connection is paused
+// delivers messages until its gateway reports it closed. Events from the new connection are paused
 // until then, which keeps the session's messages in order.
 //
 // A superseded connection needs a durable sequence number, like a socket, and is represented by a
-// Socket that the class never sees. Its ID is the connection that replaced it.
+// Socket that the class never sees. That Socket takes the ID of the replacing connection.
 
 const (
 	// supersededProtocol marks the stored record. Classes cannot select this subprotocol.
 	supersededProtocol = reservedProtocolPrefix + "superseded"
-	// maxSuperseded limits the superseded connections of one socket.
-	maxSuperseded = 64
+	maxSuperseded      = 64
 	// supersedeRetry is the interval at which the old gateway is asked to close the connection.
 	supersedeRetry = 250 * time.Millisecond
 	// supersedeGrace is how long the next connection waits for an unreachable old gateway, which
@@ -281,7 +278,7 @@ const (
 	supersedeGrace = 2 * time.Second
 )
 
-// supersedeLocked moves the socket to the connection next and starts draining the old one.
+// supersedeLocked moves the socket to a new connection and starts draining the old one.
 func (s *Socket) supersedeLocked(next actor.SocketID) {
 	act := s.act
 	old := &Socket{
@@ -336,9 +333,8 @@ func (s *Socket) finishDrainLocked() {
 	s.removeLocked()
 }
 
-// requestCloseLocked asks the gateway to close a superseded connection, once the resume is durable.
-// The request is not retained, so it is repeated. unreachable is how long the gateway has been
-// disconnected.
+// requestCloseLocked asks the gateway to close a superseded connection, once the resume is durable. The
+// request can be lost, so it is repeated. unreachable is how long the gateway has been disconnected.
 func (s *Socket) requestCloseLocked(unreachable time.Duration) {
 	act := s.act
 	if s.closed || act.lifecycle.ended {

@@ -52,8 +52,8 @@ func (s *ShardOwnership) SetOwnership(shard uint32, ownership uint64) {
 func (s *ShardOwnership) AlarmSet(shard uint32, due int64) { s.alarms.Schedule(shard, due) }
 
 // Yield removes the crash marks of running handlers just before a planned handover, so that the
-// next owner counts no strikes. Stuck handlers keep theirs. It does not wait for the commits, which
-// precede the handover in the log.
+// next owner counts no strikes. Stuck handlers keep their marks. Yield need not wait for the
+// removals to commit, because they precede the handover in the log.
 func (s *ShardOwnership) Yield(shard uint32) {
 	for _, act := range s.activations.ofShard(shard) {
 		act.updateQuarantineState(func(s *crashTracker) { s.yield(act.gate.stuck) })
@@ -61,25 +61,25 @@ func (s *ShardOwnership) Yield(shard uint32) {
 }
 
 // A handover needs a moment with no request in progress. The shard keeps serving until its slow
-// requests finish, and then closes a barrier to drain the fast ones. If one of those turns out to
-// be slow, the barrier reopens.
+// requests finish, and then closes a barrier to drain the fast ones. If a remaining request turns
+// out to be slow, the barrier reopens.
 
 const (
 	// barrierTimeout limits how long the barrier stays closed per attempt. A request that runs this
 	// long is slow.
 	barrierTimeout = 500 * time.Millisecond
-	// backgroundGrace is how long after a handler's end a handover waits for its timers and unawaited
-	// calls. It is below barrierTimeout, so that endless background work fails no attempt.
+	// backgroundGrace is how long a handover waits for the timers and unawaited calls of a finished handler.
+	// It is below barrierTimeout, so that endless background work cannot make a drain attempt time out.
 	backgroundGrace = 400 * time.Millisecond
 	// Polling intervals while the barrier is closed and open.
 	closedPollInterval = 2 * time.Millisecond
 	openPollInterval   = 20 * time.Millisecond
 )
 
-// Leave drains a shard before a planned handover. It returns when no request, message or close is
-// in progress and their outputs are sent, or when ctx ends. Alarms get half a second, and the
-// background work of a handler 400 ms. New requests then wait until Stay or SetOwnership, and are
-// rejected if the shard has moved.
+// Leave drains a shard before a planned handover. It returns when all requests and socket events
+// have finished and their outputs are sent, or when ctx ends. Leave waits up to 500 ms for alarms,
+// and up to 400 ms for a handler's background work. New requests then wait until Stay or
+// SetOwnership, and are rejected if the shard has moved.
 func (s *ShardOwnership) Leave(ctx context.Context, shard uint32) {
 	if s.fault.Has(fault.EarlyHandover) {
 		return
@@ -108,8 +108,8 @@ func (s *ShardOwnership) Leave(ctx context.Context, shard uint32) {
 	}
 }
 
-// tryDrain closes the barrier and reports whether the shard became idle in time. Object calls pass
-// while a handler is at a yield point, because it may be waiting for them.
+// tryDrain closes the barrier and reports whether the shard became idle in time. While a handler is at a
+// yield point, object calls still pass the barrier, because the handler may be waiting for them.
 func (s *ShardOwnership) tryDrain(ctx context.Context, shard uint32) bool {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
@@ -127,8 +127,8 @@ func (s *ShardOwnership) tryDrain(ctx context.Context, shard uint32) bool {
 	})
 }
 
-// await polls until filter keeps none of the shard's activations, and reports false if ctx ends
-// first. It rescans the whole shard only when the previous candidates are done.
+// await polls until no activation of the shard matches filter. It returns false if ctx ends first.
+// It rescans the whole shard only when the previous candidates are done.
 func (s *ShardOwnership) await(ctx context.Context, shard uint32, every time.Duration, filter func([]*activation) []*activation) bool {
 	poll := time.NewTicker(every)
 	defer poll.Stop()
@@ -148,7 +148,6 @@ func (s *ShardOwnership) await(ctx context.Context, shard uint32, every time.Dur
 // Stay opens the barrier after a completed or cancelled handover.
 func (s *ShardOwnership) Stay(shard uint32) { s.barriers.open(shard) }
 
-// blocked is handoverBarriers.blocked for the shard of an object.
 func (s *ShardOwnership) blocked(object actor.ID, client bool) (changed <-chan struct{}) {
 	if s.barriers.allOpen() {
 		return nil
@@ -208,14 +207,14 @@ func (s *ShardOwnership) awaitHandover(ctx context.Context, ev *event) error {
 	}
 }
 
-// blocksHandover reports whether the next owner might not run the event's handler again.
+// blocksHandover reports whether a handover must wait for the event because the next owner might not rerun it.
 func (ev *event) blocksHandover() bool {
 	return ev.kind == events.Request || (ev.kind == events.Message || ev.kind == events.Close) && !ev.progress.postponed
 }
 
-// hasSlowHandler reports whether a handler of the activation has run, or a request has waited, for
-// barrierTimeout. It pauses the sockets of such handlers until resume is closed: otherwise a client that
-// keeps sending slow messages would never leave a moment for the handover.
+// hasSlowHandler reports whether any handler has been running, or any request waiting, for at least
+// barrierTimeout. It pauses the sockets of such handlers until resume is closed: otherwise a client
+// that keeps sending slow messages would never leave a moment for the handover.
 func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 	slow := func(ev *event) bool { return ev.blocksHandover() && time.Since(ev.progress.began) >= barrierTimeout }
 	act.mu.Lock()
@@ -230,8 +229,8 @@ func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 	})
 }
 
-// drainStatus reports whether the handover must wait for the activation, and whether an event that
-// it waits for is at a yield point. Events that can be rerun count only if they are recent and
+// drainStatus reports whether the handover must wait for any event of the activation, and whether
+// such an event is at a yield point. Events that can be rerun count only if they are recent and
 // began before the barrier closed.
 func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
 	background := func(ev *event) bool {
@@ -247,7 +246,7 @@ func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
 	return waits, outside
 }
 
-// any is inputGate.any, but also applies began to the events of queued outputs.
+// any is like inputGate.any, but also calls the began predicate for events that have queued outputs.
 func (act *activation) any(began, waits func(ev *event) bool) bool {
 	act.mu.Lock()
 	defer act.mu.Unlock()
@@ -263,13 +262,12 @@ type handoverBarriers struct {
 	byShard map[uint32]*shardBarrier
 }
 
-// shardBarrier is the closed barrier of one shard.
 type shardBarrier struct {
 	allowObjects bool          // object calls may pass, because a running handler may depend on them
 	changed      chan struct{} // closed when the barrier is opened or replaced
 }
 
-// close blocks client requests to a shard, and object calls too unless allowObjects is set.
+// close blocks client requests to a shard. It also blocks object calls unless allowObjects is set.
 func (b *handoverBarriers) close(shard uint32, allowObjects bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

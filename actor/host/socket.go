@@ -41,7 +41,7 @@ type Socket struct {
 	attachment []byte
 	number     uint64          // sequence number of the last message of conn whose handler started
 	paused     <-chan struct{} // holds back new messages until closed; see ShardOwnership.Leave
-	recorded   uint64          // the highest number in a batch; a later message may still have to run again
+	recorded   uint64          // highest sequence number stored in a batch; later messages may be redelivered
 	closed     bool
 	superseded int32 // earlier connections that are still draining
 }
@@ -346,8 +346,8 @@ func (s *Socket) removeLocked() {
 	s.recordCloseLocked()
 }
 
-// hideLocked removes the socket from the object's view. It stays stored, and gateways are not told
-// that it is gone, until recordCloseLocked.
+// hideLocked removes the socket from the object's view. Until recordCloseLocked is called, the
+// socket stays in storage and gateways are not told of the close.
 func (s *Socket) hideLocked() {
 	s.closed = true
 	s.act.sockets.remove(s)
@@ -364,8 +364,8 @@ func (s *Socket) recordCloseLocked() {
 	}
 }
 
-// leftLocked is called when the socket leaves a connection. It releases the retained frames of a
-// dead gateway that has no other socket of the object.
+// leftLocked is called when the socket leaves a connection. If the connection's gateway is dead and
+// holds no other socket of the object, its retained frames are released.
 func (s *Socket) leftLocked(conn actor.SocketID) {
 	if gateway := conn.Gateway(); s.act.sockets.perGateway[gateway] == 0 && s.act.host.gateways.IsDead(gateway) {
 		s.act.writes.Frames.Acknowledge(gateway, math.MaxUint64)
@@ -393,9 +393,9 @@ func (act *activation) sendFrameLocked(ev *event, gateway uint64, frame record.F
 	}})
 }
 
-// retainsFramesLocked reports whether a frame sent now goes into the batch, from which it can be
-// sent again. That holds from the first effect of an invocation until its handler returns, because
-// such an invocation is never repeated.
+// retainsFramesLocked reports whether a frame sent now must be stored in the batch so that it can
+// be resent. Frames are stored from an invocation's first effect until its handler returns, because
+// the handler will not be rerun to produce them again.
 func (act *activation) retainsFramesLocked() bool {
 	if act.writes.Unsealed() {
 		return true
@@ -464,9 +464,9 @@ func (act *activation) multicastLocked(ev *event, message *record.Frame, opt act
 	return nil
 }
 
-// closeTransientLocked queues a close for each transient socket behind the remaining outputs. If no
-// output can be sent any more, the returned function sends the closes. That needs no ownership
-// proof, because no other activation knows these sockets.
+// closeTransientLocked queues a close frame for each transient socket behind the remaining outputs.
+// If the output gate can no longer send, the returned function sends those frames directly. That
+// needs no ownership proof, because no other activation knows these sockets.
 func (act *activation) closeTransientLocked(cause error) (cut func()) {
 	frame := record.Frame{Kind: record.FrameClose, Code: closeLost}
 	if errors.Is(cause, errReloaded) {

@@ -150,7 +150,7 @@ func TestMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 				t.Errorf("outcome %d: a socket without a lost message was closed", outcome)
 			}
 			b.get("/")
-			// Each close is redelivered until it commits, which the lost ownership rejects.
+			// A close event is redelivered until it commits, and commits are rejected after the loss of ownership.
 			if n := strings.Count(d.take(), "closed:"); n < 2 {
 				t.Errorf("outcome %d: %d closes were delivered to the object, want 2 or more", outcome, n)
 			}

@@ -20,7 +20,7 @@ type socketTable struct {
 	closing    []closingConn  // closes that may not have committed yet
 
 	loaded    bool            // the stored sockets have been loaded
-	attaching []attachRequest // requests that wait for loaded
+	attaching []attachRequest // requests that wait until the sockets are loaded
 
 	dialled []*ClientSocket // open sockets to other objects
 }
@@ -49,7 +49,6 @@ func (t *socketTable) index(s *Socket) {
 	t.byConn[s.conn] = s
 }
 
-// link indexes an open socket by connection, gateway and session.
 func (t *socketTable) link(s *Socket) {
 	t.index(s)
 	t.perGateway[s.conn.Gateway()]++
@@ -62,7 +61,6 @@ func (t *socketTable) link(s *Socket) {
 	t.bySession[s.session] = s
 }
 
-// unlink is the opposite of link.
 func (t *socketTable) unlink(s *Socket) {
 	delete(t.byConn, s.conn)
 	if t.perGateway[s.conn.Gateway()]--; t.perGateway[s.conn.Gateway()] == 0 {
@@ -91,7 +89,7 @@ func (t *socketTable) markClosing(id actor.SocketID, batch, committed uint64) {
 	t.closing = append(t.closing[done:], closingConn{id, batch})
 }
 
-// unrecorded is the batch number of a close that is not in a batch yet.
+// unrecorded is the placeholder batch number of a socket close that no batch contains yet.
 const unrecorded = math.MaxUint64
 
 // setClosingBatch assigns a batch to the latest close of a connection.
@@ -109,7 +107,6 @@ func (t *socketTable) isClosing(id actor.SocketID, committed uint64) bool {
 	return slices.ContainsFunc(t.closing, func(d closingConn) bool { return d.id == id && d.batch > committed })
 }
 
-// gateways returns the start numbers of the gateways that hold the object's sockets.
 func (t *socketTable) gateways() []uint64 {
 	if len(t.perGateway) == 0 {
 		return nil
@@ -117,7 +114,6 @@ func (t *socketTable) gateways() []uint64 {
 	return slices.Sorted(maps.Keys(t.perGateway))
 }
 
-// atGateway returns the sockets at a gateway.
 func (t *socketTable) atGateway(gateway uint64) (all []*Socket) {
 	if t.perGateway[gateway] == 0 {
 		return nil
@@ -130,7 +126,6 @@ func (t *socketTable) atGateway(gateway uint64) (all []*Socket) {
 	return all
 }
 
-// lostWith returns the sockets that are lost with a gateway.
 func (t *socketTable) lostWith(gateway gateways.DeadGateway) (lost []actor.SocketID) {
 	for _, s := range t.atGateway(gateway.Start) {
 		if gateway.SessionsExpired || s.session == (record.Session{}) {
@@ -150,8 +145,8 @@ func (t *socketTable) rebind(s *Socket, session record.Session, conn actor.Socke
 	return record.SocketChange{Op: record.SocketSession, Socket: s.id, Session: session, Conn: conn, Number: s.recorded}
 }
 
-// gone returns the connections that the object does not have, except those whose close is
-// uncommitted or is among the frames in follow.
+// gone returns the connections unknown to the object. It omits a connection if its close has not
+// committed, or if the close frame is about to be replayed.
 func (t *socketTable) gone(conns []actor.SocketID, follow []record.Frame, committed uint64) (gone []actor.SocketID) {
 	for _, id := range conns {
 		closes := func(f record.Frame) bool { return f.Kind == record.FrameClose && f.Socket == id }
@@ -162,8 +157,8 @@ func (t *socketTable) gone(conns []actor.SocketID, follow []record.Frame, commit
 	return gone
 }
 
-// withoutEnded removes the FrameOpen of sockets that the gateway has already closed. Replaying one
-// would make the gateway close it and attach again, in an endless loop.
+// withoutEnded removes the FrameOpen of sockets that the gateway has already closed. Replaying such
+// a frame would make the gateway close the socket and attach again, in an endless loop.
 func (t *socketTable) withoutEnded(missed []record.Frame, committed uint64) []record.Frame {
 	var opened []actor.SocketID
 	for _, f := range missed {
@@ -175,7 +170,7 @@ func (t *socketTable) withoutEnded(missed []record.Frame, committed uint64) []re
 	return slices.DeleteFunc(missed, func(f record.Frame) bool { return f.Kind == record.FrameOpen && slices.Contains(ended, f.Socket) })
 }
 
-// attach reports whether the sockets are loaded, and otherwise queues the request.
+// attach returns true if the sockets are loaded. Otherwise it queues the request.
 func (t *socketTable) attach(a attachRequest) (now bool) {
 	if !t.loaded {
 		t.attaching = append(t.attaching, a)

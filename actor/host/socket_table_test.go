@@ -38,7 +38,7 @@ func TestSocketIsFoundByItsConnectionAndSession(t *testing.T) {
 	}
 }
 
-// A socket is reported as gone unless its close will be replayed or is uncommitted.
+// An unknown socket is reported as gone, unless its close frame will be replayed or has not committed.
 func TestGatewaysAreToldWhichSocketsAreGone(t *testing.T) {
 	var table socketTable
 	open, closes, departs, gone := record.NewSocketID(1, 1), record.NewSocketID(1, 2), record.NewSocketID(1, 3), record.NewSocketID(1, 4)

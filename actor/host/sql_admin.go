@@ -16,8 +16,8 @@ import (
 // ErrHasPages rejects an import that would overwrite a database without permission.
 var ErrHasPages = errors.New("actor: the object has a database")
 
-// SQLAdmin gives operators the [SQLPageStore] of the objects that a node owns. It needs no constructor to
-// succeed, so it also reaches an object whose database keeps it from starting.
+// SQLAdmin gives operators the [SQLPageStore] of the objects that a node owns. It works even if the
+// constructor fails, so operators can repair a database that keeps its object from starting.
 type SQLAdmin struct {
 	host *Host
 }
@@ -52,13 +52,13 @@ func (d SQLAdmin) Snapshot(ctx context.Context, target record.Target) (pages *st
 	return pages, class.PrivateTables, nil
 }
 
-// Import atomically replaces the object's pages, and repairs the object if it is damaged. The batches
-// are staged in the inactive page bank, which one final batch activates. After an error the object
-// has its old pages, or, if the outcome is unknown, possibly all of the new ones.
+// Import atomically replaces the object's pages, and repairs the object if it is damaged. The
+// batches are staged in the inactive page bank, which one final batch activates. After an error the
+// object keeps its old pages. If the outcome is unknown, it may have all the new pages instead.
 //
-// The object handles no event meanwhile and starts again afterwards. Each batch must be in ascending
-// order and well below MaxBatchBytes, and the wait for it must be bounded. Without replace, an object
-// that has a first page is left alone, with ErrHasPages.
+// The object handles no event meanwhile and starts again afterwards. Each batch must list its pages in
+// ascending order and be well below MaxBatchBytes. The source of the batches must not block indefinitely.
+// Unless replace is set, Import returns ErrHasPages for an object that already has a database.
 func (d SQLAdmin) Import(ctx context.Context, target record.Target, replace bool, batches iter.Seq2[[]SQLPage, error]) (err error) {
 	h := d.host
 	if !h.committer.hasAdmin() {

@@ -90,7 +90,6 @@ func (c *sqlConnCache) emptyLocked(entry *sqlConnCacheEntry) {
 	}
 }
 
-// remove unregisters and returns the activation's connection, or nil.
 func (c *sqlConnCache) remove(act *activation) CachedSQLConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +121,6 @@ func (p SQLPageStore) Keep(bytes int64) { p.act.host.conns.use(p.act, bytes) }
 // Pool returns the node's pool for long computations.
 func (p SQLPageStore) Pool() *compute.Pool { return p.act.host.conns.pool }
 
-// freeConnLocked frees the activation's connection in the background.
 func (act *activation) freeConnLocked() {
 	if conn := act.host.conns.remove(act); conn != nil {
 		act.host.work.spawn(func() { conn.Free(true) })

@@ -14,7 +14,7 @@ func (l *fakeConn) Free(wait bool) { l.freed = append(l.freed, wait) }
 func TestConnCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	const limit, size = 100, 10
 	l := membudget.New(limit)
-	r := newConnCache(l) // has room for two of that size
+	r := newConnCache(l) // the cache has room for two connections
 	acts, conns := make([]*activation, 3), make([]*fakeConn, 3)
 	for i := range acts {
 		acts[i], conns[i] = new(activation), new(fakeConn)

@@ -134,16 +134,16 @@ func (s *State) Reset(reason error) {
 	s.act.reset(reason, culprits)
 }
 
-// Interrupt ends the activation from any goroutine, for a reason that is not the object's fault.
-// It acts like a failover: requests are rejected or have an unknown outcome, messages that have
-// had no effect are redelivered, and an alarm runs again without using a retry.
+// Interrupt ends the activation from any goroutine, for a reason that is not the object's fault. As
+// in a failover, requests are rejected or have an unknown outcome, and messages that have had no
+// effect are redelivered. An interrupted alarm runs again without counting against its retry limit.
 func (s *State) Interrupt(reason error) {
 	s.act.log().Warn("activation interrupted", "reason", reason)
 	s.act.end(errInterrupted, nil)
 }
 
-// Checkpoint declares the writes of the current batch complete: Abort commits them, unless the event
-// changes storage again. It does nothing unless the event of ctx holds the gate.
+// Checkpoint marks the writes made so far as complete. A later Abort commits them instead of discarding
+// them, unless the event changes storage again. It does nothing unless the event of ctx holds the gate.
 func (s *State) Checkpoint(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()

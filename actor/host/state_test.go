@@ -87,7 +87,7 @@ func TestPendingWorkIsLimited(t *testing.T) {
 	})
 }
 
-// A handler in Await cannot be rejected once other events have written.
+// A request that waits in Await must not be reported as rejected once other events have written.
 func TestAwaitSharesEffects(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		t.Run(fmt.Sprint(writes), func(t *testing.T) {
@@ -214,8 +214,8 @@ func TestNestedSections(t *testing.T) {
 	want(t, "what happened", d.take(), "inner | outer | none")
 }
 
-// The object starts when its constructor's critical section ends. If that fails, queued events fail
-// instead of restarting the object.
+// The object starts when its constructor's critical section ends. If the section fails, queued
+// events fail instead of restarting the object.
 func TestConstructorMayLeaveASectionOpen(t *testing.T) {
 	var d traceLog
 	var work sharedValue[actor.PendingOperation]
@@ -247,7 +247,7 @@ func TestConstructorMayLeaveASectionOpen(t *testing.T) {
 	})
 }
 
-// An alarm backs off if the constructor fails after it has returned.
+// An alarm backs off if a critical section that the constructor left open fails.
 func TestAlarmFailsWithASectionOfTheConstructor(t *testing.T) {
 	var starts atomic.Int64
 	class := behavior{

@@ -255,7 +255,6 @@ func untag(stored []byte) []byte {
 	return stored[1:]
 }
 
-// keyRange turns the options into the range of keys that they select.
 func keyRange(o actor.ListOptions) (store.Range, error) {
 	if o.Start != "" && o.StartAfter != "" || o.Limit < 0 {
 		return store.Range{}, actor.ErrListOptions

@@ -136,7 +136,7 @@ func TestStorageBehavesLikeAMap(t *testing.T) {
 			var f func(ctx context.Context, s actor.State)
 			inBubble(t, scripted(&f), func(b *testNode) {
 				for range 40 {
-					// A part of the batches stays in the view, the rest gets to the Store.
+					// Leave some batches uncommitted in the write buffer, and let the rest reach the store.
 					switch r.rng.IntN(4) {
 					case 0:
 						b.Committer.Hold()

@@ -119,7 +119,7 @@ func TestBatchSizeLimit(t *testing.T) {
 		}
 		b.get("/")
 		f = func(ctx context.Context, s actor.State) {
-			// What the batch's parts add to keys and values counts too: many small keys.
+			// Encoding overhead also counts toward the batch limit, so many small keys can exceed it.
 			st := s.Storage()
 			var err error
 			for i := range 7 {

@@ -137,8 +137,8 @@ type Call struct {
 	number uint64        // position in sequence, assigned when the call is sent
 }
 
-// send is called by the output gate, so a stub's calls are sent in start order. A local call is
-// posted directly, and a remote call gets a goroutine.
+// send is called by the output gate, so a stub's calls are sent in the order in which they were
+// started. A local call is posted directly, and a remote call gets a goroutine.
 func (c *Call) send(err error) {
 	if err == nil {
 		err = c.dispatch()
@@ -251,8 +251,8 @@ func (c *Call) Notify(f func(*http.Response, error)) {
 // Cancel implements actor.Call.
 func (c *Call) Cancel() { c.close() }
 
-// response builds the response from its first chunk. Body reads block inside wait, until left is
-// closed.
+// response builds the response from its first chunk. Reads of the body use the wait function to
+// block, and give up when the channel named left is closed.
 func (c *Call) response(head responseChunk, err error, left <-chan struct{}, wait func(func()) error) (*http.Response, error) {
 	if c.dials != nil && (err != nil || head.status != http.StatusSwitchingProtocols) {
 		c.dials.lost()

@@ -264,7 +264,7 @@ func TestQueuedCallsAreResent(t *testing.T) {
 		far.Committer.SetOwned(func(actor.ID) bool { return false })
 		hanging := near.StartCall(callee, "GET", "/hang", "")
 		synctest.Wait()
-		call := near.begin("/many", "") // posted on this node, behind the one that hangs
+		call := near.begin("/many", "") // the calls queue on this node, behind the blocked call
 		near.Committer.SetOwned(func(id actor.ID) bool { return id == near.thing.ID })
 		far.Committer.SetOwned(func(id actor.ID) bool { return id != near.thing.ID })
 		near.Host.Disown(callee.ID)

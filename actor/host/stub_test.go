@@ -168,7 +168,7 @@ func TestStubsOfNamesAndIDs(t *testing.T) {
 	inBubbleWith(t, cfg, func(b *testNode) {
 		b.MustCall(b.Target("Asker", "a"), "GET", "/", "")
 		x := b.Target("Thing", "x")
-		b.Restart() // the name of an object that has stored something is stored with it
+		b.Restart() // an object's name is persisted with its data
 		x.Name = ""
 		want(t, "by its ID after a restart", b.MustCall(x, "GET", "/who", ""), `Thing "x" `+x.ID.String())
 	})
@@ -435,7 +435,7 @@ func TestSocketsBetweenObjects(t *testing.T) {
 		want(t, "the status of a rejected dial", b.get("/rejected"), "404")
 		b.wantFault(b.begin("/dial?say=one&panic=", ""), "a dialler that panics")
 		synctest.Wait()
-		// Frames that no write protects had left already; the socket ends with its activation.
+		// Frames that depended on no write were already sent. The socket closes when its activation ends.
 		if got := server.take(); !strings.HasSuffix(got, "closed:1006:the dialling object's activation has ended:false") {
 			t.Errorf("what happened: %q, want a close 1006", got)
 		}
@@ -444,7 +444,7 @@ func TestSocketsBetweenObjects(t *testing.T) {
 	})
 }
 
-// A dialler that ends before its socket is accepted leaves none behind.
+// No socket is leaked if the dialling activation ends before the target accepts.
 func TestDiallerThatEndsBeforeTheAccept(t *testing.T) {
 	var d traceLog
 	gate := newLatch()

@@ -21,9 +21,9 @@ const (
 // largeEventThrottle limits the bytes of large events in flight. Each takes milliseconds to encode,
 // replicate and apply, so a burst would delay small events and Raft heartbeats.
 //
-// An event counts until its first yield point, and a batch until it commits. The limit adapts to
-// commit latency (additive increase, multiplicative decrease). Objects are served round-robin. A
-// small event waits only behind a large event of the same object.
+// An event counts against the limit until its first yield point. A batch counts until it commits.
+// The limit adapts to commit latency (additive increase, multiplicative decrease). Objects are
+// served round-robin. A small event waits only behind a large event of the same object.
 type largeEventThrottle struct {
 	wake chan struct{} // capacity 1; wakes run
 
@@ -140,8 +140,8 @@ func (t *largeEventThrottle) admit() (waiting bool) {
 	}
 }
 
-// resetIfStalled clears the count if no large event has started since the last call. Otherwise a
-// stuck handler, or small events that write large batches, could starve the queue.
+// resetIfStalled resets the count of bytes in flight if no large event has started since the last call.
+// Otherwise a stuck handler, or small events that write large batches, could starve the queue.
 func (t *largeEventThrottle) resetIfStalled() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -29,7 +29,7 @@ func TestTransactionThatFailsUndoesItsOwnWritesOnly(t *testing.T) {
 					wantErr(t, "Put", tx.Put(ctx, "outer", []byte("changed")), nil)
 					wantErr(t, "Put", tx.Put(ctx, "inner", []byte("v")), nil)
 					wantErr(t, "DeleteAlarm", tx.DeleteAlarm(ctx), nil)
-					// What goes through the storage belongs to the transaction too.
+					// Writes made directly through Storage also belong to the open transaction.
 					wantErr(t, "Put", st.Put(ctx, "storage", []byte("v")), nil)
 					return broken
 				})
@@ -144,8 +144,8 @@ func usesOf(ctx context.Context, tx actor.Transaction) map[string]error {
 	return errs
 }
 
-// Transactions of random depth are compared with a map that is copied at each
-// begin, while batches of earlier events are committed at any moment.
+// The test compares randomly nested transactions with a model that copies a map at each Begin.
+// Batches of earlier events commit at random moments.
 func TestTransactionsBehaveLikeCopiesOfAMap(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/compute"
 )
 
-// watchdog times the holder of the input gate. One timer serves the crash mark, the stack report
-// and the timeout. Times are readings of runnerPool.now. It is guarded by activation.mu.
+// watchdog times the holder of the input gate. A single timer triggers the crash mark, the stack report
+// and the timeout in turn. Timestamps come from runnerPool.now. It is guarded by activation.mu.
 type watchdog struct {
 	fire     func()        // timer callback; called without the lock
 	timer    *time.Timer   // nil before the first handler
@@ -35,7 +35,7 @@ func (w *watchdog) restart(now time.Duration) {
 	w.next(now)
 }
 
-// next sets the timer for the mark, report or deadline, whichever comes next.
+// next sets the timer for the crash mark, the stack report or the timeout, whichever is due first.
 func (w *watchdog) next(now time.Duration) {
 	w.on = true
 	next := w.deadline
@@ -79,7 +79,7 @@ const (
 // allocations.
 type eventRunner struct {
 	number uint64
-	labels context.Context //nolint:containedctx // it is what the profiler takes labels from
+	labels context.Context //nolint:containedctx // the profiler reads labels from a context
 }
 
 // runnerPool labels the goroutines that run events, finds their stacks, and counts the stuck ones.

@@ -47,7 +47,7 @@ func (w *workTracker) isClosing() bool {
 	}
 }
 
-// add counts n events that are posted, or -n that have ended.
+// add adjusts the number of pending events by n, which is negative for events that have ended.
 func (w *workTracker) add(n int64) {
 	if w.pending.Add(n) == 0 {
 		w.mu.Lock()
@@ -56,7 +56,7 @@ func (w *workTracker) add(n int64) {
 	}
 }
 
-// count counts an event that is posted (1) or has ended (-1), with the bytes that it holds.
+// count adds an event and its bytes to the totals when it is posted (1), or subtracts them when it ends (-1).
 func (w *workTracker) count(ev *event, n int64) {
 	if ev.charge != nil {
 		ev.charge(n * ev.size)
@@ -75,7 +75,6 @@ func (w *workTracker) addRunning(ev *event, n int64) {
 	}
 }
 
-// drop ends an event that was posted and did not begin.
 func (w *workTracker) drop(ev *event, cause error) {
 	w.count(ev, -1)
 	if ev.isFirst() && ev.caller.fail != nil {
@@ -101,11 +100,12 @@ func (w *workTracker) awaitIdle(ctx context.Context) {
 	}
 }
 
-// spawn runs f on a tracked goroutine. The caller must know that wait cannot have returned, for
-// example because it is tracked itself.
+// spawn runs f on a tracked goroutine. The caller must be sure that workTracker.wait has not
+// returned, as is the case on a tracked goroutine.
 func (w *workTracker) spawn(f func()) { w.goroutines.Go(f) }
 
-// trySpawn is spawn for any goroutine. It returns ErrClosing after end.
+// trySpawn is like spawn, but safe to call from an untracked goroutine. It returns ErrClosing once
+// end has been called.
 func (w *workTracker) trySpawn(f func()) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -49,8 +49,8 @@ const derivedPrefix = "derived:"
 // identify the call within that request and be stable across retries. A call that already has a
 // different key is left unchanged.
 //
-// The header also carries k's fingerprint, which becomes part of the call's. Otherwise a client could
-// have one call, such as a payment, replayed for any number of different requests.
+// The header also carries k's fingerprint, which becomes part of the call's fingerprint. Otherwise a
+// client could reuse the stored result of one call, such as a payment, for many different requests.
 func (k *Key) Derive(call *http.Request, name string) {
 	if own, ok := parse(call.Header.Get(headerKey)); ok && own != k.Text {
 		return
@@ -95,7 +95,6 @@ func parse(value string) (text string, ok bool) {
 
 func notBare(c rune) bool { return c <= ' ' || c > '~' || strings.ContainsRune(`"\,`, c) }
 
-// unquote parses a quoted string whose opening quote has been removed.
 func unquote(inner string) (string, bool) {
 	var text strings.Builder
 	for i := 0; i < len(inner); i++ {

@@ -19,8 +19,8 @@ const (
 	MaxChangeBytes   = 128 << 10 // upper bound on an encoded change
 )
 
-// A client's quota is the larger of a fixed share and the object's remaining free space. A single
-// client can thus use half of the limit, and n busy clients 1/(n+1) each, which leaves room for a
+// A client's quota is the larger of a fixed share and the object's remaining free space. A single client
+// can thus use half of the limit. With n busy clients, each can use 1/(n+1), which leaves room for a
 // newcomer. The quota exceeds the fixed share because many users may be behind one IP address.
 const (
 	shareKeys     = 256 // fixed share of MaxKeys
@@ -50,8 +50,8 @@ func (l Limits) Full(all record.IdempotencyTotals) bool {
 	return all.Keys >= uint64(l.Keys) || all.Bytes >= uint64(l.Bytes)
 }
 
-// Excess returns how many of a client's records must be evicted before it can add one. all and own
-// are the totals of the object and of the client.
+// Excess returns how many of a client's records must be evicted before it can add one. The
+// parameter all holds the object's totals, and own holds the client's.
 func (l Limits) Excess(all, own record.IdempotencyTotals) int {
 	quota := func(limit, all uint64) uint64 { return max(limit/requestShares, limit-min(all, limit)) }
 	if all.Bytes >= uint64(l.Bytes) || own.Bytes >= quota(uint64(l.Bytes), all.Bytes) {

@@ -21,7 +21,6 @@ type Response struct {
 // header count, the headers sorted by name (name, value count, values), and the body.
 const responseVersion = 1
 
-// minFieldBytes is the minimum encoded size of a header.
 const minFieldBytes = 2
 
 // Append appends the encoded response to dst.

@@ -34,7 +34,6 @@ type Account struct {
 	wake      chan struct{} // closed on eviction to interrupt Wait; may be nil
 }
 
-// usageDelta is a change to an account's counters.
 type usageDelta struct{ weight, shared, charged int64 }
 
 // Open returns an empty account for the client at from. All accounts with the zero address count as
@@ -68,8 +67,8 @@ func (a *Account) AddOther(k Kind, n int64) {
 	}
 }
 
-// Share attributes n bytes of shared memory to the account when choosing what to evict. The memory
-// itself must be charged once with [Budget.Add].
+// Share counts n bytes of shared memory against the account, but only for choosing which account to
+// evict. The memory itself must be charged once with [Budget.Add].
 func (a *Account) Share(n int64) { a.adjust(usageDelta{weight: n, shared: n}) }
 
 func (a *Account) adjust(p usageDelta) {
@@ -87,8 +86,8 @@ func (a *Account) adjust(p usageDelta) {
 	}
 }
 
-// evictableLocked reports whether the account should be an eviction candidate. A candidate remains
-// one until it is empty, which avoids updating the set for every message.
+// evictableLocked reports whether the account should be an eviction candidate. An account remains a
+// candidate until it is empty, which avoids updating the set for every message.
 func (a *Account) evictableLocked() bool {
 	return !a.evicted && (a.weight > smallBytes || a.candidate && a.weight > 0)
 }
@@ -138,7 +137,6 @@ func (a *Account) Wait(ctx context.Context) {
 	}
 }
 
-// whenEvicted returns a channel that is closed when the account is evicted.
 func (a *Account) whenEvicted() <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()

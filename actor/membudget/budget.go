@@ -87,12 +87,12 @@ const objectQuarters = 3
 // memory does not count, because eviction can reclaim it.
 func (b *Budget) ObjectsFull() bool { return b.Unevictable() >= b.limit/4*objectQuarters }
 
-// Limits for frames on their way from an object to clients. They scale with the budget, so a burst
-// is limited by memory and not by a frame count. Each is at least twice the one before it: a slow
-// client is closed before its gateway falls behind, and a whole outbox fits into a link's queue.
+// Limits for frames on their way from an object to clients. They scale with the budget, so a burst is
+// limited by memory and not by a frame count. Each limit is at least twice the previous one. A slow
+// client is thus closed before its gateway falls behind, and a whole outbox fits into a link's queue.
 
-// UnconfirmedLimit returns the bytes of one object's retained frames that a client with a session
-// may leave unconfirmed.
+// UnconfirmedLimit returns how many bytes of an object's retained frames may await confirmation
+// from the client of a resumable socket.
 func (b *Budget) UnconfirmedLimit() int { return max(2<<20, int(b.limit/32)) }
 
 // OutboxLimit returns the bytes of frames that one object may retain. It drops to its minimum while
@@ -131,7 +131,6 @@ func (b *Budget) Add(k Kind, n int64) {
 
 func (b *Budget) underPressure(total int64) bool { return total > b.limit*pressurePercent/100 }
 
-// whenRelieved returns a channel that is closed when the pressure ends.
 func (b *Budget) whenRelieved() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -141,7 +140,6 @@ func (b *Budget) whenRelieved() <-chan struct{} {
 	return b.relieved
 }
 
-// wakeWaiters unblocks Account.Wait if the pressure has ended.
 func (b *Budget) wakeWaiters(total int64) {
 	if b.waiting.Load() == 0 || b.underPressure(total) {
 		return
@@ -176,7 +174,6 @@ func (b *Budget) evict() {
 	}
 }
 
-// accountUsage is a snapshot of one account's usage.
 type accountUsage struct {
 	account *Account
 	weight  int64

@@ -66,8 +66,8 @@ const (
 type AlarmChange struct {
 	Op     AlarmOp
 	Record Alarm
-	// If, when nonzero, applies the change only if the stored alarm's Due equals If. This keeps a
-	// finishing run from overwriting a newer alarm.
+	// A nonzero If makes the change conditional: it applies only if the stored alarm is due at that
+	// time. This keeps a finishing run from overwriting a newer alarm.
 	If int64
 }
 
@@ -121,8 +121,8 @@ type OutboxChange struct {
 	Acknowledged []GatewayAck
 }
 
-// GatewayAck records that a gateway has received the retained frames up to Frame. It is needed
-// while some of those frames share an outbox part with another gateway's frames.
+// GatewayAck records that a gateway has received the retained frames up to Frame. The record is
+// needed as long as some of those frames are stored together with another gateway's frames.
 type GatewayAck struct {
 	Gateway uint64
 	Frame   uint64

@@ -18,9 +18,9 @@ var ErrBadBatch = errors.New("actor: invalid batch")
 //	batch:   version, object ID (32 bytes), section count (1 byte), sections in ascending order
 //	section: number, length (4 bytes, big endian), content
 //
-// Empty sections are omitted. A reader skips an unknown odd section. It rejects an unknown even
-// section, which stops the shard on that node. A section that changes state must be even, or
-// replicas that skipped it would diverge.
+// Empty sections are omitted. A reader skips an unknown section with an odd ID. It rejects an
+// unknown section with an even ID, which stops the shard on that node. A section that changes state
+// must have an even ID, or replicas that skipped it would diverge.
 //
 // Integers are minimal unsigned varints, times are zigzag varints, and strings and lists are
 // prefixed with their length. A batch has exactly one encoding per version.
@@ -40,14 +40,14 @@ const (
 	sectionPart         batchSectionID = 16 // first sequence number, outbox part
 	sectionDelivered    batchSectionID = 18 // list of delta-encoded part numbers
 	sectionAcknowledged batchSectionID = 20 // list of: gateway (8 bytes), frame
-	// List of: op, key, expires; unless expired, client (16 bytes) and fingerprint (32 bytes); if
-	// completed, the response.
+	// Each entry holds op, key and expiry time. Unless the op expires the key, the client (16 bytes)
+	// and fingerprint (32 bytes) follow. The entry of a completed request ends with the response.
 	sectionIdempotency   batchSectionID = 22
 	sectionQuarantine    batchSectionID = 24 // see AppendQuarantine
 	sectionDeleteIfEmpty batchSectionID = 26 // no content
 	sectionVersion       batchSectionID = 28 // class version; since feature level 3
-	// List of: number, op (1 byte); unless removed, checksum (4 bytes) and length-prefixed patch.
-	// Since feature level 4.
+	// Each entry holds the page number and op (1 byte). Unless the page is removed, a checksum (4
+	// bytes) and a length-prefixed patch follow. Since feature level 4.
 	sectionPages     batchSectionID = 30
 	sectionChecksums batchSectionID = 32 // no content; since feature level 6
 	sectionAdmin     batchSectionID = 34 // op (1 byte); since feature level 6

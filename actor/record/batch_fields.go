@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Field size limits are part of the format. They are far above the limits that the runtime
-// enforces, so those can change without replicas disagreeing on whether a batch is valid.
+// Field size limits are part of the format. They are far above the runtime's limits, so that
+// changing a runtime limit cannot make replicas disagree on whether a batch is valid.
 const (
 	MaxTextBytes = 64 << 10 // a key, class, name, tag, subprotocol or auto-reply string
 	MaxBlobBytes = 64 << 20 // a value or an attachment

@@ -41,10 +41,10 @@ const (
 // closes and acknowledgements share the stream, so every socket sees them in program order.
 type Frame struct {
 	Kind FrameKind
-	// Number is the per-object sequence number of a retained frame or, for FrameAck, that of the
-	// acknowledged message. A frame sent after a write is retained until its gateway acknowledges
-	// it. Other frames have Number 0 and may be lost in a failover. A FrameClose with Number 0
-	// comes from the runtime, and the gateway must still report the close to the object.
+	// Number is the per-object sequence number of a retained frame. In a FrameAck, it identifies the
+	// acknowledged message. A frame sent after a write is retained until its gateway acknowledges it.
+	// Other frames have Number 0 and may be lost in a failover. A FrameClose with Number 0 comes from
+	// the runtime, and the gateway must still report the close to the object.
 	Number uint64
 
 	Socket  actor.SocketID   // zero in a broadcast
@@ -121,7 +121,7 @@ func (f *Frame) Append(dst []byte) []byte {
 	return dst
 }
 
-// DecodeFrame is the inverse of Append. The frame's data aliases data.
+// DecodeFrame is the inverse of Append. The frame's Data field shares memory with the input.
 func DecodeFrame(data []byte) (Frame, error) {
 	r := FieldReader{data: data}
 	f := Frame{Kind: FrameKind(r.Byte()), Number: r.Uvarint()}

@@ -49,7 +49,8 @@ const MaxPageBytes = 64 << 10
 // PageBytes returns an upper bound on the encoded size of a change that produces page.
 func PageBytes(page []byte) int { return len(page) + pageOverhead }
 
-// pageOverhead covers only the first run header, because later headers fit in the gaps they skip.
+// pageOverhead allows for only one run header. Each later header is no larger than the unchanged
+// bytes that it skips.
 const pageOverhead = 24
 
 const (

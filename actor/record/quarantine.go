@@ -18,10 +18,9 @@ const (
 	strikeTTL          = 10 * time.Minute // counted from the last strike or the end of its quarantine
 )
 
-// QuarantineState is the failure history of an object. The owner stores a mark while a handler runs
-// for unusually long. A mark that outlives its owner becomes a strike, and repeated strikes
-// quarantine the object. The zero value is not stored. Times are in Unix milliseconds, by the
-// writer's clock.
+// QuarantineState is the failure history of an object. The owner stores a mark while a handler runs for
+// unusually long. If the next owner finds the mark, it counts a strike against the object. Repeated strikes
+// quarantine the object. The zero value is not stored. Times are in Unix milliseconds, by the writer's clock.
 type QuarantineState struct {
 	Class string
 	Name  string
@@ -80,8 +79,8 @@ func (p QuarantineState) WithStrike(now time.Time) QuarantineState {
 	return p
 }
 
-// withWarning records a stale mark that many objects had at once. That suggests a slow node rather
-// than a harmful object, so only repeated warnings lead to quarantine.
+// withWarning records a warning instead of a strike, for a crash that left marks on many objects. That
+// suggests a slow node rather than a harmful object, so only repeated warnings lead to quarantine.
 func (p QuarantineState) withWarning(now time.Time) (next QuarantineState, struck bool) {
 	p = p.withoutExpired(now)
 	if p.Warnings++; p.Warnings < quarantineWarnings {

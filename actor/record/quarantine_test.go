@@ -23,7 +23,8 @@ func TestStrikes(t *testing.T) {
 			t.Fatalf("after strike %d and its quarantine: Remaining = %v", i+1, got)
 		}
 	}
-	// Expiry counts from the end of the quarantine, which can be longer than strikeTTL.
+	// Strikes expire strikeTTL after the quarantine ends, because the quarantine itself can last
+	// longer than strikeTTL.
 	if q := p.withoutExpired(now.Add(strikeTTL - time.Millisecond)); q != p {
 		t.Errorf("before ten minutes have passed: %+v, want %+v", q, p)
 	}

@@ -24,8 +24,7 @@ type Router interface {
 type Network interface { //nolint:iface // shared by host and transport
 	Router
 
-	// GatewayOver reports whether a disconnected gateway, and with it its sockets, is permanently
-	// gone.
+	// GatewayOver reports whether a disconnected gateway is permanently gone. If so, its sockets are lost.
 	GatewayOver(start uint64) bool
 }
 
@@ -44,7 +43,8 @@ type ClassInfo struct {
 	Internal bool   `json:"objects_only"`
 }
 
-// Every node start has a cluster-wide unique start number, from which its two gateway IDs derive.
+// Each time a node starts, it gets a number that is unique in the cluster. Its two gateway IDs
+// derive from that number.
 
 // ClientGateway returns the ID of the gateway for client sockets.
 func ClientGateway(start uint64) uint64 { return start << 1 }
@@ -61,14 +61,14 @@ type InboundMessage struct {
 	Socket  actor.SocketID
 	Number  uint64
 	Message actor.Message
-	// Stale, if not nil, is called just before delivery. It returns true to drop the message
-	// because an earlier one was lost and both will be resent.
+	// Stale, if not nil, is called just before delivery. If it returns true, the message is dropped.
+	// That happens when an earlier message was lost, in which case both are resent.
 	Stale func() bool
 	// Lost is called at most once if the message may not have been applied because its activation
 	// ended or failed to start. It is called before any later activation runs.
 	Lost func(err error)
-	// Hold receives changes in the number of message bytes that the host holds. If it is nil, the
-	// host accounts for messages from local objects and the gateway for those from clients.
+	// Hold receives changes in the number of message bytes that the host holds. If Hold is nil, the host
+	// accounts for messages from local objects, and the gateway accounts for messages from clients.
 	Hold func(bytes int64)
 }
 

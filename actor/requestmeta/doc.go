@@ -1,3 +1,3 @@
-// Package requestmeta carries what the runtime asserts about a request and clients must not forge:
-// reserved headers, the RPC method and the client IP. It is not a stable API.
+// Package requestmeta carries request metadata that clients must not be able to forge: reserved
+// headers, the RPC method and the client IP. It is not a stable API.
 package requestmeta

@@ -120,7 +120,6 @@ func heapOf(db *sqlite3.Conn) reflect.Value {
 	return reflect.ValueOf(db).Elem().FieldByName("wrp").Elem().FieldByName("Buf")
 }
 
-// bytes returns the connection's memory use.
 func (c *connection) bytes() int64 { return connectionBytes + int64(c.heap.Len()) }
 
 func (c *connection) close() {
@@ -131,8 +130,8 @@ func (c *connection) close() {
 	vfs.Unregister(c.name)
 }
 
-// finalize closes a statement. Close repeats the error or out-of-memory panic of the last run,
-// which has already been reported.
+// finalize closes a statement. The result of Close is ignored: it only repeats the last run's error
+// or out-of-memory panic, which was already reported.
 func finalize(s *sqlite3.Stmt) {
 	defer func() { _ = recover() }()
 	_ = s.Close()
@@ -202,7 +201,6 @@ type cachedStatement struct {
 	statement *sqlite3.Stmt
 }
 
-// find returns the cached statement for query, or nil.
 func (c *statementCache) find(query string) *sqlite3.Stmt {
 	all := *c
 	for i, cached := range all {
@@ -224,8 +222,8 @@ func (c *statementCache) add(query string, s *sqlite3.Stmt) {
 	*c = slices.Insert(*c, 0, cachedStatement{query, s})
 }
 
-// isBlank reports whether rest contains only whitespace and comments. Preparing it to find out
-// would execute a PRAGMA before the preceding statement has run.
+// isBlank reports whether rest contains only whitespace and comments. Asking SQLite to prepare the
+// text is unsafe, because that would execute a PRAGMA before the preceding statement has run.
 func isBlank(rest string) bool {
 	for {
 		rest = strings.TrimLeft(rest, " \t\n\f\r")

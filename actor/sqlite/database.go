@@ -47,9 +47,9 @@ type Result struct {
 	LastInsertID int64 // rowid of the most recent insert in this activation
 	Columns      []string
 
-	// Read and Written count rows across all statements. Read is an estimate: per statement, the
-	// largest of the rows scanned in full table scans, returned, and changed. Written includes
-	// triggers but not indexes.
+	// Read and Written count rows across all statements. Read is an estimate. Each statement adds the
+	// largest of three counts: rows visited by full table scans, rows returned and rows changed.
+	// Written includes triggers but not indexes.
 	Read, Written int64
 
 	types []string // declared column types

@@ -131,7 +131,6 @@ func (o driverResult) LastInsertId() (int64, error) { return o.LastInsertID, nil
 // RowsAffected implements driver.Result.
 func (o driverResult) RowsAffected() (int64, error) { return o.Changes, nil }
 
-// driverRows iterates over a buffered result.
 type driverRows struct {
 	result Result
 	left   [][]any

@@ -45,8 +45,8 @@ func (c *queryExecution) run(conn *connection, watch watchdog) error {
 	})
 }
 
-// runStatements runs the statements in order. On error, failed is the query text starting at the
-// failed statement.
+// runStatements runs the statements in order. On error, the result named failed holds the query
+// text from the failing statement on.
 func (c *queryExecution) runStatements() (failed string, err error) {
 	if s := c.conn.statements.find(c.query); s != nil {
 		return c.query, c.runLast(s)
@@ -138,7 +138,6 @@ func scannedRows(s *sqlite3.Stmt) int {
 	return steps
 }
 
-// rowBytes estimates the memory used by row.
 func rowBytes(row []any) int64 {
 	const value = 24
 	n := value * len(row)

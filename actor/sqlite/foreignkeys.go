@@ -20,7 +20,8 @@ type deferredForeignKeys struct {
 func (c *queryExecution) commit(s *sqlite3.Stmt, keep bool) error {
 	d := &c.conn.authorizer.session.deferral
 	if !d.all || s.ReadOnly() {
-		// Fast path. After a violation, a second run determines whether the constraint is deferred.
+		// Fast path. If the statement violates a constraint, running it again shows whether that
+		// constraint is deferred.
 		if err := c.step(s, keep); err == nil || !errors.Is(err, sqlite3.CONSTRAINT_FOREIGNKEY) {
 			return err
 		}

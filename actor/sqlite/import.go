@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// importPages is the number of pages per import batch.
 const importPages = 4 << 20 / PageBytes
 
 // Fields of a database's header: https://sqlite.org/fileformat.html#the_database_header.
@@ -88,8 +87,8 @@ func checkHeader(header []byte, size int64) error {
 	return nil
 }
 
-// Convert validates the SQLite file at from and writes a copy suitable for [ImportBatches] to the
-// new file to. Errors wrap [ErrInvalidFile].
+// Convert validates the SQLite file at the source path and writes a copy for [ImportBatches] to a
+// new file. Errors wrap [ErrInvalidFile].
 func Convert(ctx context.Context, from, to string) error {
 	if info, err := os.Stat(from); err == nil && info.Size() == 0 { // valid to SQLite, but probably a failed copy
 		return fmt.Errorf("%w: %s is empty", ErrInvalidFile, from)

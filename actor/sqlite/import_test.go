@@ -122,7 +122,7 @@ func TestImportSurvivesConstructorFailure(t *testing.T) {
 	})
 }
 
-// header begins a database of two pages.
+// header is the file header of a database with two pages.
 const header = "SQLite format 3\x00\x10\x00\x01\x01\x00\x40\x20\x20\x00\x00\x00\x01\x00\x00\x00\x02"
 
 func padded(start string, pages int) io.Reader {

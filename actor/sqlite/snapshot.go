@@ -74,8 +74,8 @@ func (s Snapshot) Export(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// Query runs read-only statements within the limits of [DB.Rows] and returns up to maxRows rows of
-// the last. A maxRows of 0 means no row limit.
+// Query runs read-only statements within the limits of [DB.Rows]. It returns up to maxRows rows of
+// the last statement. A maxRows of 0 means no row limit.
 func (s Snapshot) Query(ctx context.Context, query string, maxRows int) (columns []string, rows [][]any, err error) {
 	conn, err := s.open(ctx)
 	if err != nil {
@@ -148,7 +148,6 @@ func (s Snapshot) open(ctx context.Context) (*connection, error) {
 	return conn, nil
 }
 
-// readOnlyPages is the pageStore of a Snapshot.
 type readOnlyPages struct {
 	page   func(number uint32) ([]byte, error)
 	hidden map[uint32]string // see privateRoots

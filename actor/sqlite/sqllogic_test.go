@@ -117,7 +117,7 @@ func (r logicRecord) check(ctx context.Context, db *sqlite.DB) error {
 		return errors.New("no error")
 	case r.head[1] == "error":
 		return nil
-	case r.head[0] == "query" && r.want == "" && strings.HasPrefix(fmt.Sprint(err), "integer overflow"): // scripts expect it as no rows
+	case r.head[0] == "query" && r.want == "" && strings.HasPrefix(fmt.Sprint(err), "integer overflow"): // scripts expect no rows here
 		return nil
 	case r.head[0] == "statement" || err != nil:
 		return err

@@ -108,7 +108,6 @@ func (f *pageFile) WriteAt(p []byte, offset int64) (int, error) {
 	return len(p), nil
 }
 
-// commit passes the buffered pages to the object.
 func (f *pageFile) commit() error {
 	if f.abortErr != nil {
 		return f.fail(f.abortErr, sqlite3.ABORT)

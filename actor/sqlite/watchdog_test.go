@@ -51,7 +51,7 @@ func TestAnInterruptedStatementChangesNothing(t *testing.T) {
 	})
 }
 
-// SQLite also polls after it has committed, at every thousandth instruction of a prepared statement.
+// SQLite checks for interrupts every 1,000 instructions, so a check can come after the statement has committed.
 func TestACommittedStatementIsNotInterrupted(t *testing.T) {
 	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE t (a); INSERT INTO t VALUES (1)`)

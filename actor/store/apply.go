@@ -16,9 +16,9 @@ import (
 // sync; until Sync, durability comes from the Raft log. The result is deterministic, however the
 // batches are grouped into calls.
 //
-// On error nothing has changed, and the caller must stop the shard. A batch whose page patch fits
-// on no replica is not an error: it is skipped and its object is marked as damaged (see
-// [Store.SkippedSince]).
+// On error nothing has changed, and the caller must stop the shard. A page patch that is invalid on
+// every replica does not cause an error. Its batch is skipped and its object is marked as damaged
+// (see [Store.SkippedSince]).
 func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byte) error {
 	if err := s.acquire(); err != nil {
 		return err
@@ -43,7 +43,6 @@ func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byt
 	return nil
 }
 
-// applier returns the shard's applier, creating it on first use.
 func (s *Store) applier(shard uint32) (*applier, error) {
 	s.mu.RLock()
 	a := s.appliers[shard]
@@ -65,8 +64,7 @@ func (s *Store) applier(shard uint32) (*applier, error) {
 	return a, nil
 }
 
-// Limits on the scratch memory that each shard's applier reuses, and on the point deletes in a
-// wipe.
+// Limits on the scratch memory that each applier reuses, and on how many keys DeleteAll deletes one by one.
 const (
 	maxReusedEdits   = 64
 	maxReusedSockets = 64 // per objectEdit
@@ -127,8 +125,8 @@ func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 	return nil
 }
 
-// begin discards the previous edits. Only DeleteIfEmpty reads keys written in the same Apply, so
-// only it needs an indexed batch.
+// begin discards the previous edits. An indexed Pebble batch is needed only for DeleteIfEmpty,
+// which reads keys written in the same Apply.
 func (a *applier) begin(batches [][]byte) {
 	if len(a.edits) > maxReusedEdits {
 		a.edits, a.list = make(map[actor.ID]*objectEdit), nil
@@ -160,7 +158,6 @@ func (a *applier) end() {
 // used returns the edits of this Apply.
 func (a *applier) used() []*objectEdit { return a.list[:len(a.edits)] }
 
-// execute decodes and applies one batch.
 func (a *applier) execute(data []byte) error {
 	b := &a.batch
 	if err := b.Decode(data); err != nil {
@@ -223,7 +220,6 @@ func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) err
 	return nil
 }
 
-// changeOutbox stores a new outbox part and deletes delivered ones.
 func (a *applier) changeOutbox(id actor.ID, c *record.OutboxChange) error {
 	if err := a.changeAcknowledged(id, c.Acknowledged); err != nil {
 		return err
@@ -252,7 +248,6 @@ func (a *applier) changeAcknowledged(id actor.ID, all []record.GatewayAck) error
 	return a.out.Set(a.objectKey(kindOutbox, id), a.value, nil)
 }
 
-// edit returns the object's edit, creating it if necessary.
 func (a *applier) edit(id actor.ID) *objectEdit {
 	if e := a.edits[id]; e != nil {
 		e.revisited = true

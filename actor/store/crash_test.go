@@ -40,7 +40,7 @@ type crashRecorder struct {
 
 	mu      sync.Mutex // guards the following fields
 	random  *rand.Rand
-	percent int // of unsynced data that survives
+	percent int // percentage of unsynced data that survives
 	points  []crashPoint
 }
 
@@ -68,7 +68,7 @@ func (r *crashRecorder) captureLocked() {
 	r.points = append(r.points, p)
 }
 
-// crashStride leaves gaps between log indexes for the variant that splits an Apply.
+// crashStride leaves gaps between log indexes, so that a store variant can split one Apply into several.
 const crashStride = 10
 
 // recordCrashes runs random Apply and Sync calls, and returns the calls and the captured images.
@@ -105,7 +105,8 @@ func recordCrashes(tb testing.TB, seed uint64, percent int, v storeVariant) ([]*
 	return calls, points
 }
 
-// checkCrash verifies that an image holds a prefix of calls that includes all synced ones.
+// checkCrash verifies that a disk image reflects a prefix of the Apply calls. The prefix must
+// include every synced call.
 func checkCrash(calls []*applyCall, p crashPoint) error {
 	store, err := Open(Config{Dir: "state", FS: p.disk, ShardOf: testShardOf})
 	if err != nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// An object is damaged when a committed page patch does not fit the page that the log has produced
-// so far. Every healthy replica reaches that verdict at the same batch, so the mark is part of the
-// replicated state. The batch is skipped as a whole, and so are the object's later batches, which
-// may depend on it, until an operator repairs the object.
+// An object is damaged when a committed patch cannot be applied to the current content of its page.
+// Every healthy replica detects this at the same batch, so the damage mark is part of the
+// replicated state. The whole batch is skipped. The object's later batches may depend on it, so
+// they are skipped too until an operator repairs the object.
 //
-// A replica whose own copy of the page is corrupt must not reach the verdict, or it would diverge
+// A replica whose own copy of the page is corrupt must not mark the object, or it would diverge
 // from the others. Pages are therefore verified before they are patched (see objectEdit.page), and
 // a replica that cannot verify its copy stops.
 
@@ -58,8 +58,8 @@ func (s *Store) DamagedObjects(shard uint32, visit func(actor.ID, DamageMark)) e
 	})
 }
 
-// DamagedCount returns the number of damaged objects that store data, in the shards that have
-// applied an entry since Open. It does not read the disk.
+// DamagedCount returns the number of damaged objects that store data. It covers only shards that
+// have applied an entry since Open. It does not read the disk.
 func (s *Store) DamagedCount() (n int) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -69,13 +69,13 @@ func (s *Store) DamagedCount() (n int) {
 	return n
 }
 
-// skippedBatches lets the proposer of a batch find out that the batch was committed but skipped. The mark
-// cannot serve for that, since a repair may have removed it by the time the proposer looks.
+// skippedBatches lets the proposer of a batch find out that the batch was committed but skipped.
+// The proposer cannot rely on the damage mark, since a repair may already have removed it.
 type skippedBatches struct {
 	count atomic.Uint64
 
 	mu   sync.Mutex          // guards last
-	last map[actor.ID]uint64 // count after the object's last skipped batch
+	last map[actor.ID]uint64 // value of count when the object's batch was last skipped
 }
 
 func (l *skippedBatches) add(id actor.ID) {
@@ -98,7 +98,6 @@ func (s *Store) SkippedSince(id actor.ID, count uint64) bool {
 	return s.skips.last[id] > count
 }
 
-// loadDamaged reads the shard's marks unless they are cached.
 func (a *applier) loadDamaged() error {
 	if a.damaged != nil {
 		return nil
@@ -143,7 +142,6 @@ func (a *applier) skipDamaged(e *objectEdit, b *record.Batch) error {
 	return nil
 }
 
-// clearDamage removes the object's mark, if it has one.
 func (a *applier) clearDamage(id actor.ID) error {
 	mark, marked := a.damaged[id]
 	if !marked {

@@ -108,7 +108,6 @@ func makeDirectory(fs vfs.FS, dir string) error {
 	return syncDirectory(fs, fs.PathDir(dir))
 }
 
-// writeMarker writes the marker atomically.
 func writeMarker(fs vfs.FS, dir string) error {
 	temp := fs.PathJoin(dir, markerTemp)
 	file, err := fs.Create(temp, vfs.WriteCategoryUnspecified)

@@ -46,7 +46,7 @@ type batchGenerator struct {
 func newBatchGenerator(random *rand.Rand) *batchGenerator {
 	m := &batchGenerator{random: random, valueBytes: 8}
 	for i := range byte(testShards) {
-		// Neighbours in the key space, and the greatest ID of the shard.
+		// Use IDs that are adjacent in key order, and the shard's highest ID.
 		m.objects = append(m.objects, actor.ID{7: i}, actor.ID{7: i, 31: 1})
 		last := actor.ID(bytes.Repeat([]byte{0xff}, len(actor.ID{})))
 		last[7] -= i

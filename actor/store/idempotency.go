@@ -159,7 +159,6 @@ func (e *objectEdit) loadIdempotency(a *applier, key string) (idempotencyEdit, e
 	return idempotencyEdit{exists: true, expires: record.Expires, client: record.Client, bytes: uint64(len(key) + len(data))}, err
 }
 
-// flushIdempotency writes the object's and clients' totals.
 func (e *objectEdit) flushIdempotency(a *applier) error {
 	if err := e.flushClients(a); err != nil {
 		return err

@@ -45,8 +45,8 @@ const (
 	kindDamage      byte = 'z'
 )
 
-// A socket is split across keys, because a message changes only the sequence number, attachments
-// are large, and sessions are rare. partNumber exists exactly while the socket is open.
+// A socket is stored under several keys, so that a message rewrites only the sequence number and
+// not the attachment or the session. The partNumber key exists if and only if the socket is open.
 const (
 	partRecord     byte = 0
 	partNumber     byte = 1

@@ -45,8 +45,8 @@ func (e *objectEdit) load(a *applier) error {
 	return errors.Join(err, closer.Close())
 }
 
-// merge applies the batch's metadata to the object record. Most batches have none and skip reading
-// the record, which halves the cost of a small write.
+// merge applies the batch's metadata to the object record. Most batches have no metadata, so the
+// record is not read, which halves the cost of a small write.
 func (e *objectEdit) merge(a *applier, b *record.Batch) error {
 	hasMetadata := b.Class != "" || b.Name != "" || b.Version != nil || b.Frame != 0 || b.Auto != nil || len(b.Sockets) > 0
 	if !hasMetadata && !b.DeleteIfEmpty {
@@ -77,7 +77,6 @@ func (e *objectEdit) merge(a *applier, b *record.Batch) error {
 	return nil
 }
 
-// applyAdmin applies the administrative operation of a batch.
 func (e *objectEdit) applyAdmin(a *applier, op record.AdminOp) error {
 	if op == record.AdminNone {
 		return nil
@@ -176,7 +175,6 @@ func (e *objectEdit) clearOutbox(a *applier) error {
 	return errors.Join(err, it.Error(), it.Close())
 }
 
-// flush writes the accumulated changes to the Pebble batch.
 func (e *objectEdit) flush(a *applier) error {
 	if err := e.flushPages(a); err != nil {
 		return err

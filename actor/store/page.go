@@ -15,7 +15,7 @@ import (
 
 // pagesEdit buffers an object's changed pages during an Apply, so that each is written once.
 type pagesEdit struct {
-	wiped   [2]bool // by bank: the stored pages are deleted
+	wiped   [2]bool // whether each bank's stored pages are deleted
 	changed map[uint32]pageEdit
 }
 
@@ -55,8 +55,8 @@ func (e *objectEdit) patchPages(a *applier, b *record.Batch) (pages [][]byte, er
 // page returns a page, including earlier changes in this Apply. verified is false for a page stored
 // without a checksum, before feature level 6.
 //
-// The checksum is compared for every patch, not only for those that fail: an owner that has read a
-// corrupt page makes a patch that fits its own copy and no other.
+// The checksum is verified even if the patch applies cleanly. An owner that has read a corrupt page
+// produces a patch that applies to its own copy but to no other replica's.
 func (e *objectEdit) page(a *applier, number uint32) (page []byte, verified bool, err error) {
 	if edit, known := e.pages.changed[number]; known || e.pages.wiped[record.BankOf(number)] {
 		return edit.data, edit.hasSum || edit.data == nil, nil
@@ -76,7 +76,6 @@ func (e *objectEdit) page(a *applier, number uint32) (page []byte, verified bool
 	return page, true, nil
 }
 
-// setPages buffers the result of patchPages.
 func (e *objectEdit) setPages(b *record.Batch, pages [][]byte) {
 	if len(pages) > 0 && e.pages.changed == nil {
 		e.pages.changed = make(map[uint32]pageEdit, len(pages))
@@ -86,7 +85,6 @@ func (e *objectEdit) setPages(b *record.Batch, pages [][]byte) {
 	}
 }
 
-// deleteBank deletes all pages of a bank.
 func (e *objectEdit) deleteBank(a *applier, bank record.PageBank) (err error) {
 	e.pages.wiped[bank] = true
 	maps.DeleteFunc(e.pages.changed, func(number uint32, _ pageEdit) bool { return record.BankOf(number) == bank })

@@ -103,7 +103,8 @@ func snapshotBytes(t *testing.T, s *Store) []byte {
 	return stream.Bytes()
 }
 
-// Replicas agree on damage, repairs and swaps however they group the batches, and across snapshots.
+// Replicas agree on damage marks, repairs and page bank swaps, regardless of how they group batches
+// or restore snapshots.
 func TestDamageIsDeterministic(t *testing.T) {
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 6))

@@ -59,7 +59,6 @@ func (s *Store) get(key []byte) (value []byte, ok bool, err error) {
 	return value, ok, nil
 }
 
-// getCopy returns a copy of the value of key.
 func getCopy(from pebble.Reader, key []byte) (value []byte, ok bool, err error) {
 	data, closer, err := from.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {

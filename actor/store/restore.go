@@ -10,14 +10,14 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// restoreBatchBytes is the size at which Restore commits a Pebble batch.
 const restoreBatchBytes = 1 << 20
 
 // Restore durably replaces a shard's state with a snapshot stream. It must be called from the
 // goroutine that applies the shard.
 //
 // Restore is not atomic. A crash or error can leave partial data without a position, and the shard
-// must then be restored again or cleared. The caller must durably record its intent first.
+// must then be restored again or cleared. Before calling Restore, the caller must durably record
+// that a restore is in progress.
 func (s *Store) Restore(shard uint32, content io.Reader) error {
 	if err := s.acquire(); err != nil {
 		return err
@@ -56,14 +56,12 @@ func (s *Store) Clear(shard uint32) error {
 	return nil
 }
 
-// reset discards the applier's cached state.
 func (a *applier) reset() {
 	a.index, a.damaged = 0, nil
 	a.damagedCount.Store(0)
 	a.edits, a.list = make(map[actor.ID]*objectEdit), nil
 }
 
-// restorer writes the records of a stream.
 type restorer struct {
 	store *Store
 	shard uint32

@@ -82,10 +82,8 @@ func (p *snapshot) Close() error {
 	return p.at.Close()
 }
 
-// shardKeyBytes is the length of a key's shard prefix.
 const shardKeyBytes = kindKeyBytes - 1
 
-// shardSpan returns the key range of a shard.
 func shardSpan(shard uint32) pebble.IterOptions {
 	return pebble.IterOptions{
 		LowerBound: appendKindKey(nil, shard, 0)[:shardKeyBytes],

@@ -28,7 +28,6 @@ const (
 	frameEnd     byte = 2
 
 	frameHeaderBytes = 8
-	// streamFrameBytes is the size at which a frame is flushed.
 	streamFrameBytes = 64 << 10
 	// maxStreamFrame must fit an almost full frame plus the largest record.
 	maxStreamFrame = 64 << 20

@@ -231,7 +231,7 @@ func TestRestoreRejectsCorruptStream(t *testing.T) {
 }
 
 // A power loss during Restore leaves the old state, a shard without a position, or the complete new
-// state. After Restore returns, only the last is allowed.
+// state. Once Restore has returned, only the complete new state is allowed.
 func TestRestoreSurvivesACrash(t *testing.T) {
 	from := openTestStore(t, vfs.NewMem())
 	fillStore(t, from, 11, 400, 4<<10)

@@ -64,7 +64,6 @@ func (e *objectEdit) changeSocket(a *applier, c *record.SocketChange) error {
 	}
 }
 
-// socket returns the socket's edit, loading it if necessary.
 func (e *objectEdit) socket(a *applier, id actor.SocketID) (*socketEdit, error) {
 	if s := e.sockets[id]; s != nil {
 		return s, nil

@@ -225,8 +225,8 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	panic(msg)
 }
 
-// corrupted logs corruption, which no caller sees if a compaction finds it. Pebble's default would
-// exit the process, even where Open or a read can return an error.
+// corrupted logs corruption, because corruption found by a compaction is not returned to any
+// caller. Pebble's default would exit the process, even where Open or a read can return an error.
 func (l pebbleLogger) corrupted(info pebble.DataCorruptionInfo) {
 	l.log.Error("state store is corrupt", "path", info.Path, "error", info.Details)
 }

@@ -290,7 +290,7 @@ func TestListIsolationAndEarlyStop(t *testing.T) {
 	err := store.List(actor.ID{}, Range{Reverse: true}, func(key string, value []byte) bool {
 		got = append(got, key)
 		values = append(values, value)
-		// A visitor may use the store.
+		// A visit callback may call back into the store.
 		applyAll(t, store, [][]byte{(&record.Batch{Wipe: true}).Append(nil)}, uint64(1+len(got)))
 		return len(got) < 2
 	})

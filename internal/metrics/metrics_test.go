@@ -81,7 +81,8 @@ func TestLabelsOfEvents(t *testing.T) {
 	}
 	for _, err := range []error{
 		actor.ErrMailboxFull, actor.ErrStuck, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRejected,
-		&host.QuarantineError{}, &host.StorageVersionError{}, actor.ErrDamaged, actor.ErrClassMissing, actor.ErrOutcomeUnknown, errors.New("anything"),
+		&host.QuarantineError{}, &host.StorageVersionError{}, actor.ErrDamaged, actor.ErrClassMissing,
+		actor.ErrOutcomeUnknown, errors.New("anything"),
 	} {
 		in("rejection", rejectReasons(), rejectReason(err))
 		in("commit", commitOutcomes(), commitOutcome(err))

@@ -11,7 +11,6 @@ import (
 )
 
 const (
-	// pollInterval is the time between checks of missing gateways.
 	pollInterval = time.Second
 	// sessionGrace is how long a session can be resumed after its gateway went missing.
 	sessionGrace = 30 * time.Second
@@ -34,8 +33,8 @@ type missingGateway struct {
 	reported bool // Watch has reported it as dead
 }
 
-// NewRegistry returns an empty registry. dead reports whether a gateway will never reconnect, and
-// standalone that the cluster has no other nodes.
+// NewRegistry returns an empty registry. The dead callback reports whether a gateway will never
+// reconnect. standalone is true if the cluster has no other nodes.
 func NewRegistry(dead func(start uint64) bool, standalone bool) *Registry {
 	return &Registry{
 		dead: dead, standalone: standalone, wake: make(chan struct{}, 1),
@@ -114,8 +113,8 @@ func (r *Registry) OwnershipEnded(of func(actor.ID) bool) {
 	}
 }
 
-// SocketLost reports whether a connection was lost with its gateway. One with a session survives
-// for a grace period.
+// SocketLost reports whether a connection was lost with its gateway. A socket with a session
+// survives for a grace period.
 func (r *Registry) SocketLost(conn actor.SocketID, session bool) (actor.CloseInfo, bool) {
 	start := conn.Gateway()
 	if r.Get(start) != nil {

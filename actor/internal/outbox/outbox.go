@@ -13,8 +13,8 @@ import (
 // Overhead estimates the memory that a retained frame uses besides its data.
 func Overhead(f *record.Frame) int { return 192 + record.FrameBytes(f) }
 
-// gatewayCursor is a gateway's position in the outbox. It keeps acknowledgements cheap while the outbox
-// is large because another gateway is behind.
+// gatewayCursor is a gateway's position in the outbox. It keeps this gateway's acknowledgements
+// cheap when a slower gateway has made the outbox large.
 type gatewayCursor struct {
 	last     uint64 // sequence number of the last acknowledged frame
 	retained int    // acknowledged frames whose parts are still needed
@@ -24,10 +24,10 @@ type gatewayCursor struct {
 // stored in the same batch as the writes, so they are delivered if and only if the batch commits,
 // even across a failover. Acknowledgements are cumulative per gateway.
 //
-// The frames of one batch form a Part, which is stored under its first sequence number until all
-// its frames are acknowledged. Parts can be deleted out of order when one gateway lags. The
-// deleting batch therefore also records each gateway's position, from which the next owner resumes
-// without a gap.
+// The frames of one batch form a part ([BatchFrames]). A part is stored under its first sequence
+// number until all its frames are acknowledged. Parts can be deleted out of order when one gateway
+// lags. A batch that deletes parts therefore also records each gateway's position, so that the next
+// owner can resume without a gap.
 type Outbox struct {
 	parts     []*BatchFrames           // in ascending order
 	cursors   map[uint64]gatewayCursor // by gateway
@@ -36,7 +36,7 @@ type Outbox struct {
 	Last      uint64                   // last sequence number assigned
 	Released  uint64                   // all frames up to this one were sent or dropped
 
-	acksChanged  bool                // acknowledged may be out of date
+	acksChanged  bool                // the acknowledged field may be out of date
 	acknowledged []record.GatewayAck // gateway positions as of the last sealed batch
 }
 
@@ -144,12 +144,10 @@ func (o *Outbox) release(p *BatchFrames) {
 	o.delivered = append(o.delivered, p.first)
 }
 
-// partAfter returns the index of the first part that has a frame after number.
 func (o *Outbox) partAfter(number uint64) int {
 	return sort.Search(len(o.parts), func(i int) bool { return o.parts[i].last() > number })
 }
 
-// frameAfter returns the index of the first frame after number.
 func (p *BatchFrames) frameAfter(number uint64) int {
 	return sort.Search(len(p.frames), func(i int) bool { return p.frames[i].Frame.Number > number })
 }
@@ -182,7 +180,8 @@ func (o *Outbox) gatewayAcks() []record.GatewayAck {
 	return all
 }
 
-// lastRetained returns the number of the gateway's last frame in the outbox, up to number.
+// lastRetained returns the gateway's highest sequence number in the outbox that does not exceed the
+// given number.
 func (o *Outbox) lastRetained(gateway, number uint64) uint64 {
 	for _, p := range slices.Backward(o.parts[:min(o.partAfter(number)+1, len(o.parts))]) {
 		for _, k := range slices.Backward(p.frames[:p.frameAfter(number)]) {
@@ -234,9 +233,9 @@ func SameData(a, b []byte) bool {
 	return len(a) > 0 && len(a) == len(b) && &a[0] == &b[0]
 }
 
-// partVersion is the first byte of an encoded part. It is followed by the frame count and, per
-// frame, the gateway (8 bytes), a flag that is 1 if the frame shares the previous frame's data, and
-// the length-prefixed frame.
+// partVersion is the first byte of an encoded part. The frame count follows. Each frame then
+// consists of the gateway ID (8 bytes), a flag and the length-prefixed frame. The flag is 1 if the
+// frame shares the previous frame's data.
 const partVersion = 1
 
 // MinRetainedBytes is the minimum encoded size of a RetainedFrame.

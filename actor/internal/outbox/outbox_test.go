@@ -62,7 +62,8 @@ func TestOutboxRetainsUntilAcknowledged(t *testing.T) {
 	}
 }
 
-// A new owner must not resend frames that are retained only for other gateways.
+// A new owner must not resend frames to a gateway that has acknowledged them, even if they are
+// still stored for other gateways.
 func TestOutboxRecordsGatewayPositions(t *testing.T) {
 	var o Outbox
 	o.Add(makeFrames(1, 10, 7, 8), maxBytes)

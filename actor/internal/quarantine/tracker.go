@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// strikeFailures panics or timeouts within failureSpan count as one strike.
+// An object gets one strike when it panics or times out strikeFailures times within failureSpan.
 const (
 	strikeFailures = 5
 	failureSpan    = time.Minute
@@ -32,7 +32,7 @@ type Tracker struct {
 	ownership func(actor.ID) (uint64, error)
 	owned     func() []uint32 // the shards of this node
 
-	nonEmpty atomic.Bool // until may have entries; keeps the common case lock-free
+	nonEmpty atomic.Bool // the until map may have entries; keeps the common case lock-free
 	marks    recentCrashMarks
 
 	mu      sync.Mutex // guards the following fields
@@ -40,14 +40,13 @@ type Tracker struct {
 	failing map[actor.ID]*failureRing
 }
 
-// failureRing holds the times of an object's latest failures.
 type failureRing struct {
 	at   [strikeFailures]time.Time
 	next int
 }
 
-// NewTracker returns an empty tracker. ownership returns the ownership epoch of an object, and owned
-// the shards of this node.
+// NewTracker returns an empty tracker. The ownership callback returns an object's ownership epoch.
+// The owned callback lists this node's shards.
 func NewTracker(store *store.Store, ownership func(actor.ID) (uint64, error), owned func() []uint32) *Tracker {
 	return &Tracker{
 		store: store, ownership: ownership, owned: owned, marks: recentCrashMarks{found: make(map[actor.ID]time.Time)},
@@ -161,17 +160,17 @@ func (t *Tracker) List(now time.Time) (all []record.QuarantinedObject, err error
 	return all, nil
 }
 
-// An overloaded node marks many handlers before it loses its shards, so many simultaneous marks
-// point to the node and not to the objects.
+// On an overloaded node, many handlers run slowly and get crash marks. Many simultaneous marks
+// therefore suggest that the node was at fault, not the objects.
 
 const (
-	// maxIsolatedMarks is the most simultaneous marks that still count as strikes.
+	// maxIsolatedMarks is the highest number of simultaneous crash marks that still count as strikes.
 	maxIsolatedMarks = 2
 	// markWindow is the period within which marks count as simultaneous.
 	markWindow = 10 * time.Second
 )
 
-// recentCrashMarks holds the objects on which a previous owner's mark was found within markWindow.
+// recentCrashMarks holds the objects found with a previous owner's crash mark during the last markWindow.
 type recentCrashMarks struct {
 	mu    sync.Mutex // guards found
 	found map[actor.ID]time.Time
@@ -189,7 +188,7 @@ func (c *recentCrashMarks) add(object actor.ID, now time.Time) map[actor.ID]time
 }
 
 // ManyMarks records that a previous owner left a mark on object. It reports whether many objects
-// are marked, counting recent finds and the marks stored in the owned shards.
+// are marked, counting both recently found marks and marks still stored in the owned shards.
 func (t *Tracker) ManyMarks(object actor.ID, now time.Time) (bool, error) {
 	marked := t.marks.add(object, now)
 	for _, shard := range t.owned() {

@@ -54,7 +54,7 @@ func (a *Alarm) change(change record.AlarmChange) {
 	}
 }
 
-// Start begins a run if the alarm is due within early, which is 0 except for an injected bug.
+// Start begins a run if the alarm is due. Only an injected bug passes a nonzero early, to fire ahead of time.
 func (a *Alarm) Start(early time.Duration) (run *AlarmRun, due bool) {
 	run = NewAlarmRun(a.record)
 	if run.Record.Due == 0 || run.Late+early < 0 {
@@ -97,9 +97,8 @@ func NewAlarmRun(alarm record.Alarm) *AlarmRun {
 // GiveUp disables further retries.
 func (r *AlarmRun) GiveUp() { r.Record.Retries, r.postponed = maxAlarmRetries, false }
 
-// Postpone declares that the handler is not at fault if the run fails. The alarm is then
-// rescheduled without consuming a retry. The delay equals the time overdue, clamped between 2 s and
-// 5 min.
+// Postpone declares that the handler is not at fault if the run fails. The alarm is then rescheduled without
+// consuming a retry. The delay equals the time by which the alarm is overdue, clamped between 2 s and 5 min.
 func (r *AlarmRun) Postpone() { r.postponed = true }
 
 // FailureOutcome classifies a failed run, given its FailureChange.

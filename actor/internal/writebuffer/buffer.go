@@ -31,11 +31,11 @@ type metadataChanges struct {
 	bytes    int // upper bound on the encoded size of sockets
 	auto     *record.AutoReplyChange
 	migrated bool                       // the data was migrated to the current class version
-	key      *record.IdempotencyChange  // nil if there is none or it is already sealed
+	key      *record.IdempotencyChange  // the open batch's idempotency change, or nil
 	evicted  []record.IdempotencyChange // records deleted to make room for key
 }
 
-// batchOverhead is an upper bound on a batch's object ID, class, name, alarm and auto-reply.
+// batchOverhead bounds the encoded size of a batch's object ID, class, name, alarm and auto-reply.
 const batchOverhead = 16 << 10
 
 // New returns an empty Buffer that charges retained frames to budget.
@@ -64,8 +64,8 @@ func (w *Buffer) ChangesObject() bool {
 		len(w.Frames.current) > 0
 }
 
-// Dependency returns the batch that a new output must wait for: the open batch (own is true) or, if
-// that is empty, the last sealed one.
+// Dependency returns the batch that a new output must wait for. That is the open batch, in which
+// case own is true. If the open batch is empty, it is the last sealed batch.
 func (w *Buffer) Dependency() (batch uint64, own bool) {
 	if w.Unsealed() {
 		return w.batch, true
@@ -196,8 +196,7 @@ func (w *Buffer) TakeModified() bool {
 // Checkpoint marks the current end of the open batch.
 func (w *Buffer) Checkpoint() { w.checkpoint = true }
 
-// AtCheckpoint reports whether the open batch has a checkpoint and has changed no key, page or alarm
-// since.
+// AtCheckpoint reports whether the open batch has a checkpoint after which no key, page or alarm has changed.
 func (w *Buffer) AtCheckpoint() bool { return w.checkpoint }
 
 // EndsEmpty reports whether the open batch deletes all keys and pages and writes none afterwards.
@@ -236,15 +235,15 @@ func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, w
 	return b
 }
 
-// Reset discards everything in the open batch except key and page writes, so that a batch whose
-// writes were all rolled back need not be sealed.
+// Reset discards everything in the open batch except key and page writes. This avoids sealing a
+// batch whose writes were all rolled back.
 func (w *Buffer) Reset() {
 	w.changes, w.modified, w.checkpoint = metadataChanges{}, false, false
 	w.Frames.current = nil
 	w.Frames.bytes = 0
 }
 
-// Confirm drops the contents of batches up to number, which have committed.
+// Confirm drops the buffered contents of committed batches, up to and including the given batch number.
 func (w *Buffer) Confirm(number uint64) {
 	w.commit(number)
 	w.Requests.commit(number)
@@ -284,7 +283,6 @@ func (s *storedObject) addMetadata(b *record.Batch, class, name string, version 
 	}
 }
 
-// needsMigration reports whether the object has data from an older class version.
 func (s *storedObject) needsMigration(version int) bool {
 	return s.exists && !s.maybeEmpty && s.version < version
 }
