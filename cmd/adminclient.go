@@ -51,8 +51,8 @@ func addAdminFlags(cmd *cobra.Command) *adminFlags {
 }
 
 // open validates the flags and returns a client. The address and token fall back to the node's
-// environment variables. Other flags do not, so that the environment cannot turn on something like
-// --force.
+// environment variables. The other flags ignore the environment, so that a variable cannot turn on a
+// flag such as --force.
 func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*AdminClient, error) {
 	for name, value := range map[string]*string{"admin": &f.address, "admin-token-file": &f.tokenFile} {
 		if text, ok := s.LookupEnv(command.EnvironmentName(name)); ok && !cmd.Flags().Changed(name) {

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// overviewOf returns a cluster with three nodes (up, unreachable, down) and three shards (healthy,
-// moving, and in state worst).
+// overviewOf returns a cluster with three nodes: one up, one unreachable and one down. Of its three
+// shards, one is healthy, one is moving, and one has the given condition.
 func overviewOf(worst cluster.Condition) cluster.Overview {
 	yes, no, owned, lag := true, false, 2, uint64(7)
 	o := cluster.Overview{

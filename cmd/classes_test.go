@@ -31,7 +31,7 @@ Visits  -        87       -
 	}
 }
 
-// Each request carries the remaining count from the previous response.
+// Each delete request carries the number of remaining objects that the previous response reported.
 func TestDeleteClass(t *testing.T) {
 	node := newFakeNode(t, http.StatusOK, peers.ClassDeletionProgress{Class: "Visits", Deleted: 80, Left: 7},
 		peers.ClassDeletionProgress{Class: "Visits", Deleted: 7})

@@ -79,8 +79,8 @@ func TestUsageErrors(t *testing.T) {
 	}
 }
 
-// A missing secret file is not a usage error, so a supervisor keeps restarting the node until it
-// appears.
+// A missing secret file is not a usage error. A supervisor therefore keeps restarting the node until
+// the file exists.
 func TestMissingSecrets(t *testing.T) {
 	dir := t.TempDir()
 	key, token := filepath.Join(dir, "cluster.key"), filepath.Join(dir, "admin.token")

@@ -119,11 +119,11 @@ var (
 type leavingNode struct {
 	admin.DecommissionStatus
 
-	activeSince time.Time // first of the consecutive reports that the node is not leaving, or zero
+	activeSince time.Time // since when all overviews have shown the node as not leaving, or zero
 }
 
-// wait returns when all nodes have left or are no longer listed. A stale overview is trusted only
-// about the node that sent it.
+// wait returns when all the given nodes have left or are no longer listed. From a stale overview, it
+// uses only the state of the node that sent the overview.
 func (w decommissionWaiter) wait(ctx context.Context, nodes []placement.NodeID) ([]admin.DecommissionStatus, error) {
 	all := make([]leavingNode, len(nodes))
 	for i, node := range nodes {
@@ -170,7 +170,7 @@ func (w decommissionWaiter) update(l *leavingNode, o cluster.Overview) error {
 		return nil
 	case "leaving":
 		l.activeSince = time.Time{}
-	default: // canceled, or o predates the decommission
+	default: // the decommission was canceled, or the overview predates it
 		if l.activeSince.IsZero() {
 			l.activeSince = time.Now()
 		}
@@ -209,7 +209,7 @@ type clusterPoller struct {
 	overview     func(context.Context) (cluster.Overview, error)
 	interval     time.Duration
 	retryTimeout time.Duration // how long to tolerate an unreachable address
-	// staleTimeout is how long to wait for a better response than one that may be stale.
+	// staleTimeout is how long to keep polling while the responses may be stale.
 	staleTimeout time.Duration
 }
 
@@ -217,8 +217,7 @@ func (c *AdminClient) poller() clusterPoller {
 	return clusterPoller{overview: c.Overview, interval: time.Second, retryTimeout: 30 * time.Second, staleTimeout: 10 * time.Second}
 }
 
-// staleViewError accompanies an overview from a decommissioned node, which no longer receives
-// updates.
+// staleViewError reports that an overview came from a decommissioned node and may be out of date.
 type staleViewError struct{ node placement.NodeID }
 
 func (e *staleViewError) Error() string {
@@ -247,7 +246,6 @@ func (w clusterPoller) fetch(ctx context.Context) (cluster.Overview, error) {
 	}
 }
 
-// checkCurrent returns a staleViewError if o comes from a decommissioned node.
 func checkCurrent(o cluster.Overview) error {
 	if d := decommissionStatus(o, o.SeenBy); d.State == "left" || d.State == "leaving" && d.Replicas == 0 {
 		return &staleViewError{o.SeenBy}

@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// serveConfig holds the flags of the serve command.
 type serveConfig struct {
 	node    holdfast.Config
 	cluster holdfast.ClusterConfig // becomes node.Cluster unless the node is standalone

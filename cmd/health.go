@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// healthTimeout exceeds the time that a hung node needs to report its failure.
+	// healthTimeout is long enough for a hung node to report that it is unhealthy.
 	healthTimeout  = 5 * time.Second
 	maxHealthBytes = 64 << 10
 )

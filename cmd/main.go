@@ -42,8 +42,7 @@ type Extension interface {
 	Commands() []*cobra.Command
 	// AddFlags adds flags to the serve command. Each also gets an environment variable.
 	AddFlags(flags *pflag.FlagSet)
-	// Configure modifies the node's configuration before it starts. The returned Attachment may be
-	// nil.
+	// Configure modifies the node's configuration before the node starts. It may return a nil RunningExtension.
 	Configure(config *holdfast.Config) (RunningExtension, error)
 }
 
@@ -135,7 +134,6 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	return root
 }
 
-// defaultName is the program name used in help texts.
 const defaultName = "holdfast"
 
 // setProgramName replaces defaultName in the help of cmd and its subcommands.

@@ -117,8 +117,8 @@ func (m kubeSecretCreator) try(ctx context.Context, secret kube.Secret) (created
 	return err == nil, err
 }
 
-// validateExisting checks that the Secret has both values. It assumes so if the service account may
-// not read the Secret.
+// validateExisting checks that the existing Secret has a cluster key and an admin token. It skips
+// the check if the service account may not read the Secret.
 func (m kubeSecretCreator) validateExisting(ctx context.Context) error {
 	secret, err := m.api.Secret(ctx, m.namespace, m.name)
 	if cause, ok := errors.AsType[*kube.Error](err); ok && cause.Status == http.StatusForbidden {

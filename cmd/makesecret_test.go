@@ -203,7 +203,7 @@ func TestMakeSecretErrors(t *testing.T) {
 	}
 }
 
-// A server with an untrusted certificate gets no token and no retry.
+// If the API server's certificate is untrusted, make-secret neither sends its token nor retries.
 func TestMakeSecretVerifiesCertificate(t *testing.T) {
 	k := newFakeKubernetes(t)
 	public, private, err := ed25519.GenerateKey(rand.Reader)

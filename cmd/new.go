@@ -34,9 +34,8 @@ const (
 	holdfastModule = "github.com/holdfast-dev/holdfast"
 	templateName   = "newmodule"
 	minGoVersion   = "1.26.0"
-	// sourceCopyDir is where a generated module keeps an unpublished Holdfast. A replace directive
-	// that pointed at the checkout would be outside the Docker build context, and would break on
-	// other machines.
+	// sourceCopyDir is where a generated module keeps its copy of an unpublished Holdfast version. The
+	// original checkout cannot be used, because Docker builds and other machines cannot reach it.
 	sourceCopyDir = "third_party/holdfast"
 )
 
@@ -84,8 +83,8 @@ If this binary was built from a checkout, the module gets a copy of that source 
 	return cmd
 }
 
-// detectOrigin returns either the published version of Holdfast that this binary was built from,
-// or a checkout that contains one of the hints. info may be nil.
+// detectOrigin returns the published Holdfast version that this binary was built from. If there is
+// none, it looks for a source checkout that contains one of the paths in hints. info may be nil.
 func detectOrigin(info *debug.BuildInfo, release string, hints []string) (version, source string) {
 	version = "latest"
 	if info != nil {
@@ -110,7 +109,7 @@ func detectOrigin(info *debug.BuildInfo, release string, hints []string) (versio
 }
 
 // checkoutHints returns paths that may be inside a checkout. The path of this source file is the
-// best, but -trimpath removes it. A failed lookup yields "", which detectOrigin skips.
+// most reliable hint, but -trimpath removes it. A failed lookup yields "", which detectOrigin skips.
 func checkoutHints() []string {
 	_, sourceFile, _, _ := runtime.Caller(0)
 	executable, _ := os.Executable()
@@ -123,7 +122,6 @@ func isCheckout(dir string) bool {
 	return err == nil && modfile.ModulePath(goMod) == holdfastModule
 }
 
-// moduleGenerator creates a module from the template.
 type moduleGenerator struct {
 	modulePath, dir string
 	version, source string // exactly one is set
@@ -179,8 +177,8 @@ func (g moduleGenerator) writeTemplate() error {
 	return g.writeFile("go.mod", goMod)
 }
 
-// copySource copies the files that Holdfast's library packages need to build on any platform. It
-// asks the go command for them, because a checkout may also hold data directories and keys.
+// copySource copies the files that Holdfast's library packages need to build on any platform. It copies only
+// the files that "go list" reports, because a checkout may also hold data directories and keys.
 func (g moduleGenerator) copySource(ctx context.Context) error {
 	list, err := g.runGo(ctx, g.source, "list", "-e", "-find", "-json=Name,ImportPath,GoFiles,IgnoredGoFiles,EmbedFiles", "./...")
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// A module created without flags builds from its own directory alone, as in a container build, and
-// its program has the JavaScript commands.
+// A module created without flags builds without any files outside its directory, as a container
+// build requires. The resulting program has the JavaScript commands.
 func TestNewFromCheckout(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a copy of Holdfast")

@@ -99,8 +99,8 @@ to legitimate clients and duplicates are harmless. Keys expire after --idempoten
 	})
 }
 
-// objectPath returns the admin API path of an action on an object. args holds the class and, if id
-// is empty, the name.
+// objectPath returns the admin API path of an action on an object. args[0] is the class. If id is
+// empty, args[1] is the object's name.
 func objectPath(args []string, id, action string) string {
 	if id != "" {
 		return "/ids/" + url.PathEscape(args[0]) + "/" + url.PathEscape(id) + "/" + action

@@ -161,8 +161,8 @@ func ordinal(name, prefix string) (int, bool) {
 	return number, err == nil && strconv.Itoa(number) == text && number >= 0
 }
 
-// precheck rejects, before anything changes, a scale-down that the control leader would reject
-// halfway through. The leader still makes the final decision.
+// precheck fails early if the control group's leader would reject the scale-down halfway through.
+// The leader still makes the final decision.
 func (s scaleDownCommand) precheck(o cluster.Overview, excess []placement.NodeID) error {
 	left, marked := 0, 0
 	for _, node := range o.Nodes {
@@ -177,7 +177,7 @@ func (s scaleDownCommand) precheck(o cluster.Overview, excess []placement.NodeID
 	}
 	switch {
 	case marked == len(excess):
-		return nil // an earlier run started them all
+		return nil // an earlier run has already started every decommission
 	case left == 0:
 		return fmt.Errorf("no node would be left without %s; nothing was changed", joinNames(excess))
 	case left < placement.ReplicationFactor && len(o.Nodes) >= placement.ReplicationFactor && !s.force:
@@ -188,8 +188,8 @@ func (s scaleDownCommand) precheck(o cluster.Overview, excess []placement.NodeID
 	return nil
 }
 
-// decommissionAll starts decommissioning the nodes. If one is rejected, it rolls back those that it
-// has started.
+// decommissionAll starts decommissioning the nodes. If the cluster rejects one decommission,
+// decommissionAll cancels those that it has already started.
 func (s scaleDownCommand) decommissionAll(ctx context.Context, o cluster.Overview, excess []placement.NodeID) error {
 	var done []placement.NodeID
 	for _, node := range excess {
@@ -240,7 +240,7 @@ func (s scaleDownCommand) decommissionOne(ctx context.Context, node placement.No
 	}
 }
 
-// rollBack recommissions nodes and adds the result to cause.
+// rollBack recommissions the nodes. It returns cause, annotated with the result of the rollback.
 func (s scaleDownCommand) rollBack(ctx context.Context, done []placement.NodeID, cause error) error {
 	var errs []error
 	for _, node := range done {

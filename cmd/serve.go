@@ -185,8 +185,8 @@ const (
 	percent        = 100
 )
 
-// applyMemoryLimit returns the process memory limit in bytes: GOMEMLIMIT, or else the cgroup limit,
-// or else 0. With a cgroup limit it also configures the garbage collector.
+// applyMemoryLimit returns the process's memory limit in bytes, or 0 if there is none. GOMEMLIMIT takes
+// precedence over the cgroup limit. If the cgroup limit applies, it also configures the garbage collector.
 func applyMemoryLimit() uint64 {
 	if limit := health.RuntimeMemoryLimit(); limit > 0 {
 		return limit

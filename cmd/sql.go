@@ -42,8 +42,8 @@ any object. Reads see all acknowledged writes, and neither activate nor block th
 	return cmd
 }
 
-// databaseCommand is AdminCommand for a command whose Use has the form "verb CLASS NAME ARGS...".
-// run receives the API path of the database and ARGS.
+// databaseCommand is like AdminCommand, for commands of the form "verb CLASS NAME ARGS...". It calls
+// run with the database's API path and the remaining arguments.
 func databaseCommand(s IOStreams, cmd *cobra.Command,
 	run func(ctx context.Context, node *AdminClient, database string, args []string) error,
 ) *cobra.Command {
@@ -142,7 +142,6 @@ func queryDatabase(ctx context.Context, node *AdminClient, database, query strin
 	return rows, err
 }
 
-// cellText formats a column value.
 func cellText(value json.RawMessage) string {
 	var text string
 	var blob struct{ Hex string }
@@ -166,7 +165,7 @@ func printable(text string) string {
 	return text
 }
 
-// maxProblemsShown limits the failed databases that are listed. All are counted.
+// maxProblemsShown limits how many failed databases are listed. The totals still include all of them.
 const maxProblemsShown = 1000
 
 // sqlCheckResult is the JSON output of the sql check command.

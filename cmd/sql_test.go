@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
-// sqlNode is a node whose object Club a has tables.
+// sqlNode is a node on which the object Club/a has SQL tables.
 type sqlNode struct {
 	*holdfast.Node
 

@@ -19,7 +19,7 @@ import (
 // maxProblems limits the problems in table output. JSON output lists all.
 const maxProblems = 10
 
-// errDegraded selects exitDegraded.
+// errDegraded makes the program exit with the code exitDegraded.
 var errDegraded = errors.New("the cluster is degraded: some shards may be unavailable")
 
 // clusterSummary is the JSON output of the status command.

@@ -86,7 +86,6 @@ func recheck(p Program, dir string, out io.Writer) (*report.Result, error) {
 	return r, err
 }
 
-// usedWorkloads returns the workloads that appear in a history.
 func usedWorkloads(workloads []workload.Workload, history []workload.Op) []workload.Workload {
 	return slices.DeleteFunc(slices.Clone(workloads), func(w workload.Workload) bool {
 		return !slices.ContainsFunc(history, func(o workload.Op) bool { return o.Workload == w.Name() })

@@ -50,19 +50,19 @@ func injectedBugs() []injectedBug {
 	}
 }
 
-// hangEachDisk hangs each node's disk in turn. The node keeps serving clients, but its Raft loop is
-// blocked, so it does not learn that it has been replaced as leader.
+// hangEachDisk hangs each node's disk in turn. The node keeps serving clients while its Raft loop is
+// blocked. It therefore does not learn that another node has become the leader.
 func hangEachDisk() []string {
 	return []string{"disk-hang node-1 5s", "disk-hang node-2 5s", "disk-hang node-3 5s"}
 }
 
-// manyReaders puts readers on every node. With few shards, each always has a write in flight, so
-// its Raft loop blocks on the disk.
+// manyReaders puts readers on every node. It uses only two shards, so that each shard always has a
+// write in flight. A hung disk then blocks the shard's Raft loop.
 func manyReaders(o *options) {
 	o.clients, o.every, o.cluster.shards = 24, 200*time.Millisecond, 2
 }
 
-// injectedBugCommands returns the command that shows that the checks can fail.
+// injectedBugCommands returns the injected-bugs command, which verifies that the checks detect bugs.
 func injectedBugCommands(p Program) []*cobra.Command {
 	return []*cobra.Command{{
 		Use:   "injected-bugs [NAME]...",

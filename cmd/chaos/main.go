@@ -28,7 +28,7 @@ type Program struct {
 	Workloads []workload.Workload
 }
 
-// Workloads returns the built-in workloads. A run skips those whose classes the nodes lack.
+// Workloads returns the built-in workloads. A run skips a workload if the nodes lack a class that it needs.
 func Workloads() []workload.Workload { return builtin.Workloads() }
 
 const defaultName = "holdfast-chaos"
@@ -41,7 +41,7 @@ func Main(p Program) {
 		p.Workloads = Workloads()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	if !netfault.Isolated() { // an isolated process gets each Ctrl-C twice; its parent handles a second press
+	if !netfault.Isolated() { // the child in the namespaces gets each Ctrl-C twice, so only its parent handles a second press
 		context.AfterFunc(ctx, stop) // a second signal kills the process
 	}
 	if len(os.Args) > 1 && os.Args[1] == nodeCommand {
@@ -55,12 +55,12 @@ func Main(p Program) {
 	if netfault.Isolated() {
 		os.Exit(isolatedExitOffset + int(execute(ctx, p)))
 	}
-	debug.SetTraceback("crash") // a panic must not exit with 2, which is a verdict
+	debug.SetTraceback("crash") // a panic normally exits with 2, which would be mistaken for a verdict
 	os.Exit(int(execute(ctx, p)))
 }
 
-// isolatedExitOffset is added to the exit code of the isolated process, to distinguish a verdict
-// from the exit code 2 of a panic.
+// isolatedExitOffset is added to the exit code of the child process that runs in the namespaces. The
+// parent can then tell a verdict from a panic, which exits with code 2.
 const isolatedExitOffset = 10
 
 // verdictError carries the verdict of a run that has already printed its report.
@@ -69,7 +69,6 @@ type verdictError struct{ verdict report.Verdict }
 // Error implements error.
 func (e *verdictError) Error() string { return e.verdict.String() }
 
-// execute runs the command line and returns the verdict.
 func execute(ctx context.Context, p Program) report.Verdict {
 	err := newCommand(p).ExecuteContext(ctx)
 	if verdictErr, ok := errors.AsType[*verdictError](err); ok {
@@ -114,8 +113,8 @@ Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 an availability
 	return root
 }
 
-// isolated runs do in new Linux namespaces, if wanted and possible, and otherwise directly.
-// Entering the namespaces re-executes the program; the parent returns the child's verdict.
+// isolated calls do, inside new Linux namespaces if they are wanted and available. To enter the
+// namespaces it re-executes the program, and then returns the child's verdict.
 func isolated(wanted bool, do func() error) error {
 	if netfault.Isolated() {
 		return do()

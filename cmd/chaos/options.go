@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
-// options holds the flags, which are described in add.
+// options holds the command-line flags. See the add method for their help texts.
 type options struct {
 	cluster   clusterOptions
 	duration  time.Duration
@@ -48,7 +48,6 @@ func (o externalClusterOptions) any() bool { return o.commands != "" || o.releas
 // useNamespaces reports whether each node should get its own network namespace.
 func (o *options) useNamespaces() bool { return o.network && !o.cluster.external.any() }
 
-// clusterOptions selects the cluster under test.
 type clusterOptions struct {
 	external  externalClusterOptions // if unset, the other fields describe a local cluster
 	binary    string
@@ -114,7 +113,6 @@ func (o *externalClusterOptions) add(flags *pflag.FlagSet) {
 		"image of this program, for --kubernetes; without it, process faults are skipped")
 }
 
-// givenFlags returns the flags that were set on the command line.
 func givenFlags(flags *pflag.FlagSet) map[string][]string {
 	all := make(map[string][]string)
 	flags.Visit(func(f *pflag.Flag) {
@@ -179,7 +177,6 @@ func (o *options) validate(p Program) error {
 	return errors.Join(errs...)
 }
 
-// scheduled returns the faults of the schedule.
 func (o *options) scheduled() ([]plan.Fault, error) {
 	file, err := os.Open(o.schedule)
 	if err != nil {

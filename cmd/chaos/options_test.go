@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// A replay restores the recorded flags, except overridden, output and dangerous ones.
+// A replay restores the recorded flags. It skips output flags, flags given again, and flags that
+// select a program or cluster.
 func TestRestoreFlags(t *testing.T) {
 	parse := func(args ...string) (*options, *pflag.FlagSet) {
 		o := defaultOptions()

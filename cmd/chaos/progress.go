@@ -23,7 +23,6 @@ const (
 	viewLine = "line"
 )
 
-// progressView displays the progress of a run.
 type progressView interface {
 	Show(s tui.State)
 	Close() error
@@ -47,7 +46,7 @@ func (r *runner) setPhase(now string, affected ...string) {
 	r.phase, r.affected = now, affected
 }
 
-// sampleTimeout exceeds the time for which a status request waits for an unreachable peer.
+// sampleTimeout is longer than a node waits for an unreachable peer when it serves a status request.
 const sampleTimeout = 3 * time.Second
 
 // sampleOwners periodically records the owner of each shard until ctx ends.
@@ -120,8 +119,8 @@ func displayNodes(owners []string, before []tui.Node, affected []string) (all []
 	return all
 }
 
-// liveCheckInterval is the minimum time between live checks. It grows so that they take at most a
-// tenth of the time.
+// liveCheckInterval is the minimum pause between checks during a run. The pause is extended so that
+// checking takes at most a tenth of the run's time.
 const liveCheckInterval = 5 * time.Second
 
 // checkLive checks the history during the run, and saves the nodes' metrics at the first violation.

@@ -29,7 +29,6 @@ const (
 	sampleEvery   = 500 * time.Millisecond
 )
 
-// runner performs one chaos run.
 type runner struct {
 	options   *options
 	target    targetCluster
@@ -226,8 +225,8 @@ func (r *runner) faults(ctx context.Context) (next func(n int, late bool) (plan.
 	}, nil
 }
 
-// runFault injects a fault, always undoes it, and waits for recovery. It reports whether all three
-// succeeded; further faults are meaningless otherwise.
+// runFault injects a fault, undoes it, and waits for recovery. The undo runs even after an error.
+// runFault returns false if any step failed, in which case no further faults should be injected.
 func (r *runner) runFault(ctx context.Context, f plan.Fault) bool {
 	r.setPhase(f.String())
 	record := report.Fault{What: f.String(), Serving: f.Serving(), Start: r.load.Now()}

@@ -27,15 +27,15 @@ type targetCluster interface {
 	WaitHealthy(ctx context.Context) error
 	// Supports returns the reason why a kind of fault cannot be injected, or nil.
 	Supports(ctx context.Context, kind plan.Kind) error
-	// Inject starts a fault and returns the affected nodes. owner is the node that plan.Owner
-	// selects, or "" if unknown. The caller must call a non-nil undo even after an error.
+	// Inject starts a fault and returns the affected nodes. owner names the node to hit if the fault targets
+	// plan.Owner; it is "" if no owner is known. The caller must call a non-nil undo even after an error.
 	Inject(ctx context.Context, f plan.Fault, owner string) (affected []string, undo plan.Undo, err error)
 	// Close undoes any remaining faults.
 	Close() error
 }
 
-// openTarget starts a local cluster in dir, or connects to an existing one and undoes the faults
-// that an earlier run left.
+// openTarget starts a local cluster in dir, or connects to an existing cluster. On an existing
+// cluster, it undoes any faults left by an earlier run.
 func openTarget(ctx context.Context, o *options, dir string, progress io.Writer) (targetCluster, error) {
 	switch {
 	case o.cluster.external.commands != "":

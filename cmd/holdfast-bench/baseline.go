@@ -13,7 +13,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// Subcommands with which this program starts itself as a baseline server.
+// This program re-executes itself with these subcommands to run the baseline servers.
 const (
 	roleEmpty  = "serve-empty"
 	roleFanOut = "serve-fanout"

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// httpLoad is a closed-loop load whose connections are spread evenly over the addresses.
+// httpLoad generates closed-loop HTTP load. It spreads its connections evenly over the addresses.
 type httpLoad struct {
 	addresses []string
 	clients   int
@@ -74,8 +74,8 @@ func (l httpLoad) client(ctx context.Context, client int, end time.Time) (result
 	}
 }
 
-// httpConn is a minimal HTTP/1.1 client. A more expensive client would add the same cost to both
-// systems and dilute their ratio.
+// httpConn is a minimal HTTP/1.1 client. The overhead of a full client would hide part of the
+// difference between the compared servers.
 type httpConn struct {
 	net.Conn
 

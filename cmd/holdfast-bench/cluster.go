@@ -25,7 +25,7 @@ const (
 	metricWritten = "holdfast_log_written_bytes_total"
 )
 
-// processCluster is a cluster of node processes.
+// processCluster is a cluster of server processes.
 type processCluster []*process
 
 // startNodes starts a cluster with new data directories under dir and waits until it has settled.
@@ -64,8 +64,8 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 	return up, nil
 }
 
-// waitSettled waits until every shard has an owner, every node owns a shard, and neither ownership
-// nor any log has changed for the quiet period.
+// waitSettled waits until every shard has an owner and every node owns a shard. Ownership and the
+// Raft logs must then stay unchanged for the quiet period.
 func (n processCluster) waitSettled(ctx context.Context, shards int, quiet time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, formTimeout)
 	defer cancel()
@@ -126,7 +126,6 @@ func (n processCluster) metric(ctx context.Context, name string) (values []float
 	return values, nil
 }
 
-// sum returns a metric, added up over the nodes.
 func (n processCluster) sum(ctx context.Context, name string) (total float64, err error) {
 	values, err := n.metric(ctx, name)
 	for _, value := range values {
@@ -152,7 +151,6 @@ func (n processCluster) checkReplicated(ctx context.Context, before []float64) e
 	return nil
 }
 
-// stop kills the nodes.
 func (n processCluster) stop() error {
 	var errs []error
 	for _, node := range n {

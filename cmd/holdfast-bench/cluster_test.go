@@ -107,7 +107,8 @@ func TestParsePuts(t *testing.T) {
 	}
 }
 
-// The ratio is the median of the per-round ratios, because both systems share the noise of a round.
+// The reported ratio is the median of the per-round ratios. Within a round, noise affects both
+// systems equally.
 func TestAddSamples(t *testing.T) {
 	var table resultTable
 	addSamples(&table, "3 rounds", roundResults{{rate: 10, p50: 3}, {rate: 30, p50: 1}, {rate: 80, p50: 2}},

@@ -9,8 +9,8 @@
 //	holdfast-bench js         JavaScript classes against Go classes and workerd
 //	holdfast-bench hogs       latency of a Go class while JavaScript objects loop forever
 //
-// The default benchmark compares throughput with an empty net/http handler, latency with one
-// fdatasync, and broadcast with a plain loop of socket writes. It also reports the memory per
+// The default benchmark has three baselines: an empty net/http handler for throughput, one fdatasync
+// for latency, and a plain loop of socket writes for broadcasts. It also reports the memory per
 // object and per socket.
 //
 // The compared systems run in alternation, so noise affects them equally. The ratios are therefore

@@ -68,7 +68,6 @@ func startEtcd(ctx context.Context, o options, dir string) (*etcdCluster, error)
 	return e, nil
 }
 
-// buildEtcdTool downloads and builds the load generator.
 func buildEtcdTool(ctx context.Context, dir string) (string, error) {
 	module := filepath.Join(dir, "etcd-tool")
 	if err := os.Mkdir(module, 0o750); err != nil {
@@ -90,7 +89,8 @@ func buildEtcdTool(ctx context.Context, dir string) (string, error) {
 	return binary, nil
 }
 
-// waitUp waits until every member has a leader. Until then its health endpoint returns 503.
+// waitUp waits until every etcd member has a leader. A member without a leader fails its health
+// check with 503.
 func (e *etcdCluster) waitUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -129,7 +129,6 @@ type etcdResult struct {
 	cpu      time.Duration // used by the load generator
 }
 
-// put runs etcd's load generator once.
 func (e *etcdCluster) put(ctx context.Context, p etcdLoad) (etcdResult, error) {
 	args := []string{
 		"--endpoints", strings.Join(p.endpoints, ","), "--precise",

@@ -8,14 +8,13 @@ import (
 	"time"
 )
 
-// maxUnavailable limits the 503 and 504 responses per connection and sample. Beyond it the cluster
-// is too unstable to measure.
+// maxUnavailable limits the 503 and 504 responses per connection and sample. A cluster that exceeds
+// the limit is too unstable to measure.
 const maxUnavailable = 100
 
 // warmUpPuts is enough for a first estimate of etcd's rate.
 const warmUpPuts = 2000
 
-// roundResult is the result of one system in one round.
 type roundResult struct {
 	rate      float64 // writes per second
 	p50, p99  time.Duration
@@ -25,7 +24,6 @@ type roundResult struct {
 	unavailable int // 503 and 504 responses; Holdfast only
 }
 
-// roundResults holds the results of one system in all rounds.
 type roundResults []roundResult
 
 func medianOf[T float64 | time.Duration](ts roundResults, field func(roundResult) T) T {
@@ -74,12 +72,11 @@ type etcdComparison struct {
 	rate float64 // etcd's rate in its last sample
 }
 
-// oneIncrement sends all requests to the same object.
 func oneIncrement(int, int) string { return "/objects/Counter/one/increment" }
 
-// throughput alternates four loads: increments of many objects, increments of one object, the same
-// sent directly to its owner, and etcd puts. The first two are spread over the nodes, so two thirds
-// of their requests are forwarded.
+// throughput alternates between etcd puts and three Holdfast loads. The first load increments many
+// objects, and the second increments one object. Both use all nodes, so two thirds of their requests
+// are forwarded. The third load increments one object directly on its owner.
 func (a *etcdComparison) throughput(ctx context.Context, t *resultTable, owner int) error {
 	many := httpLoad{addresses: a.ours.addresses(), clients: a.clients, path: manyIncrements(a.clients)}
 	one := httpLoad{addresses: a.ours.addresses(), clients: a.clients, path: oneIncrement}
@@ -171,7 +168,7 @@ func durations(what string, ours, theirs time.Duration, goal string) resultRow {
 	}
 }
 
-// increments takes a sample of Holdfast.
+// increments measures Holdfast for one round.
 func (a *etcdComparison) increments(ctx context.Context, l httpLoad) (roundResult, error) {
 	before, err := usageOf(a.ours.pids()...)
 	if err != nil {
@@ -202,8 +199,8 @@ func (a *etcdComparison) increments(ctx context.Context, l httpLoad) (roundResul
 	}, err
 }
 
-// puts takes a sample of etcd. Its load generator takes a count, which is estimated from the last
-// rate.
+// puts measures etcd for one round. etcd's load generator needs a request count instead of a
+// duration, so puts estimates the count from the previous round's rate.
 func (a *etcdComparison) puts(ctx context.Context, p etcdLoad) (roundResult, error) {
 	p.total = max(p.clients, int(a.rate*a.slice.Seconds()))
 	before, err := usageOf(a.theirs.pids()...)
@@ -223,8 +220,8 @@ func (a *etcdComparison) puts(ctx context.Context, p etcdLoad) (roundResult, err
 	}, err
 }
 
-// latency measures sequential writes at each node. The fastest node is the object's owner or etcd's
-// leader; the others forward. It returns the index of the owner.
+// latency measures sequential writes through each node, and returns the index of the object's owner.
+// The fastest node is taken to be the owner (or etcd's leader), because the others forward requests.
 func (a *etcdComparison) latency(ctx context.Context, t *resultTable) (owner int, err error) {
 	var ours, theirs [members]roundResults
 	rate := 1.0 / time.Millisecond.Seconds() // sizes etcd's first sample

@@ -79,7 +79,8 @@ func measureFanOut(ctx context.Context, o options, dir string, t *resultTable) (
 	return nil
 }
 
-// chatRoomClients is a set of sockets in one room. The first sends, and all receive.
+// chatRoomClients is a set of sockets in one room. The first socket sends messages, and all sockets
+// receive them.
 type chatRoomClients struct {
 	// Immutable after dialGroup.
 	sockets []*websocket.Conn

@@ -17,12 +17,12 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
 
-// A project with the same classes as the binary has in Go.
+// jsProject holds JavaScript versions of the Go classes that are benchmarked.
 //
 //go:embed jsproject
 var jsProject embed.FS
 
-// serverUnderTest is a server under test that has the classes Counter and ChatRoom.
+// serverUnderTest is a server that has the classes Counter and ChatRoom.
 type serverUnderTest struct {
 	*process
 
@@ -88,8 +88,8 @@ func measureJSSpeed(ctx context.Context, o options, t *resultTable, servers []se
 	return err
 }
 
-// startServers starts the compared servers. The caller must kill those returned, even after an
-// error.
+// startServers starts the servers to compare. The caller must kill the returned servers, even after
+// an error.
 func startServers(ctx context.Context, o options, dir string, environment []string) (servers []serverUnderTest, err error) {
 	direct, err := packProject(ctx, dir, "direct")
 	if err != nil {
@@ -217,8 +217,8 @@ func measureJSFanOut(ctx context.Context, o options, t *resultTable, servers []s
 	return err
 }
 
-// measureJSMemory measures the memory of an idle active object. It uses resident memory because
-// JavaScript heaps are outside the Go heap, so the nodes should run with a low GOGC.
+// measureJSMemory measures the memory of an object that is loaded but idle. It uses resident memory,
+// because JavaScript heaps are outside the Go heap. A low GOGC keeps Go garbage out of the result.
 func measureJSMemory(ctx context.Context, o options, t *resultTable, servers []serverUnderTest) error {
 	servers = servers[serverWorker:]
 	grown := make([]float64, len(servers))
@@ -259,7 +259,7 @@ func (s serverUnderTest) wake(ctx context.Context, prefix string, objects int) e
 	return nil
 }
 
-// workerdConfig serves the project to loopback and keeps its objects on the disk.
+// workerdConfig makes workerd listen on loopback and store its objects on disk.
 const workerdConfig = `using Workerd = import "/workerd/workerd.capnp";
 const config :Workerd.Config = (
   services = [(name = "main", worker = .main), (name = "disk", disk = (path = %q, writable = true))],

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// options holds the flags, which are described in run.
+// options holds the command-line flags. See the run function for their help texts.
 type options struct {
 	holdfast string
 	program  string // package to build; the default is cmd/holdfast

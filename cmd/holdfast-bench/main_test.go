@@ -48,7 +48,8 @@ func TestMeasure(t *testing.T) {
 	}
 }
 
-// A load counts successful responses and fails on any other status, beyond its tolerance.
+// An httpLoad counts successful responses. It fails on any other status, except for a limited number
+// of 503 and 504 responses.
 func TestLoad(t *testing.T) {
 	responded := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

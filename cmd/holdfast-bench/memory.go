@@ -49,7 +49,7 @@ func measureMemory(ctx context.Context, o options, dir string, t *resultTable) (
 		return err
 	}
 	defer func() { err = errors.Join(err, idle.stop()) }()
-	// The first generation leaves tables and caches behind that the next reuses.
+	// Create two sets of objects. The first set grows the tables and caches, which the second set reuses.
 	var held [2]float64
 	for generation := range held {
 		if err := idle.wake(ctx, "generation-"+strconv.Itoa(generation), o.objects); err != nil {
@@ -104,14 +104,13 @@ func (n heapMeasuredNode) socketBytes(ctx context.Context, o options) (float64, 
 	return after - before, err
 }
 
-// waitEvicted returns when no object is in memory.
 func (n heapMeasuredNode) waitEvicted(ctx context.Context) error {
 	_, err := n.scrapeUntil(ctx, func(metrics map[string]float64) bool { return metrics[metricObjects] == 0 })
 	return err
 }
 
-// heldBytes returns the size of the live heap and stacks after two more GC cycles. Scraping
-// produces the garbage that triggers them.
+// heldBytes returns the size of the live heap and stacks after two more GC cycles. Repeatedly
+// scraping the metrics allocates enough to trigger those cycles.
 func (n heapMeasuredNode) heldBytes(ctx context.Context) (float64, error) {
 	start, err := n.scrape(ctx)
 	if err != nil {

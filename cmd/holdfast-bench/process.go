@@ -25,7 +25,6 @@ const (
 
 const startTimeout = 30 * time.Second
 
-// process is a running server.
 type process struct {
 	cmd       *exec.Cmd
 	httpAddr  string // HOST:PORT
@@ -78,7 +77,6 @@ func startHoldfast(ctx context.Context, o options, dir string, flags ...string) 
 	return startHoldfastEnv(ctx, nil, o, dir, flags...)
 }
 
-// startHoldfastEnv is startHoldfast with additional environment variables.
 func startHoldfastEnv(ctx context.Context, environment []string, o options, dir string, flags ...string) (*process, error) {
 	data, err := os.MkdirTemp(dir, "data-")
 	if err != nil {
@@ -97,7 +95,6 @@ func startSelf(ctx context.Context, role string) (*process, error) {
 	return start(ctx, nil, path, role)
 }
 
-// stop ends the process gracefully and waits for it.
 func (p *process) stop() error {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("stop %s: %w", filepath.Base(p.cmd.Path), err)
@@ -108,7 +105,6 @@ func (p *process) stop() error {
 	return nil
 }
 
-// kill ends the process at once and waits for it.
 func (p *process) kill() error {
 	if err := p.cmd.Process.Kill(); err != nil {
 		return fmt.Errorf("kill %s: %w", filepath.Base(p.cmd.Path), err)
@@ -119,7 +115,7 @@ func (p *process) kill() error {
 	return nil
 }
 
-// scrape reads the metrics of a node that have no labels.
+// scrape returns the node's unlabeled metrics.
 func (p *process) scrape(ctx context.Context) (map[string]float64, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.adminAddr+"/metrics", nil)
 	if err != nil {

@@ -15,7 +15,6 @@ const (
 	endlessStatements = 48
 )
 
-// throughputTest is a named throughput measurement.
 type throughputTest struct {
 	name string
 	run  func() (perSecond float64, err error)
@@ -95,8 +94,8 @@ func measureIdleSQL(ctx context.Context, o options, dir string, t *resultTable) 
 	return errors.Join(err, node.kill())
 }
 
-// bytesEach returns the resident memory per object, after warming the server up with warm other
-// objects.
+// bytesEach returns the resident memory per object. warm is the number of other objects that are
+// used first, to warm up the server.
 func (s sqlTarget) bytesEach(ctx context.Context, method string, warm, objects int) (float64, error) {
 	const clients = 8
 	err := s.each(ctx, method, clients, 0, warm)
@@ -140,7 +139,7 @@ func measureClusterSQL(ctx context.Context, o options, dir string, t *resultTabl
 	return measureEndlessSQL(ctx, o, s, t)
 }
 
-// measureEndlessSQL measures how statements that run until their timeout affect other objects.
+// measureEndlessSQL measures how much other objects slow down while SQL statements run until they time out.
 func measureEndlessSQL(ctx context.Context, o options, s sqlTarget, t *resultTable) error {
 	const clients, length = 8, 8 * time.Second
 	var beside loadResult

@@ -13,7 +13,7 @@ import (
 
 const (
 	hotDatabases = 1000
-	// largeSteps steps of 4 MiB grow a database past SQLite's lock-byte page at 1 GiB.
+	// largeSteps is the number of 4 MiB writes that grow a database past SQLite's lock-byte page at 1 GiB.
 	largeSteps = 260
 )
 
@@ -23,7 +23,8 @@ type timedStep struct {
 	run  func() (string, error)
 }
 
-// runSteps adds a row for each step, with the highest resident memory of any node afterwards.
+// runSteps runs each step and adds a result row for it. The row includes the highest resident memory
+// of any node after the step.
 func (s sqlTarget) runSteps(t *resultTable, stages []timedStep) error {
 	t.other = ""
 	for _, stage := range stages {
@@ -45,7 +46,7 @@ func (s sqlTarget) runSteps(t *resultTable, stages []timedStep) error {
 	return nil
 }
 
-// restart kills the nodes, starts them on their data, and returns when they serve clients.
+// restart kills the nodes, restarts them with their existing data, and waits until they serve clients.
 func (n processCluster) restart(ctx context.Context) error {
 	if err := n.stop(); err != nil {
 		return err

@@ -89,7 +89,7 @@ func (s sqlTarget) growth(ctx context.Context, metric string, work func() error)
 }
 
 // startSQLServers starts three servers: Go on Holdfast, JavaScript on Holdfast, and JavaScript on
-// workerd. The caller must stop those returned, even after an error.
+// workerd. The caller must stop the returned servers, even after an error.
 func startSQLServers(ctx context.Context, o options, dir string) (started processCluster, err error) {
 	module, err := sqlProject.ReadFile("sqlproject/index.js")
 	if err := errors.Join(err, os.CopyFS(dir, sqlProject)); err != nil {
@@ -113,7 +113,6 @@ func startSQLServers(ctx context.Context, o options, dir string) (started proces
 	return append(started, p), nil
 }
 
-// runHoldfast runs a subcommand of the binary under test.
 func runHoldfast(ctx context.Context, o options, args ...string) error {
 	if output, err := exec.CommandContext(ctx, o.holdfast, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%q: %w\n%s", args, err, output)

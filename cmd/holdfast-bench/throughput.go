@@ -6,11 +6,10 @@ import (
 	"fmt"
 )
 
-// manyObjects is the number of objects that the increments are spread over.
 const manyObjects = 1000
 
-// measureThroughput compares durable increments, on many objects and on one,
-// with an empty handler of net/http.
+// measureThroughput compares the rate of durable increments with that of an empty net/http handler.
+// It measures both one object and many objects.
 func measureThroughput(ctx context.Context, o options, dir string, t *resultTable) (err error) {
 	node, err := startHoldfast(ctx, o, dir)
 	if err != nil {

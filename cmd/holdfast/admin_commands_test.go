@@ -111,7 +111,7 @@ func TestAdminCommands(t *testing.T) {
 	})
 	await(t, "a cluster of two", func() error { return checkStatus(t, environment, 0, cluster.ConditionOK) })
 
-	// In a two-node cluster each shard has one voter, so a drain has no successor.
+	// In a two-node cluster each shard has only one voter, so a drain finds no node to hand the shard to.
 	if code, _, stderr := command(t, environment, "drain", "--admin",
 		admin(1)); code != exitFailure || !strings.Contains(stderr, "still owns") {
 		t.Errorf("drain of one of two = %d, %q, want %d and its remaining shards", code, stderr, exitFailure)
@@ -175,8 +175,8 @@ func TestAdminCommandsStandalone(t *testing.T) {
 	}
 }
 
-// Five processes scale down to three through a round-robin proxy that, like a Kubernetes service,
-// also routes to the leaving nodes.
+// The cluster scales down from five processes to three. The command connects through a round-robin
+// proxy. Like a Kubernetes service, the proxy also routes to the nodes that are leaving.
 func TestScaleDownCommand(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 5, "--shards", "8")

@@ -33,7 +33,7 @@ const smallMemory = 600 << 20
 // exit or exceed its memory limit, and no write may be lost.
 func TestAttacks(t *testing.T) { runAttacks(t, attackMemory, allAttacks()) }
 
-// The most memory-intensive attacks, against nodes with little memory.
+// Nodes with little memory survive the most memory-intensive attacks.
 func TestAttacksOnSmallNodes(t *testing.T) {
 	runAttacks(t, smallMemory, []clusterAttack{
 		{"a burst of messages", messageBurst}, {"large messages", largeMessages}, {"unread frames", unreadFrames},
@@ -105,7 +105,8 @@ func limitMemory(t *testing.T, p *nodeProcess, memory int) {
 	}
 }
 
-// checkPeakMemory checks, formats and resets each node's peak memory.
+// checkPeakMemory checks each node's peak memory against the limit. It then resets the peaks and
+// returns them as text.
 func checkPeakMemory(t *testing.T, c *processCluster, memory int) string {
 	t.Helper()
 	var text strings.Builder
@@ -128,8 +129,7 @@ func checkPeakMemory(t *testing.T, c *processCluster, memory int) string {
 // noSignal tests whether a process exists.
 const noSignal = syscall.Signal(0)
 
-// attacker is an unauthenticated client with its own IP address that can reach every port of the
-// first node.
+// attacker is an unauthenticated client with its own IP address. It can reach every port of the first node.
 type attacker struct {
 	t    *testing.T
 	args []string // of the node
@@ -154,8 +154,8 @@ func (a *attacker) address(port string) string {
 	return a.args[slices.Index(a.args, "--"+port)+1]
 }
 
-// each runs do on n connections until ctx ends, reconnecting whenever it returns. Connection errors
-// are expected.
+// each calls do on n connections until ctx ends. Whenever do returns, it is called again on a new
+// connection. Connection errors are expected.
 func (a *attacker) each(ctx context.Context, port string, n int, do func(conn net.Conn) error) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -241,7 +241,7 @@ type clusterAttack struct {
 	run  func(ctx context.Context, a *attacker)
 }
 
-// allAttacks returns attacks that once succeeded, and variations of them.
+// allAttacks returns attacks that succeeded against earlier versions, and variations of them.
 func allAttacks() []clusterAttack {
 	return []clusterAttack{
 		{"unfinished messages", unfinishedMessages},
@@ -303,7 +303,7 @@ func unreadFrames(ctx context.Context, a *attacker) {
 	})
 }
 
-// incompleteBodies sends fewer bytes than its Content-Length on many connections.
+// incompleteBodies sends many requests whose bodies are shorter than their Content-Length.
 func incompleteBodies(connections, claimed, sent int) func(ctx context.Context, a *attacker) {
 	return func(ctx context.Context, a *attacker) {
 		a.each(ctx, "http", connections, func(conn net.Conn) error {
@@ -389,7 +389,7 @@ func messageBurst(ctx context.Context, a *attacker) {
 	})
 }
 
-// exhaustIdempotencyKeys sends requests to one object with ever new keys.
+// exhaustIdempotencyKeys sends requests to one object, each with a new idempotency key.
 func exhaustIdempotencyKeys(ctx context.Context, a *attacker) {
 	const connections = 32
 	var key atomic.Int64

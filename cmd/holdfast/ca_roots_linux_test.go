@@ -13,7 +13,8 @@ func TestCARootsWithoutSystemStore(t *testing.T) {
 		t.Skip("starts a process")
 	}
 	if os.Getenv("SSL_CERT_FILE") != os.DevNull {
-		// Roots are loaded once per process, so hide the system store from a new one.
+		// Go loads the CA roots once per process, so start a child process that cannot see the system's
+		// certificate store.
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 		child.Env = append(os.Environ(), "SSL_CERT_FILE="+os.DevNull, "SSL_CERT_DIR="+t.TempDir())
 		if out, err := child.CombinedOutput(); err != nil {

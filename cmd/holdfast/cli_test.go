@@ -145,7 +145,8 @@ func TestCheckCommand(t *testing.T) {
 	}
 }
 
-// Every file is private to its owner, in case the directory is copied or its mode relaxed.
+// Only the file owner can access the data files. This protects them even if the directory is copied
+// or made readable.
 func TestDataFilesArePrivate(t *testing.T) {
 	p := startProcess(t, filepath.Join(t.TempDir(), "data"))
 	err := filepath.WalkDir(p.data, func(path string, d fs.DirEntry, err error) error {

@@ -22,7 +22,7 @@ import (
 // Size of a counterLoad.
 const (
 	loadObjects = 200
-	loadPace    = 250 * time.Millisecond // per client; half of what two cores sustain
+	loadPace    = 250 * time.Millisecond // interval between a client's writes; gives half the load that two cores can handle
 	loadShards  = 32
 )
 
@@ -68,8 +68,8 @@ func startCounters(t *testing.T, c *processCluster, objects int, pace time.Durat
 	return l
 }
 
-// write increments one object until ctx ends. Clients are staggered, because queueing in lockstep
-// would look like a stalled shard.
+// write increments one object until ctx ends. Clients start at different times. Otherwise their
+// requests would queue up together, which would look like a stalled shard.
 func (l *counterLoad) write(ctx context.Context, object string, turn int) {
 	myTurn := time.NewTimer(l.pace * time.Duration(turn) / time.Duration(len(l.objects)))
 	defer myTurn.Stop()
@@ -80,7 +80,7 @@ func (l *counterLoad) write(ctx context.Context, object string, turn int) {
 	pace := time.NewTicker(l.pace)
 	defer pace.Stop()
 	for ; ctx.Err() == nil; turn++ {
-		began := time.Now() // first, so that a write that begins after avoidNode sees the new gateways
+		began := time.Now() // read the clock first, so that a write timed after avoidNode uses the new gateways
 		gateways := *l.gateways.Load()
 		gateway := gateways[turn%len(gateways)]
 		w := l.history.Begin(object, "")
@@ -123,7 +123,7 @@ func (l *counterLoad) done(gateway string, w int, number int64, err error) {
 	}
 }
 
-// avoidNode directs clients to all nodes but one, or to all if except is -1.
+// avoidNode directs clients away from the node with the given index. An index of -1 lets them use all nodes.
 func (l *counterLoad) avoidNode(except int) {
 	var gateways []string
 	for i, p := range l.cluster.nodes {

@@ -98,7 +98,8 @@ func (f *failoverTest) round(how failureMode, victim int) {
 	f.settled(3, -1)
 }
 
-// moveClientsOff waits until no client uses the node, since a frozen node would block them.
+// moveClientsOff waits until no client uses the node. Freezing the node would block any client that
+// still used it.
 func (f *failoverTest) moveClientsOff(node int) {
 	f.t.Helper()
 	f.avoidNode(node)
@@ -151,7 +152,8 @@ func (f *failoverTest) recordTimeline(how failureMode, victim, shard int, took t
 	f.took = append(f.took, took)
 }
 
-// thaw queues reads at a frozen former owner, resumes it, and checks that no response is stale.
+// thaw sends reads to a frozen former owner and then resumes its process. It checks that no response
+// is stale.
 func (f *failoverTest) thaw(p *nodeProcess) {
 	var asking sync.WaitGroup
 	least := make(map[string]int64)
@@ -190,7 +192,7 @@ type firstWrites struct {
 	complete chan struct{} // closed when wait is empty
 }
 
-// watch starts a measurement. Only requests that begin after since count.
+// watch starts a measurement. It ignores requests that began before the given time.
 func (w *firstWrites) watch(objects []string, since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -39,7 +39,8 @@ func newKeyedLoad(t *testing.T, urls ...string) *keyedLoad {
 	return l
 }
 
-// run increments every counter from many clients and calls half at the halfway point.
+// run increments every counter from many clients. It calls the half callback when half of the
+// requests are done.
 func (l *keyedLoad) run(t *testing.T, counters, calls int, half func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -150,7 +151,7 @@ func (l *keyedLoad) check(t *testing.T, counters, calls int) {
 	t.Logf("%d calls, %d of them sent again", counters*calls, l.retries)
 }
 
-// Retries across a SIGKILL and restart run exactly once.
+// A request that is retried after the node was killed and restarted takes effect exactly once.
 func TestIdempotencyKeysSurviveKill(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

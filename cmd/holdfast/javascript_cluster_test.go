@@ -45,7 +45,8 @@ func withJSCluster(t *testing.T, level int, test func(c *jsCluster)) {
 	runJSCluster(t, level, 0, test)
 }
 
-// runJSCluster is withJSCluster for a serial test, with a Raft heartbeat timeout; 0 selects the default.
+// runJSCluster is like withJSCluster, but does not mark the test as parallel. heartbeat is the Raft
+// heartbeat timeout, or 0 for the default.
 func runJSCluster(t *testing.T, level int, heartbeat time.Duration, test func(c *jsCluster)) {
 	t.Helper()
 	clustertest.Bubble(t, func(t *testing.T) {
@@ -59,7 +60,7 @@ func runJSCluster(t *testing.T, level int, heartbeat time.Duration, test func(c 
 			t.Cleanup(attachment.Close)
 			c.attached[node] = attachment
 		})
-		c.Network.Default = clustertest.LinkConfig{} // cases of the suite compare times
+		c.Network.Default = clustertest.LinkConfig{} // no latency, because some test cases compare timestamps
 		c.Heartbeat = heartbeat
 		defer c.Close()
 		c.check(c.Form("a", "b", "c"))
@@ -152,8 +153,8 @@ func TestJavaScriptCounterSurvivesFailover(t *testing.T) {
 	})
 }
 
-// Runs the conformance suite on three nodes, through the project's Worker. A restart kills each node
-// in turn.
+// The conformance suite passes on three nodes, with requests going through the project's Worker.
+// When a test case asks for a restart, each node is killed in turn.
 func TestJavaScriptSuiteOnCluster(t *testing.T) {
 	if !*deployed {
 		t.Skip("make suite-js runs it")
@@ -164,7 +165,7 @@ func TestJavaScriptSuiteOnCluster(t *testing.T) {
 			skipUpstreamFailure(t, test.Name)
 			t.Parallel()
 			if skipped := runDeployed(t, b, test, 0, nil); skipped {
-				// The case waits for hours, which take too long to simulate with normal heartbeats.
+				// This test case waits for hours of virtual time. Simulating that with normal heartbeats would be too slow.
 				runDeployed(t, b, test, 10*time.Minute, time.Sleep)
 			}
 		})
@@ -197,8 +198,8 @@ func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time
 	return skipped
 }
 
-// Across an owner crash, a deployment and a partition, all clients of the chat example receive
-// every message once and in the same order.
+// All clients of the chat example receive every message once and in the same order, despite an owner
+// crash, a deployment and a partition.
 func TestJavaScriptChatUnderFaults(t *testing.T) {
 	chat := example(t, "chat")
 	withJSCluster(t, 0, func(c *jsCluster) {
@@ -242,8 +243,8 @@ func TestJavaScriptChatUnderFaults(t *testing.T) {
 	})
 }
 
-// readChat checks that the sequence numbers of the room and of each sender have no gaps, and
-// returns the senders in order.
+// readChat reads count messages and returns their senders in order. It checks for gaps in the room's
+// sequence numbers and in each sender's.
 func readChat(t *testing.T, socket *websocket.Conn, count int) (senders []string) {
 	t.Helper()
 	_ = socket.SetReadDeadline(time.Now().Add(2 * time.Minute))

@@ -52,7 +52,8 @@ func loadClasses(t *testing.T, b *bundle.Bundle) map[string]actor.Class {
 	return script.Classes()
 }
 
-// upstreamFailures lists, by cause, the cases that the project of -upstream fails on any runtime.
+// upstreamFailures lists the test cases that the project given with -upstream fails on every
+// runtime. They are grouped by cause.
 func upstreamFailures() map[string][]string {
 	return map[string][]string{
 		"input is not validated": {

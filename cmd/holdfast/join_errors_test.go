@@ -35,7 +35,7 @@ func TestDuplicateNodeName(t *testing.T) {
 	}
 }
 
-// With --wait-for-name it logs the conflict and waits.
+// With --wait-for-name, a node whose name is in use logs the conflict and waits.
 func TestWaitForName(t *testing.T) {
 	t.Parallel()
 	c := prepareProcesses(t, 2)
@@ -46,7 +46,7 @@ func TestWaitForName(t *testing.T) {
 	checkWaitReason(t, append(withFlag(c.args[1], "--name", "node-1"), "--wait-for-name"), "name is already in use")
 }
 
-// A node with the wrong cluster key reports that both while waiting and on exit.
+// A node with the wrong cluster key reports the mismatch while it waits to join, and again when it exits.
 func TestWrongClusterKeyIsReported(t *testing.T) {
 	t.Parallel()
 	c := prepareProcesses(t, 2)
@@ -61,7 +61,7 @@ func TestWrongClusterKeyIsReported(t *testing.T) {
 	checkWaitReason(t, withFlag(c.args[1], "--cluster-key-file", key), "peer uses a different cluster key")
 }
 
-// checkWaitReason starts a node that cannot join and stops it once it has logged reason.
+// checkWaitReason starts a node that cannot join, waits until it logs the given reason, and stops it.
 func checkWaitReason(t *testing.T, args []string, reason string) {
 	t.Helper()
 	ctx, cancel := context.WithCancelCause(t.Context())

@@ -18,8 +18,8 @@ var failovers = flag.Int("failovers", 3, "how often TestFailover kills a node; i
 
 var sockets = flag.Int("sockets", 50, "how many sockets TestSocketsSurviveFailover opens")
 
-// The maintenance tests allow no failed request, so they need a machine on which leaders do not
-// time out.
+// The maintenance tests allow no failed request. They need an idle machine, because CPU load can
+// cause leader elections.
 var maintenance = flag.Bool("maintenance", false, "run the rolling restart, resize and key rotation tests")
 
 // binary builds the program into testDir on first use.
@@ -27,7 +27,7 @@ var (
 	testDir string
 	binary  = sync.OnceValues(func() (string, error) {
 		path := filepath.Join(testDir, "holdfast")
-		// Always without build tags, like a release.
+		// Build without tags, as for a release.
 		out, err := exec.Command("go", "build", "-tags=", "-buildvcs=false", "-o", path, ".").CombinedOutput()
 		if err != nil {
 			return "", fmt.Errorf("go build: %w\n%s", err, out)

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// A rolling restart fails no request sent through the other nodes.
+// During a rolling restart, all requests sent through the running nodes succeed.
 func TestRollingRestart(t *testing.T) {
 	if !*maintenance {
 		t.Skip("needs an idle machine; run make maintenance")
@@ -38,7 +38,8 @@ func TestRollingRestart(t *testing.T) {
 		summary(pauses), summary(others), len(l.history.Copy()))
 }
 
-// slowest returns, for each selected shard, the slowest write that ended after since.
+// slowest returns the longest write latency of each selected shard. It ignores writes that ended
+// before the given time.
 func (l *counterLoad) slowest(since time.Time, kind func(shard int) bool) []time.Duration {
 	longest := make(map[int]time.Duration)
 	for _, w := range l.history.Copy() {
@@ -49,7 +50,7 @@ func (l *counterLoad) slowest(since time.Time, kind func(shard int) bool) []time
 	return slices.Collect(maps.Values(longest))
 }
 
-// Scaling from 1 to 3 to 5 to 3 nodes fails no request.
+// No request fails while the cluster grows from 1 to 3 to 5 nodes and shrinks back to 3.
 func TestGrowAndShrink(t *testing.T) {
 	if !*maintenance {
 		t.Skip("needs an idle machine; run make maintenance")
@@ -81,7 +82,8 @@ func TestGrowAndShrink(t *testing.T) {
 	t.Logf("%d writes", len(l.history.Copy()))
 }
 
-// The three-step cluster key rotation fails no request, even with restarts between the steps.
+// No request fails during the three steps of a cluster key rotation, even if nodes restart between
+// the steps.
 func TestClusterKeyRotation(t *testing.T) {
 	if !*maintenance {
 		t.Skip("needs an idle machine; run make maintenance")

@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 )
 
-// Metrics follow a power loss of a room's owner while another node holds its socket.
+// The metrics reflect a failover. A room's owner loses power while a client is connected to the room
+// through another node.
 func TestClusterMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 1, injectedBugs{})
@@ -37,7 +38,7 @@ func TestClusterMetrics(t *testing.T) {
 			return sum
 		}
 
-		// Open a socket on a to a room that another node owns.
+		// Connect through node "a" to a room that another node owns.
 		room := ""
 		for i := 0; room == ""; i++ {
 			name := fmt.Sprint("r", i)

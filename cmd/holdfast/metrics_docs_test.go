@@ -13,7 +13,7 @@ import (
 // documentedMetric is a row of docs/reference/metrics.md.
 type documentedMetric struct {
 	kind    string
-	labels  map[string][]string // the values that are listed, nil if they are not
+	labels  map[string][]string // documented values of each label; nil if none are listed
 	meaning string
 }
 

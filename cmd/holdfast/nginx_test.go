@@ -98,7 +98,7 @@ func TestNginx(t *testing.T) {
 	})
 }
 
-// nginxProxy holds clients that reach a running nginx whatever the host in the URL.
+// nginxProxy holds clients that always connect to the running nginx, regardless of the host in the URL.
 type nginxProxy struct {
 	client *http.Client
 	dialer *websocket.Dialer
@@ -137,9 +137,9 @@ http {
 	include holdfast.conf;
 }`
 
-// startNginx runs the shipped configuration in front of c. It substitutes only addresses,
-// certificate paths and edits, which are pairs of old and new text. A missing nginx is a failure,
-// so that CI cannot skip the test unnoticed.
+// startNginx runs the shipped configuration in front of c. It replaces the addresses and certificate
+// paths. edits lists further replacements, as pairs of old and new text. The test fails if nginx is
+// missing, so that CI cannot skip the test unnoticed.
 func startNginx(t *testing.T, c *processCluster, edits ...string) nginxProxy {
 	t.Helper()
 	shipped, err := os.ReadFile("../../deploy/nginx/holdfast.conf")

@@ -82,7 +82,7 @@ func TestFullDisk(t *testing.T) {
 
 		disk.free.Store(1 << 20)
 		time.Sleep(time.Minute)
-		// This write triggers a measurement and may still succeed.
+		// This write makes the node measure its free disk space. The write itself may still succeed.
 		_, _ = tryHTTP(t.Context(), client, http.MethodPost, m.object("Counter", "b")+"/increment", "")
 		time.Sleep(time.Second)
 		_, err := tryHTTP(t.Context(), client, http.MethodPost, counter+"/increment", "")
@@ -146,7 +146,7 @@ func TestIndexPageExamples(t *testing.T) {
 	}
 }
 
-// 100 increments at the same time give exactly 1 to 100.
+// 100 concurrent increments return each value from 1 to 100 exactly once.
 func TestParallelIncrements(t *testing.T) {
 	const count = 100
 	m := newTestNode(t)

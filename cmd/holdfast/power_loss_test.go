@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
-// crashDisk is an in-memory disk that captures, before syncs, the image that a power loss would
-// leave.
+// crashDisk is an in-memory disk that takes snapshots just before syncs. Each snapshot holds the
+// data that would survive a power loss at that moment.
 type crashDisk struct {
 	vfs.FS
 
@@ -35,7 +35,7 @@ type crashDisk struct {
 	crashes  []crashImage
 }
 
-// crashImage is the disk and the client history at a power loss.
+// crashImage holds the disk contents and the client history at the moment of a simulated power loss.
 type crashImage struct {
 	disk    *vfs.MemFS
 	history []history.Op
@@ -125,8 +125,8 @@ type crashRun struct {
 	faults   func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
 }
 
-// run captures crash images under load, then restarts a node on each and checks it against the
-// history at that time.
+// run captures crash images under load. It then starts a node on each image and checks the node's
+// data against the image's client history.
 func (r crashRun) run(t *testing.T) error {
 	t.Helper()
 	m := newMemNode(t)
@@ -238,8 +238,8 @@ func TestPowerLossCatchesBugs(t *testing.T) {
 	}
 }
 
-// historyAtCrash combines the histories from just before and after a crash image. Only writes
-// acknowledged before it count as acknowledged.
+// historyAtCrash combines the client histories recorded just before and just after a disk snapshot.
+// A write counts as acknowledged only if it was acknowledged before the snapshot.
 func historyAtCrash(before, after []history.Op) []history.Op {
 	world := slices.Clone(after)
 	for i := range world {
@@ -250,8 +250,8 @@ func historyAtCrash(before, after []history.Op) []history.Op {
 	return world
 }
 
-// A power loss at any sync leaves an intact database with each acknowledged row once and a matching
-// key.
+// The database is intact after a power loss at any sync. Each acknowledged row exists exactly once,
+// and the key-value storage agrees with the rows.
 func TestSQLPowerLoss(t *testing.T) {
 	t.Parallel()
 	if err := powerLossInSQL(t, false); err != nil {

@@ -66,7 +66,7 @@ func startLimited(t *testing.T, memory int, flags ...string) *nodeProcess {
 	return p
 }
 
-// tryProcess runs the binary with exactly those arguments.
+// tryProcess runs the binary with the given arguments and adds no default flags.
 func tryProcess(t *testing.T, args ...string) (*nodeProcess, error) {
 	t.Helper()
 	path, err := binary()
@@ -271,7 +271,7 @@ func (c *processCluster) start(t *testing.T, i int) {
 	c.nodes[i] = p
 }
 
-// url returns the base URL for clients of a node, whether it runs or not.
+// url returns the base URL of a node's public listener, even if the node is stopped.
 func (c *processCluster) url(i int) string {
 	return "http://" + c.args[i][slices.Index(c.args[i], "--http")+1]
 }
@@ -287,7 +287,8 @@ func (c *processCluster) logs(except int) string {
 	return words.String()
 }
 
-// addresses maps the addresses of make cluster to those of the nodes.
+// addresses returns a replacer that turns the addresses used by "make cluster" into this cluster's
+// addresses.
 func (c *processCluster) addresses() *strings.Replacer {
 	var pairs []string
 	for i, p := range c.nodes {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
-// readmeBlocks returns the README's code blocks in that language.
+// readmeBlocks returns the README's code blocks in the given language.
 func readmeBlocks(t *testing.T, language string) []string {
 	t.Helper()
 	return doctest.Blocks(t, "../../README.md", language)

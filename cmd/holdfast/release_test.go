@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A release build contains no injected bugs, only a Has method that returns false.
+// A release build contains no injected bugs. All that remains of them is a Has method that returns false.
 func TestReleaseHasNoFaults(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

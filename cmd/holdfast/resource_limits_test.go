@@ -59,14 +59,15 @@ func flood(t *testing.T, p *nodeProcess, connections int, text string) {
 	running.Wait()
 }
 
-// startWithMemoryMiB starts a node with a memory limit, half of which is its memory budget.
+// startWithMemoryMiB starts a node with the given memory limit. The node's memory budget is half of
+// that limit.
 func startWithMemoryMiB(t *testing.T, mib int) *nodeProcess {
 	t.Helper()
 	return startLimited(t, mib<<20, "--shards", "4")
 }
 
-// wantHealthy checks that other clients are served and that the node stays within its limit. It
-// uses the kernel's numbers, since the node's own accounting is under test.
+// wantHealthy checks that other clients are served and that the node stays within its memory limit.
+// It asks the kernel for the memory use, since the node's own accounting is under test.
 func wantHealthy(t *testing.T, p *nodeProcess, mib int) {
 	t.Helper()
 	client := newClient(t, nil)
@@ -152,8 +153,8 @@ func TestConnectionFloodLeavesFileDescriptors(t *testing.T) {
 	}
 }
 
-// Sockets that exhaust the memory budget are closed. The node keeps serving other clients and stays
-// below twice --max-memory-bytes, the Helm chart's limit, as measured by the kernel.
+// Sockets that exhaust the memory budget are closed, and the node keeps serving other clients. Its
+// resident memory stays below twice --max-memory-bytes, which is the limit that the Helm chart sets.
 func TestSocketsStayWithinMemoryLimit(t *testing.T) {
 	t.Parallel()
 	const mib = 1 << 20
@@ -281,7 +282,8 @@ func openSocket(t *testing.T, p *nodeProcess, room string, readBuffer int) net.C
 	return socket.NetConn()
 }
 
-// memberlist buffers a stream's declared length before it can authenticate the sender.
+// Unauthenticated gossip streams must not exhaust memory. memberlist buffers as many bytes as a
+// stream declares before it can authenticate the sender.
 func TestUnauthenticatedGossipMemoryLimit(t *testing.T) {
 	t.Parallel()
 	const (

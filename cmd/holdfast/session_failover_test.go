@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// A client's gateway is killed, with or without the room's owner on it. The client resumes its
-// session on another node and misses nothing.
+// The node that a client is connected to is killed. That node may also own the client's room. The
+// client resumes its session on another node and misses no message.
 func TestSessionsSurviveGatewayFailure(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

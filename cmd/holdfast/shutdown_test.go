@@ -124,8 +124,8 @@ func TestShutdownDeadline(t *testing.T) {
 	})
 }
 
-// Each shutdown phase has its own timeout. Slow requests do not shorten the socket phase, and the
-// total stays within the documented sum.
+// Each shutdown phase has its own timeout, so slow requests do not reduce the time for closing
+// sockets. The whole shutdown stays within the documented limit.
 func TestShutdownPhaseTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const sockets = 3

@@ -139,7 +139,7 @@ func (l roomLog) check(s *chatConn) error {
 }
 
 // hostGenerations counts, per host, the events that may legitimately close client sockets: crashes,
-// shutdowns and connection resets. Each is counted before it takes effect.
+// shutdowns and connection resets. Each event is counted before it takes effect.
 type hostGenerations struct {
 	mu     sync.Mutex // guards the following fields
 	count  map[string]int
@@ -311,7 +311,7 @@ func (s *chatConn) leave() {
 	_ = s.socket.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""))
 }
 
-// chatTranscript is a client's record that can be checked against the room's log.
+// chatTranscript records what one client sent and received, for comparison with the room's log.
 type chatTranscript interface {
 	compare(with roomLog) error
 }

@@ -72,8 +72,8 @@ func (s *simulation) awaitOwners() error {
 	return err
 }
 
-// finalReads adds a read of every object through every node to the history, and checks idempotency
-// keys, rooms and alarms.
+// finalReads reads every object through every node and records the reads in the history. It also
+// checks idempotency keys, rooms and alarms.
 func (s *simulation) finalReads(l *simLoad) error {
 	time.Sleep(2 * alarmAfter)
 	c := l.client(1000, workload{timeout: simTimeout})
@@ -116,7 +116,8 @@ func (c *simClient) readWithRetry(gateway, object string, a opInput) error {
 	})
 }
 
-// resolveUnknown resolves unknown outcomes from the objects' own write logs.
+// resolveUnknown reads the objects' write logs to determine which writes with an unknown outcome
+// were applied.
 func (c *simClient) resolveUnknown(gateway string) error {
 	var errs []error
 	for i := range simObjects {
@@ -132,8 +133,8 @@ func (c *simClient) resolveUnknown(gateway string) error {
 	return errors.Join(errs...)
 }
 
-// checkReplicasEqual checks that all replicas of each shard have the same index and state, and that
-// no node has state without a replica.
+// checkReplicasEqual checks that all replicas of a shard have the same applied index and state. It
+// also checks that no node keeps data of a shard that it does not replicate.
 func (s *simulation) checkReplicasEqual() error {
 	if err := s.sameIndexes(); err != nil {
 		return err // cheaper than hashing the state

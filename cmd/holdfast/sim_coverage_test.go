@@ -12,11 +12,11 @@ import (
 )
 
 // coverage records pairs of consecutive events on each shard: elections, ownership changes,
-// rebalancing steps, snapshots and injected faults. A new pair means that a run reached new
-// behavior.
+// rebalancing steps, snapshots and injected faults. A pair that has not been seen before means that
+// the run exercised new behavior.
 type coverage struct {
 	mu          sync.Mutex // guards the following fields
-	round       int        // of faults
+	round       int        // current round of faults
 	generations map[string]int
 	last        map[placement.ShardID]shardEvent
 	seen        map[eventPair]int // round of first occurrence
@@ -24,7 +24,8 @@ type coverage struct {
 
 type shardEvent struct{ what, node string }
 
-// eventPair is two consecutive kinds of events. moved is set if they were on different nodes.
+// eventPair holds the kinds of two consecutive events. moved is true if the events happened on
+// different nodes.
 type eventPair struct {
 	before, after string
 	moved         bool
@@ -40,14 +41,14 @@ func (c *coverage) startRound(round int) {
 	c.round = round
 }
 
-// pairs returns the pairs seen, each with its first round.
+// pairs maps each observed event pair to the round of faults in which it first occurred.
 func (c *coverage) pairs() map[eventPair]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.seen)
 }
 
-// fault records a fault on a node as an event of every shard.
+// fault records a fault on a node. The fault counts as an event on every shard.
 func (c *coverage) fault(node, kind string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -72,7 +73,7 @@ func (c *coverage) nodeStopped(node string) {
 	c.generations[node]++
 }
 
-// watch hooks the events of a starting node.
+// watch installs hooks that record the events of a starting node.
 func (c *coverage) watch(node string, e *cluster.Events) {
 	c.nodeStopped(node)
 	c.mu.Lock()
@@ -110,7 +111,7 @@ func (c *coverage) watch(node string, e *cluster.Events) {
 	watchOperations(note, e, next)
 }
 
-// watchOperations hooks the events that can fail.
+// watchOperations installs hooks that record the results of operations that can fail.
 func watchOperations(note func(placement.ShardID, string), e *cluster.Events, next cluster.Events) {
 	noteResult := func(shard placement.ShardID, what string, err error) {
 		if err != nil {

@@ -20,8 +20,8 @@ import (
 // callerDelay is how long the /run handler yields.
 const callerDelay = 300 * time.Millisecond
 
-// newCaller returns an object whose /run/NAME handler writes, yields, calls another object that
-// calls back, and writes again.
+// newCaller returns an object with a /run/NAME handler. The handler writes, yields, calls the object
+// NAME, and writes again. The called object calls back into its caller.
 func newCaller(_ context.Context, s actor.State) (http.Handler, error) {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		verb, other, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
@@ -65,11 +65,11 @@ func callObject(ctx context.Context, s actor.State, name, path string) error {
 	return errors.Join(err, response.Body.Close())
 }
 
-// A drain lets requests in flight finish, including their calls to other moving shards. New
-// requests go to the next owner.
+// A drain lets requests in flight finish, including their calls to objects on other shards that are
+// being handed over. New requests go to the next owner.
 func TestDrainWaitsForRequests(t *testing.T) { checkDrain(t, injectedBugs{}, nil) }
 
-// The test above must detect a drain that does not wait.
+// The checks of TestDrainWaitsForRequests must fail if a drain does not wait for requests.
 func TestDrainCatchesAbortedRequests(t *testing.T) {
 	checkDrain(t, actorBug(actorfault.EarlyHandover), errAborted)
 }

@@ -12,8 +12,8 @@ import (
 )
 
 // simDriver injects faults into a simulation. The seed determines which fault hits which node and
-// when (TestClusterSeedRepeats), unless an isolated node is slow to stop. The result also depends
-// on goroutine scheduling, select order, and the random timeouts and IDs inside the nodes.
+// when; see TestClusterSeedRepeats. The times can shift if an isolated node is slow to stop. A run's
+// result also depends on goroutine scheduling, select order, and the nodes' random timeouts and IDs.
 type simDriver struct {
 	sim       *simulation
 	plan      simPlan
@@ -58,8 +58,8 @@ func (p *simDriver) pause(d time.Duration) {
 	time.Sleep(p.now - time.Since(p.sim.started))
 }
 
-// startedNodes includes nodes that are still starting, since startup time does not depend on the
-// seed.
+// startedNodes returns the nodes that are running or still starting. Leaving out the starting nodes
+// would make the result depend on timing as well as on the seed.
 func (p *simDriver) startedNodes(except string) []string {
 	return slices.DeleteFunc(p.sim.Names(), func(name string) bool { return name == except || p.sim.Node(name).Host() == nil })
 }
@@ -149,8 +149,8 @@ func (p *simDriver) addLatency(name string) func() {
 	return p.degradeLinks("has high latency", name, p.randomDelay(), p.randomDelay())
 }
 
-// delayInboundThenCut delays a node's inbound traffic and then cuts its outbound traffic, so that
-// responses keep arriving.
+// delayInboundThenCut delays a node's inbound traffic and then cuts its outbound traffic. The node
+// still receives delayed responses after its peers have stopped hearing from it.
 func (p *simDriver) delayInboundThenCut(name string) func() {
 	end := p.degradeLinks("has inbound latency", name, unchanged, p.randomDelay())
 	p.pause(p.between(minFaultDuration, maxFaultDuration/2))
@@ -195,8 +195,8 @@ func (p *simDriver) start(name string) {
 	}
 }
 
-// restartVoterInElection isolates a node and restarts another during the resulting election, so
-// that the voter forgets which leader it followed.
+// restartVoterInElection isolates a node and restarts another node during the resulting election.
+// The restarted node forgets which leader it followed.
 func (p *simDriver) restartVoterInElection(name string) func() {
 	end := p.isolate(name)
 	p.pause(p.between(300*time.Millisecond, 900*time.Millisecond))
@@ -258,7 +258,7 @@ func (p *simDriver) growth() error {
 	return nil
 }
 
-// healAndSettle heals the network, starts all nodes and waits until the cluster consists of names.
+// healAndSettle heals the network, starts all nodes, and waits until exactly the named nodes are members.
 func (p *simDriver) healAndSettle(names []string) error {
 	p.sim.Heal()
 	for _, name := range p.sim.Names() {
@@ -298,8 +298,8 @@ func (p *simDriver) removeOthers(stay []string) error {
 	return nil
 }
 
-// checkDecommissioned checks that a node holds no replicas or, if it missed its decommission, that
-// it fails to restart.
+// checkDecommissioned checks that a decommissioned node holds no replicas. A node that never learned
+// of its decommission may keep its replicas, but must then refuse to restart.
 func (p *simDriver) checkDecommissioned(n *clustertest.Node) error {
 	err := p.sim.Eventually(n.Name()+" gives its replicas up", 10*time.Second, func() error {
 		if n.Running() != nil && len(n.Internals().Cluster.Status().Shards) > 0 {
@@ -349,8 +349,8 @@ func faultKinds() [][]faultKind {
 	}
 }
 
-// injectRandomFaults injects a fault of one category, and sometimes of the others too, each on a
-// random node. It returns a function that heals them.
+// injectRandomFaults injects a network, disk or process fault on a random node. Sometimes it adds
+// faults from the other two categories. It returns a function that heals all these faults.
 func (p *simDriver) injectRandomFaults() (end func()) {
 	var ends []func()
 	kinds := faultKinds()

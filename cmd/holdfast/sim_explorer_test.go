@@ -18,8 +18,8 @@ var explore = flag.Bool("explore", false, "run -seeds plans in TestClusterExplor
 
 var onePlan = flag.String("plan", "", "plan for TestClusterPlan to replay, as printed by a failure")
 
-// explorer is a coverage-guided search. Each run uses either a fresh seed or a fork of a plan that
-// found new event pairs.
+// explorer is a coverage-guided search for failing simulation runs. Each run either uses a new seed
+// or varies an earlier plan that increased coverage.
 type explorer struct {
 	random   *rand.Rand // guarded by mu
 	unguided bool       // consecutive seeds only, as a baseline
@@ -35,7 +35,8 @@ type explorer struct {
 	virtual time.Duration // of all clusters
 }
 
-// corpusEntry is a plan that found new event pairs, the first of them in round.
+// corpusEntry is a plan that produced new event pairs. round is the round of faults in which the
+// first new pair occurred.
 type corpusEntry struct {
 	plan  simPlan
 	round int
@@ -92,7 +93,7 @@ func (e *explorer) String() string {
 		e.virtual.Hours(), e.virtual.Hours()/took.Minutes(), e.virtual.Hours()/used.Minutes(), len(e.seen), e.newest, len(e.corpus))
 }
 
-// run executes plans on all processors until the count is reached or one fails.
+// run executes plans in parallel. It stops after the given number of runs, or at the first failure.
 func (e *explorer) run(t *testing.T, runs int, f injectedBugs) (failure error) {
 	t.Helper()
 	var workers sync.WaitGroup
@@ -164,7 +165,7 @@ func TestClusterPlan(t *testing.T) {
 	reportRun(t, simulate(t, p, injectedBugs{}).err)
 }
 
-// Plans are forked in proportion to the coverage they added.
+// The more coverage a plan added, the more often the explorer derives new plans from it.
 func TestExplorer(t *testing.T) {
 	e := newExplorer(10)
 	one, two := eventPair{"a", "b", false}, eventPair{"b", "c", false}

@@ -117,8 +117,8 @@ func (p *simDriver) cutOneWay(loc objectLocation) {
 	time.Sleep(p.between(20*time.Millisecond, 200*time.Millisecond))
 }
 
-// chatGatewayCrash blocks a gateway's frames to clients with sessions, and then takes the gateway
-// down.
+// chatGatewayCrash blocks the traffic from a gateway to its clients, and then takes the gateway
+// down. The clients use resumable sessions.
 func (p *simDriver) chatGatewayCrash() error {
 	loc, err := p.formAndLocate("Room/0")
 	if err != nil {
@@ -157,8 +157,8 @@ func (p *simDriver) chatGatewayCrash() error {
 	return nil
 }
 
-// crashBetweenWrites crashes the owner between the two writes of requests with idempotency keys.
-// Packet loss makes its last entries replicate separately.
+// crashBetweenWrites crashes the owner while handlers are between their first and second write. The requests
+// have idempotency keys. Packet loss causes the owner's last log entries to be replicated separately.
 func (p *simDriver) crashBetweenWrites() error {
 	loc, err := p.formAndLocate("TwoStep/0")
 	if err != nil {
@@ -187,8 +187,8 @@ func (p *simDriver) crashBetweenWrites() error {
 	return nil
 }
 
-// maxCrashFailover is the failover limit after a process exit. It is shorter than raft achieves
-// without the election trigger.
+// maxCrashFailover is the longest that a failover may take after a process exits. Raft's own
+// timeouts cannot meet this limit, so the nodes must trigger the election early.
 const maxCrashFailover = 800 * time.Millisecond
 
 // fastFailover kills owners and checks the failover time.
@@ -241,8 +241,8 @@ func (p *simDriver) ownerDiskHang() error {
 	return nil
 }
 
-// snapshotPowerLoss lets a replica fall behind and cuts its power at a random sync of the snapshot
-// install.
+// snapshotPowerLoss lets a replica fall behind until it needs a snapshot. The replica then loses
+// power at a random fsync while it installs the snapshot.
 func (p *simDriver) snapshotPowerLoss() error {
 	const syncs = 6
 	loc, err := p.formAndLocate("Probe/0")
@@ -328,7 +328,7 @@ type noteReader struct {
 
 	mu       sync.Mutex // guards the following fields
 	sent     []string   // notes addressed to this client
-	received int        // length of the received prefix of sent
+	received int        // number of entries of sent that have arrived
 	wrong    error
 }
 
@@ -382,9 +382,9 @@ func (r *noteReader) complete() error {
 	return r.wrong
 }
 
-// ownerAndGatewayCrash crashes a client's gateway and the owner together. A second gateway
-// withholds its acknowledgements, so the object retains old broadcast notes but not those addressed
-// only to the first client.
+// ownerAndGatewayCrash crashes a client's gateway and the object's owner together. A second gateway
+// withholds its acknowledgements, so the object retains old broadcast notes. The object does not
+// retain old notes that went only to the first client.
 func (p *simDriver) ownerAndGatewayCrash() error {
 	loc, err := p.formAndLocate("Notes/0")
 	if err != nil {

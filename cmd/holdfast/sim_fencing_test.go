@@ -77,7 +77,7 @@ func TestIsolatedOwnerIsFenced(t *testing.T) {
 	})
 }
 
-// dialOwnedRoom opens a socket through the owner to a room that it also owns.
+// dialOwnedRoom finds a room on the node loc.owner and opens a socket to it through that node.
 func (s *simulation) dialOwnedRoom(t *testing.T, loc objectLocation) (room string, socket *websocket.Conn) {
 	t.Helper()
 	ids, _ := s.Node(loc.owner).Internals().Host.IDs("ChatRoom")

@@ -46,8 +46,8 @@ func (c *simClient) doKeyed(object string, a opInput) opOutcome {
 	return f
 }
 
-// retryKeyed retries a request through random gateways. It returns a permanent error, or the last
-// one if it gives up.
+// retryKeyed retries a request through random gateways. It stops at a permanent error. If it runs
+// out of time, it returns the last error.
 func (c *simClient) retryKeyed(path, body string) (result string, err error) {
 	k := keyedExchange{path: path, key: c.newValue(), body: body}
 	ctx, cancel := context.WithCancel(c.load.ctx)
@@ -182,7 +182,7 @@ func (p *twoStepObject) appendLine(ctx context.Context, line string) error {
 // twoStepOutcome is the result of a request to a twoStepObject.
 type twoStepOutcome struct {
 	value string
-	done  bool // if false and known, partially applied
+	done  bool // if done is false and known is true, the request was partially applied
 	known bool
 }
 
@@ -202,8 +202,8 @@ func (c *simClient) doTwoStep(object string) {
 	c.load.twoSteps[object] = append(c.load.twoSteps[object], f)
 }
 
-// checkTwoSteps checks that a successful request made both writes once, and a partially applied one
-// only the first.
+// checkTwoSteps checks that each successful request made both of its writes exactly once. A
+// partially applied request must have made only its first write.
 func (l *simLoad) checkTwoSteps(c *simClient) error {
 	var errs []error
 	for object, outcomes := range l.twoSteps {

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-// ackBeforeCommit acknowledges a batch before committing it. Probes are exempt, because their
-// alarms would refire in a busy loop.
+// ackBeforeCommit acknowledges a batch before committing it. It commits the batches of a probeObject
+// normally, because that object's alarm would refire in a busy loop.
 func ackBeforeCommit(c host.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	if _, ok := markOf(data); ok {
 		c.Commit(object, ownership, data, done)
@@ -44,7 +44,7 @@ func dropGatewayAcks(c host.Committer, object actor.ID, ownership uint64, data [
 	c.Commit(object, ownership, data, done)
 }
 
-// tearBatch commits the first key of a batch separately, after the rest.
+// tearBatch breaks atomicity by splitting a batch in two. It commits the first key after all the others.
 func tearBatch(c host.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	b, err := record.DecodeBatch(data)
 	if err != nil || len(b.Writes) < 2 {

@@ -86,9 +86,9 @@ func (l *opHistory) counts() (known, rejected, unknown int) {
 	return known, rejected, unknown
 }
 
-// resolveUnknown uses an object's final write log, whose values are unique, to decide which unknown
-// writes were applied. Many unknown outcomes would make the linearizability search intractable. It
-// returns an error if an acknowledged write is missing or misplaced.
+// resolveUnknown determines which writes with an unknown outcome were applied, by looking for their
+// unique values in the object's final write log. This keeps the linearizability search tractable.
+// resolveUnknown returns an error if an acknowledged write is missing or misplaced.
 func (l *opHistory) resolveUnknown(object string, values []string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,7 +135,8 @@ func (l *opHistory) check() error {
 		case entry.outcome == outcomeApplied:
 			op.Return = l.clock + int64(len(l.ops))
 		case entry.outcome == outcomeUnknown:
-			// Linearizing after all other operations is equivalent to having no effect.
+			// Let the operation return after all others. The checker can then order it last, which is the same
+			// as never applying it.
 			op.Output, op.Return = nil, l.clock+int64(len(l.ops))
 		}
 		histories[entry.object] = append(histories[entry.object], op)
@@ -171,7 +172,8 @@ func models() map[string]porcupine.Model {
 	return map[string]porcupine.Model{"Counter": model(counterStep), "EventStore": model(logStep), "Probe": model(registerStep)}
 }
 
-// modelState is a counter's value, a log's tokens, or a probe's two registers and version.
+// modelState is the state of an object in the linearizability model. It holds a counter's value, an
+// event log's entries, or a probeObject's two values and version.
 type modelState struct {
 	number int64
 	a, b   string

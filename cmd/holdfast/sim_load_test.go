@@ -37,7 +37,7 @@ type simLoad struct {
 
 	mu        sync.Mutex       // guards the following fields
 	gateways  []string         // nodes that clients may use
-	alarms    map[string]int64 // by probe, the latest due time that was acknowledged
+	alarms    map[string]int64 // latest acknowledged alarm time of each probeObject
 	conns     []*chatConn      // including closed ones
 	sessions  []*sessionClient
 	completed []keyedExchange

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// simPlan determines the random choices of a simulation run. Its text form suffices to replay the
-// run: 17+3:42 starts with seed 17 and switches to seed 42 after three rounds of faults.
+// simPlan determines the random choices of a simulation run. A run can be replayed from the plan's text
+// form. For example, "17+3:42" starts with seed 17 and switches to seed 42 after three rounds of faults.
 type simPlan struct {
 	seed    uint64
 	reseeds []reseed // in round order
@@ -64,7 +64,8 @@ func (p simPlan) fork(round int, seed uint64) simPlan {
 	return simPlan{seed: p.seed, reseeds: append(kept, reseed{round, seed})}
 }
 
-// rounds extends the wanted number of rounds to cover the last reseed.
+// rounds returns the number of fault rounds to run. It exceeds wanted if the plan's last seed needs
+// more rounds.
 func (p simPlan) rounds(wanted int) int {
 	if len(p.reseeds) == 0 {
 		return wanted

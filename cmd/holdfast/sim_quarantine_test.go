@@ -39,11 +39,12 @@ func newCrasher() actor.Class {
 	}}
 }
 
-// An object that was running during two owner crashes is quarantined until an operator clears it
-// through any node.
+// An object is quarantined if its owner crashes twice while the object is running. An operator can
+// lift the quarantine through any node.
 func TestClusterQuarantine(t *testing.T) { checkQuarantine(t, injectedBugs{}, nil) }
 
-// The test above must detect lost crash marks.
+// The checks of TestClusterQuarantine must fail if crash marks, which record that a handler was
+// running, are lost.
 func TestQuarantineCatchesBugs(t *testing.T) {
 	if testing.Short() && !underRace {
 		t.Skip("slow")
@@ -74,7 +75,7 @@ func checkQuarantine(t *testing.T, f injectedBugs, want error) {
 
 var errNotQuarantined = errors.New("an object that crashed two nodes is not quarantined")
 
-// loseMarks acknowledges batches with crash marks without committing them.
+// loseMarks drops each batch that contains a crash mark, but reports it as committed.
 func loseMarks(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	if b, err := record.DecodeBatch(batch); err == nil && b.Quarantine != nil {
 		go done(nil)
@@ -180,7 +181,7 @@ func (b *quarantineTest) crashOwner() error {
 	if err := b.Eventually("owners", b.Timeout(), b.Owned); err != nil {
 		return err
 	}
-	// The new owner evaluates the marks on the next request.
+	// The new owner detects the crash when the object receives its next request.
 	if _, err := b.call(other, "/"); err != nil && !isStatus(err, http.StatusServiceUnavailable) {
 		return err
 	}
@@ -194,7 +195,7 @@ func (b *quarantineTest) restartNode(name string) error {
 		b.Eventually("a settled cluster", b.Timeout(), func() error { return b.Settled("a", "b", "c") }))
 }
 
-// tick starts the slow handler and returns once it has run long enough to be marked.
+// tick starts the slow handler and waits long enough for the node to record that the handler is running.
 func (b *quarantineTest) tick(gateway string) (over <-chan struct{}) {
 	done := make(chan struct{})
 	go func() {

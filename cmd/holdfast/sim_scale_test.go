@@ -153,7 +153,8 @@ func (l *largeCluster) awaitBalanced(nodes int) error {
 	})
 }
 
-// fill creates counters without activating them, by proposing copies of one counter's first batch.
+// fill creates many counters without activating them. It increments one counter, and then proposes a
+// copy of the resulting write batch for each new counter.
 func (l *largeCluster) fill(count int) error {
 	if _, err := l.read(http.MethodPost, "first", "increment"); err != nil {
 		return err
@@ -170,7 +171,7 @@ func (l *largeCluster) fill(count int) error {
 			return err
 		}
 	}
-	// Key order minimizes compaction.
+	// Writing in key order minimizes compaction work.
 	slices.SortFunc(targets, func(a, b record.Target) int {
 		return cmp.Or(cmp.Compare(placement.ShardOf(a.ID, l.Shards), placement.ShardOf(b.ID, l.Shards)), bytes.Compare(a.ID[:], b.ID[:]))
 	})
@@ -188,7 +189,7 @@ func (l *largeCluster) fill(count int) error {
 	return nil
 }
 
-// propose commits batches, which is indexed by shard.
+// propose commits the batches. batches[i] holds the batches of shard i.
 func (l *largeCluster) propose(batches [][][]byte) error {
 	var waiting sync.WaitGroup
 	errs := make([]error, len(batches))

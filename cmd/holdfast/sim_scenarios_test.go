@@ -42,7 +42,7 @@ func scenarios() []scenario {
 	}
 }
 
-// Each scenario gets one more seed for every seedsPerScenario of -seeds.
+// Each scenario runs with one extra seed per seedsPerScenario seeds requested with the -seeds flag.
 const seedsPerScenario = 100
 
 // A correct cluster passes every scenario.
@@ -84,7 +84,7 @@ func (p *simDriver) formAndLocate(object string) (objectLocation, error) {
 // locate finds an object's current owner.
 func (p *simDriver) locate(object string) (objectLocation, error) {
 	class, name, _ := strings.Cut(object, "/")
-	p.pick() // keeps the random sequence of known seeds
+	p.pick() // consumes a random number, so that known seeds still reproduce their runs
 	ids, _ := p.sim.Node(p.sim.Up()[0]).Internals().Host.IDs(class)
 	id, err := ids.Named(name)
 	if err != nil {
@@ -149,9 +149,9 @@ func (p *simDriver) isolateOwner() error {
 	return nil
 }
 
-// delayedResponses delays responses to the owner and then isolates it, so that it still receives
-// them while the others elect a successor. There are no writes until then, because reads would wait
-// for them.
+// delayedResponses delays the traffic to the owner and then isolates the owner. The owner thus
+// receives old responses while the other nodes elect a successor. Clients start writing only after
+// the isolation, because pending writes would block reads.
 func (p *simDriver) delayedResponses() error {
 	const late = 440 * time.Millisecond
 	loc, err := p.formAndLocate("Probe/0")
@@ -211,14 +211,14 @@ func (p *simDriver) restartedVoter() error {
 	return nil
 }
 
-// wipedVoter commits writes on two replicas while the third is isolated, then wipes one of the two
-// and crashes the other.
+// wipedVoter commits writes on two replicas while the third is isolated. It then erases the data of
+// one up-to-date replica and crashes the other.
 func (p *simDriver) wipedVoter() error {
 	loc, err := p.formAndLocate("Probe/0")
 	if err != nil {
 		return err
 	}
-	away, wiped := loc.others[0], loc.others[1] // never wipe a: as the founder it would bootstrap again
+	away, wiped := loc.others[0], loc.others[1] // never wipe node "a": it would bootstrap a new cluster
 	p.startReadersAndWriters(loc.object, "a", "b", "c")
 	time.Sleep(time.Second)
 	p.logf("%s owns %s, %s is cut off", loc.owner, loc.object, away)

@@ -59,8 +59,8 @@ func (c *simClient) startSession(room string) *sessionClient {
 	return r
 }
 
-// connect runs one connection. It returns false after a violation, since later errors would be
-// noise.
+// connect opens a connection and reads until it ends. It returns false after a violation, because
+// further errors would only be consequences of the first.
 func (r *sessionClient) connect() bool {
 	c := r.client
 	if gateway := c.pickGateway(); gateway != "" {
@@ -115,8 +115,8 @@ func (r *sessionClient) readLoop(socket *websocket.Conn, session string) {
 	}
 }
 
-// receiveLocked checks a frame that follows number last. A connection may start with duplicates,
-// but its frames must be consecutive.
+// receiveLocked checks a received frame. last is the number of the previous frame on this connection. A
+// connection may start by repeating old frames, but its frame numbers must be consecutive.
 func (r *sessionClient) receiveLocked(frame string, last int64) (number int64, err error) {
 	if first, ok := strings.CutPrefix(frame, "at "); ok {
 		_, err := fmt.Sscan(first, &number)

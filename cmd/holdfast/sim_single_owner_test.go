@@ -21,8 +21,8 @@ import (
 // alarmAfter is the delay of a probe's alarm.
 const alarmAfter = 300 * time.Millisecond
 
-// probeObject is a class that exposes duplicate activations, stale reads and early alarms. It
-// serves reads from memory and tags each batch with its activation.
+// probeObject is a class that exposes duplicate activations, stale reads and early alarms. It serves
+// reads from memory and writes the ID of its activation into each batch.
 //
 //	POST /put/{key}  value   {"version":n}
 //	GET  /get/{key}          {"version":n,"value":"…"}
@@ -43,7 +43,7 @@ func newProbe(watch *singleOwnerChecker, node string) actor.Class {
 	return newProbeWith(watch, node, "version")
 }
 
-// newProbeWith makes probes that keep their version under that key.
+// newProbeWith returns a probeObject class that stores its version under the given key.
 func newProbeWith(watch *singleOwnerChecker, node, key string) actor.Class {
 	return actor.Class{New: func(ctx context.Context, state actor.State) (http.Handler, error) {
 		p := &probeObject{storage: state.Storage(), watch: watch, mark: watch.mark(node), values: make(map[string]string), key: key}
@@ -123,8 +123,8 @@ func (p *probeObject) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	return errors.Join(actor.Put(ctx, p.storage, "by", p.mark), actor.Put(ctx, p.storage, "fired", p.fired))
 }
 
-// singleOwnerChecker checks that each ownership epoch has one node, and that activations of an
-// object never overlap.
+// singleOwnerChecker checks that only one node commits in each ownership epoch, and that activations
+// of an object never overlap.
 type singleOwnerChecker struct {
 	last atomic.Int64 // number of the newest mark
 
@@ -170,8 +170,8 @@ func (a *singleOwnerChecker) owns(node string, shard uint32, ownership uint64) {
 	a.owners[key] = node
 }
 
-// committed records a batch. Within an epoch, an activation must not commit after its successor
-// has.
+// committed records a committed batch. Within an ownership epoch, an activation must not commit once
+// a newer activation has committed.
 func (a *singleOwnerChecker) committed(object actor.ID, ownership uint64, mark string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

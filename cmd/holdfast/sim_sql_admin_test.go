@@ -18,7 +18,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 )
 
-// tableCluster runs a test on three nodes with one row in object Table/x. follower does not own it.
+// tableCluster runs a test on three nodes, after inserting one row into the object Table/x. follower
+// is a node that does not own the object.
 func tableCluster(t *testing.T, test func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node)) {
 	t.Helper()
 	clustertest.Run(t, 3, map[string]actor.Class{"Table": newTable()}, func(t *testing.T, c *clustertest.Cluster) {
@@ -29,7 +30,7 @@ func tableCluster(t *testing.T, test func(t *testing.T, c *clustertest.Cluster, 
 	})
 }
 
-// slowReader makes an upload outlast every whole-request timeout.
+// slowReader slows an upload down so that it takes longer than any request timeout.
 type slowReader struct{ io.Reader }
 
 func (r slowReader) Read(p []byte) (int, error) {
@@ -68,7 +69,8 @@ func TestSQLOperationsReachTheOwner(t *testing.T) {
 	})
 }
 
-// The check finds a page that is damaged on one replica. The next write to it stops that replica, and no other.
+// The SQL integrity check finds a page that is damaged on one replica. The next write to that page
+// stops only the damaged replica.
 func TestSQLDamageStopsTheReplica(t *testing.T) {
 	t.Parallel()
 	tableCluster(t, func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {

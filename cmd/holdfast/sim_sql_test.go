@@ -45,8 +45,8 @@ func newTable() actor.Class {
 	}}
 }
 
-// Across crashes, power losses, restarts and node replacement, rows and keys stay atomic,
-// acknowledged rows exist exactly once, and replicas have identical pages.
+// SQL data survives crashes, power losses, restarts and node replacement. A row and its key-value entry are
+// written atomically. Each acknowledged row exists exactly once, and all replicas have identical pages.
 func TestSQLFailover(t *testing.T) {
 	if testing.Short() && !underRace {
 		t.Skip("slow")
@@ -57,7 +57,7 @@ func TestSQLFailover(t *testing.T) {
 	}
 }
 
-// A page that is missing from a batch is caught.
+// The checks of TestSQLFailover must fail if a database page is dropped from a batch.
 func TestSQLFailoverCatchesLostPage(t *testing.T) {
 	t.Parallel()
 	var lost sync.Once
@@ -75,8 +75,8 @@ func TestSQLFailoverCatchesLostPage(t *testing.T) {
 	}
 }
 
-// A patch that no replica can apply damages one object. The mark survives a failover, which also shows
-// that the shard's replicas keep running.
+// If no replica can apply a page patch, only the affected object is marked as damaged. The object is
+// still marked after a failover. The failover also shows that the shard's replicas keep running.
 func TestSQLBadPatchDamagesOnlyItsObject(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// simulation is a cluster in virtual time with the state of its checkers.
+// simulation is a cluster that runs in virtual time, together with the checkers that observe it.
 type simulation struct {
 	*clustertest.Cluster
 
@@ -53,8 +53,8 @@ type injectedBugs struct {
 	commit  func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
 }
 
-// requireBuildTag skips the test if its bugs are not compiled in. Call it outside the bubble, since
-// a skip inside ends only the bubble.
+// requireBuildTag skips the test if the injected bugs are not compiled in. Call it outside the
+// synctest bubble, because skipping inside the bubble does not skip the outer test.
 func (f *injectedBugs) requireBuildTag(t *testing.T) {
 	t.Helper()
 	if len(f.cluster)+len(f.actor) > 0 && !actorfault.Enabled {
@@ -121,7 +121,7 @@ var (
 	days     = flag.Bool("days", false, "also run suite cases that cover days of virtual time on clusters")
 )
 
-// One in growthEvery seeds resizes the cluster.
+// One out of every growthEvery simulation runs also resizes the cluster.
 const growthEvery = 8
 
 // raceSeeds limits the runs under the race detector.
@@ -270,7 +270,7 @@ func TestClusterSeeds(t *testing.T) {
 	}
 }
 
-// A cluster that grows and shrinks under load fails no request.
+// No request fails while a cluster grows and shrinks under load.
 func TestClusterGrowth(t *testing.T) {
 	if testing.Short() && !underRace {
 		t.Skip("slow")

@@ -42,8 +42,8 @@ func (s *simulation) path(object string) string {
 	return object
 }
 
-// A rolling class upgrade under load loses and duplicates nothing, and no node reports a class as
-// unknown while another has it.
+// A rolling class upgrade under load neither loses nor duplicates writes. No node reports a class as
+// unknown while another node has that class.
 func TestClusterClassUpgrade(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

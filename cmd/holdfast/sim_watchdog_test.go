@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// watchdog detects a simulation run that makes no progress. None of its limits is in wall-clock
-// time, so a run that is merely starved of CPU does not trip it.
+// watchdog detects a simulation run that makes no progress. Its limits use virtual time and CPU
+// time, so an overloaded machine does not cause false alarms.
 type watchdog struct {
 	maxVirtual time.Duration // virtual time that a run may take
 	maxCPU     time.Duration // CPU time that the process may use while the virtual clock stands still
@@ -27,7 +27,8 @@ type watchdog struct {
 // deadlockChecks is the number of consecutive checks that must find every goroutine blocked.
 const deadlockChecks = 3
 
-// newWatchdog returns a watchdog that panics, because a stuck bubble cannot be ended any other way.
+// newWatchdog returns a watchdog that panics when a run is stuck. Only a panic can end a stuck
+// synctest bubble.
 func newWatchdog(describe func() string) *watchdog {
 	return &watchdog{
 		maxVirtual: 20 * time.Minute, maxCPU: 2 * time.Minute, interval: 5 * time.Second,
@@ -38,7 +39,7 @@ func newWatchdog(describe func() string) *watchdog {
 	}
 }
 
-// watchInside detects a run that never ends although its clock advances. Call it in the bubble.
+// watchInside detects a run that never ends although its clock advances. Call it in the synctest bubble.
 func (w *watchdog) watchInside() (stop func()) {
 	return w.poll(time.Second, func() string {
 		if time.Duration(w.ticks.Add(1))*time.Second > w.maxVirtual {
@@ -49,7 +50,7 @@ func (w *watchdog) watchInside() (stop func()) {
 }
 
 // watchOutside detects a virtual clock that has stopped, which happens when a goroutine spins or
-// waits for a mutex. Call it outside the bubble.
+// waits for a mutex. Call it outside the synctest bubble.
 func (w *watchdog) watchOutside() (stop func()) {
 	ticks, cpu, blocked := w.ticks.Load(), cpuTime(), 0
 	active := regexp.MustCompile(`(?m)^goroutine \d+ \[(running|runnable|preempted|GC )`)

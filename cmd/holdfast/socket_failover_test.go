@@ -18,7 +18,7 @@ import (
 
 const (
 	roomMembers = 25
-	memberPace  = 5 * time.Millisecond // multiplied by the number of sockets, the send interval of each
+	memberPace  = 5 * time.Millisecond // each socket's send interval is memberPace times the number of sockets
 )
 
 // The owner of many rooms is killed or frozen while clients chat through the other nodes. No socket

@@ -51,8 +51,8 @@ func TestSuiteInVirtualTime(t *testing.T) {
 	}
 }
 
-// Each suite case runs on its own simulated cluster, through random nodes. Cases that cover days
-// run only with -days, on a cluster with a long heartbeat timeout.
+// Each suite case runs on its own simulated cluster, through random nodes. Cases that span days of
+// virtual time run only with the -days flag. They use a long heartbeat timeout.
 func TestSuiteOnCluster(t *testing.T) {
 	t.Parallel()
 	for _, c := range suite.Cases() {
@@ -78,7 +78,7 @@ func runOnCluster(t *testing.T, c suite.Case, heartbeat time.Duration, elapse fu
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSimulation(t, rand.Uint64(), injectedBugs{})
-			s.Network.Default, s.Heartbeat = clustertest.LinkConfig{}, heartbeat // no latency: cases compare times
+			s.Network.Default, s.Heartbeat = clustertest.LinkConfig{}, heartbeat // no latency: some test cases compare timestamps
 			defer s.Close()
 			defer func() { skipped = t.Skipped() }()
 			if err := s.Form("a", "b", "c"); err != nil {
@@ -90,7 +90,7 @@ func runOnCluster(t *testing.T, c suite.Case, heartbeat time.Duration, elapse fu
 	return skipped
 }
 
-// anyURL returns a function that gives the URL of any node.
+// anyURL returns a function that returns the URL of a random node.
 func (s *simulation) anyURL() func() string {
 	var mu sync.Mutex
 	return func() string {
@@ -121,7 +121,7 @@ func (s *simulation) restart() {
 	}
 }
 
-// The suite cases that need no elapsed time run on three processes.
+// The conformance suite passes on three processes. Cases that need to advance the clock are skipped.
 func TestSuiteOnProcesses(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3)

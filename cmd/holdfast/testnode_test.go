@@ -55,7 +55,7 @@ func newMemNode(t *testing.T) *testNode {
 	m.cfg.Shards = 4 // for a quick start
 	m.cfg.Platform = holdfast.Platform{
 		FS: vfs.NewMem(), Control: cluster.NewMemoryControlStore(),
-		// Heartbeats would dominate days of virtual time.
+		// Make heartbeats rare. Otherwise, simulating days of virtual time would be slow.
 		Hooks: internalnode.TestHooks{Cluster: func(c *cluster.Config) { c.Bootstrap.HeartbeatTimeout = time.Hour }},
 	}
 	return m

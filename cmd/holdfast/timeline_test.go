@@ -87,7 +87,8 @@ var timelineMessages = []string{
 	"ownership begins", "ownership ends", "peer unresponsive", "raft connection ended",
 }
 
-// parseTimeline extracts a shard's events from a log. If node is empty, it is read from each line.
+// parseTimeline extracts a shard's events from a log. If node is empty, the node name is taken from
+// each log line.
 func parseTimeline(log, node string, shard int) []timelineEvent {
 	var all []timelineEvent
 	mine := fmt.Sprintf(" shard=%d ", shard)
@@ -126,7 +127,7 @@ func firstGroup(match []string) string {
 	return match[1]
 }
 
-// timeline sorts the events and formats those at or after from.
+// timeline sorts and formats the events. It omits events before the given time.
 func timeline(all []timelineEvent, from time.Time) string {
 	slices.SortStableFunc(all, func(a, b timelineEvent) int { return a.at.Compare(b.at) })
 	var text strings.Builder

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
 
-// BenchmarkIncrement increments one counter from many clients, through a Worker and in Go. The time
-// includes the clients.
+// BenchmarkIncrement increments one counter from many clients. It compares a JavaScript class behind
+// a Worker with a Go class. The measured time includes the clients' work.
 func BenchmarkIncrement(b *testing.B) {
 	dir := b.TempDir()
 	file := filepath.Join(dir, "clicks.bundle")

@@ -94,7 +94,8 @@ func optionalProjectArg(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// projectPath returns the project directory, and the main module if the argument is a file.
+// projectPath returns the project directory. If the argument is a file, it also returns that file as
+// the main module.
 func projectPath(args []string) (dir, main string) {
 	if len(args) == 0 {
 		return ".", ""
@@ -107,5 +108,5 @@ func projectPath(args []string) (dir, main string) {
 	return args[0], ""
 }
 
-// printf prints progress. A closed output does not stop the work.
+// printf prints a progress message and ignores write errors.
 func printf(out io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(out, format, args...) }

@@ -77,7 +77,7 @@ func (pc *projectClient) upload(ctx context.Context, b *bundle.Bundle, version, 
 	return recorded, simplifyLoadError(record())
 }
 
-// simplifyLoadError reduces the error for a bundle that does not load to the script's exception.
+// simplifyLoadError returns only the script's exception if err reports that a bundle failed to load.
 func simplifyLoadError(err error) error {
 	if response, ok := errors.AsType[*adminclient.ResponseError](err); ok && response.Status == http.StatusUnprocessableEntity {
 		return errors.New(response.Message + "\nnothing has changed")
@@ -90,7 +90,7 @@ const (
 	rolloutTimeout = 10 * time.Second // for nodes to switch to it afterwards
 )
 
-// deploy has all nodes load a version, and then switch to it.
+// deploy asks all nodes to load a version, and then switches them to that version.
 func (pc *projectClient) deploy(ctx context.Context, version string, percent int) error {
 	last, err := pc.getProject(ctx)
 	if err != nil {

@@ -136,7 +136,7 @@ func (w *writeSignal) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// rotationWatcher reads a node's log, and receives a value for each reported change of keys.
+// rotationWatcher is a log writer. It sends on its channel whenever the node logs a key change.
 type rotationWatcher chan struct{}
 
 func (w rotationWatcher) Write(line []byte) (int, error) {

@@ -115,14 +115,15 @@ func TestSecret(t *testing.T) {
 	awaitPrefix(t, c.url(0)+"/?id=a", "none first ")
 }
 
-// Objects stay on the new version as its percentage grows.
+// An object that runs the new version keeps that version when the rollout percentage increases.
 func TestDeployPercent(t *testing.T) {
 	c := startCluster(t, 1)
 	dir := t.TempDir()
 	writeProject(t, dir, counterSource("old "))
 	c.must("deploy", dir)
 	const objects = 100
-	// renewed waits until least to most objects run the new version, and returns them.
+	// renewed waits until the number of objects on the new version is in [least, most], and returns
+	// those objects.
 	renewed := func(least, most int) map[int]bool {
 		t.Helper()
 		for began := time.Now(); ; {
@@ -168,7 +169,8 @@ func TestDeployPercent(t *testing.T) {
 	}
 }
 
-// An operator finds the stack of an error by the ID that the client got, and the sources of any version.
+// An operator can look up an error's stack trace by the error ID that the client received. The
+// operator can also fetch the sources of any version.
 func TestErrorsAndSources(t *testing.T) {
 	c := startCluster(t, 1)
 	dir := t.TempDir()
@@ -210,7 +212,8 @@ export default { fetch() {
 	}
 }
 
-// Requests for a project that fails to load must not reach the catch-all project.
+// If a project fails to load, its requests must not fall through to the project that serves all
+// other routes.
 func TestRoutesOfUnloadableProjectAreReserved(t *testing.T) {
 	c := startCluster(t, 1)
 	dir, keys := t.TempDir(), filepath.Join(t.TempDir(), "secrets.key")
@@ -242,7 +245,8 @@ func TestRoutesOfUnloadableProjectAreReserved(t *testing.T) {
 	}
 }
 
-// Every request of the deployment takes effect, reports an unknown outcome, and is retried.
+// A proxy forwards each request of a deployment but reports an unknown outcome. The deploy command
+// must retry the request.
 func TestDeployRetriesUnknownOutcomes(t *testing.T) {
 	c := startCluster(t, 1)
 	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: c.address(0, "--admin")})

@@ -24,7 +24,8 @@ name = "COUNTER"
 class_name = "Counter"
 `
 
-// counterSource returns a project whose responses begin with word, to tell versions apart.
+// counterSource returns the source of a counter project. Its responses begin with the given word, so
+// that tests can tell versions apart.
 func counterSource(word string) string {
 	return fmt.Sprintf(`
 export class Counter {
@@ -118,7 +119,8 @@ func expectLine(t *testing.T, output *bufio.Scanner, text string) {
 	t.Fatalf("the output lacks %q", text)
 }
 
-// A change reaches active objects and keeps their data. A failed build changes nothing.
+// After a source change, active objects run the new code and keep their data. A failed build changes
+// nothing.
 func TestDevReloads(t *testing.T) {
 	dir := t.TempDir()
 	writeProject(t, dir, counterSource("first "))

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// A store follows its async call chain across every await, and no other chain sees it.
+// An AsyncLocalStorage value stays available across every await in its call chain. Other call chains
+// do not see the value.
 func TestAsyncLocalStorage(t *testing.T) {
 	dir := t.TempDir()
 	writeProject(t, dir, `import { AsyncLocalStorage } from "node:async_hooks"

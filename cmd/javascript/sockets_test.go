@@ -66,8 +66,8 @@ func (g *socketClient) roundTrip() error {
 	return nil
 }
 
-// Deployments close no hibernating socket, and every message takes effect exactly once, for both
-// busy and idle clients.
+// A deployment keeps hibernatable WebSockets open. Every message takes effect exactly once, whether
+// its client is busy or idle.
 func TestDeployKeepsSockets(t *testing.T) {
 	c := startCluster(t, 3)
 	dir := t.TempDir()
@@ -145,7 +145,7 @@ func TestDeployKeepsSockets(t *testing.T) {
 	for _, g := range clients {
 		totals[g.room] += g.sent
 	}
-	// One more message to each room returns its count.
+	// Send one more message to each room to learn the room's message count.
 	for i := 0; i < len(clients); i += perRoom {
 		g := clients[i]
 		g.sent++

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd"
 )
 
-// Console output from every node reaches the subscriber, even below the nodes' log level.
+// The tail command receives console output from every node, including messages below the nodes' log level.
 func TestTail(t *testing.T) {
 	c := startCluster(t, 2)
 	dir := t.TempDir()

@@ -83,7 +83,7 @@ export default { fetch: (request, env) => env.COUNTER.getByName("x").fetch(reque
 	awaitPrefix(t, address+"/state", "left")
 }
 
-// A request with an idempotency key takes effect once, however the Worker passes on its body.
+// A request with an idempotency key takes effect once, no matter how the Worker forwards the request body.
 func TestIdempotencyKeyThroughWorker(t *testing.T) {
 	dir := t.TempDir()
 	writeProject(t, dir, `export class Counter { said = ""; async fetch(request) { return new Response(this.said += await request.text()) } }

@@ -11,7 +11,6 @@ import (
 	"time"
 )
 
-// imageInputs is the input to makeArchive.
 type imageInputs struct {
 	name    string // includes the tag
 	version string
@@ -29,7 +28,6 @@ const (
 	mediaIndex    = "application/vnd.oci.image.index.v1+json"
 )
 
-// blobDescriptor points to a blob.
 type blobDescriptor struct {
 	MediaType   string            `json:"mediaType"`
 	Digest      string            `json:"digest"`
@@ -82,8 +80,8 @@ type dockerManifest struct {
 	Layers   []string
 }
 
-// makeArchive returns a tar file that is both an OCI image layout and a Docker archive, and the
-// digest of its manifest.
+// makeArchive returns the image as a tar file, and the digest of its manifest. The file is valid
+// both as an OCI image layout and as a Docker archive.
 func makeArchive(i imageInputs) (archive []byte, digest string, err error) {
 	layers, err := i.layers()
 	if err != nil {
@@ -135,7 +133,6 @@ func makeArchive(i imageInputs) (archive []byte, digest string, err error) {
 	return archive, at.Digest, err
 }
 
-// path returns the blob's path in the archive.
 func (d blobDescriptor) path() string {
 	return "blobs/sha256/" + strings.TrimPrefix(d.Digest, "sha256:")
 }
@@ -145,7 +142,7 @@ type layer struct {
 	content     []byte
 }
 
-// layers returns the image's layers, the most stable first.
+// layers returns the image's layers. The layer that changes least often comes first.
 func (i imageInputs) layers() ([]layer, error) {
 	data, err := pack([]tarEntry{{path: dataPath[1:] + "/", mode: 0o755, owner: nonroot}}, i.created)
 	if err != nil {
@@ -214,8 +211,8 @@ func (i imageInputs) settings() containerConfig {
 		User:       "65532:65532",
 		Entrypoint: []string{binaryPath},
 		WorkingDir: "/",
-		// Listen on all interfaces of the container. The admin API then requires a token, and the
-		// peer listeners start only in cluster mode.
+		// Listen on all interfaces of the container. On a non-loopback address, the admin API requires a
+		// token. The peer listeners start only in cluster mode.
 		Env: []string{
 			"HOLDFAST_DATA=" + dataPath,
 			"HOLDFAST_HTTP=0.0.0.0:8080",

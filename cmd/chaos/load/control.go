@@ -22,7 +22,7 @@ const (
 	finishTimeout  = verifyTimeout + time.Minute
 )
 
-// controlServer serves the commands mark and finish.
+// controlServer handles requests from the "mark" and "finish" subcommands.
 type controlServer struct {
 	server *http.Server
 	done   chan error
@@ -88,7 +88,7 @@ func controlHandler(l *loadRun) http.Handler {
 	return mux
 }
 
-// mark starts a new step in a running load.
+// mark tells a running holdfast-load process to start a new step of its report.
 func mark(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("holdfast-load mark", flag.ContinueOnError)
 	address := flags.String("control", defaultControl, "control address of the run")

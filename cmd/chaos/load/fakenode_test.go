@@ -144,7 +144,7 @@ func (f *fakeNode) join(w http.ResponseWriter, r *http.Request, room string) {
 			return
 		}
 		if f.bug == "closes sockets" && received%3 == 0 {
-			f.mu.Lock() // others write to it, too
+			f.mu.Lock() // other goroutines also write to the socket
 			socket.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseTryAgainLater, ""))
 			f.mu.Unlock()
 			return

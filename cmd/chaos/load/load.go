@@ -25,7 +25,6 @@ const (
 	roomMembers   = 10
 )
 
-// loadRun is one run of holdfast-load.
 type loadRun struct {
 	// Immutable after newLoad.
 	options   options
@@ -42,7 +41,7 @@ type loadRun struct {
 	steps []reportStep
 }
 
-// reportStep is the period from one mark to the next.
+// reportStep is the period between two "mark" commands.
 type reportStep struct {
 	name    string
 	start   time.Duration
@@ -73,8 +72,8 @@ func newLoad(o options) (*loadRun, error) {
 	return l, nil
 }
 
-// parseEndpoints names each endpoint by the first label of its host if those are distinct, and
-// otherwise by host and port.
+// parseEndpoints names each endpoint after the first DNS label of its host. If two names would
+// collide, it uses host and port instead.
 func parseEndpoints(urls []string) ([]workload.Endpoint, error) {
 	var endpoints []workload.Endpoint
 	seen := make(map[string]bool)
@@ -100,7 +99,6 @@ func parseEndpoints(urls []string) ([]workload.Endpoint, error) {
 	return endpoints, nil
 }
 
-// mark begins a step.
 func (l *loadRun) mark(name string, planned bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -167,7 +165,6 @@ func (l *loadRun) printProgress(ctx context.Context, progress io.Writer) {
 	}
 }
 
-// write prints the report of a finished run.
 func (l *loadRun) write(out io.Writer, output string) error {
 	switch output {
 	case "json":

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 )
 
-// loadFakes runs one step, marked with the given flags, against fake nodes and returns the report.
+// loadFakes runs a load against fake nodes and returns the report. It passes flags to the "mark" command.
 func loadFakes(t *testing.T, endpoints []*fakeNode, flags ...string) (report.Verdict, string) {
 	t.Helper()
 	args := []string{"--objects", "4", "--every", "4ms", "--sockets", "3"}
@@ -45,7 +45,8 @@ func loadFakes(t *testing.T, endpoints []*fakeNode, flags ...string) (report.Ver
 	return verdict, out.String()
 }
 
-// Violations are detected. Plain failures pass, and the report lists their causes.
+// A run detects violated guarantees. Failed requests alone do not fail the run, but the report lists
+// their causes.
 func TestVerdicts(t *testing.T) {
 	for bug, want := range map[string]struct {
 		verdict report.Verdict
@@ -72,7 +73,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// A planned step fails only for failed requests through the first endpoint.
+// In a step marked --planned, a failed request fails the run only if it went to the first endpoint.
 func TestPlannedSteps(t *testing.T) {
 	if verdict, text := loadFakes(t, []*fakeNode{startFake(t, "rejects")}, "--planned"); verdict != report.LimitExceeded {
 		t.Errorf("the first endpoint rejects requests: %v\n%s", verdict, text)

@@ -89,7 +89,6 @@ func parseOptions(args []string) (options, error) {
 	return o, errors.Join(append(errs, checkOutput(o.output))...)
 }
 
-// run generates load and prints the report.
 func run(ctx context.Context, args []string, out, progress io.Writer) (report.Verdict, error) {
 	o, err := parseOptions(args)
 	if err != nil {

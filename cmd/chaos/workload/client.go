@@ -21,8 +21,8 @@ var ErrNoClass = errors.New("no node has the class")
 // Client sends one request at a time and records it in the history. It is not safe for concurrent
 // use.
 //
-// After a failure it moves to the next node. It periodically returns to its initial node, because
-// otherwise all clients would gather at the node that fails least.
+// After a failed request, the client moves to the next node. It periodically returns to its initial
+// node, because otherwise all clients would gather at the node that fails least.
 type Client struct {
 	run    *Run
 	name   string // workload name
@@ -50,9 +50,9 @@ func (c *Client) Pace(ctx context.Context) bool {
 	return loadclient.Pause(ctx, every/2+time.Duration(c.random.Int64N(int64(every)+1)))
 }
 
-// Object returns the workload's object with the given class and number, as "Class/ID". Clients of a
-// workload share their objects, and each run has new ones. Object retries until ctx ends; the only
-// other error is [ErrNoClass].
+// Object returns the workload's object with the given class and number, as "Class/ID". All clients
+// of a workload share the same objects. Each run creates new objects. Object retries until ctx ends;
+// the only other error is [ErrNoClass].
 func (c *Client) Object(ctx context.Context, class string, number int) (string, error) {
 	return c.run.object(ctx, c, fmt.Sprint(c.name, " ", class, " ", number), class)
 }
@@ -139,7 +139,6 @@ func (c *Client) send(ctx context.Context, o Op) Op {
 	return c.Record(o)
 }
 
-// outcome classifies a response.
 func outcome(o loadclient.Outcome) Outcome {
 	switch o.Kind {
 	case loadclient.Succeeded:
@@ -161,8 +160,8 @@ func outcome(o loadclient.Outcome) Outcome {
 	return Unknown
 }
 
-// Record adds an operation other than a request, such as a socket message, to the history. A zero
-// Start means now.
+// Record adds an operation to the history. Use it for operations other than HTTP requests, such as
+// socket messages. If o.Start is zero, Record uses the current time.
 func (c *Client) Record(o Op) Op {
 	o.Workload, o.Client, o.Final, o.End = c.name, c.number, c.final, c.run.Now()
 	if o.Start == 0 {
@@ -192,7 +191,6 @@ func (c *Client) ResetEndpoint() { c.endpoint = c.number }
 // Timeout returns the request timeout.
 func (c *Client) Timeout() time.Duration { return c.run.cfg.Timeout }
 
-// httpClient returns the HTTP client for the current endpoint.
 func (c *Client) httpClient() *loadclient.Client {
 	url := c.Endpoint().URL
 	if c.httpClients[url] == nil {

@@ -12,15 +12,14 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// searchTimeout limits the linearizability check of one object. A timeout leaves it undecided.
+// searchTimeout limits the linearizability check of one object. After a timeout, the result is undecided.
 const searchTimeout = 20 * time.Second
 
 // Linearizable checks that each object's history is linearizable with respect to model. For each
 // object that fails, it returns the shortest failing prefix with a visualization.
 //
-// input and output convert an operation to the arguments of the model's Step. Step gets a nil
-// output for an operation with an unknown outcome and must accept it; such an operation may take
-// effect at any later time.
+// input and output convert an operation to the arguments of the model's Step. If an operation's outcome is
+// unknown, Step gets a nil output and must accept it. Such an operation may take effect at any later time.
 func Linearizable(history []Op, model porcupine.Model, input, output func(Op) any) (found []Anomaly) {
 	objects := make(map[string][]Op)
 	for _, o := range history {
@@ -42,8 +41,8 @@ func Linearizable(history []Op, model porcupine.Model, input, output func(Op) an
 			continue
 		case porcupine.Illegal:
 		}
-		// Every prefix of a linearizable history is linearizable, so binary search finds the
-		// shortest that is not.
+		// Find the shortest failing prefix by binary search. This works because every prefix of a
+		// linearizable history is linearizable.
 		slices.SortFunc(ops, func(a, b Op) int { return int(a.End - b.End) })
 		shortest := sort.Search(len(ops)-1, func(i int) bool { return ordered(upTo(ops, i)) == porcupine.Illegal })
 		ops = upTo(ops, shortest)
@@ -55,8 +54,8 @@ func Linearizable(history []Op, model porcupine.Model, input, output func(Op) an
 	return found
 }
 
-// upTo returns the history as of the end of ops[last], with the operations then in flight marked
-// Unknown. ops must be sorted by End.
+// upTo returns the history at the moment when ops[last] ended. Operations that were still in flight
+// are marked Unknown. ops must be sorted by End.
 func upTo(ops []Op, last int) []Op {
 	known := slices.Clone(ops[:last+1])
 	for _, o := range ops[last+1:] {
@@ -85,8 +84,8 @@ func operations(ops []Op, input, output func(Op) any) []porcupine.Operation {
 	return all
 }
 
-// assignRows packs operations into the fewest rows of the visualization. One row per client would
-// overlap, because a client continues after an unknown outcome.
+// assignRows packs operations into as few rows of the visualization as possible. A client may need
+// several rows, because an operation with an unknown outcome overlaps the client's later operations.
 func assignRows(ops []porcupine.Operation) []porcupine.Operation {
 	slices.SortFunc(ops, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	var ends []int64 // end of the last operation in each row

@@ -164,7 +164,7 @@ func (r *Run) CheckLive() []Anomaly {
 	})
 }
 
-// object returns the object with a label. The first client that asks creates it.
+// object returns the object with the given label, and creates it on first use.
 func (r *Run) object(ctx context.Context, c *Client, label, class string) (string, error) {
 	r.mu.Lock()
 	o := r.objects[label]

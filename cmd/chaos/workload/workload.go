@@ -26,8 +26,8 @@ type LiveChecker interface {
 	CheckLive(history []Op) []Anomaly
 }
 
-// GuaranteeDescriber is a workload that states its guarantee in one sentence, which reports show with each
-// violation.
+// GuaranteeDescriber is a workload that states its guarantee in one sentence. Reports show that
+// sentence with each violation.
 type GuaranteeDescriber interface{ Guarantee() string }
 
 // Outcome is the result of an operation as far as the client knows.

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// requestTimeout exceeds the longest operation, a drain.
+	// requestTimeout is long enough for a drain, which is the slowest operation.
 	requestTimeout = time.Minute
-	// maxResponseBytes fits the overview of the largest cluster.
+	// maxResponseBytes is large enough for the overview of the largest cluster.
 	maxResponseBytes = 64 << 20
 )
 

@@ -24,8 +24,8 @@ type IOStreams struct {
 	platform holdfast.Platform // see OnPlatform
 }
 
-// OnPlatform returns a copy of s with which serve runs its node on platform. The chaos tool uses it
-// to inject disk, clock and network faults.
+// OnPlatform returns a copy of s that makes the serve command use the given platform. The chaos tool
+// uses it to inject disk, clock and network faults.
 func OnPlatform(s IOStreams, platform holdfast.Platform) IOStreams {
 	s.platform = platform
 	return s

@@ -111,7 +111,7 @@ func (k *Client) CreateSecret(ctx context.Context, secret Secret) error {
 	return k.Call(ctx, http.MethodPost, secretsPath(secret.Metadata.Namespace), secret, nil)
 }
 
-// Secret returns a Secret.
+// Secret fetches the named Secret.
 func (k *Client) Secret(ctx context.Context, namespace, name string) (secret Secret, err error) {
 	err = k.Call(ctx, http.MethodGet, secretsPath(namespace)+"/"+url.PathEscape(name), nil, &secret)
 	return secret, err

@@ -94,8 +94,8 @@ func (c *Client) DoWith(ctx context.Context, header http.Header, method, path, b
 	return classifyResponse(response, data)
 }
 
-// classifyError classifies a request that got no response. It counts as rejected only if nothing
-// was sent.
+// classifyError classifies a request that got no response. The request counts as rejected only if
+// nothing was sent.
 func (c *Client) classifyError(err error, sent bool) Outcome {
 	var network *net.OpError
 	switch {

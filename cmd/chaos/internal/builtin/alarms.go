@@ -15,7 +15,7 @@ import (
 const (
 	classAlarms  = "ChaosAlarms"
 	alarmObjects = 8
-	// maxAlarmLateness allows for a failover, and for the spreading of overdue alarms after it.
+	// maxAlarmLateness covers a failover, plus the period over which the new owner fires overdue alarms.
 	maxAlarmLateness = 30 * time.Second
 	maxAlarmDelay    = 5 * time.Second
 )
@@ -132,8 +132,8 @@ func tooLate(recorded []workload.Op, set workload.Op, late time.Duration) bool {
 //	POST /set?name=…&in=milliseconds  {"name":…}
 //	GET  /fired                       {"waiting":n,"late":{name:milliseconds}}
 //
-// Storage: "due/<name>" holds a due time, "late/<name>" a lateness, and "armed" the time of the
-// object's alarm.
+// Storage: "due/<name>" holds an alarm's due time. "late/<name>" holds how late it fired. "armed"
+// holds the time of the object's alarm.
 type multiAlarmObject struct{ storage actor.Storage }
 
 func newMultiAlarmObject(_ context.Context, state actor.State) (http.Handler, error) {
@@ -183,8 +183,8 @@ func (a *multiAlarmObject) arm(ctx context.Context) error {
 	return a.storage.SetAlarm(ctx, time.UnixMilli(first))
 }
 
-// Alarm fires the entry that it was set for even if that is not due, so an early alarm shows as
-// negative lateness.
+// Alarm fires the named alarm that was scheduled next, without checking that it is due. An alarm
+// that runs too early is therefore recorded with a negative lateness.
 func (a *multiAlarmObject) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	due, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "due/"})
 	if err != nil {

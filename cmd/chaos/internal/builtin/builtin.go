@@ -69,10 +69,10 @@ func decode[T any](o workload.Op) (value T) {
 	return value
 }
 
-// absoluteTime converts a time in a run to the representation of package history.
+// absoluteTime converts an offset from the start of the run to the time.Time that package history needs.
 func absoluteTime(d time.Duration) time.Time { return time.Unix(1, 0).Add(d) }
 
-// historyOp converts an operation for package history. number is used only if it succeeded.
+// historyOp converts o to a history.Op. It ignores number unless the operation succeeded.
 func historyOp(o workload.Op, token string, read bool, number int64) history.Op {
 	h := history.Op{Object: o.Object, Token: token, Read: read, Started: absoluteTime(o.Start), Rejected: o.Outcome == workload.Rejected}
 	if o.OK() {
@@ -81,8 +81,8 @@ func historyOp(o workload.Op, token string, read bool, number int64) history.Op 
 	return h
 }
 
-// anomalies converts the violations of one object. Each cites two contradicting operations, or one
-// operation and the final read.
+// anomalies converts one object's violations to anomalies. Each anomaly cites either two operations
+// that contradict each other, or one operation and the final read.
 func anomalies(object string, found history.Violations, recorded []workload.Op) (all []workload.Anomaly) {
 	last := slices.IndexFunc(recorded, func(o workload.Op) bool { return o.Final && o.OK() })
 	for _, v := range found {
@@ -105,7 +105,6 @@ func unreadable(object string) workload.Anomaly {
 	return workload.Anomaly{Object: object, Text: "the final state could not be read", Undecided: true}
 }
 
-// opError returns an error unless the operation succeeded.
 func opError(o workload.Op) error {
 	if o.OK() {
 		return nil
@@ -128,7 +127,7 @@ func readUsed(ctx context.Context, c *workload.Client, path string) error {
 	return nil
 }
 
-// listByName returns the stored values whose keys have a prefix, by the rest of the key.
+// listByName returns the stored values whose keys start with prefix. The map keys omit the prefix.
 func listByName[T any](ctx context.Context, storage actor.Storage, prefix string) (map[string]T, error) {
 	entries, err := actor.List[T](ctx, storage, actor.ListOptions{Prefix: prefix})
 	values := make(map[string]T, len(entries))

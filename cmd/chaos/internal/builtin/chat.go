@@ -139,7 +139,6 @@ func (m *chatMember) send(socket *websocket.Conn) error {
 	return err
 }
 
-// causeOfEnd summarizes a socket error.
 func causeOfEnd(err error) string {
 	if closed, ok := errors.AsType[*websocket.CloseError](err); ok && closed.Code != websocket.CloseAbnormalClosure {
 		return fmt.Sprintf("closed with %d", closed.Code)
@@ -150,8 +149,8 @@ func causeOfEnd(err error) string {
 	return "connection lost"
 }
 
-// receive records a message. A session resumed after a node failure starts with the frames whose
-// delivery was unconfirmed, so duplicates are ignored until the first new message.
+// receive records a message. After a node failure, a resumed session may repeat frames that the
+// client already has. receive therefore ignores duplicates until the first new message arrives.
 func (m *chatMember) receive(text string) {
 	last := &m.sections[len(m.sections)-1]
 	m.replaying = m.replaying && slices.Contains(*last, text)
@@ -192,8 +191,8 @@ func (chatWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// resumable reports whether a disconnect was well within the session limits of 30 s and 2,048
-// frames.
+// resumable reports whether a client was disconnected so briefly that its session must have
+// survived. A session survives for 30 s and 2,048 missed frames.
 func resumable(room []workload.Op, away workload.Op) bool {
 	const mostTime, mostFrames = 20 * time.Second, 1000
 	frames := 0
@@ -211,7 +210,7 @@ type orderViolation struct {
 	messages []string
 }
 
-// checkOrder checks that all sections are contiguous parts of one sequence.
+// checkOrder checks that each session received a contiguous part of the same message sequence.
 func checkOrder(sections [][]string) (found []orderViolation) {
 	after, before := make(map[string]string), make(map[string]string)
 	for _, s := range sections {

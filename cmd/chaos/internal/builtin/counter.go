@@ -10,7 +10,6 @@ import (
 // counters is the default number of objects, enough to cover several shards.
 const counters = 8
 
-// counterWorkload increments and reads counters.
 type counterWorkload struct{ objects int }
 
 func (counterWorkload) Name() string { return "counter" }

@@ -23,8 +23,8 @@ const (
 	awaitObjects = 4
 
 	awaitBeforeWrite = time.Millisecond
-	// awaitAfterReply keeps a message unacknowledged after its write, so that most failovers
-	// redeliver a message that has already taken effect.
+	// awaitAfterReply is how long a handler keeps running after its write. The message stays
+	// unacknowledged meanwhile, so most failovers redeliver a message that has already taken effect.
 	awaitAfterReply = 200 * time.Millisecond
 )
 
@@ -123,7 +123,7 @@ func (delayedWriteWorkload) Check(recorded []workload.Op) (found []workload.Anom
 	return found
 }
 
-// delayedCounterObject is the object of the workload awaits. It stores each counter under its name.
+// delayedCounterObject is the object that delayedWriteWorkload uses. It stores each counter under its name.
 //
 //	POST /increment?name=…  increments a counter
 //	GET  /socket            a WebSocket: each message names a counter to increment, and is echoed
@@ -168,8 +168,8 @@ func (d *delayedCounterObject) SocketMessage(ctx context.Context, socket actor.S
 	})
 }
 
-// after runs f as a separate event after the delay, like the code that follows an await in
-// JavaScript, and waits for its result.
+// after runs f as a separate event after the delay, and waits for its result. This imitates the code
+// that follows an await in JavaScript.
 func (d *delayedCounterObject) after(ctx context.Context, delay time.Duration, f func(context.Context) error) error {
 	timer, err := d.state.Pending(ctx)
 	if err != nil {

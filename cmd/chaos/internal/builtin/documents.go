@@ -11,11 +11,12 @@ import (
 
 const (
 	documentObjects  = 4
-	editsPerDocument = 2000 // per client; it then moves to new documents, which keeps them small
+	editsPerDocument = 2000 // edits per client before it moves to new documents, to keep documents small
 	maxVersionLag    = 20   // how many versions behind an edit may be
 )
 
-// documentWorkload makes concurrent inserts at the start of documents, based on outdated versions.
+// documentWorkload concurrently inserts text at the start of documents. The edits are based on
+// outdated document versions.
 type documentWorkload struct{}
 
 func (documentWorkload) Name() string { return "documents" }

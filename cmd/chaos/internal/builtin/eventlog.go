@@ -16,7 +16,6 @@ const (
 	logPageSize = 1000 // events per read
 )
 
-// eventWorkload appends to event logs.
 type eventWorkload struct{ objects int }
 
 func (eventWorkload) Name() string { return "events" }
@@ -67,10 +66,10 @@ func readLogs(ctx context.Context, c *workload.Client, count int) error {
 	return nil
 }
 
-// token returns the identity of an event.
+// token returns the unique string that identifies an event.
 func token(data json.RawMessage) string { return strings.Trim(string(data), `"`) }
 
-// finalLog returns the log from the final reads. ok is false if they are incomplete.
+// finalLog assembles the event log from the reads at the end of the run. ok is false if pages are missing.
 func finalLog(recorded []workload.Op) (log []history.LogEntry, ok bool) {
 	var asked int64 // events requested; a log with gaps returns fewer
 	for _, o := range recorded {

@@ -18,8 +18,8 @@ const (
 	betweenStep = 20 * time.Millisecond
 )
 
-// interruptedHandlerWorkload sends requests with an idempotency key whose handler writes, waits and writes again.
-// If the owner fails in between, a retry must not start the handler again.
+// interruptedHandlerWorkload sends requests with idempotency keys. The handler writes, waits and
+// writes again. If the owner fails between the writes, a retry must not start the handler again.
 type interruptedHandlerWorkload struct{}
 
 func (interruptedHandlerWorkload) Name() string { return "steps" }
@@ -44,7 +44,6 @@ func (interruptedHandlerWorkload) Read(ctx context.Context, c *workload.Client) 
 	return readAll(ctx, c, classSteps, stepObjects, "/gone")
 }
 
-// handlerStepCounts counts how often each step of a request ran.
 type handlerStepCounts struct{ First, Second int }
 
 func (interruptedHandlerWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {

@@ -83,8 +83,8 @@ func (lockWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// checkTokens checks that each new lock has a higher token than all locks granted before it was
-// requested.
+// checkTokens checks that fencing tokens increase. A new grant must have a higher token than every
+// grant that completed before the new one was requested.
 func checkTokens(object string, recorded []workload.Op) (found []workload.Anomaly) {
 	var given []workload.Op
 	for _, o := range recorded {
@@ -111,8 +111,8 @@ func checkTokens(object string, recorded []workload.Op) (found []workload.Anomal
 	return found
 }
 
-// holdsOf returns the intervals from each grant to its release or earliest possible expiry. The TTL
-// cannot start before the request does.
+// holdsOf returns the intervals in which clients certainly held the lock. An interval ends when the
+// lock is released or could first have expired. The TTL is counted from the start of the request.
 func holdsOf(recorded []workload.Op) (holds []lockHeldInterval) {
 	open := make(map[int]lockHeldInterval)
 	for _, o := range recorded {

@@ -18,14 +18,14 @@ import (
 const (
 	busyRegisters  = 4
 	quietRegisters = 8
-	quietRatio     = 6 // one in this many requests goes to a quiet register
+	quietRatio     = 6 // one in this many requests goes to a rarely written register
 )
 
 // registerWorkload checks that compare-and-set registers are linearizable.
 //
-// Half of the clients only read, each from a fixed register and node, to catch a deposed owner that
-// serves stale data. Their registers are rarely written, because the output gate would hold reads
-// behind a pending write.
+// Half of the clients only read, always from the same register and node. They detect a former owner
+// that serves stale data. The registers that they read are rarely written, because the output gate
+// would hold reads behind a pending write.
 type registerWorkload struct{}
 
 func (registerWorkload) Name() string { return "register" }
@@ -106,7 +106,7 @@ type registerOutput struct {
 }
 
 func (r registerWorkload) Check(recorded []workload.Op) []workload.Anomaly {
-	// A stale read is easier to understand than a failed linearization, so prefer it.
+	// Report a stale read if there is one, because it is easier to understand than a linearizability failure.
 	found := r.CheckLive(recorded)
 	rest := slices.DeleteFunc(slices.Clone(recorded), func(o workload.Op) bool {
 		return slices.ContainsFunc(found, func(a workload.Anomaly) bool { return a.Object == o.Object })
@@ -114,8 +114,8 @@ func (r registerWorkload) Check(recorded []workload.Op) []workload.Anomaly {
 	return append(found, checkLinearizable(rest)...)
 }
 
-// findStaleRead finds an operation that returned an older version than one that ended before it
-// started.
+// findStaleRead finds an operation that returned an outdated version. A version is outdated if a
+// newer one had been returned before the operation started.
 func findStaleRead(recorded []workload.Op) (found workload.Anomaly, ok bool) {
 	type observation struct {
 		workload.Op

@@ -81,8 +81,8 @@ func TestMissingClass(t *testing.T) {
 	}
 }
 
-// lostLateEdit records an acknowledged edit, without sending it, for a document that clients use
-// only after editsPerDocument edits.
+// lostLateEdit simulates a lost write by recording an edit as acknowledged without sending it. The
+// edit is for a document that clients use only late in a run.
 type lostLateEdit struct{ documentWorkload }
 
 func (lostLateEdit) Run(ctx context.Context, c *workload.Client) {

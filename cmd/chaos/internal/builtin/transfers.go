@@ -12,7 +12,7 @@ import (
 const (
 	accounts       = 4
 	transferAmount = 100
-	// transferTimeout limits a transfer, which continues even if the run ends.
+	// transferTimeout limits the duration of a transfer. A transfer in progress continues after the run ends.
 	transferTimeout = time.Minute
 )
 
@@ -20,7 +20,7 @@ const (
 // idempotency key and are retried until done, so the total must not change.
 type bankTransferWorkload struct{}
 
-// debitOrCredit is the debit or credit of a transfer.
+// debitOrCredit is one half of a transfer.
 type debitOrCredit struct {
 	Transfer string `json:"transfer"`
 	Amount   int    `json:"amount"`
@@ -93,7 +93,7 @@ func (bankTransferWorkload) Check(recorded []workload.Op) (found []workload.Anom
 				continue
 			}
 			var body struct{ Data debitOrCredit }
-			_ = json.Unmarshal([]byte(o.Body), &body) // as above
+			_ = json.Unmarshal([]byte(o.Body), &body) // encoded by pay
 			halves[body.Data.Transfer] = append(halves[body.Data.Transfer], o.Number)
 			done[body.Data.Transfer] = done[body.Data.Transfer] || o.OK()
 		}

@@ -22,7 +22,7 @@ type Disk struct {
 	files map[string]*file // files with buffered writes, by name
 }
 
-// New wraps a file system. Its mode is read from modeFile before each change.
+// New wraps a file system. The Disk reads its fault mode from modeFile before each modifying operation.
 func New(below vfs.FS, modeFile string) *Disk {
 	return &Disk{FS: below, modeFile: modeFile, files: make(map[string]*file)}
 }
@@ -48,8 +48,8 @@ func pause(length time.Duration) {
 	<-timer.C
 }
 
-// flush writes the buffered data of a file, so that other handles see it. A real kernel may also
-// write back at any time.
+// flush writes the buffered data of a file, so that other handles see it. This is realistic, because
+// a kernel may write back cached data at any time.
 func (d *Disk) flush(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -196,8 +196,7 @@ func SetMode(path string, t Mode) error {
 	return os.Rename(path+".new", path)
 }
 
-// readMode reads the mode file. Usually it does not exist, which takes about a microsecond to
-// detect.
+// readMode reads the mode file. This is cheap in the usual case, in which the file does not exist.
 func readMode(path string) Mode {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -267,7 +266,8 @@ func (f *file) Close() error {
 	return f.File.Close()
 }
 
-// before injects the current fault, and flushes the buffer for operations that depend on it.
+// before runs before each file operation. It injects the current fault, and flushes buffered writes
+// if the operation needs them.
 func (f *file) before(op errorfs.Op) error {
 	switch op.Kind {
 	case errorfs.OpFileWrite, errorfs.OpFilePreallocate:

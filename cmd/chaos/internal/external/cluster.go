@@ -35,7 +35,7 @@ type Cluster struct {
 // journalSuffix is appended to the path of the cluster file to name the journal.
 const journalSuffix = ".undo"
 
-// Open reads a cluster file, and undoes and reports any faults that an earlier run left.
+// Open reads a cluster file. If an earlier run left faults active, Open undoes and reports them.
 func Open(ctx context.Context, path string, progress io.Writer) (*Cluster, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -103,8 +103,8 @@ const (
 	probeInterval = 250 * time.Millisecond
 )
 
-// WaitHealthy waits until the cluster is healthy or, without admin addresses, until every node
-// serves requests.
+// WaitHealthy waits until the cluster is healthy. If no admin address is known, it only waits until
+// every node serves requests.
 func (c *Cluster) WaitHealthy(ctx context.Context) error {
 	if c.monitor != nil {
 		return c.monitor.WaitHealthy(ctx, len(c.file.Nodes))
@@ -186,7 +186,7 @@ func (c *Cluster) environment(f plan.Fault, victim string) []string {
 	return append(environment, "CHAOS_OTHERS="+strings.Join(others, " "))
 }
 
-// undoFunc returns a function that runs the undo commands of the faults that have one.
+// undoFunc returns a function that runs each fault's undo command, if there is one.
 func (c *Cluster) undoFunc(started []*activeFault) plan.Undo {
 	return func(ctx context.Context) error {
 		return plan.Parallel(started, func(p *activeFault) error {

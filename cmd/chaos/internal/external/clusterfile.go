@@ -30,7 +30,6 @@ type nodeAddresses struct {
 	Admin string `toml:"admin"` // HOST:PORT of the admin listener; optional
 }
 
-// faultCommands holds the shell commands for one kind of fault.
 type faultCommands struct {
 	Begin string `toml:"begin"`
 	Undo  string `toml:"undo"` // "" if the fault ends by itself

@@ -39,7 +39,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// An accepted file has everything that Inject needs.
+// Any cluster file that parse accepts has all the fields that Inject needs.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte("[[node]]\nname = 'a'\nurl = 'http://a:1'\n[fault.kill]\nbegin = 'x'"))
 	f.Fuzz(func(t *testing.T, content []byte) {
@@ -84,7 +84,7 @@ func writeClusterFile(t *testing.T, undo string) (path string, output func() []s
 
 const undoes = "echo undo $CHAOS_NODE >>said"
 
-// Commands run once per victim, and undoing them empties the journal.
+// A fault's command runs once per affected node. Undoing the fault empties the journal.
 func TestInject(t *testing.T) {
 	path, output := writeClusterFile(t, undoes)
 	c, err := Open(t.Context(), path, io.Discard)
@@ -141,7 +141,7 @@ func TestNextRunUndoes(t *testing.T) {
 	if err := undo(ended); err == nil || !strings.Contains(err.Error(), "NOT UNDONE") {
 		t.Errorf("undo that cannot run = %v, want an error with the cause", err)
 	}
-	c.lock.Close() // as a crash does
+	c.lock.Close() // release the lock, as a crash would
 	var notified strings.Builder
 	c, err = Open(t.Context(), path, &notified)
 	if err != nil {

@@ -32,7 +32,6 @@ type undoJournal struct {
 	open []*activeFault
 }
 
-// readJournal returns the journal that an earlier run has left, or an empty one.
 func readJournal(path string) (*undoJournal, error) {
 	j := &undoJournal{path: path}
 	content, err := os.ReadFile(path)

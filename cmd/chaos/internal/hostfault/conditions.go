@@ -40,7 +40,7 @@ type Injector struct {
 	mu         sync.Mutex // guards the following fields
 	conditions Conditions
 	read       time.Duration // real time at which the conditions were read
-	drifted    time.Duration // drift accumulated until then
+	drifted    time.Duration // drift accumulated up to that time
 }
 
 // New returns an injector for the file at path, which need not exist yet.

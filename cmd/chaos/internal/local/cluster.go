@@ -46,7 +46,7 @@ type Config struct {
 // Endpoints and Monitor.
 type Cluster struct {
 	cfg     Config
-	subnet  netip.Addr // shared by all nodes on loopback; on a Network, they use the following addresses
+	subnet  netip.Addr // on loopback, the address of all nodes; on a Network, node addresses count up from it
 	token   string     // admin token
 	monitor *monitor.Monitor
 	created int // nodes created so far
@@ -96,7 +96,7 @@ func secret() string {
 	return base64.StdEncoding.EncodeToString(bytes)
 }
 
-// subnet returns the first address of the network, which the clients use.
+// subnet returns the first address of the network. The clients connect from this address.
 func subnet(network *netfault.Network) (netip.Addr, error) {
 	if network != nil {
 		// 198.18.0.0/15 is reserved for network testing (RFC 2544).
@@ -107,7 +107,7 @@ func subnet(network *netfault.Network) (netip.Addr, error) {
 		return netip.AddrFrom4([4]byte{127, 0, 0, 1}), nil // the only loopback address on macOS
 	}
 	const most = 254
-	// A random loopback address keeps concurrent runs apart.
+	// A random loopback address prevents port conflicts between concurrent runs.
 	pick := func() byte {
 		n, err := rand.Int(rand.Reader, big.NewInt(most))
 		if err != nil {
@@ -280,7 +280,8 @@ const applyDelay = 10 * time.Second
 // replicaChecksByObject maps an object ID to the check results of its database's replicas.
 type replicaChecksByObject map[string][]inspect.IntegrityCheckResult
 
-// CheckDatabases has each node check its SQL databases, and compares the replicas. No client may write meanwhile.
+// CheckDatabases asks each node to check its SQL databases, and compares the replicas. Clients must
+// not write during the check.
 func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error) {
 	first, err := c.checkReplicas(ctx)
 	if err != nil || len(first.anomalies(first)) == 0 {
@@ -301,9 +302,8 @@ func (c *Cluster) checkReplicas(ctx context.Context) (replicaChecksByObject, err
 	return all, nil
 }
 
-// anomalies returns the databases that are corrupt, or whose replicas differ and are unchanged
-// since the earlier check. A database that is still being written, for example by an alarm, cannot
-// be compared.
+// anomalies reports the databases that are corrupt or whose replicas differ. It compares replicas only if
+// the database has not changed since the earlier check, because an alarm may still be writing to it.
 func (c replicaChecksByObject) anomalies(earlier replicaChecksByObject) (found []workload.Anomaly) {
 	for _, id := range slices.Sorted(maps.Keys(c)) {
 		first := c[id][0]

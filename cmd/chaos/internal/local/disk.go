@@ -34,7 +34,6 @@ func repairDisk(n *node) error {
 // bufferPeriod is how long writes are buffered before a power loss.
 const bufferPeriod = time.Second
 
-// losePower kills the nodes and discards their unsynced writes.
 func losePower(ctx context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
 	undo := func(context.Context) error { return plan.Parallel(victims, startNode) }
 	err := plan.Parallel(victims, setDiskMode(diskfault.BufferWrites))
@@ -44,7 +43,6 @@ func losePower(ctx context.Context, _ *Cluster, victims []*node) (plan.Undo, err
 
 func (n *node) data() string { return filepath.Join(n.dir, "data") }
 
-// loseDisk kills the node and deletes its data.
 func loseDisk(n *node) error { return errors.Join(n.kill(), os.RemoveAll(n.data())) }
 
 const (
@@ -83,7 +81,6 @@ func corruptDisk(n *node) error {
 	return n.start()
 }
 
-// corrupt inverts corruptBytes bytes of a file.
 func corrupt(path string, at int64) error {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

@@ -68,7 +68,8 @@ func (c *Cluster) Supports(_ context.Context, kind plan.Kind) error {
 	return nil
 }
 
-// Inject starts a fault and returns the affected nodes. owner is the node that plan.Owner selects.
+// Inject starts a fault and returns the affected nodes. If the fault targets [plan.Owner], it hits
+// the node named by owner.
 func (c *Cluster) Inject(ctx context.Context, f plan.Fault, owner string) (affected []string, undo plan.Undo, err error) {
 	victims, err := c.victims(f.Victims, owner)
 	if err != nil {
@@ -98,7 +99,7 @@ func (c *Cluster) victims(v plan.VictimSelector, owner string) (victims []*node,
 	return victims, err
 }
 
-// each returns an injector that calls begin on all victims in parallel, and undoes it with end.
+// each returns an injector that calls begin on all victims in parallel. Undoing the fault calls end on them.
 func each(begin, end func(*node) error) faultInjector {
 	return func(_ context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
 		undo := func(context.Context) error { return plan.Parallel(victims, end) }
@@ -131,7 +132,7 @@ func setDrift(share float64) func(*node) error {
 	}
 }
 
-// A starved process runs for starvedShare of every starvedSlice.
+// A CPU-starved process may run only for starvedShare in each period of length starvedSlice.
 const (
 	starvedSlice = 50 * time.Millisecond
 	starvedShare = 5 * time.Millisecond
@@ -193,8 +194,8 @@ func impair(w netfault.Impairment, back bool, others int) faultInjector {
 	}
 }
 
-// setImpairment impairs one direction of a link. With proxies, it takes effect after
-// writeConditions.
+// setImpairment impairs one direction of a link. If the nodes use in-process proxies, the change
+// takes effect only when writeConditions is called.
 func (c *Cluster) setImpairment(from, to *node, w netfault.Impairment) {
 	if c.cfg.Network != nil {
 		c.cfg.Network.Set(from.address, to.address, w)

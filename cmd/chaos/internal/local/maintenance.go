@@ -19,18 +19,19 @@ const settleTimeout = 2 * time.Minute
 
 func noUndo(context.Context) error { return nil }
 
-// restartAll performs a rolling restart.
 func restartAll(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	return noUndo, c.roll(ctx, func(*node) {})
 }
 
-// upgrade performs a rolling upgrade to the other binary, which new nodes then use too.
+// upgrade performs a rolling upgrade to the binary in Config.Upgrade. Nodes added later also run
+// that binary.
 func upgrade(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	c.cfg.Command, c.cfg.Upgrade = c.cfg.Upgrade, c.cfg.Command
 	return noUndo, c.roll(ctx, func(n *node) { n.command = c.cfg.Command })
 }
 
-// roll stops, changes and starts one node at a time, and waits for a healthy cluster after each.
+// roll restarts one node at a time and calls change while the node is stopped. After each restart it
+// waits until the cluster is healthy.
 func (c *Cluster) roll(ctx context.Context, change func(*node)) error {
 	for _, n := range c.all() {
 		if err := n.stop(); err != nil {
@@ -53,7 +54,7 @@ func (c *Cluster) settle(ctx context.Context) error {
 	return c.WaitHealthy(ctx)
 }
 
-// grow adds a node. Undoing it decommissions that node.
+// grow adds a node. The returned Undo decommissions that node.
 func grow(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	n, err := c.add()
 	if err != nil {
@@ -107,7 +108,7 @@ func rotateKey(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	return noUndo, nil
 }
 
-// setKey writes the key file and waits until every node logs that it has reloaded it.
+// setKey writes the key file and waits until every node has logged a key reload.
 func (c *Cluster) setKey(ctx context.Context, path, content string) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()

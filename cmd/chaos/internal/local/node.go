@@ -99,7 +99,6 @@ func (n *node) running() bool {
 	}
 }
 
-// wait waits until the process exits or ctx ends.
 func (n *node) wait(ctx context.Context) {
 	if p := n.process.Load(); p != nil {
 		select {
@@ -145,13 +144,12 @@ func (n *node) start(environment ...string) error {
 		os.Remove(filepath.Join(n.dir, aliveFile)) //nolint:errcheck // it matters only if a child of the node keeps the lock
 		close(p.ended)
 	}()
-	if n.host == nil { // a PID from a namespace is meaningless to Sweep, and the kernel cleans up there
+	if n.host == nil { // Sweep needs the PID only outside namespaces; inside them, the kernel kills leftover nodes
 		_, err = fmt.Fprint(alive, p.Pid)
 	}
 	return err
 }
 
-// signal sends a signal if the process is running.
 func (n *node) signal(s syscall.Signal) error {
 	if !n.running() {
 		return nil

@@ -12,12 +12,12 @@ import (
 
 const (
 	workdirPrefix = "holdfast-chaos-run-"
-	// aliveFile is locked while a run or node is alive. The kernel releases the lock on exit, so
-	// the PID in a locked file cannot have been reused.
+	// aliveFile names a file that a run or node keeps locked while it is alive. The kernel releases the
+	// lock on exit, so the PID in a locked file cannot have been reused.
 	aliveFile = "alive"
 )
 
-// Workdir is the temporary directory of a run. If the run crashes, the next one's Sweep removes it.
+// Workdir is the temporary directory of a run. After a crash, the next run removes it with [Sweep].
 type Workdir struct {
 	Path string
 
@@ -56,8 +56,8 @@ func markAlive(dir string) (*os.File, error) {
 	return file, nil
 }
 
-// Sweep kills the nodes and removes the files of this user's crashed runs. It must not be called in
-// a PID namespace, where the recorded PIDs refer to other processes.
+// Sweep cleans up after the current user's crashed runs: it kills their nodes and removes their
+// files. It must not be called in a PID namespace, where the recorded PIDs refer to other processes.
 func Sweep(progress io.Writer) {
 	runs, _ := filepath.Glob(filepath.Join(os.TempDir(), workdirPrefix+"*")) // the only error is a bad pattern
 	for _, dir := range runs {
@@ -92,7 +92,8 @@ func killNodes(dir string) error {
 	return err
 }
 
-// readAlive returns the process ID in a directory's aliveFile, 0 if it has none, and whether it is locked.
+// readAlive returns the process ID in dir's aliveFile, or 0 if none is recorded. running reports
+// whether the file is locked.
 func readAlive(dir string) (pid int, running bool, err error) {
 	file, err := os.Open(filepath.Join(dir, aliveFile))
 	if err != nil {

@@ -76,7 +76,7 @@ func (m *Monitor) Owners(ctx context.Context) ([]string, error) {
 	return owners, err
 }
 
-// OwnerOf returns the owner of a named object, and waits if there is none.
+// OwnerOf returns the node that owns the named object. It waits until the object has an owner.
 func (m *Monitor) OwnerOf(ctx context.Context, class, name string) (string, error) {
 	if m == nil {
 		return "", errors.New("finding the owner of an object needs an admin address")
@@ -127,7 +127,7 @@ func (m *Monitor) Decommission(ctx context.Context, name string) error {
 	})
 }
 
-// await polls the cluster status until good accepts it.
+// await polls the cluster status until the good function returns true.
 func (m *Monitor) await(ctx context.Context, complaint string, good func(cluster.Overview) bool) error {
 	for {
 		view, err := m.Overview(ctx)
@@ -140,7 +140,6 @@ func (m *Monitor) await(ctx context.Context, complaint string, good func(cluster
 	}
 }
 
-// up counts the live nodes that responded.
 func up(o cluster.Overview) (up int) {
 	for _, n := range o.Nodes {
 		if n.Alive && n.Responded {
@@ -150,7 +149,6 @@ func up(o cluster.Overview) (up int) {
 	return up
 }
 
-// problems summarizes why a cluster is unhealthy.
 func problems(o cluster.Overview) string {
 	if o.State == "" {
 		return "no status is available"

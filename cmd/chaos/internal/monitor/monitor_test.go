@@ -41,7 +41,7 @@ func TestSkipsFailedNode(t *testing.T) {
 	}
 }
 
-// WaitHealthy requires all nodes and shards, and its error names those that are missing.
+// WaitHealthy fails if any node or shard is unhealthy, and its error names them.
 func TestWaitHealthy(t *testing.T) {
 	up, down := cluster.NodeOverview{Name: "a", Alive: true, Responded: true}, cluster.NodeOverview{Name: "b", Alive: true}
 	for _, test := range []struct {

@@ -42,7 +42,7 @@ func (n *Network) Join(address netip.Addr) (*Host, error) {
 	host := &Host{Address: address}
 	made := make(chan error)
 	go func() {
-		// The thread enters the namespace, so it is never unlocked and exits with the goroutine.
+		// Never unlock the thread: it enters the new namespace, so it must exit with this goroutine.
 		runtime.LockOSThread()
 		made <- func() error {
 			if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {

@@ -10,7 +10,7 @@ import (
 
 var errNotLinux = errors.New("network namespaces need Linux")
 
-// Host is a network namespace on a network. There is none on this system.
+// Host is a placeholder, because this platform has no network namespaces.
 type Host struct{ Address netip.Addr }
 
 // JoinSelf returns an error.

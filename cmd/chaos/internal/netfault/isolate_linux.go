@@ -16,8 +16,8 @@ const isolatedVariable = "HOLDFAST_CHAOS_ISOLATED"
 func Isolated() bool { return os.Getenv(isolatedVariable) != "" }
 
 // Isolate re-executes this program in new user, PID and network namespaces, and returns its exit
-// code. If either process exits, the kernel kills everything in the namespaces. An error means that
-// namespaces are unavailable and nothing ran.
+// code. If the parent or the child exits, the kernel kills everything in the namespaces. An error
+// means that namespaces are unavailable and nothing ran.
 func Isolate() (code int, err error) {
 	// Check for TUN support now, while falling back to loopback is still possible.
 	device, err := os.OpenFile(tunDevice, os.O_RDWR, 0)

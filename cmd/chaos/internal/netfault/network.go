@@ -19,7 +19,6 @@ type Network struct {
 	closed     bool
 }
 
-// directedHostPair is one direction between two hosts.
 type directedHostPair struct{ from, to netip.Addr }
 
 // NewNetwork returns a network without hosts.

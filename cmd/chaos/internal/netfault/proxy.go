@@ -22,15 +22,15 @@ const (
 // LinkImpairments holds the impairments of both directions between two hosts.
 type LinkImpairments struct{ Out, In Impairment }
 
-// InProcessProxy injects network faults inside a node's process. The function returns the current link to an
-// address.
+// InProcessProxy injects network faults inside a node's process. Calling it returns the current
+// impairments for a peer address.
 //
-// Connections are impaired in both directions by the dialing node, and datagrams by their sender.
-// As with TCP, loss and partitions only delay a stream, and nothing is duplicated.
+// The dialing node impairs both directions of a connection. The sending node impairs datagrams. As
+// with TCP, loss and partitions only delay a stream, and nothing is duplicated.
 type InProcessProxy func(address string) LinkImpairments
 
-// Dial opens a TCP connection. Its goroutines exit once both ends have closed it and the remaining
-// data is delivered.
+// Dial opens an impaired TCP connection. The forwarding goroutines exit when both ends are closed
+// and all data has been delivered.
 func (p InProcessProxy) Dial(ctx context.Context, address string) (net.Conn, error) {
 	for link := p(address); link.Out.Cut || link.In.Cut; link = p(address) {
 		if !loadclient.Pause(ctx, retransmission) {
@@ -45,7 +45,7 @@ func (p InProcessProxy) Dial(ctx context.Context, address string) (net.Conn, err
 	return p.wrap(far, address), nil
 }
 
-// wrap returns a connection that impairs the traffic to and from far.
+// wrap returns a connection that relays to the given one and applies the impairments.
 func (p InProcessProxy) wrap(far net.Conn, address string) net.Conn {
 	near, inner := net.Pipe()
 	go pump(far, inner, func() Impairment { return p(address).Out })
@@ -53,7 +53,6 @@ func (p InProcessProxy) wrap(far net.Conn, address string) net.Conn {
 	return near
 }
 
-// delayedChunk is a part of a stream with its delivery time.
 type delayedChunk struct {
 	bytes []byte
 	at    time.Time
@@ -71,7 +70,7 @@ func pump(to, from net.Conn, impairment func() Impairment) {
 		for {
 			size, err := from.Read(buffer)
 			at, _ := queue.arrival(impairment(), size, time.Now())
-			queue.bytes = 0                                           // the window limits the queue, without loss
+			queue.bytes = 0                                           // never drop data; the channel's capacity already limits the queue
 			segments <- delayedChunk{slices.Clone(buffer[:size]), at} // EOF is delayed too
 			if err != nil {
 				return

@@ -17,7 +17,7 @@ type Fault struct {
 	Length  time.Duration
 }
 
-// String returns the fault as Parse reads it.
+// String formats the fault in the syntax that [Parse] accepts.
 func (f Fault) String() string { return fmt.Sprintf("%s %s %v", f.Kind, f.Victims, f.Length) }
 
 // Serving reports whether the cluster must stay available during the fault.
@@ -74,7 +74,7 @@ type Generator struct {
 	random *rand.Rand
 	all    []Fault
 	left   []Fault
-	brief  int // remaining shortened faults
+	brief  int // number of upcoming faults that get a shortened duration
 }
 
 // NewGenerator returns a generator whose sequence is determined by seed.
@@ -91,9 +91,9 @@ func NewGenerator(seed uint64, kinds []Kind) *Generator {
 // Len returns the number of distinct faults.
 func (g *Generator) Len() int { return len(g.all) }
 
-// Next returns the next fault. ok is false if there are no kinds. The first fault of each kind
-// lasts 0.3 to 0.5 times its default duration, so that a short run covers all kinds; later faults
-// last 0.5 to 2 times as long as the default.
+// Next returns the next fault. ok is false if there are no kinds. The first fault of each kind lasts
+// 0.3 to 0.5 times its default duration, so that a short run covers all kinds. Later faults last 0.5
+// to 2 times as long as the default.
 func (g *Generator) Next() (f Fault, ok bool) {
 	if len(g.all) == 0 {
 		return Fault{}, false

@@ -24,13 +24,13 @@ const (
 	All         VictimSelector = "all"
 )
 
-// Object returns the object whose owner v selects, if any.
+// Object returns the class and name in a selector of the form Class/name. ok is false for other selectors.
 func (v VictimSelector) Object() (class, name string, ok bool) { return strings.Cut(string(v), "/") }
 
 func (v VictimSelector) breaksQuorum() bool { return v == Majority || v == All }
 
 // Pick selects victims from nodes, which must not be empty. Increment turn for each fault to rotate
-// the choice. owner is the node that Owner selects, or "" if unknown.
+// the choice. owner names the node to pick for the [Owner] selector; it is "" if no owner is known.
 func (v VictimSelector) Pick(nodes []string, turn int, owner string) ([]string, error) {
 	if v == Owner {
 		v = Any

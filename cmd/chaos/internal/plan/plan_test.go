@@ -46,7 +46,8 @@ func TestString(t *testing.T) {
 	}
 }
 
-// The sequence is deterministic, starts with every kind, and has no early repeats.
+// The fault sequence is deterministic and starts with one fault of each kind. No fault repeats until
+// all have been used.
 func TestGenerator(t *testing.T) {
 	one, same, other := NewGenerator(1, Kinds()), NewGenerator(1, Kinds()), NewGenerator(2, Kinds())
 	seen := make(map[string]int)
@@ -71,7 +72,7 @@ func TestGenerator(t *testing.T) {
 	}
 }
 
-// Victims rotate, and Owner selects the owner if it is known.
+// Successive faults pick different nodes. The Owner selector picks the shard owner if it is known.
 func TestPick(t *testing.T) {
 	nodes := []string{"a", "b", "c", "d"}
 	tests := []struct {

@@ -16,13 +16,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// Kinds returns the supported kinds of faults, and for each whether it needs a shared process
-// namespace.
+// Kinds maps each supported kind of fault to whether it needs a shared process namespace.
 func Kinds() map[string]bool {
 	return map[string]bool{"kill": false, "disk-full": false, "freeze": true, "starve": true}
 }
 
-// Do injects a fault into the named node, and undoes it after length or when ctx ends.
+// Do injects a fault into the named node. It undoes the fault after the given duration, or when ctx ends.
 func Do(ctx context.Context, kind, node string, length time.Duration) error {
 	needsSharedPIDs, ok := Kinds()[kind]
 	if !ok {
@@ -81,7 +80,7 @@ const (
 	killPause   = 10 * time.Millisecond
 )
 
-// kill sets the CPU limit of a process to zero. If it is PID 1, the calling process dies with it.
+// kill kills a process by setting its CPU limit to zero. Killing PID 1 also kills the caller.
 func kill(ctx context.Context, pid int) error {
 	if err := unix.Prlimit(pid, unix.RLIMIT_CPU, &unix.Rlimit{}, nil); err != nil {
 		return fmt.Errorf("set the CPU limit of process %d: %w", pid, err)
@@ -118,7 +117,7 @@ func resume(pid int) error {
 	return nil
 }
 
-// A starved process runs for starvedShare of every starvedSlice.
+// A CPU-starved process may run only for starvedShare in each period of length starvedSlice.
 const (
 	starvedSlice = 50 * time.Millisecond
 	starvedShare = 5 * time.Millisecond

@@ -21,7 +21,7 @@ import (
 // roleVariable makes the test binary act as a node, as PID 1 of a pod, or as the fault injector.
 const roleVariable = "INSIDE_TEST_ROLE"
 
-// runRole is the main function of those processes.
+// runRole is the main function of a child process that has roleVariable set.
 func runRole() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -21,7 +21,6 @@ const (
 	netKind   = "/apis/" + meshGroup + "/" + meshVersion + "/namespaces/%s/networkchaos"
 )
 
-// containerName is the name of the node's container.
 const containerName = "holdfast"
 
 // pod is the subset of a Kubernetes Pod that this package uses.
@@ -111,7 +110,7 @@ func status(err error) int {
 	return 0
 }
 
-// await polls until done reports true or fails. what describes the condition in the timeout error.
+// await polls until done returns true or an error. The timeout error includes the description in what.
 func await(ctx context.Context, what string, done func() (bool, error)) error {
 	for {
 		ok, err := done()

@@ -13,15 +13,14 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 )
 
-// Network faults use Chaos Mesh (https://chaos-mesh.org). A NetworkPolicy cannot deny traffic that
-// the chart's policy allows, and most implementations leave open connections alone.
+// Network faults use Chaos Mesh (https://chaos-mesh.org). A NetworkPolicy would not work, because it
+// cannot deny traffic that the chart's policy allows. It also rarely affects open connections.
 const (
 	meshGroup   = "chaos-mesh.org"
 	meshVersion = "v1alpha1"
 	meshLabel   = "holdfast-chaos" // label of the created resources; its value is the release
 )
 
-// chaosMeshProbe caches the result of testing Chaos Mesh.
 type chaosMeshProbe struct{ err error }
 
 // networkChaos is a Chaos Mesh NetworkChaos resource.
@@ -63,12 +62,13 @@ func spec(kind string) map[string]any {
 const (
 	injectTimeout  = 20 * time.Second
 	restoreTimeout = time.Minute
-	// expiryMargin is the extra time after which Chaos Mesh ends a fault that was never undone.
+	// expiryMargin is added to a fault's duration. If the fault is still active after that time, Chaos
+	// Mesh ends it.
 	expiryMargin = 30 * time.Second
 )
 
-// mayImpairNetwork tests once whether Chaos Mesh works. Its CRDs can be installed without a working
-// controller.
+// mayImpairNetwork tests whether Chaos Mesh works, and caches the result. Checking for its CRDs is
+// not enough, because the controller may be missing.
 func mayImpairNetwork(ctx context.Context, c *Cluster) error {
 	if c.mesh == nil {
 		c.mesh = &chaosMeshProbe{c.tryMesh(ctx)}
@@ -134,8 +134,8 @@ func impairNetwork(ctx context.Context, c *Cluster, f plan.Fault, victims []stri
 	})
 }
 
-// restoreNetwork deletes a NetworkChaos resource and waits. Chaos Mesh keeps the resource until the
-// network is restored.
+// restoreNetwork deletes a NetworkChaos resource and waits until it is gone. Chaos Mesh keeps the
+// resource until the network is restored.
 func (c *Cluster) restoreNetwork(ctx context.Context, object string) error {
 	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()

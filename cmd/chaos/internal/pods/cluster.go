@@ -50,7 +50,7 @@ type Cluster struct {
 	replicas int
 }
 
-// Open finds the release, and undoes and reports any faults that an earlier run left.
+// Open finds the Helm release. If an earlier run left faults active, Open undoes and reports them.
 func Open(ctx context.Context, cfg Config, progress io.Writer) (*Cluster, error) {
 	token, err := os.ReadFile(cfg.TokenFile)
 	if err != nil {
@@ -86,7 +86,7 @@ func (c *Cluster) resize(replicas int) {
 	c.replicas = replicas
 }
 
-// node returns the name of a node and its pod.
+// node returns the name of a node, which is also the name of its pod.
 func (c *Cluster) node(number int) string { return fmt.Sprintf("%s-%d", c.name, number) }
 
 func (c *Cluster) nodes() (names []string) {
@@ -154,7 +154,7 @@ func (c *Cluster) scale(ctx context.Context, replicas int) error {
 	return c.call(ctx, http.MethodPatch, setKind, c.name+"/scale", map[string]any{"spec": map[string]int{"replicas": replicas}}, nil)
 }
 
-// grow adds a node. Undoing it removes that node.
+// grow adds a node. The returned Undo removes that node.
 func grow(ctx context.Context, c *Cluster, _ plan.Fault, _ []string) (plan.Undo, error) {
 	number := c.size()
 	if err := c.recordGrown(ctx, strconv.Itoa(number)); err != nil {
@@ -200,7 +200,7 @@ func (c *Cluster) clearGrowth(ctx context.Context, progress io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("ConfigMap %s, %s: %w", c.configMap(), grownKey, err)
 	}
-	if c.size() != number+1 && c.size() != number { // the StatefulSet has been scaled since
+	if c.size() != number+1 && c.size() != number { // someone else has resized the StatefulSet since the fault
 		return c.recordGrown(ctx, nil)
 	}
 	fmt.Fprintf(progress, "removing %s, left by an earlier run\n", c.node(number)) //nolint:errcheck // progress output is best effort

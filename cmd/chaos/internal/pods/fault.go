@@ -15,7 +15,7 @@ import (
 // A faultInjector injects one kind of fault. The caller must call a non-nil Undo even after an error.
 type faultInjector struct {
 	do func(ctx context.Context, c *Cluster, f plan.Fault, victims []string) (plan.Undo, error)
-	// can returns the missing prerequisite, or nil.
+	// can returns an error if a prerequisite of the fault is missing.
 	can func(ctx context.Context, c *Cluster) error
 }
 
@@ -52,7 +52,8 @@ func (c *Cluster) Supports(ctx context.Context, kind plan.Kind) error {
 	return f.can(ctx, c)
 }
 
-// Inject starts a fault and returns the affected nodes. owner is the node that plan.Owner selects.
+// Inject starts a fault and returns the affected nodes. If the fault targets [plan.Owner], it hits
+// the node named by owner.
 func (c *Cluster) Inject(ctx context.Context, f plan.Fault, owner string) (affected []string, undo plan.Undo, err error) {
 	does, ok := injectors()[f.Kind]
 	if !ok {
@@ -69,7 +70,7 @@ func (c *Cluster) Inject(ctx context.Context, f plan.Fault, owner string) (affec
 	return affected, undo, err
 }
 
-// each calls do on all victims in parallel. Kubernetes itself undoes such a fault.
+// each calls do on all victims in parallel. No undo is needed, because Kubernetes recreates the pods.
 func each(do func(*Cluster, context.Context, string) error) func(context.Context, *Cluster, plan.Fault, []string) (plan.Undo, error) {
 	return func(ctx context.Context, c *Cluster, _ plan.Fault, victims []string) (plan.Undo, error) {
 		return nil, plan.Parallel(victims, func(node string) error { return do(c, ctx, node) })
@@ -89,7 +90,6 @@ const replaceTimeout = 2 * time.Minute
 // while the old pod still runs.
 const minGraceSeconds = 1
 
-// stop deletes a pod with its full grace period.
 func (c *Cluster) stop(ctx context.Context, node string) error { return c.deletePod(ctx, node, nil) }
 
 // forceStop deletes a pod with the minimum grace period.
@@ -124,8 +124,8 @@ func (c *Cluster) deletePod(ctx context.Context, node string, grace *int) error 
 	})
 }
 
-// restartAll performs a rolling restart from the highest ordinal down. It deletes pods, because
-// permission to patch the StatefulSet would allow running arbitrary code.
+// restartAll performs a rolling restart from the highest ordinal down. It deletes pods instead of
+// patching the StatefulSet, because the permission to patch would allow running arbitrary code.
 func restartAll(ctx context.Context, c *Cluster, _ plan.Fault, _ []string) (plan.Undo, error) {
 	nodes := c.nodes()
 	slices.Reverse(nodes)
@@ -155,9 +155,9 @@ func mayLoseVolumes(ctx context.Context, c *Cluster) error {
 	return errors.Join(mayStop(ctx, c), c.may(ctx, permission{verb: "delete", resource: "persistentvolumeclaims", name: c.claim(c.node(0))}))
 }
 
-// loseVolume deletes a pod and its volume claim. The claim is removed only after the pod.
+// loseVolume deletes a pod and its volume claim. Kubernetes keeps the claim until the pod is gone.
 func (c *Cluster) loseVolume(ctx context.Context, node string) error {
-	// Ignore cancellation: deleting only the claim would lose the volume at some later restart.
+	// Ignore cancellation. If only the claim were deleted, the pod would lose its volume at a later restart.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
 	defer cancel()
 	if err := c.remove(ctx, claimKind, c.claim(node), nil); err != nil {

@@ -26,8 +26,8 @@ func do(t *testing.T, c *Cluster, f plan.Fault) (affected []string) {
 	return affected
 }
 
-// The grace period is the default or one second. It is never zero, which could run two pods of one
-// name.
+// Pods are deleted with the default grace period or with one second. A grace period of zero could
+// leave two pods with the same name running.
 func TestStop(t *testing.T) {
 	w, c := newFakeKubernetes(t)
 	var grace []any
@@ -119,7 +119,7 @@ func (w *fakeKubernetes) reconcileScale(at string, body object) {
 	}
 }
 
-// An added node is removed with its volume, by the next run if necessary.
+// Undoing the grow fault removes the added node and its volume. After a crash, the next run removes them.
 func TestGrow(t *testing.T) {
 	w, c := newFakeKubernetes(t)
 	w.react = w.reconcileScale

@@ -92,7 +92,7 @@ func (b *faultContainer) begin(ctx context.Context) (err error) {
 	return err
 }
 
-// exitKilled is the exit code of a container that dies with the node that it killed.
+// exitKilled is the exit code of a fault container that was killed together with the node.
 const exitKilled = 137
 
 // end waits until the container has undone the fault and the node is running.
@@ -114,8 +114,8 @@ func (b *faultContainer) end(ctx context.Context) error {
 	return b.awaitRestart(ctx)
 }
 
-// awaitRestart waits until the node is running again. It deletes a pod in CrashLoopBackOff, because
-// the replacement starts immediately.
+// awaitRestart waits until the node is running again. If the pod is in CrashLoopBackOff,
+// awaitRestart deletes it, because a replacement pod starts without delay.
 func (b *faultContainer) awaitRestart(ctx context.Context) error {
 	starts := statusOf(b.pod.Status.Containers, containerName).Restarts
 	if b.fault.Kind == "kill" {

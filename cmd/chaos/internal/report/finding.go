@@ -12,7 +12,6 @@ import (
 // maxEvidence limits the operations listed for each anomaly.
 const maxEvidence = 40
 
-// workloadFindings holds the findings of one workload.
 type workloadFindings struct {
 	Workload string
 	Text     string    // the violated guarantee
@@ -82,7 +81,7 @@ func (r *Result) findings(history []workload.Op) []finding {
 		}
 		all[i] = f
 	}
-	// Findings with operations have a time, and come first.
+	// Sort findings by time. Findings that cite no operation have no time and go last.
 	slices.SortStableFunc(all, func(a, b finding) int {
 		return cmp.Or(cmp.Compare(min(len(b.Evidence), 1), min(len(a.Evidence), 1)), cmp.Compare(a.At, b.At))
 	})
@@ -92,8 +91,8 @@ func (r *Result) findings(history []workload.Op) []finding {
 	return all
 }
 
-// when describes a time relative to the faults. Writes are typically lost just before their owner
-// fails, so a fault that starts soon afterwards is preferred to an earlier one.
+// when describes a time relative to a nearby fault. It prefers a fault that started just after that
+// time, because lost writes are typically made just before the owner fails.
 func (r *Result) when(at time.Duration) string {
 	const soon = time.Second
 	text := ""

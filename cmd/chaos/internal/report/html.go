@@ -45,7 +45,6 @@ func (r *Result) WriteHTML(w io.Writer, history []workload.Op) error {
 	return page.Execute(w, r.view(history))
 }
 
-// pageData is the input of the HTML template.
 type pageData struct {
 	*Result
 
@@ -87,7 +86,6 @@ type axisTick struct {
 	Text string
 }
 
-// faultRow is a row of the fault table.
 type faultRow struct {
 	Fault
 

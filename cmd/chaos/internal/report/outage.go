@@ -32,8 +32,9 @@ func shardOf(object string, shards int) (shard int, ok bool) {
 	return int(first % uint64(shards)), err == nil
 }
 
-// Outages returns the outages that last at least least, by shard and time. If shards is 0
-// (unknown), it assumes the maximum; each assumed shard is then a subset of a real one.
+// Outages returns the outages of the given minimum length, sorted by shard and time. Pass 0 for
+// shards if the count is unknown. Outages then assumes the maximum count, so that it never groups
+// objects from different shards.
 func Outages(history []workload.Op, shards int, least time.Duration) (outages []Outage) {
 	shards = cmp.Or(shards, placement.MaxShards)
 	ops := make([][]workload.Op, shards)
@@ -83,8 +84,8 @@ func SinceResponse(ops []workload.Op, lastResponse []time.Duration, at time.Dura
 	return silent
 }
 
-// Expected reports whether an outage overlaps a fault that breaks the quorum, and ends within
-// recovery after it.
+// Expected reports whether a loss of quorum explains the outage. The outage must overlap a fault
+// that breaks the quorum, and must end within the recovery period after that fault.
 func Expected(g Outage, faults []Fault, recovery time.Duration) bool {
 	for _, f := range faults {
 		end := max(f.Recovered, f.Undone)
@@ -95,8 +96,8 @@ func Expected(g Outage, faults []Fault, recovery time.Duration) bool {
 	return false
 }
 
-// outages is like Outages, but ignores time spent waiting at a faulty node, which says nothing
-// about the shard.
+// outages is like Outages, but ignores the time that requests waited at a faulty node. The shard may
+// have been available through other nodes.
 func (r *Result) outages(history []workload.Op, least time.Duration) []Outage {
 	var telling []workload.Op
 	for _, o := range history {

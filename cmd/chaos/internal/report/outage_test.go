@@ -37,7 +37,7 @@ func TestOutages(t *testing.T) {
 	}
 }
 
-// An outage is expected only without a quorum.
+// An outage is expected only if a fault broke the quorum.
 func TestExpectedOutage(t *testing.T) {
 	g := Outage{0, 10 * time.Second, 20 * time.Second}
 	fault := Fault{Start: 9 * time.Second, Undone: 15 * time.Second, Recovered: 19 * time.Second}
@@ -52,7 +52,7 @@ func TestExpectedOutage(t *testing.T) {
 	}
 }
 
-// Waiting counts as an outage only at a healthy node.
+// A waiting request counts toward an outage only if it was sent to a healthy node.
 func TestWaitAtFrozenNodeIsNoOutage(t *testing.T) {
 	for node, want := range map[string]int{"frozen": 0, "well": 1} {
 		history := []workload.Op{call(0, 2, 12, workload.Unknown), call(0, 13, 14, workload.Done)}

@@ -93,7 +93,7 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
-// An empty run has a page too.
+// A run without any operations still produces an HTML report.
 func TestEmpty(t *testing.T) {
 	r := &Result{Untested: []string{"the cluster did not form"}}
 	r.Decide()
@@ -102,7 +102,7 @@ func TestEmpty(t *testing.T) {
 	}
 }
 
-// A fault that starts just after an operation is preferred to an earlier fault.
+// The report relates an operation to a fault that starts just after it, rather than to an earlier fault.
 func TestWhen(t *testing.T) {
 	r := &Result{Faults: []Fault{
 		{What: "kill any 2s", Nodes: []string{"node-1"}, Start: 2 * time.Second, Undone: 4 * time.Second},

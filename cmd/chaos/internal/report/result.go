@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
-// Verdict is the overall result of a run, and its exit code.
+// Verdict is the overall result of a run. Its value is the program's exit code.
 type Verdict int
 
 // Verdicts.
@@ -75,7 +75,6 @@ func (f Fault) String() string {
 	return fmt.Sprintf("%s  %s: %s", brief(f.Start), f.name(), recovery)
 }
 
-// name describes the fault and the affected nodes.
 func (f Fault) name() string {
 	affected := strings.Join(f.Nodes, ", ")
 	if affected == "" || strings.Contains(f.What, affected) {

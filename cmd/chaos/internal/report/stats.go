@@ -59,7 +59,6 @@ type EndpointStats struct {
 	Causes  map[string]int `json:"causes"` // counts of failures by cause
 }
 
-// computeStats fills in the statistics of the run and of each fault.
 func (r *Result) computeStats(history []workload.Op) {
 	r.Stats = Count(history)
 	for i := range r.Faults {

@@ -11,10 +11,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-// maxTextFindings limits the anomalies in the text report. HTML and JSON have all.
+// maxTextFindings limits the anomalies in the text report. The HTML and JSON reports list all of them.
 const maxTextFindings = 10
 
-// brief rounds a duration for display.
 func brief(d time.Duration) string {
 	switch {
 	case d >= 10*time.Second:

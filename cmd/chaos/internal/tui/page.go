@@ -87,7 +87,7 @@ func (p *screenContent) node(n Node, shards int) {
 	p.add("%-*s%s %3d shards  %s", margin, n.Name, light, n.Owned, strings.Repeat("█", full))
 }
 
-// shards draws a bar for each shard, whose height is the time since its last response.
+// shards draws a bar for each shard. The height shows the time since the shard last responded.
 func (p *screenContent) shards(quiet []time.Duration) {
 	var cells strings.Builder
 	longest := time.Duration(0)
@@ -127,7 +127,7 @@ func (p *screenContent) traffic(all []TrafficSample) {
 	p.sparkline("p99", all, func(t TrafficSample) float64 { return math.Log1p(t.P99.Seconds() * 1000) })
 }
 
-// sparkline draws values relative to the largest.
+// sparkline draws a one-line chart, scaled to the largest value.
 func (p *screenContent) sparkline(name string, all []TrafficSample, value func(TrafficSample) float64) {
 	most := 0.0
 	for _, t := range all {
@@ -171,7 +171,7 @@ type TrafficSample struct {
 	P50, P99                time.Duration
 }
 
-// sumTraffic combines the last samples. Each quantile is the maximum over them.
+// sumTraffic combines the most recent samples. For P50 and P99 it takes the highest value of any sample.
 func sumTraffic(traffic []TrafficSample, samples int) (all TrafficSample) {
 	for _, t := range traffic[max(0, len(traffic)-samples):] {
 		all.Length += t.Length

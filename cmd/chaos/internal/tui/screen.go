@@ -15,7 +15,7 @@ type Screen struct {
 	ended   chan error
 }
 
-// Open takes over the terminal. It calls interrupt on Ctrl-C, which raises no signal in raw mode.
+// Open takes over the terminal. Ctrl-C raises no signal in raw mode, so the Screen calls interrupt instead.
 func Open(in, out *os.File, interrupt func()) *Screen {
 	s := &Screen{
 		program: tea.NewProgram(teaModel{interrupt: interrupt}, tea.WithInput(in), tea.WithOutput(out), tea.WithoutSignalHandler()),
@@ -91,7 +91,7 @@ type ProgressLogger struct {
 // NewProgressLogger returns a view that writes to out.
 func NewProgressLogger(out io.Writer) *ProgressLogger { return &ProgressLogger{out: out} }
 
-// Show prints new violations immediately, and statistics every lineEvery.
+// Show prints new violations immediately. It prints statistics once per lineEvery interval.
 func (l *ProgressLogger) Show(s State) {
 	l.samples++
 	for _, text := range s.Violations[min(l.violations, len(s.Violations)):] {

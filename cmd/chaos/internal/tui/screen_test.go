@@ -39,7 +39,7 @@ func TestPageFits(t *testing.T) {
 	}
 }
 
-// The first Ctrl-C ends the run, the second the page.
+// The first Ctrl-C ends the run. The second closes the full-screen view.
 func TestInterrupt(t *testing.T) {
 	ended := 0
 	var m tea.Model = teaModel{interrupt: func() { ended++ }}
