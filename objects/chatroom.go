@@ -16,8 +16,9 @@ const (
 	messageTTL   = int64(7 * 24 * time.Hour / time.Millisecond)
 	recentLength = 50 // messages returned by GET /messages
 	joinLength   = 10 // messages sent to a new socket
-	// Size limits of the same two pages. A larger message gets a page of its own. The join limit is
-	// small because those frames are replicated and retained until the gateway has them.
+	// These limit the bytes of a GET /messages page and of the history sent to a new socket. A
+	// larger message gets a page of its own. The history limit is small because its frames are
+	// replicated and retained until the gateway has them.
 	maxPageBytes = 1 << 20
 	maxJoinBytes = 64 << 10
 )
@@ -123,8 +124,8 @@ func (c *chatRoom) post(r *http.Request) (any, error) {
 	}{true}, c.publish(r.Context(), in, rejection)
 }
 
-// publish stores and broadcasts a message. It returns rejection if the message lacks a username or
-// text, or is too large.
+// publish stores and broadcasts a message. If the message is too large or lacks a username or text,
+// publish returns the error passed as rejection.
 func (c *chatRoom) publish(ctx context.Context, in jsonObject, rejection *clientError) error {
 	username, named := in.text("username")
 	text, written := in.text("text")
@@ -240,8 +241,8 @@ func (c *chatRoom) SocketClose(ctx context.Context, _ actor.Socket, _ actor.Clos
 	return c.broadcastUserCount(ctx)
 }
 
-// Alarm deletes expired messages. While the room has messages, an alarm is set for no later than
-// the expiry of the oldest.
+// Alarm deletes expired messages. A room with messages always has an alarm that fires by the time
+// the oldest message expires.
 func (c *chatRoom) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	for c.first < c.next {
 		oldest, _, err := actor.Get[chatMessage](ctx, c.storage, messageKey(c.first))

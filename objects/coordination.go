@@ -47,7 +47,6 @@ type lock struct {
 	Number     int64   `json:"number"` // fencing token and sort key
 }
 
-// held reports whether the lock has not expired.
 func (l lock) held() bool { return now() < l.ExpiresAt }
 
 func (l lock) ownedBy(owner string) bool {
@@ -194,7 +193,6 @@ func (c *coordinationService) release(r *http.Request, escapedKey string) (any, 
 	}{true}, c.deadlines.arm(ctx)
 }
 
-// deleteLock deletes a lock and its deadline.
 func (c *coordinationService) deleteLock(ctx context.Context, d deadline) error {
 	if _, err := c.storage.Delete(ctx, "lock/"+d.name); err != nil {
 		return err

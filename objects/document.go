@@ -37,7 +37,7 @@ type document struct {
 	units      int
 }
 
-// storedEdit is a stored edit. Length is the length of the text before the edit.
+// storedEdit is an entry of the edit history. Length is the length of the text before the edit.
 type storedEdit struct {
 	Length int          `json:"length"`
 	Parts  []jsonSplice `json:"parts"`
@@ -215,11 +215,11 @@ func editOf(parts []jsonSplice) Edit {
 	return e
 }
 
-// withEdit returns the client's JSON, updated to describe the transformed edit e of text.
+// withEdit returns the client's JSON, updated to describe e, the transformed edit.
 //
-// An edit has several splices if it deletes around concurrently inserted text. It is then described
-// twice: as one replacement, for clients that only apply operations, and as "parts", for clients
-// that transform their own pending edits.
+// An edit has several splices if it deletes around concurrently inserted text. The JSON describes
+// such an edit in two ways. Simple clients use a single replacement. Clients that transform their
+// own pending edits use the splices in "parts".
 func (op clientEdit) withEdit(e Edit, text []uint16) jsonObject {
 	// Other clients rely on "parts", so only the server may set it.
 	out := slices.DeleteFunc(slices.Clone(op.fields), func(m jsonMember) bool { return m.name == "parts" })

@@ -15,7 +15,7 @@ const (
 	maxCollaboratorBytes = 4000
 )
 
-// documentEditor is a collaborative text editor. See document for storage, operation for the wire
+// documentEditor is a collaborative text editor. See document for storage, clientEdit for the wire
 // format, and [Transform] for concurrent edits.
 //
 //	GET  /document    {"content":…,"version":n}

@@ -59,7 +59,6 @@ func newEventStore(ctx context.Context, state actor.State) (http.Handler, error)
 	return s, err
 }
 
-// eventsFrom selects the events from a version on.
 func eventsFrom(version int64) actor.ListOptions {
 	return actor.ListOptions{Prefix: "event/", Start: eventKey(version)}
 }

@@ -252,7 +252,6 @@ func (g *gameSession) play(ctx context.Context, p player, in jsonObject) error {
 	}{"move", p.ID, position, p.Symbol, g.game})
 }
 
-// applyMove applies a valid move.
 func (g *game) applyMove(p player, position int) {
 	g.Board[position] = p.Symbol
 	g.Moves = append(g.Moves, gameMove{p.ID, p.Symbol, position, now()})

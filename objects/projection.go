@@ -21,7 +21,8 @@ import (
 // Storage: "row/<projection>/<row>" holds a row, and "snapshot/<projection>" the snapshot's
 // version.
 type projection struct {
-	// Immutable. The reducer returns the rows that an event changes, without changing them.
+	// These fields are immutable. The reducer computes an event's row changes but does not apply
+	// them.
 	name    string
 	storage actor.Storage
 	reducer func(ctx context.Context, p *projection, f parsedEvent) (projectionRowChanges, error)
@@ -101,7 +102,6 @@ func (p *projection) snapshotDue() bool {
 	return p.events >= eventsPerSnapshot || p.bytes >= bytesPerSnapshot
 }
 
-// save writes a snapshot.
 func (p *projection) save(ctx context.Context, version int64) error {
 	for name, r := range p.changed {
 		key := "row/" + p.name + "/" + name

@@ -90,7 +90,7 @@ func encode(value any) []byte {
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n"))
 }
 
-// limitAs returns rejection if err reports an exceeded storage or socket limit, and err otherwise.
+// limitAs replaces err with the given rejection if err reports an exceeded storage or socket limit.
 func limitAs(err error, rejection *clientError) error {
 	for _, limit := range []error{
 		actor.ErrKey, actor.ErrValueTooLarge, actor.ErrBatchTooLarge, actor.ErrAttachmentTooLarge, actor.ErrFrameTooLarge,

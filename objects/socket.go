@@ -16,7 +16,6 @@ func isUpgrade(r *http.Request) bool {
 	return strings.EqualFold(r.Header.Get("Upgrade"), "websocket")
 }
 
-// accept upgrades the request to a WebSocket.
 func accept(state actor.State, w http.ResponseWriter, r *http.Request, opt actor.SocketOptions) (actor.Socket, error) {
 	socket, err := state.AcceptSocket(w, r, opt)
 	switch {
@@ -35,7 +34,6 @@ func readMessage(message actor.Message) (jsonObject, error) {
 	return parseObject(message.Data)
 }
 
-// send sends a value as JSON.
 func send(ctx context.Context, socket actor.Socket, value any) error {
 	return limitAs(socket.Send(ctx, jsonMessage(value)), errFormat)
 }
@@ -49,7 +47,6 @@ func jsonMessage(value any) actor.Message {
 	return actor.Message{Kind: actor.Text, Data: encode(value)}
 }
 
-// typeOnlyMessage is a socket message that has only a type.
 type typeOnlyMessage struct {
 	Type string `json:"type"`
 }

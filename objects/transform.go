@@ -2,7 +2,7 @@ package objects
 
 import "slices"
 
-// Splice replaces Delete code units at At by Insert. Either may be empty.
+// Splice deletes Delete code units at position At, and puts Insert there. Either part may be empty.
 type Splice struct {
 	At     int
 	Delete int
@@ -44,15 +44,17 @@ func (e Edit) Steps() []Edit {
 	return steps
 }
 
-// Transform transforms two concurrent edits against each other: applying earlier and then later2
-// gives the same text as applying later and then earlier2. If both insert at the same position, the
-// text of earlier comes first. Text inserted into a range that the other edit deletes is kept.
+// Transform adjusts two concurrent edits so that each can be applied after the other. The sequences
+// (earlier, later2) and (later, earlier2) produce the same text.
+//
+// If both edits insert at the same position, the earlier edit's text comes first. Text inserted
+// into a range that the other edit deletes is kept.
 func Transform(earlier, later Edit) (earlier2, later2 Edit) {
 	return earlier.rebase(later, true), later.rebase(earlier, false)
 }
 
-// rebase transforms e to apply after over. If both insert at the same position, first puts the text
-// of e first.
+// rebase adjusts e so that it can be applied after the other edit. If both insert at the same
+// position, the flag first selects whether e's text comes first.
 func (e Edit) rebase(over Edit, first bool) Edit {
 	var out Edit
 	for _, s := range e {
@@ -85,8 +87,8 @@ func (e Edit) deleteRemaining(start, end int, out Edit) Edit {
 	return out
 }
 
-// shift maps a position in the text before e to the text after e. If e inserts at exactly that
-// position, past selects the end of the inserted text.
+// shift returns where a position ends up after e is applied. If e inserts at exactly that position
+// and past is true, the result is the end of the inserted text.
 func (e Edit) shift(at int, past bool) int {
 	moved := at
 	for _, s := range e {

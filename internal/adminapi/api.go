@@ -30,7 +30,8 @@ type API struct {
 	SQL     *inspect.Service
 }
 
-// Handlers returns the built-in endpoints and extra, by [http.ServeMux] pattern.
+// Handlers returns the built-in handlers together with those in extra, keyed by [http.ServeMux]
+// pattern.
 func (a *API) Handlers(extra map[string]admin.OperationFunc) map[string]admin.OperationFunc {
 	handlers := map[string]admin.OperationFunc{
 		"GET /cluster":                    func(r *http.Request) (any, error) { return a.Cluster.Overview(r.Context()), nil },

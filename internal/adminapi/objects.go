@@ -19,7 +19,6 @@ type OwnerForwarder interface {
 	ClearIdempotencyKeys(ctx context.Context, target record.Target) error
 }
 
-// object returns the object that the request's path addresses.
 func (a *API) object(r *http.Request) *objectclient.Object {
 	if id := r.PathValue("id"); id != "" {
 		return a.Objects.ObjectByID(r.PathValue("class"), id)
@@ -52,7 +51,7 @@ func (a *API) Quarantine() (admin.QuarantineList, error) {
 	return list, nil
 }
 
-// ClearQuarantine resets an object's strikes.
+// ClearQuarantine lifts an object's quarantine and resets its failure count.
 func (a *API) ClearQuarantine(ctx context.Context, o *objectclient.Object) (admin.ObjectRef, error) {
 	if o.Err != nil {
 		return admin.ObjectRef{}, invalidObject(o)
@@ -98,7 +97,6 @@ func objectRef(o *objectclient.Object) admin.ObjectRef {
 	return admin.ObjectRef{Class: o.Class, Name: o.Target.Name, ID: o.Target.ID.String()}
 }
 
-// invalidObject converts o.Err to an error response.
 func invalidObject(o *objectclient.Object) error {
 	if errors.Is(o.Err, actor.ErrUnknownClass) {
 		return &admin.Error{Status: http.StatusNotFound, Code: "unknown_class", Message: "There is no class " + o.Class + ".", Err: o.Err}

@@ -24,7 +24,7 @@ const (
 type rule struct {
 	packages string
 	except   string
-	// only lists the packages of this module that may be reached, besides the matched subtree.
+	// only lists the other packages of this module that the matched packages may depend on.
 	only string
 	// never lists packages that must not be imported, directly or through our own packages.
 	never string

@@ -178,8 +178,8 @@ func (c *Controller) checkBundle(ctx context.Context, b *bundle.Bundle) error {
 	return CheckMigrations(current, b)
 }
 
-// deployedBundle returns the bundle of the project's stable version. It returns nil if there is none
-// or it is lost, which must not prevent the next deployment.
+// deployedBundle returns the bundle of the project's stable version. It returns nil if nothing is
+// deployed. It also returns nil if the bundle is lost, so that a new deployment is still possible.
 func (c *Controller) deployedBundle(ctx context.Context, p *Project) (b *bundle.Bundle, err error) {
 	if p.Deployed.Version != "" {
 		b, err = c.registry.fetch(ctx, p.Deployed.stable())
@@ -204,7 +204,7 @@ func (c *Controller) startTrial(r *http.Request) (any, error) {
 	return p.Trial, nil
 }
 
-// TrialLoadStatus is the progress of a trial across the nodes.
+// TrialLoadStatus reports which nodes have test-loaded a version, and with what result.
 type TrialLoadStatus struct {
 	TrialLoadRequest
 
@@ -244,7 +244,7 @@ func (c *Controller) deploy(r *http.Request) (any, error) {
 	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *Project) error {
 		v, err := p.Find(query.Get("version"))
 		if err != nil || p.Deployed.Number == after+1 && p.Deployed.Version == v.ID {
-			return err // nil for the retry of a request that took effect
+			return err // nil if this request is a retry and the first attempt took effect
 		}
 		if err := c.checkTransition(r.Context(), p, v.ID, percent); err != nil {
 			return err
@@ -257,8 +257,9 @@ func (c *Controller) deploy(r *http.Request) (any, error) {
 	return p.Deployed, nil
 }
 
-// checkTransition rejects a version whose classes conflict with the deployed version, which may have
-// changed since the upload. Undoing the last deployment is always possible.
+// checkTransition rejects a version whose classes conflict with the deployed version. The check is
+// repeated here because another version may have been deployed since the upload. Undoing the last
+// deployment is always allowed.
 func (c *Controller) checkTransition(ctx context.Context, p *Project, version string, percent int) error {
 	if percent == 100 && (version == p.Previous || version == p.Deployed.stable()) {
 		return nil
@@ -325,8 +326,8 @@ func (c *Controller) changeSecret(r *http.Request) (any, error) {
 	return response, nil
 }
 
-// checkSecrets rejects secrets with which a deployed version fails to load, since nodes could not
-// restart with them.
+// checkSecrets rejects new secrets if a deployed version fails to load with them. A restarted node
+// could otherwise not run the project.
 func (c *Controller) checkSecrets(ctx context.Context, p *Project) error {
 	for _, version := range []string{p.Deployed.Version, p.Deployed.Rest} {
 		if version == "" {
@@ -346,8 +347,8 @@ func (c *Controller) checkSecrets(ctx context.Context, p *Project) error {
 	return nil
 }
 
-// inspectHandlers returns the admin handlers for a project's sources and recent errors. stored,
-// which may be nil, fetches a version that this node is not running.
+// inspectHandlers returns the admin handlers for a project's sources and recent errors. The
+// optional function stored fetches a version that this node is not running.
 func (h *ScriptHost) inspectHandlers(
 	stored func(ctx context.Context, project, version string) (*bundle.Bundle, error),
 ) map[string]admin.OperationFunc {

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// bundleClassName is unreachable for clients, because it has a slash, and for projects, because it
-// is not a JavaScript identifier.
+// bundleClassName contains a slash, so neither a client's URL nor a project's binding can name the
+// class.
 const bundleClassName = "js/stored-bundle"
 
 // PartBytes is the size of the parts in which a packed bundle is transferred.
@@ -30,12 +30,12 @@ type bundlePart struct {
 	Body   []byte `json:"body,omitempty"`
 }
 
-// TrialLoadReport is one node's result of a trial.
+// TrialLoadReport says whether one node could load a version.
 type TrialLoadReport struct {
 	Node       string `json:"node"`
 	Trial      int    `json:"trial"`
 	Error      string `json:"error,omitempty"` // why the version does not load; empty on success
-	Deployment int    `json:"deployment"`      // the one that the node runs; 0 if none
+	Deployment int    `json:"deployment"`      // number of the deployment that the node runs; 0 if none
 }
 
 // newBundleClass returns the class whose objects each store one bundle and its trial reports. An
@@ -63,8 +63,8 @@ const (
 
 func partKey(number int) string { return "part/" + strconv.Itoa(number) }
 
-// Put stores a part. A different first part restarts an incomplete upload. Readers detect mixed
-// uploads by the hash.
+// Put stores one part of the bundle. If the upload is incomplete, a first part with new content
+// restarts it. Readers verify the hash, which detects parts from different uploads.
 func (s *bundleStorageObject) Put(ctx context.Context, p bundlePart) (struct{}, error) {
 	if p.Of < 1 || p.Of > maxParts || p.Number < 0 || p.Number >= p.Of || len(p.Body) > PartBytes {
 		return struct{}{}, &actor.Error{
@@ -115,8 +115,9 @@ type projectRevision struct {
 	Revision uint64 `json:"revision"`
 }
 
-// Pin announces a compare-and-swap on the given revision that adds the bundle to its project. It
-// reports false if the bundle is missing or incomplete.
+// Pin protects the bundle from deletion while the caller adds it to a project. base is the project
+// revision that the caller is about to replace. Pin reports false if the bundle is missing or
+// incomplete.
 func (s *bundleStorageObject) Pin(ctx context.Context, base projectRevision) (bool, error) {
 	if err := s.verify(ctx); errors.Is(err, errNoBundle) {
 		return false, nil
@@ -136,8 +137,9 @@ func (s *bundleStorageObject) verify(ctx context.Context) error {
 	return err
 }
 
-// Delete removes the bundle and its reports, given a revision that does not list the bundle. It
-// does nothing unless that revision is later than every pin, and so reflects their outcome.
+// Delete removes the bundle and its reports. seen is a project revision that does not list the
+// bundle. If the bundle was pinned at that revision or a later one, it may be in use, and Delete
+// does nothing.
 func (s *bundleStorageObject) Delete(ctx context.Context, seen projectRevision) (struct{}, error) {
 	pinned, ok, err := actor.Get[uint64](ctx, s.storage, pinKey)
 	if err != nil || ok && seen.Revision <= pinned {
@@ -163,7 +165,7 @@ func (s *bundleStorageObject) Reports(ctx context.Context, trial int) ([]TrialLo
 	return reports, err
 }
 
-// pinBundle protects a bundle from deletion by nodes that have seen no later revision of its project.
+// pinBundle calls Pin on the object that stores the bundle.
 func pinBundle(ctx context.Context, object actor.Caller, id string, revision uint64) error {
 	found, err := actor.Invoke[bool](ctx, object, "pin", projectRevision{revision})
 	if methodErr, ok := errors.AsType[*actor.Error](err); ok && methodErr.Status == http.StatusNotFound {

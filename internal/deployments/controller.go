@@ -51,7 +51,7 @@ func NewController(config *holdfast.Config, options ScriptHostOptions, key *hold
 	return c, nil
 }
 
-// reencryptTimeout limits one attempt, since the node's shutdown waits for it.
+// reencryptTimeout limits an attempt to re-encrypt secrets, because shutdown waits for the attempt.
 const reencryptTimeout = 3 * time.Second
 
 func (c *Controller) reencrypt() error {

@@ -22,7 +22,7 @@ import (
 // object, which the polled node reads. Delivery is best effort: nothing is written to disk.
 
 const (
-	// tailBufferClass is unreachable for clients and projects, like bundleClassName.
+	// tailBufferClass contains a slash, so clients and projects cannot address the class.
 	tailBufferClass = "js/log-session"
 	// maxBufferedEntries limits a logTailObject. The oldest entries are dropped first.
 	maxBufferedEntries = 10_000
@@ -34,7 +34,7 @@ const (
 	subscriptionPrefix = "log/" // in the cluster metadata
 )
 
-// logTailObject is the object that collects the entries of one subscription. They are numbered from 0.
+// logTailObject collects the log entries of one subscription and numbers them from 0.
 type logTailObject struct {
 	entries []LogEntry
 	dropped int
@@ -57,14 +57,14 @@ func (s *logTailObject) Add(_ context.Context, entries []LogEntry) (struct{}, er
 	return struct{}{}, nil
 }
 
-// LogPage is a page of log entries, with the number to read from next.
+// LogPage is a page of log entries. Next is the number of the first entry of the next page.
 type LogPage struct {
 	Entries []LogEntry `json:"entries"`
 	Next    int        `json:"next"`
 }
 
-// Read returns entries starting at from. A number out of range, as after a reactivation, reads from
-// the oldest entry.
+// Read returns the entries numbered from and above. If from is out of range, for example because
+// the object was reactivated, Read starts at the oldest entry.
 func (s *logTailObject) Read(_ context.Context, from int) (LogPage, error) {
 	first := from - s.dropped
 	if first < 0 || first > len(s.entries) {
@@ -75,7 +75,6 @@ func (s *logTailObject) Read(_ context.Context, from int) (LogPage, error) {
 	return LogPage{Entries: append([]LogEntry{}, entries...), Next: s.dropped + first + len(entries)}, nil
 }
 
-// activeSubscriptions returns the unexpired subscriptions by ID.
 func activeSubscriptions(metadata map[string]holdfast.Metadata) map[string]tailSubscription {
 	all := make(map[string]tailSubscription)
 	for name, item := range metadata {
@@ -250,7 +249,6 @@ func (t *logCapture) wrap(log *slog.Logger) *slog.Logger {
 	return slog.New(&logCaptureHandler{Handler: log.Handler(), capture: t})
 }
 
-// logCaptureHandler is the slog.Handler of logCapture.wrap.
 type logCaptureHandler struct {
 	slog.Handler
 

@@ -39,7 +39,7 @@ type Project struct {
 	Previous string  `json:"before,omitempty"`
 	Secrets  Secrets `json:"secrets,omitzero"`
 
-	revision uint64 // of the metadata entry that the registry read
+	revision uint64 // revision of the metadata entry from which the project was read
 }
 
 // Version is an uploaded and validated bundle.
@@ -60,8 +60,8 @@ type Deployment struct {
 	Number  int       `json:"number"` // increases by one with each deployment
 	Time    time.Time `json:"time"`
 	Version string    `json:"version"`
-	// During a gradual rollout, Percent of the objects run Version and the others run Rest.
-	// Otherwise both are zero.
+	// During a gradual rollout, Percent is the share of objects that run Version, and Rest is the
+	// version that the other objects run. At other times, both fields are zero.
 	Percent int    `json:"percent,omitempty"`
 	Rest    string `json:"rest,omitempty"`
 }
@@ -103,8 +103,8 @@ func (p *Project) startTrial(v Version) {
 	p.Trial = TrialLoadRequest{Number: p.Trial.Number + 1, Version: v.ID}
 }
 
-// deploy assigns a version to percent of the objects; the others keep the stable version. after is
-// the deployment number that the caller last saw.
+// deploy assigns version v to the given percentage of objects. The other objects keep the stable
+// version. The argument after is the last deployment number that the caller saw.
 func (p *Project) deploy(v Version, percent, after int, now time.Time) error {
 	full := p.Deployed.stable()
 	switch {
@@ -200,9 +200,10 @@ func validVersionID(id string) bool {
 // ErrOrphanedObjects rejects a version that would not find the existing objects of a class.
 var ErrOrphanedObjects = errors.New("existing objects would become unreachable")
 
-// CheckMigrations verifies that next finds the objects of every class of current, under the name that
-// its new migrations give the class, unless they delete it. A migration is new if current does not
-// have its tag, so editing an applied migration neither renames nor deletes a class.
+// CheckMigrations verifies that existing objects stay reachable when bundle next replaces bundle
+// current. Each class must keep its object IDs, possibly under a new name, unless a new migration
+// deletes the class. Only migrations with new tags count as new. Editing an applied migration
+// therefore cannot rename or delete a class.
 func CheckMigrations(current, next *bundle.Bundle) error {
 	added := slices.DeleteFunc(slices.Clone(next.Migrations), func(m bundle.Migration) bool {
 		return slices.ContainsFunc(current.Migrations, func(applied bundle.Migration) bool { return applied.Tag == m.Tag })
@@ -217,7 +218,7 @@ func CheckMigrations(current, next *bundle.Bundle) error {
 	return nil
 }
 
-// migratedName follows a class through migrations. kept is false if one of them deletes it.
+// migratedName returns a class's name after the migrations. kept is false if they delete the class.
 func migratedName(class string, migrations []bundle.Migration) (name string, kept bool) {
 	for _, m := range migrations {
 		for _, rename := range m.Renamed {

@@ -38,7 +38,6 @@ func projectOf(item holdfast.Metadata) (*Project, error) {
 	return p, nil
 }
 
-// names returns the sorted names of all projects.
 func (r projectStore) names() []string {
 	names := []string{}
 	metadata, _ := r.host.node.Metadata()
@@ -51,8 +50,9 @@ func (r projectStore) names() []string {
 	return names
 }
 
-// update applies change to a project with compare-and-swap, and calls it again after a conflict. If
-// change fails, nothing is written. Reads on this node see the update once it has returned.
+// update calls change on a project and stores the result by compare-and-swap, retrying after a
+// conflict. If change fails, nothing is written. Once update returns, reads on this node see the
+// result.
 func (r projectStore) update(ctx context.Context, name string, change func(p *Project) error) (*Project, error) {
 	for {
 		metadata, _ := r.host.node.Metadata()

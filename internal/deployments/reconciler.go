@@ -22,12 +22,12 @@ type reconciler struct {
 
 	loadFailed atomic.Bool // a deployed version does not load here, and only an operator can fix that
 
-	// Owned by run.
+	// Only the goroutine that executes run uses these fields.
 	loaded     map[versionAndSecrets]*loadedRelease // running and trial versions
 	lastReport map[string]TrialLoadReport           // by project
 }
 
-// versionAndSecrets identifies a release: a version loaded with one revision of the secrets.
+// versionAndSecrets is the cache key of a loadedRelease: a version ID and a secrets revision.
 type versionAndSecrets struct {
 	version string
 	secrets int
@@ -112,7 +112,7 @@ func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]
 					reserved = append(reserved, failed.reservation)
 				}
 			} else if len(last) == 0 {
-				return nil, errors.Join(errs...) // its routes are unknown, and its requests must not reach another project
+				return nil, errors.Join(errs...) // without the project's routes, its requests could reach another project
 			}
 		} else {
 			numbers[name] = p.Deployed.Number
@@ -142,8 +142,8 @@ func (rc *reconciler) loadRollout(ctx context.Context, p *Project) (r runningRel
 	return r, err
 }
 
-// prune drops the releases that are neither active nor on trial. The host closes those that were
-// active.
+// prune removes cached releases that are neither deployed nor being test-loaded. Releases that have
+// served traffic are closed by the ScriptHost.
 func (rc *reconciler) prune(projects map[string]*Project, last map[string]runningReleases, next []runningReleases) {
 	wanted, active := make(map[versionAndSecrets]bool), make(map[*loadedRelease]bool)
 	for _, p := range projects {

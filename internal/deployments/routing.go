@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// route returns the handler for a request on the public listener. It returns nil, which leaves the
-// request to the node, if the request addresses a Go class or a class without a Worker, or matches
+// route returns the handler for a request on the public listener, or nil if the node should serve
+// the request itself. The node serves Go classes, classes without a Worker, and requests that match
 // no Worker's routes.
 func (h *ScriptHost) route(r *http.Request) http.Handler {
 	class := objectClass(r.URL.EscapedPath())
@@ -81,8 +81,8 @@ func writeError(w http.ResponseWriter, status int, code, message string) {
 	_, _ = w.Write(problem.Response{Error: problem.Detail{Code: code, Message: message}}.JSON()) // the client may be gone
 }
 
-// match returns the project whose Worker has the longest matching route, and that length as defined
-// by routes.match.
+// match returns the project whose Worker has the longest route matching r. It also returns the
+// route's length; see routePatterns.match.
 func (h *ScriptHost) match(r *http.Request) (best runningReleases, length int) {
 	length = -1
 	for _, candidate := range *h.active.Load() {
@@ -217,15 +217,16 @@ func (p routePattern) matchPath(path string) bool {
 	return path == p.path
 }
 
-// routeReservation holds the routes and classes of a project that failed to load, so that no other
-// project gets its requests. Whether the project has a Worker is unknown.
+// routeReservation holds the routes and classes of a project that failed to load. It prevents other
+// projects from receiving that project's requests. Both are reserved because only loading reveals
+// whether a project has a Worker.
 type routeReservation struct {
 	routes  routePatterns
 	classes []string
 }
 
-// covers reports whether the request may belong to the project, given that another project matches
-// it with a route of that length.
+// covers reports whether r may belong to the project that failed to load. length is the length of
+// the best matching route among the running projects.
 func (c routeReservation) covers(r *http.Request, length int) bool {
 	own := c.routes.match(r)
 	return own > length || own == length && own > 0 || slices.Contains(c.classes, objectClass(r.URL.EscapedPath()))

@@ -23,7 +23,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/outbound"
 )
 
-// Default and maximum of Options.ReloadTimeout.
+// Default and maximum of ScriptHostOptions.ReloadTimeout.
 const (
 	DefaultReloadTimeout = 30 * time.Second
 	MaxReloadTimeout     = 5 * time.Minute
@@ -55,7 +55,7 @@ type ScriptHost struct {
 	cancel    context.CancelFunc
 }
 
-// loadedRelease is a loaded bundle.
+// loadedRelease is a version of a project that this node has evaluated and can run.
 type loadedRelease struct {
 	hash   string
 	bundle *bundle.Bundle
@@ -99,8 +99,8 @@ type ScriptHostOptions struct {
 // NewScriptHost returns a host without projects, and sets the middleware and the admin handlers of
 // config. Call Attach once the node has started.
 func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHost {
-	// Workers run in UTC. The engine reads TZ once, for its first heap; Go must have read the
-	// original value by then, for log timestamps.
+	// Workers run in UTC. The engine reads TZ once, when it creates its first VM. Make Go read the
+	// original TZ first, so that log timestamps keep the local time zone.
 	_, _ = time.Now().Zone()
 	_ = os.Setenv("TZ", "UTC0") // fails only for an invalid name
 	fetch := outbound.Config{Allow: options.FetchAllow}
@@ -278,9 +278,9 @@ func Validate(ctx context.Context, b *bundle.Bundle) error {
 	return err
 }
 
-// ownAddresses returns a predicate for the addresses of this machine that fetch must not reach: the
-// node's listeners, and all ports of a non-loopback interface outside of allow, which may have a
-// public address.
+// ownAddresses returns a function that reports whether fetch must be blocked from a local address.
+// The node's listeners are blocked. Non-loopback interfaces may have public addresses, so all their
+// ports are blocked too, unless allow covers the address.
 func ownAddresses(config *holdfast.Config, allow []netip.Prefix) func(netip.AddrPort) bool {
 	listeners := []string{config.HTTPAddr, config.AdminAddr}
 	if c := config.Cluster; c != nil {

@@ -24,7 +24,7 @@ const secretsKeyBytes = 32 // AES-256
 // ErrSecretsKey means that this node has no key that decrypts a secret.
 var ErrSecretsKey = errors.New("this node has no key that decrypts the secrets")
 
-// KeyEncryptionKeys are a node's key-encryption keys, 32 bytes each.
+// KeyEncryptionKeys are the keys with which a node encrypts data keys. Each has 32 bytes.
 type KeyEncryptionKeys struct {
 	Current [][]byte // two during a key rotation
 	Retired [][]byte // removed by a rotation since the node started
@@ -36,8 +36,8 @@ func (k KeyEncryptionKeys) all() [][]byte { return slices.Concat(k.Current, k.Re
 // which is stored encrypted with each current key. The zero value is empty.
 type Secrets struct {
 	Revision int `json:"revision"` // increases with each change
-	// Keys are the encrypted data keys. There is more than one data key only while some values are
-	// unreadable: those keep theirs, in case the missing key is restored.
+	// Keys are the encrypted data keys. An old data key is kept only while some values cannot be
+	// decrypted, in case the operator restores the missing key-encryption key.
 	Keys   [][]byte          `json:"keys,omitempty"`
 	Values map[string][]byte `json:"values,omitempty"`
 }
@@ -69,8 +69,8 @@ func (s *Secrets) Put(keys KeyEncryptionKeys, name, value string) error {
 	return nil
 }
 
-// Reencrypt ensures that each current key alone decrypts all readable secrets. It reports whether
-// that required a change.
+// Reencrypt ensures that any one of the current keys is enough to decrypt all readable secrets. It
+// reports whether it changed s.
 func (s *Secrets) Reencrypt(keys KeyEncryptionKeys) bool {
 	plain, unreadable := s.decryptAll(keys.all())
 	insufficient := 0
@@ -90,7 +90,7 @@ func (s *Secrets) Reencrypt(keys KeyEncryptionKeys) bool {
 	return true
 }
 
-// seal replaces the secrets by plain, encrypted with a new data key, and the unreadable values.
+// seal encrypts plain with a new data key, and stores the result along with the unreadable values.
 func (s *Secrets) seal(keys [][]byte, plain map[string]string, unreadable map[string][]byte) {
 	dataKey := make([]byte, secretsKeyBytes)
 	_, _ = rand.Read(dataKey) // never fails

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// MaxNodes limits Server.Nodes, and is the size of each range of ports.
+// MaxNodes limits Server.Nodes. Each kind of listener gets this many consecutive ports.
 const MaxNodes = 9
 
 // localCluster runs nodes as child processes that watch one bundle file. Nodes are numbered from 1.
@@ -49,7 +49,7 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 	if strings.HasSuffix(s.HTTPAddr, ":0") || strings.HasSuffix(s.AdminAddr, ":0") {
 		return nil, errors.New("with --nodes, --http and --admin need fixed ports, not port 0")
 	}
-	// The ranges of public, default admin, peer and gossip ports follow each other.
+	// Four consecutive port ranges are used: public, admin (by default), peer and gossip.
 	admin, peer, gossip := s.adminAddr(), addToPort(s.HTTPAddr, 2*MaxNodes), addToPort(s.HTTPAddr, 3*MaxNodes)
 	lc := &localCluster{out: s.Stdout, file: filepath.Join(data, "script.bundle"), running: make([]*exec.Cmd, s.Nodes+1)}
 	common := []string{
@@ -76,7 +76,6 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 	return lc, nil
 }
 
-// ensureClusterKey creates the key file if it does not exist.
 func ensureClusterKey(file string) error {
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -158,7 +157,7 @@ func (lc *localCluster) close() {
 	lc.wg.Wait()
 }
 
-// readCommands toggles the node whose number is on each input line.
+// readCommands reads one node number per line, and kills or restarts that node.
 func (lc *localCluster) readCommands(in io.Reader) {
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		number, err := strconv.Atoi(strings.TrimSpace(lines.Text()))

@@ -67,7 +67,8 @@ func (s *Server) Run(ctx context.Context) error {
 	return nil
 }
 
-// adminAddr applies the default of AdminAddr. The admin API has no token here, so it stays on loopback.
+// adminAddr returns AdminAddr or its default. The default is a loopback address, because the admin
+// API needs no token in development.
 func (s *Server) adminAddr() string {
 	host, port, _ := net.SplitHostPort(s.HTTPAddr) // an invalid address fails when the node listens
 	if !net.ParseIP(host).IsLoopback() {
@@ -123,7 +124,7 @@ func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.P
 	return node.Close()
 }
 
-// watch builds and runs the project, and again after every change, until ctx ends.
+// watch builds and runs the project. It rebuilds after every file change until ctx ends.
 func (s *Server) watch(ctx context.Context, t bundleRunner) {
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -144,7 +145,7 @@ func (s *Server) watch(ctx context.Context, t bundleRunner) {
 
 // build builds the project and returns the files to watch.
 func (s *Server) build(ctx context.Context) (*project.BuildResult, watchedFiles, error) {
-	before := newWatchSet(listFiles(s.Dir)) // after an error all files are watched: esbuild does not report its inputs then
+	before := newWatchSet(listFiles(s.Dir)) // esbuild reports no inputs for a failed build, so all files are watched then
 	p, err := project.Read(s.Dir, s.Project)
 	if err != nil {
 		return nil, before, err
@@ -152,8 +153,8 @@ func (s *Server) build(ctx context.Context) (*project.BuildResult, watchedFiles,
 	watched := p.WatchDirs()
 	inputs := newWatchSet(listFiles(watched...))
 	built, err := p.Build(ctx)
-	// A file that changed during the build may be the command's own output, so it triggers only one
-	// rebuild.
+	// The build command may itself modify watched files. To avoid an endless loop, changes during a
+	// build trigger at most one rebuild in a row.
 	if s.rebuilding = !s.rebuilding && !maps.Equal(inputs, newWatchSet(listFiles(watched...))); len(watched) > 0 && !s.rebuilding {
 		before = newWatchSet(listFiles(s.Dir))
 	}
@@ -175,7 +176,7 @@ func (s *Server) build(ctx context.Context) (*project.BuildResult, watchedFiles,
 // printf prints progress. A closed output does not stop the work.
 func printf(out io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(out, format, args...) }
 
-// watchedFiles holds the stamps of the files that a build read.
+// watchedFiles holds the modification time and size of each file that a build read.
 type watchedFiles map[string]deployments.FileStamp
 
 func newWatchSet(names []string) watchedFiles {
@@ -208,8 +209,8 @@ func listFiles(dirs ...string) (names []string) {
 	return names
 }
 
-// awaitChange returns when a file has changed or ctx ends. It polls, which needs no file
-// descriptors, for at most a tenth of the time.
+// awaitChange returns when a file has changed or ctx ends. It polls, because polling needs no open
+// file descriptors. It spends at most a tenth of its time checking files.
 func (all watchedFiles) awaitChange(ctx context.Context) {
 	for {
 		began := time.Now()

@@ -29,7 +29,7 @@ type violation struct {
 	Text string
 }
 
-// A plannedStep is a step with its place among the batches of its handler.
+// A plannedStep is a handler step together with the write batch that it belongs to.
 type plannedStep struct {
 	step
 
@@ -75,7 +75,8 @@ type checker struct {
 	interrupted bool
 	outputs     []output
 	runs        map[int][]runID // by handler: every run that left a trace
-	// How often each step was observed. frames counts distinct frames, repeats their duplicates.
+	// These maps count the observations of each step. Duplicate frames are counted in repeats, not
+	// in frames.
 	writes, calls, chunks, frames, repeats map[tag]int
 
 	violations []violation
@@ -143,7 +144,7 @@ func (c *checker) fail(r rule, format string, args ...any) {
 	c.violations = append(c.violations, violation{r, fmt.Sprintf(format, args...)})
 }
 
-// effective returns the runs of a handler that stored something or reached the peer.
+// effective returns the runs of a handler that wrote to storage or called the peer object.
 func (c *checker) effective(id int) (runs []runID) {
 	for _, run := range c.runs[id] {
 		for i := range c.program.Handlers[id].Steps {
@@ -156,7 +157,7 @@ func (c *checker) effective(id int) (runs []runID) {
 	return runs
 }
 
-// lastBatch returns the last batch of which the run stored something, or -1.
+// lastBatch returns the index of the run's last batch with a stored write, or -1.
 func (c *checker) lastBatch(run runID, steps []plannedStep) int {
 	for i, s := range slices.Backward(steps) {
 		if c.writes[tag{run, i}] > 0 {
@@ -217,8 +218,9 @@ func (c *checker) stored(id, index int) bool {
 	return slices.ContainsFunc(c.runs[id], func(run runID) bool { return c.writes[tag{run, index}] > 0 })
 }
 
-// checkDelivery checks what must happen under every fault. An alarm is retried until it finishes. A
-// message is redelivered until its first write or call; only a call may then be lost.
+// checkDelivery checks the delivery guarantees that hold under every fault. An alarm is retried
+// until it finishes. A message is redelivered until its handler first writes or calls another
+// object. That first write must be stored, but a first call may be lost.
 func (c *checker) checkDelivery(id int, h handler) {
 	if h.On == onAlarm && c.history.Responses[id][0].Status == http.StatusOK {
 		for i, s := range h.Steps {
@@ -234,7 +236,8 @@ func (c *checker) checkDelivery(id int, h handler) {
 	steps := c.program.Target.plan(h, false)
 	for i, s := range steps {
 		called, shared = called || s.calls(), shared || s.is(stepShared, stepGlobal)
-		// An abort discards even a completed transaction if that of another handler is waiting.
+		// If another handler's transaction is waiting to start, an abort discards even a completed
+		// transaction.
 		last := steps[len(steps)-1]
 		if s.discarded || shared && last.step == stepAbort && s.batch == last.batch || called && s.yields() {
 			return
@@ -248,7 +251,7 @@ func (c *checker) checkDelivery(id int, h handler) {
 	}
 }
 
-// finished returns the run whose end a response reports.
+// finished returns the run that produced r, if r shows that the handler ran to its end.
 func finished(h handler, r response) (runID, bool) {
 	outputs := r.outputs()
 	if len(outputs) == 0 {

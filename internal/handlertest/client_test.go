@@ -18,7 +18,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// waitTimeout is how long a client waits for progress. It allows for several stepTimeout in a row.
+// waitTimeout is how long a client waits for progress. It is long enough for several consecutive
+// stepTimeout steps.
 const waitTimeout = 4 * time.Minute
 
 // A response is the result of one HTTP request.
@@ -71,7 +72,7 @@ type client struct {
 	// repeatKeyed is false for a runtime without idempotency keys.
 	repeatKeyed bool
 
-	// socketLock is held across waits, where a mutex would stop virtual time.
+	// socketLock is a channel because waiting for a mutex would stop synctest's virtual clock.
 	socketLock chan struct{}
 	socket     *websocket.Conn
 	closed     chan struct{} // closed when the reader of socket has returned
@@ -223,8 +224,8 @@ func (c *client) trigger(ctx context.Context) {
 	}
 }
 
-// flush waits until the messages sent so far were delivered and the frames sent so far arrived. It
-// does so with a job whose id is negative, which the checker ignores.
+// flush waits until all messages and frames sent so far have arrived. It sends a marker job and
+// waits for the reply. id must be negative, so that the checker ignores the job.
 func (c *client) flush(id int) {
 	var arrived bool
 	if c.send(job{ID: id, Steps: []step{stepPut, stepSend}}) {

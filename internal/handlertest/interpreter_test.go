@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
-// A job is a handler as an interpreter receives it.
+// A job is the JSON description of a handler that is sent to an interpreter.
 type job struct {
 	ID      int    `json:"id"` // the handler's index in its program
 	Steps   []step `json:"steps"`
@@ -164,8 +164,8 @@ func (in *interpreter) execute(ctx context.Context, j job, retry bool, w http.Re
 	return err
 }
 
-// executeFrom runs the steps from t on. The steps after a timer run as a continuation in an event
-// of their own, as in JavaScript, unless they write to the response.
+// executeFrom runs the job's steps, starting at t. As in JavaScript, the steps after a timer run in
+// a separate event. Steps that write to the response stay in the request's event.
 func (in *interpreter) executeFrom(ctx context.Context, j job, t tag, w http.ResponseWriter) error {
 	for ; t.step < len(j.Steps); t.step++ {
 		s := j.Steps[t.step]
@@ -309,7 +309,8 @@ func (in *interpreter) sleep(ctx context.Context, d time.Duration) error {
 	return timer.Await(ctx)
 }
 
-// call has the peer record an output. The checker decides whether the call was allowed to fail.
+// call sends an output to the peer object, which records it. The checker decides whether the call
+// was allowed to fail.
 func (in *interpreter) call(ctx context.Context, peer string, t tag, wait bool) error {
 	stub := must(must(in.state.Namespace(in.state.Class())).Named(peer))
 	request := must(http.NewRequestWithContext(ctx, http.MethodPost, "http://peer/record", bytes.NewReader(in.output(t))))

@@ -68,7 +68,8 @@ func (s step) frames() int { return map[step]int{stepSend: 1, stepBurst: burstFr
 
 func (s step) calls() bool { return s.is(stepCall, stepNotify) }
 
-// yields reports whether the step ends the current batch. Its own write belongs to the next one.
+// yields reports whether the step ends the current batch. Any write by the step goes into the next
+// batch.
 func (s step) yields() bool {
 	return s.is(stepCall, stepTick, stepTimer, stepSync, stepShared, stepGlobal, stepSection, stepTimeout)
 }
@@ -90,7 +91,7 @@ const (
 	onAlarm   trigger = "alarm" // retries skip the failing step
 )
 
-// A target is an interpreter and the route to it.
+// A target selects the interpreter class, and whether requests reach it through a Worker.
 type target string
 
 const (

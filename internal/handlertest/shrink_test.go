@@ -41,9 +41,9 @@ func (p program) simplifications() (all []program) {
 	return all
 }
 
-// shrink replaces each failure by a smaller one that violates the same rule, until none is found.
-// run returns the failures of each program. It gets the candidates for all failures at once, because
-// a cluster costs much more than a program.
+// shrink repeatedly replaces each failing program with a smaller one that violates the same rule.
+// The function run executes programs and returns their failures. All candidates go into one call of
+// run, because starting a cluster is expensive.
 func shrink(failures []failure, run func([]program) [][]failure) {
 	const attempts = 2 // a failure may depend on scheduling
 	misses := make([]int, len(failures))

@@ -20,8 +20,8 @@ const (
 	catchUpInterval = 250 * time.Millisecond
 )
 
-// catchUpTracker watches the replicas that a node holds at startup until each has applied the
-// commit index that its shard's owner first reported.
+// catchUpTracker waits for a node's replicas to catch up after startup. Each replica's target is
+// the first commit index that the shard's owner reports.
 type catchUpTracker struct {
 	remaining atomic.Int64 // replicas still behind; -1 before the first poll
 	cancel    context.CancelFunc
@@ -118,7 +118,6 @@ func WaitForReplication(ctx context.Context, overview func(context.Context) clus
 	}
 }
 
-// underReplicated counts the shards that have fewer voters than desired.
 func underReplicated(view cluster.Overview) (shards int) {
 	for _, shard := range view.Shards {
 		voters := 0
@@ -153,8 +152,9 @@ func catchUpTargets(view cluster.Overview) map[placement.ShardID]catchUpTarget {
 	return targets
 }
 
-// updateTargets removes the targets that were reached or whose replica is gone or stopped, and
-// returns the number remaining. A stopped replica needs an operator, so waiting would not help.
+// updateTargets removes the targets of replicas that have caught up, were removed or have stopped.
+// It returns the number of targets left. A stopped replica needs an operator, so waiting would not
+// help.
 func updateTargets(targets map[placement.ShardID]catchUpTarget, view cluster.Overview) (left int) {
 	for _, shard := range view.Shards {
 		target, ok := targets[shard.Shard]

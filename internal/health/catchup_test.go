@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// overviewWithLags returns node "me"'s overview of one shard per lag. A lag of -1 means that the
-// owner is unknown.
+// overviewWithLags returns a cluster overview as seen by node "me". It has one shard for each entry
+// of lags. A lag of -1 means that the shard's owner is unknown.
 func overviewWithLags(applied uint64, lags ...int64) cluster.Overview {
 	o := cluster.Overview{SeenBy: "me"}
 	for i, lag := range lags {

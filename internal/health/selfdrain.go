@@ -14,7 +14,7 @@ import (
 // selfDrainer drains an unhealthy node, at most once, so that its shards move before it fails.
 type selfDrainer struct {
 	log *slog.Logger
-	// drain is nil on a standalone node, which keeps serving.
+	// drain is nil on a standalone node. Such a node keeps serving even when unhealthy.
 	drain func(context.Context) error
 
 	mu      sync.Mutex // guards the following fields
@@ -103,7 +103,7 @@ type memoryWatcher struct {
 	running sync.WaitGroup
 }
 
-// watchMemory polls usage until it has reported once or is closed.
+// watchMemory polls usage in the background, and calls report once if usage nears the limit.
 func watchMemory(limit uint64, usage func() uint64, report func(reason string)) *memoryWatcher {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &memoryWatcher{cancel: cancel}

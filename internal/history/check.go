@@ -46,7 +46,7 @@ func (v *Violations) add(kind ViolationKind, o Op, format string, args ...any) {
 	*v = append(*v, ViolationError{Kind: kind, Op: o, text: fmt.Sprintf(format, args...)})
 }
 
-// against sets Other of the last violation.
+// against records the operation that the most recent violation contradicts.
 func (v Violations) against(other Op) { v[len(v)-1].Other = other }
 
 // CheckCounter checks the history of a counter that went from 0 to value. No number may be returned
@@ -160,7 +160,8 @@ func CheckLog(ops []Op, log []LogEntry) Violations {
 	return append(found, checkOrder(inOrder(append(done, reads...)))...)
 }
 
-// checkOrder finds operations whose linearization order, given by done, contradicts real time.
+// checkOrder finds operations that took effect out of real-time order. done must be in
+// linearization order.
 func checkOrder(done []Op) Violations {
 	var found Violations
 	var earliestEnd *Op // among the operations after done[i]

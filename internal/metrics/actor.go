@@ -134,7 +134,7 @@ func commitOutcome(err error) string {
 	}
 }
 
-// rejectReasons lists the results of rejectReason.
+// rejectReasons lists every label value that rejectReason can return.
 func rejectReasons() []string {
 	return []string{
 		"quarantined", "class_outdated", "object_damaged", "mailbox_full", "stuck", "class_missing", "not_owner", "overloaded",
@@ -171,7 +171,7 @@ func rejectReason(err error) string {
 	return "other"
 }
 
-// endCauses lists the results of endCause.
+// endCauses lists every label value that endCause can return.
 func endCauses() []string {
 	return []string{
 		"fault", "handler_timeout", "aborted", "response_too_large", "outcome_unknown",
@@ -197,7 +197,7 @@ func endCause(err error) string {
 	}
 }
 
-// frameNames lists the results of frameName.
+// frameNames lists every label value that frameName can return.
 func frameNames() []string { return []string{"open", "message", "close", "auto_reply", "ack", "other"} }
 
 func frameName(kind record.FrameKind) string {

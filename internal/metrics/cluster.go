@@ -94,7 +94,7 @@ func (m *Registry) addSnapshots(e *cluster.Events) {
 	}
 }
 
-// stepNames lists the rebalance steps that change a group, as opposed to waiting.
+// stepNames lists the kinds of rebalance step that change a Raft group.
 func stepNames() []string {
 	return labelValues([]placement.StepKind{
 		placement.StepAddNonvoter, placement.StepPromote, placement.StepTransfer, placement.StepDemote, placement.StepRemove,

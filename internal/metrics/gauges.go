@@ -70,14 +70,14 @@ type NodeSample struct {
 	Relay      relay.Stats
 }
 
-// sampledGauge is a gauge computed from a Sample.
+// sampledGauge is a gauge computed from a NodeSample.
 type sampledGauge struct {
 	desc   *prometheus.Desc
 	values []string // label values
 	value  func(p *NodeSample) float64
 }
 
-// nodeCollector computes all gauges of a scrape from a single Sample.
+// nodeCollector computes all gauges of a scrape from a single NodeSample.
 type nodeCollector struct {
 	budget *membudget.Budget
 	sample func() *NodeSample

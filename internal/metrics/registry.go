@@ -109,7 +109,7 @@ func (m *Registry) counters(name, help, label string, values []string) seriesByL
 	return newSeriesByLabel(values, func(value string) prometheus.Counter { return vec.WithLabelValues(value) })
 }
 
-// counters2 is counters with two labels.
+// counters2 creates a counter for each combination of the values of two labels.
 func (m *Registry) counters2(name, help, label string, values []string, label2 string,
 	values2 []string,
 ) seriesByLabel[seriesByLabel[prometheus.Counter]] {
@@ -129,7 +129,6 @@ func (m *Registry) histograms(name, help string, buckets []float64, label string
 	return newSeriesByLabel(values, func(value string) prometheus.Observer { return vec.WithLabelValues(value) })
 }
 
-// labelValues returns the string form of each value.
 func labelValues[T interface{ String() string }](values []T) []string {
 	all := make([]string, 0, len(values))
 	for _, value := range values {

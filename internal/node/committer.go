@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// shardReplicator is the subset of cluster.Node that committer uses.
+// shardReplicator is the subset of cluster.Node that raftCommitter uses.
 type shardReplicator interface {
 	Ownership(shard placement.ShardID) (uint64, error)
 	Propose(shard placement.ShardID, ownership uint64, batch []byte, done func(error))
@@ -43,8 +43,8 @@ func (c raftCommitter) Prove(object actor.ID, ownership uint64, done func(error)
 	c.node.Prove(shard, ownership, func(err error) { done(toActorError(err)) })
 }
 
-// toActorError wraps a cluster error in the matching actor error. Any error that is not a certain
-// rejection is an unknown outcome.
+// toActorError wraps a cluster error in the matching actor error. The outcome is reported as
+// unknown unless the error proves that the write was rejected.
 func toActorError(err error) error {
 	if err == nil {
 		return nil

@@ -22,8 +22,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// Config is a validated holdfast.Config with its defaults applied. The fields of all types in this
-// file are documented there.
+// Config is a validated holdfast.Config with its defaults applied. Package holdfast documents the
+// fields of the types in this file.
 type Config struct {
 	Dir, Name, DefaultName          string
 	HTTPAddr, AdminAddr, AdminToken string

@@ -36,8 +36,8 @@ type Node struct {
 	api         *adminapi.API
 	stopTimeout time.Duration
 
-	// Components, in start order. They are immutable after Start; those that a failed start did not
-	// reach are nil.
+	// The components are listed in start order, and do not change after Start. If Start fails, the
+	// components that it did not create are nil.
 	servers *serverGroup
 	admin   *admin.Server
 	peers   *peerNetwork // nil on a standalone node

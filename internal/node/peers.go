@@ -68,7 +68,6 @@ func (p *peerNetwork) finishRequests(ctx context.Context) error {
 	return err
 }
 
-// close closes all peer connections.
 func (p *peerNetwork) close() error {
 	var err error
 	if p.gossip != nil {

@@ -26,8 +26,8 @@ const (
 	maxStateFiles = 512
 	maxLogFiles   = 256
 	databasePart  = 8
-	// A quarter, up to maxOtherFiles, is reserved for peers, admin clients and connections that are
-	// being rejected.
+	// A quarter of the file descriptors, up to maxOtherFiles, is reserved for peers, admin clients
+	// and connections that are being rejected.
 	maxOtherFiles = 2048
 	otherPart     = 4
 )

@@ -116,7 +116,6 @@ func (n *Node) linger(ctx context.Context) {
 	}
 }
 
-// handOver transfers the node's shards to its peers.
 func (n *Node) handOver(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()

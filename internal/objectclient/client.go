@@ -36,7 +36,7 @@ func New(host *host.Host, router *forward.Router) *Client {
 	return &Client{host: host, router: router, ctx: ctx, cancel: cancel}
 }
 
-// Context derives a request context from caller that is also canceled when Close aborts requests.
+// Context returns a child of caller. The child is also canceled when Close aborts requests.
 func (c *Client) Context(caller context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(caller)
 	stop := context.AfterFunc(c.ctx, cancel)

@@ -16,8 +16,8 @@ import (
 const maxBufferedBytes = 64 << 10
 
 // responseWriter turns the output of Dispatch into an http.Response. A short response of known
-// length is buffered and delivered on the request's goroutine. Any other is delivered as soon as it
-// starts, and streams through a pipe.
+// length is buffered and delivered on the request's goroutine. Other responses are delivered as
+// soon as they start, and their bodies stream through a pipe.
 type responseWriter struct {
 	// Immutable.
 	ctx    context.Context

@@ -10,11 +10,11 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// errEnded completes the operations of a turn owner that has ended.
+// errEnded is passed to operations whose activation or Worker request has ended.
 var errEnded = fmt.Errorf("js: %w", actor.ErrEnded)
 
-// asyncOperation is a timer, fetch or other I/O of an object. Its completion is a separate event,
-// whose turn settles the waiting promise.
+// asyncOperation is a timer, fetch or other I/O of an object. When it completes, a new event enters
+// JavaScript and settles the waiting promise.
 type asyncOperation struct {
 	object  *object
 	ctx     context.Context // of the event that began it
@@ -22,8 +22,9 @@ type asyncOperation struct {
 	finish  func(ended error) // set by Resume; guarded by pendingOperations.mu
 }
 
-// pendingOperations holds the unfinished operations of an activation. Each is finished exactly once: in
-// a turn of the object or, to free its values, after the activation has ended.
+// pendingOperations holds the unfinished operations of an activation. Each operation's callback
+// runs exactly once, normally in a turn of the object. If the activation has ended, the callback
+// only frees its JavaScript values.
 type pendingOperations struct {
 	ctx    context.Context // done when the activation has ended
 	cancel context.CancelFunc
@@ -47,7 +48,6 @@ func (ws *pendingOperations) add(w *asyncOperation) {
 	ws.open[w] = struct{}{}
 }
 
-// busy reports whether any operation is unfinished.
 func (ws *pendingOperations) busy() bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -63,7 +63,7 @@ func (ws *pendingOperations) remove(w *asyncOperation) bool {
 	return open
 }
 
-// resumed stores an operation's completion, and reports whether the activation is alive to run it.
+// resumed stores an operation's callback. It reports false if the activation has ended.
 func (ws *pendingOperations) resumed(w *asyncOperation, finish func(error)) bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -74,7 +74,7 @@ func (ws *pendingOperations) resumed(w *asyncOperation, finish func(error)) bool
 	return !ws.ended
 }
 
-// end returns the completions whose events will never run.
+// end cancels all operations, and returns the callbacks that were still waiting to run.
 func (ws *pendingOperations) end() (finish []func(error)) {
 	ws.cancel()
 	ws.mu.Lock()
@@ -129,7 +129,7 @@ func (w *asyncOperation) Cancel() {
 // Resume implements web.AsyncOp.
 func (w *asyncOperation) Resume(finish func(ended error)) { w.resume(w.pending.Resume, finish) }
 
-// resume runs finish in the event that post queues.
+// resume calls post to queue an event, and runs finish in that event.
 func (w *asyncOperation) resume(post func(func(context.Context)), finish func(ended error)) {
 	o := w.object
 	if !o.operations.resumed(w, finish) {

@@ -8,19 +8,20 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// exclusiveRegionStack serializes the transactions and critical sections of one object.
+// exclusiveRegionStack serializes the transactions and critical sections (regions) of one object.
 //
-// A callback starts only when the turn has no other microtask, as in workerd. Otherwise unrelated
-// code would run inside it. From then on only the callback's own code runs, so whatever is requested
-// while it is open is nested in it, and the open ones form a stack.
+// As in workerd, a region's callback starts only when no other microtask is queued. Otherwise
+// unrelated code would run inside the region. While a region is open, only its callback runs. Any
+// region requested during that time is therefore nested, and the open regions form a stack.
 //
 // A transaction ends in the turn in which it starts, because it may await nothing but storage. A
 // critical section may span many turns.
 type exclusiveRegionStack struct {
 	open    []*exclusiveRegion
-	waiting []engine.Value // functions that start a callback, requested while none was open
-	// finished holds the ends of sections until the next section has begun, so that an object does
-	// not count as started between two sections of its constructor.
+	waiting []engine.Value // functions that start the waiting top-level regions
+	// finished holds the functions that end completed critical sections. They are called only after
+	// the next section has begun. Otherwise an object would count as started between two critical
+	// sections of its constructor.
 	finished []func(error)
 	lastID   int64
 }
@@ -28,7 +29,7 @@ type exclusiveRegionStack struct {
 // exclusiveRegion is an open transaction or critical section.
 type exclusiveRegion struct {
 	id      int64
-	waiting []engine.Value // like exclusives.waiting, requested while this was the innermost
+	waiting []engine.Value // functions that start the regions waiting to run inside this one
 
 	tx        actor.Transaction // nil for a section
 	reject    engine.Value      // rejects the promise of transaction(); undefined if there is none
@@ -57,7 +58,7 @@ func (e *exclusiveRegionStack) queueAt(depth int) *[]engine.Value {
 	return &e.open[depth-1].waiting
 }
 
-// push returns the ID by which JavaScript names x.
+// push adds x to the stack and returns the ID that JavaScript uses for it.
 func (e *exclusiveRegionStack) push(x *exclusiveRegion) engine.Value {
 	e.lastID++
 	x.id = e.lastID
@@ -69,7 +70,7 @@ func (e *exclusiveRegionStack) find(id engine.Value) int {
 	return slices.IndexFunc(e.open, func(x *exclusiveRegion) bool { return x.id == id.Int() })
 }
 
-// remove takes an entry off the stack. Callbacks that it has not awaited move to its parent.
+// remove takes region i off the stack. Its waiting callbacks move to the enclosing region.
 func (e *exclusiveRegionStack) remove(i int) {
 	parent := e.queueAt(i)
 	*parent = append(*parent, e.open[i].waiting...)
@@ -124,10 +125,11 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 	return engine.Undefined(), err
 }
 
-// checkpoint follows a successful transaction() or critical section. workerd commits at these
-// points, so programs expect their writes to survive an abort() that comes next.
+// checkpoint makes the writes so far survive an abort() that follows directly. It is called after a
+// successful transaction() or critical section, because workerd commits at those points.
 //
-// While another callback is waiting, the batch may hold only the first part of its handler's writes.
+// It does nothing while another callback is waiting, because that handler's writes may be
+// incomplete.
 func (o *object) checkpoint() {
 	t, e := o.vm.turn, &o.exclusives
 	unfinished := func(x *exclusiveRegion) bool { return x.tx != nil || len(x.waiting) > 0 }
@@ -152,8 +154,8 @@ func beginSection(o *object, _ arguments) (engine.Value, error) {
 	return o.exclusives.push(&exclusiveRegion{end: end}), nil
 }
 
-// endSection takes the ID of a section, whether its callback succeeded, and the error if not. A
-// failure resets the object.
+// endSection ends a critical section. Its arguments are the section's ID, a success flag and the
+// callback's error. A failed callback resets the object.
 func endSection(o *object, args arguments) (engine.Value, error) {
 	e := &o.exclusives
 	i := e.find(args.at(0))
@@ -175,7 +177,7 @@ func (e *exclusiveRegionStack) endFinished() {
 	e.finished = nil
 }
 
-// drain runs the microtasks of the turn, and starts waiting callbacks whenever there is none left.
+// drain runs the turn's microtasks. Whenever the queue is empty, it starts a waiting callback.
 func (e *exclusiveRegionStack) drain(v *vm) error {
 	for {
 		err := v.js.Drain()

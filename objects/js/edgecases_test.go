@@ -46,7 +46,7 @@ func TestCompatibilityFlags(t *testing.T) {
 	}
 }
 
-// The jobs that an ended turn leaves do not run in the turn of another object.
+// Microtasks left over from an aborted turn must not run in another object's turn.
 func TestJobsOfAnEndedTurnAreDropped(t *testing.T) {
 	expectCallResult(t, `end() { queueMicrotask(() => { globalThis.ran = true }); this.ctx.abort() }`,
 		`await stub.end().catch(() => {}); return globalThis.ran ?? false`, `false`)

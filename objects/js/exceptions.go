@@ -64,7 +64,6 @@ func textOf(object engine.Value, name string) string {
 	return property.Text()
 }
 
-// thrownOf converts any error of a turn to a thrownError.
 func thrownOf(err error) *thrownError {
 	if t, ok := errors.AsType[*thrownError](err); ok {
 		return t
@@ -114,7 +113,7 @@ type UncaughtError struct {
 	Stack string `json:"stack"`
 }
 
-// Failures returns the script's entries among the node's last 100 failures, newest first.
+// Failures returns a script's recent uncaught errors, newest first. A node keeps 100 in total.
 func (rt *Runtime) Failures(script string) []UncaughtError {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -163,7 +162,6 @@ func (s *Script) origin() LogSource {
 	return LogSource{Script: s.bundle.Script, Version: s.options.Version}
 }
 
-// log returns the logger for a handler.
 func (rt *Runtime) log(from LogSource, event string) *slog.Logger {
 	who := []any{"script", from.Script}
 	if from.Class != "" {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// heapStep is the change in a heap's size after which it is reported again.
+// heapStep is how much a VM's heap must grow or shrink before the budget is updated.
 const heapStep = 64 << 10
 
 // errHeaps rejects a new VM while retiring VMs still hold too much memory.
@@ -40,7 +40,7 @@ func (rt *Runtime) LimitHeaps(limit int64, changed func(bytes int64)) {
 	rt.heaps.limit, rt.heaps.changed = limit, changed
 }
 
-// count notes the size of a VM's heap, which is 0 once it is closed.
+// count records the size of a VM's heap. A closed VM reports 0.
 func (h *heapBudget) count(v *vm, bytes int64) {
 	h.mu.Lock()
 	was, changed := h.of[v], h.changed
@@ -55,7 +55,7 @@ func (h *heapBudget) count(v *vm, bytes int64) {
 	changed(bytes - was.bytes)
 }
 
-// excess marks and returns the VMs that must retire for the rest to fit.
+// excess marks the largest VMs as retiring until the others fit the limit, and returns them.
 func (h *heapBudget) excess() (largest []*vm) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -81,7 +81,7 @@ func (h *heapBudget) full() bool {
 	return h.limit > 0 && h.total > h.limit+h.limit/2
 }
 
-// awaitRoom waits while the budget is full, at most as long as a VM takes to retire.
+// awaitRoom waits until the budget has room for a VM, or until retiring VMs should have closed.
 func (h *heapBudget) awaitRoom(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, waitUntilTimeout+handlerGrace)
 	defer cancel()
@@ -92,7 +92,7 @@ func (h *heapBudget) awaitRoom(ctx context.Context) {
 	}
 }
 
-// shed retires VMs until the rest fit. The caller must not hold a VM.
+// shed retires VMs until the others fit the heap limit. The caller must not hold a VM's lock.
 func (rt *Runtime) shed() {
 	for _, v := range rt.heaps.excess() {
 		rt.cfg.Log.Warn("JavaScript heaps exceed their share of --max-memory-bytes; restarting the objects of the largest VM",

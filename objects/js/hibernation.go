@@ -50,7 +50,6 @@ func acceptWebSocket(o *object, args arguments) (engine.Value, error) {
 	return engine.Undefined(), nil
 }
 
-// unwrapSocket returns the Go socket that backs a JavaScript WebSocket.
 func (o *object) unwrapSocket(value engine.Value) (*socket, error) {
 	behind, _ := o.vm.web.SocketOf(value)
 	s, ok := behind.(*socket)

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// foreignIOMessage is thrown when an object uses the storage, socket or stub of another object,
-// which it can obtain through a module variable.
+// foreignIOMessage is thrown when an object uses another object's storage, socket or stub. Objects
+// in one VM can share such values through module variables.
 const foreignIOMessage = "Cannot perform I/O on behalf of a different Durable Object. I/O objects (such as streams, request/response " +
 	"bodies, and others) created in the context of one Durable Object cannot be accessed from a different Durable Object in the " +
 	"same isolate. This is a limitation of Cloudflare Workers which allows us to improve overall performance."
@@ -23,8 +23,8 @@ const foreignIOMessage = "Cannot perform I/O on behalf of a different Durable Ob
 const globalScopeMessage = "Disallowed operation called within global scope. Asynchronous I/O (ex: fetch() or connect()), setting a timeout, " +
 	"and generating random values are not allowed within global scope. To fix this error, perform this operation within a handler."
 
-// objectHostFunction is a Go function that prelude.js calls for an object. args excludes the object's
-// ID, which comes first.
+// objectHostFunction is a Go function that prelude.js calls for an object. JavaScript passes the
+// object's ID as the first argument, and args holds the remaining arguments.
 type objectHostFunction func(o *object, args arguments) (engine.Value, error)
 
 // arguments is an argument list whose missing entries read as undefined.
@@ -75,8 +75,8 @@ func (v *vm) hostFunctions() engine.Value {
 	return functions
 }
 
-// running returns the object with the given turn owner ID, or an error unless the current turn is that
-// object's.
+// running returns the object that owns the current turn. It fails if number is not that object's
+// ID.
 func (v *vm) running(number engine.Value) (*object, error) {
 	if v.turn == nil || v.turn.turnOwner == nil {
 		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
@@ -119,7 +119,7 @@ func items(array engine.Value) ([]engine.Value, error) {
 }
 
 // hostError converts an error of package actor to a JavaScript exception. If the activation has
-// ended it aborts the turn, which could have no further effect.
+// ended, the result aborts the turn, because the script can no longer have any effect.
 func hostError(err error) error {
 	switch {
 	case err == nil:
@@ -142,7 +142,7 @@ func hostError(err error) error {
 	return err
 }
 
-// webAPIHost implements web.Host by delegating to the turn owner of the current turn.
+// webAPIHost implements web.Host by delegating to the running object or Worker request.
 type webAPIHost struct{ vm *vm }
 
 // Begin implements web.Host.

@@ -14,8 +14,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 )
 
-// idempotencyKeyDeriver extends the idempotency key of a client's request to the object calls that the
-// Worker makes for it. The Worker runs again on a retry, and the objects replay their responses.
+// idempotencyKeyDeriver derives a key for each of a Worker's object calls from the client's
+// idempotency key. When the client retries, the Worker runs again and the objects replay their
+// responses.
 type idempotencyKeyDeriver struct {
 	key    *idempotency.Key
 	counts map[string]int // calls so far, by object and method; used only in turns
@@ -41,8 +42,8 @@ func newIdempotencyKeyDeriver(r *http.Request) (*idempotencyKeyDeriver, error) {
 	return &idempotencyKeyDeriver{key: key, counts: make(map[string]int)}, nil
 }
 
-// assignKey numbers calls per object and method, so that a call keeps its key when a retry skips or
-// reorders other calls.
+// assignKey sets the idempotency key of a call. Calls are numbered separately for each object and
+// method. A call therefore keeps its key if a retry skips or reorders unrelated calls.
 func (c *idempotencyKeyDeriver) assignKey(object actor.ID, method string, r *http.Request) {
 	name := object.String() + "/" + method
 	c.counts[name]++
@@ -52,7 +53,7 @@ func (c *idempotencyKeyDeriver) assignKey(object actor.ID, method string, r *htt
 	c.key.Derive(r, name+"/"+strconv.Itoa(c.counts[name]))
 }
 
-// observe notes the error of a call.
+// observe remembers the first call error that should be reported to the client.
 func (c *idempotencyKeyDeriver) observe(err error) {
 	is := func(target error) bool { return errors.Is(err, target) }
 	switch {

@@ -95,7 +95,8 @@ func (n *roomNode) expect(object, path, want string) {
 
 func (n *roomNode) dial() *actortest.Socket { return n.gateway.Dial(n.Target("Room", "a"), "/socket") }
 
-// deliver hands over a socket's first message and lets time pass. Calling it again is a redelivery.
+// deliver sends a socket's first message to the object, and then waits. A second call simulates a
+// redelivery.
 func (n *roomNode) deliver(socket *actortest.Socket, text string, wait time.Duration) {
 	n.t.Helper()
 	err := n.Host.Sockets().Take(n.t.Context(), record.InboundMessage{
@@ -118,7 +119,7 @@ func (n *roomNode) failover() {
 	synctest.Wait()
 }
 
-// occupyVM blocks the VM as a neighbor in an uninterruptible built-in does.
+// occupyVM locks the VM, as if another object were stuck in an uninterruptible built-in function.
 func (n *roomNode) occupyVM() (release func()) {
 	synctest.Wait()
 	v := n.script.objects[0].Load()
@@ -150,7 +151,8 @@ func TestRedeliveredMessageTakesEffectOnce(t *testing.T) {
 	}
 }
 
-// Of two messages that continue in one turn, only the one that writes counts as handled.
+// Two message handlers resume in the same turn. Only the message whose handler writes counts as
+// handled.
 func TestSharedTurnConsumesOnlyTheWriter(t *testing.T) {
 	withRoom(t, `async webSocketMessage(socket, text) {
 		await (this.ready ??= scheduler.wait(10));
@@ -168,7 +170,8 @@ func TestSharedTurnConsumesOnlyTheWriter(t *testing.T) {
 	})
 }
 
-// The writes and chunks of a streaming request are not effects of a message in the same turn.
+// A streaming request and a message handler share a turn. The request's writes and chunks must not
+// mark the message as handled.
 func TestStreamDoesNotConsumeMessage(t *testing.T) {
 	for name, tt := range map[string]struct{ effect, stored string }{
 		"chunk": {`controller.enqueue(new Uint8Array(1))`, "message=1"},

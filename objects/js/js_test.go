@@ -49,7 +49,8 @@ func loadBundle(tb testing.TB, cfg Config, b *bundle.Bundle) *Script {
 	return script
 }
 
-// startObject starts a node with an object of the class Thing, and the others.
+// startObject starts a node that serves the class Thing and the classes in others. It returns a
+// Thing object.
 func startObject(tb testing.TB, cfg Config, source string, others ...string) *actortest.Object {
 	tb.Helper()
 	classes := load(tb, cfg, source, append(others, "Thing")...).Classes()
@@ -57,7 +58,8 @@ func startObject(tb testing.TB, cfg Config, source string, others ...string) *ac
 	return actortest.NewObject(tb, thing, classes)
 }
 
-// classWithFetch is the source of a class whose fetch is the body of an async function (path, request).
+// classWithFetch returns the source of a class whose fetch handler runs body. body can use the
+// variables path and request.
 func classWithFetch(body string) string {
 	return `export class Thing {
 		constructor(ctx, env) { this.ctx = ctx; this.storage = ctx.storage; this.env = env }
@@ -155,7 +157,8 @@ func TestTransactions(t *testing.T) {
 		`const v = await storage.transaction(async (txn) => { await txn.put("k", 2); return 3 }); return [v, await storage.get("k")]`: `[3,2]`,
 		`let late; await storage.transaction(async (txn) => { await txn.put("k", 2); txn.rollback(); late = txn });
 			return [await storage.get("k") ?? null, await late.get("k").catch((e) => e.message)]`: `[null,"Cannot get() on rolled back transaction"]`,
-		// The second one waits for the first, whose rollback does not affect it.
+		// The second transaction waits for the first, and is not affected when the first rolls
+		// back.
 		`const both = await Promise.allSettled([
 				storage.transaction(async (txn) => { await txn.put("a", 1); await txn.get("x"); throw new Error("no") }),
 				storage.transaction(async (txn) => { await txn.put("b", (await txn.get("a")) ?? "clean") }),

@@ -57,7 +57,8 @@ func TestSubrequestLimit(t *testing.T) {
 	})
 }
 
-// leakingClass is a class that counts its calls in memory and in storage, and keeps as many MiB as its path says.
+// leakingClass returns a class that counts its requests, both in memory and in storage. The request
+// path gives the number of MiB to retain.
 func leakingClass() string {
 	return classWithFetch(`this.kept = new ArrayBuffer(Number(path.slice(1)) << 20);
 		this.storage.kv.put("n", (this.storage.kv.get("n") ?? 0) + 1);
@@ -75,7 +76,7 @@ func TestHeapBudget(t *testing.T) {
 		n := actortest.New(t, host.Config{Classes: script.Classes()})
 		for _, step := range []struct {
 			object, path, want string
-			mib                int64 // that are held after it, besides the VMs themselves
+			mib                int64 // MiB in use after the request, excluding the overhead of the VMs
 		}{{"large", "/10", "[1,1]", 10}, {"small", "/6", "[1,1]", 6}, {"small", "/0", "[2,2]", 0}, {"large", "/0", "[1,2]", 0}} {
 			got := n.MustCall(n.Target("Thing", step.object), "GET", step.path, "")
 			time.Sleep(time.Second)
@@ -90,7 +91,7 @@ func TestHeapBudget(t *testing.T) {
 	})
 }
 
-// A VM that has run out of memory is replaced also for its other objects.
+// When one object exhausts a VM's memory, the VM's other objects also move to a new VM.
 func TestAnExhaustedVMIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := actortest.New(t, host.Config{Classes: load(t, Config{}, leakingClass(), "Thing").Classes()})

@@ -144,7 +144,6 @@ func (v *vm) variable(text string) (engine.Value, error) {
 	return v.classes.parseJSON.Call(engine.Undefined(), argument, engine.Bool(true))
 }
 
-// namespace creates the DurableObjectNamespace of a class.
 func (v *vm) namespace(script, class string) (engine.Value, error) {
 	number := v.script.classNumber(script, class)
 	return v.classes.namespace.Call(engine.Undefined(), engine.Number(float64(number)))

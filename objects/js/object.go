@@ -37,13 +37,13 @@ type object struct {
 // currentUsage implements turnOwner.
 func (o *object) currentUsage() *resourceUsage { return &o.usage }
 
-// run runs f as a turn of the object, however long it has to wait for its VM.
+// run runs f as a turn of the object. It waits for a busy VM without a time limit.
 func (o *object) run(ctx context.Context, f func() error) error {
 	return retryWhileBusy(func() error { return o.try(ctx, f) })
 }
 
-// try runs f as a turn of the object, or returns ErrBusy. A turn that exceeds a limit ends the
-// activation, before any of its writes are sealed.
+// try runs f as a turn of the object, or returns ErrBusy. If the turn exceeds a limit, the
+// activation ends and the turn's writes are discarded.
 func (o *object) try(ctx context.Context, f func() error) error {
 	own := o.state.Scope(ctx)
 	err := o.vm.do(ctx, o, func() error {
@@ -74,7 +74,7 @@ func (o *object) try(ctx context.Context, f func() error) error {
 	return err
 }
 
-// requireTurn returns an exception unless the current turn is the object's.
+// requireTurn returns an exception unless the current turn belongs to o.
 func (o *object) requireTurn() error {
 	if o.vm.turn == nil || o.vm.turn.turnOwner != turnOwner(o) {
 		return &engine.Error{Name: "Error", Message: foreignIOMessage}
@@ -104,8 +104,8 @@ func (o *object) hold(ctx context.Context) (release func(), err error) {
 // fail implements turnOwner.
 func (o *object) fail(cause error) { o.state.Interrupt(cause) }
 
-// failed reports the error, if any, of a handler that has no caller, and returns it with its fault
-// ID.
+// failed logs the error of a handler that has no caller, such as an alarm. It returns the error
+// with its fault ID, or nil if err is nil.
 func (o *object) failed(event string, err error) error {
 	if err == nil || errors.Is(err, actor.ErrEnded) {
 		return err
@@ -127,13 +127,14 @@ func (o *object) Deactivate(error) {
 	o.vm.removeTurnOwner(o)
 }
 
-// A resultConsumer reads a handler's result and reports whether it streams. The invocation then lasts
-// until the stream ends, so that what the producer does is not attributed to other invocations.
+// A resultConsumer reads a handler's result and reports whether it is a stream. If so, the
+// invocation lasts until the stream ends. This keeps the effects of the stream's producer
+// attributed to that invocation.
 type resultConsumer func(result engine.Value) (streams bool, err error)
 
-// handle runs start, which calls a handler, as a turn, and waits with the input gate open until the
-// handler has finished. consume, if not nil, reads the result in the turn that produces it. After
-// ErrBusy the handler has not run.
+// handle calls start in a turn to begin a handler. It then waits for the handler to finish, with
+// the input gate open. The optional consume reads the result in the turn that produces it. If
+// handle returns ErrBusy, the handler has not run.
 func (o *object) handle(ctx context.Context, event string, start func(handlerDoneFunc) error, consume resultConsumer) error {
 	c, own := &handlerResult{}, o.state.Scope(ctx)
 	err := o.try(ctx, func() error {
@@ -169,7 +170,7 @@ func (o *object) handle(ctx context.Context, event string, start func(handlerDon
 	return c.err
 }
 
-// method returns a start function for handle that calls a method with the values from args.
+// method returns a function that calls the named JavaScript method. Pass the function to handle.
 func (o *object) method(name string, args func() ([]engine.Value, error)) func(handlerDoneFunc) error {
 	return func(settled handlerDoneFunc) error {
 		function, err := o.this.Get(name)
@@ -193,7 +194,8 @@ func (o *object) method(name string, args func() ([]engine.Value, error)) func(h
 	}
 }
 
-// deliver runs a handler that has no caller to retry it, however long the VM is busy.
+// deliver runs an alarm or socket handler. No caller would retry, so it keeps waiting for a busy
+// VM.
 func (o *object) deliver(ctx context.Context, method string, args func() ([]engine.Value, error)) error {
 	return o.failed(method, retryWhileBusy(func() error { return o.handle(ctx, method, o.method(method, args), nil) }))
 }
@@ -222,7 +224,6 @@ var _ interface {
 	actor.SocketErrorHandler
 } = (*object)(nil)
 
-// milliseconds converts a time to a JavaScript timestamp.
 func milliseconds(t time.Time) engine.Value { return engine.Number(float64(t.UnixMilli())) }
 
 // handlerGrace is added to the CPU limit to get the handler timeout.
@@ -303,8 +304,8 @@ func gateFunctions() map[string]objectHostFunction {
 	return map[string]objectHostFunction{"abort": abort, "sync": synchronize}
 }
 
-// abort ends the activation and does not return. The engine unwinds the turn, uncatchably, before
-// the event's goroutine exits.
+// abort ends the activation and does not return. The engine first unwinds the JavaScript stack
+// without running catch blocks. Then the event's goroutine exits.
 func abort(o *object, args arguments) (engine.Value, error) {
 	reason := "Application called abort() to reset Durable Object."
 	if !args.at(0).IsUndefined() {
@@ -317,8 +318,8 @@ func abort(o *object, args arguments) (engine.Value, error) {
 	return engine.Undefined(), nil
 }
 
-// waitUntil keeps a turn owner alive until a promise is settled. It takes the turn owner's ID, or undefined
-// for the current turn owner, and the promise.
+// waitUntil keeps an object or Worker request alive until a promise is settled. Its arguments are a
+// turnOwner ID and the promise. An undefined ID selects the owner of the current turn.
 func (v *vm) waitUntil(args arguments) (engine.Value, error) {
 	if v.turn == nil || v.turn.turnOwner == nil {
 		return engine.Undefined(), &engine.Error{Name: "Error", Message: globalScopeMessage}
@@ -363,8 +364,8 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 	return promise, err
 }
 
-// emit passes the turn's stream chunks to the output gate, as effects of the invocations that wrote
-// them. Consecutive chunks of one invocation are a single output.
+// emit passes the turn's stream chunks to the output gate. Each chunk is attributed to the
+// invocation that wrote it. Consecutive chunks of one invocation form a single output.
 func (o *object) emit() {
 	t := o.vm.turn
 	defer t.enter(t.scope)
@@ -416,11 +417,11 @@ func (o *object) checkHung(ctx context.Context) {
 	})
 }
 
-// handlerDoneFunc receives a handler's result or exception, once, in the turn that produces it. It
-// borrows the value.
+// handlerDoneFunc receives a handler's result or exception. It is called once, in the turn in which
+// the handler finishes. It borrows the value.
 type handlerDoneFunc func(value engine.Value, err error)
 
-// handlerResult passes the end of a handler from a turn to the goroutine that waits for it.
+// handlerResult passes a handler's outcome to the goroutine that waits for the handler.
 type handlerResult struct {
 	mu      sync.Mutex // guards the following fields
 	settled bool
@@ -473,8 +474,8 @@ func (v *vm) call(function, this engine.Value, args []engine.Value, settled hand
 	return v.await(promise, settled)
 }
 
-// await passes the eventual result of a promise to settled, and frees the promise. Any other value
-// is passed as it is.
+// await calls settled with the eventual result of a promise, and frees the promise. A value that is
+// not a promise is passed to settled unchanged.
 func (v *vm) await(promise engine.Value, settled handlerDoneFunc) error {
 	defer promise.Free()
 	own := v.turn.scope

@@ -25,7 +25,7 @@ type outboundSocket struct {
 	taken    bool // accepted or proxied
 }
 
-// listen passes every message from the other object, and the close, to receive.
+// listen calls receive for every message from the other object, and when the socket closes.
 func (d *outboundSocket) listen(receive func(context.Context, actor.Message, error)) error {
 	if err := d.owner.requireTurn(); err != nil {
 		return err
@@ -50,11 +50,11 @@ func (d *outboundSocket) Accept(self engine.Value) error {
 	return nil
 }
 
-// dispatch delivers a message or the close to the listeners of an accepted socket.
+// dispatch delivers a message or close event to the listeners of an accepted socket.
 func (d *outboundSocket) dispatch(ctx context.Context, message actor.Message, end error) {
 	const event = "webSocketMessage"
 	o := d.owner
-	_ = o.failed(event, o.run(ctx, func() error { // it is reported, and the event has no caller
+	_ = o.failed(event, o.run(ctx, func() error { // failed logs the error, and there is no caller to return it to
 		o.usage.reset(event)
 		value := o.sockets.outbound[d]
 		code, reason, closed := actor.IsSocketClosed(end)
@@ -69,8 +69,8 @@ func (d *outboundSocket) dispatch(ctx context.Context, message actor.Message, en
 	o.checkHung(ctx)
 }
 
-// proxy accepts the socket of the object's own client, and relays messages and the close in both
-// directions.
+// proxy accepts the client's WebSocket and connects it to d. Messages and close events are relayed
+// in both directions.
 func (d *outboundSocket) proxy(w http.ResponseWriter, r *http.Request, protocol string) error {
 	client := &socket{vm: d.owner.vm, owner: d.owner, upstream: d.live}
 	err := d.listen(func(ctx context.Context, message actor.Message, end error) {
@@ -111,7 +111,7 @@ func forwardClose(ctx context.Context, closeWith func(context.Context, int, stri
 	return unlessClosed(err)
 }
 
-// use runs f, which sends something, after flushing the turn's earlier sends.
+// use flushes the turn's buffered messages and then calls f, which preserves the order of sends.
 func (d *outboundSocket) use(f func(ctx context.Context) error) error {
 	o := d.owner
 	if err := o.requireTurn(); err != nil {

@@ -18,13 +18,14 @@ export default function (host) {
 		}
 	}
 
-	// failWrite rejects the promise of a write. If nothing handles that, the object is reset.
+	// failWrite rejects the promise of a write. If the rejection is not handled, the object is
+	// reset.
 	function failWrite(error) {
 		host.writeFailed(error);
 		return reject.call(Promise, error);
 	}
 
-	// write is settle for an operation that changes storage.
+	// write is like settle(), but is used for operations that change storage.
 	function write(f) {
 		try {
 			return resolve.call(Promise, f());
@@ -33,8 +34,8 @@ export default function (host) {
 		}
 	}
 
-	// exclusively runs f when no other code of the object is runnable, and no other transaction or
-	// critical section is in its way.
+	// exclusively queues f. It runs once the object has no other runnable code, and the
+	// transactions and critical sections ahead of it have ended.
 	const exclusively = (object, f) => then.call(new Promise((start) => host.enqueue(object, start)), f);
 
 	function toMap(pairs) {
@@ -331,7 +332,8 @@ export default function (host) {
 			return settle(() => {
 				if (typeof callback !== "function") throw new TypeError("transaction() requires a function.");
 				return exclusively(this.#object, () => new Promise((resolve, reject) => {
-					// Not resolve(transact(...)): Go must remain able to reject the promise.
+					// Calling resolve(transact(...)) would prevent Go from rejecting the promise
+					// later.
 					then.call(transact(this.#object, callback, reject), resolve, reject);
 				}));
 			});

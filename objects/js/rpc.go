@@ -20,8 +20,8 @@ import (
 // with a fetch.
 const methodHost = "method.invalid"
 
-// rpcRequest builds the request that calls a JavaScript method. Without arguments it reads a
-// property.
+// rpcRequest builds the request that calls a JavaScript method. If args is undefined, the request
+// reads a property instead.
 func (v *vm) rpcRequest(method string, args engine.Value) (*http.Request, error) {
 	if _, fetches := fetchScheme(method); fetches || method == "" {
 		return nil, engine.TypeError("'%s' is a reserved method and cannot be called over RPC.", method)
@@ -64,8 +64,8 @@ func (o *object) serveRPC(caller context.Context, w http.ResponseWriter, r *http
 	return nil
 }
 
-// readArguments reads the payload of an RPC. The input gate stays closed meanwhile, so that the
-// stub's next call cannot overtake a large one.
+// readArguments reads the payload of an RPC with the input gate closed. Otherwise the stub's next
+// call could overtake a call with a large payload.
 func (o *object) readArguments(r *http.Request) (*rpcPayload, error) {
 	whole, body, err := host.BodyOf(r)
 	if err != nil {

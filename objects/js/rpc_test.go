@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// expectCallResult runs a program in an object that has a stub of a class with these methods, and checks the JSON of its result.
+// expectCallResult defines a class with the given methods. It runs program in another object, which
+// has a stub for that class, and checks the result as JSON.
 func expectCallResult(t *testing.T, methods, program, want string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -43,7 +44,8 @@ func TestRPCValues(t *testing.T) {
 		`["é",true,"https://a/b","in","Made","out","flows",2097152,2097152,"DataCloneError","DataCloneError","RangeError","Error","DataCloneError"]`)
 }
 
-// A piece of a response arrives before the next is made, and a caller that leaves cancels the stream.
+// Each chunk of a response arrives before the next one is produced. The stream is canceled when the
+// caller disconnects.
 func TestResponsesOfObjectsStream(t *testing.T) {
 	expectCallResult(t, `
 		fetch(request) {

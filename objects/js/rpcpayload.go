@@ -167,7 +167,6 @@ func (e *encodedWebObject) encode(api *web.API, object engine.Value) (stream io.
 	return body.Stream, err
 }
 
-// unpack decodes a payload.
 func (v *vm) unpack(p *rpcPayload) (engine.Value, error) {
 	objects := make([]engine.Value, len(p.webObjects))
 	defer free(objects)

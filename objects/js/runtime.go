@@ -44,7 +44,7 @@ type Config struct {
 // Runtime holds the state that all scripts of a node share.
 type Runtime struct {
 	cfg       Config
-	scheduler *engine.Scheduler // fewer than processors, so that the node is never starved
+	scheduler *engine.Scheduler // has fewer slots than processors, so that scripts cannot starve the node
 	began     time.Time
 	heaps     heapBudget
 
@@ -83,7 +83,7 @@ func (rt *Runtime) Close() {
 	}
 }
 
-// The three files are one module.
+// These three files are concatenated into one JavaScript module.
 var (
 	//go:embed prelude.js
 	preludeSource string

@@ -34,7 +34,7 @@ type LoadOptions struct {
 
 // Script is a bundle that runs on this node.
 type Script struct {
-	// Fixed by Load.
+	// These fields do not change after Load.
 	runtime *Runtime
 	bundle  *bundle.Bundle
 	options LoadOptions
@@ -57,8 +57,8 @@ type Script struct {
 // errClosed is returned after the script was closed or replaced.
 var errClosed = errors.New("js: the script is closed")
 
-// Load evaluates a bundle. The error holds the script's exception with a source-mapped stack trace,
-// or names the declared classes that it does not export.
+// Load evaluates a bundle. If the script throws, the error includes a source-mapped stack trace. If
+// the script does not export a declared class, the error names that class.
 func (rt *Runtime) Load(ctx context.Context, b *bundle.Bundle, options LoadOptions) (*Script, error) {
 	if err := b.Validate(); err != nil {
 		return nil, err
@@ -99,7 +99,7 @@ func (rt *Runtime) Load(ctx context.Context, b *bundle.Bundle, options LoadOptio
 	return s, nil
 }
 
-// add reports false if the runtime is closed.
+// add registers a script. It reports false if the runtime is closed.
 func (rt *Runtime) add(s *Script) bool {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -109,7 +109,7 @@ func (rt *Runtime) add(s *Script) bool {
 	return rt.scripts != nil
 }
 
-// Classes returns the classes by the names under which a node is to serve them.
+// Classes returns the script's classes, keyed by the names to register with the node.
 func (s *Script) Classes() map[string]actor.Class {
 	classes := make(map[string]actor.Class, len(s.classes))
 	for name, c := range s.classes {
@@ -193,7 +193,7 @@ func (s *Script) assignVM(o *object, id actor.ID) error {
 	return s.join(own, o, &o.vm)
 }
 
-// join adds a turn owner to the VM in slot. It sets home before the turn owner becomes visible there.
+// join adds p to the VM in slot. It stores that VM in *home before other goroutines can see p.
 func (s *Script) join(slot *atomic.Pointer[vm], p turnOwner, home **vm) (err error) {
 	for {
 		if *home, err = s.vmIn(slot); err != nil || (*home).addTurnOwner(p) {
@@ -223,7 +223,6 @@ func (s *Script) vmIn(slot *atomic.Pointer[vm]) (*vm, error) {
 	return v, nil
 }
 
-// nodeName returns the node's name for a class.
 func (s *Script) nodeName(script, class string) string {
 	switch {
 	case script == bundle.NativeScript || s.options.Name == nil:

@@ -49,7 +49,8 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// fetch serves a request with the fetch handler. caller is done when the caller has left.
+// fetch serves a request with the fetch handler. The context caller ends when the caller
+// disconnects.
 func (o *object) fetch(caller context.Context, w http.ResponseWriter, r *http.Request, scheme string) error {
 	whole, stream, err := host.BodyOf(r)
 	if err != nil {
@@ -122,8 +123,8 @@ func writeResponse(caller context.Context, w http.ResponseWriter, r *http.Reques
 	return nil
 }
 
-// copyStream flushes each chunk of a stream until it ends or the caller leaves, and closes it. wait
-// runs each read. An error means that the stream failed.
+// copyStream copies a stream to w, flushing each chunk, and then closes the stream. It stops early
+// if the caller disconnects. Each read is wrapped in wait. An error means that the stream failed.
 func copyStream(caller context.Context, w http.ResponseWriter, stream io.ReadCloser, wait func(read func()) error) error {
 	defer stream.Close()
 	defer context.AfterFunc(caller, func() { _ = stream.Close() })()
@@ -165,8 +166,8 @@ func (s *Script) fail(w http.ResponseWriter, from LogSource, err error) {
 // codeException tells clients and Go classes that a script has thrown.
 const codeException = "uncaught_exception"
 
-// rejectionOf returns the response for a request whose handler did not run, and nil for any other
-// error.
+// rejectionOf returns an error response if err means that the handler did not run. Otherwise it
+// returns nil.
 func rejectionOf(err error) *actor.Error {
 	switch {
 	case errors.Is(err, ErrBusy), errors.Is(err, errHeaps):

@@ -31,7 +31,7 @@ const (
 
 const headerProtocol = "Sec-Websocket-Protocol"
 
-// noStatus is the code of a Close frame that has none.
+// noStatus is the code reported for a Close frame without a status code.
 const noStatus = 1005
 
 // socket is the server end of a client's WebSocket, created by WebSocketPair or restored after
@@ -73,7 +73,7 @@ func errNotAccepted() error {
 
 func errSendAfterClose() error { return engine.TypeError("Can't call WebSocket send() after close().") }
 
-// unlessClosed ignores the error for a closed peer, which a sender cannot foresee.
+// unlessClosed ignores ErrSocketClosed, because a sender cannot know that the peer has just closed.
 func unlessClosed(err error) error {
 	if errors.Is(err, actor.ErrSocketClosed) {
 		return nil
@@ -165,7 +165,7 @@ func (o *object) queueCloseEvent(ctx context.Context, live actor.Socket, code in
 	return nil
 }
 
-// do uses the socket now, or as soon as its client is connected.
+// do calls f now if the upgrade is complete. Otherwise it queues f until then.
 func (s *socket) do(ctx context.Context, f func(ctx context.Context) error) error {
 	if s.dropped {
 		return nil
@@ -232,8 +232,8 @@ func (s *socket) Attachment() (engine.Value, error) {
 	return s.vm.js.Decode(s.attachment)
 }
 
-// socketPairClient is the end of a WebSocketPair that goes into a response. server is nil in a Worker that
-// passes on an object's response.
+// socketPairClient is the end of a WebSocketPair that is returned in a response. Its server field
+// is nil when a Worker forwards an object's response.
 type socketPairClient struct{ server *socket }
 
 // errClientEnd is thrown when a program uses the client end itself.
@@ -318,7 +318,7 @@ type sendCoalescer struct {
 	message actor.Message
 	to      []actor.Socket
 	scope   *continuationScope // of the sender
-	round   int                // marks the sockets that are already in to
+	round   int                // sockets with this round number are already recipients
 }
 
 func (s *sendCoalescer) add(to *socket, message actor.Message) error {
@@ -336,7 +336,6 @@ func (s *sendCoalescer) add(to *socket, message actor.Message) error {
 	return nil
 }
 
-// flush sends the buffered message.
 func (s *sendCoalescer) flush(o *object) error {
 	if len(s.to) == 0 {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// A socket of the hibernation API outlives its object in memory, with tags and attachment.
+// A hibernatable socket keeps its connection, tags and attachment when its object is evicted.
 func TestHibernation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := startObject(t, Config{}, `export class Thing {
@@ -91,8 +91,8 @@ func TestDocumentEditor(t *testing.T) {
 	})
 }
 
-// A message that resets its object is consumed, or it would be redelivered forever. Another
-// client's waiting message is redelivered.
+// A message that resets its object counts as handled. Otherwise it would be redelivered forever.
+// Another client's waiting message is redelivered.
 func TestAResetConsumesOnlyTheMessageThatCausedIt(t *testing.T) {
 	for _, reset := range []string{`this.ctx.abort()`, `new ArrayBuffer(1 << 30)`} {
 		synctest.Test(t, func(t *testing.T) {

@@ -120,8 +120,8 @@ func (o *object) SocketError(ctx context.Context, live actor.Socket, cause error
 	}, func(value engine.Value) error { return o.vm.web.DispatchError(value, cause.Error()) })
 }
 
-// socketEvent calls the class's handler for a hibernatable socket, and the event listeners for any
-// other.
+// socketEvent delivers an event to JavaScript. Hibernatable sockets use the class's handler method,
+// and other sockets use event listeners.
 func (o *object) socketEvent(
 	ctx context.Context, live actor.Socket, method string, args func() []engine.Value, dispatch func(socket engine.Value) error,
 ) error {

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// sqlCases are programs and the JSON of what they return. Each begins with an empty object.
+// sqlCases maps test programs to their expected results as JSON. Each program runs in an empty
+// object.
 func sqlCases() map[string]string {
 	const affinity = `run("CREATE TABLE t (i INTEGER, r REAL, b BLOB)"); `
 	return map[string]string{
@@ -87,7 +88,7 @@ func sqlCases() map[string]string {
 			orphan(); run("INSERT INTO p VALUES (1)");
 			return [told, row("SELECT count(*) FROM c")]`: `[[true,true],[1]]`,
 
-		// Keys without promises.
+		// The synchronous key-value API.
 		`const { kv } = storage; kv.put("a", { n: 1 }); await storage.put("b", 2);
 			return [kv.get("a"), kv.get("x") === undefined, [...kv.list({ prefix: "b" })], kv.delete("a"), kv.delete("a"), await storage.get("a") ?? null]`: `[{"n":1},true,[["b",2]],true,false,null]`,
 		`return [thrown(() => storage.kv.put("a", undefined)), thrown(() => storage.kv.get())].map((e) => e.split(":")[0])`: `["TypeError","TypeError"]`,
@@ -128,8 +129,8 @@ func TestSQL(t *testing.T) {
 	}
 }
 
-// Acknowledged rows survive eviction, and an aborted activation
-// leaves neither rows nor keys of its last batch.
+// Acknowledged rows survive eviction. An abort discards both the rows and the keys of the current
+// batch.
 func TestSQLOutlivesTheObject(t *testing.T) {
 	o := startObject(t, Config{}, `export class Thing {
 		constructor(ctx) {

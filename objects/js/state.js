@@ -136,8 +136,8 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		}
 	}
 
-	// keep keeps an object or Worker request alive until a promise is settled. undefined means the
-	// current one.
+	// keep extends the life of an object or Worker request until a promise is settled. If turnOwner
+	// is undefined, the owner of the current turn is used.
 	function keep(turnOwner, promise) {
 		host.hold(turnOwner, resolve.call(Promise, promise));
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // storageFunctions returns the key-value API. Its promises are already settled when JavaScript gets
-// them, so awaiting one lets no other event in.
+// them, so no other event can run while a handler awaits storage.
 func storageFunctions() map[string]objectHostFunction {
 	return map[string]objectHostFunction{
 		"get": get, "getMany": getMany, "put": put, "putMany": putMany, "deleteMany": deleteMany, "list": list, "deleteAll": deleteAll,
@@ -65,7 +65,6 @@ func (v *vm) pairs(entries []actor.Entry) (engine.Value, error) {
 	return v.js.Array(items...), nil
 }
 
-// storageEncoding returns the options for encoding stored values.
 func storageEncoding() engine.EncodeOptions {
 	return engine.EncodeOptions{Limit: actor.MaxValueBytes, Stacks: true}
 }
@@ -120,15 +119,15 @@ func deleteMany(o *object, args arguments) (engine.Value, error) {
 	return engine.Number(float64(existed)), err
 }
 
-// writeFailed notes the error with which the promise of a write is rejected; see turn.checkWrites.
+// writeFailed records that a storage write's promise was rejected; see turn.checkWrites.
 func (v *vm) writeFailed(args arguments) (engine.Value, error) {
 	t := v.turn
 	t.failedWrites = append(t.failedWrites, failedWrite{args.at(0).Dup(), t.scope})
 	return engine.Undefined(), nil
 }
 
-// handlesAlarms reports whether the instance has an alarm handler, which may be a class field.
-// While the constructor runs that is not known yet.
+// handlesAlarms reports whether the instance has an alarm handler. It returns true during
+// construction, because the handler may be a class field that is not yet set.
 func (o *object) handlesAlarms() bool {
 	if o.this.IsUndefined() {
 		return true

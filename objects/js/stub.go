@@ -21,8 +21,8 @@ import (
 // workCall names object calls in error messages.
 const workCall = "object call"
 
-// fetchMethod is the RPC name of a stub's fetch. It tells the object that the caller is not a
-// client and may see exceptions. A scheme other than http follows after a colon.
+// fetchMethod is the RPC method name used for stub.fetch. It tells the object that the caller is a
+// stub, which may see exceptions. A URL scheme other than http is appended, as in "fetch:https".
 const fetchMethod = "fetch"
 
 // fetchScheme reports whether a method is fetch, and returns the scheme of the request's URL.
@@ -33,7 +33,8 @@ func fetchScheme(method string) (scheme string, ok bool) {
 	return strings.CutPrefix(method, fetchMethod+":")
 }
 
-// stub backs a DurableObjectStub. Only turns of its owner may use it.
+// stub implements a DurableObjectStub. Only the object or Worker request that created it may use
+// it.
 type stub struct {
 	vm     *vm
 	owner  turnOwner
@@ -42,7 +43,7 @@ type stub struct {
 	broken error // set after a lost call, so that no later call takes effect out of order
 }
 
-// newStub takes the number of a class and a name or else an ID, and returns a DurableObjectStub.
+// newStub returns a DurableObjectStub. Its arguments are a class number and an object name or ID.
 func (v *vm) newStub(args arguments) (engine.Value, error) {
 	target, err := v.resolve(args)
 	if err != nil {
@@ -52,7 +53,8 @@ func (v *vm) newStub(args arguments) (engine.Value, error) {
 	return v.classes.stub.New(v.js.Handle(s, s.invoke), args.at(0), args.at(1).Dup(), args.at(2).Dup())
 }
 
-// invoke takes a method and an array of arguments, or undefined and the arguments of fetch. It returns a promise.
+// invoke starts a call and returns a promise. For an RPC, it takes the method name and an array of
+// arguments. For a fetch, it takes undefined followed by the arguments of fetch.
 func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error) {
 	v, args := s.vm, arguments(list)
 	if v.turn == nil || v.turn.turnOwner != s.owner {
@@ -82,8 +84,8 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	return s.start(r, read)
 }
 
-// start starts a call and returns a promise for the value that read extracts from its result. The
-// request's context cancels the call.
+// start sends r and returns a promise. The function read converts the call's result to the
+// promise's value. The request's context cancels the call.
 func (s *stub) start(r *http.Request, read func(callResult) (engine.Value, error)) (engine.Value, error) {
 	v := s.vm
 	promise, resolve, reject := v.js.Promise()
@@ -111,7 +113,7 @@ func (s *stub) start(r *http.Request, read func(callResult) (engine.Value, error
 	return promise, nil
 }
 
-// outcome returns the value that fulfills or, if ok is false, rejects the promise of a call.
+// outcome returns the value that settles a call's promise. If ok is false, the promise is rejected.
 func (s *stub) outcome(signal context.Context, a callResult, read func(callResult) (engine.Value, error)) (value engine.Value, ok bool) {
 	switch {
 	case a.err != nil && signal.Err() != nil:
@@ -132,8 +134,8 @@ func (s *stub) outcome(signal context.Context, a callResult, read func(callResul
 	return value, true
 }
 
-// callError returns the exception for a call without a response, with the properties that programs
-// use to decide on a retry.
+// callError returns the exception for a call that got no response. The exception's properties tell
+// the program whether to retry.
 func (v *vm) callError(err error) engine.Value {
 	message := err.Error()
 	if _, reason, ok := strings.Cut(message, actor.ErrAborted.Error()+": "); ok { // a remote error has a prefix
@@ -154,7 +156,8 @@ func (v *vm) callError(err error) engine.Value {
 	return value
 }
 
-// fetchRequest returns the request that the arguments of a fetch describe. Its context ends when their signal is aborted.
+// fetchRequest builds a request from the arguments of fetch. Aborting the AbortSignal cancels the
+// request's context.
 func (v *vm) fetchRequest(input, init engine.Value) (*http.Request, error) {
 	outgoing, err := v.web.ReadRequest(input, init)
 	if err != nil {
@@ -181,7 +184,8 @@ func (v *vm) fetchRequest(input, init engine.Value) (*http.Request, error) {
 	return r, nil
 }
 
-// call implements turnOwner. The call is sent, in stub order, when the turn's writes have committed.
+// call implements turnOwner. The call is sent after the turn's writes commit. Calls on one stub
+// keep their order.
 func (o *object) call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error {
 	work, err := o.begin(ctx, workCall)
 	if err != nil {
@@ -220,9 +224,9 @@ func startCall(ctx context.Context, stub actor.Stub, r *http.Request) (actor.Cli
 
 // ObjectResolver resolves the objects that a Worker calls.
 type ObjectResolver interface {
-	// Object returns the object with the given name, or else with the given ID (64 hexadecimal
-	// digits), or else a new unique object. class is the node's name for the class. It fails for an
-	// unknown class and for an invalid name or ID.
+	// Object looks up an object by name or, if name is empty, by ID (64 hexadecimal digits). If
+	// both are empty, it returns a new unique object. class is the name registered with the node.
+	// Object fails for an unknown class and for an invalid name or ID.
 	Object(class, name, id string) (ObjectHandle, error)
 }
 
@@ -231,11 +235,11 @@ type ObjectHandle interface {
 	callee
 
 	// Start starts a call without waiting for it. Unless Start fails, done is called once, on
-	// another goroutine. Calls through one Object arrive in the order in which they were started.
+	// another goroutine. Calls through one handle arrive in the order in which they were started.
 	Start(ctx context.Context, r *http.Request, done func(*http.Response, error)) error
 }
 
-// callee is an object that a turn owner can call.
+// callee is the target of an object call.
 type callee interface{ ID() actor.ID }
 
 // resolve implements turnOwner.
@@ -253,7 +257,7 @@ func (o *object) resolve(class, name, id string) (callee, error) {
 	return namespace.Unique(), nil
 }
 
-// resolve returns the object that stubs.js names by a class number and a name, an ID or neither.
+// resolve looks up an object for stubs.js, given a class number and an optional name or ID.
 func (v *vm) resolve(args arguments) (callee, error) {
 	if v.turn == nil || v.turn.turnOwner == nil {
 		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
@@ -301,8 +305,8 @@ type callResult struct {
 	ended    error       // set if the calling turn owner has ended
 }
 
-// readCallResult reads as much of the response to r as JavaScript needs to continue. A remaining
-// stream is closed when lifetime ends.
+// readCallResult reads the part of a response that is not streamed to JavaScript. Any streamed part
+// is closed when the context lifetime ends.
 func readCallResult(lifetime context.Context, r *http.Request, response *http.Response, err error) callResult {
 	a := callResult{response: response, err: err}
 	if err != nil {
@@ -338,7 +342,6 @@ func (a callResult) completion(settle func(callResult)) func(ended error) {
 	}
 }
 
-// closeOnCancelBody is a body that is closed when a context ends.
 type closeOnCancelBody struct {
 	io.ReadCloser
 
@@ -379,7 +382,7 @@ func (v *vm) result(a callResult) (engine.Value, error) {
 	return v.web.NewResponse(response)
 }
 
-// remoteError is an exception on its way to a stub. The stack trace is not sent.
+// remoteError is the wire format of an exception sent to a calling stub. It omits the stack trace.
 type remoteError struct {
 	Name       string `json:"name"`
 	Message    string `json:"message"`
@@ -407,7 +410,7 @@ func (e *remoteError) value(vm *engine.VM) engine.Value {
 func (o *object) failStub(w http.ResponseWriter, method string, err error) {
 	thrown := thrownOf(err)
 	remote := remoteError{Name: thrown.Name, Message: thrown.Message, Overloaded: errors.Is(err, ErrBusy)}
-	status := http.StatusServiceUnavailable // which releases an idempotency key
+	status := http.StatusServiceUnavailable // this status releases the idempotency key
 	if !remote.Overloaded {
 		status = http.StatusInternalServerError
 		o.class.script.report(o.origin(), method, err)

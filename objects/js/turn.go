@@ -13,13 +13,13 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// vmWaitTimeout is how long an event waits for a VM in which another turn owner is running.
+// vmWaitTimeout is how long an event waits for a busy VM.
 const vmWaitTimeout = 10 * time.Second
 
 // loadCPU is how long the top level of a script may execute.
 const loadCPU = 5 * time.Second
 
-// A turn that has run for longTurn yields its processor to other threads every yieldEvery.
+// Once a turn has run longer than longTurn, it yields the processor at intervals of yieldEvery.
 const (
 	longTurn   = 50 * time.Millisecond
 	yieldEvery = 500 * time.Microsecond
@@ -81,7 +81,6 @@ func (t *turn) checkWrites() error {
 	return nil
 }
 
-// free releases what the turn holds in the VM.
 func (t *turn) free() {
 	for _, w := range t.failedWrites {
 		w.reason.Free()
@@ -136,7 +135,7 @@ func (v *vm) do(ctx context.Context, p turnOwner, f func() error) error {
 	var err error
 	v.js.Turn(func() {
 		v.js.SetOwner(t.owner())
-		defer func() { t.scope = nil }() // discarding the jobs of a failed turn must not shift the blame
+		defer func() { t.scope = nil }() // keep the failure attributed to its invocation while jobs are discarded
 		err = f()
 		if drained := t.drain(); drained != nil {
 			err = drained
@@ -152,7 +151,7 @@ func (v *vm) do(ctx context.Context, p turnOwner, f func() error) error {
 	return err
 }
 
-// retryWhileBusy repeats try until it gets the VM. It is for events that no caller could retry.
+// retryWhileBusy repeats try while it returns ErrBusy. It is for events that no caller could retry.
 func retryWhileBusy(try func() error) error {
 	for {
 		if err := try(); !errors.Is(err, ErrBusy) {
@@ -180,8 +179,8 @@ func (t *turn) drain() error {
 	}
 }
 
-// unhandled keeps a rejection until the end of the turn, because it may belong to a handler's own
-// promise.
+// unhandled records an unhandled rejection. Reporting waits until the end of the turn, because the
+// runtime handles the rejection itself if a handler returned that promise.
 func (v *vm) unhandled(reason engine.Value) {
 	if v.turn != nil {
 		v.turn.unhandled = append(v.turn.unhandled, reason.Dup())

@@ -13,20 +13,20 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// A turnOwner is one of the objects or Worker requests that share a VM. Every turn belongs to one.
+// A turnOwner is the object or Worker request for which JavaScript runs. Many can share one VM.
 type turnOwner interface {
-	// currentUsage returns the turn owner's resource counters.
 	currentUsage() *resourceUsage
 	// origin identifies the turn owner in logs.
 	origin() LogSource
-	// scope returns the owner of the continuations that a turn with that context registers.
+	// scope returns the scope for promise continuations registered in the turn whose context is
+	// ctx.
 	scope(ctx context.Context) *continuationScope
-	// postpone arranges for a continuation to run in a later turn of the turn owner. It is called in a turn
-	// of another turn owner, and reports false if that one is to run it.
+	// postpone schedules a continuation for a later turn of the receiver. It is called during
+	// another owner's turn. If it returns false, the continuation runs in the current turn instead.
 	postpone(s *continuationScope, job engine.PromiseJob) bool
 	// begin registers an asynchronous operation. ctx is the turn's context.
 	begin(ctx context.Context, what string) (web.AsyncOp, error)
-	// resolve is Objects.Object for this turn owner.
+	// resolve looks up an object, like ObjectResolver.Object.
 	resolve(class, name, id string) (callee, error)
 	// call calls an object, and passes the result to settle in a later turn.
 	call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error
@@ -34,20 +34,20 @@ type turnOwner interface {
 	suspend(ctx context.Context, wait func()) error
 	// hold keeps the turn owner alive until a turn calls release.
 	hold(ctx context.Context) (release func(), err error)
-	// fail ends the turn owner for a reason that is not its fault. It must not be called in a turn.
+	// fail ends the activation or request because of an outside failure. Do not call it in a turn.
 	fail(cause error)
 }
 
-// continuationScope is the owner of a promise continuation. Objects and Worker requests that share a VM can
-// await the same promise; each continuation must still run as the turn owner that registered it.
+// continuationScope identifies who registered a promise continuation. Several objects and Worker
+// requests can await the same promise, and each continuation must run on behalf of the right one.
 type continuationScope struct {
 	turnOwner   turnOwner
 	invocation  host.InvocationScope // zero for a Worker request
 	transaction *exclusiveRegion     // the transaction whose callback the code belongs to, or nil
 }
 
-// checkTransaction returns an exception if the code belongs to an abandoned transaction. Its earlier
-// writes were rolled back, so the rest must not take effect. s may be nil.
+// checkTransaction returns an exception if the running code belongs to an abandoned transaction.
+// The transaction was rolled back, so its later writes must not take effect either. s may be nil.
 func (s *continuationScope) checkTransaction() error {
 	if s != nil && s.transaction != nil && s.transaction.abandoned {
 		return &engine.Error{Name: "Error", Message: abandonedMessage}
@@ -55,8 +55,8 @@ func (s *continuationScope) checkTransaction() error {
 	return nil
 }
 
-// schedule implements engine.Config.Schedule. A continuation of the running turn owner stays in this
-// turn, which preserves the order of microtasks. Any other gets a turn of its own turn owner.
+// schedule implements engine.Config.Schedule. Continuations of the running object or Worker request
+// stay in this turn, which preserves microtask order. Other continuations get a separate turn.
 func (v *vm) schedule(owner any, job engine.PromiseJob) (as any, now bool) {
 	t := v.turn
 	s, ok := owner.(*continuationScope)
@@ -80,7 +80,7 @@ func (t *turn) owner() any {
 	return t.scope
 }
 
-// enter attributes the rest of the turn to an invocation of the same turn owner.
+// enter attributes the rest of the turn to scope s, which must belong to the turn's owner.
 func (t *turn) enter(s *continuationScope) {
 	if o, ok := t.turnOwner.(*object); ok && s != t.scope {
 		s.invocation.Enter(t.ctx)
@@ -128,8 +128,8 @@ func (o *object) postpone(s *continuationScope, job engine.PromiseJob) bool {
 // scope implements turnOwner.
 func (c *workerRequest) scope(context.Context) *continuationScope { return &c.own }
 
-// postpone implements turnOwner. A Worker has no storage, so the continuations of a finished request
-// are left to the request that triggers them.
+// postpone implements turnOwner. If the request has finished, its continuations run in the turn
+// that triggers them. This is safe because a Worker has no storage.
 func (c *workerRequest) postpone(_ *continuationScope, job engine.PromiseJob) bool {
 	if c.ctx.Err() != nil {
 		return false
@@ -149,15 +149,15 @@ func resumeJobs(ended error, jobs ...engine.PromiseJob) {
 	}
 }
 
-// Limits that apply from the start of one handler of a turn owner to the start of the next.
+// These limits apply to each object or Worker request. They reset whenever a handler starts.
 const (
 	maxLines             = 256  // console entries
 	maxFetches           = 1000 // outgoing requests, including redirects
 	maxConcurrentFetches = 6    // requests waiting for response headers at once; further ones queue
 )
 
-// resourceUsage counts the resources that a turn owner has used since its latest handler started. As in
-// workerd, every new handler resets it. It is accessed only in turns.
+// resourceUsage counts the resources used by an object or Worker request. As in workerd, the counts
+// reset whenever a handler starts. It is accessed only in turns.
 type resourceUsage struct {
 	turnOwnerID int64  // identifies the turn owner in the prelude
 	event       string // the name of the handler
@@ -166,7 +166,6 @@ type resourceUsage struct {
 	fetches     *fetchLimiter // nil until the first fetch
 }
 
-// reset starts the count for a new handler.
 func (a *resourceUsage) reset(event string) {
 	*a = resourceUsage{turnOwnerID: a.turnOwnerID, event: event}
 }

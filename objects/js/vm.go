@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// vm is a JavaScript heap with an evaluated script and its turn owners. The goroutine that has acquired
-// it may use the fields from js to counted.
+// vm is a JavaScript heap in which objects or Worker requests run one script. The fields js through
+// counted may be used only while holding lock.
 type vm struct {
 	script *Script
 	slot   *atomic.Pointer[vm] // the pool entry; cleared when the VM retires
@@ -28,7 +28,7 @@ type vm struct {
 	exports         engine.Value
 	env             engine.Value
 	turn            *turn
-	lastTurnOwnerID int64 // the last turn owner ID issued
+	lastTurnOwnerID int64
 	counted         int64 // the heap size last reported to the budget
 
 	mu         sync.Mutex // guards the following fields
@@ -37,7 +37,6 @@ type vm struct {
 	cleanups   []func() // run before the next turn
 }
 
-// preludeEntryPoints holds the entry points that prelude.js returns.
 type preludeEntryPoints struct {
 	construct, serve, namespace, files, rpc, toJSON, parseJSON engine.Value
 
@@ -94,8 +93,8 @@ func (v *vm) tryCleanup() {
 	}
 }
 
-// release ends a turn. It also runs when State.Abort exits the goroutine. exhausted is the VM's
-// failure, if any, from before the turn.
+// release ends a turn. It also runs when State.Abort exits the goroutine. The argument exhausted is
+// the error that the VM already had before the turn, or nil.
 func (v *vm) release(exhausted error) {
 	rt, size := v.script.runtime, v.js.Memory()
 	changed := v.turn.turnOwner != nil && max(size-v.counted, v.counted-size) >= heapStep
@@ -104,7 +103,7 @@ func (v *vm) release(exhausted error) {
 		rt.heaps.count(v, size)
 	}
 	loads, condemned := v.turn.turnOwner == nil, v.js.Err()
-	if errors.Is(condemned, engine.ErrBroken) && !loads { // before the next turn owner can enter and take the blame
+	if errors.Is(condemned, engine.ErrBroken) && !loads { // act now, or the next turn would be blamed for the failure
 		v.terminate(fmt.Errorf("the VM of the script has failed: %w", condemned), v.turn.turnOwner)
 	}
 	v.turn.free()
@@ -122,8 +121,8 @@ func (v *vm) release(exhausted error) {
 	}
 }
 
-// retire removes the VM from the pool and returns its turn owners. It closes when the last of them
-// leaves.
+// retire removes the VM from the pool, and returns the objects or Worker requests that still use
+// it. The VM closes when the last of them ends.
 func (v *vm) retire() []turnOwner {
 	v.slot.CompareAndSwap(v, nil)
 	v.mu.Lock()
@@ -143,7 +142,8 @@ func (v *vm) drain() {
 	v.removeTurnOwner(nil) // closes the VM if it is already empty
 }
 
-// terminate ends all turn owners of the VM except the culprit, which fails with the error of its turn.
+// terminate ends every object and Worker request in the VM except culprit. The culprit fails
+// separately, when its turn returns an error.
 func (v *vm) terminate(cause error, culprit turnOwner) {
 	for _, member := range v.retire() {
 		if member != culprit {
@@ -152,8 +152,8 @@ func (v *vm) terminate(cause error, culprit turnOwner) {
 	}
 }
 
-// terminateIfStuck terminates a VM whose turn has ignored its interrupt, as a few built-in
-// functions do.
+// terminateIfStuck terminates the VM if a turn has run far past its CPU limit. This can happen
+// because a few built-in functions cannot be interrupted.
 func (v *vm) terminateIfStuck() {
 	if v.busyFor() > 2*v.script.cpu()+handlerGrace {
 		v.terminate(ErrCPU, nil)
@@ -168,7 +168,7 @@ func (v *vm) busyFor() time.Duration {
 	return 0
 }
 
-// addTurnOwner reports false if the VM is about to close.
+// addTurnOwner adds p to the VM. It reports false if the VM is about to close.
 func (v *vm) addTurnOwner(p turnOwner) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -178,7 +178,7 @@ func (v *vm) addTurnOwner(p turnOwner) bool {
 	return !v.closing
 }
 
-// removeTurnOwner closes a retired VM after its last turn owner.
+// removeTurnOwner removes p from the VM, and closes a retired VM that is now unused.
 func (v *vm) removeTurnOwner(p turnOwner) {
 	v.mu.Lock()
 	delete(v.turnOwners, p)
@@ -192,7 +192,7 @@ func (v *vm) removeTurnOwner(p turnOwner) {
 	}
 }
 
-// deferCleanup runs f, which may only free values, when the VM is next acquired.
+// deferCleanup queues f to run when the VM is next locked. f may only free JavaScript values.
 func (v *vm) deferCleanup(f func()) {
 	v.mu.Lock()
 	v.cleanups = append(v.cleanups, f)
@@ -209,7 +209,7 @@ func (v *vm) runCleanups() {
 	}
 }
 
-// close frees a VM without turn owners.
+// close frees the VM, which must be unused.
 func (v *vm) close() {
 	v.lock <- struct{}{}
 	defer func() { <-v.lock }()

@@ -17,12 +17,12 @@ import (
 const maxBufferedBody = 16 << 10
 
 // ServeWorker serves a request with the script's default export. Object calls inherit the values of
-// the request's context, so that a WebSocket upgrade can be passed on.
+// the request's context, so that a WebSocket upgrade can be forwarded.
 //
-// An Idempotency-Key of the request covers each object call that the Worker makes. If the key is
-// malformed, or the Worker fails after such a call has failed, ServeWorker writes nothing and
-// returns that error for the caller to report. The body of such a request is read in full, so the
-// caller must limit it; see host.BufferKeyedBody.
+// If the request has an Idempotency-Key, each of the Worker's object calls gets a derived key.
+// ServeWorker returns an error if the key is malformed, or if both a keyed call and the Worker
+// fail. It then writes no response, and the caller must report the error. The body of a keyed
+// request is read in full, so the caller must limit its size; see host.BufferKeyedBody.
 func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects ObjectResolver) error {
 	keyed, err := newIdempotencyKeyDeriver(r)
 	if err != nil {
@@ -77,8 +77,8 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	return nil
 }
 
-// workerSlot chooses the VM for a Worker request: the first idle one, which keeps few heaps in the
-// CPU cache, or else the one whose turn started last.
+// workerSlot chooses the VM for a Worker request. It prefers the first idle VM, for CPU cache
+// locality. If all are busy, it picks the VM whose turn started last.
 func (s *Script) workerSlot() (slot *atomic.Pointer[vm]) {
 	var latest int64
 	for i := range s.workers {
@@ -129,7 +129,7 @@ func (c *workerRequest) respond(request *web.Request) (*web.Response, error) {
 	return response, nil
 }
 
-// fetch calls the default export, an object or a class with a method fetch. It runs in a turn.
+// fetch calls the fetch method of the script's default export. It runs in a turn.
 func (c *workerRequest) fetch(incoming *web.Request, settled handlerDoneFunc) error {
 	v := c.vm
 	about, err := v.classes.context.New(engine.Number(float64(c.usage.turnOwnerID)))

@@ -85,7 +85,7 @@ func TestWorker(t *testing.T) {
 	}
 }
 
-// A client that leaves while the Worker waits is no error of the Worker's.
+// A client that disconnects while the Worker is waiting does not count as a Worker error.
 func TestWorkerClientDisconnect(t *testing.T) {
 	var log bytes.Buffer
 	runtime := New(Config{VMs: 1, Workers: 1, Log: slog.New(slog.NewTextHandler(&log, nil))})

@@ -13,8 +13,8 @@ import (
 const (
 	// waitUntilTimeout is how long a Worker request may continue after its response is complete.
 	waitUntilTimeout = 30 * time.Second
-	// disconnectGrace is how long it may continue after the client has left, unless it called
-	// waitUntil. That is enough for listeners of the request's abort signal.
+	// disconnectGrace is how long a Worker request may continue after the client disconnects,
+	// unless it called waitUntil. This gives listeners of the request's abort signal time to run.
 	disconnectGrace = 100 * time.Millisecond
 )
 
@@ -55,7 +55,7 @@ func (c *workerRequest) count(open, held int) {
 	}
 }
 
-// checkHung is object.checkHung for a Worker request.
+// checkHung detects a handler whose promise can never settle; see object.checkHung.
 func (c *workerRequest) checkHung() {
 	c.mu.Lock()
 	idle := c.open == 0
@@ -86,7 +86,8 @@ func (c *workerRequest) linger(clientLeft bool) {
 	}
 }
 
-// fail implements turnOwner. The client gets cause unless it already has a response.
+// fail implements turnOwner. The error is reported to the client unless a response was already
+// sent.
 func (c *workerRequest) fail(cause error) {
 	c.mu.Lock()
 	over := c.ended
@@ -214,7 +215,6 @@ func (c *workerRequest) run(finish func(ended error)) {
 	c.fail(err)
 }
 
-// workerAsyncOperation is an asynchronous operation of a Worker request.
 type workerAsyncOperation struct{ request *workerRequest }
 
 // Context implements web.AsyncOp.

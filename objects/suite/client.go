@@ -96,8 +96,8 @@ func (o *objectClient) tryOnce(ctx context.Context, method, path, body string) (
 	return response{o, method + " " + path + " " + abbreviate(body), resp.StatusCode, resp.Header.Get("Content-Type"), string(data)}, err
 }
 
-// unowned reports whether the request was rejected because the object had no owner. A node does so
-// only after waiting for an owner, or if the body is too large to send again.
+// unowned reports whether the request was rejected because the object had no owner. A node waits
+// for an owner before rejecting a request, unless the body is too large to send again.
 func (r response) unowned() bool {
 	return r.status == http.StatusServiceUnavailable && strings.Contains(r.body, `"not_owner"`)
 }
@@ -173,7 +173,6 @@ func (o *objectClient) rejectsBadJSON(method, path string) {
 	}
 }
 
-// abbreviate shortens s for a failure message.
 func abbreviate(s string) string {
 	if len(s) > 1200 {
 		return s[:800] + "…" + s[len(s)-300:]

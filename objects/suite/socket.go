@@ -12,8 +12,8 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// maxUnread is the number of messages buffered per socket. Without a buffer, the server would treat
-// a case that reads its sockets one at a time as a slow consumer.
+// maxUnread is the number of messages buffered per socket. Test cases read their sockets one at a
+// time. Without a buffer, the server would treat the other sockets as slow consumers.
 const maxUnread = 4096
 
 // socket is the client's end of a WebSocket.
@@ -50,7 +50,6 @@ func (o *objectClient) upgrade() (s *socket, status int, body string) {
 	return s, resp.StatusCode, ""
 }
 
-// dial opens a WebSocket.
 func (o *objectClient) dial() *socket {
 	o.t.Helper()
 	s, status, body := o.upgrade()
@@ -164,7 +163,6 @@ func (s *socket) ignores(messages ...string) {
 	s.expectIdle()
 }
 
-// notJSON returns malformed messages.
 func notJSON() []string {
 	return []string{"", "hello", "{", `{"type":"ping"}x`, "null"}
 }

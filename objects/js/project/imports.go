@@ -57,8 +57,8 @@ func (p *Project) moduleKind(file string) (bundle.ModuleKind, error) {
 }
 
 // unsupportedNamespace is the esbuild namespace of Cloudflare and Node.js modules that Holdfast
-// lacks. Importing one succeeds, because libraries often import modules that they never call. The
-// first use throws.
+// lacks. Importing such a module succeeds, because libraries often import modules that they never
+// call. Using the module throws an error.
 const unsupportedNamespace = "missing"
 
 // importResolver is the esbuild plugin for built-in modules and for text and data files.
@@ -183,7 +183,6 @@ func (i *importResolver) resolveFile(build api.PluginBuild, args api.OnResolveAr
 	return api.OnResolveResult{Path: name, External: true}, nil
 }
 
-// nodeModules returns the names of the Node.js built-in modules.
 func nodeModules() []string {
 	return []string{
 		"assert", "assert/strict", "async_hooks", "buffer", "child_process", "cluster", "console", "constants", "crypto", "dgram",

@@ -62,8 +62,8 @@ func (s *Site) Handles(r *http.Request) bool {
 	return s.fallback(r.URL.Path) != nil && (len(s.config.WorkerFirst) > 0 || navigation)
 }
 
-// matches reports whether name matches a pattern such as /api/*. It considers only negated patterns
-// if mark is "!", and only the others if mark is empty.
+// matches reports whether name matches a pattern such as /api/*. If mark is "!", only negated
+// patterns are checked. If mark is empty, only ordinary patterns are checked.
 func matches(patterns []string, mark, name string) bool {
 	for _, pattern := range patterns {
 		if strings.HasPrefix(pattern, "!") != (mark != "") {
@@ -151,12 +151,12 @@ type routeTable struct {
 	redirects map[string]string // from alternative paths of a page to its canonical path
 }
 
-// newRouteTable assigns each file its canonical path. HTML files lose ".html" or "index.html", and
-// handling decides on the trailing slash. Other files keep their names.
+// newRouteTable assigns each file its canonical URL path. Paths of HTML files omit ".html" or
+// "index.html". The handling mode determines whether they end in a slash.
 func newRouteTable(all []*file, handling string) routeTable {
 	p := routeTable{files: make(map[string]*file, len(all)), redirects: make(map[string]string)}
-	// If /foo.html and /foo/index.html have the same path, index.html wins only with forced
-	// slashes.
+	// /foo.html and /foo/index.html may map to the same URL. index.html wins only with
+	// HTMLForceSlash.
 	last := handling == bundle.HTMLForceSlash
 	for _, index := range []bool{!last, last} {
 		for _, f := range all {

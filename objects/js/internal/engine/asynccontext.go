@@ -6,26 +6,26 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// A promise job runs in the async context that was current when its await or then was evaluated.
-//
-// QuickJS has no hook for that moment. However, every reaction refers to an internal function that
-// was created for it, and the engine appends new objects to a list. So before the context changes,
-// the surviving functions at the end of that list are tagged with it. An untagged function belongs
-// to the current context, which makes awaits within one context free.
+// A promise job must run in the async context in which its `await` or `then` was evaluated. QuickJS
+// has no hook for that moment. However, it creates an internal function object for each
+// continuation, and it appends every new object to a list. Before switching contexts, the VM tags
+// the new functions in that list with the outgoing context. An untagged function belongs to the
+// current context, so an `await` costs nothing extra unless the context changes.
 
-// asyncContext is what a continuation inherits.
+// asyncContext is the state that a promise continuation inherits from the code that registered it.
 type asyncContext struct {
 	owner any   // set by the host
 	frame Value // set by JavaScript, for AsyncLocalStorage
 }
 
-// asyncContextTracker is the state of the tagging.
+// asyncContextTracker records which async context each promise continuation belongs to.
 type asyncContextTracker struct {
 	current              asyncContext
 	ownerAtom, frameAtom lib.TJSAtom // private names, invisible to programs
 
-	// Objects before cursor in the engine's object list have been visited. Garbage collection may
-	// move old objects behind it, but never a new object before it.
+	// cursor marks how far QuickJS's object list has been scanned. Garbage collection may move
+	// scanned objects past the cursor, but it never moves an unscanned object into the scanned
+	// part.
 	cursor   uintptr
 	lastJob  uintptr // the last queued job that has been visited, or 0
 	untagged []Value // scratch space
@@ -49,12 +49,12 @@ func (vm *VM) openContexts() error {
 	return nil
 }
 
-// SetOwner starts an async context without a frame. Continuations registered from now on are passed
-// to Config.Schedule with owner, which must be comparable.
+// SetOwner starts a new async context with no AsyncLocalStorage frame. Continuations registered
+// from now on belong to owner, which is passed to Config.Schedule. owner must be comparable.
 func (vm *VM) SetOwner(owner any) { vm.setContext(asyncContext{owner: owner}) }
 
-// SwapFrame replaces the value that the current async context carries for JavaScript, and returns
-// the previous one. It takes ownership of frame.
+// SwapFrame replaces the AsyncLocalStorage frame of the current async context, and returns the
+// previous frame. It takes ownership of frame.
 func (vm *VM) SwapFrame(frame Value) Value {
 	previous := vm.Frame()
 	vm.setContext(asyncContext{vm.contexts.current.owner, frame})
@@ -98,7 +98,7 @@ func (vm *VM) tagContinuations() {
 	listRemove(c.cursor)
 	listAppend(objects, c.cursor)
 
-	// A job that calls the then of a thenable has no function of its own; its promise is tagged.
+	// A job that resolves a thenable has no internal function to tag, so tag its promise instead.
 	jobs := vm.jobList()
 	for p := listNode(jobs).Fprev; p != jobs && p != c.lastJob; p = listNode(p).Fprev {
 		if args := (PromiseJob{vm, p}).args(); len(args) == thenableJobArgs {
@@ -112,7 +112,7 @@ func (vm *VM) tagContinuations() {
 	owner := vm.Handle(c.current.owner, nil)
 	for _, v := range c.untagged {
 		vm.setPrivate(v, c.ownerAtom, owner)
-		if !c.current.frame.IsUndefined() || objectOf(v).Fclass_id == lib.EJS_CLASS_PROMISE { // which may have an old frame
+		if !c.current.frame.IsUndefined() || objectOf(v).Fclass_id == lib.EJS_CLASS_PROMISE { // a promise may still carry an old frame
 			vm.setPrivate(v, c.frameAtom, c.current.frame)
 		}
 		v.Free()
@@ -206,8 +206,9 @@ func (vm *VM) enterNextJob() bool {
 	return run
 }
 
-// A PromiseJob is a continuation that Config.Schedule has taken out of the queue. Either Requeue or Free
-// must be called once, after Schedule has returned, unless the VM is closed.
+// A PromiseJob is a continuation that Config.Schedule has taken out of the queue. After Schedule
+// returns, the host must call either Requeue or Free exactly once. Closing the VM also frees the
+// job.
 type PromiseJob struct {
 	vm      *VM
 	address uintptr

@@ -58,7 +58,8 @@ func (v Value) View() ([]byte, bool) {
 	return nil, false
 }
 
-// BigInt returns a new BigInt. More than 2^20 bits cause a deferred RangeError.
+// BigInt returns a new BigInt. If i exceeds 2^20 bits, the next call into JavaScript fails with a
+// RangeError.
 func (vm *VM) BigInt(i *big.Int) Value {
 	if !vm.usable() {
 		return Value{}

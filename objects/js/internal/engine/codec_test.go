@@ -62,7 +62,7 @@ func TestClone(t *testing.T) {
 	vm := newVM(t, Config{})
 	format := eval(t, vm, describe)
 	for _, source := range cloneable() {
-		// A value with getters is described after they ran.
+		// Getters can change the value, so it is described only after they have run.
 		v := eval(t, vm, "{"+source+"}")
 		clone, err := v.Clone()
 		if err != nil {

@@ -92,7 +92,6 @@ func (d *decoder) malformed(what string) error {
 	return fmt.Errorf("%w: %s, %d bytes before the end", ErrMalformed, what, len(d.in))
 }
 
-// bytes returns the next n bytes.
 func (d *decoder) bytes(n uint64) ([]byte, error) {
 	if n > uint64(len(d.in)) {
 		return nil, d.malformed("unexpected end of input")
@@ -220,7 +219,7 @@ func (d *decoder) bigInt() (Value, error) {
 	return v, d.vm.takeDeferredError()
 }
 
-// object reads the object that follows tag. Its number is assigned before those of its contents.
+// object decodes an object of the given tag. An object is numbered before the objects inside it.
 func (d *decoder) object(tag byte) (Value, error) {
 	number := len(d.objects)
 	d.objects = append(d.objects, Value{})
@@ -325,7 +324,6 @@ func (d *decoder) shape() error {
 	return nil
 }
 
-// key reads a property's name.
 func (d *decoder) key() (lib.TJSAtom, error) {
 	name, err := d.value()
 	if err != nil {

@@ -188,8 +188,8 @@ func (e *encoder) text(c stringData) error {
 	return nil
 }
 
-// object writes an object, or a reference if it was already written. The fast path does not record
-// objects with a reference count of 1, which cannot occur twice.
+// object writes an object, or a back-reference if it was already written. An object with a
+// reference count of 1 cannot occur twice, so the fast path does not remember it.
 func (e *encoder) object(v Value) error {
 	o := objectOf(v)
 	if e.slowPath || o.shared() {
@@ -462,7 +462,7 @@ func (e *encoder) buffer(v Value, o object) error {
 	return nil
 }
 
-// view writes a typed array or DataView. Views that share a buffer still do after decoding.
+// view writes a typed array or DataView. Sharing of a buffer between views is preserved.
 func (e *encoder) view(v Value, o object) error {
 	view := (*lib.TJSTypedArray)(pointer(o.Fu.Fopaque))
 	b, _ := v.View()

@@ -46,8 +46,9 @@ func (vm *VM) runTask() {
 	task()
 }
 
-// run executes task on the fiber and serves its requests. If a request panics or calls
-// runtime.Goexit, JavaScript is terminated before the unwinding continues.
+// run executes task on the fiber, and runs the host functions that it calls on this goroutine. If
+// one of them panics or calls runtime.Goexit, JavaScript is terminated before the unwinding
+// continues.
 func (vm *VM) run(task func()) {
 	if vm.fiber.inside { // for example while converting a host function's error
 		task()
@@ -59,8 +60,8 @@ func (vm *VM) run(task func()) {
 	}
 }
 
-// step resumes the fiber. It returns true if the fiber has a request, and false if the task is
-// done.
+// step resumes the fiber. It returns true if the fiber is waiting for a host function, and false if
+// the task is done.
 func (vm *VM) step() bool {
 	vm.fiber.inside = true
 	vm.fiber.next()

@@ -8,11 +8,12 @@ import (
 )
 
 // HostFunction is a Go function that JavaScript calls. It runs on the goroutine that called
-// JavaScript and may use the VM. It borrows this and args, and passes ownership of its result.
+// JavaScript and may use the VM. Its arguments are borrowed, and the VM takes ownership of its
+// result.
 //
-// If it returns an error, the result is ignored and the error is thrown: an *Exception as its
-// original value, an *Error under its name, and any other as an Error. An error from Abort
-// terminates the turn instead.
+// If it returns an error, the result is ignored and the error is thrown. An *Exception rethrows its
+// original value. An *Error becomes a JavaScript error of that name, and other errors become a
+// plain Error. An error from Abort terminates the turn instead.
 type HostFunction func(this Value, args []Value) (Value, error)
 
 type hostFunctionEntry struct {

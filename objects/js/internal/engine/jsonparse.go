@@ -18,7 +18,7 @@ type jsonParser[C uint8 | uint16] struct {
 	empty Value
 }
 
-// parsedShape is a sequence of keys that an earlier object had.
+// parsedShape holds the keys of a parsed object, so that similar objects can reuse its layout.
 type parsedShape struct {
 	names []string // raw, as in the input
 	first Value    // the object to copy the shape from
@@ -302,8 +302,8 @@ func (p *jsonParser[C]) giveUp(items []Value) (Value, bool) {
 	return Value{}, false
 }
 
-// object parses an object after its opening brace. It reuses the shape of the last object with the
-// same first key if all keys match.
+// object parses an object after its opening brace. It looks up a cached shape by the first key, and
+// reuses that shape if all keys match.
 func (p *jsonParser[C]) object() (Value, bool) {
 	if p.accept('}') {
 		return p.vm.Object(), true
@@ -351,7 +351,6 @@ func (p *jsonParser[C]) object() (Value, bool) {
 	return p.withNewShape(names, values)
 }
 
-// withKnownShape returns an object with the shape of model.
 func (p *jsonParser[C]) withKnownShape(model *parsedShape, values []Value) (Value, bool) {
 	v, err := p.vm.newWithShape(shapeTemplate{objectOf(model.first), p.empty})
 	if err != nil {

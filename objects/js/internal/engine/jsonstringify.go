@@ -8,9 +8,9 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// QuickJS's JSON functions are slow, and scripts call them often. The replacements access its
-// memory directly. They fall back to QuickJS, before any side effect, for input that is invalid or
-// could run user code.
+// QuickJS's JSON functions are slow, and scripts call them often. The replacements access QuickJS
+// memory directly. If the input is invalid or could run user code, they fall back to QuickJS before
+// causing any side effect.
 
 // installJSON replaces JSON.stringify and JSON.parse.
 func (vm *VM) installJSON() error {
@@ -220,7 +220,7 @@ func (w *jsonWriter) line() {
 	}
 }
 
-// end starts the line of a closing bracket, unless the container is empty.
+// end starts a new line for the closing bracket of a non-empty array or object.
 func (w *jsonWriter) end(before int) {
 	if len(w.out) > before {
 		w.depth--

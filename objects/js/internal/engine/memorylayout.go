@@ -78,8 +78,8 @@ func (vm *VM) charactersAt(p uintptr) stringData {
 
 const stringHeaderSize = unsafe.Sizeof(lib.TJSString{})
 
-// characters returns the content of a string. For a rope, the result of a concatenation, it returns
-// a flattened copy.
+// characters returns the content of a string. QuickJS stores concatenated strings as ropes, which
+// are copied into a flat buffer.
 func (v Value) characters() stringData {
 	if v.kind() == lib.EJS_TAG_STRING {
 		return v.vm.charactersAt(uintptr(v.bits))

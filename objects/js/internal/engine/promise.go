@@ -50,7 +50,7 @@ func (vm *VM) Resolved(value Value) Value {
 	return promise
 }
 
-// promiseWatcher observes a promise through two handles, one for each outcome.
+// promiseWatcher observes a promise through two callbacks: one for fulfillment, one for rejection.
 type promiseWatcher struct {
 	notify  func(PromiseState, Value) // nil once it was called
 	handles int                       // not yet garbage collected
@@ -152,8 +152,8 @@ func (vm *VM) discardJobs() {
 // unhandledRejection is a promise that was rejected without a handler.
 type unhandledRejection struct{ promise, reason Value }
 
-// trackRejection is the QuickJS callback for a promise that is rejected without a handler, or that
-// gets one afterwards.
+// trackRejection is called by QuickJS when a promise is rejected without a handler. It is called
+// again if a handler is attached later.
 func (vm *VM) trackRejection(_ *libc.TLS, _ uintptr, promise, reason lib.TJSValue, handled int32, _ uintptr) {
 	p := vm.value(promise)
 	if handled == 0 {

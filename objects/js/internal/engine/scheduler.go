@@ -14,8 +14,8 @@ const (
 	maxStartingStreak = 8
 	// starvationThreshold is how long a new turn can wait before a slot is handed directly to it.
 	starvationThreshold = time.Millisecond
-	// stallTimeout is how long all slots can be held before their VMs are assumed to be in an
-	// uninterruptible built-in.
+	// stallTimeout detects stalls. If no slot is released for this long, the running VMs are
+	// assumed to be stuck in built-in functions that cannot be interrupted.
 	stallTimeout = 250 * time.Millisecond
 	// sparesPerSlot limits the extra slots lent during stalls, so that the node's own work still
 	// runs.
@@ -25,12 +25,10 @@ const (
 // Scheduler limits how many VMs execute at once, so that busy scripts cannot delay heartbeats and
 // other work of the node. A VM must hold a slot to execute.
 //
-// As with sync.Mutex, a released slot goes to any running goroutine that asks for it, and the first
-// waiter is only woken to compete. Reserving the slot would leave it idle until the waiter is
-// scheduled, about a quarter of the time under load.
-//
-// While all slot holders are stalled, spare slots are lent so that one script cannot block the
-// others.
+// As with sync.Mutex, any running goroutine may take a released slot. The first waiter is woken,
+// but must compete for the slot. Reserving slots for waiters would leave them idle about a quarter
+// of the time under load. If every VM with a slot is stalled, the scheduler adds temporary slots so
+// that one script cannot block the others.
 type Scheduler struct {
 	mu        sync.Mutex
 	free      int

@@ -65,7 +65,7 @@ func TestSchedulerOrder(t *testing.T) {
 	})
 }
 
-// Stalled VMs cause a limited number of spare slots to be lent, and all are repaid.
+// During a stall the scheduler adds a limited number of slots, and it removes them afterwards.
 func TestSchedulerLendsSlotsDuringStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slots, taken := NewScheduler(1), make(chan int, 10)

@@ -84,7 +84,7 @@ func (vm *VM) clearException() {
 	vm.value(lib.XJS_GetException(vm.c.tls, vm.c.context)).Free()
 }
 
-// wellFormed returns s with U+FFFD for each byte that is neither UTF-8 nor part of a surrogate in WTF-8.
+// wellFormed replaces each byte of s that is not valid WTF-8 with U+FFFD.
 func wellFormed(s string) string {
 	if utf8.ValidString(s) {
 		return s

@@ -58,8 +58,9 @@ func (vm *VM) leaveTurn() {
 	vm.turn.depth--
 }
 
-// terminate stops the turn. From now on QuickJS must poll at every step, because an async function
-// converts the exception to a rejected promise, and its caller would continue.
+// terminate stops the turn, and makes QuickJS check for interrupts at every step. One interrupt is
+// not enough: an async function would turn it into a rejected promise, and its caller would
+// continue.
 func (vm *VM) terminate(cause error) {
 	if vm.turn.terminated == nil {
 		vm.turn.terminated = cause

@@ -34,9 +34,10 @@ type Config struct {
 	Import func(importer, specifier string) (CompiledModule, error)
 	// Unhandled is called at the end of Drain for each unhandled rejection. It borrows reason.
 	Unhandled func(reason Value)
-	// Schedule is called before a promise job that was registered under another owner than the current
-	// one; see VM.SetOwner. If it returns true, the job runs now under the owner as. Otherwise
-	// Schedule has taken the job. It must not use the VM. If nil, every job runs under its own owner.
+	// Schedule is called before running a promise job whose owner is not the current owner; see
+	// VM.SetOwner. To run the job now, it returns the owner to use and true. If it returns false,
+	// it has taken the job. It must not use the VM. If Schedule is nil, every job runs under its
+	// own owner.
 	Schedule func(owner any, job PromiseJob) (as any, now bool)
 }
 
@@ -157,7 +158,8 @@ func (vm *VM) CollectGarbage() {
 
 func (vm *VM) usable() bool { return !vm.closed && vm.broken == nil }
 
-// deferredFreeQueue holds references released by Go's garbage collector until the next turn frees them.
+// deferredFreeQueue holds JavaScript values whose Go holders were garbage collected. The next turn
+// frees the values.
 type deferredFreeQueue struct {
 	mu     sync.Mutex
 	values []Value
@@ -229,9 +231,9 @@ func (vm *VM) captureIntrinsics() error {
 	return vm.takeDeferredError()
 }
 
-// pinShapes deliberately leaks a few objects. QuickJS frees a shape with its last object, and every
-// new promise, function and object passes through these shapes, which would otherwise be recreated
-// each time.
+// pinShapes deliberately leaks a few objects to keep their shapes (property layouts) alive. QuickJS
+// frees a shape when no object uses it. It would otherwise recreate these shapes for every new
+// promise, function and object.
 func (vm *VM) pinShapes() {
 	vm.Object()
 	vm.Promise()

@@ -17,7 +17,6 @@ func (a *API) promise() (engine.Value, promiseResolver) {
 // fulfill resolves the promise and takes ownership of value.
 func (s promiseResolver) fulfill(value engine.Value) { s.settle(s.resolve, value) }
 
-// fail rejects the promise with the error.
 func (s promiseResolver) fail(vm *engine.VM, err error) { s.settle(s.reject, vm.ErrorOf(err)) }
 
 func (s promiseResolver) settle(function, value engine.Value) {
@@ -27,7 +26,7 @@ func (s promiseResolver) settle(function, value engine.Value) {
 	s.drop()
 }
 
-// fulfillUnless is like fulfill, but only frees the values if the activation has ended.
+// fulfillUnless resolves the promise if ended is nil. Otherwise it just frees the values.
 func (s promiseResolver) fulfillUnless(ended error, value engine.Value) {
 	if ended != nil {
 		value.Free()
@@ -39,8 +38,8 @@ func (s promiseResolver) fulfillUnless(ended error, value engine.Value) {
 
 func (s promiseResolver) drop() { free(s.resolve, s.reject) }
 
-// asyncFunc runs outside the VM. The function that it returns runs in a turn and creates the
-// result.
+// asyncFunc does work outside the VM. It returns a callback that later runs inside the VM and
+// converts the result to a JavaScript value.
 type asyncFunc func(ctx context.Context) (result func() (engine.Value, error), err error)
 
 // runAsync runs work on a new goroutine and returns a promise for its result.

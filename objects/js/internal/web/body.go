@@ -142,7 +142,6 @@ func readChunk(stream io.ReadCloser) ([]byte, error) {
 	}
 }
 
-// bodyReadError converts a read error to the error that JavaScript sees.
 func bodyReadError(err error) error {
 	if known, ok := errors.AsType[*engine.Error](err); ok {
 		return known

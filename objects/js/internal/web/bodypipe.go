@@ -93,7 +93,7 @@ func (p *bodyPipe) write(data []byte) (written int64, full bool) {
 	return p.read + int64(len(p.data)), len(p.data) >= chunkSize
 }
 
-// release makes the bytes up to the offset written readable.
+// release lets the reader read up to the given stream offset.
 func (p *bodyPipe) release(written int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -138,8 +138,8 @@ func (a *API) newBody(engine.Value, []engine.Value) (engine.Value, error) {
 	return a.vm.Array(a.bodyHandle(Body{Stream: p}), write, closed), nil
 }
 
-// writeBody implements write(chunk), write() to end the body, and write(undefined, message) to fail
-// it.
+// writeBody implements the pipe's write function. write(chunk) appends data, write() ends the body,
+// and write(undefined, message) ends it with an error.
 func (a *API) writeBody(p *bodyPipe, args []engine.Value) (engine.Value, error) {
 	var end error
 	data, ok := arg(args, 0).Data()

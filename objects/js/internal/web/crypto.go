@@ -105,7 +105,7 @@ func cryptoError(err error) error {
 	return err
 }
 
-// withKey adapts an operation on an algorithm, a key and data to a host function.
+// withKey wraps f in a host function that takes an algorithm, a key and data.
 func (a cryptoAPI) withKey(f func(webcrypto.Algorithm, *webcrypto.Key, []byte) ([]byte, error)) engine.HostFunction {
 	return func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 		algorithm, err := a.algorithm(arg(args, 0))
@@ -129,7 +129,7 @@ func (a cryptoAPI) verify(_ engine.Value, args []engine.Value) (engine.Value, er
 	})
 }
 
-// maxInlineIterations is the most PBKDF2 iterations that run within the turn, about 0.2 ms.
+// maxInlineIterations limits the PBKDF2 iterations that run synchronously. They take about 0.2 ms.
 const maxInlineIterations = 1000
 
 func (a cryptoAPI) derive(_ engine.Value, args []engine.Value) (engine.Value, error) {

@@ -15,8 +15,8 @@ import (
 // maxFormBytes limits the size of a body that is parsed as a form.
 const maxFormBytes = 8 << 20
 
-// maxFields limits the number of fields in a form or query, because two bytes of input can allocate
-// hundreds.
+// maxFields limits the number of fields in a form or query. A two-byte field can cost hundreds of
+// bytes of memory.
 const maxFields = 10_000
 
 func errFields() error {

@@ -11,12 +11,12 @@ import (
 
 // Host connects a VM to the runtime. Its methods are called on the goroutine that is using the VM.
 type Host interface {
-	// Begin registers an asynchronous operation of the current object. An error is thrown in
-	// JavaScript.
+	// Begin registers an asynchronous operation of the current object. If Begin fails, its error is
+	// thrown in JavaScript.
 	Begin(kind string) (AsyncOp, error)
-	// AfterCommit calls f, on any goroutine, once all writes up to the end of this turn are
-	// durable, or with an error if they did not commit. If the activation ends in this turn, f may
-	// never run.
+	// AfterCommit calls f once all writes up to the end of this turn are durable. If they fail to
+	// commit, f receives an error. f may run on any goroutine. If the activation ends in this turn,
+	// f may never run.
 	AfterCommit(f func(err error))
 	// Log records a console entry of at most 16 KiB, which may span several lines.
 	Log(level slog.Level, text string)

@@ -62,7 +62,7 @@ func (a *API) abortOnCancel(ctx context.Context, abort engine.Value) error {
 	return nil
 }
 
-// ReadRequest converts the equivalent of new Request(input, init) and consumes its body.
+// ReadRequest evaluates new Request(input, init), converts the result to Go and consumes its body.
 func (a *API) ReadRequest(input, init engine.Value) (*Request, error) {
 	if init.IsUndefined() {
 		if r := a.readRequestFast(input); r != nil {

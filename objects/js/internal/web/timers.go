@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// timerScheduler fires a VM's timers in order of deadline, and then of creation. Separate Go timers
-// would not guarantee that order.
+// timerScheduler fires a VM's timers in deadline order, breaking ties by creation order. Separate
+// Go timers would not guarantee that order.
 type timerScheduler struct {
 	vm   *engine.VM
 	host Host

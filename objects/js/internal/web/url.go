@@ -95,8 +95,8 @@ func origin(u *url.Url) string {
 	return "null"
 }
 
-// changeURL applies the setter of a URL component. An invalid value is ignored, except for href,
-// where the result is nil.
+// changeURL sets one component of a URL. It returns nil for an invalid href, and ignores invalid
+// values of other components.
 func changeURL(href, part, value string) *url.Url {
 	if part == "href" {
 		return parseURL(value, "", false)

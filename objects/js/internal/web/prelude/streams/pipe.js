@@ -163,8 +163,8 @@ class Tee {
 		this.readFor(this.branches[i], this.branches[1 - i]);
 	}
 
-	// request returns a read request. Chunks are distributed one microtask late because errors of the
-	// source are too, and a chunk must not overtake an error.
+	// request returns a read request. Errors of the source reach the branches one microtask late.
+	// Chunks are delayed equally, so that they cannot overtake an error.
 	request(distribute, afterClose = noop) {
 		return {
 			onChunk: (chunk) => nextMicrotask(() => {
@@ -175,7 +175,8 @@ class Tee {
 				if (next >= 0) this.#pull(next);
 			}),
 			onClose: (view) => {
-				// A branch that ends within an element errors itself; that must not affect the other.
+				// Closing a branch fails if it holds part of a typed array element. The other
+				// branch must still close.
 				for (const branch of this.branches) markHandled(attempt(() => branch.requestClose()));
 				afterClose(view);
 				this.#sourceEnded();
