@@ -72,7 +72,7 @@ type Config struct {
 	Build BuildInfo
 	// Log receives the node's log. Default: [slog.Default].
 	Log *slog.Logger
-	// Metrics, if set, receives the node's metrics in addition to the admin listener.
+	// Metrics, if set, is an additional registry in which the node registers its metrics.
 	Metrics prometheus.Registerer
 	// Platform replaces the network, disk and clock, mainly for tests.
 	Platform Platform
@@ -106,8 +106,8 @@ type ClusterConfig struct {
 	PeerAddr string
 	// GossipAddr is the UDP and TCP address for membership gossip. Default: "127.0.0.1:7946".
 	GossipAddr string
-	// AdvertiseHost is the host name or IP at which peers reach both addresses. Default: the IP of
-	// PeerAddr, or the machine's first private IP if that is a wildcard.
+	// AdvertiseHost is the host name or IP at which peers reach this node. Default: the IP of
+	// PeerAddr or, if PeerAddr is a wildcard address, the machine's first private IP.
 	AdvertiseHost string
 
 	// Zone is the node's failure domain. Replicas are spread across zones.
@@ -140,11 +140,11 @@ type Limits struct {
 	// MemoryBytes is the memory budget for connections, requests, messages and responses. When it
 	// is exhausted, the largest consumer is dropped. Default: half of ProcessBytes, or else 1 GiB.
 	MemoryBytes int64
-	// ProcessBytes is the memory limit of the process. At 90% of it the node drains itself and must
-	// be restarted. Default: GOMEMLIMIT, if set.
+	// ProcessBytes is the memory limit of the process. When usage reaches 90% of the limit, the
+	// node drains itself and must be restarted. Default: GOMEMLIMIT, if set.
 	ProcessBytes uint64
-	// Objects is the maximum number of objects in memory. At the limit, idle objects are evicted,
-	// then requests get 503. Default: 100,000.
+	// Objects is the maximum number of objects in memory. At the limit, idle objects are evicted.
+	// If none is idle, requests for further objects get 503. Default: 100,000.
 	Objects int
 	// BodyBytes is the maximum size of a request body. Larger requests get 413. Default: 1 GiB.
 	BodyBytes int64
@@ -174,7 +174,7 @@ type Platform struct {
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// Gossip replaces the UDP and TCP sockets at GossipAddr.
 	Gossip memberlist.Transport
-	// FS holds the data directory, except for the control group.
+	// FS stores the data directory. The control group's state is stored in Control instead.
 	FS vfs.FS
 	// Control stores the control group's state. It must outlive the node.
 	Control cluster.ControlStore
@@ -232,7 +232,6 @@ const (
 	nameCharacters   = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
 )
 
-// hostNodeName derives a valid node name from the host name.
 func hostNodeName() string {
 	host, err := os.Hostname()
 	if err != nil {

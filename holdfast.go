@@ -77,8 +77,8 @@ func (n *Node) AdminAddr() net.Addr { return n.node.AdminAddr() }
 // the server, because an http.Server does not track WebSockets.
 func (n *Node) Handler() http.Handler { return n.node.Handler() }
 
-// Live returns an error if one of the node's main loops hangs. Problems that a restart cannot fix,
-// such as a full disk, a stopped replica or a lost quorum, do not fail it.
+// Live returns an error if one of the node's main loops hangs. It ignores problems that a restart
+// cannot fix, such as a full disk, a stopped replica or a lost quorum.
 func (n *Node) Live(ctx context.Context) error { return n.node.Health().Live(ctx) }
 
 // Ready returns nil if the node should receive client traffic: its replicas have caught up since

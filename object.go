@@ -67,8 +67,8 @@ func (o *Object) Location(ctx context.Context) (admin.ObjectLocation, error) {
 	return o.node.Admin().Location(ctx, o.handle)
 }
 
-// ClearQuarantine resets the object's strikes, so that it can run again immediately. Errors have
-// type [*admin.Error].
+// ClearQuarantine resets the object's failure count, so that it can run again immediately. Errors
+// have type [*admin.Error].
 func (o *Object) ClearQuarantine(ctx context.Context) (admin.ObjectRef, error) {
 	return o.node.Admin().ClearQuarantine(ctx, o.handle)
 }

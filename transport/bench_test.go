@@ -83,7 +83,7 @@ func BenchmarkIdleSocket(b *testing.B) {
 	for b.Loop() {
 		before := memoryInUse()
 		near, far := barePairs(b, sockets)
-		plain := (memoryInUse() - before) / 2 // half of it is the clients' ends
+		plain := (memoryInUse() - before) / 2 // the clients' ends use half of the memory
 
 		before = memoryInUse()
 		conns := make([]net.Conn, 0, sockets)

@@ -25,7 +25,7 @@ type browserPolicy struct {
 	cors    *cors.Cors // nil if no other origin is trusted
 }
 
-// corsMaxAge is the preflight cache time in seconds. Chromium allows no more.
+// corsMaxAge is how many seconds a browser may cache a preflight. This is Chromium's maximum.
 const corsMaxAge = 7200
 
 func newBrowserPolicy(cfg *ServerConfig) (*browserPolicy, error) {
@@ -122,8 +122,8 @@ func (p *browserPolicy) refersToTrusted(r *http.Request) bool {
 	return ok
 }
 
-// isOwnOrigin reports whether origin is this server. It compares the scheme only if a proxy reports
-// it.
+// isOwnOrigin reports whether origin is this server. Schemes are compared only if a proxy has set
+// X-Forwarded-Proto.
 func isOwnOrigin(r *http.Request, origin string) bool {
 	u, err := url.Parse(origin)
 	if err != nil || u.Host == "" || !strings.EqualFold(u.Host, r.Host) {
@@ -178,7 +178,6 @@ func (p *browserPolicy) setHeaders(h http.Header, r *http.Request) {
 	}
 }
 
-// headerOnlyWriter is a ResponseWriter that discards everything except headers.
 type headerOnlyWriter http.Header
 
 func (h headerOnlyWriter) Header() http.Header       { return http.Header(h) }

@@ -40,7 +40,7 @@ type ServerConfig struct {
 	DrainWait time.Duration
 
 	// Hosts lists the allowed Host names: "example.com", "*.example.com" or "*". Loopback names are
-	// always allowed. So are IP addresses and private names, unless the listener is on loopback.
+	// always allowed. A non-loopback listener also allows IP addresses and private names.
 	Hosts []string
 	// Origins lists the other web origins, such as "https://app.example.com", whose pages may call
 	// objects and open WebSockets. "*" allows all.
@@ -94,8 +94,8 @@ type MetricHooks struct {
 	ConnClosed   func()
 	ConnRejected func()           // the connection limit was reached
 	Requests     func(change int) // requests in flight changed by +1 or -1
-	// RequestDone reports a finished request. class is empty unless it exists, which limits label
-	// cardinality. status is 101 for a WebSocket and 0 for an aborted response. code is one of
+	// RequestDone reports a finished request. To limit label cardinality, class is empty for an
+	// unknown class. status is 101 for a WebSocket and 0 for an aborted response. code is one of
 	// problem.Codes, or empty if the object responded.
 	RequestDone func(class string, status int, code string, took time.Duration)
 }

@@ -26,8 +26,8 @@ func sendSlowMessages(t *testing.T, conn *websocket.Conn, n int) {
 	}
 }
 
-// Messages that reached the old connection's gateway are handled once, in order, and before
-// those of the new connection.
+// After a resume, the old connection's messages are handled before the new connection's. Each
+// message is handled once and in order.
 func TestResumeHandlesQueuedMessages(t *testing.T) {
 	drop := func(g *sessionClient) { g.current.conn.NetConn().Close() }
 	for name, resume := range map[string]func(f *testCluster, g *sessionClient){

@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// writeError sends the problem response for err, and logs the details under the same error ID.
-// Nothing must have been written to w. If rejections is not nil, it rate-limits the log lines of
-// errors that a client can provoke at will.
+// writeError sends the error response for err, and logs the details under the same error ID. The
+// caller must not have written to w. If rejections is not nil, it rate-limits the logging of errors
+// that clients can provoke.
 func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, rejections *connlimit.RejectionLog, err error) problem.Problem {
 	p := problem.Of(err)
 	id := problem.NewID()
@@ -79,8 +79,8 @@ func retryAfter(err error) int64 {
 	return 1
 }
 
-// retryAfterTooMany returns Retry-After for status 429. Requests finish quickly, but idempotency
-// keys expire slowly.
+// retryAfterTooMany returns the Retry-After value for status 429. The wait is short for the request
+// quota, and long for the limit on idempotency keys, which expire slowly.
 func retryAfterTooMany(err error) string {
 	if errors.Is(err, problem.ErrClientQuota) {
 		return "1"
@@ -88,7 +88,6 @@ func retryAfterTooMany(err error) string {
 	return "60"
 }
 
-// isLoadShedding reports whether err comes from the request limits.
 func isLoadShedding(err error) bool {
 	return errors.Is(err, problem.ErrBusy) || errors.Is(err, problem.ErrClientQuota)
 }

@@ -217,7 +217,7 @@ func TestFailoverDetectsInjectedBugs(t *testing.T) {
 	}
 }
 
-// A close waits for the client's last message, even if that has to be resent.
+// The close event follows the client's last message, even if that message has to be resent.
 func TestLastMessagePrecedesClose(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		watcher := newMember(f.nodes["c"].open("r", ""))

@@ -99,7 +99,7 @@ func (s *fakeDispatcher) note(f func()) {
 	}
 }
 
-// until waits until ok, which is called with the lock held.
+// until waits for ok to return true. It calls ok with the lock held.
 func (s *fakeDispatcher) until(tb testing.TB, what string, ok func() bool) {
 	tb.Helper()
 	deadline := time.NewTimer(20 * time.Second)
@@ -123,7 +123,7 @@ func (s *fakeDispatcher) until(tb testing.TB, what string, ok func() bool) {
 	}
 }
 
-// socket waits for the n-th accepted socket, from 0.
+// socket waits for the accepted socket with zero-based index n.
 func (s *fakeDispatcher) socket(tb testing.TB, n int) actor.SocketID {
 	tb.Helper()
 	s.until(tb, "a socket was accepted", func() bool { return len(s.opened) > n })
@@ -132,7 +132,7 @@ func (s *fakeDispatcher) socket(tb testing.TB, n int) actor.SocketID {
 	return s.opened[n]
 }
 
-// end waits for the n-th reported close, from 0.
+// end waits for the close event with zero-based index n.
 func (s *fakeDispatcher) end(tb testing.TB, n int) reportedClose {
 	tb.Helper()
 	s.until(tb, "an end was reported", func() bool { return len(s.ends) > n })
@@ -351,7 +351,8 @@ func mustRead(tb testing.TB, c *websocket.Conn) string {
 	return string(data)
 }
 
-// closeError reads until the end and returns the Close frame that came, or fails.
+// closeError reads until the connection closes and returns the Close frame. It fails the test if
+// there is none.
 func closeError(tb testing.TB, c *websocket.Conn) *websocket.CloseError {
 	tb.Helper()
 	for {

@@ -11,8 +11,8 @@ import (
 )
 
 // hostAllowlist protects against DNS rebinding. An attacker can point a domain at a private
-// address, which makes the attacker's page same-origin with this server. Only the Host header
-// reveals that.
+// address, which makes the attacker's page same-origin with this server. The attack can be detected
+// only from the Host header.
 type hostAllowlist struct {
 	any      bool
 	exact    map[string]struct{}
@@ -43,8 +43,8 @@ func newHostAllowlist(names []string) (h hostAllowlist, _ error) {
 	return h, errors.Join(errs...)
 }
 
-// allows reports whether a listener serves hostPort. Requests without a host do not come from
-// browsers, and listeners other than TCP are in-process, so both are allowed.
+// allows reports whether a listener accepts the Host header hostPort. An empty host is allowed
+// because browsers never send one. Non-TCP listeners are in-process and allow any host.
 func (h *hostAllowlist) allows(hostPort string, listener net.Addr) bool {
 	tcp, network := listener.(*net.TCPAddr)
 	if h.any || !network || hostPort == "" || connlimit.IsLocalHost(hostPort) {
@@ -76,7 +76,6 @@ func isPrivateName(host string) bool {
 	return false
 }
 
-// canonicalHost normalizes a Host header for comparison.
 func canonicalHost(hostPort string) string {
 	host := hostPort
 	if h, _, err := net.SplitHostPort(hostPort); err == nil {

@@ -123,8 +123,8 @@ func (c *clientConn) Write(p []byte) (int, error) {
 	}
 }
 
-// SetWriteDeadline implements net.Conn. A past deadline fails the current and all later writes. Any
-// other deadline is replaced at the next chunk.
+// SetWriteDeadline implements net.Conn. A deadline in the past fails the current write and all
+// later writes. A future deadline lasts only until Write starts its next chunk.
 func (c *clientConn) SetWriteDeadline(t time.Time) error {
 	if !t.IsZero() && !t.After(time.Now()) {
 		c.aborted.Store(true)
@@ -161,11 +161,11 @@ func (c *clientConn) Close() error {
 }
 
 const (
-	// maxRejecting limits the excess connections that are being sent a 503. Others are just closed.
+	// maxRejecting limits concurrent 503 responses. Further excess connections are simply closed.
 	maxRejecting  = 64
 	rejectTimeout = time.Second
-	// rejectDrainBytes is how much of the request is read, so that a reset does not discard the
-	// 503.
+	// rejectDrainBytes is how much of a rejected request is read before closing. Unread data causes
+	// a TCP reset, which could make the client miss the 503.
 	rejectDrainBytes = 64 << 10
 )
 
@@ -296,7 +296,6 @@ type headerMemoryAccount struct {
 	closed  bool
 }
 
-// read records n bytes read from the connection.
 func (h *headerMemoryAccount) read(c *clientConn, n int) {
 	if n <= 0 || h.running.Load() {
 		return
@@ -341,7 +340,7 @@ func headersDone(ctx context.Context) *headerMemoryAccount {
 	return &client.headers
 }
 
-// requestDone releases the headers and, unless the connection was upgraded, resumes counting.
+// requestDone releases the headers' memory. Counting resumes unless the connection was upgraded.
 func (h *headerMemoryAccount) requestDone(switched bool) {
 	h.reset()
 	h.running.Store(switched)

@@ -118,7 +118,8 @@ func TestStalledMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stalled := 0
 		s := &fakeDispatcher{}
-		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{Events: gateway.MetricHooks{SocketStalled: func() { stalled++ }}}, MetricHooks{})
+		x := newTestServer(t, s, memory, ServerConfig{},
+			gateway.Config{Events: gateway.MetricHooks{SocketStalled: func() { stalled++ }}}, MetricHooks{})
 		defer x.stop()
 		slow, steady := x.open(t, lobbyPath, nil), x.open(t, lobbyPath, nil)
 		const size = 8 << 20

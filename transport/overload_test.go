@@ -83,7 +83,7 @@ func TestFloodOfConnections(t *testing.T) {
 	ask := func(r *bufio.Reader) int {
 		resp, err := http.ReadResponse(r, nil)
 		if err != nil {
-			return 0 // cut
+			return 0 // the server closed the connection
 		}
 		_, _ = io.Copy(io.Discard, resp.Body)
 		resp.Body.Close()
@@ -107,7 +107,7 @@ func TestFloodOfConnections(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _ = io.WriteString(c, request) // it may be cut already
+		_, _ = io.WriteString(c, request) // the server may have closed the connection already
 		switch status := ask(bufio.NewReader(c)); status {
 		case http.StatusServiceUnavailable:
 			events++

@@ -67,7 +67,7 @@ func TestChatAcrossNodes(t *testing.T) {
 	})
 }
 
-// A broadcast costs one frame for each gateway that has sockets of the object.
+// The owner sends a broadcast once to each gateway at which the object has sockets.
 func TestBroadcastIsOneFrameForEachGateway(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		var all []*websocket.Conn
@@ -87,8 +87,8 @@ func TestBroadcastIsOneFrameForEachGateway(t *testing.T) {
 	})
 }
 
-// The frames of an object have one order at all sockets; the messages of a
-// socket arrive once and in order.
+// All sockets receive an object's frames in the same order. Each socket's messages arrive once and
+// in order.
 func TestOrderAcrossNodes(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{WindowMessages: 4}, "a b c", func(f *testCluster) {
 		const messages = 50
@@ -341,7 +341,7 @@ func TestGatewayDeath(t *testing.T) {
 	})
 }
 
-// A hibernating object learns of the closes before its next event.
+// When a gateway dies, a hibernating object receives the close events before any other event.
 func TestGatewayDeathOfAHibernatedObject(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		go f.nodes["b"].open("r", "").ReadMessage()
@@ -363,7 +363,7 @@ func TestGatewayDeathOfAHibernatedObject(t *testing.T) {
 	})
 }
 
-// A close during an ownership gap is delivered to the next owner.
+// If a socket closes while its object has no owner, the next owner receives the close event.
 func TestCloseWithoutAnOwner(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		c := f.nodes["b"].open("r", "")
@@ -435,7 +435,7 @@ func TestSearchSkipsFrozenNode(t *testing.T) {
 		if got := mustRead(t, conn); got != "one" {
 			t.Fatalf("got %q, want one", got)
 		}
-		synctest.Wait() // until it is acknowledged: a message that wrote nothing would run again at the next owner
+		synctest.Wait() // wait for the acknowledgement; otherwise the next owner would run the read-only message again
 		f.own("a")
 		time.Sleep(100 * time.Millisecond)
 		f.nodes["c"].freeze()

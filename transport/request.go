@@ -42,8 +42,8 @@ func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *clientReque
 	return c
 }
 
-// body applies the size limit and stall timeout. Rejected requests need them too, because net/http
-// reads part of the body before it writes the response.
+// body wraps the request body with the size limit and stall timeout. The limits also apply to
+// rejected requests, because net/http reads part of the body before it writes the response.
 func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpio.TimeoutBody {
 	rc := http.NewResponseController(w)
 	if r.ContentLength < 0 || r.ContentLength > streamedBodyBytes {
@@ -182,7 +182,7 @@ func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (
 	return c.finish(r, err, "path", r.URL.Path)
 }
 
-// finish returns the error to respond with. If the response has already begun, it aborts it.
+// finish returns the error to send to the client, or aborts the response if it has already begun.
 func (c *clientRequest) finish(r *http.Request, err error, key, value string) error {
 	switch {
 	case err == nil:
@@ -211,10 +211,9 @@ func (c *clientRequest) dispatch(r *http.Request, target record.Target) error {
 	return err
 }
 
-// One in bodyQuotaDivisor in-flight requests may be waiting for its body.
+// At most 1/bodyQuotaDivisor of the request slots may be held by requests awaiting their bodies.
 const bodyQuotaDivisor = 4
 
-// requestLimiter limits and tracks the requests in flight.
 type requestLimiter struct {
 	budget   *membudget.Budget
 	events   *MetricHooks
@@ -233,9 +232,9 @@ func newRequestLimiter(requests int, l *membudget.Budget, events *MetricHooks) *
 	}
 }
 
-// acquire reserves a slot for a request, and a second one until its body has arrived, so that
-// clients which withhold their bodies cannot occupy every slot. On success the caller must call
-// release.
+// acquire reserves a slot for a request. Until its body has arrived, the request also counts
+// against a smaller quota, so that clients cannot occupy every slot by withholding their bodies. On
+// success the caller must call release.
 func (a *requestLimiter) acquire(from netip.Addr, body *httpio.TimeoutBody) error {
 	if err := a.requests.Acquire(from); err != nil {
 		return err

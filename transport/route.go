@@ -24,14 +24,13 @@ const (
 // parsedRoute is a parsed path. Its class may not exist.
 type parsedRoute struct {
 	kind   routeKind
-	class  string // not unescaped, so that proxy rules need to match only one spelling
+	class  string // left escaped, so that proxy rules need to match only one spelling
 	object string // name or hexadecimal ID, decoded; "" with routeNewID
 	rest   string // the escaped path that the object sees
 }
 
-// parseRoute splits an escaped path. It neither cleans nor redirects: a name may
-// be "." or ".." or contain "%2F", and rest keeps the client's escaping, so
-// http.ServeMux cannot be used here.
+// parseRoute splits an escaped path without cleaning it. http.ServeMux cannot be used because it
+// cleans paths, and an object name may be "." or ".." or contain "%2F".
 func parseRoute(escaped string) (parsedRoute, error) {
 	var rt parsedRoute
 	switch {

@@ -105,7 +105,7 @@ func checkRoute(t *testing.T, u *url.URL) {
 	sent := u.EscapedPath()
 	rt, err := parseRoute(sent)
 	if err != nil || rt.kind != routeNamed && rt.kind != routeID {
-		return // to no object
+		return // the path does not address an object
 	}
 	if !strings.HasPrefix(rt.rest, "/") || (rt.rest != "/" && !strings.HasSuffix(sent, rt.rest)) {
 		t.Fatalf("parseRoute(%q).rest = %q, want the end of the path", sent, rt.rest)

@@ -66,8 +66,7 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 	return s, nil
 }
 
-// Serve accepts connections from l until Shutdown, which makes it return nil. It
-// closes l.
+// Serve accepts connections from l and closes l on return. It returns nil after Shutdown.
 func (s *Server) Serve(l net.Listener) error {
 	err := s.http.Serve(newLimitListener(l, s.cfg, s.proxies))
 	if errors.Is(err, http.ErrServerClosed) {
@@ -87,9 +86,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // another node before this one stops.
 func (s *Server) StartDrain() { s.drainer.start() }
 
-// FinishRequests waits out DrainWait for idle connections, closes the listener, and waits for the
-// requests in flight. If ctx is done first, it aborts them and returns an error. Open WebSockets
-// are not affected.
+// FinishRequests gives idle connections up to DrainWait to close. It then closes the listener and
+// waits for the requests in flight. If ctx is done first, it aborts the requests and returns an
+// error. Open WebSockets are not affected.
 func (s *Server) FinishRequests(ctx context.Context) error {
 	s.drainer.awaitIdle(ctx)
 	err := s.http.Shutdown(ctx)

@@ -37,7 +37,7 @@ func TestRouteToObject(t *testing.T) {
 	for _, tc := range []struct {
 		method, path string
 		status       int
-		want         string // of the body
+		want         string // expected in the body
 	}{
 		{"GET", "/objects/ChatRoom/lobby", 200, `GET ChatRoom lobby "/" / / `},
 		{"POST", "/objects/ChatRoom/a%2Fb/x%2Fy/../z?q=%20&r", 200, `POST ChatRoom a/b "/x/y/../z" /x%2Fy/../z /x%2Fy/../z?q=%20&r body`},
@@ -482,7 +482,7 @@ func TestUnreadBodyClosesConnection(t *testing.T) {
 	}
 }
 
-// pause waits, but not for longer than ctx.
+// pause sleeps for d or until ctx is done.
 func pause(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()

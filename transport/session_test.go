@@ -67,7 +67,7 @@ func (g *sessionClient) check(messages int) error {
 	return nil
 }
 
-// disconnects are the ways in which a client loses its connection to b and resumes.
+// disconnects lists the ways in which a client can lose its connection to node b and resume.
 var disconnects = []struct {
 	name string
 	do   func(f *testCluster, g *sessionClient)
@@ -188,7 +188,7 @@ func TestResumeDetectsInjectedBug(t *testing.T) {
 	}
 }
 
-// Large replays must not make any client count as lagging.
+// A client must not be closed for lagging merely because a resume replays many frames.
 func TestResumeWithLargeReplay(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		stays := &sessionClient{f: f}

@@ -97,7 +97,7 @@ func TestFragments(t *testing.T) {
 	}
 }
 
-// maskedFrame is a client's frame with the mask 0.
+// maskedFrame returns a client frame with an all-zero mask.
 func maskedFrame(first byte, data string) []byte {
 	return append([]byte{first, 0x80 | byte(len(data)), 0, 0, 0, 0}, data...)
 }
@@ -168,7 +168,8 @@ func TestBroadcast(t *testing.T) {
 	x.stop()
 }
 
-// TestFramesBeforeHandshake delivers frames between the acceptance and the 101.
+// TestFramesBeforeHandshake delivers frames after the object accepts the socket but before the 101
+// response.
 func TestFramesBeforeHandshake(t *testing.T) {
 	s := &fakeDispatcher{}
 	s.call = func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
@@ -532,7 +533,7 @@ func TestWindowStopsReading(t *testing.T) {
 		if got := len(s.in); got != 7 {
 			t.Errorf("messages after the third was acknowledged = %d, want 7", got)
 		}
-		time.Sleep(10 * time.Minute) // the reader waits for the object: silence means nothing
+		time.Sleep(10 * time.Minute) // pings do not time out while the reader is waiting for the object
 		synctest.Wait()
 		if len(s.ends) != 0 {
 			t.Errorf("closes = %+v, want none while the object is busy", s.ends)
@@ -684,7 +685,8 @@ func TestPings(t *testing.T) {
 	})
 }
 
-// endWithin is end on a fake clock, where the wait may be long.
+// endWithin waits for the close event with index n. It allows a long wait, for tests on a fake
+// clock.
 func (s *fakeDispatcher) endWithin(t *testing.T, n int) reportedClose {
 	t.Helper()
 	for range 600 {
@@ -723,7 +725,7 @@ func TestStalledClose(t *testing.T) {
 	})
 }
 
-// TestGatewayClose closes many sockets, one of which does not listen.
+// TestGatewayClose shuts down a gateway with many clients, one of which is not reading.
 func TestGatewayClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 100

@@ -45,8 +45,8 @@ type testCluster struct {
 
 	mu      sync.Mutex         // guards the following fields
 	owners  [testShards]string // "" = none
-	number  uint64             // of the newest ownership
-	numbers [testShards]uint64 // of each shard's ownership
+	number  uint64             // newest ownership epoch
+	numbers [testShards]uint64 // ownership epoch of each shard
 	index   uint64
 	changed chan struct{}
 	events  []string // what the class saw, in order: "open", "close CODE", "got TEXT"
@@ -388,7 +388,7 @@ func (c *faultyConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// stall makes reads wait until it is called with false; the peer cannot write any more.
+// stall blocks or unblocks reads. While reads are blocked, the peer's writes block too.
 func (c *faultyConn) stall(stalled bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -406,7 +406,7 @@ func (n *testNode) stall(stalled bool) {
 	}
 }
 
-// cut breaks the node's connections to one node, or to all.
+// cut breaks the node's connections to the named node, or to all nodes if the name is empty.
 func (n *testNode) cut(to string) {
 	n.mu.Lock()
 	conns := n.conns
@@ -436,15 +436,15 @@ func (n *testNode) isDown() bool {
 	return n.down
 }
 
-// links counts the socket links that the node has dialled to another.
+// links returns the number of outbound socket links that the node has dialed.
 func (n *testNode) links() int {
 	return n.relay.Stats().OwnerLinks
 }
 
-// Replicas implements Resolver.
+// Replicas implements link.OwnerResolver.
 func (*testNode) Replicas(actor.ID) []string { return nil }
 
-// Owner implements Resolver.
+// Owner implements link.OwnerResolver.
 func (n *testNode) Owner(object actor.ID) (link.ShardOwner, bool, <-chan struct{}) {
 	f := n.cluster
 	f.mu.Lock()
@@ -458,7 +458,7 @@ func (n *testNode) Owner(object actor.ID) (link.ShardOwner, bool, <-chan struct{
 	return link.ShardOwner{Node: owner, Local: owner == n.name}, owner != "", f.changed
 }
 
-// own makes a node the owner of everything, or none.
+// own assigns all shards to the named node. An empty name leaves them without an owner.
 func (f *testCluster) own(name string) {
 	for shard := range uint32(testShards) {
 		f.ownShard(shard, name)
@@ -703,7 +703,7 @@ func (c *chat) SocketClose(_ context.Context, _ actor.Socket, info actor.CloseIn
 	return nil
 }
 
-// open opens a socket to the room of that name through a node.
+// open connects a WebSocket to the named room through this node.
 func (n *testNode) open(room, query string) *websocket.Conn {
 	n.cluster.t.Helper()
 	c, resp, err := n.tryOpen(room, query)

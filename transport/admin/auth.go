@@ -57,7 +57,6 @@ func newAuthenticator(token string, log *slog.Logger, count func()) *authenticat
 // sameOrigin rejects state-changing cross-origin browser requests.
 func (a *authenticator) sameOrigin(h http.Handler) http.Handler { return a.origin.Handler(h) }
 
-// protect wraps h so that it requires authentication.
 func (a *authenticator) protect(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := a.authenticate(r); err != nil {

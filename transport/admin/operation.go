@@ -56,8 +56,8 @@ func Handler(do OperationFunc, log *slog.Logger) http.Handler {
 	})
 }
 
-// fail sends an error response and logs err under the same error ID. Nothing must have been
-// written.
+// fail sends an error response and logs err under the same error ID. The caller must not have
+// written to w.
 func fail(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
 	id := problem.NewID()
 	adminErr, ok := errors.AsType[*Error](err)
@@ -112,7 +112,6 @@ func jsonNotFound(mux *http.ServeMux, auth *authenticator) http.Handler {
 	})
 }
 
-// statusRecorder records the status of a response and discards its body.
 type statusRecorder struct {
 	header http.Header
 	status int
@@ -125,7 +124,7 @@ func (m *statusRecorder) WriteHeader(status int)      { m.status = status }
 // streamTimeout limits each read and write of a StreamingResult.
 const streamTimeout = 20 * time.Second
 
-// StreamingResult is an OperationFunc result that reads the request and writes the response itself. It has no
+// StreamingResult is a result that reads the request and writes the response itself. It has no
 // overall deadline. If it fails after the response has begun, the connection is aborted.
 type StreamingResult func(w http.ResponseWriter, r *http.Request) error
 
@@ -144,14 +143,14 @@ func (s StreamingResult) serve(w http.ResponseWriter, r *http.Request, log *slog
 	}
 }
 
-// deadlineReadWriter wraps a request body and response, and renews the deadline before each read and write.
+// deadlineReadWriter renews the connection's deadline before each read and write.
 type deadlineReadWriter struct {
 	http.ResponseWriter
 	io.ReadCloser
 
 	conn    *http.ResponseController
 	started bool // the response has begun
-	eof     bool // a read deadline would now cancel the request
+	eof     bool // the body has ended; setting another read deadline could cancel the request
 }
 
 // Read implements io.Reader.

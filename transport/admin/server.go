@@ -21,7 +21,7 @@ const (
 	headerBytes  = 16 << 10
 	readTimeout  = 10 * time.Second
 	writeTimeout = 30 * time.Second // pprof adds the profile's duration
-	maxScrapes   = 4                // concurrent; more get a 503
+	maxScrapes   = 4                // concurrent scrapes; further ones get a 503
 )
 
 // HealthChecks holds the health checks. Each returns nil, or an error whose text becomes the response.
@@ -82,10 +82,11 @@ func New(cfg Config, log *slog.Logger) *Server {
 	}}
 }
 
-// Serve accepts connections from l until Shutdown, which makes it return nil. It
-// closes l.
+// Serve accepts connections from l and closes l on return. It returns nil after Shutdown.
 func (a *Server) Serve(l net.Listener) error {
-	err := a.http.Serve(&evictingListener{Listener: l, idle: connlimit.NewPreAuthLimiter(maxConnections, maxPerAddress, &connlimit.KnownPeers{})})
+	err := a.http.Serve(&evictingListener{
+		Listener: l, idle: connlimit.NewPreAuthLimiter(maxConnections, maxPerAddress, &connlimit.KnownPeers{}),
+	})
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

@@ -68,7 +68,7 @@ func newTestServer(t *testing.T, where network, token string) *testServer {
 	return s
 }
 
-// call makes a request with header fields in pairs of name and value. Host is one of them.
+// call sends a request. header holds alternating names and values, and may include Host.
 func (s *testServer) call(method, path string, header ...string) (*http.Response, string) {
 	s.t.Helper()
 	r, err := http.NewRequestWithContext(s.t.Context(), method, "http://127.0.0.1"+path, http.NoBody)

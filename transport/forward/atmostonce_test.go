@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// rawOwner is a Router to a peer whose every connection the test serves by hand.
+// rawOwner returns a Router whose peer handles each raw connection by calling serve.
 func rawOwner(t *testing.T, serve func(n int, conn net.Conn, r *bufio.Reader)) (router *Router, target record.Target) {
 	t.Helper()
 	dialled := 0
@@ -45,7 +45,7 @@ func rawOwner(t *testing.T, serve func(n int, conn net.Conn, r *bufio.Reader)) (
 	return NewRouter(Config{Local: &funcLocal{ids: ids}, Resolver: owners, Client: peers}), record.Target{Class: "C", ID: id, Name: "x"}
 }
 
-// readCall reads a call off the wire and reports whether there was one.
+// readCall reads one request from r and reports whether it succeeded.
 func readCall(t *testing.T, r *bufio.Reader) bool {
 	t.Helper()
 	req, err := http.ReadRequest(r)
@@ -224,7 +224,7 @@ func TestForwardedBodyThatIsNotRead(t *testing.T) {
 				if err := http.NewResponseController(w).SetReadDeadline(time.Now()); err != nil {
 					return err
 				}
-				io.Copy(io.Discard, r.Body) // as the runtime ends its own reading
+				io.Copy(io.Discard, r.Body) // the runtime also finishes reading the body
 			}
 			return nil
 		}

@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// forwardBenchCallers is how many clients the busy case of BenchmarkForward has.
+// forwardBenchCallers is the number of clients in the concurrent case of BenchmarkForward.
 const forwardBenchCallers = 32
 
 // BenchmarkForward measures a small POST that one node forwards to another over

@@ -115,7 +115,7 @@ func asRejection(err error, h http.Header) error {
 	return &rejectedError{cause: err, hint: hint}
 }
 
-// copyResponse streams the owner's response. If that breaks off, it aborts the client's connection.
+// copyResponse streams the owner's response to w. A read error aborts the client's connection.
 func copyResponse(w http.ResponseWriter, resp *http.Response) error {
 	h := w.Header()
 	maps.Copy(h, resp.Header)

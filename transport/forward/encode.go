@@ -42,8 +42,8 @@ func newRequestEncoder(r *http.Request, target record.Target, socket actor.Socke
 	return out
 }
 
-// encode appends the headers and, if it is small, the body. whole reports that nothing is left to
-// send.
+// encode appends the request's headers to buf, followed by the body if the body is small. whole
+// reports whether buf now holds the entire request.
 func (out *requestEncoder) encode(buf []byte) (_ []byte, whole bool, err error) {
 	if buf, err = out.appendHeaders(buf); err != nil {
 		return buf, false, err
@@ -59,7 +59,7 @@ func (out *requestEncoder) encode(buf []byte) (_ []byte, whole bool, err error) 
 	return buf, true, nil
 }
 
-// appendHeaders appends the request line, relative to the object, and the headers.
+// appendHeaders appends the request line and the headers. The URL is relative to the object.
 func (out *requestEncoder) appendHeaders(buf []byte) ([]byte, error) {
 	r := out.request
 	method, uri := r.Method, r.URL.RequestURI()

@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// Forwarded requests are checked every ownerCheckInterval. If the object has a new owner, the old
-// one can no longer commit or respond, but its connections may still look healthy. The request is
-// then canceled: immediately if the old owner is unresponsive, otherwise after ownerChecks
-// consecutive checks, which lets a response in transit arrive. A response that has begun is valid,
-// and is canceled only if the node is unresponsive.
+// Forwarded requests are checked every ownerCheckInterval, because a deposed owner's connections
+// may still look healthy. A request to a deposed owner is canceled immediately if that node is
+// unresponsive. Otherwise it is canceled after ownerChecks consecutive checks, so that a response
+// in transit can arrive. Once the response has begun, the request is canceled only if the node is
+// unresponsive.
 const (
 	ownerCheckInterval = 250 * time.Millisecond
 	ownerChecks        = 2
@@ -39,7 +39,7 @@ type failoverMonitor struct {
 type inFlightRequest struct {
 	object   actor.ID
 	node     string
-	newest   uint64 // newest known ownership epoch when it was sent
+	newest   uint64 // newest ownership epoch known when the request was sent
 	cancel   context.CancelCauseFunc
 	replaced int // consecutive checks that found another owner
 
@@ -90,9 +90,9 @@ func (m *failoverMonitor) check() {
 	}
 }
 
-// replaced reports whether the request should be canceled. A retry may have found an owner that
-// this node's resolver does not know yet, so a different owner counts only if its epoch is newer
-// than the request or the contacted node is unresponsive.
+// replaced reports whether the request should be canceled because the owner has changed. The
+// resolver may be out of date. Its answer is therefore trusted only if the ownership epoch has
+// increased since the request was sent, or if the contacted node is unresponsive.
 func (m *failoverMonitor) replaced(call *inFlightRequest, down bool) bool {
 	owner, ok, _ := m.resolver.Owner(call.object)
 	newer := m.newest(call.object) > call.newest

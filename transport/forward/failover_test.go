@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// Requests to a deposed owner that hangs get an unknown outcome once there is a new owner.
+// A request to a hung owner fails with an unknown outcome once another node takes over.
 func TestFailoverCancelsRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
@@ -32,7 +32,7 @@ func TestFailoverCancelsRequest(t *testing.T) {
 			return actor.ErrCallerLeft
 		}
 		frozen := 10 * time.Second
-		time.AfterFunc(frozen-5*time.Second, func() { h.owners.set(link.ShardOwner{}, false) }) // having no owner is not enough
+		time.AfterFunc(frozen-5*time.Second, func() { h.owners.set(link.ShardOwner{}, false) }) // the request is not canceled until there is a new owner
 		time.AfterFunc(frozen, func() { h.owners.set(link.ShardOwner{Node: "c"}, true) })
 		began := time.Now()
 		_, err := h.call(httptest.NewRequest("POST", "/", nil))

@@ -68,14 +68,14 @@ type fixedResolver struct {
 	number  uint64 // ownership epoch; incremented by set
 }
 
-// Hint implements Hints.
+// Hint implements link.OwnerHintExchanger.
 func (f *fixedResolver) Hint(actor.ID) (link.OwnerHint, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return link.OwnerHint{Node: f.owner.Node, Ownership: f.number}, f.ok
 }
 
-// Learn implements Hints.
+// Learn implements link.OwnerHintExchanger.
 func (f *fixedResolver) Learn(actor.ID, link.OwnerHint) (link.ShardOwner, bool) {
 	return link.ShardOwner{}, false
 }

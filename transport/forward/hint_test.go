@@ -31,7 +31,7 @@ func (m *mapHints) Learn(_ actor.ID, hint link.OwnerHint) (link.ShardOwner, bool
 	return link.ShardOwner{Node: hint.Node, Local: hint.Node == m.own}, true
 }
 
-// A stale owner costs one immediate retry if that node knows the new owner.
+// A request sent to a former owner is retried immediately if that node names the new owner.
 func TestAStaleHintCostsOneTry(t *testing.T) {
 	for name, closing := range map[string]error{"another's": actor.ErrNotOwner, "of a node that stops": actor.ErrClosing} {
 		t.Run(name, func(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 // request.
 
 const (
-	// probeWait is how long a peer may stay silent before it is probed, and how long the probe may
-	// take before the peer counts as unresponsive.
+	// probeWait is how long a peer may stay silent before it is probed. A peer that does not answer
+	// the probe within another probeWait counts as unresponsive.
 	probeWait = 100 * time.Millisecond
 	// probeTimeout is the time after which a probe is repeated on another connection.
 	probeTimeout = time.Second
@@ -29,8 +29,8 @@ var errUnresponsive = errors.New("transport: liveness probe timed out")
 
 // peerLiveness tracks whether a peer is responding.
 type peerLiveness struct {
-	epoch         time.Time    // base of awaitingSince; in the past, so no offset is 0
-	awaitingSince atomic.Int64 // time of the first send since the last received byte; 0 if none
+	epoch         time.Time    // time from which awaitingSince is measured; earlier than any send
+	awaitingSince atomic.Int64 // when the oldest unanswered send happened; 0 if none
 
 	mu    sync.Mutex     // guards probe
 	probe *livenessProbe // nil unless one is running
@@ -69,8 +69,8 @@ func (s *peerLiveness) expired() bool {
 	return since == 0 || time.Since(s.epoch)-time.Duration(since) >= idleTime
 }
 
-// checkAlive returns nil if the node is responsive. It probes only if the node is overdue or force
-// is set.
+// checkAlive returns nil if the node is responsive. It sends a probe only if force is set or the
+// node has been silent for probeWait.
 func (p *Client) checkAlive(ctx context.Context, node string, force bool) error {
 	liveness := p.pool.livenessOf(node)
 	if !force && !liveness.overdue() {

@@ -30,8 +30,8 @@ type movingCluster struct {
 	nodes map[string]*movingNode
 
 	mu      sync.Mutex // guards the following fields
-	owner   string     // of the called object; "" = none
-	number  uint64     // of its ownership
+	owner   string     // owner of the called object; empty if none
+	number  uint64     // ownership epoch
 	changed chan struct{}
 	runs    []callExecution
 }
@@ -130,7 +130,8 @@ func (m *movingCluster) delay() time.Duration {
 	return time.Duration(m.rand.IntN(3000)) * time.Microsecond
 }
 
-// move takes the called object from its owner and, after a while, gives it to the other.
+// move leaves the called object without an owner for a while, and then assigns it to the given
+// node.
 func (m *movingCluster) move(to string) {
 	if from := m.nodes[m.setOwner("")]; from != nil {
 		from.Committer.SetOwned(func(actor.ID) bool { return false })
@@ -200,7 +201,7 @@ var errOrder = errors.New("calls of a stub passed each other")
 // check verifies that successful calls took effect in order. Rejected attempts may have run
 // earlier.
 func (m *movingCluster) check(responses string) error {
-	last := make(map[int]int) // the last run of a call, in the list of runs
+	last := make(map[int]int) // index in m.runs of each call's last run
 	for i, run := range m.runs {
 		last[run.call] = i
 	}

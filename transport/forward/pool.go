@@ -21,7 +21,7 @@ const (
 
 var errPoolClosed = errors.New("transport: connection pool closed")
 
-// connPool holds idle peer connections. They have no goroutine; get checks their health.
+// connPool holds idle peer connections. It checks a connection's health just before reuse.
 type connPool struct {
 	dial func(ctx context.Context, node string) (net.Conn, error)
 
@@ -82,7 +82,6 @@ func (p *connPool) pop(node string) (*peerConn, error) {
 	return c, nil
 }
 
-// put returns a reusable connection to the pool.
 func (p *connPool) put(c *peerConn) {
 	if !p.keep(c) {
 		c.drop()
@@ -104,7 +103,7 @@ func (p *connPool) keep(c *peerConn) bool {
 	return true
 }
 
-// expire closes the connections that have been idle for long, before the peer does.
+// expire closes connections that have been idle for idleTime, before the peer times them out.
 func (p *connPool) expire() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -127,7 +126,7 @@ func (p *connPool) expire() {
 	}
 }
 
-// close closes the idle connections. The others are closed by put.
+// close closes the idle connections. Connections in use are closed when they are returned.
 func (p *connPool) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -146,8 +145,7 @@ func (p *connPool) close() {
 const (
 	// maxHeaderBytes limits the headers of a response, including those of 1xx responses.
 	maxHeaderBytes = 10 << 20
-	// readBytes is the size of a connection's read buffer.
-	readBytes = 4 << 10
+	readBytes      = 4 << 10
 )
 
 var errHeadersTooLarge = errors.New("transport: response headers from peer are too large")

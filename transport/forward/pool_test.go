@@ -23,7 +23,7 @@ func (o *openConns) set(n int, is bool) {
 	o.open[n] = is
 }
 
-// now returns the numbers of the open ones.
+// now returns the indexes of the open connections.
 func (o *openConns) now() (numbers []int) {
 	synctest.Wait()
 	o.mu.Lock()

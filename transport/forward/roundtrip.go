@@ -79,7 +79,6 @@ func (e *roundTrip) unknown(ctx context.Context, node string, err error) error {
 	return fmt.Errorf("%w: connection to node %s failed: %w", actor.ErrOutcomeUnknown, node, err)
 }
 
-// eofTracker records whether a body was read to EOF.
 type eofTracker struct {
 	io.ReadCloser
 	ended bool
@@ -110,7 +109,7 @@ func (s *bodySender) run() {
 		s.err = s.sendFixed()
 	}
 	if _, ok := errors.AsType[*bodyReadError](s.err); ok {
-		s.conn.interrupt() // the owner would wait for the rest
+		s.conn.interrupt() // otherwise the owner would keep waiting for the rest of the body
 	}
 }
 
@@ -185,7 +184,7 @@ func (s *bodySender) sendChunked() error {
 	return err
 }
 
-// frameChunk returns the chunk whose n bytes begin at chunkRoom.
+// frameChunk adds HTTP chunk framing around the n bytes of data at buf[chunkRoom:].
 func frameChunk(buf []byte, n int) []byte {
 	head := strconv.AppendInt(make([]byte, 0, chunkRoom), int64(n), 16)
 	head = append(head, "\r\n"...)

@@ -58,7 +58,8 @@ func TestResponseIsReadAfterBodyWriteFails(t *testing.T) {
 	})
 }
 
-// A failing body aborts the request, because the owner would wait for the rest.
+// An error reading the body aborts the request. Otherwise the owner would wait for the rest of the
+// body.
 func TestForwardedBodyThatFails(t *testing.T) {
 	for name, length := range map[string]int64{"with the head": 100, "after the head": 100_000, "in chunks": -1} {
 		t.Run(name, func(t *testing.T) {

@@ -81,7 +81,7 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 	retries := retryMetrics{events: &rt.Events}
 	defer retries.finish()
 	err := actor.ErrNotOwner
-	var missing error // more informative than any later rejection
+	var missing error // a missing-class error, which is reported in preference to later rejections
 	for try := 0; ; try++ {
 		owner, ok, changed := rt.Resolver.Owner(target.ID)
 		if replicas := rt.Resolver.Replicas(target.ID); try >= ownerTries && try%2 == 0 && len(replicas) > 0 {
@@ -115,8 +115,8 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 	}
 }
 
-// checkAlive returns an error if the owner appears frozen. A retry always probes, because it
-// suggests that a failover is in progress.
+// checkAlive returns an error if the owner appears frozen. It always probes the owner before a
+// retry, because the earlier rejection suggests that a failover is in progress.
 func (rt *Router) checkAlive(ctx context.Context, owner link.ShardOwner, rejected bool) error {
 	if owner.Local {
 		return nil

@@ -23,11 +23,11 @@ import (
 
 const headerTimeout = 10 * time.Second
 
-// bodyStall limits a wait for body data. The gateway's own limit is normally lower.
+// bodyStall limits each wait for body data. The forwarding node normally times out first.
 const bodyStall = time.Minute
 
-// Server runs forwarded requests on local objects. It rejects requests for other objects and never
-// forwards them again.
+// Server runs forwarded requests on local objects. If this node does not own the object, the
+// request is rejected instead of being forwarded a second time.
 type Server struct {
 	local    ObjectHost
 	log      *slog.Logger

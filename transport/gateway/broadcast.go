@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// broadcastGroupTable maps objects to their broadcast groups.
 type broadcastGroupTable struct {
 	slots [tableSlots]groupTableSlot
 }
@@ -159,7 +158,7 @@ type frame struct {
 	shared *sharedFrameRefCount // nil unless the frame is a broadcast
 }
 
-// sharedFrameRefCount is a reference count that charges a shared frame to the memory budget once.
+// sharedFrameRefCount keeps a frame charged to the memory budget until all queues have released it.
 type sharedFrameRefCount struct {
 	budget *membudget.Budget
 	bytes  int64

@@ -32,9 +32,9 @@ type Config struct {
 	// disconnected. Default 30 s.
 	PingInterval time.Duration
 	// CloseWait is how long a closing socket may go without progress before its connection is
-	// closed. During shutdown it limits the total time. Default 5 s.
+	// closed. During shutdown, progress does not extend the wait. Default 5 s.
 	CloseWait time.Duration
-	// CloseSpread is the period over which Close spreads its closes, so that clients do not all
+	// CloseSpread is the period over which shutdown closes the sockets, so that clients do not all
 	// reconnect at once. Default 1 s.
 	CloseSpread time.Duration
 

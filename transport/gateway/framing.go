@@ -13,8 +13,7 @@ import (
 // fragmented, masked or compressed.
 const finalBit = 0x80
 
-// encodeFrame encodes a message. The result does not depend on the receiver, so broadcasts share
-// it.
+// encodeFrame encodes a message as a WebSocket frame, which can be sent to any number of clients.
 func encodeFrame(opcode byte, data []byte) []byte {
 	frame := make([]byte, 0, 10+len(data))
 	frame = append(frame, finalBit|opcode)
@@ -53,10 +52,10 @@ func decodeClose(frame []byte) (code int, reason string, ok bool) {
 	return int(binary.BigEndian.Uint16(frame[2:4])), string(frame[4:]), true
 }
 
-// closeFrameValidator detects a Close frame with a one-byte payload. That violates RFC 6455, but gorilla
-// reports it as a valid close without a status.
+// closeFrameValidator detects a Close frame with a one-byte payload. Such a frame violates RFC
+// 6455, but gorilla/websocket reports it as a valid close without a status.
 type closeFrameValidator struct {
-	header [10]byte // of the next frame, without the mask
+	header [10]byte // the next frame's header, without the mask
 	have   int      // valid bytes in header
 	skip   uint64   // bytes until the next header
 

@@ -44,7 +44,7 @@ type Gateway struct {
 	closing bool
 }
 
-// New returns a gateway. Its start number must be unique over the life of the cluster.
+// New returns a gateway. start identifies the gateway and must never be reused in the cluster.
 func New(start uint64, cfg Config, log *slog.Logger) (*Gateway, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -156,7 +156,7 @@ func (g *Gateway) unregister(s *socket) {
 // object.
 func (g *Gateway) accept(object actor.ID, frame record.Frame) {
 	if frame.Socket.Gateway() != g.start {
-		return // belongs to an earlier gateway, whose sockets the runtime closes
+		return // the socket belongs to an earlier gateway, so the runtime will close it
 	}
 	if s := g.find(object, frame.Socket); s != nil && g.groups.join(s, frame) {
 		return
@@ -220,14 +220,14 @@ type Dispatcher interface {
 
 // SessionResumer is an optional interface of a Dispatcher that lets clients resume their sockets.
 type SessionResumer interface {
-	// SocketDetached replaces SocketClosed when the client may still resume its session.
+	// SocketDetached is called instead of SocketClosed if the client may still resume its session.
 	SocketDetached(object actor.ID, socket actor.SocketID, info actor.CloseInfo)
 	// Confirmed reports that the client has received all retained frames up to number.
 	Confirmed(object actor.ID, socket actor.SocketID, number uint64)
 }
 
-// Probe asks an object's clients with sessions to confirm the frames up to number. It queues a ping
-// with that number, which every client echoes after reading the frames before it.
+// Probe asks the object's resumable clients to confirm receipt of the frames up to number. It
+// queues a ping that carries number. A client's pong proves that it has read the earlier frames.
 func (g *Gateway) Probe(object actor.ID, number uint64) {
 	if a := g.groups.get(object); a != nil {
 		a.probe(frame{bytes: encodeFrame(websocket.PingMessage, binary.BigEndian.AppendUint64(nil, number))})

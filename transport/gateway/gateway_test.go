@@ -64,7 +64,7 @@ func TestGatewayForgetsSockets(t *testing.T) {
 	})
 }
 
-// slowConn is a connection whose Close waits for the client, as that of TLS does.
+// slowConn is a connection whose Close blocks on the client, as a TLS connection's Close can.
 type slowConn struct{ net.Conn }
 
 func (slowConn) Close() error {
@@ -72,7 +72,8 @@ func (slowConn) Close() error {
 	return nil
 }
 
-// The object's frames and acknowledgements take the socket's lock: they must not wait for its client.
+// A blocked Close must not hold the socket's lock, because delivering frames and acknowledgements
+// needs that lock.
 func TestAConnectionIsClosedWithoutTheLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, err := New(7, Config{}, slog.New(slog.DiscardHandler))

@@ -26,13 +26,13 @@ import (
 // reads bypass it.
 const readBufferBytes = 512
 
-// handshakeHeaders belong to the handshake and may not come from an object.
+// handshakeHeaders lists the headers that an object may not set in a handshake response.
 const handshakeHeaders = "Connection,Upgrade,Content-Type,Content-Length,Transfer-Encoding,Trailer," +
 	"Sec-Websocket-Accept,Sec-Websocket-Extensions,Sec-Websocket-Protocol"
 
-// Serve handles a WebSocket request for an object. class is the public class name, for metrics.
-// After an error nothing has been written, unless a.Status is set; then the caller must abort the
-// response.
+// Serve handles a WebSocket request for an object. class is the public class name, for metrics. If
+// Serve fails and a.Status is zero, nothing has been written. If it fails and a.Status is set, the
+// caller must abort the response.
 func (g *Gateway) Serve(a *httpio.StatusWriter, r *http.Request, target record.Target, class string) error {
 	if err := checkHandshake(r); err != nil {
 		return err
@@ -123,7 +123,7 @@ func checkHandshake(r *http.Request) error {
 	return nil
 }
 
-// hijacker makes gorilla use an upgradedConn.
+// hijacker wraps the hijacked connection in an upgradedConn before gorilla/websocket receives it.
 type hijacker struct {
 	http.ResponseWriter
 

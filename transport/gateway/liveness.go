@@ -42,7 +42,7 @@ func (p *clientLiveness) touch() { p.active.Store(true) }
 func (p *clientLiveness) pause() { p.busy.Store(true) }
 
 func (p *clientLiveness) resume() {
-	p.active.Store(true) // before busy, so that the pinger does not count the wait as silence
+	p.active.Store(true) // set before busy is cleared, so that the pinger does not count the wait as silence
 	p.busy.Store(false)
 }
 
@@ -72,7 +72,7 @@ type pinger struct {
 	active bool
 }
 
-// opened counts a socket. It must not be called after wait.
+// opened increments the socket count. It must not be called after pinger.wait.
 func (p *pinger) opened() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The pinger runs while there is a socket, and again for the next one.
+// The pinger stops when the last socket closes, and restarts when another socket opens.
 func TestPingerStopsWhenIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

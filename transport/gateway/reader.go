@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// socketReader is the goroutine that reads a socket. It reports both the messages and the close, which
-// keeps them in order.
+// socketReader reads from one socket. A single goroutine reports both the messages and the close
+// event, so the close event always comes last.
 type socketReader struct {
 	socket   *socket
 	ws       *websocket.Conn
@@ -102,8 +102,8 @@ func isRetryable(err error) bool {
 		errors.Is(err, actor.ErrClosing) || errors.Is(err, context.Canceled)
 }
 
-// readFailed handles the final read error. Unless a Close frame or protocol error explains it, the
-// connection was lost.
+// readFailed handles the error that ended reading. It treats the connection as lost, unless the
+// error was caused by a Close frame or a protocol error.
 func (r *socketReader) readFailed(err error) {
 	s := r.socket
 	if errors.Is(err, websocket.ErrReadLimit) {

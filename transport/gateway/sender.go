@@ -27,7 +27,6 @@ type frameSender struct {
 	watched bool // a stall check is scheduled
 }
 
-// sendObserver receives a sender's notifications.
 type sendObserver interface {
 	closeSent()
 	writeFailed(err error)
@@ -35,7 +34,7 @@ type sendObserver interface {
 	reading() // the client has read part of a large frame
 }
 
-// sendState only ever increases.
+// sendState is the state of a frameSender. A sender never returns to an earlier state.
 type sendState uint8
 
 const (
@@ -67,8 +66,8 @@ func (s *frameSender) watchLocked() {
 	}
 }
 
-// checkStall closes the socket if no write has completed since the check was scheduled. Only the
-// Close frame follows the dropped frames, so the client never continues after a gap.
+// checkStall closes the socket if no write has completed since the check was scheduled. It drops
+// the queued frames and sends only a Close frame, so the client receives no data after the gap.
 func (s *frameSender) checkStall(writes uint32) {
 	s.mu.Lock()
 	s.watched = false
@@ -165,8 +164,8 @@ func (s *frameSender) release() {
 	}
 }
 
-// startLocked starts the writer if needed. The socket still counts in the WaitGroup, so adding to
-// it is safe.
+// startLocked starts the writer goroutine if needed. Adding to the WaitGroup is safe because the
+// socket keeps the counter above zero.
 func (s *frameSender) startLocked() {
 	if !s.writing && s.conn != nil && s.state < sendStopped {
 		s.writing = true
@@ -197,7 +196,7 @@ func (s *frameSender) write() {
 	}
 }
 
-// next releases the written batch and returns the next one. If that is empty, the writer must exit.
+// next releases the written batch and returns the next. An empty result means the writer must exit.
 func (s *frameSender) next(batch []frame) (next []frame, bytes int, last bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -224,7 +223,6 @@ const (
 	coalesceBytes  = 32 << 10
 )
 
-// senderResources holds the resources that all senders share.
 type senderResources struct {
 	running *sync.WaitGroup
 	wrote   func(frames, bytes int) // metrics hook

@@ -77,7 +77,7 @@ func TestSenderEndsWithItsCloseFrame(t *testing.T) {
 	})
 }
 
-// A slow consumer receives only the Close frame after dropped frames.
+// Once a slow consumer's frames have been dropped, it receives nothing but the Close frame.
 func TestSenderLeavesNoGap(t *testing.T) {
 	withSender(t, func(s *frameSender, observer *fakeObserver) {
 		for range 4 {
@@ -97,7 +97,7 @@ func TestSenderLeavesNoGap(t *testing.T) {
 	})
 }
 
-// After a write that failed nothing is written.
+// The sender writes nothing more after a write fails.
 func TestSenderStopsAfterWriteError(t *testing.T) {
 	withSender(t, func(s *frameSender, observer *fakeObserver) {
 		near, far := net.Pipe()

@@ -17,7 +17,7 @@ type sendQueue struct {
 	frames   []frame
 	bytes    int    // queued or being written
 	shared   int    // the part of bytes that belongs to broadcasts
-	reported int    // shared, as last reported to the account
+	reported int    // the value of shared that was last reported to the account
 	advanced bool   // frames is the tail of a possibly large array
 	ping     bool   // a ping is due
 	pong     []byte // reply to the client's last ping
@@ -29,8 +29,8 @@ func (q *sendQueue) exceeds(maxFrames, maxBytes int) bool {
 	return len(q.frames) > maxFrames || len(q.frames) > 1 && q.bytes > maxBytes
 }
 
-// setFrames replaces the queue and counts its slots against the memory budget, because they
-// outweigh small frames. Counting in steps keeps short queues free.
+// setFrames replaces the queue and charges the slice's own memory to the budget, since an element
+// can be larger than its payload. It charges per 256 elements, so short queues cost nothing.
 func (q *sendQueue) setFrames(frames []frame) {
 	const step, slotBytes = 256, 64
 	if change := len(frames)/step - len(q.frames)/step; change != 0 {
@@ -134,8 +134,8 @@ func (q *sendQueue) release(frames []frame) {
 	clear(frames)
 }
 
-// shareStep is the granularity of reportShare. Most broadcasts are written too soon to be worth
-// reporting.
+// shareStep is the smallest change, in bytes, that reportShare reports. Most broadcasts leave the
+// queue too quickly to be worth reporting.
 const shareStep = 16 << 10
 
 // reportShare tells the account how many broadcast bytes are queued.

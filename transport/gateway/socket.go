@@ -91,7 +91,7 @@ func (s *socket) connect(ws *websocket.Conn, conn net.Conn) {
 	s.mu.Unlock()
 	s.gateway.cfg.Events.SocketOpened(s.class)
 	r := &socketReader{socket: s, ws: ws, conn: conn}
-	go r.run() // counted in gateway.running since register
+	go r.run() // register has already added this goroutine to gateway.running
 }
 
 // abandon releases a pending socket whose handshake failed.
@@ -118,19 +118,19 @@ func (s *socket) finish() {
 	s.gateway.unregister(s)
 }
 
-// reading records that the client is alive, although a large frame delays its ping.
+// reading marks the client as alive while a ping is queued behind a large frame.
 func (s *socket) reading() { s.liveness.touch() }
 
-// writeFailed handles a failed write. If the client has disconnected, its last messages may still
-// be unread, so the reader is left to reach the end of the connection.
+// writeFailed handles a failed write. If the client has disconnected, the reader keeps running,
+// because the client's last messages may still be in the receive buffer.
 func (s *socket) writeFailed(err error) {
 	if e, closing := s.closeState(); errors.Is(err, os.ErrDeadlineExceeded) || closing && !e.draining {
 		s.lost("the client stopped reading")
 	}
 }
 
-// supersededWait is CloseWait for a superseded connection. It is short because the connection is
-// usually dead, and the messages of the new connection wait for it.
+// supersededWait replaces CloseWait when a session has resumed on a new connection. The wait is
+// short because the old connection is usually dead and delays the new connection's messages.
 const supersededWait = 500 * time.Millisecond
 
 // supersede closes a connection whose session was resumed on another one.
@@ -206,7 +206,6 @@ func (s *socket) reserve(size int) (number uint64, ok bool) {
 	}
 }
 
-// ack frees room in the window.
 func (s *socket) ack(number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -252,7 +251,7 @@ func (s *socket) closeByGateway(code int, reason string, cause error) {
 // evictionWait replaces CloseWait for an evicted socket.
 const evictionWait = time.Second
 
-// evict closes the socket when the memory budget selects it.
+// evict closes the socket to free memory when the memory budget is exhausted.
 func (s *socket) evict() {
 	const reason = "memory budget exceeded"
 	s.mu.Lock()
@@ -312,7 +311,6 @@ func (s *socket) checkLiveness() {
 	}
 }
 
-// peerClosed handles the client's Close frame.
 func (s *socket) peerClosed(code int, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -348,7 +346,6 @@ func (s *socket) closeSent() {
 	s.closer.closeSent()
 }
 
-// lost handles a broken connection.
 func (s *socket) lost(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -379,8 +376,8 @@ func (s *socket) closeLocked(e *closeReason, last []byte) {
 	}
 }
 
-// armCloseTimerLocked closes the connection once it has made no progress for limit. A gateway that
-// is shutting down grants no extension.
+// armCloseTimerLocked starts a timer that closes the connection after limit. Progress on the
+// connection restarts the timer, except during shutdown.
 func (s *socket) armCloseTimerLocked(limit time.Duration) {
 	writes, received := s.out.writes.Load(), s.window.last()
 	s.closer.begin(limit, func() bool {
@@ -412,7 +409,7 @@ type closeHandshake struct {
 	final    bool        // the deadline is no longer extended
 }
 
-// begin closes the connection after limit, unless extended reports that it has reset the timer.
+// begin starts a timer that closes the connection. extended returns true if it restarted the timer.
 func (h *closeHandshake) begin(limit time.Duration, extended func() bool) {
 	conn := h.conn
 	h.timer = time.AfterFunc(limit, func() {
@@ -453,13 +450,13 @@ func (h *closeHandshake) finish() net.Conn {
 
 // unackedWindow tracks a socket's unacknowledged messages. The zero value is ready to use.
 type unackedWindow struct {
-	sizes []int         // of the messages acked+1, acked+2, ...
+	sizes []int         // sizes of the unacknowledged messages, oldest first
 	acked uint64        // number of the last acknowledged message
 	bytes int           // sum of sizes
 	room  chan struct{} // non-nil while the reader waits
 }
 
-// wait returns a channel that wake closes.
+// wait returns a channel that is closed by the next call to wake.
 func (w *unackedWindow) wait() <-chan struct{} {
 	w.room = make(chan struct{})
 	return w.room

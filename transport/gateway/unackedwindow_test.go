@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestWindow compares the window with a plain list of what is outstanding.
+// TestWindow checks unackedWindow against a simple list of unacknowledged messages.
 func TestWindow(t *testing.T) {
 	const messages, bytes = 5, 100
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -107,7 +107,6 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 	return writeJSON(w, ImportResult{Bytes: r.ContentLength})
 }
 
-// sqlError converts an SQLite error to an error response.
 func sqlError(err error) error {
 	if errors.Is(err, sqlite.ErrPrivate) {
 		return errorResponse(http.StatusForbidden, "private", "%v.", err)

@@ -140,7 +140,7 @@ type IntegrityCheckResult struct {
 	ID      string `json:"id"`
 	Shard   uint32 `json:"shard"`
 	Bytes   int64  `json:"bytes"`
-	SHA256  string `json:"sha256"`  // of the export; equal on replicas that applied the same writes
+	SHA256  string `json:"sha256"`  // checksum of the export; equal on replicas that applied the same writes
 	Problem string `json:"problem"` // empty if the database is intact
 }
 

@@ -58,8 +58,8 @@ func signTest(t *testing.T, template, parent *x509.Certificate, key, signer *ecd
 	return certificate, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
-// issue makes certificate and key of a node, valid for two hours from now on unless
-// change says otherwise.
+// issue creates a node's certificate and key. The certificate is valid for two hours by default.
+// The change function can modify it before signing.
 func (a *authority) issue(t *testing.T, serial int64, change func(*x509.Certificate)) (certificate, key string) {
 	t.Helper()
 	template := &x509.Certificate{

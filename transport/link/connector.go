@@ -38,8 +38,8 @@ const (
 	handshakeWait = 5 * time.Second
 )
 
-// The preface consists of magic, a version byte and a protocol byte. The dialer waits for accepted
-// before it sends data, so that a rejection never leaves an outcome unknown.
+// The preface consists of the magic string, a version byte and a protocol byte. The dialer sends no
+// data until the peer has accepted the preface, so a rejected connection has carried no request.
 const (
 	magic    = "HFLK"
 	accepted = 'S'
@@ -72,7 +72,7 @@ type Connector struct {
 	closed   bool
 }
 
-// New returns a link, which must be closed. If dial is nil, it uses TCP.
+// New returns a Connector, which the caller must close. If dial is nil, the Connector uses TCP.
 func New(key *Credentials, dial func(ctx context.Context, address string) (net.Conn, error), log *slog.Logger) *Connector {
 	if dial == nil {
 		dial = func(ctx context.Context, address string) (net.Conn, error) {
@@ -90,7 +90,7 @@ func New(key *Credentials, dial func(ctx context.Context, address string) (net.C
 	return l
 }
 
-// Watch reloads credentials from their files until Close. The link's own are watched automatically.
+// Watch reloads key from its files until Close. The key passed to New is watched automatically.
 func (l *Connector) Watch(key *Credentials) {
 	if key != nil && key.files != (CredentialFiles{}) {
 		l.wg.Go(func() { newReloader(key, l.log).run(l.stop) })
@@ -142,7 +142,7 @@ func (l *Connector) accept(conn net.Conn) {
 	l.mu.Lock()
 	entry, ok := l.pending.Admit(conn)
 	if ok {
-		l.wg.Add(1) // under the lock, to order it before Close's Wait
+		l.wg.Add(1) // holding the lock ensures that Add happens before Close calls Wait
 	}
 	l.mu.Unlock()
 	if !ok {

@@ -14,7 +14,8 @@ import (
 
 func clusterKey(fill byte) []byte { return bytes.Repeat([]byte{fill}, MinClusterKeyBytes) }
 
-// linkPair serves a link under one key on loopback and returns one that dials it under another.
+// linkPair returns a server Connector on loopback and a client Connector, each with its own cluster
+// key.
 func linkPair(t *testing.T, served, dialled []byte) (server, client *Connector, address string, log *lockedBuffer) {
 	t.Helper()
 	log = &lockedBuffer{wrote: make(chan struct{}, 16)}

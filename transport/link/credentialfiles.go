@@ -25,9 +25,9 @@ type CredentialFiles struct {
 	Host        string // DNS name in every node's certificate
 }
 
-// LoadCredentials reads credentials from files, which a Connector then watches for changes. It fails
-// unless peers would accept the certificate: that must match its key, chain to a CA, name Host,
-// allow both server and client use, and be valid now.
+// LoadCredentials reads credentials from files, which a Connector then watches for changes. It
+// fails if peers would reject the certificate. The certificate must match its key, chain to a CA,
+// name files.Host, allow both server and client use, and be valid now.
 func LoadCredentials(files CredentialFiles) (*Credentials, error) {
 	credentials, err := files.read().parse(files.Host)
 	if err != nil {
@@ -168,7 +168,7 @@ type credentialReloader struct {
 	seen   credentialSnapshot // at the previous poll
 	logged credentialSnapshot // invalid content that has been logged
 
-	rotating bool // new cluster keys are in use, and the step is not reported yet
+	rotating bool // new cluster keys are in use, but the reload has not been logged yet
 }
 
 func newReloader(key *Credentials, log *slog.Logger) *credentialReloader {
@@ -219,7 +219,7 @@ func (r *credentialReloader) poll() {
 	r.log.Info("peer certificate reloaded", "file", r.credentials.files.Certificate, "expires", credentials.expires)
 }
 
-// finishRotation reports new cluster keys once stored data no longer needs the previous ones.
+// finishRotation re-encrypts stored data with the new cluster keys, and then logs the reload.
 func (r *credentialReloader) finishRotation() {
 	if !r.rotating {
 		return

@@ -16,11 +16,11 @@ import (
 	"time"
 )
 
-// MinClusterKeyBytes is the minimum length of a cluster key. It equals that of the derived keys.
+// MinClusterKeyBytes is the minimum length of a cluster key. Derived keys have this length too.
 const MinClusterKeyBytes = 32
 
-// certificateHost is the name in every derived certificate. Certificates prove membership, not
-// identity.
+// certificateHost is the DNS name in every derived certificate. A certificate proves that a node
+// belongs to the cluster, but does not identify the node.
 const certificateHost = "node.holdfast.internal"
 
 // Credentials authenticate a node to its peers.
@@ -107,12 +107,12 @@ func deriveAuthority(clusterKey []byte) (*x509.Certificate, ed25519.PrivateKey, 
 const (
 	// gossipKeyBytes is for AES-256.
 	gossipKeyBytes = 32
-	// wrappedLine is where base64 breaks its lines.
+	// wrappedLine is the line length at which the base64 command wraps its output.
 	wrappedLine = 76
 )
 
-// parseClusterKeys parses a key file. It holds one key or, during a key rotation, two keys on
-// separate lines. Short lines and wrapped base64 count as a single key.
+// parseClusterKeys parses a key file, which holds one key or, during a key rotation, two keys on
+// separate lines. If a line is too short or looks like wrapped base64, the whole file is one key.
 func parseClusterKeys(content []byte) ([][]byte, error) {
 	content = bytes.TrimSpace(content)
 	if len(content) < MinClusterKeyBytes {
@@ -127,11 +127,11 @@ func parseClusterKeys(content []byte) ([][]byte, error) {
 	return [][]byte{first, second}, nil
 }
 
-// GossipKeys returns the 32-byte gossip keys, primary first. It returns none without a cluster key.
+// GossipKeys returns the 32-byte gossip keys, primary first, or nil if there is no cluster key.
 func (k *Credentials) GossipKeys() [][]byte { return k.current.Load().gossip }
 
-// Derive returns a 32-byte key for purpose from each cluster key, primary first. It returns none
-// without a cluster key.
+// Derive derives one 32-byte key from each cluster key, using purpose as the label. The primary key
+// comes first. The result is nil if there is no cluster key.
 func (k *Credentials) Derive(purpose string) ([][]byte, error) {
 	var derived [][]byte
 	for _, key := range k.GossipKeys() {

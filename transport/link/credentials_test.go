@@ -24,7 +24,7 @@ func TestParseClusterKeys(t *testing.T) {
 		a + "\n" + b + "\n":     {a, b},
 		a + "\r\n" + b + "\r\n": {a, b},
 		"\n" + a + " \n " + b:   {a, b},
-		a + "\nshort":           {a + "\nshort"}, // a random byte may be the end of a line
+		a + "\nshort":           {a + "\nshort"}, // a random binary key may contain a newline
 		broken:                  {broken},
 		a[1:]:                   nil,
 		"":                      nil,

@@ -27,7 +27,7 @@ type GossipLimiter struct {
 	rejections *connlimit.RejectionLog
 }
 
-// GossipLimiter returns a limiter that reserves capacity for this link's known peers.
+// GossipLimiter returns a limiter that reserves capacity for peers that have authenticated.
 func (l *Connector) GossipLimiter() *GossipLimiter {
 	return &GossipLimiter{
 		pending:    connlimit.NewPreAuthLimiter(gossipStreams, streamsPerAddress, l.known),
@@ -53,7 +53,7 @@ func (g *GossipLimiter) Accepted(conn net.Conn) (net.Conn, bool) {
 	return stream, true
 }
 
-// Dialled applies the size limit to an outbound stream, whose remote end is not trusted either.
+// Dialled applies the size limit to an outbound stream, since the remote end is unauthenticated.
 func (g *GossipLimiter) Dialled(conn net.Conn) net.Conn {
 	return &limitedGossipConn{Conn: conn, left: maxGossipStream, closed: func() {}}
 }
@@ -61,7 +61,6 @@ func (g *GossipLimiter) Dialled(conn net.Conn) net.Conn {
 // Close closes the accepted streams.
 func (g *GossipLimiter) Close() { g.pending.Close() }
 
-// limitedGossipConn is a connection with a read limit.
 type limitedGossipConn struct {
 	net.Conn
 

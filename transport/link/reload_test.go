@@ -36,7 +36,7 @@ func newReloadingLink(t *testing.T, volume *secretVolume, dial func(context.Cont
 	return l
 }
 
-// linkedNodes is two nodes of which one dials the other, each with files of its own.
+// linkedNodes is a client node and a server node with separate credential files.
 type linkedNodes struct {
 	server, client *reloadingLink
 	shown          chan *x509.Certificate // the client's certificate for each connection
@@ -64,7 +64,7 @@ func linkNodes(t *testing.T, server, client *secretVolume) *linkedNodes {
 	return n
 }
 
-// connect dials, and returns the serial numbers that both ends showed.
+// connect dials the server and returns the serial numbers of both nodes' certificates.
 func (n *linkedNodes) connect(t *testing.T) (conn net.Conn, server, client int64, err error) {
 	t.Helper()
 	conn, err = n.client.link.Dial(t.Context(), "server", ProtocolRaft)
@@ -134,7 +134,7 @@ func TestCertificateReload(t *testing.T) {
 		if left := time.Until(n.server.key.Expires()); left < 2*time.Hour-time.Minute {
 			t.Errorf("the renewed certificate expires in %v, want about 2 h", left)
 		}
-		time.Sleep(10 * time.Minute) // the first ones have expired
+		time.Sleep(10 * time.Minute) // the original certificates have expired
 		n.wantConnect(t, 103, 104)
 
 		// Rotate the CA: add the new one, reissue the certificates, and remove the old one.

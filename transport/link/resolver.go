@@ -28,8 +28,8 @@ type OwnerHint struct {
 
 // OwnerResolver finds the owner of an object.
 type OwnerResolver interface { //nolint:iface // other packages use it
-	// Owner returns the owner of the object's shard, if known, and a channel that is closed when
-	// that may have changed.
+	// Owner returns the owner of the object's shard, if known. The returned channel is closed when
+	// the owner may have changed.
 	Owner(object actor.ID) (owner ShardOwner, ok bool, changed <-chan struct{})
 	// Replicas returns the other nodes that replicate the object's shard.
 	Replicas(object actor.ID) []string
@@ -39,7 +39,7 @@ type OwnerResolver interface { //nolint:iface // other packages use it
 type OwnerHintExchanger interface { //nolint:iface // other packages use it
 	// Hint returns the newest hint that this node has.
 	Hint(object actor.ID) (OwnerHint, bool)
-	// Learn records a hint and returns its owner, or false if the node is unknown.
+	// Learn records a hint and returns the owner that it names, or false if that node is unknown.
 	Learn(object actor.ID, hint OwnerHint) (ShardOwner, bool)
 }
 

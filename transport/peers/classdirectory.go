@@ -16,7 +16,7 @@ import (
 const (
 	// classesTimeout limits a request for a peer's class list.
 	classesTimeout = time.Second
-	// classesBackoff is how long a failure of that request is cached.
+	// classesBackoff is how long a failure to fetch a peer's class list is cached.
 	classesBackoff = time.Second
 
 	classesPath = "/classes"
@@ -39,7 +39,7 @@ type ClassHost interface {
 	DeleteObjects(ctx context.Context, idName string) (deleted int, err error)
 }
 
-// MembershipView provides the membership information that Classes needs.
+// MembershipView provides the membership information that a ClassDirectory needs.
 type MembershipView struct {
 	Node   string // this node
 	Shards int
@@ -47,8 +47,8 @@ type MembershipView struct {
 	Absent func() []string          // members that are down
 }
 
-// ClassDirectory tracks the classes of all nodes. They differ during a rolling upgrade, so a class that is
-// missing locally may still exist. A peer's list is fetched on demand and cached until it restarts.
+// ClassDirectory tracks the classes of all nodes, which may differ during a rolling upgrade. It
+// fetches a peer's class list on demand and caches the list until the peer restarts.
 type ClassDirectory struct {
 	host    ClassHost
 	cluster MembershipView
@@ -58,17 +58,16 @@ type ClassDirectory struct {
 	known map[string]*peerClassCache
 }
 
-// peerClassCache caches one peer's class list.
 type peerClassCache struct {
-	mu      sync.Mutex      // guards the following fields; held during the AdminRPC
-	member  NodeIncarnation // the run that classes belongs to
+	mu      sync.Mutex      // guards the following fields; held during the RPC
+	member  NodeIncarnation // the incarnation that reported the classes
 	classes []record.ClassInfo
 	failure error // cached for classesBackoff
 	failed  time.Time
 }
 
-// NewClasses returns a ClassDirectory and registers its handlers. Call it before AdminRPC.Serve. rpc is nil on
-// a single node.
+// NewClasses returns a ClassDirectory and registers its handlers. Call it before rpc.Serve. rpc is
+// nil on a single node.
 func NewClasses(rpc *AdminRPC, host ClassHost, cluster MembershipView) *ClassDirectory {
 	c := &ClassDirectory{host: host, cluster: cluster, rpc: rpc, known: make(map[string]*peerClassCache)}
 	if rpc == nil {

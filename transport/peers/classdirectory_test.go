@@ -20,11 +20,11 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// classNode is a node with classes and data of classes.
+// classNode is a fake node with registered classes and stored objects.
 type classNode struct {
 	classes []record.ClassInfo
 	objects map[string]int
-	slow    time.Duration // when listing its classes
+	slow    time.Duration // delay before listing its classes
 	asked   int
 	absent  bool
 	taken   int // shards of others

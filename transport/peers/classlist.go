@@ -33,8 +33,8 @@ type ClassList struct {
 
 // ClassStatus describes a class that is deployed or has stored objects.
 type ClassStatus struct {
-	Name    string   `json:"name"`    // IDName, if no node has it
-	IDName  string   `json:"id_name"` // from which IDs derive
+	Name    string   `json:"name"`    // equals IDName if no node has the class
+	IDName  string   `json:"id_name"` // the name from which object IDs are derived
 	Version int      `json:"version"` // highest on any node
 	Objects int      `json:"objects"` // objects with stored data
 	Nodes   []string `json:"nodes"`   // nodes that have the class
@@ -128,8 +128,8 @@ type ClassDeletionProgress struct {
 	Left    int    `json:"left"` // repeat the request until this is 0
 }
 
-// Delete handles POST /classes/{class}/delete. For up to deleteTime, it deletes the objects of a
-// class that no node has. The operator must confirm the number of objects.
+// Delete handles POST /classes/{class}/delete, which deletes the objects of a class that is no
+// longer deployed. It stops after deleteTime. The operator must confirm the number of objects.
 func (c *ClassDirectory) Delete(r *http.Request) (any, error) {
 	idName := r.PathValue("class")
 	expected, err := strconv.Atoi(r.URL.Query().Get("objects"))
@@ -147,13 +147,14 @@ func (c *ClassDirectory) Delete(r *http.Request) (any, error) {
 		return nil, err
 	}
 	done := ClassDeletionProgress{Class: idName}
-	for _, result := range fanOut(append(c.others(), NodeIncarnation{Node: c.cluster.Node}), func(m NodeIncarnation) (result ClassDeletionProgress, err error) {
-		if m.Node == c.cluster.Node {
-			return c.deleteLocal(r.Context(), idName)
-		}
-		err = c.rpc.call(r.Context(), m.Node, http.MethodPost, deletePath, http.Header{link.HeaderClass: {idName}}, &result)
-		return result, err
-	}) {
+	for _, result := range fanOut(append(c.others(), NodeIncarnation{Node: c.cluster.Node}),
+		func(m NodeIncarnation) (result ClassDeletionProgress, err error) {
+			if m.Node == c.cluster.Node {
+				return c.deleteLocal(r.Context(), idName)
+			}
+			err = c.rpc.call(r.Context(), m.Node, http.MethodPost, deletePath, http.Header{link.HeaderClass: {idName}}, &result)
+			return result, err
+		}) {
 		done.Deleted += result.value.Deleted
 		err = errors.Join(err, result.err)
 	}

@@ -26,8 +26,8 @@ type LocalObjectAdmin interface {
 	ClearIdempotencyKeys(ctx context.Context, target record.Target) error
 }
 
-// ObjectAdminRouter runs admin operations on an object's owner. They are idempotent, so unknown outcomes are
-// retried.
+// ObjectAdminRouter runs admin operations on an object's owner. The operations are idempotent, so
+// it retries them after an unknown outcome.
 type ObjectAdminRouter struct {
 	local    LocalObjectAdmin
 	resolver link.OwnerResolver
@@ -52,8 +52,11 @@ func (o *ObjectAdminRouter) ClearIdempotencyKeys(ctx context.Context, target rec
 	return o.atOwner(ctx, target, o.local.ClearIdempotencyKeys, clearKeysPath)
 }
 
-// atOwner runs do locally or calls path on the owner, retrying for up to link.OwnerWait.
-func (o *ObjectAdminRouter) atOwner(ctx context.Context, target record.Target, do func(context.Context, record.Target) error, path string) error {
+// atOwner calls do if this node owns the object, and otherwise posts to path on the owner. It
+// retries for up to link.OwnerWait.
+func (o *ObjectAdminRouter) atOwner(ctx context.Context, target record.Target, do func(context.Context, record.Target) error,
+	path string,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, link.OwnerWait)
 	defer cancel()
 	for {

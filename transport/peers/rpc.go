@@ -28,8 +28,8 @@ const (
 	maxResponseBytes = 16 << 20
 )
 
-// AdminRPC is the HTTP client and server for admin requests between nodes. These are rare, so each uses
-// a new connection.
+// AdminRPC is the HTTP client and server for admin requests between nodes. Admin requests are rare,
+// so each one uses a new connection.
 type AdminRPC struct {
 	client   *http.Transport
 	server   *http.Server
@@ -97,7 +97,7 @@ func (l *AdminRPC) Forward(r *http.Request, node, path string, target record.Tar
 	return resp, nil
 }
 
-// call sends a request and decodes the JSON response into into, unless that is nil.
+// call sends a request to node. If into is not nil, it receives the decoded JSON response.
 func (l *AdminRPC) call(ctx context.Context, node, method, path string, header http.Header, into any) error {
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+net.JoinHostPort(node, "0")+path, http.NoBody)
 	if err != nil {

@@ -19,7 +19,7 @@ type errorMapping struct {
 
 	wireCode string // sent between nodes; empty if only a gateway produces the error
 	reason   string // refines wireCode; older nodes ignore it
-	// These encode and decode the fields of an error type, which follow wireCode.
+	// details encodes the fields of an error as a suffix of wireCode, and parse decodes them.
 	details func(error) string
 	parse   func(details string) error
 }

@@ -45,8 +45,8 @@ func SetHeader(h http.Header, err error) {
 	h.Set(HeaderError, internal)
 }
 
-// FromHeader decodes the error in a peer's response, or returns nil. Older nodes report an unknown
-// class where ErrClassMissing is meant.
+// FromHeader decodes the error in a peer's response, or returns nil. It converts ErrUnknownClass,
+// which older nodes send when they lack a class, to ErrClassMissing.
 func FromHeader(h http.Header) error {
 	wireCode := h.Get(HeaderError)
 	if wireCode == "" {

@@ -77,7 +77,7 @@ type frameAckTracker struct {
 	unconfirmedBytes int
 	probed           uint64 // last frame covered by a probe
 	probedAt         time.Time
-	unprobedBytes    int // of the frames after probed
+	unprobedBytes    int // size of the frames received since the last probe
 }
 
 type unconfirmedFrame struct {
@@ -94,8 +94,8 @@ func retainedBytes(f record.Frame) int {
 	return len(f.Data) + 256
 }
 
-// advance records a retained frame, which clients must confirm if confirm is set. It reports
-// whether to acknowledge now or to schedule an acknowledgement.
+// advance records the receipt of a retained frame. confirm says whether clients must confirm the
+// frame. The results tell the caller to acknowledge now or to schedule an acknowledgement.
 func (p *frameAckTracker) advance(number uint64, bytes int, confirm bool) (now, later bool) {
 	p.last = number
 	p.due++

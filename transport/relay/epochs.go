@@ -16,8 +16,8 @@ type streamEpochTable struct {
 	newest  uint64                           // highest epoch number assigned
 }
 
-// inboundStream is the owner's side of a stream. It lasts from the first FrameOpen or attach until
-// the last socket closes or the ownership ends.
+// inboundStream is the owner's side of a stream. It is created by the first FrameOpen or attach
+// request. It is removed when the last socket closes or this node loses ownership.
 type inboundStream struct {
 	epoch   streamEpoch
 	sockets map[actor.SocketID]inboundSocket
@@ -28,10 +28,9 @@ type inboundSocket struct {
 	openedIn uint64 // the interrupted epoch in which it was opened, if any
 }
 
-// streamEpoch is a period between interruptions or attaches. Its number is unique.
-//
-// A stream that starts without an attach is interrupted, because the gateway may not know yet that
-// a previous owner lost its messages.
+// streamEpoch is a uniquely numbered period in a stream's life. Each lost message or attach request
+// starts a new epoch. A stream created by FrameOpen starts out interrupted, because the gateway may
+// not know yet that a previous owner lost messages.
 type streamEpoch struct {
 	number      uint64
 	interrupted bool // only sockets opened in this epoch may deliver messages
@@ -77,15 +76,15 @@ func (t *streamEpochTable) observe(id wire.StreamID, f record.Frame) {
 	case record.FrameAttached:
 		t.remove(id, f.Except...)
 	case record.FrameClose:
-		if f.Number > 0 { // otherwise the gateway will still report the close
+		if f.Number > 0 { // after an unnumbered FrameClose, the gateway will still report the close
 			t.remove(id, f.Socket)
 		}
 	case record.FrameMessage, record.FrameAutoReply, record.FrameAck:
 	}
 }
 
-// opened adds a socket. A new socket has lost nothing, so it need not wait for an attach. Its
-// gateway may have no reason to send one.
+// opened adds a socket. A new socket has lost no messages, so it may deliver even while the stream
+// is interrupted. Otherwise it could wait forever, since the gateway might never reattach.
 func (t *streamEpochTable) opened(id wire.StreamID, socket actor.SocketID) {
 	s, now := t.getOrCreate(id), inboundSocket{}
 	if s.epoch.interrupted {
@@ -128,7 +127,7 @@ func (t *streamEpochTable) attached(id wire.StreamID, sockets []actor.SocketID) 
 	}
 }
 
-// interrupt starts an interrupted epoch. It reports false if the epoch has changed since a arrived.
+// interrupt starts an interrupted epoch. It reports false if the message's epoch has already ended.
 func (t *streamEpochTable) interrupt(a inboundMessage) bool {
 	s := t.streams[a.id]
 	if s == nil || s.epoch != a.epoch {
@@ -147,7 +146,7 @@ func (t *streamEpochTable) mute(id wire.StreamID, socket actor.SocketID) {
 	}
 }
 
-// needsResend reports whether a must be dropped because an earlier message may be missing.
+// needsResend reports whether the message must be dropped because an earlier one may be missing.
 func (t *streamEpochTable) needsResend(a inboundMessage) bool {
 	if !a.epoch.interrupted {
 		return false
@@ -156,10 +155,10 @@ func (t *streamEpochTable) needsResend(a inboundMessage) bool {
 	return a.epoch.number == 0 || now.openedIn != a.epoch.number
 }
 
-// current reports whether a arrived in the current epoch.
+// current reports whether the message arrived in the current epoch.
 func (t *streamEpochTable) current(a inboundMessage) bool { return t.epoch(a.id) == a.epoch }
 
-// stale reports whether a must not take effect.
+// stale reports whether the message must be discarded.
 func (t *streamEpochTable) stale(a inboundMessage) bool {
 	now, _ := t.socket(a.id, a.socket)
 	return now.muted || !t.current(a)

@@ -32,15 +32,14 @@ type flowControl struct {
 	timer      *time.Timer  // nil if no stream is waiting
 }
 
-// windowWaiter is a stream that waits for the window.
 type windowWaiter interface{ flush() }
 
 func newFlowControl(spawn func(func()) bool) *flowControl {
 	return &flowControl{spawn: spawn, waits: make(map[windowWaiter]struct{})}
 }
 
-// acquire reports whether a stream with inFlight bytes outstanding may send size more. If not, the
-// stream is flushed when its turn comes.
+// acquire reserves size bytes of the window for a stream that has inFlight bytes unacknowledged. If
+// the stream must wait, acquire reports false, and st.flush is called when there is room.
 func (c *flowControl) acquire(st windowWaiter, size, inFlight int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,12 +14,12 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// openWait limits the wait for FrameOpen after the 101, which arrives on a different connection.
+// openWait limits the wait for FrameOpen after the 101 response. The two use different connections.
 const openWait = 5 * time.Second
 
 // pendingOpen is the state of a socket between its request and FrameOpen.
 type pendingOpen struct {
-	// Both belong to the latest attempt, and are guarded by gatewayStream.mu until the response arrives.
+	// These fields describe the latest attempt. gatewayStream.mu guards them until the response.
 	route  ownerRoute
 	result chan error // buffered
 }
@@ -131,7 +131,7 @@ func isRejection(err error) bool {
 	return false
 }
 
-// upgradeInterceptor withholds status 101.
+// upgradeInterceptor records a 101 response instead of sending it to the client.
 type upgradeInterceptor struct {
 	http.ResponseWriter
 

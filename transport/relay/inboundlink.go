@@ -48,8 +48,8 @@ func (rl *Relay) Accept(conn net.Conn) {
 	rl.mu.Unlock()
 }
 
-// serve registers the gateways before it replies to the hello, so they are reachable before any of
-// their WebSocket requests arrives.
+// serve runs the link. It registers the peer's gateways before replying to the hello message, so
+// that the runtime knows them by the time their WebSocket requests arrive.
 func (l *inboundLink) serve() {
 	if err := l.readHello(); err != nil {
 		l.relay.log.Warn("socket link rejected", "peer", l.Conn.RemoteAddr().String(), "error", err)

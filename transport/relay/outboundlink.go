@@ -24,7 +24,7 @@ const helloWait = 5 * time.Second
 // outboundLink is the gateway's end of a socket link. All local gateways share it.
 type outboundLink struct {
 	*flowControl
-	*wire.MultiplexedConn // set, like err, before ready is closed
+	*wire.MultiplexedConn // this field or err is set before ready is closed
 
 	err error
 

@@ -46,8 +46,8 @@ type ownerSearch struct {
 	relay  *Relay
 }
 
-// run tries presumed owners until one attaches the stream. After OwnerTimeout it closes the sockets
-// but keeps searching, because the object must learn of the closes.
+// run tries presumed owners until one accepts the attach request. After OwnerTimeout it closes the
+// sockets. The search continues, because the object must still receive the close events.
 func (s *ownerSearch) run() {
 	timeout := time.NewTimer(s.relay.cfg.OwnerTimeout)
 	defer timeout.Stop()
@@ -87,8 +87,8 @@ func (s *ownerSearch) backOff() {
 	sleep(s.relay.tasks.ctx, again)
 }
 
-// try attaches to one node, and reports whether the search is done. It gives up early if the
-// resolver names another owner, since this one may be frozen.
+// try sends an attach request to one node, and reports whether the search is done. It stops waiting
+// if the resolver names another owner, because the contacted node may be frozen.
 func (s *ownerSearch) try(owner link.ShardOwner, changed <-chan struct{}) bool {
 	st, tasks := s.stream, s.relay.tasks
 	select {
@@ -113,7 +113,7 @@ func (s *ownerSearch) try(owner link.ShardOwner, changed <-chan struct{}) bool {
 		return s.finished()
 	}
 	s.attach(to, a)
-	if to.broken() { // it may have broken before the request was registered
+	if to.broken() { // the link may have broken before the request was registered
 		s.relay.streams.withLocked(st, func() { st.lostLocked(to) })
 	}
 	timer := time.NewTimer(attachWait)
@@ -175,8 +175,8 @@ func (s *ownerSearch) attach(to ownerRoute, a wire.AttachRequest) {
 	st.flush()
 }
 
-// finished reports whether the stream has a plausible route or needs none, and if so ends the
-// search.
+// finished ends the search and reports true if the stream has a route that the resolver does not
+// contradict, or if no socket needs a route.
 func (s *ownerSearch) finished() (over bool) {
 	st := s.stream
 	owner, ok, _ := s.relay.resolver.Owner(st.id.Object)

@@ -28,7 +28,7 @@ type messageReceiver struct {
 	backlogs mailboxOverflowQueues
 }
 
-// inboundMessage is a message or a close from a gateway.
+// inboundMessage is a client message or a close event received from a gateway.
 type inboundMessage struct {
 	id     wire.StreamID
 	socket actor.SocketID
@@ -38,7 +38,9 @@ type inboundMessage struct {
 	closed *wire.SocketClosed
 }
 
-func newReceiver(rl *Relay, g *peerMemoryAccounts, moved func(id wire.StreamID), reply func(id wire.StreamID, f record.Frame)) *messageReceiver {
+func newReceiver(rl *Relay, g *peerMemoryAccounts, moved func(id wire.StreamID),
+	reply func(id wire.StreamID, f record.Frame),
+) *messageReceiver {
 	now, cancel := context.WithCancel(context.Background())
 	cancel()
 	in := &messageReceiver{
@@ -94,8 +96,8 @@ func (in *messageReceiver) closed(id wire.StreamID, socket actor.SocketID, c wir
 	}
 }
 
-// requestAttach tells the gateway to reattach if the stream is unknown here. It also does so for
-// the close of an unknown socket, whose handshake may have failed.
+// requestAttach tells the gateway to reattach after a message for an unknown stream, or after a
+// close event for an unknown socket. A socket may be unknown because its handshake failed.
 func (in *messageReceiver) requestAttach(a inboundMessage) {
 	if a.epoch.number == 0 || a.closed != nil && !a.epoch.notified {
 		in.moved(a.id)
@@ -126,7 +128,6 @@ func (in *messageReceiver) attach(id wire.StreamID, a wire.AttachRequest) {
 	}
 }
 
-// submit passes a message to the runtime.
 func (in *messageReceiver) submit(ctx context.Context, a inboundMessage) error {
 	return in.relay.host.Take(ctx, record.InboundMessage{
 		Object: a.id.Object, Socket: a.socket, Number: a.number, Message: a.m,
@@ -142,7 +143,6 @@ func (in *messageReceiver) stale(a inboundMessage) bool {
 	return in.epochs.stale(a)
 }
 
-// submitClose passes a close to the runtime.
 func (in *messageReceiver) submitClose(a inboundMessage) {
 	err := in.relay.host.CloseSocket(record.InboundClose{
 		Object: a.id.Object, Socket: a.socket, Info: a.closed.Info, Cause: a.closed.Cause,
@@ -164,7 +164,6 @@ func (in *messageReceiver) submitClose(a inboundMessage) {
 	}
 }
 
-// enqueue adds a message to its object's backlog.
 func (in *messageReceiver) enqueue(a inboundMessage) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -224,7 +223,7 @@ func (in *messageReceiver) lost(a inboundMessage, err error) {
 	in.reply(a.id, f)
 }
 
-// interrupt tells the gateway to reattach, unless the epoch has changed since a arrived.
+// interrupt tells the gateway to reattach, unless the message's epoch has already ended.
 func (in *messageReceiver) interrupt(a inboundMessage) {
 	in.mu.Lock()
 	interrupted := in.epochs.interrupt(a)
@@ -234,7 +233,7 @@ func (in *messageReceiver) interrupt(a inboundMessage) {
 	}
 }
 
-// evict closes a peer's socket when the memory budget selects it.
+// evict closes a peer's socket to free memory when the memory budget is exhausted.
 func (in *messageReceiver) evict(id wire.StreamID, socket actor.SocketID) {
 	in.lost(inboundMessage{id: id, socket: socket}, actor.ErrOverloaded)
 	in.mu.Lock()
@@ -252,7 +251,8 @@ func (in *messageReceiver) streamCount() int {
 	return len(in.epochs.streams)
 }
 
-// mailboxOverflowQueues queues messages for objects whose mailboxes are full. It is guarded by messageReceiver.mu.
+// mailboxOverflowQueues holds a backlog of messages for each object whose mailbox is full. It is
+// guarded by messageReceiver.mu.
 type mailboxOverflowQueues struct {
 	limit    int
 	accounts *peerMemoryAccounts // may be nil
@@ -303,7 +303,7 @@ func (b *mailboxOverflowQueues) drop(object actor.ID) {
 	delete(b.byObject, object)
 }
 
-// discardData frees the payloads of the messages that stale selects.
+// discardData frees the payload of each message for which stale returns true.
 func (b *mailboxOverflowQueues) discardData(object actor.ID, stale func(a inboundMessage) bool) {
 	if !b.has(object) {
 		return
@@ -322,8 +322,8 @@ func (b *mailboxOverflowQueues) count(a inboundMessage, bytes int) {
 	b.accounts.add(a.id, a.socket, int64(bytes))
 }
 
-// peerMemoryAccounts counts the unhandled messages of a peer's sockets against the memory budget. Their
-// client IPs are unknown here, so they count as one client. A nil value counts nothing.
+// peerMemoryAccounts charges a peer's unhandled messages to the memory budget. Client IPs are
+// unknown here, so all sockets are treated as one client. A nil value charges nothing.
 type peerMemoryAccounts struct {
 	budget *membudget.Budget
 	evict  func(id wire.StreamID, socket actor.SocketID) // must not block

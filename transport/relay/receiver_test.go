@@ -55,7 +55,8 @@ func TestNoDeliveryAfterRejectedMessage(t *testing.T) {
 	}
 }
 
-// Resending the message would restart the object in an endless loop.
+// A failed activation closes the socket, because resending the message would restart the object
+// endlessly.
 func TestFailedActivationClosesSockets(t *testing.T) {
 	rl, err := New(Config{}, &busyHost{}, nil, nil, slog.New(slog.DiscardHandler))
 	if err != nil {

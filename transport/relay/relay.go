@@ -30,20 +30,20 @@ type SocketHost interface {
 	RemoveGateway(start uint64, gateway record.Gateway)
 }
 
-// ClientGateway is a gateway for external clients. It counts the messages of its connected sockets
-// against the memory budget itself.
+// ClientGateway is a gateway for external clients. While a socket is connected, the gateway rather
+// than the relay charges the socket's messages to the memory budget.
 type ClientGateway interface {
 	record.Gateway
-	// Probe asks the clients with sessions to confirm the frames up to number, through
-	// Relay.Confirmed.
+	// Probe asks resumable clients to confirm receipt of the frames up to number. The gateway
+	// passes their replies to Relay.Confirmed.
 	Probe(object actor.ID, number uint64)
 }
 
 const (
-	// maxBacklogBytes limits one node's messages that wait for full mailboxes. At the limit sockets
-	// are closed with 1013.
+	// maxBacklogBytes limits the size of the messages from one node that are waiting for room in a
+	// mailbox. At the limit, sockets are closed with code 1013.
 	maxBacklogBytes = 64 << 20
-	linkIdleTimeout = time.Minute // after which an unused link is closed
+	linkIdleTimeout = time.Minute // an unused link is closed after this time
 )
 
 // Config configures a Relay. Zero values select the defaults.
@@ -137,7 +137,7 @@ func (rl *Relay) Message(object actor.ID, socket actor.SocketID, number uint64, 
 	}
 }
 
-// SocketClosed reports a close to the object, and retries until that is durable.
+// SocketClosed sends a close event to the object, and retries until the object has committed it.
 func (rl *Relay) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
 	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newStream, func(st *gatewayStream) {
 		st.closeLocked(socket, wire.SocketClosed{Info: info, Cause: cause})
@@ -146,8 +146,8 @@ func (rl *Relay) SocketClosed(object actor.ID, socket actor.SocketID, info actor
 
 const closeTimeout = 3 * time.Second
 
-// Close waits up to closeTimeout for pending messages and closes, then breaks all links and waits
-// for all goroutines. Close the gateways first.
+// Close waits up to closeTimeout for pending messages and close events to be delivered. It then
+// breaks all links and waits for all goroutines. Close the gateways first.
 func (rl *Relay) Close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()

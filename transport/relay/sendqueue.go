@@ -8,8 +8,8 @@ import (
 )
 
 // sendQueue orders a stream's messages to the owner. One goroutine sends at a time. Sending pauses
-// during an attach request, or a message could enter the new epoch ahead of the resent ones. It is
-// guarded by gatewayStream.mu.
+// during an attach request, so that new messages cannot overtake the messages to be resent. The
+// queue is guarded by gatewayStream.mu.
 type sendQueue struct {
 	ready    []*socketState // sockets with something to send
 	inFlight int            // bytes sent but not acknowledged
@@ -19,7 +19,7 @@ type sendQueue struct {
 	idle    sync.Cond // signaled when sending becomes false
 }
 
-// outboundMessage is a message or a close for the owner.
+// outboundMessage is a client message or a close event to be sent to the owner.
 type outboundMessage struct {
 	socket  actor.SocketID
 	message unackedMessage
@@ -36,7 +36,7 @@ func (p outboundMessage) send(to ownerRoute, id wire.StreamID) {
 
 func (q *sendQueue) add(s *socketState) { q.ready = append(q.ready, s) }
 
-// requeue schedules everything unacknowledged for a new route.
+// requeue queues all unacknowledged messages and close events for sending on a new route.
 func (q *sendQueue) requeue(all socketSet) {
 	q.ready = nil
 	for _, s := range all {

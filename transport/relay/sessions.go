@@ -43,8 +43,8 @@ func (rl *Relay) Confirmed(object actor.ID, socket actor.SocketID, number uint64
 	})
 }
 
-// detachLocked keeps a socket for a resume. If it has no session, detachLocked closes it and
-// reports false.
+// detachLocked keeps a disconnected socket so that its client can resume. If the socket has no
+// session, detachLocked closes it and reports false.
 func (st *gatewayStream) detachLocked(socket actor.SocketID, info actor.CloseInfo) bool {
 	s := st.sockets[socket]
 	if s == nil || !s.session || s.closing != nil {

@@ -24,8 +24,8 @@ type socketState struct {
 	replayed  uint64             // number of FrameOpen or of the last replayed frame
 	detached  *wire.SocketClosed // the close to report unless the client resumes
 
-	// account counts unacked if the client is disconnected or is an object. Otherwise it is nil,
-	// and the gateway counts the messages.
+	// account charges the unacknowledged messages to the memory budget. It is nil while an external
+	// client is connected, because the gateway charges that client's messages.
 	account *membudget.Account
 }
 
@@ -69,7 +69,7 @@ func (s *socketState) acknowledge(number uint64) (arrived int) {
 	return arrived
 }
 
-// dropAll is acknowledge for all messages.
+// dropAll drops all messages as if they had been acknowledged.
 func (s *socketState) dropAll() (arrived int) {
 	if len(s.unacked) == 0 {
 		return 0
@@ -95,8 +95,8 @@ func (s *socketState) markClosed(c *wire.SocketClosed) {
 // confirms reports whether acknowledgements must wait for this client's confirmation.
 func (s *socketState) confirms() bool { return s.session && s.opening == nil && s.closing == nil }
 
-// advanceReplay reports whether a frame belongs to the socket's replay. Replayed frames share a
-// batch with FrameOpen, so their numbers follow it consecutively.
+// advanceReplay reports whether a frame is being replayed to a resumed socket. Replayed frames are
+// committed together with FrameOpen, so they are numbered consecutively after it.
 func (s *socketState) advanceReplay(number uint64) bool {
 	if !s.session || number != s.replayed+1 {
 		return false
@@ -138,8 +138,8 @@ func (all socketSet) connected() (ids []actor.SocketID) {
 	return ids
 }
 
-// confirmed returns the last frame, up to limit, that all clients with sessions have confirmed, and
-// whether there are any such clients.
+// confirmed returns the highest frame number, at most limit, that every resumable client has
+// confirmed. some reports whether there are any resumable clients.
 func (all socketSet) confirmed(limit uint64) (number uint64, some bool) {
 	for _, s := range all {
 		if s.confirms() {

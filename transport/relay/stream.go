@@ -31,7 +31,7 @@ type gatewayStream struct {
 	sockets       socketSet
 	route         ownerRoute // nil while the owner is unknown
 	attachedAt    time.Time
-	flappingSince time.Time // since when every attach has failed again immediately
+	flappingSince time.Time // when routes began to fail immediately after each attach
 	attaching     pendingAttach
 	searching     bool
 	watched       <-chan struct{} // guarded by ownerWatcher.mu
@@ -107,7 +107,7 @@ func (st *gatewayStream) deliver(from ownerRoute, f record.Frame) (ack bool) {
 	return v.ack
 }
 
-// deferredFrameWork is the work that a frame causes outside gatewayStream.mu.
+// deferredFrameWork lists what remains to be done for a frame after gatewayStream.mu is released.
 type deferredFrameWork struct {
 	deliver bool             // pass the frame to the gateway
 	ended   []actor.SocketID // sockets to close
@@ -132,7 +132,7 @@ func (st *gatewayStream) applyFrame(from ownerRoute, f record.Frame) (v deferred
 			return
 		}
 		if f.Kind == record.FrameAck && s != nil {
-			st.out.release(st.route, s.acknowledge(f.Number)) // in step with the gateway's window
+			st.out.release(st.route, s.acknowledge(f.Number)) // the gateway's window releases the same messages
 			if st.frames.stopped {
 				st.retireLocked(s)
 			}
@@ -172,7 +172,7 @@ func (st *gatewayStream) seenLocked(f record.Frame, v *deferredFrameWork) bool {
 		return !st.relay.cfg.fault.Has(fault.NoDeduplication)
 	}
 	s := st.sockets[f.Socket]
-	missed := s != nil && s.advanceReplay(f.Number) // a replay does not count as lag
+	missed := s != nil && s.advanceReplay(f.Number) // replayed frames do not count toward the unconfirmed limit
 	now, later := st.frames.advance(f.Number, retainedBytes(f), st.frames.sessions && !missed)
 	if later {
 		st.relay.acks.schedule(st)
@@ -212,7 +212,6 @@ func (st *gatewayStream) lastFrame() uint64 {
 	return st.frames.last
 }
 
-// openLocked handles FrameOpen.
 func (st *gatewayStream) openLocked(s *socketState, f record.Frame) (wanted bool, opened *pendingOpen) {
 	if s == nil {
 		// The handshake was abandoned, but the object considers the socket open.
@@ -227,8 +226,8 @@ func (st *gatewayStream) openLocked(s *socketState, f record.Frame) (wanted bool
 	return opened != nil, opened
 }
 
-// closedByOwnerLocked handles FrameClose. A close without a number may come from the runtime, so
-// the object still has to be notified.
+// closedByOwnerLocked handles FrameClose. A FrameClose without a sequence number may come from the
+// runtime rather than the object, so the object must still be sent a close event.
 func (st *gatewayStream) closedByOwnerLocked(s *socketState, f record.Frame) (ok bool) {
 	ok = !s.disconnected
 	if f.Number > 0 {
@@ -239,9 +238,9 @@ func (st *gatewayStream) closedByOwnerLocked(s *socketState, f record.Frame) (ok
 	return ok
 }
 
-// supersedeLocked handles a connection whose session was resumed elsewhere, and reports whether the
-// gateway gets the frame. A client gateway that still reads from the connection reports the close
-// itself, after the last message.
+// supersedeLocked handles a connection whose session was resumed elsewhere. It reports whether to
+// pass the frame to the gateway. If the gateway is still reading from the old connection, the
+// gateway sends the close event after the last message.
 func (st *gatewayStream) supersedeLocked(s *socketState, f record.Frame) bool {
 	connected := s != nil && !s.disconnected
 	if connected && s.opening == nil && st.sink.clients != nil {
@@ -289,8 +288,8 @@ func (st *gatewayStream) setRouteLocked(from ownerRoute) {
 	})
 }
 
-// lostLocked invalidates a route. Pending handshakes fail only if its link broke; otherwise their
-// own responses decide the outcome.
+// lostLocked stops using a route. If the route's link broke, the handshakes pending on it fail.
+// Otherwise each handshake keeps waiting for its HTTP response.
 func (st *gatewayStream) lostLocked(from ownerRoute) {
 	if st.attaching.to == from {
 		st.attaching.finish()
@@ -329,7 +328,7 @@ func (st *gatewayStream) removeLocked(id actor.SocketID) {
 	}
 }
 
-// evict closes a socket and drops its unacknowledged messages when the memory budget selects it.
+// evict frees memory by closing a socket and dropping its unacknowledged messages.
 func (st *gatewayStream) evict(id actor.SocketID) {
 	const reason = "memory budget exceeded"
 	open := false
@@ -351,7 +350,7 @@ func (st *gatewayStream) evict(id actor.SocketID) {
 	}
 }
 
-// markRoutes adds the routes that the stream uses or is about to use to busy.
+// markRoutes marks as busy every route that the stream uses or is about to use.
 func (st *gatewayStream) markRoutes(busy map[ownerRoute]bool) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -402,8 +401,8 @@ func (c *frameSink) closeLocked(sockets []actor.SocketID, reason string) {
 	}
 }
 
-// probe asks clients to confirm their frames. It calls number under the lock, when the gateway has
-// received all frames up to the result.
+// probe asks clients to confirm the frames up to number(). It calls number while holding c.mu,
+// which ensures that the gateway has already received all of those frames.
 func (c *frameSink) probe(number func() uint64) {
 	if c.clients == nil {
 		return

@@ -112,7 +112,7 @@ func TestResendPreservesOrder(t *testing.T) {
 			mu.Lock()
 			defer mu.Unlock()
 			if a.Number == 1 && !lost {
-				lost = true // taken, and then lost with its activation, while the sender is held up
+				lost = true // the runtime accepts the message and then loses it while the sender is blocked
 				go a.Lost(actor.ErrNotOwner)
 				mu.Unlock()
 				time.Sleep(100 * time.Millisecond)
@@ -209,7 +209,8 @@ func TestAbortedHandshakeReleasesStream(t *testing.T) {
 	})
 }
 
-// The close of an unknown socket triggers a reattach, which must not fail a pending handshake.
+// A close event for an unknown socket makes the stream reattach. Pending handshakes must survive
+// that.
 func TestHandshakeSurvivesReattach(t *testing.T) {
 	for name, others := range map[string]bool{"the last one": false, "others are open": true} {
 		t.Run(name, func(t *testing.T) {

@@ -32,7 +32,7 @@ func (t *taskGroup) spawn(f func()) bool {
 	return true
 }
 
-// add registers the calling goroutine until done. It reports false after stop.
+// add registers the caller as a task, which must later call done. It reports false after stop.
 func (t *taskGroup) add() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

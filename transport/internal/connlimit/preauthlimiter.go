@@ -34,7 +34,8 @@ type PreAuthConn struct {
 	evicted bool // guarded by PreAuthLimiter.mu
 }
 
-// NewPreAuthLimiter returns a set with limit connections per pool and perAddress per unknown address.
+// NewPreAuthLimiter returns a limiter that admits up to limit connections from known peers and as
+// many from unknown addresses. Each unknown address may have up to perAddress connections.
 func NewPreAuthLimiter(limit, perAddress int, known *KnownPeers) *PreAuthLimiter {
 	return &PreAuthLimiter{limit: limit, perAddress: perAddress, known: known}
 }

@@ -61,7 +61,7 @@ func TestPendingConnsEvictOldest(t *testing.T) {
 		{"10.0.0.1", "0 1 2 "},
 		{"2001:db8::1", "0 1 2 3 "},
 		{"2001:db8::2", "0 1 2 3 4 "},
-		{"2001:db8::3", "0 1 2 3 4 11 "}, // of one network
+		{"2001:db8::3", "0 1 2 3 4 11 "}, // addresses in the same /64 share a limit
 	} {
 		admit(step.ip)
 		if got := gone(); got != step.gone {

@@ -11,7 +11,7 @@ const (
 	// Per-address limits apply once scarcePercent of the slots are in use.
 	scarcePercent = 80
 	percent       = 100
-	// An address may then hold 1/fairShare of the slots, but at least minShare.
+	// When slots are scarce, one address may hold max(limit/fairShare, minShare) of them.
 	fairShare = 16
 	minShare  = 64
 )

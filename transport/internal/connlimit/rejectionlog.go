@@ -15,13 +15,13 @@ const (
 	logInterval = time.Minute
 	// maxTracked limits the tracked addresses. All others share one entry.
 	maxTracked = 1024
-	// An address is throttled above rejectionRate rejections per second, after a burst.
+	// Rate per second and burst size of the rejections allowed before an address is throttled.
 	rejectionRate  = 10
 	rejectionBurst = 50
 )
 
-// RejectionLog counts rejections and logs at most one per address per minute, with the number of
-// suppressed lines.
+// RejectionLog counts rejections and logs at most one per address per minute. Each log line
+// includes the number of rejections that were not logged.
 type RejectionLog struct {
 	log     *slog.Logger
 	level   slog.Level

@@ -14,12 +14,13 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// DiscardTimeout limits the time spent discarding an unread body, which is done so that the client
-// sees the response instead of a reset.
+// DiscardTimeout limits the time spent discarding an unread request body. Closing the connection
+// with unread data would send a TCP reset, and the client could miss the response.
 const DiscardTimeout = 2 * time.Second
 
-// TimeoutBody is a request body with a stall timeout and an optional deadline. The connection has a
-// deadline only during Read, because net/http keeps reading after the body to detect a disconnect.
+// TimeoutBody is a request body with a stall timeout and an optional deadline. It sets the
+// connection's deadline only during Read. A deadline left in place would fail the background read
+// with which net/http detects disconnects.
 type TimeoutBody struct {
 	body    io.ReadCloser
 	conn    *http.ResponseController
@@ -120,8 +121,8 @@ func (b *TimeoutBody) setLimit(t time.Time) {
 	}
 }
 
-// Finish ends the use of the body. It interrupts a pending Read, for which net/http would wait
-// before responding. Otherwise it limits how long net/http may spend discarding the rest.
+// Finish ends the use of the body. It interrupts any pending Read, which would delay the response.
+// If no Read is pending, it limits how long net/http may spend discarding the unread data.
 func (b *TimeoutBody) Finish() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

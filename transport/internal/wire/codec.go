@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Message kinds. The kind is a message's first byte, and the Decode functions take the bytes after
-// it. Gateways send kinds below 16 and owners the rest.
+// Message kinds. The kind is a message's first byte, and the Decode functions take the remaining
+// bytes. Gateways send the kinds below 16. Owners send the kinds from 16 up.
 const (
 	KindAttach  = 1
 	KindMessage = 2
@@ -23,8 +23,8 @@ const (
 	KindMoved   = 17
 )
 
-// AttachRequest asks an owner to replay the retained frames after Last, and to report which of Sockets it
-// does not know.
+// AttachRequest asks an owner to replay the retained frames numbered above Last. The owner's reply
+// lists the entries of Sockets that it does not recognize.
 type AttachRequest struct {
 	Last    uint64
 	Sockets []actor.SocketID
@@ -136,7 +136,7 @@ func DecodeClosed(body []byte) (socket actor.SocketID, c SocketClosed, err error
 	return socket, c, r.end()
 }
 
-// AppendFrame encodes a KindFrame message, omitting exclusions that concern other gateways.
+// AppendFrame encodes a KindFrame message. It omits other gateways' sockets from f.Except.
 func AppendFrame(dst []byte, gateway uint64, f record.Frame) []byte {
 	if f.Kind == record.FrameMessage && len(f.Except) > 0 {
 		f.Except = slices.DeleteFunc(slices.Clone(f.Except), func(id actor.SocketID) bool { return id.Gateway() != gateway })

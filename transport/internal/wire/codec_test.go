@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// testFrames are frames of every kind, for a gateway with start 7.
+// testFrames returns a frame of every kind for the gateway with start number 7.
 func testFrames() []record.Frame {
 	socket := record.NewSocketID(7, 9)
 	return []record.Frame{

@@ -13,12 +13,12 @@ const (
 	chunkBytes = 16 << 10
 	// writeBytes is the approximate size of one write.
 	writeBytes = 64 << 10
-	// MinStreamWindow is how much each stream may always have in flight, so that small messages
-	// never wait for other streams' large ones.
+	// MinStreamWindow is the number of bytes that each stream may always have in flight. It keeps
+	// small messages from waiting behind the large messages of other streams.
 	MinStreamWindow = 64 << 10
 	// chunkHeaderBytes covers the length and the stream ID.
 	chunkHeaderBytes = 4 + 8 + len(actor.ID{})
-	// moreBit in the length marks a chunk that is not the last of its message.
+	// moreBit is set in a chunk's length field if more chunks of the same message follow.
 	moreBit = 1 << 31
 )
 

@@ -53,7 +53,7 @@ func TestFairQueuePreservesOrder(t *testing.T) {
 	}
 }
 
-// A large message does not keep a small one of another object waiting.
+// One object's large message does not delay another object's small message.
 func TestFairQueueInterleavesStreams(t *testing.T) {
 	q := newFairQueue(64<<20, membudget.New(1<<30))
 	q.push(testStream(1), make([]byte, 32<<20))

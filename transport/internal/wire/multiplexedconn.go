@@ -56,8 +56,8 @@ func (c *MultiplexedConn) Send(id StreamID, message []byte) {
 	}
 }
 
-// Abort breaks the link and records the first cause. ReceiveLoop closes the connection, since that
-// can block.
+// Abort marks the link as broken and records the first cause. Closing the connection can block, so
+// Abort leaves that to ReceiveLoop.
 func (c *MultiplexedConn) Abort(cause error) {
 	c.once.Do(func() {
 		c.Cause = cause
@@ -108,8 +108,8 @@ func (c *MultiplexedConn) SendLoop() {
 	}
 }
 
-// ReceiveLoop passes each message to handle, which may retain it, until the link breaks or handle
-// fails. It then closes the connection.
+// ReceiveLoop calls handle for each message until the link breaks or handle fails, and then closes
+// the connection. handle may retain the message.
 func (c *MultiplexedConn) ReceiveLoop(handle func(id StreamID, message []byte) error) {
 	r := bufio.NewReaderSize(c.Conn, writeBytes)
 	var watched time.Time
