@@ -39,7 +39,7 @@ func (p *peerNetwork) open(host *host.Host, sockets *relay.Relay, owners ownerRe
 	p.forwardServer = forward.NewServer(host, owners, log)
 	p.link.Handle(link.ProtocolHTTP, p.forwardServer.Accept)
 	p.rpc = peers.NewRPC(p.dial(link.ProtocolAdmin), log)
-	p.objects = peers.NewObjects(p.rpc, host, owners)
+	p.objects = peers.NewObjectAdminRouter(p.rpc, host, owners)
 }
 
 // dial returns a function that connects to a peer by name. On a standalone node p is nil and the

@@ -227,7 +227,7 @@ func (n *nodeBuilder) openServer() (err error) {
 	if n.peers != nil {
 		n.api.Owners = n.peers.objects
 	}
-	n.api.Classes = peers.NewClasses(rpc, n.host.Classes(), clusterMembers(n.cluster))
+	n.api.Classes = peers.NewClassDirectory(rpc, n.host.Classes(), clusterMembers(n.cluster))
 	n.api.SQL = inspect.New(inspect.Config{
 		Host: n.host, Store: n.store, Shards: n.cluster.Shards(), Owners: owners, Peers: rpc, Log: n.log, Context: n.objects.Context,
 	})

@@ -53,7 +53,7 @@ func New(start uint64, cfg Config, log *slog.Logger) (*Gateway, error) {
 	g := &Gateway{start: start, cfg: cfg, log: log, ctx: ctx, cancel: cancel}
 	g.pinger = &pinger{ctx: ctx, interval: cfg.PingInterval, table: &g.sockets}
 	g.buffers = newMessageBuffers(ctx, cfg.MessageBytes)
-	g.writers = newWriterPool(&g.running, cfg.Events.FramesOut)
+	g.writers = newSenderResources(&g.running, cfg.Events.FramesOut)
 	return g, nil
 }
 

@@ -229,7 +229,7 @@ type senderResources struct {
 	buffers sync.Pool               // *[]byte of coalesceBytes
 }
 
-func newWriterPool(running *sync.WaitGroup, wrote func(frames, bytes int)) *senderResources {
+func newSenderResources(running *sync.WaitGroup, wrote func(frames, bytes int)) *senderResources {
 	return &senderResources{
 		running: running, wrote: wrote,
 		buffers: sync.Pool{New: func() any { b := make([]byte, 0, coalesceBytes); return &b }},

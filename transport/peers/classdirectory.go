@@ -66,9 +66,9 @@ type peerClassCache struct {
 	failed  time.Time
 }
 
-// NewClasses returns a ClassDirectory and registers its handlers. Call it before rpc.Serve. rpc is
+// NewClassDirectory returns a ClassDirectory and registers its handlers. Call it before rpc.Serve. rpc is
 // nil on a single node.
-func NewClasses(rpc *AdminRPC, host ClassHost, cluster MembershipView) *ClassDirectory {
+func NewClassDirectory(rpc *AdminRPC, host ClassHost, cluster MembershipView) *ClassDirectory {
 	c := &ClassDirectory{host: host, cluster: cluster, rpc: rpc, known: make(map[string]*peerClassCache)}
 	if rpc == nil {
 		return c

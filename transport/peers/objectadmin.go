@@ -34,8 +34,8 @@ type ObjectAdminRouter struct {
 	rpc      *AdminRPC
 }
 
-// NewObjects returns an ObjectAdminRouter and registers its handlers. Call it before AdminRPC.Serve.
-func NewObjects(rpc *AdminRPC, local LocalObjectAdmin, resolver link.OwnerResolver) *ObjectAdminRouter {
+// NewObjectAdminRouter returns an ObjectAdminRouter and registers its handlers. Call it before AdminRPC.Serve.
+func NewObjectAdminRouter(rpc *AdminRPC, local LocalObjectAdmin, resolver link.OwnerResolver) *ObjectAdminRouter {
 	o := &ObjectAdminRouter{local: local, resolver: resolver, rpc: rpc}
 	rpc.mux.Handle(clearQuarantinePath, o.serveOwner(local.ClearQuarantine))
 	rpc.mux.Handle(clearKeysPath, o.serveOwner(local.ClearIdempotencyKeys))

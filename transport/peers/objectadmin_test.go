@@ -64,7 +64,7 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 	here, there := &fakeLocalObjects{ids: ids}, &fakeLocalObjects{ids: ids}
 	log := slog.New(slog.DiscardHandler)
 	remote := NewRPC(nil, log)
-	NewObjects(remote, there, nil)
+	NewObjectAdminRouter(remote, there, nil)
 	served := make(chan error, 1)
 	go func() { served <- remote.Serve() }()
 	asked := 0
@@ -77,7 +77,7 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 		remote.Accept(server)
 		return client, nil
 	}, log)
-	local := NewObjects(rpc, here, resolverFunc(func() (link.ShardOwner, bool, <-chan struct{}) {
+	local := NewObjectAdminRouter(rpc, here, resolverFunc(func() (link.ShardOwner, bool, <-chan struct{}) {
 		asked++
 		if asked == 3 {
 			there.owns.Store(true)
@@ -123,7 +123,7 @@ func FuzzObjectsRequest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, method, class, object, name string) {
 		node := &fakeLocalObjects{ids: ids}
 		node.owns.Store(true)
-		objects := NewObjects(NewRPC(nil, slog.New(slog.DiscardHandler)), node, nil)
+		objects := NewObjectAdminRouter(NewRPC(nil, slog.New(slog.DiscardHandler)), node, nil)
 		response := httptest.NewRecorder()
 		objects.serveOwner(node.ClearQuarantine).ServeHTTP(response, &http.Request{
 			Method: method, Header: http.Header{link.HeaderClass: {class}, link.HeaderObject: {object}, link.HeaderName: {name}},

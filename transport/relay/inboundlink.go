@@ -29,8 +29,8 @@ type remoteGateway struct {
 // Accept serves a socket link from a peer until it closes.
 func (rl *Relay) Accept(conn net.Conn) {
 	l := &inboundLink{relay: rl}
-	l.MultiplexedConn = wire.NewLink(conn, rl.cfg.QueueBytes, rl.cfg.Heartbeat, rl.cfg.Budget, rl.cfg.Events.StreamsReset)
-	l.receiver = newReceiver(rl, newRemoteAccounts(rl.cfg.Budget), l.moved, l.deliver)
+	l.MultiplexedConn = wire.NewMultiplexedConn(conn, rl.cfg.QueueBytes, rl.cfg.Heartbeat, rl.cfg.Budget, rl.cfg.Events.StreamsReset)
+	l.receiver = newReceiver(rl, newPeerMemoryAccounts(rl.cfg.Budget), l.moved, l.deliver)
 	if !rl.tasks.add() {
 		conn.Close() //nolint:errcheck // the connection is being discarded
 		return

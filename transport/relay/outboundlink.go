@@ -44,7 +44,7 @@ func (l *outboundLink) run() {
 		close(l.ready)
 		return
 	}
-	c := wire.NewLink(conn, 0, rl.cfg.Heartbeat, rl.cfg.Budget, rl.cfg.Events.StreamsReset) // flowControl limits the queue
+	c := wire.NewMultiplexedConn(conn, 0, rl.cfg.Heartbeat, rl.cfg.Budget, rl.cfg.Events.StreamsReset) // flowControl limits the queue
 	rl.links.connected(l, c)
 	close(l.ready)
 	rl.tasks.spawnChild(c.SendLoop)

@@ -45,7 +45,7 @@ func newReceiver(rl *Relay, g *peerMemoryAccounts, moved func(id wire.StreamID),
 	cancel()
 	in := &messageReceiver{
 		relay: rl, moved: moved, reply: reply, noWait: now, accounts: g,
-		epochs: newEpochTable(), backlogs: newBacklogs(maxBacklogBytes, g),
+		epochs: newEpochTable(), backlogs: newOverflowQueues(maxBacklogBytes, g),
 	}
 	if g != nil {
 		g.evict = in.evict
@@ -261,7 +261,7 @@ type mailboxOverflowQueues struct {
 	bytes    int
 }
 
-func newBacklogs(limit int, g *peerMemoryAccounts) mailboxOverflowQueues {
+func newOverflowQueues(limit int, g *peerMemoryAccounts) mailboxOverflowQueues {
 	return mailboxOverflowQueues{limit: limit, accounts: g, byObject: make(map[actor.ID]*[]inboundMessage)}
 }
 
@@ -332,7 +332,7 @@ type peerMemoryAccounts struct {
 	bySocket map[actor.SocketID]*membudget.Account // only non-empty accounts
 }
 
-func newRemoteAccounts(l *membudget.Budget) *peerMemoryAccounts {
+func newPeerMemoryAccounts(l *membudget.Budget) *peerMemoryAccounts {
 	return &peerMemoryAccounts{budget: l, bySocket: make(map[actor.SocketID]*membudget.Account)}
 }
 

@@ -76,7 +76,7 @@ func TestFailedActivationClosesSockets(t *testing.T) {
 // A backlog preserves order, and counts bytes until they are submitted or dropped.
 func TestBacklogs(t *testing.T) {
 	l := membudget.New(membudget.DefaultLimit)
-	b := newBacklogs(100, newRemoteAccounts(l))
+	b := newOverflowQueues(100, newPeerMemoryAccounts(l))
 	id, socket := wire.StreamID{Gateway: 2, Object: actor.ID{1}}, record.NewSocketID(2, 1)
 	for number := range uint64(3) {
 		first := b.push(inboundMessage{id: id, socket: socket, number: number, m: actor.Message{Data: make([]byte, 30)}})
@@ -128,7 +128,7 @@ func TestRemoteMessageAccounting(t *testing.T) {
 		}
 		var mu sync.Mutex
 		closed := make(map[actor.SocketID]int)
-		in := newReceiver(c.relay, newRemoteAccounts(l), func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) {
+		in := newReceiver(c.relay, newPeerMemoryAccounts(l), func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) {
 			mu.Lock()
 			defer mu.Unlock()
 			closed[f.Socket] = f.Code
@@ -188,7 +188,7 @@ func TestEvictionKeepsResentMessages(t *testing.T) {
 		say := func(size int) {
 			in.message(id, socket, 1, actor.Message{Kind: actor.Binary, Data: make([]byte, size)})
 		}
-		in = newReceiver(c.relay, newRemoteAccounts(l), func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) {
+		in = newReceiver(c.relay, newPeerMemoryAccounts(l), func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) {
 			if f.Kind == record.FrameClose {
 				in.attach(id, wire.AttachRequest{Sockets: []actor.SocketID{socket}})
 				say(1000)

@@ -41,8 +41,10 @@ type MultiplexedConn struct {
 // missedHeartbeats is the number of silent intervals after which the peer is considered dead.
 const missedHeartbeats = 3
 
-// NewLink wraps conn. If more than queueBytes are queued, it resets streams and calls onReset.
-func NewLink(conn net.Conn, queueBytes int, heartbeat time.Duration, l *membudget.Budget, onReset func(streams int)) *MultiplexedConn {
+// NewMultiplexedConn wraps conn. If more than queueBytes are queued, it resets streams and calls onReset.
+func NewMultiplexedConn(conn net.Conn, queueBytes int, heartbeat time.Duration, l *membudget.Budget,
+	onReset func(streams int),
+) *MultiplexedConn {
 	return &MultiplexedConn{
 		Conn: conn, Queue: newFairQueue(queueBytes, l), incoming: newReassembler(l),
 		heartbeat: heartbeat, onReset: onReset, done: make(chan struct{}),
