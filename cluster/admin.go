@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Drain hands over all shards and the control group's leadership before shutdown, and makes the
-// node decline new ownership. If a group has no successor, or ctx ends first, the group fails over
-// after the node stops.
+// Drain prepares the node for shutdown. It hands over all shards and the control group's
+// leadership, and makes the node decline new ownership. If a group has no successor, or ctx ends
+// first, that group elects a new leader after the node stops.
 func (n *Node) Drain(ctx context.Context) error {
 	n.rpc.draining.Store(true)
 	return errors.Join(n.replicas.handOverAll(ctx), n.control.Resign(ctx))
@@ -41,9 +41,9 @@ func (e *DecommissionError) Error() string {
 }
 
 // Decommission starts moving all replicas off a node, which then leaves the cluster. Overview shows
-// the progress. It returns a *DecommissionError if no node would remain or, without force, if the
-// cluster would drop below three nodes. After any other error the outcome is unknown and the call
-// can be retried.
+// the progress. Decommission returns a *DecommissionError if no node would remain. Unless force is
+// set, it also does so if the cluster would drop below three nodes. After any other error the
+// outcome is unknown and the call can be retried.
 func (n *Node) Decommission(ctx context.Context, node placement.NodeID, force bool) error {
 	return n.requestDecommission(ctx, control.DecommissionRequest{Node: node, Force: force})
 }
@@ -106,9 +106,9 @@ var ErrMetadataConflict = errors.New("cluster: metadata was modified concurrentl
 // ErrMetadataRejected means that a write exceeds a limit or needs a higher feature level.
 var ErrMetadataRejected = errors.New("cluster: metadata write rejected")
 
-// Metadata returns the local copy of the cluster's metadata by name, and a channel that is closed
-// at the next change. The copy may be slightly stale, but does not go back across a restart. The
-// caller must not modify it.
+// Metadata returns this node's copy of the metadata entries, keyed by name, and a channel that is
+// closed at the next change. The copy may be slightly stale, but a restart does not revert it to an
+// older revision. The caller must not modify it.
 func (n *Node) Metadata() (entries map[string]Metadata, changed <-chan struct{}) {
 	all, changed := n.control.Metadata()
 	return all.ByName, changed

@@ -21,7 +21,7 @@ const (
 	waitLogDelay    = time.Second
 )
 
-// bootstrapResult tells a new node either to form a cluster or which cluster accepted it.
+// bootstrapResult says whether a new node must form a cluster or has been accepted by one.
 type bootstrapResult struct {
 	form        bool
 	clusterID   string
@@ -29,7 +29,7 @@ type bootstrapResult struct {
 	heartbeatMS int64
 }
 
-// bootstrapper forms or joins a cluster for a node that has none. DESIGN.md has the protocol.
+// bootstrapper makes a new node form or join a cluster. DESIGN.md describes the protocol.
 type bootstrapper struct {
 	dir       *datadir.Dir
 	network   *Network
@@ -112,8 +112,8 @@ func (b *bootstrapper) attempt(ctx context.Context) (result bootstrapResult, wai
 	return b.campaign(ctx, members)
 }
 
-// checkName returns ErrNameTaken if another node with this node's name responds. A stale gossip
-// record, such as this node's own from before a disk loss, does not respond and is ignored.
+// checkName returns ErrNameTaken if another node with this node's name responds to a ping. The ping
+// rules out stale gossip records, such as the one this node left before it lost its disk.
 func (b *bootstrapper) checkName(ctx context.Context) error {
 	other, ok := b.nameConflict()
 	if !ok || !b.ping(ctx, other) {
@@ -165,8 +165,8 @@ func (b *bootstrapper) checkPromise(members []gossip.Member) error {
 	return nil
 }
 
-// campaign makes this node a candidate, if it is eligible, and collects promises. All candidates
-// ask their peers in name order, so one of two competing candidates gets ahead.
+// campaign makes this node a bootstrap candidate, if eligible, and collects promises to join its
+// cluster. Candidates ask their peers in name order, so that rivals do not block each other.
 func (b *bootstrapper) campaign(ctx context.Context, members []gossip.Member) (result bootstrapResult, waitingFor string, err error) {
 	promise := b.promises.current()
 	mine := promise.Node == b.dir.Name() && promise.Directory == b.dir.Identity().DirectoryID
@@ -193,8 +193,8 @@ func (b *bootstrapper) campaign(ctx context.Context, members []gossip.Member) (r
 	return b.collectPromises(ctx, others[:b.network.BootstrapExpect-1], !mine || !promise.Asked)
 }
 
-// collectPromises requests a promise from each of others. mayWithdraw is true if no peer can have
-// given this node a promise yet.
+// collectPromises requests a promise from each listed node. mayWithdraw is true if it is certain
+// that no peer has given this node a promise yet.
 func (b *bootstrapper) collectPromises(ctx context.Context, others []string, mayWithdraw bool,
 ) (result bootstrapResult, waitingFor string, err error) {
 	for _, node := range others {
@@ -218,7 +218,6 @@ func (b *bootstrapper) collectPromises(ctx context.Context, others []string, may
 	return bootstrapResult{form: true}, "", nil
 }
 
-// handlePromise serves another candidate's promise request.
 func (b *bootstrapper) handlePromise(req promiseRequest) (promiseResponse, error) {
 	if req.Node == b.dir.Name() {
 		return promiseResponse{}, errors.New("cluster: promise: two nodes have the same name")
@@ -250,7 +249,8 @@ func (n *Node) bootstrap(ctx context.Context) (bootstrapResult, error) {
 	return result, n.dir.SetJoining(result.clusterID, result.control)
 }
 
-// announceCluster deletes the fulfilled promise and gossips the cluster ID, which must be durable.
+// announceCluster deletes the bootstrap promise and gossips the cluster ID. The caller must already
+// have written the ID to disk.
 func (n *Node) announceCluster() error {
 	if b := n.rpc.bootstrap.Load(); b != nil {
 		if err := b.promises.remove(); err != nil {

@@ -28,8 +28,8 @@ type bootstrapPromise struct {
 	Version   int    `json:"version"`
 	Node      string `json:"node"`
 	Directory string `json:"directory"`
-	// Asked is set on a candidate's promise to itself once peers may have promised too. Until then
-	// the candidate may withdraw in favor of another.
+	// Asked is set once this node is a candidate and may have received promises from peers. Until
+	// then the node may withdraw in favor of another candidate.
 	Asked bool `json:"asked,omitempty"`
 }
 
@@ -38,15 +38,14 @@ type promiseRequest struct {
 	Directory string `json:"directory"`
 }
 
-// promiseResponse names either the responder's cluster or the holder of its promise, which need not
-// be the requester.
+// promiseResponse names the responder's cluster, if it has one. Otherwise it names the candidate
+// that the responder has promised to join, which need not be the requester.
 type promiseResponse struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	Node      string `json:"node,omitempty"`
 	Directory string `json:"directory,omitempty"`
 }
 
-// promiseStore persists this node's promise.
 type promiseStore struct {
 	dir    *datadir.Dir
 	faults fault.Set
@@ -93,8 +92,8 @@ func (p *promiseStore) current() bootstrapPromise {
 	return p.promise
 }
 
-// grant gives the promise to the requester if this node has made none or can still withdraw its own
-// candidacy. It returns the promise now in force, which is durable.
+// grant promises to join the requester's cluster, unless an earlier promise binds this node. It
+// returns the promise now in force, which is durable.
 func (p *promiseStore) grant(req promiseRequest) (bootstrapPromise, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -113,8 +112,8 @@ func (p *promiseStore) grant(req promiseRequest) (bootstrapPromise, error) {
 	return p.promise, err
 }
 
-// promiseSelf makes this node a candidate and reports true, unless it has promised another node.
-// asked must be true before any peer is asked.
+// promiseSelf makes this node a candidate and returns true, unless it has promised to join another
+// node. Call it with asked set before requesting a promise from any peer.
 func (p *promiseStore) promiseSelf(asked bool) (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

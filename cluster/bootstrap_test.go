@@ -46,7 +46,7 @@ func TestBootstrapThreeNodes(t *testing.T) {
 	})
 }
 
-// A node with only Join waits indefinitely for a cluster to appear at that address.
+// A node that has Join addresses but no BootstrapExpect waits indefinitely for a cluster to appear.
 func TestJoinOnlyNodeNeverBootstraps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)
@@ -132,7 +132,8 @@ func TestRestarts(t *testing.T) {
 	})
 }
 
-// Five nodes that expect three form a single cluster despite random start times and partitions.
+// Five nodes with BootstrapExpect set to 3 form a single cluster, despite random start times and
+// partitions.
 func TestBootstrapRaces(t *testing.T) {
 	for seed := range seedCount(20) {
 		synctest.Test(t, func(t *testing.T) {

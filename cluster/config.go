@@ -44,8 +44,8 @@ func LogMemoryBytes(shards int) int64 { return raftlog.MemoryBytes(shards) }
 type Config struct {
 	// Dir is the data directory. It is created if it does not exist.
 	Dir string
-	// Name is the node name, which is fixed when the directory is created. If it is empty, the
-	// stored name is used, or DefaultName for a new directory.
+	// Name is the node name, which is fixed when the directory is created. If Name is empty, an
+	// existing directory keeps its stored name and a new directory gets DefaultName.
 	Name        string
 	DefaultName string
 	// Bootstrap applies only if this node forms a new cluster.
@@ -75,8 +75,7 @@ type Config struct {
 
 	// snapshotEntries overrides the snapshot threshold in tests.
 	snapshotEntries int64
-	// faults are the injected bugs.
-	faults fault.Set
+	faults          fault.Set
 }
 
 // BootstrapConfig holds the settings that are fixed when a cluster is formed.
@@ -100,7 +99,6 @@ type Limits struct {
 	LogFiles int
 }
 
-// withDefaults validates c and fills in defaults.
 func (c Config) withDefaults() (Config, error) {
 	var errs []error
 	if c.Dir == "" {
@@ -162,8 +160,9 @@ type Network struct {
 	// Join lists gossip addresses or DNS names of other nodes. A new node with a non-empty list
 	// never forms a cluster on its own.
 	Join []string
-	// BootstrapExpect is the number of nodes that form a new cluster together. With 0, a node that
-	// has Join addresses only joins an existing cluster. It is ignored once the node has a cluster.
+	// BootstrapExpect is the number of nodes that form a new cluster together. If it is 0 and Join
+	// is set, the node can only join an existing cluster. It is ignored once the node has a
+	// cluster.
 	BootstrapExpect int
 	// WaitForName makes a new node wait while its name is in use instead of failing with
 	// ErrNameTaken.
@@ -195,7 +194,6 @@ type Network struct {
 	resolver gossip.Resolver
 }
 
-// withDefaults validates n and fills in defaults.
 func (n Network) withDefaults() (*Network, error) {
 	var errs []error
 	if n.Dial == nil || n.Handle == nil || n.PeerAddr == "" {
@@ -243,8 +241,8 @@ func ListenGossip(address string, limiter gossip.StreamLimiter) (memberlist.Tran
 	return t, nil
 }
 
-// Events holds callbacks for metrics and ownership tracking. Any of them may be nil. The rules for
-// the callbacks in group.Events apply to all.
+// Events holds callbacks for metrics and ownership tracking. Any of them may be nil. All of them
+// must follow the rules documented on group.Events.
 type Events struct {
 	group.Events
 

@@ -22,7 +22,8 @@ func TestStartWithoutControlQuorum(t *testing.T) {
 		m.eventually("two nodes", time.Minute, func() error { return m.settled("a", "b") })
 		m.eventually("preferred owners", time.Minute, m.checkPreferredOwners)
 		m.eventually("one voter per shard", time.Minute, func() error { return m.settled("a", "b") })
-		// With two nodes, a is the only control voter and b the only voter of its preferred shards.
+		// In this two-node cluster, node a is the control group's only voter. Node b is the only
+		// voter of the shards that prefer b as their owner.
 		var preferred []placement.ShardID
 		for shard := range placement.ShardID(m.shards) {
 			if a.Node.control.Table().Shards[shard].Wanted[0] == "b" {
@@ -96,7 +97,8 @@ func (m *testCluster) checkFeatureLevel(want int) error {
 	return nil
 }
 
-// In a rolling upgrade the level rises only after the last node. Older nodes are then rejected.
+// In a rolling upgrade, the feature level rises only after the last node is upgraded. Nodes with an
+// older build are then rejected.
 func TestFeatureLevelRisesWithTheLastNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)

@@ -51,7 +51,8 @@ func TestLostQuorum(t *testing.T) {
 		m.run("b", m.join())
 		m.eventually("two nodes", time.Minute, func() error { return m.settled("a", "b") })
 		m.eventually("preferred owners", time.Minute, m.checkPreferredOwners)
-		// With two nodes, b is the only voter of its preferred shards.
+		// In a two-node cluster, a shard's preferred owner is its only voter. Find the shards of
+		// node b.
 		var preferred []placement.ShardID
 		for shard := range placement.ShardID(m.shards) {
 			if a.Node.control.Table().Shards[shard].Wanted[0] == "b" {
@@ -135,7 +136,8 @@ func TestLostState(t *testing.T) {
 	})
 }
 
-// Startup detects a missing log, and a missing state once the log has been compacted.
+// Startup detects a missing log. It also detects a missing state store if the log has been
+// compacted.
 func TestStartDetectsDataLoss(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -209,7 +211,8 @@ func dropLog(t *testing.T, fs vfs.FS, n *testNode, number uint64) {
 	}
 }
 
-// If other replicas are intact, one that lost its log is replaced before its state is deleted.
+// A replica that lost its log is replaced if the other replicas are intact. Its state is deleted
+// only afterwards.
 func TestLostLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)

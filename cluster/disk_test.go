@@ -22,7 +22,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/testdisk"
 )
 
-// Below the reserve, writes are rejected and reads continue. Writes resume when space is freed.
+// While free disk space is below the reserve, writes are rejected and reads continue. Writes resume
+// when space is freed.
 func TestDiskFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := testdisk.NewFaultyFS(vfs.NewMem())
@@ -50,7 +51,8 @@ func TestDiskFull(t *testing.T) {
 		if got := n.Disk().FreeBytes; got != 9<<20 {
 			t.Errorf("Disk() has %d free bytes after the refresh, want %d", got, 9<<20)
 		}
-		// The first batch may be admitted before the refresh that it triggers.
+		// The first write triggers a new measurement of free space, and may be admitted before it
+		// completes.
 		_ = n.writeAs(0, number, "perhaps")
 		synctest.Wait()
 		if err := n.writeAs(0, number, "full"); !errors.Is(err, group.ErrStorageFull) || !errors.Is(err, group.ErrRejected) {
@@ -86,7 +88,7 @@ func TestDiskFull(t *testing.T) {
 // failEnv makes the test binary run a node with a failing disk. Its value is "dir,errno".
 const failEnv = "HOLDFAST_TEST_FAIL_DISK"
 
-// fatalExit is the exit code of that process when Fatal was called.
+// fatalExit is the exit code of the child process when Config.Fatal is called.
 const fatalExit = 7
 
 // TestHelperFailingDisk is the child process of TestFailedSyncIsFatal.

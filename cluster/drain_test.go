@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// A drained node gets no shard, neither from an owner that is unaware of the drain nor after it has
-// left gossip.
+// A drained node never becomes a shard's owner. This holds even if the current owner is unaware of
+// the drain, and after the drained node has left gossip.
 func TestDrainedNodeDeclinesOwnership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)

@@ -171,7 +171,7 @@ func TestReplicationStatus(t *testing.T) {
 	})
 }
 
-// checkUnderReplicated checks that want shards lack a healthy replica and that none lags.
+// checkUnderReplicated checks the number of under-replicated shards, and that no replica lags.
 func (m *testCluster) checkUnderReplicated(want int) error {
 	got := 0
 	for _, n := range m.up() {

@@ -141,7 +141,7 @@ type clusterNode struct {
 	network  Network
 
 	cancel context.CancelFunc
-	opened chan error // closed after the result
+	opened chan error // receives the startup result and is then closed
 }
 
 func newTestCluster(t *testing.T) *testCluster {
@@ -352,7 +352,7 @@ func (m *testCluster) reportOf(shard placement.ShardID) (group.MembershipReport,
 	return group.MembershipReport{}, fmt.Errorf("shard %d has no owner", shard)
 }
 
-// put retries a write on all nodes until it is not rejected.
+// put tries a write on each node in turn, and repeats as long as the write is rejected.
 func (m *testCluster) put(shard placement.ShardID, batch string) error {
 	last := group.ErrNotOwner
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {

@@ -110,7 +110,7 @@ func (n *Node) open(ctx context.Context) (err error) {
 	n.table = n.control.Table()
 	n.replicas = newReplicaSet(len(n.table.Shards))
 	n.owners.attach(n.replicas, n.control.Table, n.Address)
-	n.host = n.newHost()
+	n.host = n.newSharedResources()
 	if isNew {
 		if err := n.dir.SetClusterID(n.table.ClusterID, n.table.HeartbeatMS); err != nil {
 			return err
@@ -120,8 +120,8 @@ func (n *Node) open(ctx context.Context) (err error) {
 	return n.announceCluster()
 }
 
-// newHost starts the resources shared by all local replicas.
-func (n *Node) newHost() *group.SharedResources {
+// newSharedResources starts the resources shared by all local replicas.
+func (n *Node) newSharedResources() *group.SharedResources {
 	h := &group.SharedResources{
 		DB: n.db, Spool: spool.New(n.cfg.FS, n.dir.Join(datadir.SnapshotDir), n.space), Space: n.space,
 		Budget: group.NewInflightBudget(n.cfg.Limits.InFlightBytes), Timeout: time.Duration(n.table.HeartbeatMS) * time.Millisecond,
@@ -132,8 +132,8 @@ func (n *Node) newHost() *group.SharedResources {
 	return h
 }
 
-// Start opens the local shard replicas on sm. It returns once this node owns every shard of which
-// it has the only replica. After an error the node can only be closed.
+// Start opens the local shard replicas with sm as their state machine. It waits until this node
+// owns each shard that has no replica elsewhere. After an error the node can only be closed.
 func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -174,7 +174,7 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	return nil
 }
 
-// reconcileLoops are the reconciliation loops of a started node that has a network.
+// reconcileLoops run after Start, except on a standalone node.
 type reconcileLoops struct {
 	replicas   *replicaManager
 	rebalancer *control.Rebalancer
@@ -455,11 +455,11 @@ func (n *Node) StartID() uint64 {
 	return table.ControlReplica(n.dir).Number<<startBits | n.start
 }
 
-// StartEnded reports whether the run with the given StartID has ended: its node restarted, was
-// removed, rejoined with another directory, or has not been alive in gossip for 30 s. The last case
-// is a heuristic, so callers should not ask about a node they are still connected to.
+// StartEnded reports whether the process with the given StartID is gone. That is so if its node
+// restarted, was removed, rejoined with another directory, or has been down in gossip for 30 s. The
+// last case is a heuristic, so callers should not ask about a node they are still connected to.
 //
-// An ID that is newer than the local table has not ended.
+// StartEnded returns false for a node that joined too recently to be in the local table.
 func (n *Node) StartEnded(id uint64) bool {
 	control, start := id>>startBits, id&(1<<startBits-1)
 	if control == table.ControlReplica(n.dir).Number {

@@ -279,7 +279,8 @@ func TestCloseCompletesProposals(t *testing.T) {
 	}
 }
 
-// Both the entry and the byte threshold trigger compaction, and a restart loses nothing.
+// The log is compacted when it reaches either the entry limit or the byte limit. A restart then
+// loses nothing.
 func TestSnapshotsCompactLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
@@ -330,8 +331,8 @@ func TestSnapshotsCompactLog(t *testing.T) {
 	})
 }
 
-// A state machine error stops only its shard, with an unknown outcome. The entry is applied after a
-// restart.
+// A state machine error stops only the affected shard, and the write has an unknown outcome. The
+// entry is applied after a restart.
 func TestStateMachineFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Timeouts for fetching a node's view, and for the ownership proofs within it.
+// Timeouts for fetching a node's report, and for that node to prove which shards it owns.
 const (
 	viewTimeout  = time.Second
 	proofTimeout = 700 * time.Millisecond
@@ -70,15 +70,15 @@ type NodeOverview struct {
 	// State is "in", "leaving" (being decommissioned), "left", or "gone" (down for longer than the
 	// grace period).
 	State string `json:"state"`
-	// Alive is the node's state in gossip. Responded reports whether it returned its view.
+	// Alive is the node's state in gossip. Responded reports whether the node answered the query.
 	Alive     bool `json:"alive"`
 	Responded bool `json:"responded"`
 	// Start is the node's start number and Address its peer address. Both are zero if gossip does
 	// not know the node.
 	Start   uint64 `json:"start"`
 	Address string `json:"address"`
-	// Preferred counts the shards whose preferred owner is this node, and Replicas the replicas
-	// assigned to it.
+	// Preferred counts the shards whose preferred owner is this node. Replicas counts the replicas
+	// assigned to this node.
 	Preferred int `json:"preferred"`
 	Replicas  int `json:"replicas"`
 
@@ -93,8 +93,8 @@ type NodeOverview struct {
 type ShardOverview struct {
 	Shard placement.ShardID `json:"shard"`
 	State Condition         `json:"state"`
-	// Owner is the node that proved its ownership, with its epoch and Raft term. All three are zero
-	// if no node did.
+	// Owner is the node that proved that it owns the shard. The next two fields are its ownership
+	// epoch and Raft term. All three are zero if there is no such node.
 	Owner     placement.NodeID `json:"owner"`
 	Ownership uint64           `json:"ownership"`
 	Term      uint64           `json:"term"`
@@ -110,8 +110,8 @@ type ShardOverview struct {
 type ReplicaOverview struct {
 	Node   placement.NodeID `json:"node"`
 	Number uint64           `json:"number"`
-	// Role is RoleVoter, RoleNonvoter, or RoleOutside for a replica that is about to be added or
-	// deleted. It is empty if no node reported the configuration.
+	// Role is RoleVoter, RoleNonvoter or RoleOutside. RoleOutside marks a replica that is about to
+	// be added or deleted. Role is empty if no node reported the Raft configuration.
 	Role string `json:"role"`
 	// Healthy reports whether the replica responds to the owner.
 	Healthy *bool `json:"healthy"`
@@ -150,7 +150,6 @@ type overviewReport struct {
 	Failed       []failedReplicaReport    `json:"failed,omitempty"`
 }
 
-// openReplicaReport describes an open replica in a overviewReport.
 type openReplicaReport struct {
 	Shard     placement.ShardID `json:"shard"`
 	ID        raft.ServerID     `json:"id"`
@@ -168,8 +167,8 @@ type failedReplicaReport struct {
 	Reason string            `json:"reason"`
 }
 
-// Overview queries all live nodes and merges their views. Nodes that do not respond within one
-// second are reported as such.
+// Overview queries all live nodes and merges their reports. A node that does not respond within one
+// second has Responded set to false.
 func (n *Node) Overview(ctx context.Context) Overview {
 	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 	defer cancel()
@@ -224,7 +223,7 @@ func (n *Node) fetchViews(ctx context.Context, t *table.Table) map[string]*overv
 	return views
 }
 
-// localView describes this node. It proves each ownership that it reports.
+// localView describes this node. It lists a shard as owned only after proving the ownership.
 func (n *Node) localView(ctx context.Context) overviewReport {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()

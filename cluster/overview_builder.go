@@ -70,7 +70,7 @@ func (b *overviewBuilder) shard(id placement.ShardID) ShardOverview {
 }
 
 // replicas lists the replicas in the shard's Raft configuration and any that are only in the table.
-// The configuration is the owner's or, without an owner, the newest one reported.
+// It uses the owner's configuration. If there is no owner, it uses the newest one reported.
 func (b *overviewBuilder) replicas(id placement.ShardID) []ReplicaOverview {
 	o, known := b.reports[id]
 	all := []ReplicaOverview{}

@@ -21,7 +21,7 @@ func newOwnerNotifier() *ownerNotifier {
 	return &ownerNotifier{waits: make(map[placement.ShardID]chan struct{})}
 }
 
-// watch returns a channel that the next notification for the shard closes.
+// watch returns a channel that is closed at the next notification for the shard.
 func (n *ownerNotifier) watch(shard placement.ShardID) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -110,8 +110,9 @@ func (o *OwnerLocator) Of(shard placement.ShardID) Owner {
 	return Owner{Node: name, Address: address, Changed: changed}
 }
 
-// guess returns the local replica's leader, else the hinted owner, else the preferred owner. A hint
-// that names this node is stale, since the caller has ruled out local ownership.
+// guess returns the leader that the local replica knows. It falls back to the owner hint, and then
+// to the preferred owner. A hint that names this node is stale, because the caller has already
+// checked that this node is not the owner.
 func (o *OwnerLocator) guess(shard placement.ShardID) string {
 	if g := o.replicas.get(shard); g != nil {
 		if leader := g.Leader(); leader != "" {

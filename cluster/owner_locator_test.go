@@ -41,7 +41,7 @@ func TestPeersExcludesJoiningNodes(t *testing.T) {
 	})
 }
 
-// Without a local replica, Owners uses hints and then the table.
+// Without a local replica, OwnerLocator uses owner hints and falls back to the cluster table.
 func TestOwnersGuess(t *testing.T) {
 	newest := &table.Table{Shards: []table.Shard{{Wanted: []string{"a", "b", "c"}}, {Wanted: []string{"b"}}}}
 	o := newOwners("a", func() int { return 3 })

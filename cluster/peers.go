@@ -178,7 +178,7 @@ func (p *peerNetwork) newMux(timeout time.Duration) *raftnet.Mux {
 }
 
 // setTimeout replaces the mux if the cluster's heartbeat timeout differs from the configured one.
-// No group may be open.
+// It must be called before any Raft group is opened.
 func (p *peerNetwork) setTimeout(timeout time.Duration) error {
 	old := p.mux.Load()
 	if old.Timeout() == timeout {

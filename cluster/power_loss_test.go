@@ -43,8 +43,8 @@ func newCrashRun(seed int64, f fault.Set) *crashRun {
 	return r
 }
 
-// load starts the node, runs the clients and stops the node. It captures a crash image at about one
-// in every syncs.
+// load starts the node, runs the clients and stops the node. At each sync it captures a crash image
+// with probability 1/every.
 func (r *crashRun) load(t *testing.T, batches, every, limit int) {
 	t.Helper()
 	r.fs.CrashAt(every, limit,

@@ -24,7 +24,7 @@ type realNode struct {
 	serving  sync.WaitGroup
 }
 
-// keysOf returns one key, or nil for none.
+// keysOf returns a keyring that holds key, or nil if key is empty.
 func keysOf(t *testing.T, key string) *gossip.Keys {
 	t.Helper()
 	if key == "" {

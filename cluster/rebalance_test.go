@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Scaling from 1 to 3 to 5 to 3 nodes under load fails and loses no write, and leaves no data on
-// removed nodes.
+// The cluster scales from 1 to 3 to 5 to 3 nodes under load. No write fails or is lost, and no data
+// remains on removed nodes.
 func TestGrowAndShrink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)
@@ -36,7 +36,7 @@ func TestGrowAndShrink(t *testing.T) {
 		m.eventually("five nodes", 2*time.Minute, func() error { return m.settled("a", "b", "c", "d", "e") })
 		time.Sleep(5 * time.Second)
 
-		for _, name := range []string{"a", "d"} { // the founder, too
+		for _, name := range []string{"a", "d"} { // node a formed the cluster
 			if err := m.nodes["c"].Decommission(t.Context(), placement.NodeID(name), false); err != nil {
 				t.Fatalf("Decommission(%s): %v", name, err)
 			}

@@ -121,7 +121,6 @@ func (m *replicaManager) applyTable(t *table.Table) ([]error, error) {
 	return m.reconcile(t), nil
 }
 
-// assigned returns the shard's replica that is assigned to this node.
 func (m *replicaManager) assigned(shard table.Shard) (table.Replica, bool) {
 	return shard.ReplicaOn(m.dir.Name(), m.dir.ID().String())
 }
@@ -160,8 +159,8 @@ func (m *replicaManager) reconcile(t *table.Table) []error {
 	return errs
 }
 
-// isEmpty reports whether the node has no log of a shard. Only reconcileShard creates logs or
-// leaves them behind, so a positive result is cached until it runs again.
+// isEmpty reports whether the node has no log for a shard. Only reconcileShard can create a log, so
+// a true result is cached until reconcileShard runs again.
 func (m *replicaManager) isEmpty(shard placement.ShardID) bool {
 	if !m.empty[shard] {
 		numbers, err := m.host.DB.Replicas(shard)
@@ -170,7 +169,7 @@ func (m *replicaManager) isEmpty(shard placement.ShardID) bool {
 	return m.empty[shard]
 }
 
-// reconcileShard closes g, deletes the data of all replicas except want, and opens want.
+// reconcileShard closes g, deletes the data of unwanted replicas, and opens the wanted replica.
 func (m *replicaManager) reconcileShard(shard placement.ShardID, g *group.Group, want table.Replica, wanted, bootstraps bool) error {
 	if g != nil {
 		m.beforeDrop(shard, g)
@@ -187,14 +186,14 @@ func (m *replicaManager) reconcileShard(shard placement.ShardID, g *group.Group,
 	return m.open(shard, want, bootstraps)
 }
 
-// deleteStale deletes the data of all local replicas of the shard except number keep.
+// deleteStale deletes the data of the shard's local replicas, except the one with the given number.
 //
-// The state is deleted before the log. A crash in between leaves a log without state, which the
-// next start deletes. State without a log could be mistaken for the next replica's.
+// The state is deleted before the log. A crash in between leaves only a log, which the next start
+// deletes. In the opposite order, the next replica could mistake leftover state for its own.
 //
-// State without a log therefore means that a log was lost, and it may hold the last copy of
-// acknowledged writes. It is deleted only after this process has failed to open a replica on it and
-// the table has dropped that replica, which requires an intact quorum of the other replicas.
+// State without a log therefore means that the log was lost. Such state may hold the last copy of
+// acknowledged writes. It is deleted only after its replica has failed to open in this process and
+// has been dropped from the table. A replica is dropped only if the others form an intact quorum.
 func (m *replicaManager) deleteStale(shard placement.ShardID, keep uint64) error {
 	numbers, err := m.host.DB.Replicas(shard)
 	if err != nil {
@@ -216,7 +215,7 @@ func (m *replicaManager) deleteStale(shard placement.ShardID, keep uint64) error
 	return nil
 }
 
-// clearState deletes the shard's state, which belongs to a replica other than keep.
+// clearState deletes the state that an unwanted replica of the shard left behind.
 func (m *replicaManager) clearState(shard placement.ShardID, keep uint64, hasLog bool) error {
 	position, _, err := m.host.State.Position(uint32(shard))
 	if err != nil {
@@ -235,8 +234,8 @@ func (m *replicaManager) clearState(shard placement.ShardID, keep uint64, hasLog
 	return nil
 }
 
-// open starts a replica. The founder bootstraps the group as its only voter; any other replica
-// starts empty and waits for the leader.
+// open starts a replica. The shard's very first replica bootstraps the Raft group as its only
+// voter. Any other replica starts empty and waits for the leader.
 func (m *replicaManager) open(shard placement.ShardID, want table.Replica, bootstraps bool) error {
 	me, err := want.ID()
 	if err != nil {

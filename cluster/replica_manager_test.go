@@ -35,8 +35,8 @@ func openTestDir(t *testing.T, fs vfs.FS) *datadir.Dir {
 	return dir
 }
 
-// The log left by a failed open is deleted when the replica is dropped, even if the shard was
-// cached as empty before.
+// A replica that fails to open can leave a log behind. Dropping the replica must delete that log,
+// even if isEmpty had cached a true result for the shard.
 func TestReconcileCleansUpFailedOpen(t *testing.T) {
 	fs := vfs.NewMem()
 	dir := openTestDir(t, fs)

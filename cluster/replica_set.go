@@ -120,7 +120,6 @@ func (r *localReplicaSet) change(ctx context.Context, c group.MembershipChange) 
 	return g.Change(ctx, c)
 }
 
-// close stops all replicas.
 func (r *localReplicaSet) close() {
 	var closing sync.WaitGroup
 	for _, g := range r.all() {

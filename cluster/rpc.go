@@ -185,7 +185,7 @@ func (h *rpcHandler) report(ctx context.Context, at group.RebalanceRound) contro
 	}
 }
 
-// clusterSize estimates the number of nodes, which scales gossip retransmissions.
+// clusterSize estimates the number of nodes. Gossip derives its retransmission count from it.
 func (h *rpcHandler) clusterSize() int {
 	if m := h.joined.Load(); m != nil {
 		return max(len(m.control.Table().Nodes), 1)

@@ -44,8 +44,8 @@ type NodeStatus struct {
 	State string
 	// Alive is the node's state in gossip.
 	Alive bool
-	// Preferred counts the shards whose preferred owner is this node, and Replicas the replicas
-	// assigned to it.
+	// Preferred counts the shards whose preferred owner is this node. Replicas counts the replicas
+	// assigned to this node.
 	Preferred int
 	Replicas  int
 }

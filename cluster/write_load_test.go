@@ -142,8 +142,8 @@ func (l *writeLoad) stopAndCheck(mayBeUnknown bool) {
 	}
 }
 
-// sameState checks that all replicas are equal and hold want in order, plus any subset of unknown,
-// and that no other node has data of the shard.
+// sameState checks that all replicas are equal and hold the wanted batches in order. They may also
+// hold batches whose outcome is unknown. No other node may have data of the shard.
 func (m *testCluster) sameState(shard placement.ShardID, want, unknown []string) error {
 	var first []string
 	holders := 0

@@ -7,11 +7,12 @@ type replicaMove struct {
 }
 
 // balance greedily moves replicas until no move is worthwhile. New nodes receive their share.
-// Replicas move between existing nodes only to restore a load bound, so a join costs little more
-// than the new node's share.
+// Replicas move between existing nodes only to restore a load bound. A join therefore moves few
+// replicas besides those that the new node receives.
 //
-// The loop terminates: each move reduces a bound violation, adds a zone to a set, or evens out two
-// loads, and never undoes a gain earlier in that list.
+// Moves have three goals, in order of priority: meet the load bounds, spread replicas over zones,
+// and even out load. The loop terminates because each move advances one goal without harming a goal
+// of higher priority.
 func (l *assignmentBuilder) balance() {
 	budget := 0 // limit on optional moves
 	for _, fresh := range l.fresh {
@@ -74,8 +75,8 @@ func (l *assignmentBuilder) needed(from, to int) bool {
 	return l.load[from] > l.high && l.load[to] < l.high || l.load[to] < l.low && l.load[from] > l.low
 }
 
-// rate ranks a move and reports whether it is worthwhile. Only a needed move may reduce a set's
-// zone diversity.
+// rate ranks a move and reports whether it is worthwhile. A move may leave a shard in fewer zones
+// only if a load bound requires that move.
 func (l *assignmentBuilder) rate(m replicaMove) (r candidateRank, worth bool) {
 	from, to := l.load[m.from], l.load[m.to]
 	needed := l.needed(m.from, m.to)

@@ -11,8 +11,8 @@ type Replica struct {
 	Voter bool
 	// Healthy reports whether the replica responds to the leader.
 	Healthy bool
-	// CaughtUp reports whether the replica lacks only entries in flight. Steps wait for it, so it
-	// must be stable under load.
+	// CaughtUp reports whether the replica has all entries except those in flight. Rebalancing
+	// waits for this flag, so it must not flap under load.
 	CaughtUp bool
 	// DiskLost reports that the replica's data is permanently gone.
 	DiskLost bool

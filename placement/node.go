@@ -15,7 +15,7 @@ type NodeID string
 // Member is a node that is eligible to hold shards.
 type Member struct {
 	ID NodeID
-	// Zone is a failure domain, such as a rack or data center. All nodes without a zone share one.
+	// Zone is a failure domain, such as a rack or data center. The empty string counts as one zone.
 	Zone string
 }
 
@@ -32,8 +32,8 @@ func Gateways(members []Member, wanted [][]NodeID) []NodeID {
 	return gateways
 }
 
-// holders selects the members that get replicas, at most max(shards, ReplicationFactor). Current
-// holders take precedence, so that a joining node displaces none. The result is in hash order.
+// holders selects the members that get replicas, at most max(shards, ReplicationFactor). A joining
+// node never displaces a member that already holds replicas. The result is in hash order.
 func holders(shards int, members []Member, current [][]NodeID) []Member {
 	holds := holding(current)
 	ranked := sorted(members)

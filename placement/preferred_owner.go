@@ -2,12 +2,13 @@ package placement
 
 import "slices"
 
-// chooseOwners picks each shard's preferred owner from its replica set: the ring's choice if the
-// set and the bounds allow, otherwise the previous one. It never moves replicas.
+// chooseOwners picks each shard's preferred owner from its replica set. It takes the node that the
+// hash ring suggests where possible, and otherwise keeps the previous owner. It never moves
+// replicas.
 //
-// The bounds can always be met. Splitting each shard's ownership equally over its set gives every
-// node a third of its replica count, which is within the bounds, and a fractional assignment
-// implies an integral one.
+// The bounds on shards owned per node can always be met. If each replica owned a third of its
+// shard, every node would be within the bounds. As in any flow problem, this fractional solution
+// implies that a solution with whole shards exists.
 func (l *assignmentBuilder) chooseOwners() []int {
 	count := make([]int, len(l.nodes))
 	for shard, owner := range l.owner {
@@ -45,8 +46,8 @@ func (l *assignmentBuilder) pickOwner(shard int, count []int) int {
 	return best
 }
 
-// followRing switches shards to the ring's choice where sets and bounds allow. It repeats because
-// one switch can make room for another.
+// followRing gives each shard to the owner that the hash ring suggests, if that node has a replica
+// and the load bounds allow it. It repeats, because one change can make room for another.
 func (l *assignmentBuilder) followRing(count []int) {
 	for moved := true; moved; {
 		moved = false
@@ -63,7 +64,7 @@ func (l *assignmentBuilder) followRing(count []int) {
 	}
 }
 
-// pullOwnership moves one shard to an underloaded node from the most loaded node that can reach it.
+// pullOwnership makes an underloaded node own one more shard. It tries the busiest donors first.
 func (l *assignmentBuilder) pullOwnership(target int, count []int) bool {
 	sources := make([]int, len(l.nodes))
 	for node := range sources {
@@ -78,8 +79,9 @@ func (l *assignmentBuilder) pullOwnership(target int, count []int) bool {
 	return false
 }
 
-// pushOwnership shifts one unit of ownership from a node to any node that may accepts, along the
-// shortest augmenting path of shards. It reports whether a path exists.
+// pushOwnership makes a node own one shard fewer, and a node that satisfies the predicate own one
+// more. It uses the shortest chain of owner changes (an augmenting path) and reports whether one
+// exists.
 func (l *assignmentBuilder) pushOwnership(from int, count []int, may func(to int) bool) bool {
 	via := make([]int, len(l.nodes)) // the shard through which each node was reached
 	for node := range via {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// The bound can only be met through a chain, because the overloaded node shares all its shards with
-// a full node.
+// The overloaded node can pass shards only to a node that is already at its limit. Meeting the load
+// bound therefore takes a chain of owner changes.
 func TestPushOwnership(t *testing.T) {
 	l := &assignmentBuilder{
 		nodes: sorted(nodes(3)),

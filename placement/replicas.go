@@ -31,7 +31,7 @@ func Wanted(shards int, members []Member, current [][]NodeID) [][]NodeID {
 	if len(members) == 0 {
 		return wanted
 	}
-	l := newLayout(shards, members, current)
+	l := newAssignmentBuilder(shards, members, current)
 	l.fill()
 	l.balance()
 	for shard, owner := range l.chooseOwners() {
@@ -49,7 +49,7 @@ func Wanted(shards int, members []Member, current [][]NodeID) [][]NodeID {
 // assignmentBuilder is the working state of Wanted. Nodes are represented as indexes into nodes, which is
 // sorted by name so that ties break deterministically.
 type assignmentBuilder struct {
-	// Immutable after newLayout.
+	// Immutable after newAssignmentBuilder.
 	nodes    []Member
 	ring     []int      // by shard: the ring's choice of owner
 	affinity [][]uint64 // by shard and node: rendezvous score, higher is better
@@ -70,8 +70,8 @@ type assignmentBuilder struct {
 
 const none = -1
 
-// newLayout starts from the current placement, without former members.
-func newLayout(shards int, members []Member, current [][]NodeID) *assignmentBuilder {
+// newAssignmentBuilder starts from the current placement, without former members.
+func newAssignmentBuilder(shards int, members []Member, current [][]NodeID) *assignmentBuilder {
 	ranked := holders(shards, members, current)
 	nodes := sorted(ranked)
 	n, size := len(nodes), min(ReplicationFactor, len(nodes))
@@ -92,7 +92,7 @@ func newLayout(shards int, members []Member, current [][]NodeID) *assignmentBuil
 	for i, m := range nodes {
 		index[m.ID] = i
 	}
-	// Only with one or two shards are some holders not on the ring.
+	// The ring omits some nodes only if the cluster has just one or two shards.
 	onRing := sorted(ranked[:min(n, shards)])
 	l.ring = ringOwners(shards, onRing)
 	for shard := range shards {
@@ -144,8 +144,9 @@ func (l *assignmentBuilder) fill() {
 	}
 }
 
-// best returns the next node for a replica set. Among nodes with room it prefers a new zone, then
-// the ring's choice, then below-average load, then the rendezvous score.
+// best returns the next node for a replica set, among the nodes with room. It prefers, in order: a
+// zone that the set lacks, the node that the hash ring suggests, a below-average load, and a high
+// rendezvous score.
 func (l *assignmentBuilder) best(shard int) int {
 	best, bestRank := none, candidateRank{}
 	for node := range l.nodes {
@@ -165,7 +166,8 @@ func (l *assignmentBuilder) best(shard int) int {
 	return best
 }
 
-// zoneGain returns the change in a set's number of zones if to replaces from, which may be none.
+// zoneGain returns how many zones a replica set gains when one node replaces another. If from is
+// none, the new node is simply added.
 func (l *assignmentBuilder) zoneGain(shard, from, to int) int {
 	lost, won := from != none, true
 	for _, node := range l.sets[shard] {

@@ -59,7 +59,8 @@ func TestWantedRepairsInvalidPlacement(t *testing.T) {
 	}
 }
 
-// Nodes join three zones in turn. A replica set lacks a zone only if the load bound forces it.
+// New nodes are assigned to three zones in rotation. Every shard has a replica in each zone, unless
+// the load bound prevents that.
 func TestGrowthByZone(t *testing.T) {
 	const shards = 32
 	var members []Member
@@ -105,7 +106,8 @@ func TestGateways(t *testing.T) {
 	}
 }
 
-// Nodes join and leave at random, in even and uneven zones, up to twice as many nodes as shards.
+// Nodes join and leave at random, with zones of equal and of unequal size. The cluster grows to at
+// most twice as many nodes as shards.
 func TestWantedUnderChurn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
@@ -140,7 +142,7 @@ func TestWantedUnderChurn(t *testing.T) {
 	}
 }
 
-// Each broken placement function must produce the error that is its map key.
+// The checker must catch each broken placement function. The map key is the expected error.
 func TestPlacementCheckerCatchesBugs(t *testing.T) {
 	for want, wrong := range map[string]func(int, []Member, [][]NodeID) [][]NodeID{
 		"a join moves": func(shards int, members []Member, _ [][]NodeID) [][]NodeID {
@@ -301,7 +303,7 @@ func same(got, want [][]NodeID) error {
 	return nil
 }
 
-// moved counts the copies of after that are not in before.
+// moved counts the replicas that are in the new placement but not in the old one.
 func moved(before, after [][]NodeID) int {
 	count := 0
 	for shard, set := range after {

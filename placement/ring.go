@@ -12,8 +12,8 @@ const (
 )
 
 // ringOwners returns, for each shard, the index of the member that the ring selects. members must
-// be sorted, unique, and 1 to shards in number: the library panics on more, and breaks hash
-// collisions by order.
+// be non-empty, unique and sorted; the library resolves hash collisions by order. The library
+// panics if there are more members than shards.
 //
 // The library caps a member at ceil(1.25 × floor(shards/members)) shards. That is at least
 // floor(shards/members) + 1, so all shards fit.

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// The library panics if the shards do not fit its load bound. The arithmetic is checked for all
-// sizes; above 32 shards the ring itself is sampled.
+// The ring library panics if the shards do not fit its load bound. The test checks the bound
+// arithmetically for all cluster sizes. Above 32 shards, it builds a real ring for only some sizes.
 func TestRingOwners(t *testing.T) {
 	for shards := MinShards; shards <= MaxShards; shards *= 2 {
 		for n := 1; n <= shards; n++ {

@@ -7,7 +7,7 @@ import (
 )
 
 // Limits and default of a cluster's shard count. The count is a power of two, so that a later
-// release can split shards on one more bit.
+// release can split each shard by using one more bit of the object ID.
 const (
 	MinShards     = 1
 	MaxShards     = 256

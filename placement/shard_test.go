@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestShardOfKnown pins the rule: it is part of the disk format.
+// TestShardOfKnown pins the mapping from object IDs to shards, which is part of the disk format.
 func TestShardOfKnown(t *testing.T) {
 	for _, tt := range []struct {
 		id     string // first bytes; the rest is 0xff, which must not matter

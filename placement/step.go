@@ -13,7 +13,7 @@ type StepKind uint8
 const (
 	// StepNone means that the group matches the wanted placement.
 	StepNone StepKind = iota
-	// StepWait means that the group first needs a leader, a quorum or a replica to catch up.
+	// StepWait means that the group must wait for a leader, for a quorum, or for a lagging replica.
 	StepWait
 	// StepLost means that too many voters lost their data to form a quorum. Recovery could lose
 	// acknowledged writes, so it is left to an operator.
@@ -46,18 +46,19 @@ type Step struct {
 	Replica ReplicaID // likewise, and for StepAddNonvoter
 }
 
-// Next returns the next step of a group toward the wanted nodes, which list the preferred owner
-// first. With three or more wanted nodes all become voters; with fewer, only the preferred owner.
+// Next returns the next change that moves a group to the wanted nodes. The first wanted node is the
+// preferred owner. If three or more nodes are wanted, all become voters. Otherwise only the
+// preferred owner does.
 //
-// For any input, in any order of replicas:
+// These guarantees hold for any input, regardless of the order of replicas:
 //
 //   - A change requires a leader, a healthy quorum and no change in progress, and preserves a
 //     healthy quorum.
 //   - The leader is never removed or demoted.
 //   - Only a healthy, caught-up replica is promoted or made leader.
-//   - A single voter gets a second only if a third is also ready, or to transfer leadership to the
-//     preferred owner. A group of two healthy voters never waits: it proceeds to three or returns
-//     to one.
+//   - A group gains a second voter only if a third is also ready, or if leadership must move to the
+//     preferred owner. A group with two healthy voters immediately grows to three or shrinks to
+//     one.
 //
 // The steps converge to the wanted group once all its replicas are ready.
 func Next(group Group, wanted []NodeID) Step {
@@ -105,7 +106,7 @@ func newStepPlanner(group Group, wanted []NodeID) *stepPlanner {
 	return &stepPlanner{group: group, voters: group.voters(), wanted: wanted, target: target}
 }
 
-// leaveTwoVoters moves a group toward one or three voters. With two, either failure stops it.
+// leaveTwoVoters grows or shrinks a group of two voters, which would stop if either voter failed.
 func (p *stepPlanner) leaveTwoVoters() Step {
 	if s := p.promote(); s.Kind != StepNone && len(p.target) >= ReplicationFactor {
 		return s
@@ -170,8 +171,8 @@ func (p *stepPlanner) transfer() Step {
 	return Step{StepTransfer, owner.Node, owner.ID}
 }
 
-// retire demotes or removes a surplus voter. Shrinking from three voters to one waits until the
-// preferred owner leads, to minimize the time at two.
+// retire demotes or removes a surplus voter. A group shrinks from three voters to one only after
+// the preferred owner has become leader. This minimizes the time spent with two voters.
 func (p *stepPlanner) retire() Step {
 	if len(p.voters) <= len(p.target) {
 		return Step{}
@@ -235,13 +236,12 @@ func (p *stepPlanner) drop(r Replica) Step {
 	return Step{StepRemove, r.Node, r.ID}
 }
 
-// keeps reports whether r is the usable replica of one of nodes.
+// keeps reports whether r is the usable replica on one of the given nodes.
 func (p *stepPlanner) keeps(r Replica, nodes []NodeID) bool {
 	kept, ok := p.group.replicaOn(r.Node)
 	return ok && kept.ID == r.ID && slices.Contains(nodes, r.Node)
 }
 
-// converged reports whether the group matches the wanted placement.
 func (p *stepPlanner) converged() bool {
 	if len(p.group.Replicas) != len(p.wanted) || len(p.voters) != len(p.target) {
 		return false

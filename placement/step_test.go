@@ -147,7 +147,7 @@ func TestStepsUnderFaults(t *testing.T) {
 	}
 }
 
-// Each broken step function must produce the error that is its map key.
+// The checker must catch each broken step function. The map key is the expected error.
 func TestStepCheckerCatchesBugs(t *testing.T) {
 	for want, wrong := range map[string]func(Group, []NodeID) Step{
 		"the replica is not ready": func(g Group, wanted []NodeID) Step {
@@ -252,7 +252,8 @@ func (w *groupModel) add(node NodeID) {
 	w.group.Replicas = append(w.group.Replicas, Replica{ID: ReplicaID(fmt.Sprint(w.next)), Node: node, Healthy: !w.down[node]})
 }
 
-// run simulates a phase with faults and one without, and returns the number of steps in the second.
+// run simulates a phase with faults and then a fault-free phase. It returns the number of steps
+// taken in the fault-free phase.
 func (w *groupModel) run(next func(Group, []NodeID) Step) (int, error) {
 	for range 60 {
 		w.disturb()

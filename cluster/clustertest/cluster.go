@@ -99,8 +99,9 @@ func New(t *testing.T, seed uint64, configure func(node string, c *holdfast.Conf
 // NewRand returns the initial value of Cluster.Random for a seed.
 func NewRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x706c6f74)) }
 
-// Add creates a stopped node with an empty disk. Once started, it contacts the nodes in join and
-// either joins their cluster or forms one of expect nodes.
+// Add creates a stopped node with an empty disk. Once started, the node contacts the nodes listed
+// in join and joins their cluster, or forms a new one with them. expect is the size of a new
+// cluster.
 func (c *Cluster) Add(name string, expect int, join ...string) *Node {
 	n := &Node{
 		cluster: c, name: name, Disk: NewDisk(), control: newControlStore(),
@@ -260,8 +261,8 @@ func (c *Cluster) Heal() {
 	}
 }
 
-// Dial connects a client to a node and fits websocket.Dialer.NetDialContext. It is safe for
-// concurrent use.
+// Dial connects a client to a node. It can be used as websocket.Dialer.NetDialContext and is safe
+// for concurrent use.
 func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return c.Network.Dial(ctx, network, address)
 }

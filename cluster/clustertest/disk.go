@@ -20,8 +20,8 @@ type Disk struct {
 
 	mu   sync.Mutex    // guards the following fields
 	hung chan struct{} // non-nil while hung; closed by Resume
-	// opening suspends hangs. Pebble holds a mutex while it opens a database, and virtual time does
-	// not advance while a goroutine waits for a mutex.
+	// While opening is set, the disk does not hang. Pebble holds a mutex while it opens a database,
+	// and virtual time does not advance while a goroutine waits for a mutex.
 	opening bool
 	trigger *diskHangTrigger
 }

@@ -27,7 +27,7 @@ type Node struct {
 	stopped bool
 }
 
-// nodeProcess is one run of a node.
+// nodeProcess represents a node from one start until it stops or crashes.
 type nodeProcess struct {
 	host      *Host
 	cancel    context.CancelFunc
@@ -50,7 +50,7 @@ type Internals struct {
 	Store   *store.Store
 }
 
-// Name returns the node's name, which is also its host's.
+// Name returns the node's name, which is also its host name on the network.
 func (n *Node) Name() string { return n.name }
 
 // URL returns the URL of the public listener. The node need not be running.

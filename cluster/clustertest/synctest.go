@@ -9,9 +9,9 @@ import (
 	"go.uber.org/goleak"
 )
 
-// hashicorp/raft v1.8.0 leaks two goroutines if a leader is deposed during a leadership transfer to
-// a lagging follower: leadershipTransfer blocks sending to a stopped replication, and its watcher
-// waits for it. No other leak is tolerated.
+// hashicorp/raft v1.8.0 leaks two goroutines if a leader is deposed while it transfers leadership
+// to a lagging follower. One blocks in leadershipTransfer, sending to a replication goroutine that
+// has exited. The other waits for the first. No other leak is tolerated.
 const (
 	leakedTransfer = "github.com/hashicorp/raft.(*Raft).leadershipTransfer"
 	leakedWatcher  = "github.com/hashicorp/raft.(*Raft).leaderLoop.func2"
@@ -49,7 +49,7 @@ func bubbleName() string {
 	return strings.TrimSuffix(head[at:], ":")
 }
 
-// ignoreKnownLeaks re-raises a bubble's panic unless only known leaks caused it.
+// ignoreKnownLeaks swallows a synctest panic caused by the known leaks and re-raises any other.
 func ignoreKnownLeaks(t *testing.T, bubble string, panicked any) {
 	t.Helper()
 	if panicked == nil {

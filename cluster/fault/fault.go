@@ -7,7 +7,7 @@ type Fault uint8
 const (
 	// NoFence applies entries regardless of epoch and sequence number.
 	NoFence Fault = iota
-	// OwnBeforeOpen begins an ownership before its Open entry is applied.
+	// OwnBeforeOpen lets a new leader act as the shard's owner before its Open entry is applied.
 	OwnBeforeOpen
 	// LeaseFromResponse starts a lease when the response arrives, not when the request was sent.
 	LeaseFromResponse

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-// A snapshot is due when a shard's log has grown by either amount. This limits disk usage and the
-// replay at startup.
+// A snapshot is due when a shard's log has grown by this many bytes or entries. The thresholds
+// limit disk usage and the time spent replaying the log at startup.
 const (
 	SnapshotBytes   = 16 << 20
 	snapshotEntries = 8192
@@ -130,9 +130,9 @@ func (t *snapshotTrigger) restore(entries, logBytes int64) {
 // does not need the whole snapshot.
 const (
 	trailingBytes = 8 << 20
-	// minTrailing exceeds the number of entries that a leader can append without a quorum
-	// (maxInflight plus a few of Raft's own). A deposed leader's log therefore never extends past a
-	// snapshot that replaces it.
+	// minTrailing exceeds the number of entries that a leader can append without a quorum:
+	// maxInflight plus a few internal Raft entries. So when a deposed leader receives a snapshot,
+	// its log has no entries beyond the snapshot's index.
 	minTrailing = 64
 	// maxTrailing applies to shards with small entries.
 	maxTrailing = snapshotEntries
@@ -157,8 +157,8 @@ func (c *logCompactor) setTrailingLogs(entries, logBytes int64) error {
 	return c.raft.SetTrailingLogs(n)
 }
 
-// Snapshotter takes the snapshots of a node's shards one at a time. Each syncs the whole state
-// store, so concurrency would gain nothing.
+// Snapshotter takes the snapshots of a node's shards one at a time. Every snapshot syncs the whole
+// state store, so taking several concurrently would gain nothing.
 type Snapshotter struct {
 	due     chan *logCompactor // one slot per shard
 	done    chan struct{}

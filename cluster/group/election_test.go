@@ -14,10 +14,11 @@ import (
 
 // Failover limits in virtual time, where syncs and messages are almost instantaneous.
 const (
-	// electionAfterKill runs from an owner's crash until its successor proves ownership: one
-	// heartbeat timeout, plus a tenth to retry an early pre-vote.
+	// electionAfterKill limits the time from an owner's crash until its successor proves ownership.
+	// It allows one heartbeat timeout, plus 10% to retry a pre-vote that was sent too early.
 	electionAfterKill = raftlib.DefaultHeartbeatTimeout * 11 / 10
-	// electionAfterFaults runs from the moment a quorum is connected again. DESIGN.md derives it.
+	// electionAfterFaults limits the time to elect an owner once a quorum is connected again.
+	// DESIGN.md derives the limit.
 	electionAfterFaults = 3 * raftlib.DefaultHeartbeatTimeout
 )
 
@@ -46,7 +47,7 @@ func (q *testShard) proven(except int) bool {
 	return false
 }
 
-// ownerless waits until proven is true and returns how long that took.
+// ownerless waits until a replica can prove ownership, and returns how long that took.
 func (q *testShard) ownerless(except int) time.Duration {
 	q.t.Helper()
 	began := time.Now()
@@ -176,7 +177,7 @@ func (s *faultInjector) restart() {
 	}
 }
 
-// pause sleeps for a random time, often into the middle of an election.
+// pause sleeps for a random time, so that the next fault often hits during an election.
 func (s *faultInjector) pause() {
 	if s.random.IntN(2) == 0 {
 		time.Sleep(raftlib.DefaultHeartbeatTimeout + time.Duration(s.random.IntN(80)-20)*time.Millisecond)

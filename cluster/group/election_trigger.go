@@ -16,8 +16,8 @@ import (
 const (
 	// maxChecksPerTimeout limits how often the trigger's timer fires per heartbeat timeout.
 	maxChecksPerTimeout = 50
-	// rechecksPerTimeout sets the interval for a replica that was just triggered or is not a
-	// follower.
+	// rechecksPerTimeout is how often per heartbeat timeout the trigger rechecks a replica that was
+	// just triggered or is not a follower.
 	rechecksPerTimeout = 10
 )
 
@@ -124,8 +124,8 @@ type electionTimer struct {
 	disabled bool // injected bug: fault.NoElectionTrigger
 }
 
-// check triggers the replica if its deadline has passed, and returns the next deadline. There is
-// none for a stopped replica or a sole voter.
+// check asks Raft to start an election if the heartbeat deadline has passed, and returns the next
+// deadline. A stopped replica or a group's only voter has no deadline.
 func (e *electionTimer) check(now time.Time) (next time.Time, again bool) {
 	if !e.members.current().Peers || e.health.failed() != nil || e.disabled {
 		return time.Time{}, false
@@ -147,7 +147,6 @@ func (e *electionTimer) check(now time.Time) (next time.Time, again bool) {
 	return now.Add(e.timeout / rechecksPerTimeout), true
 }
 
-// leaseAndFollowerView gives a leader's view of its lease and its followers.
 type leaseAndFollowerView struct {
 	me        raft.ServerID
 	raft      *raftlib.Raft
@@ -155,9 +154,9 @@ type leaseAndFollowerView struct {
 	transport *raftnet.Transport // nil if there can be no other replicas
 }
 
-// confirmed reports whether this replica is provably the leader in term. With other voters that
-// requires a lease. The state is read before the term, to detect leadership that was lost and
-// regained.
+// confirmed reports whether this replica is provably the leader in term. If the group has other
+// voters, the proof requires a lease. Reading the Raft state before the term detects leadership
+// that was lost and regained in between.
 func (l *leaseAndFollowerView) confirmed(term uint64) bool {
 	if l.transport != nil {
 		return l.transport.HoldsLease(term)
@@ -173,8 +172,8 @@ func (l *leaseAndFollowerView) follower(id raft.ServerID) (healthy bool, matched
 	return l.transport.Follower(id)
 }
 
-// replication summarizes the followers. One whose match index is not yet known does not count as
-// lagging.
+// replication summarizes the health and lag of the followers. A follower whose match index is not
+// yet known does not count as lagging.
 func (l *leaseAndFollowerView) replication() (r ReplicationStatus) {
 	last := l.raft.LastIndex()
 	for _, server := range l.raft.GetConfiguration().Configuration().Servers {

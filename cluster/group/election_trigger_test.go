@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-// fakeFollower is a campaigner whose state the test sets.
+// fakeFollower is an electionStarter whose state the test sets.
 type fakeFollower struct {
 	state     raft.RaftState
 	contact   time.Time
@@ -27,8 +27,8 @@ func (f *fakeFollower) Campaign() error {
 	return nil
 }
 
-// A follower is triggered one heartbeat timeout after its start or last contact, unless it has
-// stopped or there are no other voters.
+// The timer fires one heartbeat timeout after a follower started or last heard from its leader. It
+// does not fire for a stopped replica or for a group's only voter.
 func TestElectionTimer(t *testing.T) {
 	const timeout = time.Second
 	start := time.Now()

@@ -14,7 +14,7 @@ const entryVersion = 1
 type entryKind byte
 
 const (
-	// entryOpen starts an ownership. Its log index is the epoch.
+	// entryOpen marks the first entry of a new owner. Its log index becomes the ownership epoch.
 	entryOpen entryKind = 1
 	// entryBatches carries batches of the shard's objects.
 	entryBatches entryKind = 2
@@ -37,7 +37,6 @@ const entryOverhead = 2 + 4*binary.MaxVarintLen64
 // batchOverhead is the maximum size of a batch's length prefix.
 const batchOverhead = binary.MaxVarintLen32
 
-// appendOpen adds an encoded Open entry to dst.
 func appendOpen(dst []byte, term uint64) []byte {
 	dst = append(dst, entryVersion, byte(entryOpen))
 	return binary.AppendUvarint(dst, term)

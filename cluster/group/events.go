@@ -8,13 +8,14 @@ import (
 )
 
 // Events holds optional callbacks for a node's replicas. They run on the replica's own goroutines
-// and must not block or call the node. As exceptions, OwnershipChanged and BeforeHandover may call
-// the node, and DrainShard may do both.
+// and must not block or call methods of the node. As exceptions, OwnershipChanged, BeforeHandover
+// and DrainShard may call the node, and DrainShard may block.
 type Events struct {
-	// OwnershipChanged is called with the new epoch when an ownership starts, and with 0 after it
-	// has ended and all its proposals are resolved. Calls for one shard are serialized.
+	// OwnershipChanged is called with the new epoch when this node becomes the owner. It is called
+	// with 0 once the epoch has ended and all its proposals are resolved. Calls for one shard are
+	// serialized.
 	OwnershipChanged func(shard placement.ShardID, epoch uint64)
-	// OwnershipEnded reports the cause, just before OwnershipChanged is called with 0.
+	// OwnershipEnded reports why an epoch ended, just before OwnershipChanged is called with 0.
 	OwnershipEnded func(shard placement.ShardID, cause OwnershipEndCause)
 	// DrainShard is called before a handover, while this node still owns the shard. It returns when
 	// running requests have finished or ctx is done. HandoverDone follows whether or not the

@@ -77,7 +77,8 @@ func TestQuorumHandOver(t *testing.T) {
 func first[A, B any](a A, _ B) A { return a }
 
 // A handover to an unreachable node leaves the owner in place. A failed transfer starts a new epoch
-// in the same term. If the lease was given up, proofs use log entries. A retry then succeeds.
+// in the same term. An owner that has given up its lease proves ownership by committing log
+// entries. A second handover then succeeds.
 func TestQuorumHandOverFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := startShard(t, 3, 3, fault.Set{})
@@ -137,7 +138,7 @@ func TestQuorumHandOverFails(t *testing.T) {
 		if now != (at+1)%3 {
 			t.Errorf("owner = node %d, want %d", now, (at+1)%3)
 		}
-		// A partitioned owner cannot prove ownership by lease or by entry.
+		// A partitioned owner cannot prove ownership: it has no lease and cannot commit an entry.
 		g = q.nodes[now].group.Load()
 		epoch, err = g.Ownership()
 		if err != nil {
@@ -246,8 +247,8 @@ func quorumPowerLoss(t *testing.T, seed uint64, f fault.Set) {
 	random := rand.New(rand.NewPCG(seed, 77))
 	h := batchlist.NewHistory(ErrRejected)
 	stop, stopped := make(chan struct{}), make(chan struct{})
-	// Held during restarts, to keep the writer away from a half-started node. Waiting for a mutex
-	// would stop virtual time.
+	// This channel is a lock that keeps the writer away from a restarting node. It is not a mutex,
+	// because waiting for a mutex would stop virtual time.
 	turn := make(chan struct{}, 1)
 	go func() {
 		defer close(stopped)
@@ -321,7 +322,7 @@ func TestStoppedLeaderResigns(t *testing.T) {
 		if took := time.Since(start); took > raftlib.DefaultHeartbeatTimeout/2 {
 			t.Errorf("handOver to a stopped replica took %v: it has tried to be elected", took)
 		}
-		// It does not campaign either.
+		// The stopped replica does not start an election either.
 		q.stop(next)
 		for range 10 * raftlib.DefaultHeartbeatTimeout / time.Millisecond {
 			if s := stopped.Status(); s.State == "Leader" {

@@ -7,7 +7,6 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// fenceVersion is the format version of an encoded fence.
 const fenceVersion = 1
 
 // fence determines which entries may be applied. It holds the latest epoch, its term, and the

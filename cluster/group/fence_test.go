@@ -206,7 +206,8 @@ func TestFailedTransfer(t *testing.T) {
 	}
 }
 
-// The term does not change, so without the fence the same run must fail.
+// With the fence disabled, the scenario of TestFailedTransfer must fail, because the term does not
+// change.
 func TestFailedTransferDetectsMissingFence(t *testing.T) {
 	needsFaults(t)
 	found := false

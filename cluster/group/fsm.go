@@ -22,8 +22,8 @@ const (
 	resultApplied applyResult = iota + 1
 	// resultRejected means that the fence rejected the entry, as it does on every replica.
 	resultRejected
-	// resultStopped means that this replica stopped before the entry. Other replicas may apply it,
-	// and so may this one after a restart.
+	// resultStopped means that this replica stopped before applying the entry. Other replicas may
+	// still apply the entry, and this replica may apply it after a restart.
 	resultStopped
 )
 
@@ -281,8 +281,8 @@ func (f *shardFSM) Restore(snapshot io.ReadCloser) error {
 	return err
 }
 
-// shardSnapshot syncs the state store instead of copying it. The sink stores the metadata
-// afterwards.
+// shardSnapshot takes a snapshot by syncing the state store instead of copying it. snapshotSink
+// then stores the snapshot's metadata.
 type shardSnapshot struct {
 	sm     StateMachine
 	noSync bool

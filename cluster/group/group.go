@@ -193,8 +193,8 @@ func (g *Group) start(h *SharedResources, cfg Config) error {
 }
 
 // checkConsistency verifies that the log can bring the state up to date. Entries are synced before
-// they are applied, and truncated only after the state is synced, so a crash cannot fail this
-// check. A failure means that a file was lost or replaced.
+// they are applied, and truncated only after the state is synced. A failed check therefore cannot
+// result from a crash; it means that a file was lost or replaced.
 func checkConsistency(position, snap, first, last uint64) error {
 	const advice = "restore the whole data directory from one backup"
 	if position < snap {
@@ -236,8 +236,8 @@ func (g *Group) Abort() { g.raft.Abort() }
 // ID returns the replica's ID.
 func (g *Group) ID() replica.ID { return g.me }
 
-// WaitReady waits until a sole voter owns its shard. It returns immediately for any other replica.
-// It fails if the replica stops or ctx is done.
+// WaitReady waits until this replica owns its shard, if it is the only voter. Otherwise it returns
+// immediately. It fails if the replica stops or ctx is done.
 func (g *Group) WaitReady(ctx context.Context) error {
 	if !g.members.current().Alone {
 		return nil
@@ -262,8 +262,8 @@ func (g *Group) Propose(epoch uint64, batch []byte, done func(error)) {
 func (g *Group) Ownership() (uint64, error) { return g.proposals.ownership() }
 
 // Confirm returns nil if the lease proves that the epoch was current at some point during the call,
-// and ErrNotOwner otherwise. It does not block. The epoch is checked on both sides of the lease,
-// because it can end within a term.
+// and ErrNotOwner otherwise. It does not block. It checks the epoch before and after checking the
+// lease, because an epoch can end while the Raft term continues.
 func (g *Group) Confirm(epoch uint64) error {
 	term, err := g.proposals.termOf(epoch)
 	if err != nil {
@@ -276,8 +276,8 @@ func (g *Group) Confirm(epoch uint64) error {
 	return err
 }
 
-// Prove is like Confirm, but without a lease it commits an empty entry instead. Concurrent proofs
-// share entries. done is called exactly once and must not block.
+// Prove is like Confirm, but if there is no lease it proves ownership by committing an empty entry.
+// Concurrent calls can share one entry. done is called exactly once and must not block.
 func (g *Group) Prove(epoch uint64, done func(error)) {
 	err := g.Confirm(epoch)
 	if err != nil {
@@ -299,8 +299,8 @@ type Status struct {
 	Term      uint64
 	// State is the Raft state: Follower, Candidate, Leader or Shutdown.
 	State string
-	// AppliedIndex is the last entry in the state, and SnapshotIndex the last in the latest
-	// snapshot.
+	// AppliedIndex is the index of the last entry applied to the state. SnapshotIndex is the index
+	// of the last entry that the latest snapshot covers.
 	AppliedIndex  uint64
 	SnapshotIndex uint64
 	// DispatchedIndex is the last entry that Raft has queued for the state machine.
@@ -384,7 +384,6 @@ func (h *replicaHealth) fail(err error) {
 	h.markReady()
 }
 
-// failed returns the reason why the replica stopped, or nil.
 func (h *replicaHealth) failed() error {
 	if err := h.failure.Load(); err != nil {
 		return *err

@@ -60,7 +60,8 @@ func (h *handoverManager) toReplica(ctx context.Context, to raft.ServerID) error
 	if to == h.me {
 		return nil
 	}
-	// Report the end on every path, or the requests held back by the drain would wait forever.
+	// Always call HandoverDone. Otherwise the requests that DrainShard held back would wait
+	// forever.
 	defer h.events.HandoverDone(h.shard)
 	to, err = h.prepare(ctx, to)
 	if err != nil {
@@ -165,7 +166,7 @@ func (h *handoverManager) toAny(ctx context.Context) error {
 	}
 }
 
-// transfer runs the Raft leadership transfer, on the leader loop and between two epochs.
+// transfer runs the Raft leadership transfer. The leader loop calls it after ending the epoch.
 func (h *handoverManager) transfer(next *handoverRequest) {
 	term := h.raft.CurrentTerm()
 	if h.transport != nil {
@@ -191,14 +192,15 @@ func (h *handoverManager) transfer(next *handoverRequest) {
 
 var errTransferTimeout = errors.New("cluster: leadership transfer timed out")
 
-// await waits for a leadership transfer, for a limited time: the main loop may be blocked on the disk.
+// await waits for a leadership transfer. The wait has a timeout, because Raft's main loop may be
+// blocked on the disk.
 func (h *handoverManager) await(transfer raft.Future) error {
 	ctx, cancel := context.WithTimeoutCause(context.Background(), transferTimeouts*h.timeout, errTransferTimeout)
 	defer cancel()
 	return h.raft.WaitContext(ctx, transfer)
 }
 
-// transferTimeouts limits a leadership transfer, in heartbeat timeouts.
+// transferTimeouts is the number of heartbeat timeouts that a leadership transfer may take.
 const transferTimeouts = 4
 
 // outcome interprets the result of a transfer. The successor can win its election before its

@@ -126,7 +126,8 @@ func TestHandoverAfterLostLeadership(t *testing.T) {
 	})
 }
 
-// The epoch continues if the successor fails during the drain or the caller's deadline passes.
+// The ownership epoch continues if a handover is aborted, either by a failed successor or by the
+// caller's deadline.
 func TestAbortedHandoverKeepsEpoch(t *testing.T) {
 	for _, name := range []string{"the next owner is lost", "the time is over"} {
 		t.Run(name, func(t *testing.T) {

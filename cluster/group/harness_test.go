@@ -58,7 +58,8 @@ type unlimitedSpace struct{}
 
 func (unlimitedSpace) Admit(int) bool { return true }
 
-// startShard creates nodes and starts the first voters of them. The rest can be added later.
+// startShard creates the nodes and starts the given number of them as voters. The rest can be added
+// later.
 func startShard(t *testing.T, nodes, voters int, f fault.Set) *testShard {
 	t.Helper()
 	q := newTestShard(t, nodes, f)
@@ -226,8 +227,7 @@ func (q *testShard) write(h *batchlist.ProposalHistory, batch string) error {
 	return nil
 }
 
-// settled waits until all running replicas have the same position and returns the
-// list that they hold.
+// settled waits until all running replicas have applied the same index, and returns their batches.
 func (q *testShard) settled() []string {
 	q.t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
@@ -322,7 +322,7 @@ func (q *testShard) caughtUp(i int) {
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// seedCount returns all, or a sixth of it in short mode.
+// seedCount returns the number of seeds to test: all of them, or a sixth under -short.
 func seedCount(all uint64) uint64 {
 	if testing.Short() {
 		return (all + 5) / 6

@@ -93,7 +93,7 @@ func (l *leaderLoop) pause(ctx context.Context) {
 	}
 }
 
-// open starts an epoch in term and announces it.
+// open starts an ownership epoch in the given term and calls OwnershipChanged.
 func (l *leaderLoop) open(term uint64) bool {
 	if l.ownBeforeOpen {
 		l.proposals.begin(l.raft.LastIndex()+1, term)
@@ -108,8 +108,8 @@ func (l *leaderLoop) open(term uint64) bool {
 	return true
 }
 
-// serve blocks until the epoch opened in term must end. It returns the cause and, for a handover,
-// the request.
+// serve blocks until the current ownership epoch must end, and returns the cause. If the cause is a
+// handover, it also returns the handover request.
 func (l *leaderLoop) serve(ctx context.Context, term uint64) (*handoverRequest, OwnershipEndCause) {
 	for {
 		select {
@@ -142,7 +142,7 @@ func (l *leaderLoop) serve(ctx context.Context, term uint64) (*handoverRequest, 
 	}
 }
 
-// end ends the current epoch, if any, and announces that after all its proposals are resolved.
+// end ends the current epoch, if any, resolves its proposals, and then calls OwnershipChanged.
 func (l *leaderLoop) end(drain bool, cause OwnershipEndCause) {
 	epoch := l.proposals.end(drain, l.health.failed)
 	if epoch == 0 {

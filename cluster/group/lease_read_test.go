@@ -86,7 +86,7 @@ func (r *staleReadChecker) read() {
 	}
 }
 
-// watch reads every few milliseconds for that long.
+// watch checks for stale reads every few milliseconds for the duration d.
 func (r *staleReadChecker) watch(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(11 * time.Millisecond) {
 		r.read()

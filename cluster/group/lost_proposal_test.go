@@ -73,7 +73,7 @@ func (f lostFuture) Error() error  { return f.err }
 func (f lostFuture) Response() any { return nil }
 func (f lostFuture) Index() uint64 { return 0 }
 
-// dropEntries makes the entryBatches with the given ordinals fail with err.
+// dropEntries makes some batch entries fail with err. lost lists their positions in proposal order.
 func dropEntries(err error, lost ...int) func(proposer) proposer {
 	return func(p proposer) proposer {
 		return &lossyProposer{proposer: p, err: err, lose: func(count int, e entry) bool {
@@ -82,7 +82,7 @@ func dropEntries(err error, lost ...int) func(proposer) proposer {
 	}
 }
 
-// startAlone starts a sole voter that proposes through wrap.
+// startAlone starts a single-voter shard and applies wrap to its proposer.
 func startAlone(t *testing.T, wrap func(proposer) proposer) *testShard {
 	t.Helper()
 	q := newTestShard(t, 1, fault.Set{})
@@ -91,7 +91,7 @@ func startAlone(t *testing.T, wrap func(proposer) proposer) *testShard {
 	return q
 }
 
-// write proposes a batch under that ownership and waits for the response.
+// write proposes a batch in the given epoch and waits for the outcome.
 func (n *testNode) write(epoch uint64, batch string) error {
 	result := make(chan error, 1)
 	n.group.Load().Propose(epoch, []byte(batch), func(err error) { result <- err })
@@ -168,8 +168,7 @@ func TestLostProposal(t *testing.T) {
 	}
 }
 
-// With no later entry for the fence to reject, a lost proposal is resolved within two watch
-// periods.
+// A lost proposal is resolved within twice watchPeriod, even if no later entry reveals the gap.
 func TestLastProposalLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := startAlone(t, dropEntries(raft.ErrLeadershipTransferInProgress, 1))

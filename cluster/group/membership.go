@@ -62,11 +62,11 @@ type MembershipChange struct {
 	Kind  placement.StepKind `json:"kind"`
 	// Replica is the replica to add, promote, demote, remove or hand over to.
 	Replica raft.ServerID `json:"replica"`
-	// Ownership and Configuration come from the Report on which the change is based. The change is
-	// rejected if they are out of date.
+	// Ownership and Configuration are copied from the MembershipReport on which the change is
+	// based. The change is rejected if they are out of date.
 	Ownership     uint64 `json:"ownership"`
 	Configuration uint64 `json:"configuration"`
-	// Round must be the latest round for which the owner has reported.
+	// Round must be the latest rebalancer round in which the owner sent a report.
 	Round RebalanceRound `json:"look"` // the key that older nodes expect
 }
 
@@ -107,8 +107,8 @@ type staleChangeGuard struct {
 	ongoing int
 }
 
-// report records a round and returns the current epoch. It fails if the round is stale or this
-// replica is not the owner. Read-only callers pass the zero Round.
+// report records a rebalancer round and returns the current epoch. It fails if the round is stale
+// or this replica is not the owner. Read-only callers pass the zero RebalanceRound.
 func (c *staleChangeGuard) report(at RebalanceRound) (epoch uint64, busy, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -145,11 +145,12 @@ func (c *staleChangeGuard) end() {
 // reportTimeout limits how long Report waits for a proof of ownership.
 const reportTimeout = time.Second
 
-// Report describes the group. ok is false unless this node can prove that it owns the shard. It
-// uses Prove, because a failed transfer leaves no lease and the rebalancer needs a report to retry.
+// Report describes the group to the rebalancer. ok is false unless this node can prove that it owns
+// the shard. Report uses Prove, so it also works after a failed handover has ended the lease.
 //
 // After Report, changes from earlier rounds are rejected. A decision based on the report therefore
-// stays valid until the epoch ends or the next round starts. A change in progress sets Busy.
+// stays valid until the epoch ends or the next round starts. Busy is set if a change is in
+// progress.
 func (g *Group) Report(ctx context.Context, at RebalanceRound) (r MembershipReport, ok bool) {
 	epoch, busy, ok := g.changes.report(at)
 	if !ok {
@@ -190,7 +191,7 @@ func (g *Group) LeaderlessReport() (r MembershipReport, ok bool) {
 }
 
 // Change performs a membership change or a handover and waits for it. After an error the outcome is
-// unknown. Only a handover observes ctx: a membership change must count as in progress until it
+// unknown. ctx can cancel only a handover. A membership change remains in progress until it
 // commits, leadership is lost, or the replica is aborted.
 func (g *Group) Change(ctx context.Context, c MembershipChange) error {
 	if err := g.changes.begin(c); err != nil {

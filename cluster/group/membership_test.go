@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 )
 
-// An owner performs a change only in the epoch, configuration and round on which it is based.
+// An owner rejects a change that is based on an outdated epoch, configuration or rebalancer round.
 func TestStaleChangesAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := startShard(t, 3, 3, fault.Set{})
@@ -62,8 +62,9 @@ func TestStaleChangesAreRejected(t *testing.T) {
 	})
 }
 
-// A control leader decides to add a replica, then hangs. Its successor finds the replica in no
-// configuration and deletes it. The delayed change must not add the deleted replica to the group.
+// A control leader decides to add a replica, then hangs. The next leader sees that the replica is
+// not in the Raft group and deletes it. The delayed change must not add the deleted replica to the
+// group.
 func TestDelayedAddIsRejected(t *testing.T) { lateAdd(t, fault.Set{}) }
 
 func TestDelayedAddDetectsInjectedBug(t *testing.T) {

@@ -56,9 +56,9 @@ type proposalQueue struct {
 	inflightBytes int
 }
 
-// ready reports whether another entry should be submitted. With other voters, pipelining hides the
-// round trip. A sole voter gains nothing from it, so batches accumulate until the previous entry is
-// resolved or the next is full. That saves a quarter to a third of the syncs.
+// ready reports whether another entry should be submitted. If there are other voters, several
+// entries may be in flight to hide network latency. A sole voter instead collects batches until the
+// previous entry is resolved or the next entry is full, which saves 25 to 33% of the fsyncs.
 func (q *proposalQueue) ready(alone bool) bool {
 	switch n := len(q.inflight); {
 	case len(q.waiting) == 0 || n >= maxInflight:
@@ -126,7 +126,7 @@ func (q *proposalQueue) dropWaiting() []proposal {
 	return dropped
 }
 
-// DiskSpace is the admission check for disk usage. *disk.Space implements it.
+// DiskSpace decides whether the disk has room for a write. *disk.SpaceMonitor implements it.
 type DiskSpace interface {
 	// Admit reports whether a batch of that many bytes may be written.
 	Admit(batchBytes int) bool
@@ -144,7 +144,6 @@ func NewInflightBudget(limit int64) *InflightBudget { return &InflightBudget{lim
 // Used returns the number of reserved bytes.
 func (b *InflightBudget) Used() int64 { return b.used.Load() }
 
-// reserve reserves n bytes unless that would exceed the limit.
 func (b *InflightBudget) reserve(n int) bool {
 	if b.used.Add(int64(n)) > b.limit {
 		b.used.Add(-int64(n))

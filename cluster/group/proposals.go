@@ -12,8 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// watchPeriod is how long an entry may be in flight before the leader loop waits for its future.
-// This detects entries that Raft rejected without losing leadership.
+// watchPeriod is how long an entry may be in flight before the leader loop waits for its
+// ApplyFuture. The wait detects entries that Raft rejected although this replica is still the
+// leader.
 const watchPeriod = time.Second
 
 // proposer appends entries to the Raft log. It is *raftlib.Raft, except in tests that drop entries.
@@ -22,11 +23,11 @@ type proposer interface {
 	Wait(future raft.Future) error
 }
 
-// proposalPipeline holds a shard's unresolved proposals and the ownership that accepted them.
-// Proposals are applied in arrival order; once one fails, no later one of the same epoch is
-// applied. Each is resolved exactly once.
+// proposalPipeline holds a shard's unresolved proposals and their ownership epoch. Proposals are
+// applied in arrival order. Once a proposal fails, no later proposal of the same epoch is applied.
+// Each proposal is resolved exactly once.
 type proposalPipeline struct {
-	// Set once, before the first ownership.
+	// Set once, before the first ownership epoch starts.
 	raft       proposer
 	budget     *InflightBudget
 	space      DiskSpace
@@ -204,9 +205,9 @@ func (p *proposalPipeline) checkOldest() bool {
 	return p.raft.Wait(oldest.future) == nil
 }
 
-// end ends the current epoch, resolves all its proposals and returns it, or 0 if there is none.
-// With drain set, it first tries to commit the accepted proposals. failure returns the error that
-// stopped the replica, if any.
+// end ends the current epoch and resolves all its proposals. It returns that epoch, or 0 if there
+// was none. If drain is set, end first tries to commit the accepted proposals. The failure callback
+// returns the error that stopped the replica, if any.
 func (p *proposalPipeline) end(drain bool, failure func() error) (epoch uint64) {
 	if drain {
 		p.mu.Lock()
@@ -245,8 +246,8 @@ func (p *proposalPipeline) end(drain bool, failure func() error) (epoch uint64) 
 	return epoch
 }
 
-// drain waits until all accepted proposals are applied or one fails. An entry that is still queued
-// after its future has resolved will never be applied here; end resolves it.
+// drain waits until all accepted proposals are applied or one fails. If Raft has finished with an
+// entry that is still in the queue, this replica will never apply it. The end method resolves it.
 func (p *proposalPipeline) drain(failure func() error) {
 	var waited *inflightEntry
 	for {

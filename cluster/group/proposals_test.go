@@ -112,8 +112,8 @@ func TestProposalsAfterALoss(t *testing.T) {
 	}
 }
 
-// When an epoch ends, entries in flight get their future's error, or the error that stopped the
-// replica.
+// When an epoch ends, entries in flight fail with the error from Raft, or with the error that
+// stopped the replica.
 func TestProposalsResolvedAtEpochEnd(t *testing.T) {
 	broken := errors.New("state is broken")
 	for _, tt := range []struct {

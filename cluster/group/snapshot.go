@@ -109,7 +109,7 @@ type snapshotSink struct {
 // ID implements raft.SnapshotSink.
 func (s *snapshotSink) ID() string { return s.meta.ID() }
 
-// Write implements raft.SnapshotSink. Content comes only with a received snapshot.
+// Write implements raft.SnapshotSink. It is called only for a snapshot received from the leader.
 func (s *snapshotSink) Write(data []byte) (int, error) {
 	if s.local || s.ended {
 		return 0, errNoContent
@@ -200,8 +200,8 @@ func (s *snapshotStore) recoverInstall() error {
 
 func (s *snapshotStore) resumeInstall(received raftlog.SnapshotMeta) error {
 	if received.Index <= s.fsm.position.Load() {
-		// Either only the last step of the install is missing, or the snapshot was rejected as
-		// stale. In the second case the log already covers it.
+		// Either the install crashed just before its last step, or the snapshot was rejected as
+		// stale. The log already covers the index of a stale snapshot.
 		snap, err := s.log.Snapshot()
 		if err != nil {
 			return err

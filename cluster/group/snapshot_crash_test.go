@@ -282,7 +282,8 @@ func TestInstallRejectsStaleSnapshot(t *testing.T) {
 	if err := sink.Cancel(); err != nil {
 		t.Error(err)
 	}
-	// The state overtakes a snapshot while it is being received.
+	// While the snapshot is being received, the replica's state catches up with the snapshot's
+	// index.
 	n.snapshots.fsm.position.Store(installOld)
 	if sink, err = n.snapshots.Create(raft.SnapshotVersionMax, installNew, 1, installServers(), 1, nil); err != nil {
 		t.Fatal(err)

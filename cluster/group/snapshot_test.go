@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
 )
 
-// testSnapshots is the snapshot store of a replica on fs with a state at position.
+// testSnapshots returns a snapshot store for a replica that has applied entries up to the given
+// position.
 func testSnapshots(t *testing.T, fs vfs.FS, sm StateMachine, position uint64, f fence) *snapshotStore {
 	t.Helper()
 	db := openLog(t, fs)

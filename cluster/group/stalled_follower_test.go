@@ -66,7 +66,8 @@ func TestLeaderStepsDownWhenFollowerDiskHangs(t *testing.T) {
 }
 
 func TestCloseDoesNotWaitForStalledQuorum(t *testing.T) {
-	// Close comes before or after the leader loop has begun to wait for the oldest entry.
+	// The delays make Close run once before and once after the leader loop starts waiting for the
+	// oldest entry.
 	for _, delay := range []time.Duration{time.Millisecond, 3 * watchPeriod} {
 		withStalledQuorum(t, func(t *testing.T, leader *Group, epoch uint64) {
 			t.Helper()

@@ -24,7 +24,7 @@ type Proposal struct {
 	Ownership uint64
 }
 
-// NewHistory returns an empty history. A result that wraps rejected means that the batch was not
+// NewHistory returns an empty history. The rejected argument is the error that marks a batch as not
 // applied.
 func NewHistory(rejected error) *ProposalHistory {
 	return &ProposalHistory{rejected: rejected, Results: map[string]error{}}
@@ -55,9 +55,9 @@ func (h *ProposalHistory) Record(ownership uint64, batch string) func(error) {
 	}
 }
 
-// Check verifies the applied batches against the history. They must include every acknowledged
-// batch and no rejected or unproposed one, without duplicates, in proposal order, and without gaps
-// within an ownership epoch.
+// Check verifies the applied batches against the history. Every acknowledged batch must have been
+// applied, and none that was rejected or never proposed. Batches must appear once, in proposal
+// order, and without gaps within an ownership epoch.
 func (h *ProposalHistory) Check(state []string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

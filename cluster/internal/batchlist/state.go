@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// State is a cluster.StateMachine that stores each shard's batches in the order applied. As in the
+// State is a group.StateMachine that stores each shard's batches in the order applied. As in the
 // real state store, writes are durable only after Sync.
 type State struct {
 	db *pebble.DB
@@ -58,7 +58,7 @@ func stateKey(shard uint32, kind byte, n uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(key, kind), n)
 }
 
-// Position implements cluster.StateMachine.
+// Position implements group.StateMachine.
 func (s *State) Position(shard uint32) (uint64, []byte, error) {
 	value, closer, err := s.db.Get(stateKey(shard, 'p', 0))
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -75,7 +75,7 @@ func (s *State) Position(shard uint32) (uint64, []byte, error) {
 	return index, append([]byte{}, value[16:]...), nil
 }
 
-// Apply implements cluster.StateMachine.
+// Apply implements group.StateMachine.
 func (s *State) Apply(shard uint32, batches [][]byte, index uint64, header []byte) error {
 	s.mu.Lock()
 	slow := s.slow
@@ -104,7 +104,7 @@ func (s *State) Apply(shard uint32, batches [][]byte, index uint64, header []byt
 	return b.Commit(pebble.NoSync)
 }
 
-// Sync implements cluster.StateMachine.
+// Sync implements group.StateMachine.
 func (s *State) Sync() error { return s.db.LogData(nil, pebble.Sync) }
 
 // FailWith makes Apply return err. A nil err restores normal operation.
@@ -142,7 +142,6 @@ func (s *State) Close(tb testing.TB) {
 	}
 }
 
-// shardBounds returns the key range of a shard.
 func shardBounds(shard uint32) (from, to []byte) {
 	return binary.BigEndian.AppendUint32(nil, shard), binary.BigEndian.AppendUint32(nil, shard+1)
 }
@@ -152,7 +151,7 @@ type stateSnapshot struct {
 	shard uint32
 }
 
-// Snapshot implements cluster.StateMachine.
+// Snapshot implements group.StateMachine.
 func (s *State) Snapshot(shard uint32) (interface {
 	io.WriterTo
 	io.Closer
@@ -188,7 +187,7 @@ func (p *stateSnapshot) WriteTo(w io.Writer) (int64, error) {
 // Close implements io.Closer.
 func (p *stateSnapshot) Close() error { return p.at.Close() }
 
-// Restore implements cluster.StateMachine.
+// Restore implements group.StateMachine.
 func (s *State) Restore(shard uint32, content io.Reader) error {
 	from, to := shardBounds(shard)
 	if err := s.db.DeleteRange(from, to, pebble.NoSync); err != nil {
@@ -228,7 +227,7 @@ func (s *State) Restore(shard uint32, content io.Reader) error {
 	return err
 }
 
-// Clear implements cluster.StateMachine.
+// Clear implements group.StateMachine.
 func (s *State) Clear(shard uint32) error {
 	from, to := shardBounds(shard)
 	s.mu.Lock()

@@ -89,7 +89,8 @@ func (r *Reader) Bytes() []byte {
 func (r *Reader) Rest() []byte { return r.Next(len(r.left)) }
 
 // RecoverCorrupt runs f and converts a panic into ErrCorrupt. Storage libraries panic on damaged
-// files, or fault on the memory map of a truncated one. what names the files in the error.
+// files, and reading a truncated memory-mapped file causes a fault. The what argument names the
+// files in the error.
 func RecoverCorrupt(what string, f func() error) (err error) {
 	before := debug.SetPanicOnFault(true)
 	defer debug.SetPanicOnFault(before)

@@ -22,7 +22,7 @@ type fsm struct {
 	fatal func(error)
 	node  string
 	level int // highest feature level that this node supports
-	// opened makes errors fatal. Earlier errors are returned by Open.
+	// Once opened is set, errors are fatal. Open returns the errors that occur before then.
 	opened  atomic.Bool
 	changed func() // called after each change of the table; must not block
 
@@ -63,7 +63,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 	return reason
 }
 
-// publish makes t the current table. It fails the node if t's feature level is unsupported.
+// publish makes t the current table. An unsupported feature level in t is a fatal error.
 func (f *fsm) publish(t *table.Table) {
 	f.mu.Lock()
 	if t.Metadata.Revision != f.table.Metadata.Revision {

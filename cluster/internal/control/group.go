@@ -30,7 +30,7 @@ const trailingLogs = 1024
 // before it starts from its saved table.
 const leaderWaitHeartbeats = 10
 
-// isolatedWaitFactor extends that wait while the node sees no peer.
+// isolatedWaitFactor multiplies the wait for a control leader while the node sees no peer.
 const isolatedWaitFactor = 4
 
 // commitTimeout is how soon an idle follower learns of a commit.
@@ -67,8 +67,8 @@ type Config struct {
 	Me        replica.ID
 	Transport raft.Transport
 	Timeout   time.Duration // heartbeat timeout
-	// Bootstrap makes a new replica form a cluster with the given number of Shards and this node in
-	// Zone.
+	// Bootstrap makes a new replica form a cluster. Shards is then the cluster's shard count, and
+	// Zone is this node's zone.
 	Bootstrap bool
 	Shards    int
 	Zone      string
@@ -193,8 +193,8 @@ func (g *Group) initTable(ctx context.Context, cfg Config) error {
 			dir.Identity().DirectoryID, codec.ErrCorrupt)
 	}
 	g.fsm.opened.Store(true)
-	// A crash after the first command leaves a formed table and no cluster ID in the directory. The
-	// next start resumes here.
+	// If the node crashed just after committing FormCluster, the table has a cluster ID but the
+	// data directory does not. The next start resumes here.
 	if dir.Identity().ClusterID == "" {
 		return nil // cluster.Open records the ID
 	}
@@ -205,12 +205,12 @@ func (g *Group) initTable(ctx context.Context, cfg Config) error {
 	return nil
 }
 
-// awaitLeader waits until this node either leads and has applied its log, or follows a leader and
-// appears in the table. Shards work without a control leader, so a node with a saved table
-// eventually gives up and returns leaderless.
+// awaitLeader waits until this node has a current table. A leader must have applied its log. A
+// follower must know a leader and appear in the table. Shards work without a control leader, so a
+// node with a saved table eventually stops waiting and returns with leaderless set.
 //
 // The wait is longer while no peer is visible, because a peer could report that this node was
-// removed. If the saved table shows the node as decommissioned, it never gives up.
+// removed. A node that the saved table shows as decommissioned never stops waiting.
 func (g *Group) awaitLeader(ctx context.Context, cfg Config) (leaderless bool, err error) {
 	dir := cfg.Dir
 	usual := leaderWaitHeartbeats * cfg.Timeout

@@ -53,8 +53,8 @@ func (a standaloneGroup) close(t *testing.T) {
 	}
 }
 
-// The configuration index survives a restart from a snapshot, and a change for another index is
-// rejected.
+// The configuration index survives a restart from a snapshot. A membership change based on a
+// different index is rejected.
 func TestConfigurationIndex(t *testing.T) {
 	fs, store := vfs.NewMem(), NewMemoryStore()
 	g := openStandalone(t, fs, store)

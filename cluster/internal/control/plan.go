@@ -9,8 +9,9 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// planNodeStates returns the due state changes: to Gone after the grace period if enough nodes
-// remain, back to In on return, and to Left once a leaving node holds nothing.
+// planNodeStates returns the node state changes that are due. A node that is down for the grace
+// period becomes Gone, if enough nodes remain. A Gone node that returns becomes In. A leaving node
+// becomes Left once it holds no replicas.
 func planNodeStates(t *table.Table, alive map[string]bool, downSince map[string]time.Time, now time.Time,
 	grace time.Duration,
 ) (all []table.SetNodeState) {
@@ -34,7 +35,7 @@ func planNodeStates(t *table.Table, alive map[string]bool, downSince map[string]
 	return all
 }
 
-// planPlacement returns the shards whose wanted nodes should change.
+// planPlacement returns a command that updates the shards whose wanted placement should change.
 func planPlacement(t *table.Table) *table.PlaceShards {
 	now := t.Wanted()
 	c := &table.PlaceShards{}

@@ -60,7 +60,8 @@ func TestPlanNodeStates(t *testing.T) {
 	}
 }
 
-// The level rises to the minimum across all nodes, and only if all have reported.
+// The feature level rises to the highest level that all nodes support, and only after all nodes
+// have reported.
 func TestPlanFeatureLevel(t *testing.T) {
 	two := &table.Table{FeatureLevel: 1, Nodes: map[string]table.Node{"a": {DirectoryID: "1"}, "b": {DirectoryID: "2"}}}
 	if c := planFeatureLevel(two, map[string]int{"a": 3}); c != nil {

@@ -13,7 +13,7 @@ type RebalanceProgress struct {
 	Leading bool
 	// Steps lists the current steps in shard order.
 	Steps []ShardStep
-	// Ownerless is the number of shards without a proven owner.
+	// Ownerless is the number of shards for which no node proved its ownership.
 	Ownerless int
 	// Settled reports that no work remains.
 	Settled bool
@@ -74,7 +74,7 @@ func (l *progressLogger) logLostShards(steps []placement.Step) {
 	l.lost = lost
 }
 
-// logProgress records one round. A short period in which shards only wait is not logged.
+// logProgress logs a round's progress. It stays silent if shards merely wait for a short time.
 func (l *progressLogger) logProgress(m RebalanceProgress, now time.Time) {
 	left, moved := 0, len(l.seen)
 	for _, move := range m.Steps {

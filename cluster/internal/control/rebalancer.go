@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// Intervals between rounds during a rebalance and when settled.
+	// The time between rounds while shards are moving, and while no work remains.
 	activeInterval = 250 * time.Millisecond
 	idleInterval   = 5 * time.Second
 	// MaxConcurrentRPCs limits the fan-out of requests to other nodes.
@@ -50,9 +50,9 @@ type RebalancerConfig struct {
 	Faults  fault.Set
 }
 
-// Rebalancer reconciles the control group and the shards with the table, one step per group and
-// round, while this node is the control leader. The table is its only durable state, so leadership
-// may change at any time.
+// Rebalancer changes the control group and the shards' Raft groups to match the cluster table. In
+// each round it makes at most one change per group. It is active only on the control leader. The
+// table is its only durable state, so leadership may change at any time.
 type Rebalancer struct {
 	// Immutable.
 	cfg          RebalancerConfig
@@ -144,12 +144,13 @@ func (rb *Rebalancer) lead(ctx context.Context, term uint64) {
 	}
 }
 
-// isLeader reports whether this node still leads in the term of the current round.
+// isLeader reports whether this node is still the leader of the term in which the round began.
 func (rb *Rebalancer) isLeader() bool {
 	return rb.group.raft.State() == raft.Leader && rb.group.raft.CurrentTerm() == rb.state.round.Term
 }
 
-// verifyLeader proves that this node led in the current round's term at some point during the call.
+// verifyLeader proves that, at some point during the call, this node was still the leader of the
+// term in which the round began.
 func (rb *Rebalancer) verifyLeader() error {
 	if err := rb.group.barrier(); err != nil {
 		return fmt.Errorf("cluster: verify control group leadership: %w", err)
@@ -175,7 +176,7 @@ func (rb *Rebalancer) pause(ctx context.Context, d time.Duration) {
 
 // reconcile runs one round.
 func (rb *Rebalancer) reconcile(ctx context.Context) (RebalanceProgress, error) {
-	// A node is alive only if gossip shows the same directory as the table.
+	// A node counts as alive only if gossip and the table agree on its data directory ID.
 	rb.state.updateLiveness(rb.group.Table(), func(name string, node table.Node) bool {
 		directory, err := replica.ParseDirectoryID(node.DirectoryID)
 		return name == rb.cfg.Node || err == nil && rb.cfg.Nodes.IsAlive(directory)
@@ -248,7 +249,6 @@ func (rb *Rebalancer) raiseFeatureLevel() error {
 	return nil
 }
 
-// collectReports fetches the reports of all live nodes.
 func (rb *Rebalancer) collectReports(ctx context.Context) {
 	at := rb.state.round
 	rb.state.roundReports = newRoundReports()
@@ -303,7 +303,8 @@ func (rb *Rebalancer) stepControl(ctx context.Context) (placement.StepKind, erro
 	return kind, nil
 }
 
-// removeLeftNodes deletes nodes from the table that have left and are out of the control group.
+// removeLeftNodes deletes nodes in state Left from the table once they are out of the control
+// group.
 func (rb *Rebalancer) removeLeftNodes(nodes []voterCandidate) error {
 	for name, node := range rb.group.Table().Nodes {
 		present := slices.ContainsFunc(nodes, func(n voterCandidate) bool { return n.name == name && n.present })
@@ -381,9 +382,9 @@ func (rb *Rebalancer) executeSteps(ctx context.Context, steps []placement.Step, 
 	return nil
 }
 
-// prepareStep updates the table before a step: it drops replicas that have left the group, and
-// assigns a number to a replica that the step adds. That replica's node opens it while the owner
-// adds it.
+// prepareStep updates the table before a step. It drops replicas that have left the Raft group. If
+// the step adds a replica, prepareStep assigns its number, which makes the target node open the
+// replica.
 func (rb *Rebalancer) prepareStep(t *table.Table, r group.MembershipReport, step *placement.Step) (number uint64, err error) {
 	if r.Busy {
 		return 0, nil

@@ -48,7 +48,8 @@ func (s *rebalancerTermState) updateLiveness(t *table.Table, isAlive func(name s
 
 // NodeReport is a node's response in a rebalancer round.
 type NodeReport struct {
-	// Owned describes the node's replicas that own their shard or know no leader.
+	// Owned has a report for each replica on the node that either owns its shard or knows no
+	// leader.
 	Owned []group.MembershipReport
 	// Lost lists the numbers of replicas that lost data. Stopped lists replicas that need an
 	// operator and must not be promoted or made leader.
@@ -74,7 +75,6 @@ func (o ShardReport) Newer(than ShardReport) bool {
 	return o.Report.Configuration > than.Report.Configuration
 }
 
-// roundReports aggregates the reports of one round.
 type roundReports struct {
 	owned    map[placement.ShardID]ShardReport
 	lost     map[uint64]bool // by replica number
@@ -108,8 +108,8 @@ func (r *roundReports) add(node string, nodeReport NodeReport) {
 }
 
 // placementGroup converts a report for placement.Next. A replica does not count as caught up if its
-// node is draining or did not report: a stopping node is not polled once it has left gossip,
-// although its replicas still respond.
+// node is draining or sent no report. The second case covers a stopping node that has left gossip:
+// the rebalancer no longer polls it, but its replicas still respond to Raft.
 func (r *roundReports) placementGroup(t *table.Table, report group.MembershipReport) placement.Group {
 	g := placement.Group{Leader: placement.ReplicaID(report.Leader), Busy: report.Busy}
 	for _, have := range report.Replicas {
@@ -127,8 +127,8 @@ func (r *roundReports) placementGroup(t *table.Table, report group.MembershipRep
 }
 
 // diffReplicas compares a shard's replicas in the table with its Raft configuration. drops lists
-// the replica numbers to delete from the table. waiting is the number already assigned to the
-// replica that step adds, or 0.
+// the replica numbers to delete from the table. If the step adds a replica that already has a
+// number, waiting is that number; otherwise it is 0.
 func (s *rebalancerTermState) diffReplicas(shard table.Shard, r group.MembershipReport, step placement.Step,
 	gone func(table.Replica) bool,
 ) (drops []uint64, waiting uint64, err error) {

@@ -22,8 +22,8 @@ type Response struct {
 
 	Joined     *JoinResponse       `json:"join,omitempty"`
 	Membership *MembershipResponse `json:"known,omitempty"`
-	// FeatureLevel is the highest level that the responder supports (0 means the first). In a
-	// rejected join it is the cluster's level.
+	// FeatureLevel is the highest level that the responder supports; 0 means level 1. If a join was
+	// rejected, it is the cluster's level instead.
 	FeatureLevel int `json:"feature_level,omitempty"`
 }
 

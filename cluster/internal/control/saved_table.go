@@ -19,8 +19,8 @@ import (
 // it and never acts on an older one. The saved table also lets it start without a control leader.
 const savedTablePath = datadir.ControlDir + "/table.json"
 
-// savedMetadataPath holds the metadata of the saved table or of a later one. It is a separate file
-// because the table can change hundreds of times per second.
+// savedMetadataPath holds the cluster metadata, which is at least as new as the saved table. It is
+// a separate file because the table can change hundreds of times per second.
 const savedMetadataPath = datadir.ControlDir + "/documents.json"
 
 // loadTable returns the saved table, or nil.

@@ -49,9 +49,9 @@ func (c *fileStore) SetUint64(key []byte, value uint64) error {
 	return c.BoltStore.SetUint64(key, value)
 }
 
-// Set implements raft.StableStore. A crash between the two writes pairs the new candidate with an
-// old vote term. That is harmless: raft has already stored the newer current term, so it never
-// votes in the old one.
+// Set implements raft.StableStore. It writes a vote's candidate and then its term, so a crash can
+// pair the new candidate with an old term. That is harmless, because Raft has already stored a
+// newer current term and never votes in the old term again.
 func (c *fileStore) Set(key, value []byte) error {
 	if err := c.BoltStore.Set(key, value); err != nil || string(key) != raftlib.VoteCandidate || c.vote == 0 {
 		return err

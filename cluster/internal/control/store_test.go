@@ -60,8 +60,8 @@ func openLog(t *testing.T, fs vfs.FS) *raftlog.DB {
 	return db
 }
 
-// After a power loss, both stores have either the new vote or the previous one. An old candidate
-// paired with a new term would get the vote without a check of its log.
+// After a power loss, both stores have either the new vote or the previous one. If a store paired
+// the old candidate with the new term, Raft would vote for that candidate without checking its log.
 func TestVoteIsAtomic(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	db := openLog(t, fs)

@@ -17,7 +17,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// hangingStore is a log store whose writes block, once hung is set, until resume is closed.
+// hangingStore is a log store whose writes can hang. Setting hung blocks them, and closing resume
+// releases them.
 type hangingStore struct {
 	*raft.InmemStore
 
@@ -57,8 +58,8 @@ func startVoter(t *testing.T, links *memnet.StreamNetwork, me replica.ID, voters
 	return &Group{raft: r, port: port, me: me, fsm: &fsm{table: &table.Table{HeartbeatMS: timeout.Milliseconds()}}}
 }
 
-// hashicorp/raft rejects every proposal after a second transfer to a follower whose replication
-// is blocked, so such a transfer must not start.
+// Leadership must not be transferred to a follower whose replication is blocked. After two such
+// attempts, hashicorp/raft would reject every proposal.
 func TestTransferToStalledFollowerLeavesGroupWritable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ids := []replica.ID{{Node: "a", Number: 1}, {Node: "b", Number: 2}, {Node: "c", Number: 3}}

@@ -37,8 +37,8 @@ func (n voterCandidate) ready() bool { return n.present && n.healthy && n.caught
 
 // nextStep returns the next change to the control group's configuration, or StepNone if none is
 // needed or possible. Every node becomes a member, and chooseVoters selects the voters. No step
-// leaves the group without a healthy quorum, and a single voter grows to three only once both new
-// replicas have caught up.
+// leaves the group without a healthy quorum. A group grows from one voter to three only after both
+// new replicas have caught up.
 func nextStep(nodes []voterCandidate, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
 	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b voterCandidate) int { return cmp.Compare(a.id, b.id) })
 	target := chooseVoters(nodes, leader)
@@ -75,8 +75,8 @@ func nextStep(nodes []voterCandidate, leader raft.ServerID) (placement.StepKind,
 	return retireVoter(nodes, target, leader)
 }
 
-// retireVoter demotes or removes one surplus voter, preferring departed and then unhealthy ones. A
-// surplus leader transfers leadership first.
+// retireVoter demotes or removes one surplus voter. It picks voters on departed nodes first, then
+// unhealthy voters. If the leader itself is surplus, it first transfers leadership.
 func retireVoter(nodes []voterCandidate, target []raft.ServerID, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
 	var surplus []voterCandidate
 	for _, n := range nodes {

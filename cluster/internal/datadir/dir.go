@@ -58,8 +58,8 @@ type Identity struct {
 	HeartbeatMS int64 `json:"heartbeat_ms,omitempty"`
 	// Control is the node's replica number in the control group, or 0 if it formed the cluster.
 	Control uint64 `json:"control,omitempty"`
-	// Joining is the ID of the cluster that accepted this node, until ClusterID is set. It keeps
-	// partially replicated data out of any other cluster.
+	// Joining is the ID of the cluster that accepted this node, until ClusterID is set. It prevents
+	// a node with partially replicated data from joining a different cluster.
 	Joining string `json:"joining,omitempty"`
 }
 
@@ -247,8 +247,8 @@ func decodeIdentity(data []byte) (Identity, replica.DirectoryID, error) {
 	return i, id, nil
 }
 
-// checkForeign rejects a directory that has files but no identity, unless a crash during creation
-// could have left them.
+// checkForeign rejects a non-empty directory that has no identity file. It tolerates the files that
+// a crash while creating the directory can leave behind.
 func checkForeign(fsys vfs.FS, path string) error {
 	names, err := fsys.List(path)
 	if err != nil {

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// checkPeriod is the age at which a write triggers a new measurement. An idle node does not
-	// poll.
+	// A write triggers a new measurement of free space if the last one is older than checkPeriod.
+	// An idle node does not measure.
 	checkPeriod = time.Second
-	// writeAmplification estimates the disk bytes per batch byte: log and state, each written again
-	// when flushed.
+	// writeAmplification estimates how often each byte of a batch is written to disk. The log and
+	// the state store each write it once, and once more when they flush.
 	writeAmplification = 4
 	// MinBytes is the smallest supported file system. On a smaller one, the write-ahead logs and
 	// memtable flushes of the two databases could fill the disk even while writes are rejected.
@@ -92,8 +92,8 @@ func (s *SpaceMonitor) CheckSize(isNew bool) error {
 // Admit reports whether a batch of n bytes may be written.
 func (s *SpaceMonitor) Admit(n int) bool { return s.Take(int64(n) * writeAmplification) }
 
-// Take reserves disk space and reports whether it is available. It does no I/O, but requests a new
-// measurement when the last one is stale or half used up.
+// Take reserves disk space and reports whether it is available. It does no I/O. It requests a new
+// measurement if the last one is stale or half of the measured headroom has been used.
 func (s *SpaceMonitor) Take(bytes int64) bool {
 	left := s.left.Add(-bytes)
 	if left < s.half.Load() || s.full.Load() || time.Now().UnixNano()-s.checked.Load() > int64(checkPeriod) {

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Member is one run of a node, as seen by gossip.
+// Member is a node's process as seen by gossip. A restarted node is a new Member.
 type Member struct {
 	Node     placement.NodeID
 	Start    uint64
@@ -34,9 +34,9 @@ type Member struct {
 	unverified bool      // was dead and is reported alive; see MarkVerified
 }
 
-// outranks reports whether m rather than other represents their common node name. A member without
-// a cluster does not displace one that has joined, since it may be misconfigured with a duplicate
-// name.
+// outranks decides between two members with the same node name, and reports whether m wins. A
+// member that has not joined a cluster does not displace one that has, because the newcomer may be
+// misconfigured with a duplicate name.
 func (m Member) outranks(other Member) bool {
 	switch {
 	case m.Alive != other.Alive:
@@ -48,7 +48,7 @@ func (m Member) outranks(other Member) bool {
 	}
 }
 
-// Config configures Members.
+// Config configures a MemberTracker.
 type Config struct {
 	Node         placement.NodeID
 	Start        uint64
@@ -84,10 +84,10 @@ type MemberTracker struct {
 // broadcastTimeout limits the wait for a leave or update message to spread.
 const broadcastTimeout = 2 * time.Second
 
-// maxBroadcastSlowdown caps Config.Slowdown for broadcasts, which joining and leaving wait for.
+// maxBroadcastSlowdown caps Config.Slowdown for broadcasts, because joins and leaves wait for them.
 const maxBroadcastSlowdown = 50
 
-// New starts gossip. Use Seeds to find other members.
+// New starts gossip. Use SeedDiscovery to find other members.
 func New(cfg Config) (*MemberTracker, error) {
 	m := &MemberTracker{cfg: cfg, timeout: broadcastTimeout, meta: cfg.Meta, started: time.Now(), known: make(map[string]Member)}
 	conf := memberlist.DefaultLANConfig()
@@ -116,7 +116,7 @@ func New(cfg Config) (*MemberTracker, error) {
 	if m.list, err = memberlist.Create(conf); err != nil {
 		return nil, fmt.Errorf("cluster: start gossip on %s: %w", cfg.Bind, err)
 	}
-	// Read it now: memberlist returns its local node without locking.
+	// Read the address only once, here: access to memberlist's local node is not synchronized.
 	m.self = m.list.LocalNode().Address()
 	return m, nil
 }
@@ -182,13 +182,13 @@ func (m *MemberTracker) SetCluster(id string) {
 	_ = m.list.UpdateNode(m.timeout)
 }
 
-// All returns one member per node name, sorted by name. It prefers the latest live run.
+// All returns one member per node name, sorted by name. It prefers a node's newest live process.
 func (m *MemberTracker) All() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	newest := make(map[placement.NodeID]Member, len(m.known))
 	for _, member := range m.known {
-		// Start numbers alone do not decide: they begin again at 1 after a disk loss.
+		// Comparing start numbers is not enough, because they begin again at 1 after a disk loss.
 		if now, ok := newest[member.Node]; !ok || member.outranks(now) {
 			newest[member.Node] = member
 		}
@@ -198,7 +198,7 @@ func (m *MemberTracker) All() []Member {
 	return all
 }
 
-// Address returns the peer address of a node's latest run.
+// Address returns the peer address of a node's newest process.
 func (m *MemberTracker) Address(node placement.NodeID) (string, bool) {
 	for _, member := range m.All() {
 		if member.Node == node {
@@ -250,7 +250,6 @@ func (m *MemberTracker) Close() error {
 	return nil
 }
 
-// update records a membership event.
 func (m *MemberTracker) update(n *memberlist.Node, alive bool) {
 	member, err := decodeMember(n)
 	if err != nil {
@@ -285,7 +284,6 @@ func (m *MemberTracker) update(n *memberlist.Node, alive bool) {
 	m.notify(before.Alive, member)
 }
 
-// notify logs and reports a change of member.
 func (m *MemberTracker) notify(wasAlive bool, member Member) {
 	if wasAlive != member.Alive && member.Node != m.cfg.Node {
 		m.mu.Lock()
@@ -304,7 +302,7 @@ func (m *MemberTracker) notify(wasAlive bool, member Member) {
 	m.cfg.Changed()
 }
 
-// supersededLocked reports whether a later start of the same directory is known.
+// supersededLocked reports whether the member's node has since restarted on the same directory.
 func (m *MemberTracker) supersededLocked(member Member) bool {
 	for _, other := range m.known {
 		if other.Node == member.Node && other.Directory == member.Directory && other.Start > member.Start {
@@ -360,11 +358,11 @@ func (m *MemberTracker) NameConflict() (Member, bool) {
 	return Member{}, false
 }
 
-// StartExpiry is how long a node must be down before its run is considered ended.
+// StartExpiry is how long a node must be down before its process is assumed to have exited.
 const StartExpiry = 30 * time.Second
 
-// StartEnded reports whether the data directory has been started again or the given run has not
-// been alive for StartExpiry.
+// StartEnded reports whether the process with the given start number is gone: its node has
+// restarted, or has been down for StartExpiry.
 func (m *MemberTracker) StartEnded(node placement.NodeID, directory replica.DirectoryID, start uint64, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -47,7 +47,7 @@ func startMember(t *testing.T, n *memnet.GossipNetwork, name string, start uint6
 	return g
 }
 
-// ring returns one key, or nil for none.
+// ring returns a keyring that holds key, or nil if no key is given.
 func ring(t *testing.T, key []byte) *Keys {
 	t.Helper()
 	if len(key) == 0 {

@@ -25,7 +25,7 @@ const (
 	resolveTimeout = 5 * time.Second
 )
 
-// Resolver is the subset of net.Resolver that Seeds uses.
+// Resolver is the subset of net.Resolver that SeedDiscovery uses.
 type Resolver interface {
 	LookupHost(ctx context.Context, host string) ([]string, error)
 	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)

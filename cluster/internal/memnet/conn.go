@@ -84,7 +84,6 @@ type oneWayStream struct {
 	changed    chan struct{} // closed and cleared on each change; nil without waiters
 }
 
-// bufferedWrite is the data of one write.
 type bufferedWrite struct {
 	at   time.Time // arrival time
 	data []byte
@@ -196,8 +195,8 @@ func (s *oneWayStream) sendLocked(p []byte) {
 	s.changedLocked()
 }
 
-// waitLocked releases the lock until the stream or link changes, until is reached, or deadline
-// passes.
+// waitLocked releases the lock and waits for a change to the stream or link. It stops waiting at
+// the earlier of the two given times.
 func (s *oneWayStream) waitLocked(linkChanged <-chan struct{}, until, deadline time.Time) error {
 	var arrived, expired <-chan time.Time
 	if !until.IsZero() {

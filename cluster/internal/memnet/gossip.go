@@ -89,7 +89,6 @@ func (g *GossipTransport) DialTimeout(address string, timeout time.Duration) (ne
 	return byteCountingConn{c, &g.host.network.gossiped}, nil
 }
 
-// byteCountingConn counts the bytes read and written.
 type byteCountingConn struct {
 	net.Conn
 

@@ -50,8 +50,8 @@ func (h *Host) OpenConns() (ends []string) {
 	return ends
 }
 
-// Down disconnects the host permanently. Without powerLoss, peers see their connections reset
-// immediately, as after a process exit. With it, they notice only when they time out or the host
+// Down disconnects the host permanently. Normally, peers see their connections reset immediately,
+// as after a process exit. If powerLoss is set, peers notice only when they time out or the host
 // boots again.
 func (h *Host) Down(powerLoss bool) {
 	n := h.network

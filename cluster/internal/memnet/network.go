@@ -45,7 +45,7 @@ type LinkConfig struct {
 	Loss   float64       // fraction of datagrams dropped and of segments retransmitted
 
 	Bandwidth int  // bytes per second of each connection; 0 means unlimited
-	Backoff   bool // after a cut, data waits as long again as it waited during the cut
+	Backoff   bool // models TCP backoff: data held up by a cut waits twice as long
 }
 
 const retransmitDelay = 200 * time.Millisecond
@@ -100,7 +100,7 @@ func (n *Network) link(from, to string) *link {
 	return l
 }
 
-// sampleDelay returns a packet's delay and whether it arrives if it is a datagram.
+// sampleDelay picks a random delay for a packet. arrives is false if a datagram would be lost.
 func (l *link) sampleDelay() (d time.Duration, arrives bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,7 +130,7 @@ func (l *link) transmitTime(size int) time.Duration {
 	return time.Duration(size) * time.Second / time.Duration(l.config.Bandwidth)
 }
 
-// withBackoff delays an arrival that fell into the last cut, like TCP's retransmission backoff.
+// withBackoff postpones data that was due while the link was cut, as TCP's backoff would.
 func (l *link) withBackoff(at time.Time) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -161,8 +161,8 @@ func (n *Network) Cut(from, to string, is bool) {
 	n.Set(from, to, func(w *LinkConfig) { w.Cut = is })
 }
 
-// Boot starts a host and resets the half-open connections to its previous run. It panics if the
-// host is up.
+// Boot starts a host and resets any connections that peers still hold from before it went down. It
+// panics if the host is already up.
 func (n *Network) Boot(name string) *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()

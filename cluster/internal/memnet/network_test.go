@@ -122,7 +122,8 @@ func TestStreamFaults(t *testing.T) {
 	})
 }
 
-// Peers see a reset immediately after a process exit, but only at the reboot after a power loss.
+// When a process exits, peers see their connections reset immediately. After a power loss, they see
+// the reset only when the host reboots.
 func TestHostDown(t *testing.T) {
 	for _, powerLoss := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

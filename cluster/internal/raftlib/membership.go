@@ -63,8 +63,8 @@ func ConfigurationOf(servers []StoredServer) (c raft.Configuration) {
 
 var errUnknownChange = errors.New("cluster: change replicas: unknown kind of change")
 
-// Change makes one membership change and waits until it is applied. It fails unless previous is the
-// index of the latest configuration, or 0.
+// Change makes one membership change and waits until it is applied. If previous is not 0, it must
+// be the index of the latest configuration, or the change fails.
 func (r *Raft) Change(kind placement.StepKind, id raft.ServerID, previous uint64) error {
 	replica, err := replica.Parse(id)
 	if err != nil {

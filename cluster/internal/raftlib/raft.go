@@ -41,8 +41,8 @@ func Start(conf *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.Stab
 // Abort starts shutting the replica down and interrupts every Wait. It does not block.
 func (r *Raft) Abort() { r.shutdown() }
 
-// Close shuts the replica down, waits for its goroutines and closes its transport. It depends on
-// the local disk, but not on any peer.
+// Close shuts the replica down, waits for its goroutines and closes its transport. It may wait for
+// the local disk, but never waits for a peer.
 func (r *Raft) Close() {
 	r.shutdown().Error() //nolint:errcheck // always nil
 }
@@ -58,9 +58,9 @@ func (r *Raft) WaitContext(ctx context.Context, future raft.Future) error {
 	giveUp := sync.OnceFunc(func() { close(interrupt) })
 	defer context.AfterFunc(ctx, giveUp)()
 	defer context.AfterFunc(r.aborted, giveUp)()
-	// Future.Error also selects on ShutdownCh, an exported field of an unexported type that nothing
-	// else reads. Calling Error on a helper goroutine instead would leak that goroutine. Futures
-	// without the field are already resolved.
+	// Setting a future's ShutdownCh field makes Future.Error interruptible. The type is unexported,
+	// so this needs reflection; nothing else reads the field. Calling Error on a helper goroutine
+	// instead would leak that goroutine. Futures without the field are already resolved.
 	if field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh"); field.CanSet() {
 		field.Set(reflect.ValueOf(interrupt))
 	}
@@ -127,9 +127,9 @@ func IsNew(logs raft.LogStore, snaps raft.SnapshotStore) (bool, error) {
 	return len(snapshots) == 0, err
 }
 
-// DefaultHeartbeatTimeout is how long followers wait for a leader, and a leader for a quorum. It is
-// recorded when the cluster is created and has no flag, because leases require the same value on
-// all nodes.
+// DefaultHeartbeatTimeout is how long a follower waits to hear from its leader, and how long a
+// leader waits to hear from a quorum. It is fixed when the cluster is created and has no flag,
+// because leases require the same value on all nodes.
 const DefaultHeartbeatTimeout = 500 * time.Millisecond
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// blockedStore blocks the main loop in its first write as leader, until resume is closed.
+// blockedStore blocks a new leader's first log write until resume is closed.
 type blockedStore struct {
 	*raft.InmemStore
 
@@ -23,7 +23,7 @@ func (s blockedStore) StoreLogs(logs []*raft.Log) error {
 	return s.InmemStore.StoreLogs(logs)
 }
 
-// The bubble fails if Wait blocks or leaves a goroutine behind.
+// synctest fails this test if Wait blocks or leaks a goroutine.
 func TestWaitAbandonsUnresolvedFutures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, snapshots := blockedStore{raft.NewInmemStore(), make(chan struct{})}, raft.NewInmemSnapshotStore()

@@ -23,7 +23,6 @@ func (s *logCache) stored(logs []*raft.Log) {
 	s.tail.push(logs)
 }
 
-// find looks for an entry in memory.
 func (s *logCache) find(index uint64) (l raft.Log, found bool) {
 	l, found = s.tail.get(index)
 	if !found {
@@ -71,7 +70,7 @@ type entryCache struct {
 	bytes int        // total size of their data
 }
 
-// push adds entries. An entry that does not follow the newest starts a new run.
+// push adds entries. If an index is not consecutive, the entries cached so far are discarded.
 func (t *entryCache) push(logs []*raft.Log) {
 	for _, l := range logs {
 		if n := len(t.logs); n > 0 && t.logs[n-1].Index+1 != l.Index {
@@ -89,7 +88,6 @@ func (t *entryCache) push(logs []*raft.Log) {
 	t.logs = t.logs[drop:]
 }
 
-// get returns the entry at index, if it is in the run.
 func (t *entryCache) get(index uint64) (raft.Log, bool) {
 	if len(t.logs) == 0 || index < t.logs[0].Index || index > t.logs[len(t.logs)-1].Index {
 		return raft.Log{}, false

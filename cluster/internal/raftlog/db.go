@@ -274,7 +274,6 @@ const (
 	keyStable         = 's' // followed by the raft.StableStore key
 )
 
-// replicaKeyPrefix is the key prefix of one replica.
 type replicaKeyPrefix []byte
 
 func keysOf(shard placement.ShardID, number uint64) replicaKeyPrefix {
@@ -289,7 +288,6 @@ func (k replicaKeyPrefix) of(kind byte) []byte {
 	return append(append(make([]byte, 0, len(k)+9), k...), kind)
 }
 
-// entry returns the key of a log entry.
 func (k replicaKeyPrefix) entry(index uint64) []byte {
 	return binary.BigEndian.AppendUint64(k.of(keyLog), index)
 }
@@ -307,7 +305,6 @@ func (k replicaKeyPrefix) putEntry(dst []byte, index uint64) {
 // entryBytes returns the length of the key of a log entry.
 func (k replicaKeyPrefix) entryBytes() int { return len(k) + 9 }
 
-// stable returns the database key for a raft.StableStore key.
 func (k replicaKeyPrefix) stable(name []byte) []byte { return append(k.of(keyStable), name...) }
 
 // stallDetector tracks the oldest write in progress. Queries take no lock, so they never block.

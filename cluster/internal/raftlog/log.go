@@ -112,8 +112,8 @@ func (g *Log) cached(index uint64, l *raft.Log) (found bool, truncations uint64)
 	return found, g.cache.truncations
 }
 
-// read returns consecutive entries from index, up to about entryCacheBytes, or none if index is
-// missing. Reading ahead makes the log scans at startup five times faster.
+// read returns about entryCacheBytes of consecutive entries, starting at index. It returns nothing
+// if that entry is missing. Reading ahead makes the log scans at startup five times faster.
 func (g *Log) read(index uint64) ([]*raft.Log, error) {
 	iter, err := g.db.db.NewIter(&pebble.IterOptions{LowerBound: g.keys.entry(index), UpperBound: g.keys.of(keyLog + 1)})
 	if err != nil {

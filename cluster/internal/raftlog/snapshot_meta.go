@@ -86,7 +86,7 @@ func (g *Log) SetSnapshot(s SnapshotMeta) error { return g.storeMeta(keySnapshot
 // if there is none.
 func (g *Log) PendingInstall() (SnapshotMeta, error) { return g.loadMeta(keyPendingInstall) }
 
-// SetPendingInstall durably sets the marker.
+// SetPendingInstall durably records that a received snapshot is about to be restored.
 func (g *Log) SetPendingInstall(s SnapshotMeta) error { return g.storeMeta(keyPendingInstall, s) }
 
 func (g *Log) loadMeta(kind byte) (SnapshotMeta, error) {
@@ -108,7 +108,7 @@ func (g *Log) storeMeta(kind byte, s SnapshotMeta) error {
 	return g.db.set(g.keys.of(kind), data)
 }
 
-// ClearPendingInstall durably removes the marker.
+// ClearPendingInstall durably removes the record written by SetPendingInstall.
 func (g *Log) ClearPendingInstall() error {
 	return g.db.check(g.db.db.Delete(g.keys.of(keyPendingInstall), pebble.Sync))
 }

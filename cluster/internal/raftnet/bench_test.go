@@ -66,7 +66,7 @@ func (c *tcpCluster) dial(ctx context.Context, node string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", c.listeners[int(node[1]-'0')].Addr().String())
 }
 
-// open starts the replicas of a group, of which one begins the first election.
+// open starts the replicas of a group and makes one of them start an election.
 func (c *tcpCluster) open(g int) {
 	c.b.Helper()
 	var all raft.Configuration
@@ -177,8 +177,8 @@ func BenchmarkMuxIdle(b *testing.B) {
 	}
 }
 
-// BenchmarkMuxCommit commits entries of 250 bytes through 16 groups with logs in
-// memory: the transport and Raft alone.
+// BenchmarkMuxCommit commits 250-byte entries in 16 groups. The logs are in memory, so it measures
+// only the transport and Raft.
 func BenchmarkMuxCommit(b *testing.B) {
 	const groups = 16
 	c := newTCPCluster(b, groups)

@@ -96,7 +96,7 @@ func (s listSnapshot) Persist(sink raft.SnapshotSink) error {
 
 func (s listSnapshot) Release() {}
 
-// newMuxCluster starts groups shards on three nodes.
+// newMuxCluster starts the given number of Raft groups on three nodes.
 func newMuxCluster(t *testing.T, groups int, f fault.Set) *muxCluster {
 	t.Helper()
 	c := &muxCluster{
@@ -163,7 +163,7 @@ func (c *muxCluster) run(i int) {
 
 func (c *muxCluster) clock() time.Duration { return time.Since(c.start) }
 
-// stop ends a node. A crash is a stop whose peers are not told.
+// stop stops a node without notifying its peers, as a crash would.
 func (c *muxCluster) stop(i int) {
 	c.t.Helper()
 	n := c.nodes[i]
@@ -184,8 +184,8 @@ func (c *muxCluster) close() {
 	}
 }
 
-// leader waits for a leader with a lease. It retries failed transfers, which leave the leader
-// without one.
+// leader waits for a leader that holds a lease. A failed leadership transfer leaves the leader
+// without a lease, so the transfer is retried.
 func (c *muxCluster) leader(group, except int) int {
 	c.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
@@ -386,7 +386,7 @@ func (p *fakeReplica) none(t *testing.T, what string) {
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// seedCount returns all, or a fraction of it in short mode.
+// seedCount returns the number of seeds to test, which is lower under -short.
 func seedCount(all uint64) uint64 {
 	if testing.Short() {
 		return (all + 5) / 6

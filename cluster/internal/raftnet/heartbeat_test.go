@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// A heartbeat takes the fast path only while the main loop cannot change its term or leader.
+// A heartbeat bypasses Raft's main loop only while that loop cannot change the replica's term or
+// leader.
 func TestHeartbeatFastPath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
@@ -67,7 +68,7 @@ func TestHeartbeatFastPath(t *testing.T) {
 		}
 		b.onHeartbeat = nil
 
-		// Busy with an append of the same leader, for many heartbeat timeouts.
+		// Keep the follower busy with an append from the same leader for many heartbeat timeouts.
 		done := make(chan error, 1)
 		go func() {
 			done <- a.AppendEntries(b.me.ServerID(), "", &raft.AppendEntriesRequest{Term: 5, PrevLogEntry: 1, PrevLogTerm: 1},

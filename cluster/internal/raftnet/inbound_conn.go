@@ -114,7 +114,8 @@ func (a *inboundConn) run(r *bufio.Reader) error {
 		case wire.FrameHeartbeats:
 			err = a.handleHeartbeats(data, response)
 		case wire.FrameMessage:
-			// Cached log entries alias the frame, so copy a small frame out of a large buffer.
+			// Copy a small frame out of a large buffer. Cached log entries would otherwise pin the
+			// buffer.
 			if cap(data) > 2*len(data)+1024 {
 				err = a.handleFrame(slices.Clone(data))
 			} else {
@@ -287,7 +288,6 @@ func (a *inboundConn) write() {
 // maxInbound limits the accepted connections.
 const maxInbound = 1024
 
-// inboundConnSet tracks incoming connections and their goroutines.
 type inboundConnSet struct {
 	running sync.WaitGroup
 

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// FuzzMuxConn checks that a node survives arbitrary input and stops serving at its end.
+// FuzzMuxConn checks that a node survives arbitrary input and stops serving the connection at EOF.
 func FuzzMuxConn(f *testing.F) {
 	address := wire.ReplicaRoute{Group: 1, Directory: replica.DirectoryID{2}, To: 2, From: 1}
 	start := wire.AppendHello(nil, wire.Hello{Kind: wire.ConnAppends, Node: "a", Directory: replica.DirectoryID{1}, Target: "b"})
@@ -133,7 +133,7 @@ func TestMuxHelloTimeout(t *testing.T) {
 	})
 }
 
-// A peer has one connection of each kind, and none after close.
+// The set keeps one connection of each kind per peer. Closing the set closes all connections.
 func TestInboundConns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newInboundConns()

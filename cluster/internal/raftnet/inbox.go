@@ -21,8 +21,9 @@ type inboundRequest struct {
 	reply   func(wire.Response) // must not block
 }
 
-// inbox queues the requests for one replica and processes them in order. Its worker runs only while
-// there are requests, so an idle replica has no goroutine and a stuck one blocks no other.
+// inbox queues the requests for one replica and processes them in order. Each inbox has its own
+// worker goroutine, so a stuck replica does not block others. The worker exits when the inbox is
+// empty.
 type inbox struct {
 	process func(*inboundRequest) wire.Response
 
@@ -81,7 +82,8 @@ func (b *inbox) processed(in *inboundRequest) {
 	b.bytes -= in.bytes
 }
 
-// close rejects new requests and waits for the queued ones. process must no longer block.
+// close rejects new requests and waits for the queued ones. The caller must first make sure that
+// the process callback no longer blocks.
 func (b *inbox) close() {
 	b.mu.Lock()
 	b.closed = true

@@ -26,9 +26,9 @@ func newLeaderState(cfg *Config, self raft.ServerID, state *atomic.Pointer[raftA
 	return &leaderState{cfg: cfg, self: self, state: state, lease: newLease(cfg.Timeout)}
 }
 
-// HoldsLease reports whether this replica led in term, with no later leader elected, at some point
-// during the call. It reads the clock, the state and the term in that order, to detect leadership
-// that was lost and regained.
+// HoldsLease reports whether, at some point during the call, this replica was the leader of term
+// and no later leader had been elected. It reads the clock, the Raft state and the term in that
+// order, to detect leadership that was lost and regained.
 func (l *leaderState) HoldsLease(term uint64) bool {
 	hooks := l.state.Load()
 	if hooks == nil {
@@ -85,8 +85,8 @@ func (l *leaderState) lastResponse(id raft.ServerID) time.Time {
 	return lastContact
 }
 
-// healthyTimeouts is how many heartbeat timeouts a follower counts as healthy after its last
-// response.
+// A follower counts as healthy if it has responded within the last healthyTimeouts heartbeat
+// timeouts.
 const healthyTimeouts = 2
 
 // progressTracker tracks the followers' match indexes, which hashicorp/raft does not expose.

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// transferTicket is a transfer ticket that a follower issued to this leader.
+// transferTicket is a follower's single-use permission to transfer leadership to that follower.
 type transferTicket struct {
 	issuer raft.ServerID
 	term   uint64
@@ -56,8 +56,8 @@ func (t *Transport) FetchTicket(id raft.ServerID) error {
 	return err
 }
 
-// TimeoutNow implements raft.Transport. It ends the lease in case the caller has not, and requests
-// a ticket unless FetchTicket left a fresh one.
+// TimeoutNow implements raft.Transport. It ends the lease, if the caller has not already done so.
+// It uses the ticket from FetchTicket if that is still valid, and otherwise requests a new one.
 func (t *Transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.TimeoutNowRequest, _ *raft.TimeoutNowResponse) error {
 	hooks := t.hooks.Load()
 	if hooks == nil {
@@ -76,7 +76,7 @@ func (t *Transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.T
 		}
 	}
 	if ticket.term != term {
-		return errRPCCanceled // only the lease of that term has ended
+		return errRPCCanceled // the term changed, and the lease was ended only for the earlier term
 	}
 	_, err := t.roundTrip(id, wire.Message{Kind: wire.MessageTimeoutNow, Term: term, Ticket: ticket.number}, ticketTTL)
 	return err
@@ -89,11 +89,11 @@ var ErrNoSuccessor = errors.New("no reachable replica accepts leadership")
 
 var errSuccessorNotReady = errors.New("no eligible replica is reachable and up to date")
 
-// FindSuccessor waits up to one heartbeat timeout for a voter that is ready to lead: the given one,
-// or any if to is empty. The voter must respond after the call starts, have the log up to the index
-// last, and issue a ticket.
+// FindSuccessor waits up to one heartbeat timeout for a voter that is ready to lead. If to is not
+// empty, only that voter is considered. A voter is ready if it responds during the call, has all
+// entries up to the given index, and issues a transfer ticket.
 //
-// Call it before every leadership transfer. After repeated transfers to a follower whose
+// Call FindSuccessor before every leadership transfer. After repeated transfers to a follower whose
 // replication is blocked, hashicorp/raft stays in the transfer state and rejects all proposals.
 func (t *Transport) FindSuccessor(ctx context.Context, to raft.ServerID, last uint64) (raft.Server, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, t.mux.cfg.Timeout, errSuccessorNotReady)
@@ -161,8 +161,8 @@ func (t *transferTicketIssuer) issue(term uint64, leader raft.ServerID, now time
 	return t.number
 }
 
-// redeem consumes a ticket and returns its remaining lifetime, which is positive only if it is
-// valid.
+// redeem consumes a ticket and returns its remaining lifetime. The result is zero or negative for
+// an invalid ticket.
 func (t *transferTicketIssuer) redeem(number, term uint64, leader raft.ServerID, now time.Duration) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()

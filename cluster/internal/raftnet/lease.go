@@ -14,10 +14,10 @@ const LeaseTenths = 9
 
 // lease proves to a leader that no other leader has been elected.
 //
-// A voter that acknowledges an append denies votes for a full heartbeat timeout after processing
-// it, which is after it was sent. Every election needs a vote from each quorum. So if a quorum has
-// acknowledged appends sent at time t or later, no other leader exists before t plus the timeout.
-// The arrival time of a response proves nothing, because it may have been delayed.
+// After a voter acknowledges an append, it denies votes for a full heartbeat timeout. Suppose that
+// a quorum has acknowledged appends sent at time t or later. Any new leader needs a vote from that
+// quorum, so none can be elected before t plus the timeout. The lease counts from the send time
+// because a response may have been delayed.
 type lease struct {
 	duration time.Duration
 
@@ -53,7 +53,7 @@ func (l *lease) end(term uint64) {
 	l.ended = max(l.ended, term)
 }
 
-// holds reports whether the lease of me, the leader in term, is valid at now.
+// holds reports whether the given leader has a valid lease for term at the given time.
 func (l *lease) holds(term uint64, voters []raft.ServerID, me raft.ServerID, now time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -72,7 +72,6 @@ type Config struct {
 
 var errNoHandler = errors.New("cluster: this node serves no peer requests")
 
-// peerLinkPair holds the two outgoing links to a node.
 type peerLinkPair struct {
 	control *peerLink
 	appends *peerLink
@@ -182,15 +181,15 @@ func (m *Mux) tick(now time.Time) bool {
 	m.mu.Unlock()
 	again := m.snapshots.tick()
 	for _, p := range peers {
-		// The operand order matters: every link must tick.
+		// Call tick on the left of ||, so that short-circuit evaluation skips no link.
 		again = p.control.tick(now) || again
 		again = p.appends.tick(now) || again
 		// Appends may wait for a slow disk, so only the control link can detect a dead peer.
 		if conn := p.control.dead(now); conn != nil {
 			m.log.Warn("peer unresponsive; closing its raft connections", "peer", p.control.node)
 			conn.close()
-			// Close the append connection even if it is idle. After a long outage, TCP's
-			// retransmission backoff could delay it for as long again.
+			// Close the append connection too, even if it is idle. TCP's retransmission backoff
+			// could otherwise keep it blocked long after the outage has ended.
 			if conn := p.appends.connection(); conn != nil {
 				conn.close()
 			}

@@ -50,7 +50,6 @@ type outgoingMessage struct {
 	bytes   []byte // unsent remainder
 }
 
-// newOutboundConn starts the reader.
 func newOutboundConn(l *peerLink, raw net.Conn) *outboundConn {
 	c := &outboundConn{link: l, conn: raw, gone: make(chan struct{}), pending: make(map[uint64]*outboundRPC)}
 	l.mux.running.Go(c.receive)
@@ -147,8 +146,9 @@ func (c *outboundConn) track(rpc *outboundRPC) uint64 {
 	return c.lastID
 }
 
-// nextQueue returns the next queue to send from, with partial set, or nil. It skips stalled groups,
-// and large messages that would exceed wire.MaxOpenMessages.
+// nextQueue returns the next queue to send from, or nil. The queue's partial field holds the
+// message to send. nextQueue skips stalled groups, and large messages that would exceed
+// wire.MaxOpenMessages.
 func (c *outboundConn) nextQueue() *rpcQueue {
 	l := c.link
 	l.mu.Lock()
@@ -282,7 +282,7 @@ func (c *outboundConn) match(rpcs []*outboundRPC, responses []wire.NumberedRespo
 	return rpcs
 }
 
-// removeExpired moves abandoned and timed-out pending RPCs to late.
+// removeExpired removes abandoned and timed-out pending RPCs and appends them to the given slice.
 func (c *outboundConn) removeExpired(late []*outboundRPC, now time.Time) []*outboundRPC {
 	for id, rpc := range c.pending {
 		if rpc.expired(now) {

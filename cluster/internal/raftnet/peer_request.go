@@ -16,9 +16,9 @@ import (
 // connection carries one request at a time.
 
 const (
-	// maxRequestBytes limits a request or response. The largest is a report on all shards.
+	// maxRequestBytes limits a request or response. It must fit a report that covers all shards.
 	maxRequestBytes = 1 << 20
-	// RequestTimeout limits a request. The slowest is a membership change.
+	// RequestTimeout limits the duration of a request. It must allow for a membership change.
 	RequestTimeout = 10 * time.Second
 )
 

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxInFlight limits the unacknowledged appends per group and peer. More did not improve
-	// throughput, because entries accumulate into the next append.
+	// maxInFlight limits the unacknowledged appends per group and peer. A higher limit did not
+	// improve throughput, because waiting entries are batched into the next append.
 	maxInFlight = 2
 	// maxUncollected limits the responses that Raft has not yet consumed.
 	maxUncollected = 128

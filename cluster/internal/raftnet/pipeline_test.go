@@ -89,7 +89,8 @@ func TestMuxPipeline(t *testing.T) {
 	})
 }
 
-// An append waits transparently for its replica to open and for a reconnect.
+// An append does not fail while the target replica is still opening or the link is reconnecting. It
+// waits instead.
 func TestMuxAppendSurvives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
@@ -156,7 +157,8 @@ func TestMuxLargeAppends(t *testing.T) {
 			}
 		}()
 		time.Sleep(100 * time.Millisecond)
-		// A frame of 256 KiB takes 31 ms; a few are ahead in the connection.
+		// Sending a 256 KiB frame takes 31 ms, and a few such frames are already queued on the
+		// connection.
 		for i := 0; time.Since(start) < 1500*time.Millisecond; i++ {
 			began := time.Now()
 			to := small2.me.ServerID()

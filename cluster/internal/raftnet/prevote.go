@@ -25,7 +25,7 @@ type logPosition struct{ term, index uint64 }
 // preVoteReservation prevents split votes, after which Raft waits up to two heartbeat timeouts.
 //
 // A replica grants its pre-vote to one candidate at a time and does not campaign while that
-// reservation lasts. Between two candidates the newer log wins, and precedes breaks ties. A
+// reservation lasts. The candidate with the newer log wins; the precedes function breaks ties. A
 // reservation can only withhold pre-votes, so it cannot affect safety.
 type preVoteReservation struct {
 	// Immutable after newVoteReservation.
@@ -41,7 +41,7 @@ type preVoteReservation struct {
 	log    logPosition   // this replica's last entry, while it campaigns
 	ahead  time.Time     // when this replica started to claim precedence
 	retry  chan struct{} // closed to retry the requests immediately
-	woken  time.Time     // when again was last closed
+	woken  time.Time     // when retry was last closed
 }
 
 func newVoteReservation(group wire.GroupID, me raft.ServerID, heartbeat time.Duration) *preVoteReservation {
@@ -71,8 +71,9 @@ func (v *preVoteReservation) mayCampaign() (is bool, again <-chan struct{}) {
 	return v.to == v.me || !time.Now().Before(v.until), v.retry
 }
 
-// mayGrant reports whether the candidate may be granted a pre-vote. With equal logs this replica
-// can claim precedence, but only briefly, because its own requests may not be getting through.
+// mayGrant reports whether the candidate may be granted a pre-vote. If both logs are equal, this
+// replica may deny it in favor of its own campaign. It does so only briefly, because its own
+// requests may not be reaching the other voters.
 func (v *preVoteReservation) mayGrant(candidate raft.ServerID, log logPosition) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()

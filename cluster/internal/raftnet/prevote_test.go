@@ -65,7 +65,8 @@ func TestVoteReservation(t *testing.T) {
 	})
 }
 
-// A competing request triggers an immediate, rate-limited retry.
+// A pre-vote request from a rival makes a candidate retry its own requests at once. These retries
+// are rate-limited.
 func TestPreVoteRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newVoteReservation(tieBreakGroup(), "me", raftlib.DefaultHeartbeatTimeout)

@@ -69,8 +69,8 @@ func (r *rpcReceiver) process(in *inboundRequest) wire.Response {
 	}
 }
 
-// processAppend keeps the fast path open for the current leader's heartbeats, so that a slow append
-// or snapshot does not cause an election.
+// processAppend passes an append or snapshot to Raft. Meanwhile the current leader's heartbeats may
+// still bypass Raft's main loop, so that a slow write does not cause an election.
 func (r *rpcReceiver) processAppend(in *inboundRequest) wire.Response {
 	same := r.follows(raft.ServerID(in.sender), in.message.Term)
 	if !same {
@@ -115,9 +115,9 @@ func (r *rpcReceiver) processVote(in *inboundRequest) wire.Response {
 	return reply
 }
 
-// processTimeoutNow starts an election if the current leader presents a valid ticket and the main
-// loop accepts the request before the ticket expires. If the term changes at the last moment,
-// transferTerm makes it an ordinary election.
+// processTimeoutNow starts an election if the current leader presents a valid ticket. Raft's main
+// loop must accept the request before the ticket expires. If the term changes at the last moment,
+// the election runs without the leadership transfer flag; see transferTerm.
 func (r *rpcReceiver) processTimeoutNow(in *inboundRequest) wire.Response {
 	r.changing.Lock()
 	defer r.changing.Unlock()
@@ -150,7 +150,7 @@ func (r *rpcReceiver) follows(leader raft.ServerID, term uint64) bool {
 	return hooks.state() == raft.Follower && hooks.term() == term && hooks.leader() == leader
 }
 
-// deliver passes a request to Raft's main loop, unless late fires first.
+// deliver passes a request to Raft's main loop. It gives up if the timer channel fires first.
 func (r *rpcReceiver) deliver(in *inboundRequest, late <-chan time.Time, allowFastPath bool) wire.Response {
 	response := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{Command: in.message.Request(in.sender), Reader: in.reader, RespChan: response}

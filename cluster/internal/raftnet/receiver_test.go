@@ -122,7 +122,7 @@ func TestMuxTicket(t *testing.T) {
 			t.Errorf("TimeoutNow after another leader = %v, want a rejection", err)
 		}
 		b.follow(a.me.ServerID())
-		number = ticket() // the main loop is stuck, so it does not get it in time
+		number = ticket() // Raft's main loop is stuck, so this ticket expires before it is used
 		if err := kind(5, number); !errors.Is(err, errRPCRejected) {
 			t.Errorf("TimeoutNow to a replica that is stuck = %v, want a rejection", err)
 		}
@@ -148,7 +148,8 @@ func TestMuxTicket(t *testing.T) {
 	})
 }
 
-// checkTransferFlag checks that b, after a transfer in term 5, sets the flag only in term 6.
+// checkTransferFlag checks that after a leadership transfer in term 5, replica b sets the transfer
+// flag only on vote requests for term 6.
 func checkTransferFlag(t *testing.T, a, b *fakeReplica) {
 	t.Helper()
 	time.Sleep(raftlib.DefaultHeartbeatTimeout)

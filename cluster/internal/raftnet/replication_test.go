@@ -37,7 +37,7 @@ func TestMuxCommits(t *testing.T) {
 			}
 		}
 		for g := range groups {
-			list := slices.Compact(c.settled(g)) // an unknown outcome is tried again
+			list := slices.Compact(c.settled(g)) // retries after an unknown outcome can add duplicates
 			if len(list) != lines {
 				t.Errorf("group %d has %q, want %d lines", g, list, lines)
 			}
@@ -101,7 +101,7 @@ func TestLeaderReconnectsAfterPartition(t *testing.T) {
 			}
 			other := c.nodes[c.leader(0, at)].replicas[0]
 			other.transport.EndLease(other.raft.CurrentTerm())
-			_ = other.raft.LeadershipTransferToServer(back.id, raft.ServerAddress(back.id)).Error() // tried again
+			_ = other.raft.LeadershipTransferToServer(back.id, raft.ServerAddress(back.id)).Error() // the loop retries
 		}
 		began := time.Now()
 		if err := back.raft.Apply([]byte("after"), 0).Error(); err != nil {
@@ -162,7 +162,7 @@ func muxFaults(t *testing.T, seed uint64) {
 		for g := range groups {
 			for _, node := range c.nodes {
 				future := node.replicas[g].raft.Apply(fmt.Appendf(nil, "%d/%d/%s", g, n, node.name), 0)
-				proposals.Go(func() { future.Error() }) // most are not the leader
+				proposals.Go(func() { future.Error() }) // most fail, because their node is not the leader
 			}
 		}
 	}

@@ -32,8 +32,8 @@ var (
 	errMuxClosed   = errors.New("cluster: raft transport is closed")
 )
 
-// outboundRPC is a request to a remote replica. The goroutine that removes it from its link
-// completes it, so it is completed exactly once.
+// outboundRPC is a request to a remote replica. Only the goroutine that removes an RPC from its
+// peerLink may complete the RPC, which therefore completes exactly once.
 type outboundRPC struct {
 	// Immutable once queued.
 	transport *Transport
@@ -55,8 +55,9 @@ func (c *outboundRPC) address() wire.ReplicaRoute {
 	return wire.ReplicaRoute{Group: c.transport.group, Directory: c.to.Directory, To: c.to.Number, From: c.transport.me.Number}
 }
 
-// abandoned reports whether the RPC was canceled or the replica has left the state in which it was
-// issued. Shutdown depends on this, because Raft waits for its RPCs before it closes the transport.
+// abandoned reports whether the RPC was canceled or the sender's Raft state has changed since.
+// Failing such RPCs lets shutdown proceed, because Raft waits for its RPCs before it closes the
+// transport.
 func (c *outboundRPC) abandoned() bool {
 	select {
 	case <-c.transport.closed:
@@ -87,7 +88,7 @@ func (c *outboundRPC) shouldRetry() bool {
 	return c.message.Kind == wire.MessageAppend && (c.response.Rejected == wire.RejectNoReplica || c.response.Rejected == wire.RejectBusy)
 }
 
-// complete records a successful append for the lease, then delivers the response.
+// complete delivers the response. For a successful append, it first extends the leader's lease.
 func (c *outboundRPC) complete() {
 	switch c.message.Kind {
 	case wire.MessageHeartbeat, wire.MessageAppend:
@@ -107,7 +108,7 @@ func (c *outboundRPC) fail(err error) {
 	c.finish(c)
 }
 
-// removeExpired moves abandoned and timed-out RPCs to late, with their errors set.
+// removeExpired moves abandoned and timed-out RPCs to the second slice and sets their errors.
 func removeExpired(rpcs, late []*outboundRPC, now time.Time) (rest, all []*outboundRPC) {
 	rest = slices.DeleteFunc(rpcs, func(c *outboundRPC) bool {
 		if c.expired(now) {

@@ -87,7 +87,6 @@ func (t *Transport) sendSnapshot(id raft.ServerID, m wire.Message, data io.Reade
 	return reply, nil
 }
 
-// outgoingSnapshotSet tracks a node's outgoing snapshots.
 type outgoingSnapshotSet struct {
 	slots chan struct{} // semaphore for active transfers
 
@@ -143,7 +142,7 @@ func (all *outgoingSnapshotSet) close() {
 	}
 }
 
-// adopt registers conn for abort to close. It returns false if the stream is already aborted.
+// adopt stores conn so that abort can close it. It returns false if the stream is already aborted.
 func (s *snapshotStream) adopt(conn net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -248,7 +247,7 @@ func respondToSnapshot(conn net.Conn, body *snapshotBody, id uint64, done <-chan
 				continue
 			}
 			if _, err := w.Write(wire.AppendResponses(nil, nil)); err != nil {
-				// The content is complete, so the restore continues.
+				// The whole snapshot has arrived, so let the restore finish.
 				<-done
 				return
 			}

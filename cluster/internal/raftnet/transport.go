@@ -92,9 +92,9 @@ var errDeposed = errors.New("cluster: raft RPC: the replica is in a newer term")
 // AppendEntries implements raft.Transport. It truncates args.Entries to the size limit in place,
 // because Raft reads args afterwards to learn which entries were sent.
 //
-// A heartbeat response with a newer term becomes an error. Otherwise Raft would count it as
-// follower contact, and a deposed leader would keep leading, and denying votes, until its next
-// append.
+// A heartbeat response with a newer term becomes an error, so that Raft does not count it as
+// follower contact. A deposed leader would otherwise not step down until its next append, and would
+// deny votes in the meantime.
 func (t *Transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse,
 ) error {
@@ -196,7 +196,6 @@ func (i localReplica) DecodePeer(data []byte) raft.ServerAddress { return raft.S
 // maxKnownReplicas limits the per-replica maps of a Transport.
 const maxKnownReplicas = 64
 
-// replicaIDCache caches parsed replica IDs.
 type replicaIDCache struct {
 	mu    sync.Mutex // guards the following field
 	known map[raft.ServerID]replica.ID

@@ -53,8 +53,8 @@ func (r FenceRules) Next(s FenceState) (steps []Transition[FenceState]) {
 			rejected := proposed
 			proposed.waiting[i][o.proposed] = true
 			add(event("%d proposes entry %d", i+1, o.proposed+1), proposed, "")
-			// Raft does this during a transfer that later fails. The owner finds out
-			// asynchronously.
+			// Raft rejects entries during a leadership transfer, which may later fail. The owner
+			// learns of the rejection asynchronously.
 			add(event("entry %d of %d is rejected", o.proposed+1, i+1), rejected, "")
 		}
 		if o.opened && !o.lost && s.missing(i) {

@@ -165,7 +165,6 @@ func (r LeaseRules) Next(s LeaseState) (steps []Transition[LeaseState]) {
 	return steps
 }
 
-// tick advances time.
 func tick(s LeaseState) LeaseState {
 	older := func(age *int8) { *age = min(*age+1, timeout) }
 	for i := range s.replicas {

@@ -14,7 +14,8 @@ import (
 
 var tlaJar = flag.String("tla", "", "absolute path of tla2tools.jar: have TLC check Lease.tla and Fence.tla; make tla does")
 
-// TLC must find as many states as Explore, and the expected violation for each disabled rule.
+// The TLC model checker must find as many states as Explore. For each disabled rule, it must also
+// find the expected violation.
 func TestTLA(t *testing.T) {
 	if *tlaJar == "" {
 		t.Skip("needs -tla, the path of tla2tools.jar")
@@ -56,7 +57,7 @@ func stateCountLine(r Result) string {
 	return fmt.Sprintf(" %d distinct states found, 0 states left on queue", r.States)
 }
 
-// tlc runs TLC on a module with the rule leftOut, if any, disabled, and returns its output.
+// tlc runs TLC on a module and returns its output. leftOut optionally names a rule to disable.
 func tlc(t *testing.T, module, leftOut string) string {
 	t.Helper()
 	dir := t.TempDir()

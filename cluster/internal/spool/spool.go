@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// DiskSpace is the admission check for disk usage. *disk.Space implements it.
+// DiskSpace decides whether the disk has room for a write. *disk.SpaceMonitor implements it.
 type DiskSpace interface {
 	// Take reports whether the given number of bytes may be written.
 	Take(bytes int64) bool
@@ -37,7 +37,8 @@ func New(files vfs.FS, path string, space DiskSpace) *Dir {
 	return &Dir{files: files, path: path, space: space}
 }
 
-// Disk bytes charged per snapshot byte. A received snapshot is also copied into the state store.
+// Bytes of disk space to reserve per byte of a snapshot. A received snapshot needs more, because it
+// is also copied into the state store.
 const (
 	sentCost     = 1
 	receivedCost = 2

@@ -53,7 +53,7 @@ func TestSnapshotRespectsDiskReserve(t *testing.T) {
 	noFiles(t, fs)
 }
 
-// An outgoing file is removed with its reader. An incoming file stays until Sweep.
+// Closing the reader deletes an outgoing file. An incoming file stays until Sweep is called.
 func TestFiles(t *testing.T) {
 	fs := vfs.NewMem()
 	d := New(fs, "/", nil)
@@ -86,7 +86,7 @@ func TestFiles(t *testing.T) {
 	} else if err := in.Close(); err != nil {
 		t.Error(err)
 	}
-	if err := errors.Join(d.Sweep(11), d.Sweep(1)); err != nil { // 1- is no prefix of 11-
+	if err := errors.Join(d.Sweep(11), d.Sweep(1)); err != nil { // the file name prefixes "1-" and "11-" are distinct
 		t.Error(err)
 	}
 	noFiles(t, fs)

@@ -133,9 +133,9 @@ func (c *FormCluster) apply(t *Table) (reason string) {
 	return ""
 }
 
-// JoinNode adds a node to the cluster. A known name with a new directory ID is a node that lost its
-// disk. It joins as a new node, and its old replicas stay in the table until their groups have
-// removed them.
+// JoinNode adds a node to the cluster. If the name is known but the directory ID is new, the node
+// has lost its disk. It then joins as a new node, and its old replicas stay in the table until
+// their Raft groups have removed them.
 type JoinNode struct {
 	Node        string `json:"node"`
 	DirectoryID string `json:"directory_id"`
@@ -158,12 +158,12 @@ type RemoveNode struct {
 	DirectoryID string `json:"directory_id"`
 }
 
-// PlaceShards sets the wanted nodes of some shards.
+// PlaceShards sets which nodes should hold the listed shards.
 type PlaceShards struct {
 	Shards []ShardPlacement `json:"shards"`
 }
 
-// ShardPlacement lists the wanted nodes of a shard, preferred owner first.
+// ShardPlacement lists the nodes that should hold a shard, starting with the preferred owner.
 type ShardPlacement struct {
 	Shard  placement.ShardID `json:"shard"`
 	Wanted []string          `json:"wanted"`

@@ -64,7 +64,8 @@ func TestTableChanges(t *testing.T) {
 		t.Errorf("replica of b = %+v, %v, want number %d", r, ok, number)
 	}
 
-	// b loses its disk: its old replica stays in the table until the group is rid of it.
+	// Node b loses its disk. Its old replica stays in the table until the Raft group has removed
+	// it.
 	checkApply(t, table, Command{Join: &JoinNode{Node: "b", DirectoryID: b2}}, "")
 	old := replica.ID{Node: "b", Directory: replica.DirectoryID{0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11}, Number: number}
 	if _, ok := table.Shards[1].ReplicaOn("b", b2); ok || !table.ReplicaLost(1, old) || table.Nodes["b"].Control == next {

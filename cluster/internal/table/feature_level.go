@@ -26,7 +26,8 @@ const NewestFeatureLevel = 6
 // FirstFeatureLevel is assumed for nodes that report no level.
 const FirstFeatureLevel = 1
 
-// RaiseFeatureLevel raises the cluster's feature level. A build that predates this command exits on it.
+// RaiseFeatureLevel raises the cluster's feature level. A build that does not know this command
+// exits when it reads the command.
 type RaiseFeatureLevel struct {
 	Level int `json:"level"`
 	// Directories identifies the nodes that support Level. It must cover all members.
@@ -43,7 +44,7 @@ func (c *RaiseFeatureLevel) apply(t *Table) (reason string) {
 	return ""
 }
 
-// setLevel also sets the table version, which stops builds that predate feature levels.
+// setLevel also sets the table's version, so that builds without feature levels reject the table.
 func (t *Table) setLevel(level int) {
 	t.FeatureLevel = level
 	if t.Version = firstTableVersion; level > FirstFeatureLevel {

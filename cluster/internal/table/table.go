@@ -76,8 +76,8 @@ type NodeState string
 const (
 	// In is the state of a regular member.
 	In NodeState = ""
-	// Gone means down for longer than the grace period. The node's replicas move elsewhere until it
-	// returns.
+	// Gone means that the node has been down for longer than the grace period. Other nodes hold its
+	// shards until it returns.
 	Gone NodeState = "gone"
 	// Leaving means that the node is being decommissioned.
 	Leaving NodeState = "leaving"
@@ -209,7 +209,7 @@ func (t *Table) Members() []placement.Member {
 	return members
 }
 
-// Wanted returns the wanted nodes of each shard.
+// Wanted returns, for each shard, the nodes that should hold it.
 func (t *Table) Wanted() [][]placement.NodeID {
 	wanted := make([][]placement.NodeID, len(t.Shards))
 	for i, shard := range t.Shards {

@@ -44,8 +44,8 @@ func NewCrashFS(mem *vfs.MemFS, seed int64) *CrashFS {
 	return c
 }
 
-// CrashAt starts capturing up to limit images, one in every syncs on average. before and after
-// supply the test state for each image.
+// CrashAt starts capturing up to limit images. Each sync is captured with probability 1/every. The
+// two callbacks supply the test state for each image.
 func (c *CrashFS) CrashAt(every, limit int, before, after func() any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,9 +62,8 @@ func (c *CrashFS) MaybeCrash() {
 	}
 	p := CrashImage{Before: c.before()}
 	p.Disk = c.mem.CrashClone(vfs.CrashCloneCfg{})
-	// Sometimes part of the unsynced data survives, to simulate torn writes. Directory entries
-	// survive either all or not at all, because journaling file systems keep their order and Pebble
-	// relies on that.
+	// Sometimes keep part of the unsynced data, to simulate torn writes. Keep either all unsynced
+	// directory entries or none, because Pebble relies on the file system to persist them in order.
 	if percent := []int{0, 0, 20, 50, 90}[c.rng.IntN(5)]; percent > 0 {
 		torn := c.mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: c.rng})
 		if sameNames(torn, p.Disk, "/") || sameNames(torn, c.mem, "/") {

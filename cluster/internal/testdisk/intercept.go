@@ -5,8 +5,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// Intercept returns a file system that calls before ahead of each operation on fs and its files.
-// If before returns an error, the operation fails with it.
+// Intercept returns a file system that calls the given hook before each operation on fs and its
+// files. If the hook returns an error, the operation fails with that error.
 func Intercept(fs vfs.FS, before errorfs.InjectorFunc) vfs.FS {
 	return &interceptedFS{errorfs.Wrap(fs, before), before}
 }
@@ -21,7 +21,7 @@ type interceptedFS struct {
 	before errorfs.InjectorFunc
 }
 
-// ReuseForWrite also intercepts the recycled file, which errorfs does not.
+// ReuseForWrite intercepts operations on the recycled file too. errorfs alone would miss them.
 func (fs *interceptedFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	file, err := fs.FS.ReuseForWrite(from, to, category)
 	if err != nil {
@@ -30,7 +30,7 @@ func (fs *interceptedFS) ReuseForWrite(from, to string, category vfs.DiskWriteCa
 	return errorfs.WrapFile(file, fs.before), nil
 }
 
-// Remove reports a missing file, which errorfs ignores.
+// Remove returns an error for a missing file. errorfs alone would suppress that error.
 func (fs *interceptedFS) Remove(name string) error {
 	if _, err := fs.Stat(name); err != nil {
 		return err

@@ -84,7 +84,7 @@ func AppendHello(dst []byte, h Hello) []byte {
 	return EndFrame(dst, start)
 }
 
-// DecodeHello reads a hello of this version.
+// DecodeHello decodes a Hello frame. It fails if the peer uses another protocol version.
 func DecodeHello(data []byte) (Hello, error) {
 	r := codec.NewReader(data)
 	version, kind := r.Byte(), ConnKind(r.Byte())
@@ -115,7 +115,8 @@ const (
 	frameResponses  FrameKind = 5 // count, then ID and response of each
 )
 
-// ReplicaRoute identifies the source and destination replicas of a frame, relative to its connection.
+// ReplicaRoute identifies a frame's source and destination replicas. The connection implies the
+// nodes.
 type ReplicaRoute struct {
 	Group     GroupID
 	Directory replica.DirectoryID // the receiver's

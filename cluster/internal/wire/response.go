@@ -143,7 +143,7 @@ func ResponseOf(response raft.RPCResponse) Response {
 	}
 }
 
-// Append converts the response to an append for Raft.
+// Append converts the response to a raft.AppendEntriesResponse.
 func (a Response) Append() raft.AppendEntriesResponse {
 	return raft.AppendEntriesResponse{Term: a.Term, LastLog: a.Number, Success: a.OK, NoRetryBackoff: a.NoRetryBackoff}
 }
