@@ -82,14 +82,14 @@ linters:
         - {pattern: '^log\.', msg: log with slog}
         - {pattern: '^os\.Exit$', msg: only main exits}
         - {pattern: '^http\.Default', msg: no process-wide client or mux}
-        - {pattern: '^time\.(After|Tick)$', msg: use a timer that is stopped}
+        - {pattern: '^time\.Tick$', msg: use a ticker that is stopped}
         - {pattern: '^time\.Sleep$', msg: select on a timer and ctx.Done}
         - {pattern: '^context\.TODO$', msg: pass a context with a defined lifetime}
     govet:
       enable-all: true
       disable: [fieldalignment, shadow]
     iface:
-      enable: [identical, unused, opaque]
+      enable: [identical, opaque]
     lll:
       line-length: 140
       tab-width: 1
@@ -125,12 +125,12 @@ linters:
       - path: _test\.go # long literals: chart values, responses and JavaScript
         linters: [lll]
         source: '[`"'';⇒]'
-      - path: (_test\.go|^actor/actortest/|^objects/suite/|^cluster/internal/) # tests and test helpers
+      - path: (_test\.go|^actor/actortest/|^objects/suite/|^cluster/internal/(batchlist|memnet|testdisk)/) # tests and test helpers
         linters: [bodyclose, errcheck, gochecknoglobals, noctx, usestdlibvars]
       - path: _test\.go # in a synctest bubble Sleep is the clock
         linters: [forbidigo]
         text: time\.Sleep
-      - path: ^cluster/(clustertest|internal)/ # used only in synctest bubbles
+      - path: ^cluster/(clustertest|internal/memnet)/ # used only in synctest bubbles
         linters: [forbidigo]
         text: time\.Sleep
       - source: (Run|Bubble)\(t, .*func\(t \*testing\.T # a test body, not a helper

@@ -123,7 +123,10 @@ func fixtureReplica(node string, number uint64) replica.ID {
 }
 
 func newShardFixture() *shardFixture {
-	s := &shardFixture{table: &table.Table{Nodes: map[string]table.Node{}, Shards: make([]table.Shard, 1)}, views: map[string]*overviewReport{}}
+	s := &shardFixture{
+		table: &table.Table{Nodes: map[string]table.Node{}, Shards: make([]table.Shard, 1)},
+		views: map[string]*overviewReport{},
+	}
 	report := group.MembershipReport{Ownership: 40, Configuration: 9, Leader: fixtureReplica("a", 1).ServerID()}
 	for i, name := range []string{"a", "b", "c"} {
 		r := fixtureReplica(name, uint64(i+1))

@@ -17,7 +17,8 @@ func Classes() map[string]actor.Class {
 			Body: `{"userId":"ada","data":{"theme":"dark"}}`,
 		}},
 		"ChatRoom": {New: newChatRoom, Example: &actor.Example{
-			Description: "A WebSocket chat room with history.", Method: http.MethodPost, Path: "lobby/messages", Body: `{"username":"ada","text":"hello"}`,
+			Description: "A WebSocket chat room with history.",
+			Method:      http.MethodPost, Path: "lobby/messages", Body: `{"username":"ada","text":"hello"}`,
 		}},
 		"DocumentEditor": {New: newDocumentEditor, Example: &actor.Example{
 			Description: "A text that several people edit at the same time.", Method: http.MethodGet, Path: "notes/document",

@@ -181,7 +181,10 @@ func (w *responseWriter) resume(r *http.Request) bool {
 		}
 		ev, err := w.act.yield(w.ctx)
 		if err == nil {
-			time.Sleep(replayPoll)
+			select {
+			case <-time.After(replayPoll):
+			case <-w.ctx.Done():
+			}
 			err = ev.reacquire()
 		}
 		if err != nil {

@@ -81,14 +81,14 @@ func (f *Frame) Supersedes() bool {
 }
 
 // Gateway holds client connections and delivers frames to them.
-type Gateway interface { //nolint:iface // shared by host and transport
+type Gateway interface {
 	// Deliver enqueues the object's next frame. It must not block, even if its queue is full.
 	Deliver(object actor.ID, frame Frame)
 }
 
 // ReattachingGateway is a Gateway whose sockets survive ownership changes. It reattaches them to the new
 // owner, acknowledges retained frames, and resends unacknowledged messages.
-type ReattachingGateway interface { //nolint:iface // shared by host and transport
+type ReattachingGateway interface {
 	// OwnershipEnded reports that this node's ownership epoch has ended for the selected objects.
 	// Frames still held by their output gates are dropped. It must not block.
 	OwnershipEnded(of func(object actor.ID) bool)

@@ -21,7 +21,7 @@ type Router interface {
 }
 
 // Network is a host's view of the cluster. It routes to all objects, including local ones.
-type Network interface { //nolint:iface // shared by host and transport
+type Network interface {
 	Router
 
 	// GatewayOver reports whether a disconnected gateway is permanently gone. If so, its sockets are lost.

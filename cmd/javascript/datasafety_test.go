@@ -126,7 +126,7 @@ func TestStrayPutDestroysNothing(t *testing.T) {
 			url := "http://" + c.address(0, "--admin") + strings.Replace(request.path, "VERSION", deployed.Version, 1)
 			r, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, url, strings.NewReader(request.body))
 			r.Close = true
-			response, err := http.DefaultClient.Do(r)
+			response, err := new(http.Client).Do(r)
 			if err != nil {
 				t.Fatal(err)
 			}

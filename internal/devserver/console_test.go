@@ -24,7 +24,7 @@ func TestChildLogWriter(t *testing.T) {
 	for _, part := range []string{
 		`{"time":"2026-12-24T21:52:37Z","level":"INFO","msg":"node is up"}` + "\n" + `{"time":"2026-12-24T21:52:38.5Z","level":"INFO","msg":"hel`,
 		`lo","class":"chat/Room","object":"0123456789ab"}` + "\n",
-		`{"time":"2026-12-24T21:52:39Z","level":"WARN","msg":"peer does not answer","peer":"node-1","tries":3}` + "\npanic: oh\n",
+		`{"time":"2026-12-24T21:52:39Z","level":"WARN","msg":"peer does not respond","peer":"node-1","tries":3}` + "\npanic: oh\n",
 	} {
 		if _, err := l.Write([]byte(part)); err != nil {
 			t.Fatal(err)

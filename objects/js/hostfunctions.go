@@ -20,7 +20,8 @@ const foreignIOMessage = "Cannot perform I/O on behalf of a different Durable Ob
 	"same isolate. This is a limitation of Cloudflare Workers which allows us to improve overall performance."
 
 // globalScopeMessage is thrown when the script starts I/O while the module is evaluated.
-const globalScopeMessage = "Disallowed operation called within global scope. Asynchronous I/O (ex: fetch() or connect()), setting a timeout, " +
+const globalScopeMessage = "Disallowed operation called within global scope. " +
+	"Asynchronous I/O (ex: fetch() or connect()), setting a timeout, " +
 	"and generating random values are not allowed within global scope. To fix this error, perform this operation within a handler."
 
 // objectHostFunction is a Go function that prelude.js calls for an object. JavaScript passes the

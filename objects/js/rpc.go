@@ -131,7 +131,7 @@ func (v *vm) typedResult(a callResult) (engine.Value, error) {
 		Error *remoteError `json:"error"`
 	}
 	if json.Unmarshal(a.body.Bytes, &remote) != nil || remote.Error == nil {
-		remote.Error = &remoteError{Message: fmt.Sprintf("The object responded with status %d. Check that its class has this method.", a.response.StatusCode)}
+		remote.Error = &remoteError{Message: fmt.Sprintf("Status %d: check that the class has this method.", a.response.StatusCode)}
 	}
 	return engine.Undefined(), remote.Error
 }

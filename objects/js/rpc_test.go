@@ -128,7 +128,8 @@ func TestGoAndJavaScriptCallEachOther(t *testing.T) {
 }
 
 func FuzzRPCPayload(f *testing.F) {
-	for _, p := range []rpcPayload{{value: []byte{1, 1}}, {value: []byte{1, 23}, webObjects: []encodedWebObject{{Class: classStream, Streams: true}}}} {
+	stream := []encodedWebObject{{Class: classStream, Streams: true}}
+	for _, p := range []rpcPayload{{value: []byte{1, 1}}, {value: []byte{1, 23}, webObjects: stream}} {
 		data, _ := p.marshal()
 		f.Add(data)
 	}

@@ -323,7 +323,8 @@ type sendCoalescer struct {
 
 func (s *sendCoalescer) add(to *socket, message actor.Message) error {
 	again := to.round == s.round // a repeated send must not be merged
-	if len(s.to) > 0 && (again || s.scope != to.vm.turn.scope || s.message.Kind != message.Kind || !bytes.Equal(s.message.Data, message.Data)) {
+	if len(s.to) > 0 && (again || s.scope != to.vm.turn.scope ||
+		s.message.Kind != message.Kind || !bytes.Equal(s.message.Data, message.Data)) {
 		if err := s.flush(to.owner); err != nil {
 			return err
 		}

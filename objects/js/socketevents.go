@@ -43,7 +43,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 		}
 		s := client.server
 		if s.dropped {
-			return engine.TypeError("The response has a WebSocket that was discarded: it belongs to an earlier request, or over %d bytes were sent too early.",
+			return engine.TypeError("The WebSocket was discarded: it belongs to an earlier request, or over %d bytes were sent too early.",
 				maxEarlyBytes)
 		}
 		o.sockets.stopConnecting(s)

@@ -32,7 +32,8 @@ func TestFailoverCancelsRequest(t *testing.T) {
 			return actor.ErrCallerLeft
 		}
 		frozen := 10 * time.Second
-		time.AfterFunc(frozen-5*time.Second, func() { h.owners.set(link.ShardOwner{}, false) }) // the request is not canceled until there is a new owner
+		// The request is not canceled until there is a new owner.
+		time.AfterFunc(frozen-5*time.Second, func() { h.owners.set(link.ShardOwner{}, false) })
 		time.AfterFunc(frozen, func() { h.owners.set(link.ShardOwner{Node: "c"}, true) })
 		began := time.Now()
 		_, err := h.call(httptest.NewRequest("POST", "/", nil))

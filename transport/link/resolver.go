@@ -27,7 +27,7 @@ type OwnerHint struct {
 }
 
 // OwnerResolver finds the owner of an object.
-type OwnerResolver interface { //nolint:iface // other packages use it
+type OwnerResolver interface {
 	// Owner returns the owner of the object's shard, if known. The returned channel is closed when
 	// the owner may have changed.
 	Owner(object actor.ID) (owner ShardOwner, ok bool, changed <-chan struct{})
@@ -36,7 +36,7 @@ type OwnerResolver interface { //nolint:iface // other packages use it
 }
 
 // OwnerHintExchanger exchanges owner hints with peers.
-type OwnerHintExchanger interface { //nolint:iface // other packages use it
+type OwnerHintExchanger interface {
 	// Hint returns the newest hint that this node has.
 	Hint(object actor.ID) (OwnerHint, bool)
 	// Learn records a hint and returns the owner that it names, or false if that node is unknown.

@@ -65,7 +65,8 @@ func TestMissingClass(t *testing.T) {
 	}
 	defer node.Close()
 	run := workload.NewRun(workload.Config{
-		Workloads: []workload.Workload{alarmWorkload{}, counterWorkload{counters}}, Clients: 1, Every: time.Millisecond, Timeout: 10 * time.Second,
+		Workloads: []workload.Workload{alarmWorkload{}, counterWorkload{counters}},
+		Clients:   1, Every: time.Millisecond, Timeout: 10 * time.Second,
 		Endpoints: func() []workload.Endpoint {
 			return []workload.Endpoint{{Node: "node", URL: "http://" + node.HTTPAddr().String()}}
 		},
