@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// await tries until f returns nil.
+// await calls f repeatedly until it returns nil. The test fails if that takes more than 30 s.
 func await(t *testing.T, what string, f func() error) {
 	t.Helper()
 	const pause, limit = 50 * time.Millisecond, 30 * time.Second

@@ -52,7 +52,7 @@ func runAttacks(t *testing.T, memory int, all []clusterAttack) {
 	}
 	l := startCounterLoad(t, c)
 	awaitSettled(t, l.client, c.nodes[0], len(c.nodes))
-	sleepRealTime(t, *attacks) // baseline
+	sleepRealTime(t, *attacks) // measure the baseline latency without an attack
 	t.Logf("%-24s %s", "nothing", l.latencies.reset())
 	for _, a := range all {
 		t.Run(a.name, func(t *testing.T) {
@@ -87,8 +87,8 @@ func sleepRealTime(t *testing.T, d time.Duration) {
 	}
 }
 
-// limitMemory moves a process into a memory cgroup. Without permission to do so, only
-// checkPeakMemory enforces the limit.
+// limitMemory moves a process into a memory cgroup. If the test cannot create a cgroup, the process
+// runs without a hard limit, but checkPeakMemory still detects excess memory use.
 func limitMemory(t *testing.T, p *nodeProcess, memory int) {
 	t.Helper()
 	const groups = "/sys/fs/cgroup/memory"
@@ -132,7 +132,7 @@ const noSignal = syscall.Signal(0)
 // attacker is an unauthenticated client with its own IP address. It can reach every port of the first node.
 type attacker struct {
 	t    *testing.T
-	args []string // of the node
+	args []string // the command-line arguments of the attacked node
 	dial net.Dialer
 }
 
@@ -154,8 +154,8 @@ func (a *attacker) address(port string) string {
 	return a.args[slices.Index(a.args, "--"+port)+1]
 }
 
-// each calls do on n connections until ctx ends. Whenever do returns, it is called again on a new
-// connection. Connection errors are expected.
+// each runs the callback on n concurrent connections until ctx ends. Whenever the callback returns,
+// it runs again on a new connection. Connection errors are expected and ignored.
 func (a *attacker) each(ctx context.Context, port string, n int, do func(conn net.Conn) error) {
 	var running sync.WaitGroup
 	defer running.Wait()

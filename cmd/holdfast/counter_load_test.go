@@ -22,7 +22,7 @@ import (
 // Size of a counterLoad.
 const (
 	loadObjects = 200
-	loadPace    = 250 * time.Millisecond // interval between a client's writes; gives half the load that two cores can handle
+	loadPace    = 250 * time.Millisecond // interval between a client's writes; the total load is half of what two cores can handle
 	loadShards  = 32
 )
 
@@ -31,12 +31,12 @@ type counterLoad struct {
 	t       *testing.T
 	cluster *processCluster
 	client  *http.Client
-	pace    time.Duration // of each client
+	pace    time.Duration // interval between one client's writes
 	objects []string      // hexadecimal IDs
 	history *history.History
 
 	gateways          atomic.Pointer[[]string] // base URLs of the nodes that clients talk to
-	strict            atomic.Bool              // no request may fail
+	strict            atomic.Bool              // if set, any failed request fails the test
 	unknown, rejected atomic.Int64
 	firsts            firstWrites
 	gaps              writeGaps
@@ -46,7 +46,7 @@ type counterLoad struct {
 	clients sync.WaitGroup
 }
 
-// startCounterLoad makes the counters through the first node and starts their clients.
+// startCounterLoad creates the counters through the first node and starts their clients.
 func startCounterLoad(t *testing.T, c *processCluster) *counterLoad {
 	t.Helper()
 	return startCounters(t, c, loadObjects, loadPace)
@@ -80,7 +80,7 @@ func (l *counterLoad) write(ctx context.Context, object string, turn int) {
 	pace := time.NewTicker(l.pace)
 	defer pace.Stop()
 	for ; ctx.Err() == nil; turn++ {
-		began := time.Now() // read the clock first, so that a write timed after avoidNode uses the new gateways
+		began := time.Now() // taken before loading gateways, so a write that began after avoidNode never uses the avoided node
 		gateways := *l.gateways.Load()
 		gateway := gateways[turn%len(gateways)]
 		w := l.history.Begin(object, "")
@@ -110,7 +110,7 @@ func (l *counterLoad) done(gateway string, w int, number int64, err error) {
 	switch {
 	case err == nil:
 		l.history.End(w, number)
-	case !slices.Contains(*l.gateways.Load(), gateway): // in flight when its gateway was removed
+	case !slices.Contains(*l.gateways.Load(), gateway): // ignore the error: the gateway was removed during the request
 	case l.strict.Load():
 		l.t.Errorf("a client of %s: %v, want no failure", gateway, err)
 	case isStatus && status.status == http.StatusServiceUnavailable:

@@ -50,9 +50,9 @@ func TestFailover(t *testing.T) {
 type failoverTest struct {
 	*counterLoad
 
-	longest         []time.Duration   // longest write gap of each round
-	took            []time.Duration   // time to the first write of each affected counter
-	steps           [][]time.Duration // time to each of electionSteps
+	longest         []time.Duration   // for each round, the longest interval between two acknowledged writes to a counter
+	took            []time.Duration   // time from the failure to the first successful write, for each affected counter
+	steps           [][]time.Duration // time from the failure to each of electionSteps
 	slowestTimeline string
 }
 
@@ -140,7 +140,7 @@ func (f *failoverTest) recordTimeline(how failureMode, victim, shard int, took t
 	for node, log := range words {
 		all = append(all, parseTimeline(log, node, shard)...)
 	}
-	text := timeline(all, began) // sorts them
+	text := timeline(all, began) // also sorts the events by time
 	for i, step := range electionSteps {
 		if at := slices.IndexFunc(all, func(h timelineEvent) bool { return strings.HasPrefix(h.what, step) }); at >= 0 {
 			f.steps[i] = append(f.steps[i], all[at].at.Sub(began))
@@ -224,7 +224,7 @@ func (w *firstWrites) done() <-chan struct{} {
 	return w.complete
 }
 
-// state returns the measurements so far and the objects still missing.
+// state returns the measurements so far, and the objects that have not accepted a write yet.
 func (w *firstWrites) state() (took map[string]time.Duration, missing []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

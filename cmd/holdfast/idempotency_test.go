@@ -20,7 +20,7 @@ import (
 // succeed.
 type keyedLoad struct {
 	client *http.Client
-	urls   atomic.Pointer[[]string] // of the running nodes
+	urls   atomic.Pointer[[]string] // base URLs of the running nodes
 
 	mu      sync.Mutex // guards the following fields
 	numbers map[keyedRequest]int64
@@ -39,8 +39,7 @@ func newKeyedLoad(t *testing.T, urls ...string) *keyedLoad {
 	return l
 }
 
-// run increments every counter from many clients. It calls the half callback when half of the
-// requests are done.
+// run increments every counter from many clients. Midway through the requests, it calls half().
 func (l *keyedLoad) run(t *testing.T, counters, calls int, half func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

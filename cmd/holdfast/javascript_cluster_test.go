@@ -102,7 +102,8 @@ func (c *jsCluster) request(method, url string, body []byte) (string, error) {
 	return string(result), err
 }
 
-// deploy performs the steps of holdfast deploy. after is the number of earlier deployments.
+// deploy performs the steps of 'holdfast deploy'. The argument "after" is the number of earlier
+// deployments.
 func (c *jsCluster) deploy(b *bundle.Bundle, after int) error {
 	version, err := b.Hash()
 	c.check(err)
@@ -205,7 +206,7 @@ func TestJavaScriptChatUnderFaults(t *testing.T) {
 	withJSCluster(t, 0, func(c *jsCluster) {
 		c.check(c.deploy(chat, 0))
 		room := "r"
-		for c.Owner("chat/Room", room).Name() == "a" { // a is the clients' gateway and must stay up
+		for c.Owner("chat/Room", room).Name() == "a" { // node "a" is the clients' gateway and must stay up
 			room += "r"
 		}
 		const members, each = 3, 60
@@ -243,8 +244,8 @@ func TestJavaScriptChatUnderFaults(t *testing.T) {
 	})
 }
 
-// readChat reads count messages and returns their senders in order. It checks for gaps in the room's
-// sequence numbers and in each sender's.
+// readChat reads count messages and returns their senders in order. It checks that neither the
+// room's sequence numbers nor any sender's own message numbers have gaps.
 func readChat(t *testing.T, socket *websocket.Conn, count int) (senders []string) {
 	t.Helper()
 	_ = socket.SetReadDeadline(time.Now().Add(2 * time.Minute))

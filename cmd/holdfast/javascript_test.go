@@ -92,7 +92,7 @@ func TestJavaScriptSuiteInBubble(t *testing.T) {
 		t.Run(c.Name, func(t *testing.T) {
 			skipUpstreamFailure(t, c.Name)
 			synctest.Test(t, func(t *testing.T) {
-				classes := loadClasses(t, b) // first, so that the VMs are closed after the node
+				classes := loadClasses(t, b) // load these first, so that cleanup closes the node before the VMs
 				m := newMemNode(t)
 				m.cfg.Classes = classes
 				m.start()

@@ -23,7 +23,7 @@ func TestClusterMetrics(t *testing.T) {
 		if err := s.Form("a", "b", "c"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(3 * time.Second) // until all are ready
+		time.Sleep(3 * time.Second) // wait until all nodes are ready
 		client := newClient(t, s.Network.Dial)
 		scrapes := func(names ...string) (all []*metricsScrape) {
 			for _, name := range names {

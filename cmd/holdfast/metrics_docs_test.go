@@ -52,8 +52,8 @@ func readMetricsDoc(text string) (map[string]documentedMetric, error) {
 	return rows, errors.Join(errs...)
 }
 
-// compareMetrics compares a scrape with the documentation. Only holdfast_ metrics must be
-// documented.
+// compareMetrics compares a scrape with the documentation. Every metric with the holdfast_ prefix
+// must be documented; documenting other metrics is optional.
 func compareMetrics(s *metricsScrape, doc map[string]documentedMetric) error {
 	var errs []error
 	say := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }

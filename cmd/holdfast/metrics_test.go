@@ -128,13 +128,13 @@ func TestNodeMetrics(t *testing.T) {
 // metricsScrape is a parsed /metrics response.
 type metricsScrape struct {
 	families map[string]*metricFamily
-	samples  map[string]float64 // by name with labels, as written
+	samples  map[string]float64 // keyed by the name and labels exactly as they appear in the response
 }
 
 type metricFamily struct {
 	kind   string
 	help   string
-	labels map[string]map[string]bool // values by label; without le and quantile
+	labels map[string]map[string]bool // the values of each label, except the labels "le" and "quantile"
 }
 
 var (

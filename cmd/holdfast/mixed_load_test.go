@@ -25,7 +25,7 @@ const (
 	loadAppenders     = 3  // all on one log
 	loadChatClients   = 2  // in each room
 	loadRooms         = 2  // at a time
-	messagesPerClient = 20 // per room, so that GET /messages still lists them all
+	messagesPerClient = 20 // per room; few enough that GET /messages lists them all
 )
 
 // mixedLoad runs counter, event log and chat clients at full speed and records their history.
@@ -37,7 +37,7 @@ type mixedLoad struct {
 	history *history.History
 	prefix  string // makes tokens and room names unique
 	enough  int64
-	reached chan struct{} // closed after enough responses
+	reached chan struct{} // closed when the response count reaches l.enough
 	gone    chan struct{} // closed when all clients have exited
 
 	completed atomic.Int64

@@ -91,7 +91,7 @@ func TestNginx(t *testing.T) {
 
 	t.Run("node down", func(t *testing.T) {
 		c.nodes[0].kill(t)
-		proxy := startNginx(t, c) // has no pooled connection to the dead node
+		proxy := startNginx(t, c) // a new nginx has no pooled connection to the dead node
 		for range c.nodes {
 			post(t, proxy.client, proxyOrigin+"/worker")
 		}
@@ -137,9 +137,9 @@ http {
 	include holdfast.conf;
 }`
 
-// startNginx runs the shipped configuration in front of c. It replaces the addresses and certificate
-// paths. edits lists further replacements, as pairs of old and new text. The test fails if nginx is
-// missing, so that CI cannot skip the test unnoticed.
+// startNginx runs nginx in front of c, using deploy/nginx/holdfast.conf with the test's addresses
+// and certificate paths. The edits are further replacements, as pairs of old and new text. The test
+// fails if nginx is missing, so that CI cannot skip the test unnoticed.
 func startNginx(t *testing.T, c *processCluster, edits ...string) nginxProxy {
 	t.Helper()
 	shipped, err := os.ReadFile("../../deploy/nginx/holdfast.conf")
@@ -186,7 +186,7 @@ func startNginx(t *testing.T, c *processCluster, edits ...string) nginxProxy {
 	}
 	nginx := exec.CommandContext(t.Context(), path, "-p", dir, "-c", "nginx.conf")
 	nginx.ExtraFiles, nginx.Env, nginx.Stderr = []*os.File{inherited}, []string{"NGINX=3;"}, t.Output()
-	nginx.Cancel = func() error { return nginx.Process.Signal(syscall.SIGTERM) } // also stops the worker
+	nginx.Cancel = func() error { return nginx.Process.Signal(syscall.SIGTERM) } // unlike SIGKILL, also stops nginx's worker process
 	if err := nginx.Start(); err != nil {
 		t.Fatalf("start nginx: %v; install it with make nginx, or use -short", err)
 	}

@@ -27,10 +27,10 @@ type crashDisk struct {
 
 	mem *vfs.MemFS
 
-	mu       sync.Mutex // guards the following fields; held during a capture
-	every    int        // syncs between captures; 0 disables
+	mu       sync.Mutex // guards the following fields; held while a snapshot is taken
+	every    int        // number of syncs between snapshots; 0 disables snapshots
 	syncs    int
-	skipSync bool // injected bug
+	skipSync bool // injected bug: syncs do nothing
 	history  *history.History
 	crashes  []crashImage
 }
@@ -54,7 +54,7 @@ func (d *crashDisk) captureCrashes(every int, h *history.History, skipSync bool)
 	d.every, d.history, d.skipSync = every, h, skipSync
 }
 
-// beforeSync reports whether the sync should be executed.
+// beforeSync takes a snapshot if one is due, and reports whether the sync should be executed.
 func (d *crashDisk) beforeSync() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -120,8 +120,8 @@ func (f crashFile) SyncTo(length int64) (bool, error) {
 // crashRun configures one power loss test.
 type crashRun struct {
 	every    int   // syncs between two crashes
-	writes   int64 // acknowledged before the load ends
-	skipSync bool  // injected bug
+	writes   int64 // the load ends after this many responses
+	skipSync bool  // injected bug: syncs do nothing
 	faults   func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
 }
 
@@ -276,7 +276,7 @@ func powerLossInSQL(t *testing.T, skipSync bool) error {
 	m.start()
 	disk.captureCrashes(1, &history.History{}, skipSync)
 	var calls []string
-	var acknowledged [][]string // before each crash
+	var acknowledged [][]string // for each crash image, the inserts that were acknowledged before it
 	for len(acknowledged) < maxCrashes {
 		call := fmt.Sprint(len(calls))
 		if err := insert(t.Context(), call); err != nil || len(calls) > maxCrashes {

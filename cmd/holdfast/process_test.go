@@ -26,7 +26,7 @@ type nodeProcess struct {
 	data     string // data directory, from the banner
 	banner   string
 	stderr   *safeBuffer
-	drained  sync.WaitGroup // discards the remaining output
+	drained  sync.WaitGroup // tracks the goroutine that discards stdout after the banner
 }
 
 // startProcess runs the binary on ports that are free and waits until it is up.
@@ -191,10 +191,10 @@ func (b *safeBuffer) await(t *testing.T, text string) {
 // processCluster is a cluster of processes, each on its own loopback address.
 type processCluster struct {
 	nodes []*nodeProcess
-	args  [][]string // of each node, to start it again
+	args  [][]string // each node's command-line arguments, kept for restarts
 	seeds string     // value of --join
 
-	binary string // defaults to this program
+	binary string // path of the program to run; if empty, cmd/holdfast is built and run
 }
 
 // startProcesses runs the binary n times and waits until all have formed a cluster.
@@ -225,8 +225,9 @@ func (c *processCluster) startAll(t *testing.T) {
 	}
 }
 
-// prepareProcesses configures n nodes without starting them. The first forms a cluster, and the
-// others join it. They use a random subnet of 127/8, so that their well-known ports are free.
+// prepareProcesses configures n nodes without starting them. Once started, the first forms a
+// cluster and the others join it. The nodes listen on a random subnet of 127.0.0.0/8, so that their
+// fixed ports do not conflict with other tests.
 func prepareProcesses(t *testing.T, n int, flags ...string) *processCluster {
 	t.Helper()
 	if testing.Short() {

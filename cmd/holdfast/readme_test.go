@@ -24,7 +24,7 @@ func TestReadmeTour(t *testing.T) {
 	client := newClient(t, nil)
 	for i, block := range readmeBlocks(t, "console") {
 		if strings.Contains(block, "/objects/Visits/") || strings.Contains(block, ":8180") {
-			continue // TestReadmeClass, TestReadmeCluster
+			continue // TestReadmeClass and TestReadmeCluster cover these blocks
 		}
 		p := startProcess(t, dir, "--name", "laptop")
 		addresses := strings.NewReplacer("http://127.0.0.1:8080", p.url, "http://127.0.0.1:8081", p.adminURL)
@@ -88,7 +88,7 @@ func TestReadmeClass(t *testing.T) {
 	}
 }
 
-// The commands on the page about requests print the documented output.
+// The commands in docs/guides/idempotency.md print the documented output.
 func TestRequestsPage(t *testing.T) {
 	m, client := newTestNode(t), newClient(t, nil)
 	m.start()

@@ -234,7 +234,7 @@ func sendPartialMessages(t *testing.T, p *nodeProcess) {
 	var ended atomic.Int32
 	for _, conn := range conns {
 		running.Go(func() {
-			_, _ = conn.Write([]byte{0x82, 0x80 | 127, 0, 0, 0, 0, 0, 0x80, 0, 0, 0, 0, 0, 0}) // binary, 8 MiB, and a mask
+			_, _ = conn.Write([]byte{0x82, 0x80 | 127, 0, 0, 0, 0, 0, 0x80, 0, 0, 0, 0, 0, 0}) // header of a masked 8 MiB binary frame
 			if _, err := conn.Write(part); err != nil && ended.Add(1) == 5 {
 				for _, other := range conns {
 					_ = other.SetWriteDeadline(time.Now())
@@ -248,7 +248,7 @@ func sendPartialMessages(t *testing.T, p *nodeProcess) {
 // leaveFramesUnread opens many sockets that are each sent almost 4 MiB, and reads nothing.
 func leaveFramesUnread(t *testing.T, p *nodeProcess) {
 	t.Helper()
-	const sockets = 90 // which would take 360 MiB
+	const sockets = 90 // buffering all their frames would take 360 MiB
 	client := newClient(t, nil)
 	for range 2 {
 		body := `{"username":"u","text":"` + strings.Repeat("x", 1900<<10) + `"}`
@@ -282,8 +282,8 @@ func openSocket(t *testing.T, p *nodeProcess, room string, readBuffer int) net.C
 	return socket.NetConn()
 }
 
-// Unauthenticated gossip streams must not exhaust memory. memberlist buffers as many bytes as a
-// stream declares before it can authenticate the sender.
+// Unauthenticated gossip streams must not exhaust memory. The risk is that memberlist buffers a
+// whole message, of a size that the sender chooses, before it authenticates the sender.
 func TestUnauthenticatedGossipMemoryLimit(t *testing.T) {
 	t.Parallel()
 	const (

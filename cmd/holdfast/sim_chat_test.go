@@ -138,8 +138,9 @@ func (l roomLog) check(s *chatConn) error {
 	return errors.Join(errs...)
 }
 
-// hostGenerations counts, per host, the events that may legitimately close client sockets: crashes,
-// shutdowns and connection resets. Each event is counted before it takes effect.
+// hostGenerations numbers the periods during which a host must keep its client sockets open. A
+// crash, shutdown or connection reset starts a new generation. The number advances before the fault
+// closes any socket.
 type hostGenerations struct {
 	mu     sync.Mutex // guards the following fields
 	count  map[string]int
@@ -178,7 +179,7 @@ type chatConn struct {
 	generations   *hostGenerations
 	name          string // unique
 	room, gateway string
-	generation    int // of the gateway
+	generation    int // the gateway's generation when the connection was opened
 	socket        *websocket.Conn
 	done          chan struct{} // closed when the read loop exits
 
@@ -188,7 +189,7 @@ type chatConn struct {
 	received []string
 	left     bool  // the client closed the socket
 	ended    error // read error, if any
-	excused  bool  // a gateway fault explains the error
+	excused  bool  // set if a fault of the gateway explains the read error
 }
 
 // chatClient joins a room, sends messages and reconnects without a session.

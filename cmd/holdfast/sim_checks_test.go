@@ -137,7 +137,7 @@ func (c *simClient) resolveUnknown(gateway string) error {
 // also checks that no node keeps data of a shard that it does not replicate.
 func (s *simulation) checkReplicasEqual() error {
 	if err := s.sameIndexes(); err != nil {
-		return err // cheaper than hashing the state
+		return err // skip the expensive hashing until the indexes match
 	}
 	for shard := range placement.ShardID(clustertest.Shards) {
 		var first *replicaState
@@ -163,7 +163,7 @@ func (s *simulation) checkReplicasEqual() error {
 	return nil
 }
 
-// sameIndexes reports whether all replicas of each shard are at one index.
+// sameIndexes returns an error unless all replicas of each shard have applied the same log index.
 func (s *simulation) sameIndexes() error {
 	at := make(map[placement.ShardID]uint64)
 	for _, name := range s.Up() {

@@ -120,7 +120,7 @@ func watchOperations(note func(placement.ShardID, string), e *cluster.Events, ne
 		note(shard, what)
 	}
 	e.EntryResolved = func(shard placement.ShardID, batches, bytes int, latency time.Duration, err error) {
-		if err != nil { // successful writes are noise
+		if err != nil { // successful writes are too common to be worth recording
 			noteResult(shard, "write", err)
 		}
 		next.EntryResolved(shard, batches, bytes, latency, err)
@@ -155,7 +155,7 @@ func TestCoverage(t *testing.T) {
 	a.OwnershipEnded(1, group.EndLostLeadership)
 	c.startRound(2)
 	c.nodeStopped("a")
-	a.LeadershipChanged(1, true) // from a crashed process
+	a.LeadershipChanged(1, true) // ignored, because the process has crashed
 	b.LeadershipChanged(2, true)
 	b.OwnershipChanged(2, 5) // not a new pair
 	want := map[eventPair]int{

@@ -17,11 +17,11 @@ import (
 type simDriver struct {
 	sim       *simulation
 	plan      simPlan
-	faultFree bool // no faults, and no request may fail
+	faultFree bool // if set, no faults are injected and no request may fail
 	load      *simLoad
 	round     int           // current round of faults
 	log       []string      // for failure reports
-	heals     []func()      // of active faults, oldest first
+	heals     []func()      // functions that heal the active faults, oldest first
 	now       time.Duration // scheduled end of the last pause
 }
 
@@ -29,7 +29,7 @@ type simDriver struct {
 const (
 	faultRounds      = 6
 	stopAllowance    = 2 * time.Second // allowance for a graceful stop
-	scheduleQuantum  = 5 * time.Second // after an overrun, the schedule resumes at a multiple of this
+	scheduleQuantum  = 5 * time.Second // a run that falls behind schedule resumes at the next multiple of this duration
 	minFaultDuration = 200 * time.Millisecond
 	maxFaultDuration = 3 * time.Second
 )
@@ -48,8 +48,8 @@ func (p *simDriver) between(least, most time.Duration) time.Duration {
 	return least + time.Duration(p.sim.Random.Int64N(int64(most-least)))
 }
 
-// pause sleeps until d after the end of the previous pause, so that the schedule depends only on
-// the seed.
+// pause sleeps until d has passed since the scheduled end of the previous pause. Time spent between
+// pauses therefore does not shift the schedule, which depends only on the seed.
 func (p *simDriver) pause(d time.Duration) {
 	p.now += d
 	if now := time.Since(p.sim.started); p.now < now {

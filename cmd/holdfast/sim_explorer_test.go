@@ -22,17 +22,17 @@ var onePlan = flag.String("plan", "", "plan for TestClusterPlan to replay, as pr
 // or varies an earlier plan that increased coverage.
 type explorer struct {
 	random   *rand.Rand // guarded by mu
-	unguided bool       // consecutive seeds only, as a baseline
+	unguided bool       // if set, coverage is ignored and seeds are tried in order, as a baseline
 	started  time.Time
 	used     time.Duration // CPU time at the start
 
 	mu      sync.Mutex // guards the following fields
-	next    uint64     // seed
+	next    uint64     // the next unused seed
 	seen    map[eventPair]bool
 	corpus  []*corpusEntry
 	runs    int
 	newest  int           // last run that found a new pair
-	virtual time.Duration // of all clusters
+	virtual time.Duration // total virtual time of all runs
 }
 
 // corpusEntry is a plan that produced new event pairs. round is the round of faults in which the
@@ -41,7 +41,7 @@ type corpusEntry struct {
 	plan  simPlan
 	round int
 	found int // number of new pairs
-	tried int // number of forks
+	tried int // number of plans derived from this one
 }
 
 func newExplorer(first uint64) *explorer {

@@ -328,7 +328,7 @@ type noteReader struct {
 
 	mu       sync.Mutex // guards the following fields
 	sent     []string   // notes addressed to this client
-	received int        // number of entries of sent that have arrived
+	received int        // how many of the sent notes have arrived
 	wrong    error
 }
 
@@ -382,9 +382,10 @@ func (r *noteReader) complete() error {
 	return r.wrong
 }
 
-// ownerAndGatewayCrash crashes a client's gateway and the object's owner together. A second gateway
-// withholds its acknowledgements, so the object retains old broadcast notes. The object does not
-// retain old notes that went only to the first client.
+// ownerAndGatewayCrash crashes the object's owner and the gateway of client ada at the same time.
+// Client bob uses another gateway and receives nothing, so his notes stay unacknowledged. The
+// object therefore retains old broadcast notes, but not old notes that went only to ada. When ada
+// resumes her session, she must still receive her notes without gaps.
 func (p *simDriver) ownerAndGatewayCrash() error {
 	loc, err := p.formAndLocate("Notes/0")
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 // Retry timing for requests with an idempotency key.
 const (
 	keyedPause  = 30 * time.Millisecond
-	keyedGiveUp = 30 * time.Second // after the load is stopped
+	keyedGiveUp = 30 * time.Second // how long retries continue after the load is stopped
 )
 
 // keyedExchange is a request with an idempotency key and the response that a retry must replay.
@@ -88,7 +88,7 @@ func (c *simClient) retryKeyed(path, body string) (result string, err error) {
 
 var errNoGateway = errors.New("no gateway available")
 
-// sendKeyed sends a request exactly once.
+// sendKeyed sends a request without retrying it.
 func (c *simClient) sendKeyed(ctx context.Context, gateway string, k keyedExchange) (result string, replayed bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-// ackBeforeCommit acknowledges a batch before committing it. It commits the batches of a probeObject
-// normally, because that object's alarm would refire in a busy loop.
+// ackBeforeCommit acknowledges a batch before committing it. Batches of a probeObject are exempt,
+// because an early acknowledgement would make that object's alarm fire repeatedly in a busy loop.
 func ackBeforeCommit(c host.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	if _, ok := markOf(data); ok {
 		c.Commit(object, ownership, data, done)

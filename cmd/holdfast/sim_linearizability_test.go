@@ -28,7 +28,7 @@ type opOutput struct {
 type opOutcome int
 
 const (
-	outcomeUnknown opOutcome = iota // also while in flight
+	outcomeUnknown opOutcome = iota // also used while the operation is in flight
 	outcomeOK
 	outcomeRejected // certainly not applied
 	outcomeApplied  // unknown to the client, but found in the final state

@@ -64,8 +64,8 @@ func (p simPlan) fork(round int, seed uint64) simPlan {
 	return simPlan{seed: p.seed, reseeds: append(kept, reseed{round, seed})}
 }
 
-// rounds returns the number of fault rounds to run. It exceeds wanted if the plan's last seed needs
-// more rounds.
+// rounds returns the number of fault rounds to run. That is normally the wanted number, but a run
+// is extended, up to maxRounds, so that its last seed gets roundsAfterReseed rounds.
 func (p simPlan) rounds(wanted int) int {
 	if len(p.reseeds) == 0 {
 		return wanted

@@ -42,8 +42,8 @@ var (
 const (
 	scaleZones  = 5
 	scaleGrace  = 2 * time.Second
-	scaleLimit  = 20 * time.Minute // virtual time for a rebalance
-	scaleSample = 100              // objects that are read
+	scaleLimit  = 20 * time.Minute // timeout of a rebalance, in virtual time
+	scaleSample = 100              // number of objects that checkObjects reads over HTTP
 )
 
 // largeCluster is a multi-zone cluster with event counters.
@@ -53,7 +53,7 @@ type largeCluster struct {
 	t         *testing.T
 	elections atomic.Int64
 	steps     atomic.Int64
-	first     atomic.Pointer[[]byte] // template for fill
+	first     atomic.Pointer[[]byte] // the most recent write batch, which fill uses as a template
 }
 
 func newLargeCluster(t *testing.T, shards int) *largeCluster {
@@ -103,7 +103,7 @@ func (k batchRecorder) Commit(object actor.ID, ownership uint64, batch []byte, d
 	k.Committer.Commit(object, ownership, batch, done)
 }
 
-// machineName returns a node name that sorts numerically.
+// machineName returns a zero-padded node name, so that names sort in numeric order.
 func machineName(number int) string { return fmt.Sprintf("n%02d", number) }
 
 func machineNames(from, to int) (names []string) {
@@ -257,7 +257,7 @@ func (l *largeCluster) checkObjects(count int) error {
 			return err
 		}
 	}
-	if found != count+1 { // including the template
+	if found != count+1 { // fill creates one extra counter as its template
 		return fmt.Errorf("there are %d objects, want %d", found, count+1)
 	}
 	for range min(scaleSample, count) {
@@ -283,7 +283,7 @@ type phaseStats struct {
 	took      time.Duration
 	elections int64
 	steps     int64
-	gossip    float64 // bytes per second and node
+	gossip    float64 // bytes per second per node
 }
 
 // measure runs one phase and prints its statistics.

@@ -42,7 +42,8 @@ func scenarios() []scenario {
 	}
 }
 
-// Each scenario runs with one extra seed per seedsPerScenario seeds requested with the -seeds flag.
+// seedsPerScenario scales the -seeds flag down for scenarios. Each scenario runs 1 +
+// seeds/seedsPerScenario times.
 const seedsPerScenario = 100
 
 // A correct cluster passes every scenario.
@@ -180,7 +181,7 @@ func (p *simDriver) delayedResponses() error {
 }
 
 // restartedVoter cuts one follower off from the leader, then isolates the leader and restarts the
-// other follower. Neither follower remembers the leader's lease.
+// other follower. The leader's lease is then still valid, but neither follower remembers it.
 func (p *simDriver) restartedVoter() error {
 	loc, err := p.formAndLocate("Probe/0")
 	if err != nil {

@@ -46,7 +46,7 @@ func sessionWorkload(room string, think time.Duration) workload {
 func (c *simClient) startSession(room string) *sessionClient {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.load.ctx))
 	visitor := *c
-	visitor.random = rand.New(rand.NewPCG(c.random.Uint64(), uint64(c.id))) // the reconnect loop runs concurrently
+	visitor.random = rand.New(rand.NewPCG(c.random.Uint64(), uint64(c.id))) // the reconnect goroutine needs its own generator
 	r := &sessionClient{client: &visitor, room: room, name: c.newValue(), ctx: ctx, cancel: cancel, done: make(chan struct{}), at: -1}
 	c.load.mu.Lock()
 	c.load.sessions = append(c.load.sessions, r)

@@ -36,7 +36,7 @@ type probeObject struct {
 	version int64
 	values  map[string]string
 	fired   int64
-	key     string // storage key of version
+	key     string // the storage key that holds the version field
 }
 
 func newProbe(watch *singleOwnerChecker, node string) actor.Class {
@@ -126,7 +126,7 @@ func (p *probeObject) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 // singleOwnerChecker checks that only one node commits in each ownership epoch, and that activations
 // of an object never overlap.
 type singleOwnerChecker struct {
-	last atomic.Int64 // number of the newest mark
+	last atomic.Int64 // number of the most recent activation ID
 
 	mu     sync.Mutex // guards the following fields
 	owners map[shardEpoch]string

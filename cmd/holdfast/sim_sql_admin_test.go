@@ -24,7 +24,7 @@ func tableCluster(t *testing.T, test func(t *testing.T, c *clustertest.Cluster, 
 	t.Helper()
 	clustertest.Run(t, 3, map[string]actor.Class{"Table": newTable()}, func(t *testing.T, c *clustertest.Cluster) {
 		post(t, c.Client(), c.Node("a").URL()+"/objects/Table/x/?first")
-		time.Sleep(5 * time.Second) // followers apply it
+		time.Sleep(5 * time.Second) // wait for the followers to apply the write
 		followers := slices.DeleteFunc(c.Names(), func(name string) bool { return name == c.Owner("Table", "x").Name() })
 		test(t, c, c.Node(followers[0]))
 	})
@@ -107,7 +107,7 @@ func damagePage(t *testing.T, node *clustertest.Node, object actor.ID, number by
 	if err != nil {
 		t.Fatal(err)
 	}
-	key := slices.Concat([]byte{0, byte(shardOfObject(object)), 'b'}, object[:], []byte{0, 0, 0, number}) // actor/store/keys.go
+	key := slices.Concat([]byte{0, byte(shardOfObject(object)), 'b'}, object[:], []byte{0, 0, 0, number}) // see actor/store/keys.go
 	if err := errors.Join(db.Set(key, make([]byte, sqlite.PageBytes), pebble.Sync), db.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -25,8 +25,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 )
 
-// newTable returns a class whose POST handler stores its query string both as a row and under a
-// key.
+// newTable returns a class whose POST handler stores its query string both in a SQL table and in
+// key-value storage.
 func newTable() actor.Class {
 	return actor.Class{New: func(ctx context.Context, s actor.State) (http.Handler, error) {
 		db := sqlite.Open(s)
@@ -154,7 +154,7 @@ type tableWriters struct {
 	*simulation
 
 	client *http.Client
-	nodes  []string // that hold replicas
+	nodes  []string // the nodes that hold replicas
 	calls  atomic.Int64
 
 	mu           sync.Mutex
@@ -205,7 +205,7 @@ func (w *tableWriters) run(inject func(owner *clustertest.Node) error) error {
 	if n := len(w.acknowledged) - before; n < 20 {
 		return fmt.Errorf("only %d calls were acknowledged", n)
 	}
-	time.Sleep(2 * time.Second) // followers apply the last entry
+	time.Sleep(2 * time.Second) // wait for the followers to apply the last entry
 	return w.Eventually("equal replicas with all that was acknowledged", w.Timeout(), w.check)
 }
 

@@ -49,7 +49,7 @@ type simulation struct {
 // injectedBugs are deliberate defects that test the checkers.
 type injectedBugs struct {
 	cluster []clusterfault.Fault
-	actor   []actorfault.Fault // of the host or of the relay
+	actor   []actorfault.Fault // bugs in the actor host or the relay
 	commit  func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
 }
 
@@ -128,9 +128,9 @@ const growthEvery = 8
 const raceSeeds = 3
 
 type runResult struct {
-	err   error             // from the final checks
+	err   error             // the result of the script and the final checks
 	took  time.Duration     // virtual time
-	pairs map[eventPair]int // with the round of first occurrence
+	pairs map[eventPair]int // maps each event pair to the round in which it first occurred
 }
 
 // simulate runs random faults according to a plan.

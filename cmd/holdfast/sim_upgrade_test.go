@@ -102,7 +102,7 @@ func TestClusterUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	var versions [3]atomic.Int64 // batches by their first byte
+	var versions [3]atomic.Int64 // number of batches by format version, which is a batch's first byte
 	count := func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 		versions[batch[0]].Add(1)
 		c.Commit(object, ownership, batch, done)

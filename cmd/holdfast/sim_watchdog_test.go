@@ -103,7 +103,7 @@ func allStacks() string {
 func TestWatchdogReportsStuckRuns(t *testing.T) {
 	for want, tt := range map[string]struct {
 		maxCPU time.Duration
-		hang   func(held *sync.Mutex) // returns after acquiring held
+		hang   func(held *sync.Mutex) // returns once it has locked the mutex
 	}{
 		"virtual time": {time.Hour, func(held *sync.Mutex) {
 			for !held.TryLock() {

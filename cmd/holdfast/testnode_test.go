@@ -23,9 +23,9 @@ import (
 // testNode is a restartable in-process node with its disk and network.
 type testNode struct {
 	t   *testing.T
-	cfg holdfast.Config // without listeners
+	cfg holdfast.Config // has no listeners; tryStart adds new ones
 
-	network *clustertest.Network // nil: loopback
+	network *clustertest.Network // nil if the node uses the real loopback network
 
 	node     *holdfast.Node
 	url      string
@@ -34,7 +34,7 @@ type testNode struct {
 
 const stopTimeout = 5 * time.Minute
 
-// newTestNode uses loopback and the real file system.
+// newTestNode returns an unstarted node that uses the loopback network and the real file system.
 func newTestNode(t *testing.T) *testNode {
 	t.Helper()
 	m := &testNode{t: t, cfg: holdfast.Config{
@@ -46,7 +46,7 @@ func newTestNode(t *testing.T) *testNode {
 	return m
 }
 
-// newMemNode uses an in-memory network and disk, for synctest.
+// newMemNode returns an unstarted node with an in-memory network and disk, for use with synctest.
 func newMemNode(t *testing.T) *testNode {
 	t.Helper()
 	m := newTestNode(t)
@@ -93,7 +93,7 @@ func loopback(t *testing.T) net.Listener {
 	return l
 }
 
-// stop stops the node gracefully, if there is one.
+// stop stops the node gracefully, if it is running.
 func (m *testNode) stop() {
 	m.t.Helper()
 	if err := m.tryStop(); err != nil {

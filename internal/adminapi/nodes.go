@@ -74,8 +74,8 @@ func (a *API) Recommission(ctx context.Context, node string) (admin.Decommission
 	return a.changeMembership(id, func() error { return a.Cluster.Recommission(ctx, id) })
 }
 
-// changeMembership applies change and returns the node's state in the local copy of the cluster
-// table, which may lag.
+// changeMembership calls change and returns the node's decommission status. The status comes from
+// the local copy of the cluster table, so it may not reflect the change yet.
 func (a *API) changeMembership(node placement.NodeID, change func() error) (admin.DecommissionStatus, error) {
 	if _, known := a.decommissionStatus(node); !known {
 		return admin.DecommissionStatus{}, &admin.Error{
@@ -110,7 +110,7 @@ func (a *API) decommissionStatus(node placement.NodeID) (status admin.Decommissi
 	return admin.DecommissionStatus{Node: node, State: "left"}, false
 }
 
-// Drain hands this node's shards over, and fails if any remain.
+// Drain hands this node's shards over to its peers. It fails if the node still owns any afterwards.
 func (a *API) Drain(ctx context.Context) error {
 	err := a.HandOver(ctx)
 	owned := 0

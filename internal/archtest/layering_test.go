@@ -19,8 +19,8 @@ const (
 )
 
 // A rule restricts the dependencies of non-test code. Each field is a space-separated list of
-// patterns. A pattern matches a package and its subdirectories, or with a trailing "$" only the
-// package. Our packages are relative to the module root, which is ".".
+// patterns. A pattern matches a package and its subdirectories. A pattern that ends in "$" matches
+// only the package itself. This module's packages are written relative to its root, which is ".".
 type rule struct {
 	packages string
 	except   string
@@ -42,7 +42,8 @@ var rules = []rule{
 	{packages: ". internal", never: "cmd github.com/spf13"},
 	{packages: "docs", except: "docs/examples/auction", only: "actor"},
 
-	// A program links the built-in classes or the JavaScript engine only if it asks for them.
+	// The root and cmd packages must not pull in the built-in classes or the JavaScript engine. A
+	// program that wants those imports them itself.
 	{packages: ". cmd$", never: "objects"},
 	{packages: "cmd/chaos", never: "objects/js github.com/evanw"},
 
@@ -188,7 +189,7 @@ func TestPackageDocs(t *testing.T) {
 	}
 }
 
-// A new top-level directory needs a place in the layering.
+// This test fails when a top-level directory is added, as a reminder to give it a layering rule.
 func TestTopLevelDirectories(t *testing.T) {
 	const want = "actor cluster cmd deploy docs helm internal objects placement transport"
 	entries, err := os.ReadDir(moduleRoot)

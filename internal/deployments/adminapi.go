@@ -244,7 +244,7 @@ func (c *Controller) deploy(r *http.Request) (any, error) {
 	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *Project) error {
 		v, err := p.Find(query.Get("version"))
 		if err != nil || p.Deployed.Number == after+1 && p.Deployed.Version == v.ID {
-			return err // nil if this request is a retry and the first attempt took effect
+			return err // err is nil if an earlier attempt of this request has already deployed v
 		}
 		if err := c.checkTransition(r.Context(), p, v.ID, percent); err != nil {
 			return err
@@ -257,9 +257,9 @@ func (c *Controller) deploy(r *http.Request) (any, error) {
 	return p.Deployed, nil
 }
 
-// checkTransition rejects a version whose classes conflict with the deployed version. The check is
-// repeated here because another version may have been deployed since the upload. Undoing the last
-// deployment is always allowed.
+// checkTransition rejects a version whose classes conflict with the deployed version. checkBundle
+// made a similar check at upload time, but another version may have been deployed since then.
+// Undoing the last deployment is always allowed.
 func (c *Controller) checkTransition(ctx context.Context, p *Project, version string, percent int) error {
 	if percent == 100 && (version == p.Previous || version == p.Deployed.stable()) {
 		return nil
@@ -326,8 +326,8 @@ func (c *Controller) changeSecret(r *http.Request) (any, error) {
 	return response, nil
 }
 
-// checkSecrets rejects new secrets if a deployed version fails to load with them. A restarted node
-// could otherwise not run the project.
+// checkSecrets rejects new secrets if a deployed version fails to load with them. Accepting them
+// would leave nodes unable to run the project after a restart.
 func (c *Controller) checkSecrets(ctx context.Context, p *Project) error {
 	for _, version := range []string{p.Deployed.Version, p.Deployed.Rest} {
 		if version == "" {
@@ -347,8 +347,8 @@ func (c *Controller) checkSecrets(ctx context.Context, p *Project) error {
 	return nil
 }
 
-// inspectHandlers returns the admin handlers for a project's sources and recent errors. The
-// optional function stored fetches a version that this node is not running.
+// inspectHandlers returns the admin handlers for a project's sources and recent errors. If stored
+// is not nil, the handlers call it to fetch a version that this node is not running.
 func (h *ScriptHost) inspectHandlers(
 	stored func(ctx context.Context, project, version string) (*bundle.Bundle, error),
 ) map[string]admin.OperationFunc {

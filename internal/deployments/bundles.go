@@ -25,7 +25,7 @@ const maxParts = bundle.MaxPackedBytes / PartBytes
 var errNoBundle = errors.New("bundle not found")
 
 type bundlePart struct {
-	Number int    `json:"number"` // from 0
+	Number int    `json:"number"` // index of this part, starting at 0
 	Of     int    `json:"of"`     // number of parts
 	Body   []byte `json:"body,omitempty"`
 }
@@ -63,8 +63,8 @@ const (
 
 func partKey(number int) string { return "part/" + strconv.Itoa(number) }
 
-// Put stores one part of the bundle. If the upload is incomplete, a first part with new content
-// restarts it. Readers verify the hash, which detects parts from different uploads.
+// Put stores one part of the bundle. If part 0 differs from the stored part 0 of an incomplete
+// upload, Put discards that upload. Readers verify the hash, so they detect a mix of two uploads.
 func (s *bundleStorageObject) Put(ctx context.Context, p bundlePart) (struct{}, error) {
 	if p.Of < 1 || p.Of > maxParts || p.Number < 0 || p.Number >= p.Of || len(p.Body) > PartBytes {
 		return struct{}{}, &actor.Error{
@@ -73,13 +73,13 @@ func (s *bundleStorageObject) Put(ctx context.Context, p bundlePart) (struct{}, 
 		}
 	}
 	if s.verify(ctx) == nil {
-		return struct{}{}, nil // a complete bundle may be deployed, so a repeated upload must not touch it
+		return struct{}{}, nil // the bundle is complete and may be in use, so ignore the repeated upload
 	}
 	had, _, err := s.storage.Get(ctx, partKey(p.Number))
 	if err != nil {
 		return struct{}{}, err
 	}
-	if p.Number == 0 && !bytes.Equal(had, p.Body) { // a retry of the first part may arrive after the others
+	if p.Number == 0 && !bytes.Equal(had, p.Body) { // an identical part 0 is a retry and must not delete the other parts
 		if err := s.storage.DeleteAll(ctx); err != nil {
 			return struct{}{}, err
 		}
@@ -137,9 +137,9 @@ func (s *bundleStorageObject) verify(ctx context.Context) error {
 	return err
 }
 
-// Delete removes the bundle and its reports. seen is a project revision that does not list the
-// bundle. If the bundle was pinned at that revision or a later one, it may be in use, and Delete
-// does nothing.
+// Delete removes the bundle and its reports. The caller passes a project revision that does not
+// list the bundle. If the bundle was pinned at that revision or a later one, it may be in use, and
+// Delete does nothing.
 func (s *bundleStorageObject) Delete(ctx context.Context, seen projectRevision) (struct{}, error) {
 	pinned, ok, err := actor.Get[uint64](ctx, s.storage, pinKey)
 	if err != nil || ok && seen.Revision <= pinned {
@@ -148,7 +148,7 @@ func (s *bundleStorageObject) Delete(ctx context.Context, seen projectRevision) 
 	return struct{}{}, s.storage.DeleteAll(ctx)
 }
 
-// Report replaces a node's report.
+// Report stores a node's trial report, replacing any earlier report from that node.
 func (s *bundleStorageObject) Report(ctx context.Context, r TrialLoadReport) (struct{}, error) {
 	return struct{}{}, actor.Put(ctx, s.storage, reportPrefix+r.Node, r)
 }
@@ -165,7 +165,6 @@ func (s *bundleStorageObject) Reports(ctx context.Context, trial int) ([]TrialLo
 	return reports, err
 }
 
-// pinBundle calls Pin on the object that stores the bundle.
 func pinBundle(ctx context.Context, object actor.Caller, id string, revision uint64) error {
 	found, err := actor.Invoke[bool](ctx, object, "pin", projectRevision{revision})
 	if methodErr, ok := errors.AsType[*actor.Error](err); ok && methodErr.Status == http.StatusNotFound {

@@ -30,7 +30,7 @@ func (c objectCaller) Do(_ context.Context, r *http.Request) (*http.Response, er
 	return resp, err
 }
 
-// A bundle of several parts comes back whole, or not at all.
+// A bundle can be fetched only after all of its parts have been uploaded.
 func TestBundles(t *testing.T) {
 	body := make([]byte, 3*PartBytes/2)
 	for i := range body {
@@ -109,7 +109,7 @@ func TestStaleNodeCannotDeleteRecordedBundle(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		pins []uint64
-		seen uint64 // by the deleting node
+		seen uint64 // the project revision that the deleting node has read
 		want error
 	}{
 		{"never recorded", nil, 0, errNoBundle},

@@ -27,11 +27,11 @@ type Controller struct {
 	wg      sync.WaitGroup
 }
 
-// NewController adds the controller's handlers and log capture to config. key encrypts secrets; if it
-// is nil, the node cannot use them. Call Attach once the node has started.
+// NewController adds the controller's handlers and log capture to config. Secrets are encrypted
+// with key, and are unavailable if key is nil. Call Attach once the node has started.
 func NewController(config *holdfast.Config, options ScriptHostOptions, key *holdfast.Key) (*Controller, error) {
 	ring := &keyring{source: key}
-	if _, err := ring.keys(); err != nil { // remembers the initial keys
+	if _, err := ring.keys(); err != nil { // the first call makes the keyring remember the initial keys
 		return nil, err
 	}
 	capture := new(logCapture)
@@ -67,7 +67,7 @@ func (c *Controller) reencrypt() error {
 func (c *Controller) Attach(ctx context.Context, node *holdfast.Node) error {
 	c.host.Attach(node)
 	c.hasNode.Store(true)
-	// Other nodes may need the bundles that are stored in this node's shards.
+	// Register the system classes now: other nodes may need the bundles in this node's shards.
 	if err := node.SetClasses(c.host.systemClasses); err != nil {
 		return err
 	}

@@ -16,14 +16,14 @@ type FileWatcher struct {
 	host  *ScriptHost
 	file  string
 	first *bundle.Bundle
-	stamp FileStamp // when the file was last read
+	stamp FileStamp // the file's stamp at the last read
 
 	stop context.CancelFunc
 	done chan struct{}
 }
 
-// NewFileWatcher reads the bundle in file and adds its handlers to config. It fails on an invalid file,
-// before the node joins a cluster.
+// NewFileWatcher reads the bundle in file and adds the script host's handlers to config. Reading
+// the file here reports an invalid bundle before the node joins a cluster.
 func NewFileWatcher(config *holdfast.Config, options ScriptHostOptions, file string) (f *FileWatcher, err error) {
 	f = &FileWatcher{file: file}
 	if f.first, err = f.read(); err != nil {
@@ -125,7 +125,7 @@ func WriteFile(name string, data []byte) error {
 	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
-	defer func() { _ = os.Remove(temporary.Name()) }() // fails after a successful rename
+	defer func() { _ = os.Remove(temporary.Name()) }() // does nothing if the file has been renamed
 	_, err = temporary.Write(data)
 	if closed := temporary.Close(); err == nil {
 		err = closed

@@ -63,8 +63,8 @@ type LogPage struct {
 	Next    int        `json:"next"`
 }
 
-// Read returns the entries numbered from and above. If from is out of range, for example because
-// the object was reactivated, Read starts at the oldest entry.
+// Read returns a page of entries, starting at the given entry number. If that number is out of
+// range, for example because the object was reactivated, Read starts at the oldest entry.
 func (s *logTailObject) Read(_ context.Context, from int) (LogPage, error) {
 	first := from - s.dropped
 	if first < 0 || first > len(s.entries) {
@@ -190,8 +190,8 @@ type LogEntry struct {
 type tailSubscription struct {
 	Until   time.Time `json:"until"`
 	Project string    `json:"project"`
-	Class   string    `json:"class,omitempty"`  // empty: all classes and the Worker
-	Object  string    `json:"object,omitempty"` // empty: all objects
+	Class   string    `json:"class,omitempty"`  // if empty, all classes and the Worker match
+	Object  string    `json:"object,omitempty"` // if empty, all objects match
 }
 
 func (l *tailSubscription) matches(project string, e *LogEntry) bool {
@@ -244,7 +244,7 @@ func (t *logCapture) add(project string, e *LogEntry) {
 	}
 }
 
-// wrap returns a logger that also feeds the capture.
+// wrap returns a logger that sends each record both to log and to t.
 func (t *logCapture) wrap(log *slog.Logger) *slog.Logger {
 	return slog.New(&logCaptureHandler{Handler: log.Handler(), capture: t})
 }

@@ -16,7 +16,7 @@ import (
 
 // Limits of a project.
 const (
-	MaxVersions     = 100 // the oldest unused version is removed first
+	MaxVersions     = 100 // at this limit, a new version evicts the oldest unused one
 	MaxMessageBytes = 500
 )
 
@@ -104,7 +104,7 @@ func (p *Project) startTrial(v Version) {
 }
 
 // deploy assigns version v to the given percentage of objects. The other objects keep the stable
-// version. The argument after is the last deployment number that the caller saw.
+// version. It fails if the current deployment number differs from the argument "after".
 func (p *Project) deploy(v Version, percent, after int, now time.Time) error {
 	full := p.Deployed.stable()
 	switch {
@@ -125,8 +125,8 @@ func (p *Project) deploy(v Version, percent, after int, now time.Time) error {
 	return nil
 }
 
-// putSecret calls Secrets.Put and counts the change as a deployment, so that clients can wait for
-// it.
+// putSecret sets or deletes a secret. If the project is deployed, putSecret also increments the
+// deployment number, so that clients can wait until the nodes have applied the change.
 func (p *Project) putSecret(keys KeyEncryptionKeys, name, value string, now time.Time) error {
 	if err := p.Secrets.Put(keys, name, value); err != nil {
 		return err
@@ -200,9 +200,9 @@ func validVersionID(id string) bool {
 // ErrOrphanedObjects rejects a version that would not find the existing objects of a class.
 var ErrOrphanedObjects = errors.New("existing objects would become unreachable")
 
-// CheckMigrations verifies that existing objects stay reachable when bundle next replaces bundle
-// current. Each class must keep its object IDs, possibly under a new name, unless a new migration
-// deletes the class. Only migrations with new tags count as new. Editing an applied migration
+// CheckMigrations verifies that existing objects stay reachable when the next bundle replaces the
+// current one. Each class must keep its object IDs, even if it is renamed, unless a new migration
+// deletes the class. A migration is new only if its tag is new. Editing an applied migration
 // therefore cannot rename or delete a class.
 func CheckMigrations(current, next *bundle.Bundle) error {
 	added := slices.DeleteFunc(slices.Clone(next.Migrations), func(m bundle.Migration) bool {
@@ -233,8 +233,8 @@ func migratedName(class string, migrations []bundle.Migration) (name string, kep
 	return class, true
 }
 
-// CheckRollback is like [CheckMigrations], but also accepts a return to an earlier point in the
-// migration history of current.
+// CheckRollback is like [CheckMigrations], but also accepts a bundle whose migrations are a prefix
+// of the current bundle's migrations.
 func CheckRollback(current, next *bundle.Bundle) error {
 	n := len(next.Migrations)
 	if n == 0 || n <= len(current.Migrations) && reflect.DeepEqual(current.Migrations[:n], next.Migrations) {

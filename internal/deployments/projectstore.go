@@ -164,8 +164,8 @@ func (r projectStore) fetchByPrefix(ctx context.Context, project, version string
 	return r.fetch(ctx, v.ID)
 }
 
-// deleteUnused deletes a bundle unless it is, or may be about to become, a version of the project.
-// A failure only wastes disk space.
+// deleteUnused deletes a bundle unless the project lists it or another request may be adding it. An
+// error is only logged, because a leftover bundle merely wastes disk space.
 func (r projectStore) deleteUnused(ctx context.Context, project, version string) {
 	p, err := r.project(project)
 	if err == nil {

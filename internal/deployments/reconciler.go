@@ -20,7 +20,7 @@ type reconciler struct {
 	registry projectStore
 	capture  *logCapture
 
-	loadFailed atomic.Bool // a deployed version does not load here, and only an operator can fix that
+	loadFailed atomic.Bool // set once a deployed version fails to load; admin requests are then served so that an operator can fix it
 
 	// Only the goroutine that executes run uses these fields.
 	loaded     map[versionAndSecrets]*loadedRelease // running and trial versions
@@ -87,7 +87,7 @@ func (rc *reconciler) reconcile(ctx context.Context, metadata map[string]holdfas
 }
 
 // applyDeployments activates the deployed versions and returns the deployment number of each
-// project that is up to date. A project whose version does not load keeps its previous one.
+// up-to-date project. If a new version fails to load, the project keeps running its old version.
 func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]*Project) (map[string]int, error) {
 	last := make(map[string]runningReleases)
 	for _, r := range *rc.host.active.Load() {
@@ -112,7 +112,7 @@ func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]
 					reserved = append(reserved, failed.reservation)
 				}
 			} else if len(last) == 0 {
-				return nil, errors.Join(errs...) // without the project's routes, its requests could reach another project
+				return nil, errors.Join(errs...) // stay unready: this project's routes are unknown, so another project could get its requests
 			}
 		} else {
 			numbers[name] = p.Deployed.Number
@@ -142,8 +142,8 @@ func (rc *reconciler) loadRollout(ctx context.Context, p *Project) (r runningRel
 	return r, err
 }
 
-// prune removes cached releases that are neither deployed nor being test-loaded. Releases that have
-// served traffic are closed by the ScriptHost.
+// prune removes cached releases that are neither deployed nor being test-loaded. It closes only the
+// releases that were never active; the ScriptHost closes the others.
 func (rc *reconciler) prune(projects map[string]*Project, last map[string]runningReleases, next []runningReleases) {
 	wanted, active := make(map[versionAndSecrets]bool), make(map[*loadedRelease]bool)
 	for _, p := range projects {
@@ -168,7 +168,7 @@ func (rc *reconciler) prune(projects map[string]*Project, last map[string]runnin
 	}
 }
 
-// reportTrial loads the trial version and reports the result, along with the running deployment.
+// reportTrial loads the trial version. It reports the result and this node's deployment number.
 func (rc *reconciler) reportTrial(ctx context.Context, name string, p *Project, runs int) error {
 	if p.Trial.Version == "" {
 		return nil
@@ -180,7 +180,7 @@ func (rc *reconciler) reportTrial(ctx context.Context, name string, p *Project, 
 	} else if _, err := rc.load(ctx, p, p.Trial.Version); err != nil {
 		failed, ok := errors.AsType[*loadError](err)
 		if !ok {
-			return err // transient, and not the version's fault
+			return err // fetching the bundle failed, so retry instead of failing the trial
 		}
 		report.Error = failed.Error()
 	}

@@ -28,13 +28,13 @@ func (h *ScriptHost) route(r *http.Request) http.Handler {
 	if !h.awaitReady(r.Context()) {
 		return http.HandlerFunc(serveNotReady)
 	}
-	reserved := *h.reserved.Load() // load before match: a project becomes active before its reservation ends
+	reserved := *h.reserved.Load() // read before calling match, or a project that becomes active in between would be missed
 	now, length := h.match(r)
 	switch {
 	case class != "" && h.exposesClass(class):
 		return nil
 	case slices.ContainsFunc(reserved, func(c routeReservation) bool { return c.covers(r, length) }):
-		return http.HandlerFunc(serveNotReady) // another project must not see the request
+		return http.HandlerFunc(serveNotReady) // the request may belong to a project that failed to load
 	case length < 0:
 		return nil
 	}
@@ -217,9 +217,9 @@ func (p routePattern) matchPath(path string) bool {
 	return path == p.path
 }
 
-// routeReservation holds the routes and classes of a project that failed to load. It prevents other
-// projects from receiving that project's requests. Both are reserved because only loading reveals
-// whether a project has a Worker.
+// routeReservation holds the routes and classes of a project that failed to load, so that other
+// projects do not receive its requests. A project is reached by route if it has a Worker, and by
+// class otherwise. Without loading it, the node cannot tell which, so it reserves both.
 type routeReservation struct {
 	routes  routePatterns
 	classes []string
@@ -237,7 +237,7 @@ func (c routeReservation) covers(r *http.Request, length int) bool {
 type runningReleases struct {
 	release *loadedRelease
 	stable  *loadedRelease // nil unless the rollout is gradual
-	percent int            // share of release in a gradual rollout
+	percent int            // percentage of keys that get the new release in a gradual rollout
 }
 
 // releaseFor selects the release for an object ID or a request key. Raising the percentage never
@@ -265,7 +265,7 @@ func (r runningReleases) classes() map[string]actor.Class {
 		either := newer
 		either.HandlerTimeout = max(newer.HandlerTimeout, older.HandlerTimeout)
 		either.PrivateTables = slices.Concat(newer.PrivateTables, older.PrivateTables)
-		if older.Alias == "" { // the stable version relies on its Worker for access control
+		if older.Alias == "" { // the stable version relies on its Worker for access control, so do not expose the class
 			either.Alias = ""
 		}
 		either.New = func(ctx context.Context, state actor.State) (http.Handler, error) {

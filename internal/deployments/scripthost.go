@@ -37,19 +37,19 @@ const readyTimeout = 10 * time.Second
 type ScriptHost struct {
 	runtime       *js.Runtime
 	log           *slog.Logger
-	goClasses     map[string]actor.Class // clients reach these without passing a Worker
+	goClasses     map[string]actor.Class // clients reach these directly, not through a Worker
 	systemClasses map[string]actor.Class // used by the Controller
 
 	reloadTimeout time.Duration
 
 	node *holdfast.Node // nil until Attach
 
-	ready     chan struct{} // closed by the first activate
+	ready     chan struct{} // closed by the first successful call of activate
 	readyOnce sync.Once
 	mu        sync.Mutex // serializes activate
 	active    atomic.Pointer[[]runningReleases]
 	reserved  atomic.Pointer[[]routeReservation] // for deployed projects that failed to load
-	reloaded  chan struct{}                      // closed when no object runs code from before the last activate; guarded by mu
+	reloaded  chan struct{}                      // closed once all objects have stopped running replaced releases; guarded by mu
 	retiring  sync.WaitGroup                     // goroutines that reload objects and close old releases
 	ctx       context.Context
 	cancel    context.CancelFunc
@@ -64,7 +64,7 @@ type loadedRelease struct {
 
 	mu       sync.Mutex
 	closed   bool
-	requests sync.WaitGroup // running Worker requests; added to under mu
+	requests sync.WaitGroup // counts running Worker requests; hold mu to call Add
 }
 
 // beginRequest counts a Worker request, unless the release is closed.
@@ -141,7 +141,7 @@ func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[str
 	return &loadedRelease{hash: hash, bundle: b, script: script, routes: newRoutes(b.Routes)}, nil
 }
 
-// Run makes b the only project on the node. After an error nothing has changed.
+// Run makes b the only project on the node. If Run fails, the previous code keeps running.
 func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
 	hash, err := b.Hash()
 	if err != nil {
@@ -161,9 +161,8 @@ func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
 	return nil
 }
 
-// activate replaces the running projects. After an error nothing has changed. Active objects are
-// reloaded in the background once they are idle, and keep their data, alarms and hibernating
-// sockets.
+// activate replaces the running projects, or changes nothing if it fails. Active objects are
+// reloaded in the background once idle. They keep their data, alarms and hibernating sockets.
 func (h *ScriptHost) activate(next []runningReleases) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -189,7 +188,7 @@ func (h *ScriptHost) activate(next []runningReleases) error {
 	h.retiring.Go(func() {
 		h.reloadObjects(last, next)
 		<-before
-		close(reloaded) // before retire, so that a long response of an old Worker does not delay later deployments
+		close(reloaded) // retire waits for old Worker requests, which must not delay later deployments
 		h.retire(last, next)
 	})
 	for _, r := range next {
@@ -235,10 +234,10 @@ func (h *ScriptHost) reloadObjects(last, next []runningReleases) {
 	wg.Wait()
 }
 
-// retire closes the replaced releases. No object may be running them.
+// retire closes the replaced releases. All objects must have stopped running them.
 func (h *ScriptHost) retire(last, next []runningReleases) {
 	if h.ctx.Err() != nil {
-		return // the runtime closes them
+		return // the host is closing, and runtime.Close closes all releases
 	}
 	kept := make(map[*loadedRelease]bool)
 	for _, r := range next {
@@ -278,9 +277,10 @@ func Validate(ctx context.Context, b *bundle.Bundle) error {
 	return err
 }
 
-// ownAddresses returns a function that reports whether fetch must be blocked from a local address.
-// The node's listeners are blocked. Non-loopback interfaces may have public addresses, so all their
-// ports are blocked too, unless allow covers the address.
+// ownAddresses returns a function that reports whether a target is a local address that scripts
+// must not fetch. The node's own listeners are always blocked. Every port of a non-loopback
+// interface is blocked too, unless allow covers it. The ban on private networks is not enough for
+// those interfaces, because they may have public addresses.
 func ownAddresses(config *holdfast.Config, allow []netip.Prefix) func(netip.AddrPort) bool {
 	listeners := []string{config.HTTPAddr, config.AdminAddr}
 	if c := config.Cluster; c != nil {

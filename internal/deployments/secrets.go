@@ -26,7 +26,7 @@ var ErrSecretsKey = errors.New("this node has no key that decrypts the secrets")
 
 // KeyEncryptionKeys are the keys with which a node encrypts data keys. Each has 32 bytes.
 type KeyEncryptionKeys struct {
-	Current [][]byte // two during a key rotation
+	Current [][]byte // normally one key; two during a key rotation
 	Retired [][]byte // removed by a rotation since the node started
 }
 
@@ -82,7 +82,7 @@ func (s *Secrets) Reencrypt(keys KeyEncryptionKeys) bool {
 	switch insufficient {
 	case 0:
 		return false
-	case len(keys.Current): // the rotation skipped a step, so other nodes may have only a retired key
+	case len(keys.Current): // no current key suffices, so a rotation step was skipped and peers may still use a retired key
 		s.seal(keys.all(), plain, unreadable)
 	default:
 		s.seal(keys.Current, plain, unreadable)
@@ -109,7 +109,7 @@ func (s *Secrets) seal(keys [][]byte, plain map[string]string, unreadable map[st
 	*s = next
 }
 
-// Open decrypts all secrets. If one is unreadable, the error is an ErrSecretsKey that names it.
+// Open decrypts all secrets. If some are unreadable, the error wraps ErrSecretsKey and lists them.
 func (s *Secrets) Open(keys KeyEncryptionKeys) (map[string]string, error) {
 	plain, unreadable := s.decryptAll(keys.all())
 	if len(unreadable) > 0 {
@@ -123,7 +123,7 @@ func (s *Secrets) Open(keys KeyEncryptionKeys) (map[string]string, error) {
 // Names returns the sorted names of the secrets.
 func (s *Secrets) Names() []string { return slices.Sorted(maps.Keys(s.Values)) }
 
-// decryptAll returns the values that keys decrypt, and the ciphertexts of the others.
+// decryptAll decrypts as many secrets as it can, and returns the ciphertexts of the rest.
 func (s *Secrets) decryptAll(keys [][]byte) (plain map[string]string, unreadable map[string][]byte) {
 	var dataKeys [][]byte
 	for _, sealed := range s.Keys {
@@ -163,15 +163,15 @@ func newCipher(key []byte) cipher.AEAD {
 	}
 	aead, err := cipher.NewGCMWithRandomNonce(block)
 	if err != nil {
-		panic(err) // it is AES
+		panic(err) // cannot fail for an AES cipher
 	}
 	return aead
 }
 
-// keyring derives the keys for secrets from a key that may be rotated. It remembers every key that
-// it has returned, so secrets can still be re-encrypted if the old key was removed too early.
+// keyring derives key-encryption keys from a source key that may be rotated. It remembers every key
+// that it has returned, so secrets can still be re-encrypted if an old key was removed too early.
 type keyring struct {
-	source *holdfast.Key // nil: the node cannot use secrets
+	source *holdfast.Key // nil if the node cannot use secrets
 
 	mu   sync.Mutex // guards seen
 	seen [][]byte

@@ -36,7 +36,7 @@ type localCluster struct {
 	wg      sync.WaitGroup
 }
 
-// newLocalCluster prepares the nodes. They start with the first bundle.
+// newLocalCluster prepares the nodes without starting them. The first successful Run starts them.
 func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluster, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -143,8 +143,8 @@ func (lc *localCluster) toggle(number int) error {
 	return lc.startLocked(number)
 }
 
-// close kills all nodes. A graceful stop would find no node to hand shards over to, and
-// acknowledged writes are already on disk.
+// close kills all nodes. A graceful stop is unnecessary: no node would remain to take over the
+// shards, and acknowledged writes are already on disk.
 func (lc *localCluster) close() {
 	lc.mu.Lock()
 	lc.closing = true

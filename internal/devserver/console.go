@@ -35,7 +35,7 @@ type consoleWriter struct {
 	color bool
 }
 
-// NewConsoleLogger returns a logger that prints all levels in a compact format for people.
+// NewConsoleLogger returns a logger that prints all levels in a compact, human-readable format.
 func NewConsoleLogger(to io.Writer) *slog.Logger {
 	file, ok := to.(*os.File)
 	color := ok && isatty.IsTerminal(file.Fd()) && os.Getenv("NO_COLOR") == ""
@@ -102,8 +102,8 @@ func (l *consoleWriter) colorize(source string) string {
 	return fmt.Sprintf("\x1b[%dm%s\x1b[0m", 31+h.Sum32()%6, source)
 }
 
-// childLogWriter converts the JSON log of a child process to console output. It keeps everything
-// that scripts log, but only warnings and errors of the node itself.
+// childLogWriter converts the JSON log of a child process to console output. It prints everything
+// that scripts log. The node's own messages are printed only if they are warnings or errors.
 type childLogWriter struct {
 	to   io.Writer
 	log  slog.Handler
@@ -150,7 +150,7 @@ func (l *childLogWriter) print(line []byte) error {
 		at = time.Now()
 	}
 	record := slog.NewRecord(at.Local(), level, text("msg"), 0)
-	for _, key := range slices.Sorted(maps.Keys(entry)) { // sorts class before object
+	for _, key := range slices.Sorted(maps.Keys(entry)) { // sorting prints the class before the object ID
 		if !slices.Contains([]string{"time", "level", "msg"}, key) {
 			record.Add(key, entry[key])
 		}

@@ -22,21 +22,21 @@ import (
 
 // Server runs a project for development. Set the exported fields and call Run.
 type Server struct {
-	Dir     string // of the project; data is kept in its .holdfast directory
+	Dir     string // the project directory; data is kept in its .holdfast subdirectory
 	Project project.Options
-	Classes map[string]actor.Class // Go classes of a single node
+	Classes map[string]actor.Class // Go classes; used only if Nodes is 1
 	Nodes   int                    // 1 to MaxNodes
 	Fresh   bool                   // delete the data of earlier runs
 
-	// HTTPAddr and AdminAddr are the listeners of the first node; further nodes use the following
-	// ports. AdminAddr defaults to a loopback port MaxNodes above that of HTTPAddr.
+	// HTTPAddr and AdminAddr are the first node's addresses; further nodes use consecutive ports.
+	// AdminAddr defaults to a loopback address whose port is the HTTP port plus MaxNodes.
 	HTTPAddr, AdminAddr string
 	FetchAllow          []netip.Prefix // private networks that fetch may reach, besides loopback
 
 	Stdin          io.Reader // node numbers to kill or restart; may be nil
 	Stdout, Stderr io.Writer
 
-	rebuilding bool // the next build is for files that changed during the build command
+	rebuilding bool // set if files changed during the last build, so that another build follows
 }
 
 // bundleRunner is a single in-process node or a localCluster.
@@ -61,7 +61,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	defer cluster.close()
 	if s.Stdin != nil {
-		go cluster.readCommands(s.Stdin) // a terminal read cannot be canceled, so this ends with the process
+		go cluster.readCommands(s.Stdin) // a terminal read cannot be canceled, so this goroutine runs until the process exits
 	}
 	s.watch(ctx, cluster)
 	return nil
@@ -77,7 +77,7 @@ func (s *Server) adminAddr() string {
 	return cmp.Or(s.AdminAddr, addToPort(net.JoinHostPort(host, port), MaxNodes))
 }
 
-// addToPort returns the address n ports higher. Port 0, which selects a free port, is kept.
+// addToPort adds n to the port of address. It does not change port 0, which selects a free port.
 func addToPort(address string, n int) string {
 	host, text, _ := net.SplitHostPort(address)
 	port, err := strconv.Atoi(text)
@@ -90,7 +90,7 @@ func addToPort(address string, n int) string {
 func (s *Server) prepareDataDir() (string, error) {
 	data := filepath.Join(s.Dir, ".holdfast")
 	if _, err := project.Read(s.Dir, s.Project); err != nil {
-		return "", err // leave a directory that is not a project untouched
+		return "", err // do not modify a directory that is not a project
 	}
 	if s.Fresh {
 		if err := os.RemoveAll(data); err != nil {
@@ -113,7 +113,7 @@ func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.P
 	}
 	host := deployments.NewScriptHost(&config, deployments.ScriptHostOptions{FetchAllow: allow, Development: true})
 	defer host.Close()
-	config.Log = warningsOnly(config.Log) // for the node; scripts keep the full log
+	config.Log = warningsOnly(config.Log) // affects only the node; the script host already has the unfiltered logger
 	node, err := holdfast.Start(ctx, config)
 	if err != nil {
 		return fmt.Errorf("start a node with --http %s --admin %s: %w", config.HTTPAddr, config.AdminAddr, err)
@@ -145,7 +145,7 @@ func (s *Server) watch(ctx context.Context, t bundleRunner) {
 
 // build builds the project and returns the files to watch.
 func (s *Server) build(ctx context.Context) (*project.BuildResult, watchedFiles, error) {
-	before := newWatchSet(listFiles(s.Dir)) // esbuild reports no inputs for a failed build, so all files are watched then
+	before := newWatchSet(listFiles(s.Dir)) // if the build fails, esbuild reports no inputs, so all files are watched
 	p, err := project.Read(s.Dir, s.Project)
 	if err != nil {
 		return nil, before, err
@@ -153,8 +153,8 @@ func (s *Server) build(ctx context.Context) (*project.BuildResult, watchedFiles,
 	watched := p.WatchDirs()
 	inputs := newWatchSet(listFiles(watched...))
 	built, err := p.Build(ctx)
-	// The build command may itself modify watched files. To avoid an endless loop, changes during a
-	// build trigger at most one rebuild in a row.
+	// If files change during a build, the project is rebuilt once. Changes during that rebuild are
+	// ignored, because a build command that modifies watched files would otherwise loop forever.
 	if s.rebuilding = !s.rebuilding && !maps.Equal(inputs, newWatchSet(listFiles(watched...))); len(watched) > 0 && !s.rebuilding {
 		before = newWatchSet(listFiles(s.Dir))
 	}
@@ -166,14 +166,14 @@ func (s *Server) build(ctx context.Context) (*project.BuildResult, watchedFiles,
 	}
 	read := newWatchSet(append(built.Files, listFiles(watched...)...))
 	for name := range read {
-		if state, ok := before[name]; ok { // the file may have been saved again during the build
+		if state, ok := before[name]; ok { // use the earlier stamp to detect an edit made during the build
 			read[name] = state
 		}
 	}
 	return built, read, nil
 }
 
-// printf prints progress. A closed output does not stop the work.
+// printf prints a progress message and ignores write errors.
 func printf(out io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(out, format, args...) }
 
 // watchedFiles holds the modification time and size of each file that a build read.

@@ -26,8 +26,8 @@ func Blocks(tb testing.TB, page, language string) []string {
 	return blocks
 }
 
-// Check runs the commands of a console block and compares their output with the block. addresses
-// maps the documented addresses to those of the test.
+// Check runs the commands of a console block and compares their output with the block. It first
+// uses the replacer to change the documented addresses to those of the test's servers.
 func Check(tb testing.TB, client *http.Client, addresses *strings.Replacer, block string) {
 	tb.Helper()
 	for step := range strings.SplitSeq(strings.TrimPrefix(block, "$ "), "\n$ ") {

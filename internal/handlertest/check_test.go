@@ -11,7 +11,7 @@ import (
 type rule string
 
 const (
-	ruleAtomic    rule = "atomic batch"    // a run stores a prefix of its batches, each of them whole
+	ruleAtomic    rule = "atomic batch"    // a batch is stored completely or not at all, and only if all earlier batches are
 	ruleDiscarded rule = "discarded write" // a failed batch or transaction stores nothing
 	ruleDurable   rule = "output gate"     // every write that precedes an output is stored
 	ruleOnce      rule = "at most once"    // at most one run of a request or message has effects
@@ -19,7 +19,7 @@ const (
 	ruleFrames    rule = "retained frames" // frames that follow a write or call arrive once, in order
 	ruleSection   rule = "critical section"
 	ruleResponse  rule = "response"   // a response agrees with what happened
-	ruleComplete  rule = "completion" // a handler that nothing interrupts has all its effects
+	ruleComplete  rule = "completion" // an uninterrupted handler performs all of its steps
 	ruleSocket    rule = "socket"     // the WebSocket stays usable
 	ruleProgress  rule = "progress"   // the object finishes its work and stays readable
 )
@@ -42,7 +42,7 @@ type plannedStep struct {
 func (t target) plan(h handler, retry bool) []plannedStep {
 	steps := make([]plannedStep, len(h.Steps))
 	batch, failing, applied := 0, len(steps)+1, false
-	checkpoint := false // an abort here keeps the batch
+	checkpoint := false // set just after a transaction or critical section, when an abort does not discard the batch
 	for i, s := range h.Steps {
 		if retry && s.fails() {
 			s = ""
@@ -65,7 +65,7 @@ func (t target) plan(h handler, retry bool) []plannedStep {
 	return steps
 }
 
-// A checker compares a history with what its program may do under a fault.
+// A checker verifies that a history is allowed for the given program and fault.
 type checker struct {
 	program program
 	fault   fault
@@ -74,7 +74,7 @@ type checker struct {
 	// interrupted is set if the fault or a handler may end the activation while handlers run.
 	interrupted bool
 	outputs     []output
-	runs        map[int][]runID // by handler: every run that left a trace
+	runs        map[int][]runID // the runs with an observed write or output, by handler index
 	// These maps count the observations of each step. Duplicate frames are counted in repeats, not
 	// in frames.
 	writes, calls, chunks, frames, repeats map[tag]int
@@ -219,8 +219,9 @@ func (c *checker) stored(id, index int) bool {
 }
 
 // checkDelivery checks the delivery guarantees that hold under every fault. An alarm is retried
-// until it finishes. A message is redelivered until its handler first writes or calls another
-// object. That first write must be stored, but a first call may be lost.
+// until it finishes. A message is redelivered until its handler writes to storage or calls another
+// object. If the handler writes first, that write must be stored. If it calls first, the call may
+// be lost.
 func (c *checker) checkDelivery(id int, h handler) {
 	if h.On == onAlarm && c.history.Responses[id][0].Status == http.StatusOK {
 		for i, s := range h.Steps {

@@ -24,7 +24,7 @@ const waitTimeout = 4 * time.Minute
 
 // A response is the result of one HTTP request.
 type response struct {
-	Status int // 0 if none arrived
+	Status int // 0 if no response arrived
 	Body   string
 }
 
@@ -51,9 +51,9 @@ func (r response) retryable() bool {
 	return r.Status == 0 || r.Status == http.StatusGatewayTimeout || r.rejected() || r.inProgress()
 }
 
-// A history is everything that was observed of one program.
+// A history holds all observations from running one program.
 type history struct {
-	storedState // Calls are those that the peer recorded
+	storedState // the object's final storage, except that Calls comes from the peer object
 
 	Responses map[int][]response // by handler
 	Frames    []output
@@ -64,7 +64,7 @@ type history struct {
 // A client triggers the handlers of one program and records their history.
 type client struct {
 	program program
-	name    string // of the object
+	name    string // the object's name
 	base    string // the URL of the object, without its name
 	http    *http.Client
 	dialer  *websocket.Dialer
@@ -124,7 +124,7 @@ func do(ctx context.Context, client *http.Client, method, url, key string, body 
 		return response{Body: err.Error()}
 	}
 	defer r.Body.Close()
-	data, _ := io.ReadAll(r.Body) // a body that is cut short lacks its last output
+	data, _ := io.ReadAll(r.Body) // ignore the error: the checker detects a truncated body by its missing last output
 	return response{r.StatusCode, string(data)}
 }
 
@@ -172,7 +172,7 @@ func (c *client) disconnect() {
 func (c *client) resume(ctx context.Context, base string) {
 	c.socketLock <- struct{}{}
 	defer func() { <-c.socketLock }()
-	time.Sleep(2 * networkDelay) // the gateway has now read every message
+	time.Sleep(2 * networkDelay) // give the gateway time to read every message
 	c.disconnect()
 	if !c.connect(ctx, base) {
 		c.fail(ruleSocket, "the session was not resumed")
@@ -210,7 +210,7 @@ func (c *client) trigger(ctx context.Context) {
 			key := fmt.Sprintf("%s-%d", c.name, id)
 			requests.Go(func() {
 				time.Sleep(10 * time.Millisecond)
-				post(key) // usually while the first attempt runs
+				post(key) // this duplicate usually arrives while the first attempt is running
 			})
 			requests.Go(func() {
 				if !poll(func() bool { return !post(key).retryable() }) {

@@ -32,7 +32,7 @@ type fault string
 const (
 	faultNone      fault = "none"
 	faultKill      fault = "kill"      // the owner's process is killed
-	faultPartition fault = "partition" // the owner loses its peers for 3 s, but not its clients
+	faultPartition fault = "partition" // the owner is cut off from its peers for 3 s; clients still reach it
 	faultStop      fault = "stop"      // the owner shuts down gracefully
 	faultDrain     fault = "drain"     // an operator moves the owner's shards away
 	faultResume    fault = "resume"    // clients drop their connections and resume their sessions
@@ -49,8 +49,8 @@ func (f fault) interrupts() bool {
 	return slices.Contains([]fault{faultKill, faultPartition, faultStop, faultDrain}, f)
 }
 
-// stagger returns the delay of the i'th program and its command. A node runs only a few commands
-// at a time.
+// stagger returns how long to delay the i'th program and its operator command. The commands are
+// spread out because a node runs only a few at a time.
 func (f fault) stagger(i int) time.Duration {
 	if f == faultOperator {
 		return millis(10 * i)
@@ -82,9 +82,9 @@ type testCluster struct {
 
 	t           *testing.T
 	http        *http.Client
-	owner       *clustertest.Node // of every program's object
-	gateway     *clustertest.Node // another node
-	deployments map[string]int    // by project
+	owner       *clustertest.Node // owns the object of every program
+	gateway     *clustertest.Node // a node other than the owner
+	deployments map[string]int    // number of deployments, by project name
 }
 
 // runBatch runs programs side by side on a new cluster, and returns their histories.
@@ -116,7 +116,7 @@ func runBatch(t *testing.T, f fault, programs []program) []history {
 
 		forEach(clients, func(i int, cl *client) {
 			cl.settle(ctx)
-			time.Sleep(2 * idleTimeout) // the next activation reads what was committed
+			time.Sleep(2 * idleTimeout) // let the object be evicted, so that finish reads only committed data
 			histories[i] = cl.finish(ctx)
 		})
 	})

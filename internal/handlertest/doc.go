@@ -6,7 +6,7 @@
 // A program is up to five overlapping handlers on one object. Each handler is triggered by a
 // request, a request with an idempotency key, a WebSocket message or an alarm, and is a list of
 // steps: writes, transactions, outputs, calls, waits and failures. Programs are data. One Go class
-// and one JavaScript class interpret them, the latter both directly and behind a Worker.
+// and one JavaScript class interpret them. The JavaScript class runs with and without a Worker.
 //
 // Every execution of a handler has a unique run ID. Each write stores a tag that names its handler,
 // run and step. Each output (response, stream chunk, frame or call) carries its own tag and the
@@ -18,8 +18,8 @@
 //
 // # Faults
 //
-// A batch of programs shares a three-node cluster in virtual time and one fault. All their objects
-// are on the node that the fault hits, and each program starts at its own offset before the fault.
+// A batch of programs runs on a three-node cluster in virtual time. One fault hits the node that
+// owns all their objects. Each program starts at a random time shortly before the fault.
 // The faults are a kill, a partition, a shutdown, a drain, resumed sessions, a deployment and
 // operator commands.
 //
@@ -28,9 +28,9 @@
 // # Failures
 //
 // A failing program is shrunk by removing handlers and steps for as long as it violates the same
-// rule. The test prints the result with the flags that run it again.
+// rule. The test prints the shrunk program and the command to rerun it.
 //
 //	go test ./internal/handlertest   a few hundred programs
-//	make handlers                    10,000 programs; PROGRAMS and SEED select others
+//	make handlers                    10,000 programs; override with PROGRAMS and SEED
 //	make handlers-workerd            the JavaScript programs without faults, compared with workerd
 package handlertest

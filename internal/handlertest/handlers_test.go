@@ -20,7 +20,7 @@ var (
 	workerdFlag  = flag.String("workerd", "", "path of the workerd binary to compare with")
 )
 
-// batchSize is the most programs that share a cluster.
+// batchSize is the maximum number of programs that share a cluster.
 const batchSize = 250
 
 func TestMain(m *testing.M) {

@@ -31,11 +31,12 @@ type runID struct {
 	handler    int
 	started    int64 // Unix milliseconds
 	activation string
-	sequence   int  // within the activation
-	retry      bool // of an alarm
+	sequence   int  // number of earlier runs in the same activation
+	retry      bool // set if the run is a retry of an alarm
 }
 
-// A tag identifies one execution of a step. The index after the last step marks the response.
+// A tag identifies one execution of a step. The tag of a handler's response has the step index
+// len(Steps).
 type tag struct {
 	runID
 
@@ -81,7 +82,7 @@ var (
 //	GET  /busy      the number of unfinished jobs and calls
 //	GET  /state     the storedState
 //
-// It does not handle errors of the runtime: they panic.
+// The interpreter panics if the runtime returns an unexpected error.
 type interpreter struct {
 	state      actor.State
 	storage    actor.Storage

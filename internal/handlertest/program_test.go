@@ -15,9 +15,9 @@ const (
 	stepAwaitPut step = "await-put" // put, awaited
 	stepPutMany  step = "put-many"  // one put of manyKeys keys, not awaited
 	stepSQL      step = "sql"       // insert a row
-	stepTx       step = "tx"        // a key and a row in transactionSync
-	stepAwaitTx  step = "await-tx"  // the same in transaction
-	stepAsyncTx  step = "async-tx"  // the same in transactionSync, with an await between the two
+	stepTx       step = "tx"        // write a key and a row in transactionSync()
+	stepAwaitTx  step = "await-tx"  // write a key and a row in transaction()
+	stepAsyncTx  step = "async-tx"  // like stepTx, with an await between the two writes
 	stepRollback step = "rollback"  // a transaction that throws; the error is caught
 	stepAlarm    step = "alarm"     // put, and set the alarm
 	stepSection  step = "section"   // read, wait and increment in blockConcurrencyWhile
@@ -34,7 +34,7 @@ const (
 	stepShared step = "shared" // await a promise shared by the handlers of the object
 	stepGlobal step = "global" // await a promise shared by the objects of the VM
 
-	stepThrow      step = "throw"       // throw; a streamed response calls error
+	stepThrow      step = "throw"       // throw an exception, which also fails a streamed response
 	stepAbort      step = "abort"       // reset the object
 	stepForeignKey step = "foreign-key" // violate a deferred foreign key
 	stepLargeValue step = "large-value" // exceed the value limit and ignore the error
@@ -122,7 +122,7 @@ func (h handler) resets() bool { return slices.ContainsFunc(h.Steps, step.resets
 type program struct {
 	Target   target    `json:"target"`
 	RPC      bool      `json:"rpc,omitempty"`     // JavaScript calls methods instead of fetch
-	Local    bool      `json:"local,omitempty"`   // the client connects to the owner, if that stays up
+	Local    bool      `json:"local,omitempty"`   // the client connects directly to the owner, unless the fault stops the owner
 	FaultAt  int       `json:"faultAt,omitempty"` // milliseconds from the program's start to the fault
 	Command  command   `json:"command,omitempty"`
 	Handlers []handler `json:"handlers"`
@@ -160,7 +160,7 @@ func generate(seed uint64) program {
 	for i := range 1 + r.IntN(5) {
 		h := generateHandler(r)
 		if i > 0 && r.IntN(4) == 0 {
-			h = p.Handlers[i-1] // copies reach the same wait at the same time
+			h = p.Handlers[i-1] // identical handlers reach the same yield point at the same time
 		}
 		h.Delay = pick(r, 0, 0, r.IntN(30))
 		p.Handlers = append(p.Handlers, h)

@@ -73,7 +73,8 @@ func shrink(failures []failure, run func([]program) [][]failure) {
 }
 
 func TestShrink(t *testing.T) {
-	// A call before an abort violates ruleOnce. Every program violates another rule.
+	// In this fake, a handler with both a call and an abort violates ruleOnce. Every program also
+	// violates ruleSocket, which shrink must ignore.
 	run := func(programs []program) [][]failure {
 		found := make([][]failure, len(programs))
 		for i, p := range programs {

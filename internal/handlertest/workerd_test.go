@@ -43,8 +43,8 @@ func TestWorkerd(t *testing.T) {
 	testPrograms(t, programs, run)
 }
 
-// deterministicParts splits a program into programs whose summaries do not depend on timing: a
-// handler that resets the object runs alone.
+// deterministicParts splits a program into programs whose summaries do not depend on timing. Each
+// handler that resets the object gets a program of its own.
 func deterministicParts(p program) (parts []program) {
 	with := func(handlers ...handler) program { return program{Target: p.Target, RPC: p.RPC, Handlers: handlers} }
 	var rest []handler
@@ -62,10 +62,11 @@ func deterministicParts(p program) (parts []program) {
 	return parts
 }
 
-// withoutKnownDifferences returns the steps of a handler, adjusted for the intended differences:
+// withoutKnownDifferences returns a handler's steps, adjusted to avoid the intended differences
+// between the runtimes:
 //   - workerd has higher size limits.
-//   - workerd commits at transaction and blockConcurrencyWhile, and Holdfast at the end of the turn,
-//     so a reset in the same turn discards more on Holdfast.
+//   - workerd commits at transaction() and blockConcurrencyWhile(), whereas Holdfast commits at the
+//     end of the turn. A reset in the same turn therefore discards more writes on Holdfast.
 //   - workerd stores a transaction even if the writes before it have failed to commit.
 func withoutKnownDifferences(h handler) []step {
 	steps := []step{}
@@ -83,7 +84,8 @@ func withoutKnownDifferences(h handler) []step {
 	return steps
 }
 
-// summarize describes a history without run IDs and interleaving.
+// summarize describes a history in a form that does not depend on run IDs or on the order in which
+// handlers ran.
 func summarize(p program, h history) string {
 	c := newChecker(p, faultNone, h)
 	var b strings.Builder

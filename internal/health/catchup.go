@@ -20,8 +20,8 @@ const (
 	catchUpInterval = 250 * time.Millisecond
 )
 
-// catchUpTracker waits for a node's replicas to catch up after startup. Each replica's target is
-// the first commit index that the shard's owner reports.
+// catchUpTracker waits for a node's replicas to catch up after startup. A replica has caught up
+// once it has applied the commit index that the shard's owner first reported.
 type catchUpTracker struct {
 	remaining atomic.Int64 // replicas still behind; -1 before the first poll
 	cancel    context.CancelFunc
@@ -41,7 +41,6 @@ func (c *catchUpTracker) close() {
 	c.running.Wait()
 }
 
-// check returns an error while replicas are behind.
 func (c *catchUpTracker) check() error {
 	switch left := c.remaining.Load(); {
 	case left < 0:
@@ -90,9 +89,10 @@ const (
 	replicationInterval = 50 * time.Millisecond
 )
 
-// WaitForReplication waits until every shard has its desired number of voters. For a second or two
-// after bootstrap shards have fewer, so a write would be stored on one disk only and a single node
-// failure would lose quorum. It returns an error only if ctx is done.
+// WaitForReplication waits until every shard has its desired number of voters. Shards have fewer
+// voters for a second or two after bootstrap. During that time a write may be stored on only one
+// disk, and one failed node may cost a shard its quorum. After replicationTimeout,
+// WaitForReplication logs a warning and returns nil. It returns an error only if ctx is done.
 func WaitForReplication(ctx context.Context, overview func(context.Context) cluster.Overview, log *slog.Logger) error {
 	bounded, cancel := context.WithTimeout(ctx, replicationTimeout)
 	defer cancel()

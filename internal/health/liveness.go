@@ -25,7 +25,7 @@ type livenessChecker struct {
 	closed bool
 	began  time.Time     // start of the current probe
 	done   chan struct{} // closed when the current probe ends; nil if none is running
-	result error         // of the last probe
+	result error         // result of the last completed probe
 }
 
 // check returns the latest probe result. It blocks for at most livenessWait.
@@ -52,8 +52,8 @@ func (l *livenessChecker) check(ctx context.Context) error {
 	return l.result
 }
 
-// startProbe starts a probe unless one is running, and returns a channel that is closed when it
-// ends. It returns nil after close.
+// startProbe starts a probe unless one is running, and returns a channel that is closed when the
+// probe ends. Once the checker is closed, startProbe returns nil instead of starting a probe.
 func (l *livenessChecker) startProbe() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()

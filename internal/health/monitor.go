@@ -39,8 +39,8 @@ func NewMonitor(drain func(context.Context) error, log *slog.Logger) *Monitor {
 	return &Monitor{log: log, drainer: selfDrainer{log: log, drain: drain}}
 }
 
-// Opened records that all of the node's components exist. probe must return once each main loop
-// has made progress.
+// Opened records that all of the node's components exist. Liveness checks call probe, which must
+// block until each of the node's main loops has made progress.
 func (m *Monitor) Opened(member MonitoredNode, probe func(context.Context) error) {
 	m.member, m.liveness.probe = member, probe
 	m.opened.Store(true)

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// selfDrainer drains an unhealthy node, at most once, so that its shards move before it fails.
+// selfDrainer moves the shards off an unhealthy node before the node fails. It drains at most once.
 type selfDrainer struct {
 	log *slog.Logger
 	// drain is nil on a standalone node. Such a node keeps serving even when unhealthy.

@@ -14,8 +14,8 @@ type ViolationKind int
 const (
 	Lost      ViolationKind = iota // an acknowledged write is missing
 	Duplicate                      // a number was returned twice, or a write took effect twice
-	Stale                          // a read missed a write that was acknowledged or read before it began
-	Reordered                      // two writes took effect against their real-time order
+	Stale                          // a read missed a write that had already been acknowledged or seen by another read
+	Reordered                      // two writes took effect in the opposite of their real-time order
 	Invalid                        // a response is impossible for another reason
 )
 
@@ -23,7 +23,7 @@ const (
 type ViolationError struct {
 	Kind  ViolationKind
 	Op    Op // the operation that shows the violation, if any
-	Other Op // the operation that Op contradicts; zero if it contradicts the final state
+	Other Op // the operation that Op contradicts; zero if Op contradicts the final state
 	text  string
 }
 
@@ -50,7 +50,7 @@ func (v *Violations) add(kind ViolationKind, o Op, format string, args ...any) {
 func (v Violations) against(other Op) { v[len(v)-1].Other = other }
 
 // CheckCounter checks the history of a counter that went from 0 to value. No number may be returned
-// twice or lost, and every operation must see those acknowledged before it began.
+// twice or lost. Each operation must see all increments that were acknowledged before it began.
 func CheckCounter(ops []Op, value int64) Violations {
 	var found Violations
 	sent := 0
@@ -107,8 +107,8 @@ type LogEntry struct {
 }
 
 // CheckLog checks the history of an append-only log against its final entries. Every acknowledged
-// write must appear exactly once, under its number and in real-time order, and no read may be
-// stale. The Number of a read is that of the newest entry it saw.
+// write must appear exactly once, in real-time order, with the number that its client received. No
+// read may be stale. For a read, Op.Number is the number of the newest entry that it saw.
 func CheckLog(ops []Op, log []LogEntry) Violations {
 	var found Violations
 	byToken := make(map[string]Op, len(ops))
@@ -164,7 +164,7 @@ func CheckLog(ops []Op, log []LogEntry) Violations {
 // linearization order.
 func checkOrder(done []Op) Violations {
 	var found Violations
-	var earliestEnd *Op // among the operations after done[i]
+	var earliestEnd *Op // of the operations after done[i], the one that was acknowledged first
 	for i := len(done) - 1; i >= 0; i-- {
 		o := &done[i]
 		if earliestEnd != nil && earliestEnd.Ended.Before(o.Started) {

@@ -80,7 +80,8 @@ func TestCheckLog(t *testing.T) {
 	}
 }
 
-// A read sees everything acknowledged or read before it began, and no write sent after it ended.
+// A read must see every write that was acknowledged or observed before the read began. It must not
+// see a write that was sent after the read ended.
 func TestCheckCounterReads(t *testing.T) {
 	first := Op{Object: "c", Started: at(1), Ended: at(2), Number: 1}
 	second := Op{Object: "c", Started: at(5), Ended: at(6), Number: 2}
@@ -135,7 +136,7 @@ func TestCheckLogReads(t *testing.T) {
 	}
 }
 
-// A violation names its operation, so that reports can place it in time.
+// A violation includes its operation, so that a report can say when the violation happened.
 func TestViolations(t *testing.T) {
 	first := Op{Object: "c", Started: at(1), Ended: at(2), Number: 1}
 	second := Op{Object: "c", Started: at(3), Ended: at(4), Number: 1}

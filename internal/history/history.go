@@ -12,7 +12,7 @@ type Op struct {
 	Token    string // identifies a write; empty for increments and reads
 	Started  time.Time
 	Ended    time.Time // zero if the outcome is unknown
-	Number   int64     // assigned to the write, or the newest seen by the read; 0 if unknown
+	Number   int64     // the number assigned to a write, or the highest number that a read saw; 0 if unknown
 	Read     bool
 	Rejected bool // the operation was certainly not applied
 }

@@ -271,8 +271,8 @@ func (p *NodeSample) nodes(is func(n cluster.NodeStatus) bool) (count int) {
 	return count
 }
 
-// ownerless counts the shards without an owner. A standalone node has no rebalancer to report the
-// number.
+// ownerless counts the shards without an owner. In a cluster, the rebalancer reports this number. A
+// standalone node has no rebalancer, so it counts the shards that it does not own.
 func (p *NodeSample) ownerless() int {
 	if p.Standalone {
 		return p.Cluster.Total - p.count(func(s group.Status) bool { return s.Ownership != 0 })

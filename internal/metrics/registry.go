@@ -19,14 +19,14 @@ type Config struct {
 	Classes     []string              // values of the class label
 	External    prometheus.Registerer // optional second registry
 	Health      *health.Monitor
-	MemoryLimit uint64            // of the process; 0 if there is none
+	MemoryLimit uint64            // the process memory limit in bytes; 0 if there is none
 	Certificate *link.Credentials // nil if peer traffic is not encrypted
 }
 
 // Registry creates and holds the metrics of one node.
 type Registry struct {
 	tee             *teeRegisterer
-	registerer      prometheus.Registerer // tee, with the name prefix
+	registerer      prometheus.Registerer // wraps tee and adds the "holdfast_" prefix
 	factory         promauto.Factory
 	classes         []string
 	unauthenticated seriesByLabel[prometheus.Counter]
@@ -165,8 +165,8 @@ func sizeBuckets() []float64 {
 	return prometheus.ExponentialBuckets(first, factor, count)
 }
 
-// teeRegisterer registers collectors with the node's registry and, optionally, with the embedding
-// program's.
+// teeRegisterer registers collectors with the node's registry. If the embedding program supplies
+// its own registry, the collectors are registered there too.
 type teeRegisterer struct {
 	own        *prometheus.Registry
 	external   prometheus.Registerer  // may be nil

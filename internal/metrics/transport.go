@@ -17,7 +17,7 @@ func (m *Registry) ServerEvents() (e transport.MetricHooks) {
 	connections := m.gauge("connections", "Open client connections, including WebSockets.")
 	rejected := m.counter("connections_rejected_total", "Client connections rejected at the connection limit.")
 	inFlight := m.gauge("requests_in_flight", "Client requests in flight, excluding WebSockets.")
-	classes := append([]string{noClass}, m.classes...) // otherClass stays last, as the fallback
+	classes := append([]string{noClass}, m.classes...) // otherClass must stay last, because unknown classes use the last series
 	requests := m.counters2("requests_total",
 		"Client requests, by class and status code class. The code is aborted if the response was cut off.",
 		"class", classes, "code", statusClasses())

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// listeners are a node's TCP listeners, nil where disabled. Each is closed by its server.
+// listeners holds a node's TCP listeners. A disabled listener is nil. Each server closes its own.
 type listeners struct {
 	public, admin, peer net.Listener
 }

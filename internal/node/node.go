@@ -81,7 +81,7 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	})
 	if err := (&nodeBuilder{Node: n, cfg: cfg}).run(ctx); err != nil {
 		err = errors.Join(err, n.Shutdown(context.WithoutCancel(ctx)))
-		_ = bound.close() // closes the listeners that no server took over; the others report an error
+		_ = bound.close() // closes the listeners that no server took over; the rest are already closed
 		return nil, err
 	}
 	return n, nil

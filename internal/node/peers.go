@@ -107,8 +107,8 @@ func clusterNetwork(cfg *ClusterConfig, peerLink *link.Connector, address net.Ad
 	}, nil
 }
 
-// advertisedHost returns the host at which peers reach this node: the configured one, or else the
-// listener's IP, or else the machine's first private IP.
+// advertisedHost returns the host at which peers reach this node. In order of preference, that is
+// the configured host, the listener's IP, or the machine's first private IP.
 func advertisedHost(advertise string, listening *net.TCPAddr) (string, error) {
 	switch {
 	case advertise != "":

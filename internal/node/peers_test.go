@@ -31,7 +31,8 @@ func TestAdvertisedHost(t *testing.T) {
 	}
 }
 
-// A node that is down may return with classes that no other node has, unless it was decommissioned.
+// downNodes lists the nodes that may still come back, because they may have classes that no running
+// node has. A decommissioned node does not come back.
 func TestDownNodes(t *testing.T) {
 	got := downNodes([]cluster.NodeStatus{
 		{Node: "a", Alive: true}, {Node: "b"}, {Node: "c", State: "gone"}, {Node: "d", State: "left"}, {Node: "e", State: "leaving"},

@@ -32,8 +32,8 @@ const (
 	otherPart     = 4
 )
 
-// resourceLimits divides memory and file descriptors among a node's components. The division is
-// static, so clients cannot starve the databases or peer connections.
+// resourceLimits divides memory and file descriptors among a node's components. The shares are
+// fixed, so clients cannot use up the resources that the databases and peer connections need.
 type resourceLimits struct {
 	connections int // on the public listener
 	requests    int // on the public listener

@@ -50,8 +50,8 @@ func (r ownerResolver) Learn(object actor.ID, hint link.OwnerHint) (link.ShardOw
 	return link.ShardOwner{Node: hint.Node}, ok
 }
 
-// remoteRouter gives the actor runtime access to objects on other nodes. It reads node.router
-// lazily: the router is created after the host, but before any shard has an owner.
+// remoteRouter gives the actor runtime access to objects on other nodes. It reads node.router on
+// each call, because the router is created after the host. No object runs before the router exists.
 type remoteRouter struct{ node *Node }
 
 // Dispatch implements record.Router.

@@ -20,8 +20,8 @@ const (
 	drainTimeout = 10 * time.Second
 	// socketCloseTimeout is how long a client has to complete the WebSocket close handshake.
 	socketCloseTimeout = 5 * time.Second
-	// minCloseTimeout is the time that components get to close even if requests used up
-	// StopTimeout.
+	// minCloseTimeout is the minimum time allowed for closing the components. It applies even if
+	// waiting for requests has used up StopTimeout.
 	minCloseTimeout = 5 * time.Second
 
 	cleanupTimeout = socketCloseTimeout + minCloseTimeout
@@ -102,8 +102,8 @@ func (n *Node) closeComponents(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// lingerTime is how long a node keeps redirecting peers after leaving gossip. Without it, a request
-// from a peer with stale routing would hit a closing connection and have an unknown outcome.
+// lingerTime is how long a node keeps redirecting peers after leaving gossip. Without this delay, a
+// peer with stale routing could send a request on a closing connection and get an unknown outcome.
 const lingerTime = 500 * time.Millisecond
 
 func (n *Node) linger(ctx context.Context) {

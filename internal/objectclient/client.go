@@ -36,7 +36,7 @@ func New(host *host.Host, router *forward.Router) *Client {
 	return &Client{host: host, router: router, ctx: ctx, cancel: cancel}
 }
 
-// Context returns a child of caller. The child is also canceled when Close aborts requests.
+// Context derives a context from caller that is also canceled when Close aborts requests.
 func (c *Client) Context(caller context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(caller)
 	stop := context.AfterFunc(c.ctx, cancel)
@@ -94,7 +94,7 @@ func (c *Client) object(class, name string, id func(record.IDSource) (actor.ID, 
 
 // Object is a handle to one object, which may be on any node. The exported fields are read-only.
 type Object struct {
-	Class  string // current class name; Target holds the name from which IDs derive
+	Class  string // the current class name; Target.Class is the name from which object IDs are derived
 	Target record.Target
 	Err    error // non-nil if the class, name or ID is invalid
 
@@ -116,13 +116,13 @@ func (o *Object) Do(ctx context.Context, r *http.Request) (*http.Response, error
 	return result.response, result.err
 }
 
-// Start sends a request asynchronously, ordered after the earlier ones started on o. See
-// holdfast.Object.Start for the contract.
+// Start sends a request asynchronously. Requests started on the same handle are delivered in order.
+// See holdfast.Object.Start for the contract.
 func (o *Object) Start(ctx context.Context, r *http.Request, done func(*http.Response, error)) error {
 	return o.start(ctx, r, o.sequence, done)
 }
 
-// start sends a request, which is unordered if sequence is nil.
+// start sends a request. If sequence is nil, the request is not ordered relative to others.
 func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder.Sequence, done func(*http.Response, error)) (err error) {
 	w := &responseWriter{header: make(http.Header), done: done, client: o.client, settle: func() {}}
 	ctx, w.cancel = o.client.Context(ctx)

@@ -78,7 +78,7 @@ func (w *responseWriter) deliver(header http.Header, body io.ReadCloser, length 
 	}, nil)
 }
 
-// canceledError is the error of a canceled request, whose handler may still be running.
+// canceledError reports an unknown outcome, because a canceled request's handler may still run.
 func (w *responseWriter) canceledError() error {
 	return fmt.Errorf("%w: %w", actor.ErrOutcomeUnknown, context.Cause(w.ctx))
 }
@@ -112,7 +112,7 @@ func (w *responseWriter) finish(err error) {
 		w.deliver(w.header, io.NopCloser(bytes.NewReader(w.buffer)), len(w.buffer))
 	default:
 		w.Flush()
-		_ = w.pipe.CloseWithError(err) // always nil
+		_ = w.pipe.CloseWithError(err) // never fails
 	}
 }
 

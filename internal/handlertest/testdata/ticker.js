@@ -1,4 +1,4 @@
-// An object that writes until it is stopped: the target of an operator who deletes its class.
+// A Ticker writes until it is stopped. The tests delete its class while it is running.
 export class Ticker {
   constructor(ctx) {
     this.sql = ctx.storage.sql;
