@@ -28,7 +28,7 @@ import (
 )
 
 // Config configures a node. Only Classes is required; the zero value of every other field is a safe
-// default. It must not be modified after it is passed to [Start].
+// default. A Config must not be modified after it is passed to [Start].
 type Config struct {
 	// Dir is the data directory. It is created if necessary, and locked while the node runs.
 	// Default: "holdfast-data".
@@ -48,7 +48,7 @@ type Config struct {
 	// admin API. If it is empty, there is no listener.
 	AdminAddr string
 	// AdminToken is the bearer token for the admin API, at least 16 bytes long. Health probes and
-	// metrics do not require it. If it is empty, the admin API is available on loopback only.
+	// metrics need no token. Without a token, the admin API is available on loopback only.
 	AdminToken string
 	// AdminHandlers adds endpoints to the admin API, keyed by [http.ServeMux] pattern, such as
 	// "POST /projects/{name}/deploy". They are protected by AdminToken.
@@ -64,8 +64,8 @@ type Config struct {
 	// Shards is the number of shards, a power of two. It cannot be changed after the cluster is
 	// created. Default: 32.
 	Shards int
-	// FeatureLevel is the highest data format version that the cluster may write. Pin one node to
-	// the previous level during an upgrade to keep a downgrade possible. Default: the newest.
+	// FeatureLevel is the highest data format version that the cluster may write. To keep a downgrade
+	// possible during an upgrade, set it to the previous level on one node. Default: the newest.
 	FeatureLevel int
 
 	// Build identifies the binary in status output and metrics. Default: [ReadBuildInfo].
@@ -89,16 +89,16 @@ type ClusterConfig struct {
 	// networks. Key and Certificates must be nil.
 	Insecure bool
 
-	// Join lists gossip addresses or DNS names of other nodes. They are retried indefinitely. A
-	// node with a non-empty Join never bootstraps a cluster alone.
+	// Join lists gossip addresses or DNS names of other nodes. The node retries these addresses
+	// indefinitely. A node with a non-empty Join never bootstraps a cluster alone.
 	Join []string
-	// BootstrapExpect is the number of nodes that bootstrap a new cluster together. If it is 0, the
-	// node joins an existing cluster, or bootstraps alone if Join is empty. It is ignored once Dir
-	// belongs to a cluster.
+	// BootstrapExpect is the number of nodes that bootstrap a new cluster together. With 0, the
+	// node joins the cluster given by Join; if Join is empty too, the node bootstraps alone. The
+	// field is ignored once Dir belongs to a cluster.
 	BootstrapExpect int
 
-	// WaitForName makes a new node whose name is in use wait until the other node is gone, instead
-	// of failing to start.
+	// WaitForName applies when a new node finds that another node has its name. If it is set, the
+	// new node waits until the other one is gone. Otherwise it fails to start.
 	WaitForName bool
 
 	// PeerAddr is the address of the peer listener, which carries Raft, forwarded requests and
@@ -125,20 +125,21 @@ type HTTPConfig struct {
 	// Origins lists the origins that may send cross-origin requests and open WebSockets, such as
 	// "https://example.com" or "*".
 	Origins []string
-	// TrustedProxies lists the networks of reverse proxies, such as "10.0.0.0/8", whose
-	// X-Forwarded-For or Forwarded header determines the client IP.
+	// TrustedProxies lists the networks of reverse proxies, such as "10.0.0.0/8". For requests from
+	// these networks, the client IP is taken from the X-Forwarded-For or Forwarded header.
 	TrustedProxies []string
 	// Middleware, if set, can intercept client requests. It returns the handler for r, or nil to
 	// route r to an object by its path. The handler reaches objects with [Object.Do] or
-	// [Object.Start]. Origins does not apply to it: it must handle CORS itself, including preflight
-	// requests.
+	// [Object.Start]. Intercepted requests are not checked against Origins, so the handler must
+	// implement CORS itself, including preflight requests.
 	Middleware func(r *http.Request) http.Handler
 }
 
 // Limits sets resource limits and timeouts. A zero field selects the default.
 type Limits struct {
 	// MemoryBytes is the memory budget for connections, requests, messages and responses. When it
-	// is exhausted, the largest consumer is dropped. Default: half of ProcessBytes, or else 1 GiB.
+	// is exhausted, the node drops the requests or sockets of the client that uses the most memory.
+	// Default: half of ProcessBytes, or 1 GiB if the process has no memory limit.
 	MemoryBytes int64
 	// ProcessBytes is the memory limit of the process. When usage reaches 90% of the limit, the
 	// node drains itself and must be restarted. Default: GOMEMLIMIT, if set.
@@ -174,7 +175,7 @@ type Platform struct {
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// Gossip replaces the UDP and TCP sockets at GossipAddr.
 	Gossip memberlist.Transport
-	// FS stores the data directory. The control group's state is stored in Control instead.
+	// FS is the file system that holds the data directory, except for the control group's state.
 	FS vfs.FS
 	// Control stores the control group's state. It must outlive the node.
 	Control cluster.ControlStore
@@ -261,7 +262,7 @@ func NewKey(secret []byte) (*Key, error) { return link.NewCredentials(secret) }
 // FieldError reports an invalid [Config] field.
 type FieldError struct {
 	Field string // for example "Limits.Objects"
-	Err   error  // completes a sentence about the field: "is -1: want 1 to 100000000"
+	Err   error  // the text that follows the field name, such as "is -1: want 1 to 100000000"
 }
 
 // Error implements error.

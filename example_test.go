@@ -87,7 +87,7 @@ func ExampleNode_Handler() {
 	mux.Handle("/live/", http.StripPrefix("/live", node.Handler()))
 	server := httptest.NewServer(mux)
 	defer server.Close()
-	defer node.Close() // before the server, which does not track WebSockets
+	defer node.Close() // closes the node first, because the server does not track WebSockets
 
 	resp, err := http.Post(server.URL+"/live/objects/Quiz/friday/score", "application/json", strings.NewReader(`{"Player":"ada","Points":3}`))
 	if err != nil {

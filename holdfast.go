@@ -43,9 +43,9 @@ func Start(ctx context.Context, config Config) (*Node, error) {
 }
 
 // Shutdown stops the node gracefully. It hands the shards over, stops accepting requests, waits for
-// those in flight, closes WebSockets with code 1012, and commits pending writes. Work that exceeds
-// the timeout of its phase, or is still running when ctx is done, is aborted. The admin listener
-// closes last, and no goroutine is left running.
+// requests in flight, closes WebSockets with code 1012, and commits pending writes. Each phase has
+// a timeout. Work is aborted when that timeout expires or ctx is done. The admin listener closes
+// last, and no goroutine is left running.
 //
 // Further calls wait for the first one and return its result.
 func (n *Node) Shutdown(ctx context.Context) error { return n.node.Shutdown(ctx) }
@@ -81,9 +81,9 @@ func (n *Node) Handler() http.Handler { return n.node.Handler() }
 // cannot fix, such as a full disk, a stopped replica or a lost quorum.
 func (n *Node) Live(ctx context.Context) error { return n.node.Health().Live(ctx) }
 
-// Ready returns nil if the node should receive client traffic: its replicas have caught up since
-// it started, and it is not draining, decommissioned or stopping. A shard without an owner returns
-// 503 for its own objects but does not make the node unready.
+// Ready returns nil if the node should receive client traffic. That requires that its replicas have
+// caught up since it started, and that it is not draining, decommissioned or stopping. If a shard
+// has no owner, requests for that shard's objects get 503, but the node stays ready.
 func (n *Node) Ready(context.Context) error { return n.node.Health().Ready() }
 
 // Status describes this node and its replicas.
@@ -93,13 +93,13 @@ func (n *Node) Status(ctx context.Context) admin.NodeStatus { return n.node.Admi
 func (n *Node) Overview(ctx context.Context) cluster.Overview { return n.node.Cluster().Overview(ctx) }
 
 // Drain hands the node's shards over to its peers. The node keeps forwarding requests, but it is
-// unready and receives no shards until it restarts. If shards remain after 10 s, Drain returns an
-// [*admin.Error]. [Node.Shutdown] drains automatically.
+// unready and receives no shards until it restarts. If the node still owns shards after 10 s, Drain
+// returns an [*admin.Error]. [Node.Shutdown] drains automatically.
 func (n *Node) Drain(ctx context.Context) error { return n.node.Admin().Drain(ctx) }
 
 // Decommission starts moving all replicas off the named node, which then leaves the cluster
-// permanently. It does not wait for completion. Unless force is set, it is rejected if fewer than
-// three nodes would remain. Errors have type [*admin.Error].
+// permanently. The call does not wait for completion. It fails if fewer than three nodes would
+// remain and force is not set. Errors have type [*admin.Error].
 func (n *Node) Decommission(ctx context.Context, name string, force bool) (admin.DecommissionStatus, error) {
 	return n.node.Admin().Decommission(ctx, name, force)
 }
@@ -129,10 +129,10 @@ func (n *Node) SetClasses(classes map[string]actor.Class) error {
 	return n.node.Host().Classes().Set(classes)
 }
 
-// Reload switches the active objects of a class on this node to the current code, if match returns
-// true for their ID. Each object switches when it is idle, or at the latest when ctx is done.
-// Storage, alarms and hibernatable WebSockets are preserved. Reload returns when all objects have
-// switched, or with [actor.ErrClosing] if the node stops first.
+// Reload switches active objects of a class to the current code. It affects the objects on this
+// node for which match returns true. Each object switches when it is idle, or at the latest when
+// ctx is done. Storage, alarms and hibernatable WebSockets are preserved. Reload waits until all
+// objects have switched. If the node stops first, it returns [actor.ErrClosing].
 func (n *Node) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
 	return n.node.Host().Reload(ctx, class, match)
 }
@@ -140,8 +140,8 @@ func (n *Node) Reload(ctx context.Context, class string, match func(actor.ID) bo
 // HeapLimit returns the bytes available to interpreter heaps: half of Limits.MemoryBytes.
 func (n *Node) HeapLimit() int64 { return n.node.Budget().Limit() / 2 }
 
-// AddHeapBytes records memory that an interpreter allocated outside the Go heap, or freed if delta
-// is negative. It counts against Limits.MemoryBytes and Limits.ProcessBytes.
+// AddHeapBytes records that an interpreter allocated delta bytes outside the Go heap. A negative
+// delta records freed memory. The total counts against Limits.MemoryBytes and Limits.ProcessBytes.
 func (n *Node) AddHeapBytes(delta int64) { n.node.Budget().Add(membudget.Heaps, delta) }
 
 // Metadata is a small value, defined by the embedding program, that is replicated to every node.
@@ -158,8 +158,8 @@ var (
 	ErrMetadataRejected = cluster.ErrMetadataRejected // the write is invalid, and retrying cannot help
 )
 
-// Metadata returns this node's copy of the cluster metadata by name, and a channel that is closed
-// at the next change. The copy may briefly lag behind writes.
+// Metadata returns this node's copy of the cluster metadata, keyed by entry name, and a channel
+// that is closed at the next change. The copy may briefly lag behind writes.
 func (n *Node) Metadata() (entries map[string]Metadata, changed <-chan struct{}) {
 	stored, changed := n.node.Cluster().Metadata()
 	entries = make(map[string]Metadata, len(stored))

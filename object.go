@@ -32,23 +32,23 @@ func (n *Node) NewObject(class string) *Object {
 	return &Object{n.node, n.node.Objects().NewObject(class)}
 }
 
-// ID returns the object's ID, which is zero if [Object.Err] is not nil.
+// ID returns the object's ID. If [Object.Err] reports an error, the ID is zero.
 func (o *Object) ID() actor.ID { return o.handle.Target.ID }
 
 // Err returns an error if the class, name or ID is invalid. Every request fails with that error.
 func (o *Object) Err() error { return o.handle.Err }
 
-// Do sends a request to the object and returns once the response headers have arrived. The caller
-// must close the response body; the request body is closed when the request ends. The URL's host is
-// ignored and trailers are dropped. To call a typed method, use [actor.Invoke].
+// Do sends a request to the object and returns once the response headers have arrived. The caller must
+// close the response body; the request body is closed when the request ends. The URL's host is ignored
+// and trailers are dropped. To call a typed method, use [actor.Invoke].
 //
-// Errors are the same as for calls between objects. If the error matches [actor.ErrOutcomeUnknown],
-// the request may have taken effect. This includes canceling ctx after the request was sent, and
-// read errors from an aborted response.
+// Errors are the same as for calls between objects. If the error matches [actor.ErrOutcomeUnknown], the
+// request may have taken effect. That error also results from canceling ctx after the request was sent,
+// and from reading the body of an aborted response.
 //
-// A handler returned by HTTPConfig.Middleware can forward a client's WebSocket: send a request with
-// the Upgrade header and a context derived from the client's. The first such request takes the
-// socket. If the response has status 101, the handler must also respond with 101.
+// A handler returned by HTTPConfig.Middleware can forward a client's WebSocket. To do so, it sends a
+// request with the Upgrade header and a context derived from the client's request. Only the first such
+// request gets the socket. If the response has status 101, the handler must also respond with 101.
 func (o *Object) Do(ctx context.Context, r *http.Request) (*http.Response, error) {
 	return o.handle.Do(ctx, r)
 }

@@ -14,7 +14,7 @@ type replicaMove struct {
 // and even out load. The loop terminates because each move advances one goal without harming a goal
 // of higher priority.
 func (l *assignmentBuilder) balance() {
-	budget := 0 // limit on optional moves
+	budget := 0 // limits the moves that no load bound requires
 	for _, fresh := range l.fresh {
 		budget += btoi(fresh) * (9*len(l.sets)/(2*len(l.nodes)) + 3)
 	}
@@ -29,8 +29,8 @@ func (l *assignmentBuilder) balance() {
 	}
 }
 
-// bestMove returns the best move, with to == none if there is none, and whether a load bound
-// requires it.
+// bestMove returns the best move and whether a load bound requires it. If no move is worthwhile,
+// best.to is none.
 func (l *assignmentBuilder) bestMove() (best replicaMove, needed bool) {
 	best.to = none
 	var bestRank candidateRank
@@ -52,8 +52,8 @@ func (l *assignmentBuilder) bestMove() (best replicaMove, needed bool) {
 	return best, best.to != none && l.needed(best.from, best.to)
 }
 
-// targets returns the candidate destinations: the new nodes, or all nodes while a bound is
-// violated.
+// targets returns the nodes that may receive a replica. Normally only new nodes may. While any node
+// is outside the load bounds, all nodes may.
 func (l *assignmentBuilder) targets() []int {
 	var all, fresh []int
 	broken := false

@@ -19,8 +19,8 @@ type Member struct {
 	Zone string
 }
 
-// Gateways returns the members that hold no replica in wanted and only forward requests. They exist
-// if a cluster has more nodes than shards.
+// Gateways returns the members that hold no replica in the wanted placement and only forward
+// requests. A cluster has such members if it has more nodes than shards.
 func Gateways(members []Member, wanted [][]NodeID) []NodeID {
 	holds := holding(wanted)
 	var gateways []NodeID
@@ -57,7 +57,6 @@ func holding(sets [][]NodeID) map[NodeID]bool {
 	return holds
 }
 
-// sorted returns the members sorted by name, without duplicates.
 func sorted(members []Member) []Member {
 	s := slices.Clone(members)
 	slices.SortFunc(s, func(a, b Member) int {

@@ -7,8 +7,8 @@ import "slices"
 // replicas.
 //
 // The bounds on shards owned per node can always be met. If each replica owned a third of its
-// shard, every node would be within the bounds. As in any flow problem, this fractional solution
-// implies that a solution with whole shards exists.
+// shard, every node would be within the bounds. Choosing owners is a network flow problem, and such
+// a problem has an integer solution whenever it has a fractional one.
 func (l *assignmentBuilder) chooseOwners() []int {
 	count := make([]int, len(l.nodes))
 	for shard, owner := range l.owner {
@@ -31,7 +31,7 @@ func (l *assignmentBuilder) chooseOwners() []int {
 		for count[node] < l.minOwned && l.pullOwnership(node, count) {
 		}
 	}
-	l.followRing(count) // respects the bounds and makes the result a fixed point
+	l.followRing(count) // run again, so that passing the result back to Wanted changes nothing
 	return l.owner
 }
 
@@ -79,9 +79,9 @@ func (l *assignmentBuilder) pullOwnership(target int, count []int) bool {
 	return false
 }
 
-// pushOwnership makes a node own one shard fewer, and a node that satisfies the predicate own one
-// more. It uses the shortest chain of owner changes (an augmenting path) and reports whether one
-// exists.
+// pushOwnership shifts the load of one shard from the given node to any node that the predicate
+// accepts. It may have to change the owners of several shards in a chain (an augmenting path). It
+// applies the shortest such chain and reports whether one exists.
 func (l *assignmentBuilder) pushOwnership(from int, count []int, may func(to int) bool) bool {
 	via := make([]int, len(l.nodes)) // the shard through which each node was reached
 	for node := range via {

@@ -8,21 +8,21 @@ import (
 // ReplicationFactor is the number of replicas of a shard, given enough nodes.
 const ReplicationFactor = 3
 
-// Wanted returns the nodes that should hold each shard: the preferred owner, then the others by
-// name. current is the previous result; it may name former members and is empty for a new cluster.
-// shards must pass [ValidateShards].
+// Wanted returns the nodes that should hold each shard. The preferred owner comes first, and the
+// others are sorted by name. current is the previous result; it may name former members and is
+// empty for a new cluster. shards must pass [ValidateShards].
 //
-// The order of members, and of the non-owners in current, does not matter. Passing a result back
-// with the same members returns it unchanged.
+// The result does not depend on the order of members, or on the order of the non-owners in current.
+// If current is the result for the same members, Wanted returns it unchanged.
 //
-// With n = min(len(members), max(shards, [ReplicationFactor])):
+// The following holds for n = min(len(members), max(shards, [ReplicationFactor])):
 //
-//   - A replica set has min(3, n) nodes. It loses a node only if that node is no longer a member or
-//     to balance load.
-//   - A node is the preferred owner of floor(0.75 × shards/n) - 1 to ceil(1.25 × shards/n) + 1
-//     shards.
+//   - A replica set has min(3, n) nodes. A node is removed from a set only because it has left the
+//     cluster, or to balance load.
+//   - A node is the preferred owner of between floor(0.75 × shards/n) - 1 and
+//     ceil(1.25 × shards/n) + 1 shards.
 //   - A node has floor(0.75 × 3·shards/n) - 1 to ceil(1.25 × 3·shards/n) + 1 replicas.
-//   - Nodes added to a set come from new zones where these bounds permit.
+//   - A node added to a set comes from a zone that the set lacks, if these bounds permit.
 //   - A join moves at most 1.5 × 3·shards/n + 3 replicas, if current came from Wanted.
 //
 // With two nodes, the preferred owner is the only voter.
@@ -58,7 +58,7 @@ type assignmentBuilder struct {
 	minOwned, maxOwned int // bounds on shards owned per node
 
 	low   int    // minimum replicas per node
-	fair  int    // the average, rounded up
+	fair  int    // average replicas per node, rounded up
 	full  int    // load at which a node stops taking replicas for zone diversity
 	high  int    // maximum replicas per node
 	fresh []bool // nodes that held no replica before
@@ -92,7 +92,7 @@ func newAssignmentBuilder(shards int, members []Member, current [][]NodeID) *ass
 	for i, m := range nodes {
 		index[m.ID] = i
 	}
-	// The ring omits some nodes only if the cluster has just one or two shards.
+	// The ring cannot have more nodes than shards. This excludes nodes only if there are one or two shards.
 	onRing := sorted(ranked[:min(n, shards)])
 	l.ring = ringOwners(shards, onRing)
 	for shard := range shards {
@@ -113,7 +113,7 @@ func newAssignmentBuilder(shards int, members []Member, current [][]NodeID) *ass
 	return l
 }
 
-// keep copies the remaining members of a replica set, normalizing their order.
+// keep copies a current replica set into the builder, sorted and without former members.
 func (l *assignmentBuilder) keep(shard int, set []NodeID, index map[NodeID]int) {
 	for i, id := range set {
 		node, member := index[id]

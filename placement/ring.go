@@ -12,8 +12,8 @@ const (
 )
 
 // ringOwners returns, for each shard, the index of the member that the ring selects. members must
-// be non-empty, unique and sorted; the library resolves hash collisions by order. The library
-// panics if there are more members than shards.
+// be non-empty and unique. It must also be sorted, because the order decides hash collisions. The
+// ring library panics if there are more members than shards.
 //
 // The library caps a member at ceil(1.25 × floor(shards/members)) shards. That is at least
 // floor(shards/members) + 1, so all shards fit.
@@ -39,8 +39,8 @@ func ringOwners(shards int, members []Member) []int {
 	return owners
 }
 
-// ringNameSuffix terminates member names. The library derives virtual nodes by appending numbers,
-// so point 10 of node-1 would otherwise equal point 0 of node-11. Node names contain no slash.
+// ringNameSuffix terminates member names, which contain no slash. The library names virtual nodes by appending
+// a number. Without the suffix, number 10 of "node-1" and number 0 of "node-11" would both be "node-110".
 const ringNameSuffix = "/"
 
 type ringMember struct {

@@ -18,9 +18,9 @@ const (
 // Raft group.
 type ShardID uint32
 
-// ShardOf returns the shard of the object with that ID: its first 8 bytes, big
-// endian, modulo shards. The rule is part of the disk format: data is keyed by
-// shard, so a changed rule loses objects.
+// ShardOf returns an object's shard: the first 8 bytes of its ID, big endian, modulo shards. The
+// rule is part of the disk format. Data is keyed by shard, so changing the rule would make existing
+// objects unreachable.
 func ShardOf(id [32]byte, shards int) ShardID {
 	return ShardID(binary.BigEndian.Uint64(id[:8]) % uint64(shards))
 }

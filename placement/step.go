@@ -43,7 +43,7 @@ func (k StepKind) String() string {
 type Step struct {
 	Kind    StepKind
 	Node    NodeID    // empty for StepNone, StepWait and StepLost
-	Replica ReplicaID // likewise, and for StepAddNonvoter
+	Replica ReplicaID // empty for StepNone, StepWait, StepLost and StepAddNonvoter
 }
 
 // Next returns the next change that moves a group to the wanted nodes. The first wanted node is the
@@ -131,8 +131,8 @@ func (p *stepPlanner) dropNonvoter() Step {
 	return Step{}
 }
 
-// addNonvoter adds a missing replica without waiting for earlier ones, so that they catch up in
-// parallel.
+// addNonvoter adds a missing replica. It does not wait for replicas that were added earlier, so all
+// new replicas catch up in parallel.
 func (p *stepPlanner) addNonvoter() Step {
 	for _, node := range p.wanted {
 		if _, ok := p.group.replicaOn(node); !ok {
@@ -142,8 +142,8 @@ func (p *stepPlanner) addNonvoter() Step {
 	return Step{}
 }
 
-// promote promotes a ready replica. This preserves a healthy quorum, since the quorum size grows by
-// at most one.
+// promote makes a ready replica a voter. This preserves a healthy quorum: the group gains one
+// healthy voter, and the quorum size grows by at most one.
 func (p *stepPlanner) promote() Step {
 	var ready []Replica
 	for _, node := range p.target {
@@ -155,7 +155,7 @@ func (p *stepPlanner) promote() Step {
 	case len(ready) == 0:
 		return Step{}
 	case len(p.target) >= ReplicationFactor && len(p.voters) == 1 && len(ready) == 1:
-		return Step{} // would stay at two voters
+		return Step{} // wait for a second ready replica, or the group would be left with two voters
 	case len(p.voters) > max(len(p.target), ReplicationFactor):
 		return Step{} // retire a replaced voter first
 	}
@@ -197,8 +197,8 @@ func (p *stepPlanner) retire() Step {
 	return Step{}
 }
 
-// transferToAny moves leadership from a surplus leader to any remaining voter, when the preferred
-// owner is not ready.
+// transferToAny moves leadership to any wanted voter that is ready. It is used when the leader must
+// be retired but the preferred owner cannot take over yet.
 func (p *stepPlanner) transferToAny() Step {
 	for _, node := range p.target {
 		if r, ok := p.group.replicaOn(node); ok && r.Voter && r.ready() {
@@ -208,7 +208,7 @@ func (p *stepPlanner) transferToAny() Step {
 	return Step{}
 }
 
-// surplus returns the unwanted voters, lost and unhealthy ones first.
+// surplus returns the unwanted voters. Those that lost their disk come first, then unhealthy ones.
 func (p *stepPlanner) surplus() []Replica {
 	var surplus []Replica
 	for _, r := range p.sortedReplicas() {

@@ -11,7 +11,7 @@ import (
 // CommitOutcome selects how a [Committer] handles a batch.
 type CommitOutcome int
 
-// Commit outcomes. The last two violate the host.Committer contract; they exist to test checkers.
+// Commit outcomes. The last two violate the host.Committer contract, so that tests can verify their checkers.
 const (
 	Apply          CommitOutcome = iota // applied and acknowledged
 	Reject                              // not applied; reports actor.ErrRejected
@@ -50,7 +50,7 @@ type Committer struct {
 	failedEpoch  uint64 // latest ownership epoch in which a commit failed
 	queue        []*PendingCommit
 	index        map[uint32]uint64
-	steps        int // batches that may be applied while held
+	steps        int // number of batches that Step has allowed through despite Hold
 	crashed      bool
 	closed       bool
 	wg           sync.WaitGroup

@@ -276,7 +276,7 @@ type Network struct {
 	// Router routes to objects on all nodes. Set it before the first request. If it is nil, all
 	// objects are local.
 	Router record.Router
-	// IsGone reports whether a disconnected gateway is permanently gone. If it is nil, all are.
+	// IsGone reports whether a disconnected gateway is permanently gone. A nil IsGone always means yes.
 	IsGone func(start uint64) bool
 
 	host atomic.Pointer[host.Host] // replaced on every restart

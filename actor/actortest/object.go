@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Object is a durable object under test, running on its own in-memory node. In a [testing/synctest]
-// bubble, sleep to advance virtual time and fire its alarm.
+// Object is a durable object under test, running on its own in-memory node. To fire its alarm, run
+// the test in a [testing/synctest] bubble and sleep until the alarm is due.
 type Object struct {
 	node    *Node
 	target  record.Target
@@ -33,8 +33,8 @@ const objectClass = "Object"
 // callerStart is the start number of the fictitious node that CallAsObject calls from.
 const callerStart = 1 << 40
 
-// NewObject starts a node with one object of class. The node stops when the test ends. others holds
-// any further classes that the object calls, and may be nil.
+// NewObject starts a node with one object of the given class. The node stops when the test ends.
+// The map others holds any further classes that the object calls, and may be nil.
 func NewObject(tb testing.TB, class actor.Class, others map[string]actor.Class) *Object {
 	tb.Helper()
 	classes := map[string]actor.Class{objectClass: class}
@@ -104,7 +104,7 @@ func (o *Object) Upgrade(class actor.Class) {
 func (o *Object) LoseNextBatch() {
 	o.node.Committer.SetOutcome(func(*PendingCommit) CommitOutcome {
 		if o.lost.Swap(true) {
-			return Reject // it depends on the lost batch
+			return Reject // later batches depend on the lost one
 		}
 		return UnknownDropped
 	})

@@ -11,10 +11,10 @@ import (
 // Position identifies a call within the sequence of its stub.
 type Position struct {
 	Start  uint64 // start number of the caller's node
-	Stub   uint64 // stub ID, unique for Start
+	Stub   uint64 // stub ID, unique among the stubs with the same Start
 	Number uint64 // sequence number, starting at 1
-	// Base is the lowest sequence number that may still be sent; earlier calls were admitted or
-	// abandoned. It tells a new owner which call to expect first.
+	// Base is the lowest sequence number that the caller may still send. It tells a new owner which
+	// call to expect first. All earlier calls were admitted or abandoned.
 	Base uint64
 }
 
@@ -44,20 +44,20 @@ func PositionOf(ctx context.Context) (Position, bool) {
 // maxOpenCalls limits how many calls of one stub may await a response at the same time.
 const maxOpenCalls = 1024
 
-// Sequence numbers the calls of one stub. A call is open, and may be resent, until its response
-// starts, it fails, or it is canceled.
+// Sequence numbers the calls of one stub. A call is open until its response starts, or until it
+// fails or is canceled. An open call may be resent.
 type Sequence struct {
 	start, stub uint64 // immutable
 
 	mu     sync.Mutex // guards the following fields
 	last   uint64
-	open   []uint64 // ascending
-	direct uint64   // epoch in which all open calls were enqueued locally; 0 if any was not
+	open   []uint64 // numbers of the open calls, ascending
+	direct uint64   // ownership epoch in which all open calls were enqueued locally; 0 if any call used the router
 }
 
-// Next opens a call and returns its sequence number. ownership is this node's epoch for the callee,
-// or 0 if it is not the owner. direct reports that the call can be enqueued locally without
-// overtaking an earlier one.
+// Next opens a call and returns its sequence number. The argument is this node's ownership epoch
+// for the callee, or 0 if this node is not the owner. If direct is true, the call can be enqueued
+// locally without overtaking an earlier one.
 func (s *Sequence) Next(ownership uint64) (number uint64, direct bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// orderTimeout limits how long a call waits for its predecessors. It is then rejected, and the
-	// caller retries with an updated Base.
+	// orderTimeout limits how long a call waits for its predecessors. After that time the call is
+	// rejected, and the caller retries with an updated Base.
 	orderTimeout = 250 * time.Millisecond
-	// maxStubs limits the stubs that a Sequencer tracks. An evicted stub restarts from the Base of its
-	// next call. Base never exceeds the number of a call that may still be sent, so eviction can delay
-	// calls but not reorder them.
+	// maxStubs limits the stubs that a Sequencer tracks. After evicting a stub, the Sequencer
+	// learns which call to expect from the Base of the next one to arrive. Base never skips a call
+	// that may still be sent, so eviction can delay calls but not reorder them.
 	maxStubs = 1 << 16
 )
 
@@ -74,8 +74,8 @@ type Permit struct {
 	number    uint64
 }
 
-// Acquire waits until all earlier calls have been admitted. After actor.ErrNotOwner the call may be
-// retried.
+// Acquire waits until all earlier calls of the same stub have been admitted. If it returns
+// actor.ErrNotOwner, the call may be retried.
 func (s *Sequencer) Acquire(ctx context.Context, p Position, ownership uint64) (*Permit, error) {
 	var timeout *time.Timer
 	for {

@@ -60,8 +60,8 @@ func (j *Job) Yield(ctx context.Context) error {
 	}
 }
 
-// Grow reports the job's total memory use. After ErrMemory the job must end. A large job is never
-// rejected while it is the only one, so that even a small node can run any statement.
+// Grow records the job's total memory use. If it returns ErrMemory, the job must end. Grow always
+// succeeds if no other large job is running, so that even a small node can run any statement.
 func (j *Job) Grow(bytes int64) error {
 	if bytes <= max(j.bytes, smallBytes) {
 		return nil
@@ -98,8 +98,8 @@ func (j *Job) charge(bytes int64) int64 {
 }
 
 // GrowStack grows a new goroutine's stack to 16 KiB in one step. Otherwise the runtime would double
-// it repeatedly, deep inside the interpreter or SQLite, which costs a tenth of a short request. The
-// garbage collector shrinks unused stacks.
+// the stack repeatedly, deep inside the interpreter or SQLite. That copying takes a tenth of the
+// time of a short request. The garbage collector shrinks unused stacks.
 //
 //go:noinline
 func GrowStack() {

@@ -78,12 +78,12 @@ func IdempotencyOutcomes() []IdempotencyOutcome {
 // Hooks are the runtime's instrumentation callbacks. Each is optional and must not block.
 type Hooks struct {
 	Activated func(class string)                         // an activation has started
-	Evicted   func(class string, hibernated bool)        // an idle object was deactivated; hibernated if it has sockets
+	Evicted   func(class string, hibernated bool)        // an idle object was deactivated; hibernated means that it has sockets
 	Ended     func(class string, cause error)            // an activation ended before it was idle
 	EventDone func(kind Kind, waited, ran time.Duration) // waited is the time spent at the input gate
 	BatchDone func(bytes int, took time.Duration, err error)
-	// AlarmRun reports an alarm handler that returned or failed. AlarmDeferred reports a run that
-	// the runtime could not complete and will retry.
+	// AlarmRun is called when an alarm handler has returned or failed. AlarmDeferred is called when
+	// the runtime could not complete an alarm and will retry it.
 	AlarmRun      func(late time.Duration, retry bool, end AlarmOutcome)
 	AlarmDeferred func()
 	GateTimeout   func(class string)
@@ -92,7 +92,7 @@ type Hooks struct {
 	OutboxOverrun func(class string, sockets int)      // sockets were closed because their gateway fell behind
 	Idempotency   func(verdict IdempotencyOutcome)     // a request had an idempotency key
 	Rejected      func(err error)                      // an event was not admitted
-	SlowHandler   func(class string)                   // a long-running handler was marked
+	SlowHandler   func(class string)                   // an object got a crash mark for a long-running handler
 	StackLogged   func(class string)                   // a long-running handler's stack was logged
 	Strike        func(class string, quarantined bool) // an object received a quarantine strike
 	Resumed       func(class string)                   // a client resumed its session

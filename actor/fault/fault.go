@@ -11,11 +11,11 @@ const (
 	NoOwnershipProof
 	// ReorderOutputs moves the first queued output behind the others after an ownership proof.
 	ReorderOutputs
-	// VolatileMarks does not persist the marks of long-running handlers.
+	// VolatileMarks does not persist the crash marks of long-running handlers.
 	VolatileMarks
-	// IgnoreMarks does not count a previous owner's marks as strikes.
+	// IgnoreMarks does not count a previous owner's crash marks as quarantine strikes.
 	IgnoreMarks
-	// EarlyStrike counts a single panic as a strike.
+	// EarlyStrike counts a single panic as a quarantine strike.
 	EarlyStrike
 	// NoCallOrder does not order the calls of a stub.
 	NoCallOrder

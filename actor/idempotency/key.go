@@ -30,7 +30,7 @@ type Key struct {
 }
 
 // HasKey reports whether r has an idempotency key that applies. Keys are ignored on WebSocket
-// upgrades and, unless they come from Derive, on safe methods such as GET.
+// upgrades. On safe methods such as GET, only keys made by Derive apply.
 func HasKey(r *http.Request, socket actor.SocketID) bool {
 	switch r.Method {
 	case http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
@@ -45,9 +45,9 @@ func HasKey(r *http.Request, socket actor.SocketID) bool {
 // modify an object with GET.
 const derivedPrefix = "derived:"
 
-// Derive sets the idempotency key of a call made on behalf of the request with key k. name must
-// identify the call within that request and be stable across retries. A call that already has a
-// different key is left unchanged.
+// Derive sets the idempotency key of an outgoing call. k is the key of the request that makes the call.
+// name must identify the call within that request and be stable across retries. A call that already has
+// a key other than k is left unchanged.
 //
 // The header also carries k's fingerprint, which becomes part of the call's fingerprint. Otherwise a
 // client could reuse the stored result of one call, such as a payment, for many different requests.

@@ -9,19 +9,19 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Per-object limits. At a limit new keys are rejected, because dropping a response that a client
-// still needs would let its retry run again.
+// Per-object limits. An object that has reached a limit rejects new keys. If it dropped a response
+// that a client still needs, that client's retry would run the request again.
 const (
 	MaxKeys          = 10_000
-	MaxBytes         = 64 << 20  // all records; checked before a request, whose response may exceed it
+	MaxBytes         = 64 << 20  // total size of all records; checked before a request runs, so its response can overshoot
 	MaxResponseBytes = 64 << 10  // body of a stored response
 	MaxHeaderBytes   = 16 << 10  // headers of a stored response
 	MaxChangeBytes   = 128 << 10 // upper bound on an encoded change
 )
 
-// A client's quota is the larger of a fixed share and the object's remaining free space. A single client
+// A client's quota equals the object's remaining free space, but is at least a fixed share. A single client
 // can thus use half of the limit. With n busy clients, each can use 1/(n+1), which leaves room for a
-// newcomer. The quota exceeds the fixed share because many users may be behind one IP address.
+// newcomer. The fixed share alone would be too small, because many users may be behind one IP address.
 const (
 	shareKeys     = 256 // fixed share of MaxKeys
 	maxEvictions  = 16  // most records evicted for one new key

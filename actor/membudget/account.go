@@ -36,9 +36,9 @@ type Account struct {
 
 type usageDelta struct{ weight, shared, charged int64 }
 
-// Open returns an empty account for the client at from. All accounts with the zero address count as
-// one client. If the account is evicted, onEvict is called once, on a new goroutine. It must not
-// block, and must cause the memory to be released soon.
+// Open returns an empty account for the client with the given address. All accounts with the zero
+// address count as one client. If the account is evicted, onEvict is called once, on a new
+// goroutine. onEvict must not block, and must cause the memory to be released soon.
 func (b *Budget) Open(k Kind, from netip.Addr, onEvict func()) *Account {
 	return &Account{budget: b, kind: k, from: from, onEvict: onEvict}
 }
@@ -56,7 +56,7 @@ func (a *Account) Add(n int64) {
 	}
 }
 
-// AddOther is like Add for a different kind. The caller must release these bytes; Close does not.
+// AddOther is like Add but charges the bytes to kind k. The caller must release them; Close does not.
 func (a *Account) AddOther(k Kind, n int64) {
 	if n < 0 {
 		a.budget.Add(k, n)
@@ -67,8 +67,8 @@ func (a *Account) AddOther(k Kind, n int64) {
 	}
 }
 
-// Share counts n bytes of shared memory against the account, but only for choosing which account to
-// evict. The memory itself must be charged once with [Budget.Add].
+// Share attributes n bytes of shared memory to the account. This affects the choice of accounts to
+// evict, but not the budget's total. The memory itself must be charged once with [Budget.Add].
 func (a *Account) Share(n int64) { a.adjust(usageDelta{weight: n, shared: n}) }
 
 func (a *Account) adjust(p usageDelta) {
@@ -92,7 +92,8 @@ func (a *Account) evictableLocked() bool {
 	return !a.evicted && (a.weight > smallBytes || a.candidate && a.weight > 0)
 }
 
-// updateCandidates rechecks under both locks, because the account may have changed meanwhile.
+// updateCandidates adds the account to the eviction candidates or removes it. It decides while
+// holding both locks, because the account may have changed since the caller checked.
 func (a *Account) updateCandidates() {
 	a.budget.mu.Lock()
 	defer a.budget.mu.Unlock()
@@ -160,6 +161,6 @@ func (a *Account) Close() {
 	a.mu.Lock()
 	rest := usageDelta{-a.weight, -a.shared, -a.charged}
 	a.mu.Unlock()
-	a.budget.Add(a.kind, rest.charged) // first, as in Add
+	a.budget.Add(a.kind, rest.charged) // must precede adjust; see Add
 	a.adjust(rest)
 }

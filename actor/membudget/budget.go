@@ -80,23 +80,23 @@ func (b *Budget) Total() int64 { return b.total.Load() }
 // Unevictable returns the bytes held by objects and by accounts that are already evicted.
 func (b *Budget) Unevictable() int64 { return b.held[Objects].Load() + b.evicting.Load() }
 
-// objectQuarters is the share of the limit that objects may use.
+// objectQuarters is how many quarters of the limit objects may use.
 const objectQuarters = 3
 
 // ObjectsFull reports whether unevictable memory has reached three quarters of the limit. Client
 // memory does not count, because eviction can reclaim it.
 func (b *Budget) ObjectsFull() bool { return b.Unevictable() >= b.limit/4*objectQuarters }
 
-// Limits for frames on their way from an object to clients. They scale with the budget, so a burst is
-// limited by memory and not by a frame count. Each limit is at least twice the previous one. A slow
-// client is thus closed before its gateway falls behind, and a whole outbox fits into a link's queue.
+// The next three methods return the limits for frames on their way from an object to clients. The
+// limits scale with the budget, and each is at least twice the previous one. As a result, a slow client
+// is disconnected before it can fill the outbox, and a whole outbox fits into a link's queue.
 
 // UnconfirmedLimit returns how many bytes of an object's retained frames may await confirmation
 // from the client of a resumable socket.
 func (b *Budget) UnconfirmedLimit() int { return max(2<<20, int(b.limit/32)) }
 
-// OutboxLimit returns the bytes of frames that one object may retain. It drops to its minimum while
-// objects hold more than half of the budget.
+// OutboxLimit returns how many bytes of frames one object may retain. The limit drops to 8 MiB
+// while objects hold more than half of the budget.
 func (b *Budget) OutboxLimit() int {
 	const minimum = 8 << 20
 	if b.held[Objects].Load() > b.limit/2 {
@@ -179,7 +179,6 @@ type accountUsage struct {
 	weight  int64
 }
 
-// clientUsage is the usage of one IP address.
 type clientUsage struct {
 	weight   int64
 	accounts []accountUsage // sorted by increasing weight

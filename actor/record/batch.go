@@ -13,7 +13,7 @@ type Batch struct {
 	Name    string // empty if the object is unnamed or its name is unknown
 	Version *int   // new class version of the stored data; nil if unchanged
 
-	Wipe   bool         // first delete all keys, all pages and the alarm
+	Wipe   bool         // delete all keys, all pages and the alarm before applying the other changes
 	Writes []Write      // sorted bytewise by key, without duplicates
 	Pages  []PageChange // sorted by number, without duplicates
 
@@ -33,14 +33,14 @@ type Batch struct {
 }
 
 // AdminOp marks a batch as an administrative write. Such a batch is applied even if its object is
-// damaged. The operation takes effect after the batch's pages.
+// damaged. The operation takes effect after the batch's pages have been written.
 type AdminOp uint8
 
 // The values are part of the disk format.
 const (
 	AdminNone    AdminOp = 0
 	AdminRepair  AdminOp = 1 // remove the damage mark
-	AdminStage   AdminOp = 2 // note that the inactive bank has pages
+	AdminStage   AdminOp = 2 // record that the inactive bank holds pages of an import
 	AdminDiscard AdminOp = 3 // delete the inactive bank
 	AdminSwap    AdminOp = 4 // activate the inactive bank, delete the other one, and remove the damage mark
 )
@@ -66,8 +66,8 @@ const (
 type AlarmChange struct {
 	Op     AlarmOp
 	Record Alarm
-	// A nonzero If makes the change conditional: it applies only if the stored alarm is due at that
-	// time. This keeps a finishing run from overwriting a newer alarm.
+	// The If field, when nonzero, makes the change conditional: it applies only if the stored alarm
+	// is due at that time. This keeps the result of an alarm run from overwriting a newer alarm.
 	If int64
 }
 

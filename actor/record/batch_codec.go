@@ -60,9 +60,9 @@ const (
 // sectionLengthBytes is fixed so that a length can be filled in after the content is written.
 const sectionLengthBytes = 4
 
-// Append appends b to dst in the current format. It panics if DecodeBatch would reject the result
-// (unsorted keys, an oversized field, an unknown op), because committing such a batch would
-// permanently stop the shard on every replica.
+// Append appends b to dst in the current format. It panics if DecodeBatch would reject the result,
+// for example because of unsorted keys, an oversized field or an unknown op. Committing such a
+// batch would permanently stop the shard on every replica.
 func (b *Batch) Append(dst []byte) []byte { return b.AppendAs(dst, batchVersion) }
 
 // AppendAs is like Append but uses the given format version.
@@ -89,7 +89,6 @@ func (b *Batch) AppendAs(dst []byte, version byte) []byte {
 	return dst
 }
 
-// has reports whether b needs section s.
 func (b *Batch) has(s batchSectionID) bool {
 	switch s {
 	case sectionRecord:

@@ -32,7 +32,7 @@ const (
 	FrameMessage   FrameKind = 2 // a message: Message, Data, and either Socket or Tag with Except
 	FrameClose     FrameKind = 3 // the object closes the socket: Socket, Code (0 = no status), Reason
 	FrameAutoReply FrameKind = 4 // the auto-reply changed: Auto (nil = none)
-	FrameAck       FrameKind = 5 // message Number of Socket was applied; frees flow-control window
+	FrameAck       FrameKind = 5 // the object applied a message, which frees space in the flow-control window: Socket, Number
 	FrameGone      FrameKind = 6 // the close of Socket is committed
 	FrameAttached  FrameKind = 7 // response to Attach; Except lists sockets unknown to the object
 )
@@ -41,10 +41,10 @@ const (
 // closes and acknowledgements share the stream, so every socket sees them in program order.
 type Frame struct {
 	Kind FrameKind
-	// Number is the per-object sequence number of a retained frame. In a FrameAck, it identifies the
-	// acknowledged message. A frame sent after a write is retained until its gateway acknowledges it.
-	// Other frames have Number 0 and may be lost in a failover. A FrameClose with Number 0 comes from
-	// the runtime, and the gateway must still report the close to the object.
+	// Number is the per-object sequence number of a retained frame. A frame sent after a write is retained
+	// until its gateway acknowledges it. Other frames have Number 0 and may be lost in a failover. There
+	// are two special cases. In a FrameAck, Number identifies the acknowledged message. In a FrameClose, 0
+	// means that the runtime closed the socket, so the gateway must still report the close to the object.
 	Number uint64
 
 	Socket  actor.SocketID   // zero in a broadcast
@@ -90,7 +90,7 @@ type Gateway interface {
 // owner, acknowledges retained frames, and resends unacknowledged messages.
 type ReattachingGateway interface {
 	// OwnershipEnded reports that this node's ownership epoch has ended for the selected objects.
-	// Frames still held by their output gates are dropped. It must not block.
+	// Frames still held by the objects' output gates are dropped. The method must not block.
 	OwnershipEnded(of func(object actor.ID) bool)
 }
 

@@ -20,7 +20,7 @@ const IDSecretBytes = 32
 type IDSource struct {
 	idName   string
 	internal bool
-	macs     *sync.Pool // keyed hash.Hash values; creating one costs as much as four sums
+	macs     *sync.Pool // reusable HMACs; creating one costs as much as computing four MACs
 }
 
 // NewIDSource derives the class's key from the cluster's ID secret and Class.IDName.

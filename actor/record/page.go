@@ -27,8 +27,8 @@ const (
 )
 
 // PageBank is one of an object's two ranges of page numbers, 0 or 1. The object uses the active
-// bank; an import fills the other one and then swaps them. Page numbers in batches and in the state
-// store carry the bank in their highest bit.
+// bank. An import fills the inactive bank and then makes it the active one. Page numbers in batches
+// and in the state store carry the bank in their highest bit.
 type PageBank uint8
 
 // MaxPageNumber is the highest page number within a bank.
@@ -49,8 +49,8 @@ const MaxPageBytes = 64 << 10
 // PageBytes returns an upper bound on the encoded size of a change that produces page.
 func PageBytes(page []byte) int { return len(page) + pageOverhead }
 
-// pageOverhead allows for only one run header. Each later header is no larger than the unchanged
-// bytes that it skips.
+// pageOverhead is the most that the encoding adds to a page. It counts only the first run's header,
+// because each later header replaces at least as many unchanged bytes.
 const pageOverhead = 24
 
 const (
@@ -121,7 +121,7 @@ func appendPatch(dst, old, page []byte) []byte {
 	return dst
 }
 
-// nextDifference returns the first index >= at where a and b differ, or their common length.
+// nextDifference returns the next index where a and b differ, or len(a) if there is none.
 func nextDifference(a, b []byte, at int) int {
 	for ; len(a)-at >= 8; at += 8 {
 		if binary.LittleEndian.Uint64(a[at:]) != binary.LittleEndian.Uint64(b[at:]) {
@@ -134,7 +134,6 @@ func nextDifference(a, b []byte, at int) int {
 	return at
 }
 
-// validPatch reports whether patch is well-formed and stays within its page.
 func validPatch(patch []byte) bool {
 	r := FieldReader{data: patch}
 	size := r.Uvarint()

@@ -18,14 +18,15 @@ const (
 	strikeTTL          = 10 * time.Minute // counted from the last strike or the end of its quarantine
 )
 
-// QuarantineState is the failure history of an object. The owner stores a mark while a handler runs for
-// unusually long. If the next owner finds the mark, it counts a strike against the object. Repeated strikes
-// quarantine the object. The zero value is not stored. Times are in Unix milliseconds, by the writer's clock.
+// QuarantineState is the failure history of an object. The owner stores a crash mark while a
+// handler runs for unusually long. If the next owner finds the mark, the handler may have crashed
+// the previous owner, so the object gets a strike. Repeated strikes quarantine the object. The zero
+// value is not stored. Times are in Unix milliseconds, by the writer's clock.
 type QuarantineState struct {
 	Class string
 	Name  string
 
-	// Marked is the ownership epoch of a long-running handler, or 0. Since is its start time.
+	// Marked is the ownership epoch in which the crash mark was set, or 0. Since is when the handler started.
 	Marked uint64
 	Since  int64
 
@@ -36,7 +37,6 @@ type QuarantineState struct {
 	Until       int64 // end of the last quarantine, or 0
 }
 
-// normalized returns the zero value if there is no mark, strike or warning.
 func (p QuarantineState) normalized() QuarantineState {
 	if p.Marked == 0 && p.Strikes == 0 && p.Warnings == 0 {
 		return QuarantineState{}
@@ -50,7 +50,6 @@ func (p QuarantineState) Unmarked() QuarantineState {
 	return p.normalized()
 }
 
-// withoutExpired returns the state without expired strikes and warnings.
 func (p QuarantineState) withoutExpired(now time.Time) QuarantineState {
 	last := time.UnixMilli(max(p.LastStrike, p.Until))
 	if p.Strikes+p.Warnings > 0 && now.Sub(last) >= strikeTTL {
@@ -79,8 +78,8 @@ func (p QuarantineState) WithStrike(now time.Time) QuarantineState {
 	return p
 }
 
-// withWarning records a warning instead of a strike, for a crash that left marks on many objects. That
-// suggests a slow node rather than a harmful object, so only repeated warnings lead to quarantine.
+// withWarning records a warning instead of a strike. It is used when a crash left marks on many objects,
+// which suggests a slow node rather than a harmful object. Only repeated warnings lead to quarantine.
 func (p QuarantineState) withWarning(now time.Time) (next QuarantineState, struck bool) {
 	p = p.withoutExpired(now)
 	if p.Warnings++; p.Warnings < quarantineWarnings {

@@ -110,8 +110,8 @@ func (r *FieldReader) Optional(limit int) []byte {
 	return r.Fixed(int(n - 1))
 }
 
-// Count reads the length of a list whose elements take at least size bytes each. It fails if they
-// cannot fit in the input, which limits what a decoder allocates.
+// Count reads the length of a list whose elements take at least size bytes each. It fails if that many
+// elements cannot fit in the remaining input, so a forged length cannot cause a huge allocation.
 func (r *FieldReader) Count(size int) int {
 	n := r.Uvarint()
 	if n > uint64(len(r.data)/size) {

@@ -43,8 +43,8 @@ type ClassInfo struct {
 	Internal bool   `json:"objects_only"`
 }
 
-// Each time a node starts, it gets a number that is unique in the cluster. Its two gateway IDs
-// derive from that number.
+// Each time a node starts, it gets a start number that is unique in the cluster. The node's two
+// gateway IDs derive from that number.
 
 // ClientGateway returns the ID of the gateway for client sockets.
 func ClientGateway(start uint64) uint64 { return start << 1 }
@@ -64,11 +64,11 @@ type InboundMessage struct {
 	// Stale, if not nil, is called just before delivery. If it returns true, the message is dropped.
 	// That happens when an earlier message was lost, in which case both are resent.
 	Stale func() bool
-	// Lost is called at most once if the message may not have been applied because its activation
-	// ended or failed to start. It is called before any later activation runs.
+	// Lost is called if the object's activation ended or failed to start, so that the message may
+	// not have been applied. It is called at most once, before any later activation runs.
 	Lost func(err error)
-	// Hold receives changes in the number of message bytes that the host holds. If Hold is nil, the host
-	// accounts for messages from local objects, and the gateway accounts for messages from clients.
+	// Hold is called with each change in the bytes that the host holds for the message. If Hold is nil, the host
+	// charges the memory budget for messages from local objects, and the gateway does so for messages from clients.
 	Hold func(bytes int64)
 }
 

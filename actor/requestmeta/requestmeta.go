@@ -46,8 +46,8 @@ const HeaderRPC = "Holdfast-Rpc"
 
 type rpcKey struct{}
 
-// WithRPC marks requests with the returned context as RPCs of the named method. Caller and callee
-// agree on the body's encoding. Stubs and holdfast.Object transmit the name; clients cannot.
+// WithRPC returns a context that marks a request as an RPC of the named method. The body's encoding is
+// up to caller and callee. Only stubs and holdfast.Object can send a method name; clients cannot.
 func WithRPC(ctx context.Context, method string) context.Context {
 	return context.WithValue(ctx, rpcKey{}, method)
 }

@@ -32,7 +32,7 @@ func (a *authorizer) allow(action sqlite3.AuthorizerActionCode, first, second, s
 		return a.pragma(strings.ToLower(first), second)
 	case sqlite3.AUTH_FUNCTION:
 		return sqlite3.AUTH_OK
-	case sqlite3.AUTH_READ, sqlite3.AUTH_UPDATE: // ALTER TABLE needs both on the temp schema; second is a column
+	case sqlite3.AUTH_READ, sqlite3.AUTH_UPDATE: // ALTER TABLE must read and update the temp schema; second names a column here
 		return allowIf(!reserved(first))
 	default:
 		return allowIf(!reserved(first) && !reserved(second) && schema != "temp")

@@ -15,7 +15,7 @@ import (
 )
 
 // connection is an SQLite instance with its page and statement caches. All lasting state is in the
-// object's pages or in sessionState, so it can be closed between any two queries.
+// object's pages or in sessionState, so a connection can be closed between any two queries.
 type connection struct {
 	db         *sqlite3.Conn
 	file       *pageFile
@@ -74,8 +74,8 @@ func (c *connection) configure(s *sessionState) error {
 }
 
 // setDialect applies the SQL dialect and limits. As in Cloudflare's runtime, strings may be
-// double-quoted, and views and triggers may call any function. No function has effects outside the
-// database.
+// double-quoted, and views and triggers may call any function. Allowing those calls is safe,
+// because no function has effects outside the database.
 func setDialect(db *sqlite3.Conn) error {
 	setLimits(db)
 	for _, option := range []sqlite3.DBConfig{
@@ -106,7 +106,6 @@ func (c *connection) guard(f func() error) (err error) {
 	return err
 }
 
-// privileged runs query with the authorizer disabled.
 func (c *connection) privileged(query string) error {
 	c.authorizer.off = true
 	defer func() { c.authorizer.off = false }()
@@ -114,8 +113,8 @@ func (c *connection) privileged(query string) error {
 }
 
 // heapOf returns the slice that backs a connection's SQLite heap. The heap never shrinks, so its
-// length is the connection's real cost. The library does not export it; if an upgrade moves the
-// field, this package's tests fail.
+// length is the connection's real memory use. The field is unexported and is read by reflection. If
+// a library upgrade moves it, this package's tests fail.
 func heapOf(db *sqlite3.Conn) reflect.Value {
 	return reflect.ValueOf(db).Elem().FieldByName("wrp").Elem().FieldByName("Buf")
 }
@@ -150,7 +149,7 @@ func (c *connection) changes() changeCounts {
 	return all
 }
 
-// overrideChangeFunctions replaces both SQL functions, because SQLite's counters cannot be set.
+// overrideChangeFunctions replaces changes() and total_changes(), because SQLite's counters cannot be set.
 func (c *connection) overrideChangeFunctions() error {
 	last := func(result sqlite3.Context, _ ...sqlite3.Value) { result.ResultInt64(c.changes().last) }
 	total := func(result sqlite3.Context, _ ...sqlite3.Value) { result.ResultInt64(c.changes().total) }

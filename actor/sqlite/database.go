@@ -13,7 +13,7 @@ import (
 )
 
 // DB is an object's SQL database. It is valid for one activation. Its methods need the context of
-// the running handler and return [actor.ErrNotInHandler] otherwise.
+// the running handler. With any other context they return [actor.ErrNotInHandler].
 //
 // A failed statement writes nothing unless it uses OR FAIL. Earlier statements in the same query
 // keep their effects.
@@ -47,9 +47,9 @@ type Result struct {
 	LastInsertID int64 // rowid of the most recent insert in this activation
 	Columns      []string
 
-	// Read and Written count rows across all statements. Read is an estimate. Each statement adds the
-	// largest of three counts: rows visited by full table scans, rows returned and rows changed.
-	// Written includes triggers but not indexes.
+	// Read and Written count rows across all statements. Read is an estimate: for each statement,
+	// it takes the rows visited by full table scans, the rows returned or the rows changed,
+	// whichever is largest. Written includes rows changed by triggers, but not index entries.
 	Read, Written int64
 
 	types []string // declared column types
@@ -95,7 +95,7 @@ func (d *DB) run(ctx context.Context, c *queryExecution) error {
 	if err = c.run(d.conn, newWatchdog(ctx, d.pages.Pool(), MaxStatementTime)); err == nil {
 		d.session.lastInsertID = c.result.LastInsertID
 	}
-	if !maps.Equal(pragmas, d.session.pragmas) { // a migration that fails must not leave foreign keys off
+	if !maps.Equal(pragmas, d.session.pragmas) { // a rollback must undo pragmas, or a failed migration could leave foreign keys off
 		err = cmp.Or(err, d.pages.OnRollback(ctx, func() { d.restore.Store(new(pragmas)) }))
 	}
 	if d.session.deferral != (deferredForeignKeys{}) {
@@ -104,8 +104,8 @@ func (d *DB) run(ctx context.Context, c *queryExecution) error {
 	return err
 }
 
-// connect opens a connection if necessary. It replaces the connection after a rollback, which
-// invalidates cached pages, the schema and prepared statements.
+// connect opens a connection if necessary. After a rollback it replaces the connection, because the
+// cached pages, schema and prepared statements are no longer valid.
 func (d *DB) connect(ctx context.Context, rollbacks uint32) (err error) {
 	if d.closed {
 		return actor.ErrEnded

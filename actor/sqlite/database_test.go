@@ -180,7 +180,8 @@ func TestAddColumnAfterRollback(t *testing.T) {
 	})
 }
 
-// Migrate and New both call Open. A second DB would leak the goroutine of its sql.DB.
+// A class may call Open in both Migrate and New. If the second call created another DB, the
+// goroutine of its sql.DB would leak.
 func TestOpenReturnsSameDB(t *testing.T) {
 	inHandler(t, func(_ context.Context, s actor.State, db *sqlite.DB) {
 		if sqlite.Open(s).SQL() != db.SQL() {

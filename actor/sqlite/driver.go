@@ -23,7 +23,7 @@ func (d *DB) SQL() *sql.DB {
 	if d.pool == nil {
 		d.pool = sql.OpenDB(connector{d})
 		if d.closed {
-			_ = d.pool.Close() // as in Free
+			_ = d.pool.Close() // driverConn.Close cannot fail
 		}
 	}
 	return d.pool
@@ -41,7 +41,6 @@ func (c connector) Driver() driver.Driver { return c }
 // Open implements driver.Driver.
 func (c connector) Open(string) (driver.Conn, error) { return driverConn(c), nil }
 
-// driverConn is a stateless driver.Conn.
 type driverConn struct{ db *DB }
 
 // Close implements driver.Conn.

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/compute"
 )
 
-// queryExecution is one run of a query, which may contain several statements. It leaves no cursor open,
-// because other events may write at a yield point and transactions may roll back.
+// queryExecution is one run of a query, which may contain several statements. It leaves no cursor
+// open, because a rollback or another event's writes could invalidate the cursor.
 type queryExecution struct {
 	query   string
 	args    []any // for the last statement
@@ -27,7 +27,6 @@ type queryExecution struct {
 	result Result
 }
 
-// run executes the query within the watchdog's limits.
 func (c *queryExecution) run(conn *connection, watch watchdog) error {
 	c.conn, c.watch = conn, watch
 	c.watch.conn = conn
@@ -45,8 +44,8 @@ func (c *queryExecution) run(conn *connection, watch watchdog) error {
 	})
 }
 
-// runStatements runs the statements in order. On error, the result named failed holds the query
-// text from the failing statement on.
+// runStatements runs the statements in order. On error, it also returns the rest of the query text,
+// starting at the statement that failed.
 func (c *queryExecution) runStatements() (failed string, err error) {
 	if s := c.conn.statements.find(c.query); s != nil {
 		return c.query, c.runLast(s)
@@ -112,7 +111,7 @@ func (c *queryExecution) step(s *sqlite3.Stmt, keep bool) (err error) {
 	}
 	c.conn.wrote = c.conn.wrote || !s.ReadOnly()
 	c.result.Read += max(int64(given), int64(scannedRows(s)), c.conn.db.TotalChanges()-before)
-	// SQLite does not see errors or interrupts that occur between rows, so Reset would commit.
+	// SQLite is unaware of errors and interrupts between rows. abortErr keeps Reset from committing after one.
 	c.conn.file.abortErr = cmp.Or(err, c.watch.cause)
 	return cmp.Or(c.conn.file.abortErr, s.Reset())
 }
@@ -133,7 +132,7 @@ func (c *queryExecution) keepRow(s *sqlite3.Stmt) error {
 func scannedRows(s *sqlite3.Stmt) int {
 	steps := s.Status(sqlite3.STMTSTATUS_FULLSCAN_STEP, true)
 	if steps > 0 {
-		steps++ // SQLite counts the steps between rows
+		steps++ // a scan of n rows takes n-1 steps
 	}
 	return steps
 }
@@ -204,9 +203,9 @@ func bindValue(s *sqlite3.Stmt, at int, value driver.Value) error {
 	}
 }
 
-// watchdog enforces a query's time and memory limits and time-slices it. It is a context because
-// the library has no other progress hook: Err is called before each row and every 1,000
-// instructions.
+// watchdog enforces a query's time and memory limits and time-slices the query. It implements
+// context.Context because the library has no other progress hook. The library calls Err before each
+// row and every 1,000 instructions.
 type watchdog struct {
 	context.Context
 

@@ -9,19 +9,19 @@ import (
 )
 
 // deferredForeignKeys tracks deferred foreign keys. SQLite commits after every statement, but these
-// constraints need to hold only when the object's transaction or batch ends. A violating statement
-// is therefore committed, and the tables are checked at the end.
+// constraints need to hold only when the object's transaction or batch ends. A statement that
+// violates one is therefore allowed to commit, and checkDeferred checks the tables at the end.
 type deferredForeignKeys struct {
 	all      bool // PRAGMA defer_foreign_keys is on
-	violated bool // a later statement may have resolved the violation
+	violated bool // a statement violated a deferred key, although a later one may have fixed that
 }
 
 // commit runs a statement in its own SQLite transaction.
 func (c *queryExecution) commit(s *sqlite3.Stmt, keep bool) error {
 	d := &c.conn.authorizer.session.deferral
 	if !d.all || s.ReadOnly() {
-		// Fast path. If the statement violates a constraint, running it again shows whether that
-		// constraint is deferred.
+		// Try without an explicit transaction first. If the statement violates a foreign key, the
+		// code below runs it again in a transaction, where it succeeds if that key is deferred.
 		if err := c.step(s, keep); err == nil || !errors.Is(err, sqlite3.CONSTRAINT_FOREIGNKEY) {
 			return err
 		}
@@ -30,7 +30,7 @@ func (c *queryExecution) commit(s *sqlite3.Stmt, keep bool) error {
 		return err
 	}
 	if err := c.step(s, keep); err != nil {
-		_ = c.conn.privileged("ROLLBACK") // on failure, guard marks the connection broken
+		_ = c.conn.privileged("ROLLBACK") // if the rollback fails, guard marks the connection broken
 		return err
 	}
 	violations, _, err := c.conn.db.Status(sqlite3.DBSTATUS_DEFERRED_FKS, false)

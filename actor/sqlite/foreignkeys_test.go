@@ -61,7 +61,7 @@ func TestDeferredKeysCheckedAtBatchEnd(t *testing.T) {
 	})
 }
 
-// Migration tools alter tables this way.
+// Migration tools alter a table by copying it and then dropping the original with foreign keys off.
 func TestRebuildTableWithForeignKeysOff(t *testing.T) {
 	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family+`; INSERT INTO parent VALUES (1); INSERT INTO eager VALUES (1)`)
@@ -105,8 +105,8 @@ func TestPragmasAreRolledBack(t *testing.T) {
 	})
 }
 
-// SQLite cannot check a table that has a malformed foreign key. Violations of its other keys must
-// still fail.
+// SQLite cannot check a table that has a malformed foreign key. A transaction that violates one of
+// the table's other foreign keys must still fail.
 func TestMalformedForeignKeyDoesNotHideViolation(t *testing.T) {
 	inHandler(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family+`; INSERT INTO parent VALUES (1); INSERT INTO patient VALUES (1);

@@ -90,7 +90,7 @@ func checkHeader(header []byte, size int64) error {
 // Convert validates the SQLite file at the source path and writes a copy for [ImportBatches] to a
 // new file. Errors wrap [ErrInvalidFile].
 func Convert(ctx context.Context, from, to string) error {
-	if info, err := os.Stat(from); err == nil && info.Size() == 0 { // valid to SQLite, but probably a failed copy
+	if info, err := os.Stat(from); err == nil && info.Size() == 0 { // SQLite accepts an empty file, but it is probably a failed copy
 		return fmt.Errorf("%w: %s is empty", ErrInvalidFile, from)
 	}
 	db, err := sqlite3.OpenFlags(from, sqlite3.OPEN_READONLY)
@@ -136,7 +136,7 @@ func checkTables(db *sqlite3.Conn) error {
 		if reserved(name) {
 			err = errors.New("the name is reserved; key-value data and alarms cannot be imported")
 		} else {
-			err = db.Exec(`SELECT 1 FROM ` + sqlite3.QuoteIdentifier(name) + ` LIMIT 0`) // fails if its module is unavailable
+			err = db.Exec(`SELECT 1 FROM ` + sqlite3.QuoteIdentifier(name) + ` LIMIT 0`) // fails for an unsupported virtual table
 		}
 		if err != nil {
 			err = fmt.Errorf("drop the table %s from it first: %w", name, err)

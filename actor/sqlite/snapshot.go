@@ -64,7 +64,7 @@ func (s Snapshot) Export(ctx context.Context, w io.Writer) error {
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if page == nil { // SQLite skips the lock-byte page and some free pages
+		if page == nil { // SQLite never writes the lock-byte page and some free pages
 			page = make([]byte, PageBytes)
 		}
 		if _, err := w.Write(page); err != nil {
@@ -105,7 +105,7 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 	for i, row := range schema.rows {
 		t := Table{Name: fmt.Sprint(row[0]), Type: fmt.Sprint(row[1]), SQL: fmt.Sprint(row[2])}
 		if t.Private = s.private(t.Name); t.Type == "table" && !t.Private && !conn.broken {
-			// Unlike count(*), this can be interrupted.
+			// SQLite can interrupt count(1), but not count(*).
 			count := &queryExecution{query: `SELECT count(1) FROM "` + strings.ReplaceAll(t.Name, `"`, `""`) + `"`}
 			if count.run(conn, newWatchdog(ctx, s.Pool, time.Until(until))) == nil {
 				rows, _ := count.rows[0][0].(int64)
@@ -170,9 +170,9 @@ func (s Snapshot) private(table string) bool {
 	return slices.ContainsFunc(s.Private, func(name string) bool { return strings.EqualFold(name, table) })
 }
 
-// privateRoots maps the root page of every B-tree with private data to its table name. That covers
-// private tables, their indexes and FTS shadow tables, and ANALYZE samples. Any access to a row
-// reads its root page, so views and pragmas cannot bypass the check.
+// privateRoots maps the root page of every B-tree with private data to its table name. That covers private
+// tables, their indexes and FTS shadow tables, and ANALYZE samples. readOnlyPages refuses to read these
+// pages. Every access to a row starts at a root page, so views and pragmas cannot bypass the check.
 func (s Snapshot) privateRoots(ctx context.Context, conn *connection) (map[uint32]string, error) {
 	trees := &queryExecution{query: `SELECT rootpage, tbl_name, tbl_name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
 		FROM sqlite_schema WHERE rootpage > 0`}

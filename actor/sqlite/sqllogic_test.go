@@ -63,7 +63,7 @@ func TestLogicNoticesWrongResults(t *testing.T) {
 
 // logicRecord is a statement or a query of a script.
 type logicRecord struct {
-	head      []string // "statement", "ok" or "error"; or "query", a letter for the type of each column, how to sort
+	head      []string // either {"statement", "ok" or "error"} or {"query", column types, sort mode}
 	sql, want string
 }
 

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// pageFile is a single-file SQLite VFS backed by an object's pages. It presents itself as
-// in-memory, so SQLite keeps its journal in memory too. Writes are buffered and passed to the
+// pageFile is a single-file SQLite VFS backed by an object's pages. It tells SQLite that the file
+// is in memory, so SQLite keeps the journal in memory too. Writes are buffered and passed to the
 // object atomically on commit.
 type pageFile struct {
 	pages      pageStore
@@ -41,7 +41,6 @@ const (
 	headerBytes     = 100
 )
 
-// begin resets the file for a new query.
 func (f *pageFile) begin(ctx context.Context) {
 	*f = pageFile{pages: f.pages, first: f.first, ctx: ctx}
 }
@@ -125,7 +124,7 @@ func (f *pageFile) commit() error {
 		return nil
 	case errors.Is(err, actor.ErrBatchTooLarge):
 		return f.fail(err, sqlite3.FULL)
-	default: // not IOERR, which makes SQLite retry with a journal
+	default: // report ABORT, because IOERR would make SQLite retry with a journal
 		return f.fail(err, sqlite3.ABORT)
 	}
 }
@@ -139,8 +138,8 @@ func (f *pageFile) CommitAtomicWrite() error { return f.commit() }
 // RollbackAtomicWrite implements vfs.FileBatchAtomicWrite. Unlock discards the buffered pages.
 func (f *pageFile) RollbackAtomicWrite() error { return nil }
 
-// CommitPhaseTwo implements vfs.FileCommitPhaseTwo. A transaction that spilled from SQLite's cache
-// skips the atomic write and commits here.
+// CommitPhaseTwo implements vfs.FileCommitPhaseTwo. SQLite does not call CommitAtomicWrite for a
+// transaction that outgrew its page cache, so such a transaction commits here.
 func (f *pageFile) CommitPhaseTwo() error {
 	if len(f.written) > 0 {
 		return f.commit()
@@ -165,8 +164,8 @@ func databaseSize(header []byte) int64 {
 	return int64(binary.BigEndian.Uint32(header[pageCountOffset:])) * PageBytes
 }
 
-// Truncate implements vfs.File. VACUUM is denied, so SQLite truncates only on rollback, and those
-// pages never reached the object.
+// Truncate implements vfs.File. It does nothing: with VACUUM denied, SQLite truncates only to drop
+// rolled-back pages, which never reached the object.
 func (f *pageFile) Truncate(int64) error { return nil }
 
 // Sync implements vfs.File. Durability comes from replicating the batch.
@@ -175,7 +174,7 @@ func (f *pageFile) Sync(vfs.SyncFlag) error { return nil }
 // Lock implements vfs.File. The input gate already provides mutual exclusion.
 func (f *pageFile) Lock(vfs.LockLevel) error { return nil }
 
-// Unlock implements vfs.File. Pages still buffered at the end of a transaction were rolled back.
+// Unlock implements vfs.File. At the end of a transaction, it discards the pages that were not committed.
 func (f *pageFile) Unlock(level vfs.LockLevel) error {
 	if level < vfs.LOCK_RESERVED {
 		f.written = nil

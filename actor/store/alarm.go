@@ -56,7 +56,7 @@ func (e *alarmEdit) change(a *applier, id actor.ID, c record.AlarmChange) error 
 		return nil
 	}
 	e.current = c.Record
-	// DueAlarms and AlarmChange.If reserve 0 for "none". Any past time fires immediately.
+	// DueAlarms and AlarmChange.If use 0 for "none", so store at least 1. That time is also in the past.
 	e.current.Due = max(e.current.Due, 1)
 	e.exists = true
 	e.dirty = true

@@ -12,13 +12,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Apply executes batches in order and stores index and header with them, atomically. It does not
-// sync; until Sync, durability comes from the Raft log. The result is deterministic, however the
-// batches are grouped into calls.
+// Apply executes batches in order. In the same atomic write, it stores the log index and header. It
+// does not sync; until Sync, durability comes from the Raft log. The result is deterministic and
+// does not depend on how the batches are grouped into calls.
 //
 // On error nothing has changed, and the caller must stop the shard. A page patch that is invalid on
-// every replica does not cause an error. Its batch is skipped and its object is marked as damaged
-// (see [Store.SkippedSince]).
+// every replica does not cause an error. Instead, Apply skips the batch and marks the object as
+// damaged (see [Store.SkippedSince]).
 func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byte) error {
 	if err := s.acquire(); err != nil {
 		return err
@@ -27,7 +27,7 @@ func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byt
 	a, err := s.applier(shard)
 	if err == nil {
 		if err = a.run(batches, index, header); err != nil {
-			a.damaged = nil // may have marks that were not stored
+			a.damaged = nil // the cache may hold damage marks that were never stored
 		}
 	}
 	if err != nil {
@@ -73,9 +73,9 @@ const (
 	maxPointDeletes  = 64
 )
 
-// applier executes the batches of one shard. Key writes go directly to a Pebble batch. Records,
-// pages, alarms and sequence numbers are edited in memory and written once per Apply, which lets
-// batches see each other's changes without an indexed Pebble batch.
+// applier executes the batches of one shard. Key writes go directly to a Pebble batch. Records, pages,
+// alarms and sequence numbers are edited in memory and written once per Apply. A later batch in the
+// same Apply can thus see earlier changes, although an unindexed Pebble batch cannot be read back.
 type applier struct {
 	// Immutable.
 	store *Store
@@ -90,7 +90,7 @@ type applier struct {
 	key   []byte                   // scratch
 	value []byte                   // scratch
 
-	damaged      map[actor.ID]DamageMark // the shard's marks; nil until loaded
+	damaged      map[actor.ID]DamageMark // cache of the shard's damage marks; nil until loaded
 	damagedCount atomic.Int64            // see Store.DamagedCount; read by any goroutine
 }
 
@@ -125,8 +125,8 @@ func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 	return nil
 }
 
-// begin discards the previous edits. An indexed Pebble batch is needed only for DeleteIfEmpty,
-// which reads keys written in the same Apply.
+// begin discards the previous edits and creates the Pebble batch. That batch is indexed only if a
+// DeleteIfEmpty must read keys written in the same Apply.
 func (a *applier) begin(batches [][]byte) {
 	if len(a.edits) > maxReusedEdits {
 		a.edits, a.list = make(map[actor.ID]*objectEdit), nil
@@ -180,7 +180,6 @@ func (a *applier) execute(data []byte) error {
 	return a.applyBatch(e, b, pages)
 }
 
-// applyBatch applies b. pages is the result of patchPages.
 func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) error {
 	if err := e.merge(a, b); err != nil {
 		return err
@@ -283,7 +282,7 @@ func (a *applier) write(e *objectEdit, writes []record.Write) error {
 	return nil
 }
 
-// objectKey builds a key in a.key. It is valid until the next key is built.
+// objectKey builds a key in a.key. The result is valid until the next key is built.
 func (a *applier) objectKey(kind byte, id actor.ID) []byte {
 	a.key = appendObjectKey(a.key[:0], a.shard, kind, id)
 	return a.key

@@ -87,8 +87,8 @@ func (l *skippedBatches) add(id actor.ID) {
 // SkipCount returns the number of batches that Apply has skipped since Open.
 func (s *Store) SkipCount() uint64 { return s.skips.count.Load() }
 
-// SkippedSince reports whether Apply has skipped a batch of the object since SkipCount returned
-// count.
+// SkippedSince reports whether Apply has skipped a batch of the object since an earlier call of
+// SkipCount. count is the result of that call.
 func (s *Store) SkippedSince(id actor.ID, count uint64) bool {
 	if s.SkipCount() == count {
 		return false
@@ -113,7 +113,7 @@ func (a *applier) cacheMark(id actor.ID, mark DamageMark) {
 	}
 }
 
-// markDamaged skips the current batch, of which nothing has been applied, and marks its object.
+// markDamaged skips the current batch and marks its object. No part of the batch has been applied yet.
 func (a *applier) markDamaged(e *objectEdit, cause error) error {
 	a.store.skips.add(e.id)
 	if _, marked := a.damaged[e.id]; marked {

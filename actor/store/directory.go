@@ -58,8 +58,8 @@ func claimDirectory(fs vfs.FS, dir string) (*pebble.Lock, error) {
 	return lock, nil
 }
 
-// checkMarker reports whether dir has a valid marker. A missing directory, or one left by a crash
-// before the marker was written, is not an error.
+// checkMarker reports whether dir has a valid marker. It returns false without an error if dir is
+// missing or empty, or if a crash interrupted the writing of the marker.
 func checkMarker(fs vfs.FS, dir string) (bool, error) {
 	names, err := fs.List(dir)
 	if errors.Is(err, os.ErrNotExist) {
@@ -100,7 +100,6 @@ func readMarker(fs vfs.FS, path string) (string, error) {
 	return string(data), errors.Join(err, file.Close())
 }
 
-// makeDirectory creates dir and syncs its parent.
 func makeDirectory(fs vfs.FS, dir string) error {
 	if err := fs.MkdirAll(dir, 0o755); err != nil {
 		return err

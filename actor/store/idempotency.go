@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// IdempotencyRecord is the stored state of an idempotency key. It is independent of the object's
-// record and survives DeleteAll; otherwise a retry of the deleting request would run again.
+// IdempotencyRecord is the stored state of an idempotency key. It is independent of the object's record
+// and survives DeleteAll. Otherwise a request that calls DeleteAll would run again when it is retried.
 type IdempotencyRecord struct {
 	Expires     int64 // Unix milliseconds
 	Client      record.ClientID
@@ -192,8 +192,8 @@ func (s *Store) IdempotencyTotals(id actor.ID) (record.IdempotencyTotals, error)
 	return decodeTotals(data)
 }
 
-// ExpiredKeys returns up to limit of the shard's records that expire by until, oldest first. next
-// is the expiry of the first remaining record, or 0.
+// ExpiredKeys returns the shard's records that have expired at the given time, oldest first and at
+// most limit of them. next is the expiry of the first remaining record, or 0.
 func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []ExpiredIdempotencyKey, next int64, err error) {
 	prefix := appendKindKey(nil, shard, kindExpiry)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
@@ -227,8 +227,8 @@ func (s *Store) IdempotencyDeletions(id actor.ID) (all []record.IdempotencyChang
 	return all, err
 }
 
-// clientKeyBytes is the key length of a client's totals. That key prefixes the client's expiry
-// index.
+// clientKeyBytes is the length of the key under which a client's totals are stored. The keys of the
+// client's expiry index start with the same bytes.
 const clientKeyBytes = objectKeyBytes + len(record.ClientID{})
 
 func appendClientKey(dst []byte, shard uint32, id actor.ID, client record.ClientID) []byte {
@@ -294,7 +294,7 @@ func (s *Store) ClientIdempotencyTotals(id actor.ID, client record.ClientID) (re
 	return decodeTotals(data)
 }
 
-// OldestKeys returns up to limit of a client's records that expire by until, oldest first.
+// OldestKeys returns a client's records that expire by the given time, oldest first and at most limit of them.
 func (s *Store) OldestKeys(id actor.ID, client record.ClientID, until int64, limit int) (oldest []ExpiredIdempotencyKey, err error) {
 	prefix := appendClientKey(nil, s.shardOf(id), id, client)
 	span := pebble.IterOptions{LowerBound: append(prefix[:clientKeyBytes:clientKeyBytes], 0), UpperBound: prefixEnd(prefix)}

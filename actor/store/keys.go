@@ -103,8 +103,8 @@ func splitDueKey(key []byte) (due int64, id actor.ID, ok bool) {
 	return due, actor.ID(key[kindKeyBytes+8:]), true
 }
 
-// prefixEnd returns the smallest key above all keys that start with prefix. One exists, because the
-// kind byte is never 0xff.
+// prefixEnd returns the smallest key above all keys that start with prefix. Such a key always
+// exists, because the kind byte is never 0xff.
 func prefixEnd(prefix []byte) []byte {
 	after := append([]byte(nil), prefix...)
 	for i := len(after) - 1; i >= 0; i-- {

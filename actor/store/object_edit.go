@@ -16,7 +16,7 @@ type objectEdit struct {
 	id        actor.ID
 	revisited bool // an earlier batch in this Apply may have written keys that are not yet readable
 
-	loaded bool // this group of fields is valid; loaded on demand
+	loaded bool // load has filled in the fields of this group
 	record objectRecord
 	stored bool // a record existed before this Apply
 	exists bool // a record exists now
@@ -45,8 +45,8 @@ func (e *objectEdit) load(a *applier) error {
 	return errors.Join(err, closer.Close())
 }
 
-// merge applies the batch's metadata to the object record. Most batches have no metadata, so the
-// record is not read, which halves the cost of a small write.
+// merge applies the batch's metadata to the object record. Most batches have no metadata. For
+// those, merge does not read the record, which halves the cost of a small write.
 func (e *objectEdit) merge(a *applier, b *record.Batch) error {
 	hasMetadata := b.Class != "" || b.Name != "" || b.Version != nil || b.Frame != 0 || b.Auto != nil || len(b.Sockets) > 0
 	if !hasMetadata && !b.DeleteIfEmpty {
@@ -134,7 +134,6 @@ func (e *objectEdit) wipeKind(a *applier, kind byte) error {
 	return errors.Join(err, it.Error(), it.Close())
 }
 
-// deleteIfEmpty removes the record of an object that stores nothing.
 func (e *objectEdit) deleteIfEmpty(a *applier) error {
 	if err := e.alarm.load(a, e.id); err != nil {
 		return err
@@ -162,7 +161,6 @@ func (e *objectEdit) deleteIfEmpty(a *applier) error {
 	return e.clearOutbox(a)
 }
 
-// clearOutbox deletes the object's remaining retained frames.
 func (e *objectEdit) clearOutbox(a *applier) error {
 	first := appendObjectKey(nil, a.shard, kindOutbox, e.id)
 	it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: prefixEnd(first)})

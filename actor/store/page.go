@@ -20,12 +20,12 @@ type pagesEdit struct {
 }
 
 type pageEdit struct {
-	data   []byte // nil: removed
+	data   []byte // nil if the page was removed
 	sum    uint32
 	hasSum bool
 }
 
-// errBadPatch means that the fault is in the batch, not in this replica.
+// errBadPatch means that the patch itself is wrong, and that this replica's copy of the page is intact.
 var errBadPatch = errors.New("invalid page patch")
 
 // patchPages returns the pages that result from b.Pages, and changes nothing.
@@ -52,11 +52,11 @@ func (e *objectEdit) patchPages(a *applier, b *record.Batch) (pages [][]byte, er
 	return pages, nil
 }
 
-// page returns a page, including earlier changes in this Apply. verified is false for a page stored
-// without a checksum, before feature level 6.
+// page returns a page, including earlier changes in this Apply. verified is false if the page has
+// no checksum because it was stored before feature level 6.
 //
-// The checksum is verified even if the patch applies cleanly. An owner that has read a corrupt page
-// produces a patch that applies to its own copy but to no other replica's.
+// The checksum must be verified even if the patch applies cleanly. If the owner's copy of a page is
+// corrupt, the owner computes a patch that fits this copy but fails on every other replica.
 func (e *objectEdit) page(a *applier, number uint32) (page []byte, verified bool, err error) {
 	if edit, known := e.pages.changed[number]; known || e.pages.wiped[record.BankOf(number)] {
 		return edit.data, edit.hasSum || edit.data == nil, nil
@@ -96,7 +96,6 @@ func (e *objectEdit) deleteBank(a *applier, bank record.PageBank) (err error) {
 	return err
 }
 
-// flushPages writes the pages in the order of their numbers.
 func (e *objectEdit) flushPages(a *applier) error {
 	numbers := make([]uint32, 0, len(e.pages.changed))
 	for number := range e.pages.changed {
@@ -126,7 +125,7 @@ func (a *applier) setPageKey(kind byte, id actor.ID, number uint32, value []byte
 	return a.out.Set(a.key, value, nil)
 }
 
-// Page returns a copy of a page, or nil if it does not exist. number includes the
+// Page returns a copy of a page, or nil if it does not exist. The highest bit of number selects the
 // [record.PageBank].
 func (s *Store) Page(id actor.ID, number uint32) ([]byte, error) {
 	if err := s.acquire(); err != nil {

@@ -193,8 +193,8 @@ func (r *Socket) readPart(part byte, value []byte) (err error) {
 	}
 }
 
-// DueAlarms returns up to limit of the shard's alarms that are due by until, earliest first. next
-// is the due time of the first remaining alarm, or 0.
+// DueAlarms returns the shard's alarms that are due at or before the given time, earliest first and
+// at most limit of them. next is the due time of the first remaining alarm, or 0.
 func (s *Store) DueAlarms(shard uint32, until int64, limit int) (due []DueAlarm, next int64, err error) {
 	prefix := appendKindKey(nil, shard, kindDue)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
@@ -217,7 +217,7 @@ func (s *Store) DueAlarms(shard uint32, until int64, limit int) (due []DueAlarm,
 	return due, next, nil
 }
 
-// Objects visits the shard's object records with IDs >= from, in order, until visit returns false.
+// Objects visits the shard's object records in ID order, starting at the given ID, until visit returns false.
 func (s *Store) Objects(shard uint32, from actor.ID, visit func(actor.ID, ObjectRecord) bool) error {
 	span := pebble.IterOptions{
 		LowerBound: appendObjectKey(nil, shard, kindObject, from),

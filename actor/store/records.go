@@ -41,7 +41,7 @@ type DueAlarm struct {
 // recordVersion is the first byte of a record. User values start with their encoding tag instead.
 const recordVersion = 1
 
-// recordVersion2 is the first byte of an object record with a nonzero class version. That version comes next.
+// recordVersion2 starts the record of an object with a nonzero class version. The class version follows.
 const recordVersion2 = 2
 
 // recordVersion3 starts the record of an object that uses its second page bank. The class version

@@ -107,7 +107,6 @@ func (r *restorer) run(content io.Reader) error {
 	}
 }
 
-// finish writes the position and syncs.
 func (r *restorer) finish(index uint64) error {
 	if r.position == nil {
 		return fmt.Errorf("%w: missing position", errStream)
@@ -140,7 +139,7 @@ func (r *restorer) record(key, value []byte) error {
 		return fmt.Errorf("%w: object %s is in shard %d", errStream, id, shard)
 	}
 	if due, _, ok := splitDueKey(r.key); ok && key[0] == kindDue && !r.hasAlarm {
-		r.alarm, r.hasAlarm = due, true // the first in order is the earliest
+		r.alarm, r.hasAlarm = due, true // keys arrive sorted, so the first alarm is the earliest
 	}
 	return r.out.Set(r.key, value, nil)
 }

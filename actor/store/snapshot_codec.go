@@ -29,7 +29,7 @@ const (
 
 	frameHeaderBytes = 8
 	streamFrameBytes = 64 << 10
-	// maxStreamFrame must fit an almost full frame plus the largest record.
+	// maxStreamFrame must leave room for streamFrameBytes plus the largest record.
 	maxStreamFrame = 64 << 20
 )
 
@@ -99,8 +99,8 @@ func (w *streamWriter) end(index uint64) error {
 	return w.flush()
 }
 
-// streamReader reads and validates a snapshot stream. After an error, all its records must be
-// discarded.
+// streamReader reads and validates a snapshot stream. After an error, the caller must discard all
+// records that it has read.
 type streamReader struct {
 	in      *bufio.Reader
 	crc     uint32
@@ -212,7 +212,6 @@ func cutBytes(data []byte) (value, rest []byte, ok bool) {
 	return data[:length:length], data[length:], true
 }
 
-// wrapEOF reports EOF as a truncated stream and passes other errors through.
 func wrapEOF(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: truncated", errStream)

@@ -20,8 +20,8 @@ var ErrClosed = errors.New("actor: state store is closed")
 // CacheBytes is the size of the block cache, including the memtables.
 const CacheBytes = 48 << 20
 
-// Pebble tuning. Memtables are charged to the block cache, so the cache must be much larger than
-// two memtables to hold any blocks.
+// Pebble tuning. Memtables count against the size of the block cache. CacheBytes must therefore be
+// much larger than two memtables, or no room is left for blocks.
 const (
 	memTableBytes  = 8 << 20
 	memTables      = 4 // writes stall beyond this count
@@ -112,8 +112,8 @@ func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
 		EventListener: &pebble.EventListener{
 			DataCorruption: log.corrupted,
 		},
-		// The default upgrades the format in steps, using a global that synctest bubbles cannot
-		// share.
+		// By default, Pebble upgrades the format in steps. That code uses a global variable, which
+		// synctest bubbles cannot share.
 		FormatMajorVersion:          pebble.FormatNewest,
 		CacheSize:                   CacheBytes,
 		MemTableSize:                memTableBytes,
@@ -225,8 +225,8 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	panic(msg)
 }
 
-// corrupted logs corruption, because corruption found by a compaction is not returned to any
-// caller. Pebble's default would exit the process, even where Open or a read can return an error.
+// corrupted replaces Pebble's default handler, which exits the process even where Open or a read could
+// return an error. It logs the corruption, because a compaction that finds some has no caller to tell.
 func (l pebbleLogger) corrupted(info pebble.DataCorruptionInfo) {
 	l.log.Error("state store is corrupt", "path", info.Path, "error", info.Details)
 }

@@ -20,7 +20,7 @@ const (
 type Registry struct {
 	dead       func(start uint64) bool // consulted for gateways that are not connected
 	standalone bool                    // there are no other nodes
-	wake       chan struct{}           // capacity 1; a gateway went missing
+	wake       chan struct{}           // capacity 1; signaled when a gateway goes missing
 
 	mu      sync.RWMutex // guards the following fields
 	byStart map[uint64]record.Gateway
@@ -113,8 +113,8 @@ func (r *Registry) OwnershipEnded(of func(actor.ID) bool) {
 	}
 }
 
-// SocketLost reports whether a connection was lost with its gateway. A socket with a session
-// survives for a grace period.
+// SocketLost reports whether a connection is lost because its gateway is dead. A socket with a
+// session counts as lost only after sessionGrace.
 func (r *Registry) SocketLost(conn actor.SocketID, session bool) (actor.CloseInfo, bool) {
 	start := conn.Gateway()
 	if r.Get(start) != nil {
@@ -150,7 +150,7 @@ type DeadGateway struct {
 	SessionsExpired bool
 }
 
-// collectDead returns the gateways to report, and whether any are still missing.
+// collectDead returns the dead gateways that Watch must report, and whether Watch must keep polling.
 func (r *Registry) collectDead() (dead []DeadGateway, waiting bool) {
 	r.mu.RLock()
 	starts := slices.Collect(maps.Keys(r.missing))
@@ -175,8 +175,8 @@ func (r *Registry) collectDead() (dead []DeadGateway, waiting bool) {
 	return dead, len(r.missing) > 0
 }
 
-// Watch calls lost when a gateway is found dead, and again when its sessions expire. It returns
-// when closing is closed.
+// Watch calls the lost callback when a gateway is found dead, and again when that gateway's
+// sessions expire. Watch runs until the closing channel is closed.
 func (r *Registry) Watch(closing <-chan struct{}, lost func(DeadGateway)) {
 	timer := time.NewTimer(pollInterval)
 	defer timer.Stop()

@@ -13,21 +13,21 @@ import (
 // Overhead estimates the memory that a retained frame uses besides its data.
 func Overhead(f *record.Frame) int { return 192 + record.FrameBytes(f) }
 
-// gatewayCursor is a gateway's position in the outbox. It keeps this gateway's acknowledgements
-// cheap when a slower gateway has made the outbox large.
+// gatewayCursor is a gateway's position in the outbox. Acknowledge starts at the cursor, so it does
+// not rescan the old frames that are kept only for a slower gateway.
 type gatewayCursor struct {
 	last     uint64 // sequence number of the last acknowledged frame
-	retained int    // acknowledged frames whose parts are still needed
+	retained int    // number of acknowledged frames whose part is still in the outbox
 }
 
-// Outbox holds an object's retained frames: those sent while it had unsealed writes. They are
-// stored in the same batch as the writes, so they are delivered if and only if the batch commits,
-// even across a failover. Acknowledgements are cumulative per gateway.
+// Outbox holds an object's retained frames, which are the frames that it sent while it had unsealed writes.
+// The frames are stored in the same batch as the writes, so they are delivered if and only if the batch
+// commits, even across a failover. A gateway's acknowledgement also covers its earlier frames.
 //
-// The frames of one batch form a part ([BatchFrames]). A part is stored under its first sequence
-// number until all its frames are acknowledged. Parts can be deleted out of order when one gateway
-// lags. A batch that deletes parts therefore also records each gateway's position, so that the next
-// owner can resume without a gap.
+// The frames of one batch form a part ([BatchFrames]). A part is stored under its first sequence number
+// until all its frames are acknowledged. Parts can be deleted out of order when one gateway lags. A batch
+// that deletes parts therefore also records each gateway's position, so that the next owner can resume
+// without a gap.
 type Outbox struct {
 	parts     []*BatchFrames           // in ascending order
 	cursors   map[uint64]gatewayCursor // by gateway
@@ -64,8 +64,8 @@ func (o *Outbox) Post(frames []RetainedFrame, limit int) (dropped []uint64) {
 	return o.Add(frames, limit)
 }
 
-// Add appends a batch's frames. While the older parts exceed limit bytes, it drops the frames of
-// the slowest gateway. It returns the gateways that lost frames.
+// Add appends a batch's frames. It first drops the frames of the slowest gateways until the outbox
+// holds at most limit bytes. It returns the gateways that lost frames.
 func (o *Outbox) Add(frames []RetainedFrame, limit int) (dropped []uint64) {
 	part := newPart(frames)
 	for len(o.parts) > 0 && o.Bytes > limit {
@@ -133,7 +133,6 @@ func (o *Outbox) Acknowledge(gateway, number uint64) {
 	}
 }
 
-// release accounts for the removal of a part whose frames are all acknowledged.
 func (o *Outbox) release(p *BatchFrames) {
 	for _, k := range p.frames {
 		c := o.cursors[k.Gateway]
@@ -168,7 +167,7 @@ func (o *Outbox) TakeChange(withAcks bool) record.OutboxChange {
 	return c
 }
 
-// gatewayAcks returns the positions of gateways that have acknowledged frames in a remaining part.
+// gatewayAcks returns the position of each gateway for which the outbox still holds acknowledged frames.
 func (o *Outbox) gatewayAcks() []record.GatewayAck {
 	all := []record.GatewayAck{}
 	for gateway, c := range o.cursors {
@@ -228,7 +227,7 @@ func (o *Outbox) Unacknowledged(gateway uint64) (frames []*record.Frame) {
 	return frames
 }
 
-// SameData reports whether a and b are the same non-empty memory.
+// SameData reports whether a and b are non-empty and refer to the same bytes in memory.
 func SameData(a, b []byte) bool {
 	return len(a) > 0 && len(a) == len(b) && &a[0] == &b[0]
 }

@@ -32,7 +32,7 @@ type Tracker struct {
 	ownership func(actor.ID) (uint64, error)
 	owned     func() []uint32 // the shards of this node
 
-	nonEmpty atomic.Bool // the until map may have entries; keeps the common case lock-free
+	nonEmpty atomic.Bool // false only if the until map is empty, so that readers can usually skip the lock
 	marks    recentCrashMarks
 
 	mu      sync.Mutex // guards the following fields
@@ -124,7 +124,6 @@ func (t *Tracker) RecordFailure(object actor.ID, now time.Time) bool {
 	return true
 }
 
-// makeRoom deletes an arbitrary entry if the map is full.
 func makeRoom[V any](m map[actor.ID]V, limit int) {
 	if len(m) < limit {
 		return
@@ -135,7 +134,7 @@ func makeRoom[V any](m map[actor.ID]V, limit int) {
 	}
 }
 
-// List reads the quarantined and damaged objects of the owned shards. Classes are given by ID name.
+// List reads the quarantined and damaged objects of the owned shards. Class holds the class's IDName.
 func (t *Tracker) List(now time.Time) (all []record.QuarantinedObject, err error) {
 	for _, shard := range t.owned() {
 		err := t.store.QuarantineStates(shard, func(object actor.ID, p record.QuarantineState) bool {
@@ -170,7 +169,7 @@ const (
 	markWindow = 10 * time.Second
 )
 
-// recentCrashMarks holds the objects found with a previous owner's crash mark during the last markWindow.
+// recentCrashMarks holds the objects on which this node found a crash mark during the last markWindow.
 type recentCrashMarks struct {
 	mu    sync.Mutex // guards found
 	found map[actor.ID]time.Time
@@ -187,8 +186,8 @@ func (c *recentCrashMarks) add(object actor.ID, now time.Time) map[actor.ID]time
 	return maps.Clone(c.found)
 }
 
-// ManyMarks records that a previous owner left a mark on object. It reports whether many objects
-// are marked, counting both recently found marks and marks still stored in the owned shards.
+// ManyMarks records that a previous owner left a crash mark on object. It reports whether more than
+// maxIsolatedMarks objects are marked. It counts recently found marks and those still stored in the owned shards.
 func (t *Tracker) ManyMarks(object actor.ID, now time.Time) (bool, error) {
 	marked := t.marks.add(object, now)
 	for _, shard := range t.owned() {

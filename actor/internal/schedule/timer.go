@@ -29,8 +29,8 @@ func (t *ShardTimer) Start(tick func(now time.Time) (wait time.Duration, ok bool
 	t.wg.Go(func() { t.loop(tick) })
 }
 
-// Probe returns a channel from which the timer's goroutine receives between ticks. A completed send
-// shows that it is alive.
+// Probe returns a channel from which the timer's goroutine receives between ticks. If a send on the
+// channel completes, the goroutine is not stuck.
 func (t *ShardTimer) Probe() chan<- struct{} { return t.probe }
 
 // Close stops the timer and waits for its goroutine.
@@ -68,7 +68,7 @@ func (t *ShardTimer) Wake() {
 	}
 }
 
-// SetOwned adds a shard, which is due immediately, or removes it.
+// SetOwned adds or removes a shard. An added shard is due immediately.
 func (t *ShardTimer) SetOwned(shard uint32, owned bool) {
 	t.mu.Lock()
 	if owned {
@@ -87,7 +87,7 @@ func (t *ShardTimer) Owned() []uint32 {
 	return slices.Sorted(maps.Keys(t.next))
 }
 
-// Schedule makes an owned shard due no later than due. It does not block.
+// Schedule sets an owned shard's due time, unless the shard is already due earlier. It does not block.
 func (t *ShardTimer) Schedule(shard uint32, due int64) {
 	t.mu.Lock()
 	next, owned := t.next[shard]

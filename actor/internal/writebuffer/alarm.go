@@ -13,8 +13,8 @@ import (
 // Alarm retry policy.
 const (
 	maxAlarmRetries = 6
-	alarmBackoff    = 2 * time.Second // before the first retry; doubles
-	alarmJitter     = 4               // up to 1/alarmJitter is added
+	alarmBackoff    = 2 * time.Second // delay before the first retry; doubles with each retry
+	alarmJitter     = 4               // each delay is randomly extended by up to 1/alarmJitter of its length
 	maxPostponement = 5 * time.Minute
 )
 
@@ -54,7 +54,7 @@ func (a *Alarm) change(change record.AlarmChange) {
 	}
 }
 
-// Start begins a run if the alarm is due. Only an injected bug passes a nonzero early, to fire ahead of time.
+// Start begins a run if the alarm is due. The early argument is 0 except with the injected bug EarlyAlarm.
 func (a *Alarm) Start(early time.Duration) (run *AlarmRun, due bool) {
 	run = NewAlarmRun(a.record)
 	if run.Record.Due == 0 || run.Late+early < 0 {
@@ -109,8 +109,8 @@ func (r *AlarmRun) FailureOutcome(change record.AlarmChange) events.AlarmOutcome
 	return events.AlarmFailed
 }
 
-// FailureChange returns the change that reschedules or drops a failed alarm. It applies only if the
-// stored alarm is still the one that fired.
+// FailureChange returns the change that reschedules or drops a failed alarm. The change takes
+// effect only if the stored alarm is still the one that fired.
 func (r *AlarmRun) FailureChange() record.AlarmChange {
 	next, wait := r.Record, alarmBackoff<<r.Record.Retries
 	switch {

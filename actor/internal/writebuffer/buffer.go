@@ -57,15 +57,15 @@ func (w *Buffer) Size() int { return batchOverhead + w.bytes + w.changes.bytes +
 // Unsealed reports whether the open batch is non-empty.
 func (w *Buffer) Unsealed() bool { return w.changes.key != nil || w.ChangesObject() }
 
-// ChangesObject reports whether the open batch contains more than idempotency records.
+// ChangesObject reports whether the open batch contains anything besides idempotency records.
 func (w *Buffer) ChangesObject() bool {
 	c := &w.changes
 	return w.bytes > 0 || w.wipe || c.alarm.Op != record.AlarmKeep || len(c.sockets) > 0 || c.auto != nil || c.migrated ||
 		len(w.Frames.current) > 0
 }
 
-// Dependency returns the batch that a new output must wait for. That is the open batch, in which
-// case own is true. If the open batch is empty, it is the last sealed batch.
+// Dependency returns the batch that a new output must wait for. If the open batch has changes, it
+// returns that batch and true. Otherwise it returns the last sealed batch and false.
 func (w *Buffer) Dependency() (batch uint64, own bool) {
 	if w.Unsealed() {
 		return w.batch, true
@@ -121,7 +121,7 @@ func (w *Buffer) Remove(keys []string) {
 func (w *Buffer) RemoveAll() {
 	w.deleteAll()
 	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmDelete})
-	w.changes.alarm = record.AlarmChange{} // the wipe deletes it
+	w.changes.alarm = record.AlarmChange{} // the batch's Wipe flag already deletes the alarm
 }
 
 // Savepoint is the state that a rollback restores.
@@ -196,13 +196,13 @@ func (w *Buffer) TakeModified() bool {
 // Checkpoint marks the current end of the open batch.
 func (w *Buffer) Checkpoint() { w.checkpoint = true }
 
-// AtCheckpoint reports whether the open batch has a checkpoint after which no key, page or alarm has changed.
+// AtCheckpoint reports whether Checkpoint was called for the open batch and no key, page or alarm has changed since.
 func (w *Buffer) AtCheckpoint() bool { return w.checkpoint }
 
 // EndsEmpty reports whether the open batch deletes all keys and pages and writes none afterwards.
 func (w *Buffer) EndsEmpty() bool { return w.wipe && w.bytes == 0 }
 
-// NeedsMigration returns the stored class version and whether there is data older than version.
+// NeedsMigration returns the stored class version, and whether the data must be migrated to the given version.
 func (w *Buffer) NeedsMigration(version int) (from int, needs bool) {
 	return w.stored.version, w.stored.needsMigration(version)
 }
@@ -235,8 +235,8 @@ func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, w
 	return b
 }
 
-// Reset discards everything in the open batch except key and page writes. This avoids sealing a
-// batch whose writes were all rolled back.
+// Reset discards everything in the open batch except key and page writes. If all writes were rolled
+// back, the caller can use Reset instead of sealing an empty batch.
 func (w *Buffer) Reset() {
 	w.changes, w.modified, w.checkpoint = metadataChanges{}, false, false
 	w.Frames.current = nil
@@ -249,8 +249,8 @@ func (w *Buffer) Confirm(number uint64) {
 	w.Requests.commit(number)
 }
 
-// FinalBatch returns the cleanup batch to commit on deactivation, or nil. If the object may be
-// empty, the batch asks the store to delete its record. Otherwise it deletes acknowledged frames.
+// FinalBatch returns the cleanup batch to commit on deactivation, or nil. If the object may be empty, the
+// batch asks the store to delete the object's record. Otherwise the batch deletes acknowledged frames.
 func (w *Buffer) FinalBatch(hasSockets, withAcks bool) *record.Batch {
 	if w.stored.exists && w.stored.maybeEmpty && w.reply == nil && !hasSockets {
 		return &record.Batch{DeleteIfEmpty: true}
@@ -265,13 +265,12 @@ func (w *Buffer) FinalBatch(hasSockets, withAcks bool) *record.Batch {
 // storedObject mirrors the object's record as of the last sealed batch.
 type storedObject struct {
 	exists     bool
-	maybeEmpty bool            // something was deleted
+	maybeEmpty bool            // something was deleted, so the object may have no data left
 	bank       record.PageBank // active bank
 	name       string
 	version    int // class version
 }
 
-// addMetadata adds the class, name and version to b where the record is missing or out of date.
 func (s *storedObject) addMetadata(b *record.Batch, class, name string, version int) {
 	if s.version != version {
 		s.version = version

@@ -48,7 +48,6 @@ func (r *RetainedFrames) HasRoom(frames []*record.Frame) bool {
 	return len(frames) == 0 || size <= r.budget.OutboxLimit()/4*3
 }
 
-// seal returns the open batch's last sequence number and its outbox change.
 func (r *RetainedFrames) seal(withAcks bool) (last uint64, change record.OutboxChange) {
 	change = r.outbox.TakeChange(withAcks)
 	if len(r.current) > 0 {

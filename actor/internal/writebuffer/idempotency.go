@@ -51,7 +51,6 @@ func (r *IdempotentRequests) start(key *idempotency.Key) *IdempotentRequest {
 	return req
 }
 
-// seal records that batch contains change.
 func (r *IdempotentRequests) seal(change *record.IdempotencyChange, batch uint64) {
 	req := r.byKey[change.Key]
 	req.expires = change.Expires
@@ -64,7 +63,7 @@ func (r *IdempotentRequests) seal(change *record.IdempotencyChange, batch uint64
 // commit drops the requests whose results are in batches up to number.
 func (r *IdempotentRequests) commit(number uint64) {
 	for len(r.sealed) > 0 && r.sealed[0].batch <= number {
-		if req := r.sealed[0]; r.byKey[req.Key.Text] == req { // else a retry has taken over a released key
+		if req := r.sealed[0]; r.byKey[req.Key.Text] == req { // a retry may have replaced the entry of a released key
 			delete(r.byKey, req.Key.Text)
 		}
 		r.sealed = r.sealed[1:]
@@ -84,7 +83,7 @@ func (r *IdempotentRequests) Count(client record.ClientID) (all, own uint64) {
 	return uint64(len(r.byKey)), own
 }
 
-// Without removes the records of tracked requests from records, in place.
+// Without filters records in place, dropping those whose request is still tracked.
 func (r *IdempotentRequests) Without(records []record.IdempotencyChange) []record.IdempotencyChange {
 	return slices.DeleteFunc(records, func(c record.IdempotencyChange) bool { return r.byKey[c.Key] != nil })
 }

@@ -16,7 +16,7 @@ type overlay struct {
 	confirmed uint64 // number of the last committed batch
 
 	dirty map[string]dirtyValue // latest uncommitted write of each key
-	wiped uint64                // latest batch that deleted everything; hides the store until it commits
+	wiped uint64                // latest batch that deleted everything; reads ignore the store until that batch commits
 
 	// State of the open batch.
 	keys       []string // may contain duplicates and rolled-back keys
@@ -108,7 +108,6 @@ func (o *overlay) set(key string, value, base []byte) {
 	}
 }
 
-// deleteAll hides everything written before.
 func (o *overlay) deleteAll() {
 	clear(o.dirty)
 	o.keys, o.bytes = nil, 0
@@ -205,8 +204,8 @@ func (o *overlay) commit(number uint64) {
 	}
 }
 
-// WritesIn returns the uncommitted writes in r, sorted by key. hidden reports that an uncommitted
-// DeleteAll hides all stored keys.
+// WritesIn returns the uncommitted writes in r, sorted by key. If hidden is true, a DeleteAll has
+// not committed yet, and the caller must ignore the stored keys.
 func (o *overlay) WritesIn(r store.Range) (writes []record.Write, hidden bool) {
 	for key, d := range o.dirty {
 		if key >= r.From && (!r.HasTo || key < r.To) && !isPage(key) {
@@ -250,5 +249,5 @@ func (w *Buffer) SetPage(number uint32, page, base []byte) {
 }
 
 // PageRollbacks returns a counter that changes when page writes are rolled back or all data is
-// deleted. Page caches are then stale.
+// deleted. When the counter changes, the caller must discard its cached pages.
 func (o *overlay) PageRollbacks() uint32 { return o.pageRollbacks }

@@ -63,10 +63,10 @@ func (l *Lobby) join(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// Alarm implements actor.AlarmHandler. It starts a room that is not full after maxWait.
+// Alarm implements actor.AlarmHandler. After maxWait, it starts a room with whoever is waiting.
 func (l *Lobby) Alarm(ctx context.Context, _ actor.AlarmInfo) error { return l.makeRoom(ctx) }
 
-// makeRoom sends all waiting players to a new room, which is created when the first one connects.
+// makeRoom sends all waiting players to a new room. The room is created when the first player connects.
 func (l *Lobby) makeRoom(ctx context.Context) error {
 	// Write first: messages sent after a write in the same event survive a failover.
 	if err := l.state.Storage().DeleteAlarm(ctx); err != nil {
@@ -82,8 +82,8 @@ func (l *Lobby) makeRoom(ctx context.Context) error {
 	}
 	room := "/ids/Room/" + rooms.Unique().ID().String()
 	for _, socket := range waiting {
-		// The key is both the seat token, which identifies the player to the room, and the session
-		// key, which resumes the socket after a reconnect.
+		// The key has two uses. As the seat token, it identifies the player to the room. As the
+		// session key, it resumes the socket after a reconnect.
 		key := rand.Text()
 		query := url.Values{"player": socket.Tags(), "seat": {key}, actor.SessionParameter: {key}}
 		if err := socket.SendText(ctx, room+"?"+query.Encode()); err != nil {

@@ -60,8 +60,8 @@ func frame(game Game) (actor.Message, error) {
 	return actor.Message{Kind: actor.Text, Data: data}, err
 }
 
-// ServeHTTP accepts a player's WebSocket. It does not run when a session resumes. If the session
-// has expired, the seat token restores the player's points.
+// ServeHTTP accepts a player's WebSocket. It does not run when a session resumes. A player whose
+// session has expired is recognized by the seat token and keeps their points.
 func (r *Room) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if err := r.join(w, req); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
