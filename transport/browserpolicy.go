@@ -15,8 +15,8 @@ import (
 )
 
 // browserPolicy checks a request's method, host and origin before any object is activated. It
-// prevents cross-site request forgery, in which a foreign page uses a visitor's network position
-// and cookies.
+// prevents cross-site request forgery, in which another site's page sends requests with a visitor's
+// cookies or from inside the visitor's private network.
 type browserPolicy struct {
 	hosts   hostAllowlist
 	origins map[string]struct{} // trusted origins
@@ -57,7 +57,7 @@ func newBrowserPolicy(cfg *ServerConfig) (*browserPolicy, error) {
 			AllowedOrigins: origins,
 			AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
 			AllowedHeaders: []string{"*"},
-			ExposedHeaders: []string{"*", "Retry-After", "Idempotency-Replayed"}, // * is literal when credentials are allowed
+			ExposedHeaders: []string{"*", "Retry-After", "Idempotency-Replayed"}, // with credentials, browsers do not treat * as a wildcard
 			// Listed origins may send cookies, for example to an authenticating proxy.
 			AllowCredentials:    !d.all,
 			AllowPrivateNetwork: true,
@@ -91,8 +91,8 @@ func (p *browserPolicy) checkOrigin(r *http.Request) error {
 }
 
 // originAllowed reports whether a request is same-origin, from a trusted origin, or not from a
-// browser. Other sites may only link here; they may not write, embed a resource or open a
-// WebSocket.
+// browser. It also allows a user to follow a link from an untrusted site. Such a site may not send
+// writes, embed a resource or open a WebSocket.
 func (p *browserPolicy) originAllowed(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	if _, ok := p.origins[strings.ToLower(origin)]; ok {
@@ -103,7 +103,7 @@ func (p *browserPolicy) originAllowed(r *http.Request) bool {
 	}
 	switch r.Header.Get("Sec-Fetch-Site") {
 	case "same-origin", "none":
-		return true // more reliable than Host, which a proxy may rewrite
+		return true // this header is more reliable than Host, which a proxy may rewrite
 	case "cross-site":
 		wholePage := r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
 		return wholePage || origin == "" && p.refersToTrusted(r)

@@ -19,7 +19,7 @@ import (
 type browserRequest struct {
 	name   string
 	method string
-	header string // "Name: value" in lines
+	header string // one "Name: value" per line
 	status int
 }
 
@@ -223,7 +223,7 @@ func TestHostNames(t *testing.T) {
 	}
 }
 
-// A proxy treats a 2xx response to CONNECT as the start of a tunnel.
+// Tunnel methods are rejected, because a proxy treats a 2xx response to CONNECT as an open tunnel.
 func TestTunnels(t *testing.T) {
 	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, MetricHooks{})
 	for _, method := range []string{"CONNECT", "TRACE", "TRACK"} {
@@ -236,7 +236,7 @@ func TestTunnels(t *testing.T) {
 		resp.Body.Close()
 		if err != nil || resp.StatusCode != http.StatusMethodNotAllowed || !strings.Contains(resp.Header.Get("Allow"), "POST") || !resp.Close {
 			t.Errorf("%s = %d %v %q, %v, want 405 with Allow, and the connection's end", method, resp.StatusCode, resp.Header, rest, err)
-			continue // it may stay open
+			continue // the connection may still be open, so reading on could block
 		}
 		if more, err := io.ReadAll(br); err != nil || len(more) > 0 {
 			t.Errorf("%s: the next request got a response: %q, %v", method, more, err)
@@ -244,7 +244,7 @@ func TestTunnels(t *testing.T) {
 	}
 }
 
-// Reserved headers are stripped from both headers and trailers.
+// Reserved field names are stripped from a request's headers and from its trailers.
 func TestReservedHeaders(t *testing.T) {
 	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		if _, err := io.ReadAll(r.Body); err != nil {

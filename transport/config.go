@@ -20,8 +20,8 @@ type ServerConfig struct {
 	// Connections limits open connections, including WebSockets. Excess connections get a 503, or
 	// are simply closed during a flood. It should be below the open file limit. Default 65,536.
 	Connections int
-	// Requests limits requests in flight, excluding WebSockets (status 503). A quarter of them may
-	// be waiting for their bodies. Default 16,384.
+	// Requests limits requests in flight, excluding WebSockets. Excess requests get a 503. Requests
+	// whose body is still arriving may use at most a quarter of the limit. Default 16,384.
 	Requests int
 	// TrustedProxies lists the IP addresses and CIDR ranges of reverse proxies that report the
 	// client IP in X-Forwarded-For or Forwarded. By default these headers are ignored.
@@ -47,12 +47,13 @@ type ServerConfig struct {
 	Origins []string
 	// Index is the content of / and /objects.
 	Index IndexPageContent
-	// Middleware, if set, returns a handler that serves the request, or nil to route it to an
-	// object by its path. The handler receives requests from all origins and is responsible for
-	// CORS. It can pass a WebSocket request on to an object; see [gateway.Gateway.ServeMiddleware].
-	// The body of a request with an idempotency key is buffered first, and limited to 1 MiB.
+	// Middleware, if set, is called for each request. It returns the handler for the request, or
+	// nil to let the server route the request by its path. The handler receives requests from all
+	// origins and is responsible for CORS. It can pass a WebSocket request on to an object; see
+	// [gateway.Gateway.ServeMiddleware]. If a request has an idempotency key, its body is limited
+	// to 1 MiB and is buffered before the handler runs.
 	Middleware func(r *http.Request) http.Handler
-	// Classes finds classes that only peers have. It is nil on a single node.
+	// Classes looks up on other nodes the classes that this node lacks. It is nil on a single node.
 	Classes ClassFinder
 
 	Events MetricHooks

@@ -20,7 +20,7 @@ func TestDrain(t *testing.T) {
 	tests := []struct {
 		name string
 		asks []time.Duration // delay of each client's next request; 0 means never
-		took time.Duration   // until the requests are finished
+		took time.Duration   // expected duration of FinishRequests
 	}{
 		{"no clients", nil, 0},
 		{"all ask", []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond}, 1500 * time.Millisecond},

@@ -71,7 +71,6 @@ func setStatusHeaders(h http.Header, status int, err error) {
 	}
 }
 
-// retryAfter returns the Retry-After seconds for status 503.
 func retryAfter(err error) int64 {
 	if q, ok := errors.AsType[*host.QuarantineError](err); ok {
 		return max(1, int64(math.Ceil(q.Wait.Seconds())))
@@ -79,8 +78,8 @@ func retryAfter(err error) int64 {
 	return 1
 }
 
-// retryAfterTooMany returns the Retry-After value for status 429. The wait is short for the request
-// quota, and long for the limit on idempotency keys, which expire slowly.
+// retryAfterTooMany returns the Retry-After value for status 429. A client over its request quota
+// can retry soon. At the limit on idempotency keys the wait is longer, because keys expire slowly.
 func retryAfterTooMany(err error) string {
 	if errors.Is(err, problem.ErrClientQuota) {
 		return "1"

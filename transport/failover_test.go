@@ -289,7 +289,7 @@ func TestNoReorderingAfterLoss(t *testing.T) {
 		responded := make(chan struct{})
 		go func() {
 			defer close(responded)
-			_, _, _ = b.tryOpen("r", "") // the object accepts it even if the handshake fails
+			_, _, _ = b.tryOpen("r", "") // the object accepts the socket even if the handshake fails
 		}()
 		time.Sleep(100 * time.Millisecond)
 		say("third")

@@ -25,7 +25,7 @@ import (
 type fakeDispatcher struct {
 	gateway *gateway.Gateway
 	call    func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
-	receive func(ctx context.Context, in receivedMessage) error // nil: acknowledge at once
+	receive func(ctx context.Context, in receivedMessage) error // if nil, messages are acknowledged at once
 
 	mu     sync.Mutex
 	opened []actor.SocketID

@@ -43,8 +43,8 @@ func newHostAllowlist(names []string) (h hostAllowlist, _ error) {
 	return h, errors.Join(errs...)
 }
 
-// allows reports whether a listener accepts the Host header hostPort. An empty host is allowed
-// because browsers never send one. Non-TCP listeners are in-process and allow any host.
+// allows reports whether a listener accepts the Host header hostPort. An empty host is safe,
+// because browsers always send a host. Non-TCP listeners are in-process and allow any host.
 func (h *hostAllowlist) allows(hostPort string, listener net.Addr) bool {
 	tcp, network := listener.(*net.TCPAddr)
 	if h.any || !network || hostPort == "" || connlimit.IsLocalHost(hostPort) {

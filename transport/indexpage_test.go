@@ -27,7 +27,7 @@ func TestIndexPage(t *testing.T) {
 		browserRequest
 		path string
 		kind string
-		want string // of the body
+		want string // expected substring of the body
 	}{
 		{browserRequest{"a person", "GET", browser, 200}, "/", "text/html; charset=utf-8", "http://node/objects/ChatRoom/lobby/messages"},
 		{

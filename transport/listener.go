@@ -263,7 +263,7 @@ func (d *connDrainer) connState(c net.Conn, state http.ConnState) {
 	client.idle = idle
 }
 
-// awaitIdle waits until no connection is idle, the grace period is over, or ctx is done.
+// awaitIdle waits until no idle connection is left, d.wait has passed since start, or ctx is done.
 func (d *connDrainer) awaitIdle(ctx context.Context) {
 	startedAt := d.startedAt.Load()
 	if startedAt == nil {
@@ -282,7 +282,7 @@ func (d *connDrainer) awaitIdle(ctx context.Context) {
 	}
 }
 
-// freeHeaderBytes is the size of net/http's read buffer, which ConnectionBytes already includes.
+// freeHeaderBytes is the header size that needs no accounting, because ConnectionBytes covers it.
 const freeHeaderBytes = 4 << 10
 
 // headerMemoryAccount counts a request's headers against the memory budget, from their first byte until
@@ -330,7 +330,7 @@ func (h *headerMemoryAccount) close() {
 	h.reset()
 }
 
-// headersDone stops counting the bytes read from the request's connection.
+// headersDone marks the end of the request's headers, so that further reads are not charged.
 func headersDone(ctx context.Context) *headerMemoryAccount {
 	client, ok := ctx.Value(connContextKey{}).(*clientConn)
 	if !ok {
@@ -340,7 +340,8 @@ func headersDone(ctx context.Context) *headerMemoryAccount {
 	return &client.headers
 }
 
-// requestDone releases the headers' memory. Counting resumes unless the connection was upgraded.
+// requestDone releases the headers' memory. Unless the connection was upgraded, further reads are
+// charged as the headers of the next request.
 func (h *headerMemoryAccount) requestDone(switched bool) {
 	h.reset()
 	h.running.Store(switched)

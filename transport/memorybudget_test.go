@@ -59,7 +59,8 @@ func TestSocketMemoryAccounting(t *testing.T) {
 		s.gateway.Deliver(lobby(), record.Frame{Kind: record.FrameAck, Socket: s.socket(t, 0), Number: 1})
 		want("acknowledged", 0, 0)
 
-		// No client reads. A broadcast is counted once, a direct frame per socket.
+		// No client is reading, so frames stay queued. A broadcast is charged only once for all
+		// sockets.
 		s.gateway.Deliver(lobby(), text(strings.Repeat("b", 100_000)))
 		want("a broadcast", 0, 100_010)
 		s.gateway.Deliver(lobby(), record.Frame{

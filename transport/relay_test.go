@@ -398,7 +398,7 @@ func TestLostCloseIsResent(t *testing.T) {
 // Sockets between objects work across nodes and survive a failover of the receiver.
 func TestSocketsBetweenObjects(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
-		// Two rooms of different shards, which different nodes own.
+		// Find two rooms in different shards, and assign the shards to different nodes.
 		dialler, room := "", ""
 		for n := 0; dialler == "" || room == ""; n++ {
 			name := fmt.Sprint("room", n)

@@ -125,7 +125,7 @@ func (s *Server) lookupClass(ctx context.Context, class string) (record.IDSource
 	return record.IDSource{}, err
 }
 
-// newID handles POST /ids/{class}. The object is created by its first write.
+// newID handles POST /ids/{class}. It only generates an ID; the first write creates the object.
 func (c *clientRequest) newID(r *http.Request, ids record.IDSource) error {
 	if r.Method != http.MethodPost {
 		return problem.ErrMethod

@@ -7,7 +7,7 @@ import (
 )
 
 // unsentBytes limits a connection's unsent data in the kernel. By default Linux buffers up to 4 MiB
-// for a stalled client, outside the memory budget.
+// for a stalled client, and the memory budget does not account for that memory.
 const unsentBytes = 256 << 10
 
 // limitSendBuffer applies unsentBytes, on a best-effort basis.

@@ -250,7 +250,7 @@ func TestConnectionTimeouts(t *testing.T) {
 		name    string
 		send    string
 		call    func(w http.ResponseWriter, r *http.Request) error
-		after   time.Duration // the connection must end then, not before
+		after   time.Duration // expected time until the connection closes
 		expects string        // expected substring of the response
 	}{
 		{"headers", "GET / HT", nil, 10 * time.Second, ""},
@@ -320,7 +320,7 @@ func TestSlowResponseReader(t *testing.T) {
 	const size = 10 * writeChunkBytes
 	for _, tc := range []struct {
 		name  string
-		pause time.Duration // before each chunk is taken
+		pause time.Duration // delay before the client reads each chunk
 		all   bool
 	}{{"stalled", 31 * time.Second, false}, {"slow", 14 * time.Second, true}} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -450,7 +450,7 @@ func TestConnectionLimit(t *testing.T) {
 	})
 }
 
-// An unread body would be mistaken for the next request.
+// The server closes a connection with an unread body, which would be mistaken for the next request.
 func TestUnreadBodyClosesConnection(t *testing.T) {
 	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		if r.URL.Path == "/gone" {

@@ -252,7 +252,8 @@ func TestSessionEndsWithAClose(t *testing.T) {
 	})
 }
 
-// A client that never confirms is closed before the outbox overflows. Others are unaffected.
+// A client that never confirms its frames is closed before the outbox overflows. Other clients are
+// unaffected.
 func TestUnconfirmedFrameLimit(t *testing.T) {
 	inCluster(t, smallBudget(), gateway.Config{QueueFrames: 1 << 20}, "a b c", func(f *testCluster) {
 		g := &sessionClient{f: f}

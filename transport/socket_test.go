@@ -342,7 +342,7 @@ func TestCloseByClient(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
 		end   func(t *testing.T, c *websocket.Conn)
-		echo  int // the code of our Close frame; 0: none is awaited
+		echo  int // expected code in the server's Close frame; 0 if none is expected
 		want  actor.CloseInfo
 		cause error
 	}{
@@ -579,8 +579,8 @@ func TestSlowReader(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
 		cfg   gateway.Config
-		bytes int // of each frame
-		fits  int // frames that may wait
+		bytes int // size of each frame
+		fits  int // number of frames that fit within the queue limit
 	}{
 		{"frames", gateway.Config{QueueFrames: 10}, 1, 10},
 		{"bytes", gateway.Config{QueueBytes: 101_000}, 20_000, 4},

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// Shutdown spreads out even a few closes, and each socket keeps working until it is closed.
+// Shutdown spreads the closes over CloseSpread even if there are few sockets. Each socket keeps
+// working until it is closed.
 func TestCloseSpread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n, spread = 4, 40 * time.Second
@@ -43,7 +44,7 @@ func TestCloseSpread(t *testing.T) {
 			}()
 		}
 
-		time.Sleep(spread / n / 2) // the first is closed
+		time.Sleep(spread / n / 2) // only the first socket has been closed by now
 		s.gateway.Deliver(lobby(), text("still here"))
 		for _, c := range clients {
 			// The closed socket sends nothing more.

@@ -44,7 +44,7 @@ type testCluster struct {
 	rejectNext atomic.Bool // the next commit is rejected as overloaded
 
 	mu      sync.Mutex         // guards the following fields
-	owners  [testShards]string // "" = none
+	owners  [testShards]string // empty if the shard has no owner
 	number  uint64             // newest ownership epoch
 	numbers [testShards]uint64 // ownership epoch of each shard
 	index   uint64
@@ -60,8 +60,8 @@ type commitFault int
 
 const (
 	lostNot     commitFault = iota
-	lostDropped             // not applied, their outcome unknown
-	lostApplied             // applied, their outcome unknown
+	lostDropped             // the batch is dropped and an unknown outcome is reported
+	lostApplied             // the batch is applied but an unknown outcome is reported
 )
 
 // hostBug is a bug injected into the runtime.
@@ -544,7 +544,7 @@ func (c *testCommitter) apply(object actor.ID, ownership uint64, batch []byte) e
 	return nil
 }
 
-// lose makes all commits fail with an unknown outcome.
+// lose sets how later commits fail. lostNot makes them succeed again.
 func (f *testCluster) lose(how commitFault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

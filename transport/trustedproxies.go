@@ -12,10 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
-// trustedProxies lists the reverse proxies whose forwarding headers are believed.
+// trustedProxies lists the reverse proxies that are trusted to report a client's IP address.
 type trustedProxies []netip.Prefix
 
-// parseTrustedProxies parses CIDR ranges and IP addresses.
 func parseTrustedProxies(networks []string) (p trustedProxies, _ error) {
 	var errs []error
 	for _, text := range networks {

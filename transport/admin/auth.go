@@ -17,7 +17,7 @@ import (
 // MinTokenBytes is the minimum length of an admin token.
 const MinTokenBytes = 16
 
-// maxTokenBytes leaves room for the other request headers.
+// maxTokenBytes limits a token's length, so that the other request headers fit within headerBytes.
 const maxTokenBytes = 4 << 10
 
 // ParseToken returns the token in a file's content, without surrounding white space. Errors never
@@ -71,7 +71,6 @@ func (a *authenticator) protect(h http.Handler) http.Handler {
 	})
 }
 
-// reject responds to an unauthenticated request, with rate-limited logging.
 func (a *authenticator) reject(w http.ResponseWriter, r *http.Request, err *Error) {
 	id := problem.NewID()
 	a.rejections.Record(r.RemoteAddr, "error_id", id, "status", err.Status, "code", err.Code, "method", r.Method, "path", r.URL.Path)
@@ -91,7 +90,7 @@ func (a *authenticator) authenticate(r *http.Request) *Error {
 		}
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	// Comparing hashes does not leak the token's length.
+	// Compare hashes rather than tokens, so that the timing does not reveal the token's length.
 	want, got := sha256.Sum256([]byte(a.token)), sha256.Sum256([]byte(strings.TrimSpace(token)))
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare(want[:], got[:]) != 1 {
 		return &Error{
@@ -103,8 +102,8 @@ func (a *authenticator) authenticate(r *http.Request) *Error {
 	return nil
 }
 
-// authenticateLocal accepts requests on a loopback listener. It also checks Host, to prevent DNS
-// rebinding.
+// authenticateLocal is used when no token is configured. It accepts a request only if the listener
+// is on loopback and, to prevent DNS rebinding, the Host header names the local machine.
 func (a *authenticator) authenticateLocal(r *http.Request) *Error {
 	address := connlimit.ListenerOf(r.Context())
 	tcp, ok := address.(*net.TCPAddr)

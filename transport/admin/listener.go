@@ -13,12 +13,11 @@ const (
 	// Limits on idle connections, in total and per IP address.
 	maxConnections = 64
 	maxPerAddress  = 32
-	// maxRequests limits requests in flight.
-	maxRequests = 64
+	maxRequests    = 64
 )
 
-// evictingListener evicts the oldest idle connection at the limit, so that a client cannot lock out
-// operators and health checks by holding connections open.
+// evictingListener closes the oldest idle connection when too many are idle. A client therefore
+// cannot lock out operators and health checks by holding connections open.
 type evictingListener struct {
 	net.Listener
 

@@ -121,7 +121,7 @@ func (m *statusRecorder) Header() http.Header         { return m.header }
 func (m *statusRecorder) Write(p []byte) (int, error) { return len(p), nil }
 func (m *statusRecorder) WriteHeader(status int)      { m.status = status }
 
-// streamTimeout limits each read and write of a StreamingResult.
+// streamTimeout limits the duration of each read and write of a StreamingResult.
 const streamTimeout = 20 * time.Second
 
 // StreamingResult is a result that reads the request and writes the response itself. It has no
@@ -130,10 +130,10 @@ type StreamingResult func(w http.ResponseWriter, r *http.Request) error
 
 func (s StreamingResult) serve(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
 	t := &deadlineReadWriter{ResponseWriter: w, ReadCloser: r.Body, conn: http.NewResponseController(w)}
-	r = r.WithContext(r.Context()) // copy: net/http inspects the original's Body
+	r = r.WithContext(r.Context()) // copy the request, because net/http inspects the original's Body
 	r.Body = t
 	_ = t.conn.SetWriteDeadline(time.Time{}) // a failure shows up in the next write
-	defer t.allowWrite()                     // for the final flush
+	defer t.allowWrite()                     // gives net/http time for its final flush
 	switch err := s(t, r); {
 	case err != nil && t.started:
 		log.Warn("admin response aborted", "path", r.URL.Path, "remote", r.RemoteAddr, "error", err)

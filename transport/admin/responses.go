@@ -18,7 +18,7 @@ type NodeStatus struct {
 	SelfDrainReason string          `json:"self_drain_reason"`
 	StorageFull     bool            `json:"storage_full"`
 	LogStalled      bool            `json:"log_stalled"` // the Raft log's disk is unresponsive
-	Objects         int             `json:"objects"`     // in memory
+	Objects         int             `json:"objects"`     // number of objects in memory
 	InFlightBytes   int64           `json:"in_flight_bytes"`
 	Replicas        []ReplicaStatus `json:"replicas"`
 }
@@ -41,7 +41,7 @@ type ReplicaStatus struct {
 type DecommissionStatus struct {
 	Node     placement.NodeID `json:"node"`
 	State    string           `json:"state"`    // in, leaving, left or gone; an unknown node is "left"
-	Replicas int              `json:"replicas"` // held by or assigned to the node
+	Replicas int              `json:"replicas"` // number of replicas held by or assigned to the node
 }
 
 // DrainStatus is the response to POST /drain.
@@ -76,5 +76,5 @@ type QuarantinedObject struct {
 	ID      string    `json:"id"`
 	Strikes int       `json:"strikes"`
 	Until   time.Time `json:"until,omitzero"`
-	Damaged bool      `json:"damaged,omitempty"` // rejected until an operator repairs it
+	Damaged bool      `json:"damaged,omitempty"` // requests are rejected until an operator repairs the object
 }

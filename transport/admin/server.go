@@ -20,15 +20,15 @@ import (
 const (
 	headerBytes  = 16 << 10
 	readTimeout  = 10 * time.Second
-	writeTimeout = 30 * time.Second // pprof adds the profile's duration
+	writeTimeout = 30 * time.Second // pprof extends this timeout by the profile's duration
 	maxScrapes   = 4                // concurrent scrapes; further ones get a 503
 )
 
 // HealthChecks holds the health checks. Each returns nil, or an error whose text becomes the response.
 type HealthChecks struct {
 	Live    func(ctx context.Context) error // failure means that the node needs a restart
-	Ready   func(ctx context.Context) error // the node should receive traffic
-	Started func(ctx context.Context) error // startup has finished
+	Ready   func(ctx context.Context) error // success means that the node should receive traffic
+	Started func(ctx context.Context) error // success means that startup has finished
 }
 
 // Config configures a Server.

@@ -191,7 +191,7 @@ func TestTokenGuessingIsThrottled(t *testing.T) {
 			t.Fatalf("GET /show with a wrong token = %d %q, want 401 or 429", resp.StatusCode, body)
 		}
 	}
-	if compared > 3*burst { // allow for refills on a slow machine
+	if compared > 3*burst { // on a slow machine, the rate limiter refills during the loop
 		t.Errorf("%d of %d guesses were looked at, want about %d", compared, 5*burst, burst)
 	}
 	if got := strings.Count(s.log.String(), "\n"); got > 2 {

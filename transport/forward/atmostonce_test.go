@@ -122,7 +122,7 @@ func TestForwardOverConnectionsThatWereClosed(t *testing.T) {
 					if err := router.Dispatch(httptest.NewRecorder(), r, target, actor.SocketID{}); err != nil {
 						t.Fatalf("call %d = %v", i, err)
 					}
-					synctest.Wait() // the end of the connection arrives
+					synctest.Wait() // let the owner close the connection
 				}
 				if runs != 20 || time.Since(began) != 0 {
 					t.Errorf("%d runs in %v, want 20 in no time", runs, time.Since(began))
@@ -147,7 +147,7 @@ func (c *deadConn) Write(p []byte) (int, error) {
 	}
 }
 
-// A failed write has an unknown outcome. A connection found dead before the write is replaced.
+// If writing a request to a reused connection fails, the outcome is unknown.
 func TestForwardOverADeadConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		responded := make(chan struct{})
@@ -181,7 +181,7 @@ func TestForwardOverADeadConnection(t *testing.T) {
 	})
 }
 
-// An early rejection races with the goroutine that is still sending the body.
+// A retry receives the whole body, even if the rejected attempt is still sending that body.
 func TestRetryWhileBodyIsInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)

@@ -25,9 +25,9 @@ import (
 // forwardBenchCallers is the number of clients in the concurrent case of BenchmarkForward.
 const forwardBenchCallers = 32
 
-// BenchmarkForward measures a small POST that one node forwards to another over
-// TLS on loopback: both ends, without the client's connection. cpu-µs/op is the
-// processor time of the process, so it holds on a busy machine too.
+// BenchmarkForward measures a small POST that one node forwards to another over TLS on loopback. It
+// includes the work of both nodes, but not the client's connection. The cpu-µs/op metric is the CPU
+// time of the process, so it is meaningful even on a busy machine.
 func BenchmarkForward(b *testing.B) {
 	for _, callers := range []int{1, forwardBenchCallers} {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {

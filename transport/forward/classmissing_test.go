@@ -45,7 +45,8 @@ func TestMissingClassIsRetried(t *testing.T) {
 	}
 }
 
-// Older nodes report an unknown class, which is also retried.
+// An older node that lacks a class returns ErrUnknownClass. The request is retried in that case
+// too.
 func TestUnknownClassFromOlderNodeIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, upgraded := newHop(t), time.Now().Add(time.Second)

@@ -16,14 +16,13 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// copyBytes is how much of a body is copied at once.
 const copyBytes = 32 << 10
 
 // Client forwards requests to peers.
 type Client struct {
 	pool    connPool
 	buffers sync.Pool       // *[]byte for encoding requests
-	senders sync.WaitGroup  // body senders and liveness probes
+	senders sync.WaitGroup  // tracks the goroutines that send bodies and liveness probes
 	ctx     context.Context // for probes; canceled by Close
 	stop    context.CancelFunc
 }
@@ -55,9 +54,9 @@ func (r *rejectedError) Error() string { return r.cause.Error() }
 
 func (r *rejectedError) Unwrap() error { return r.cause }
 
-// forward sends a request to node once and copies the response to w. After the first byte is
-// written, only an explicit rejection proves that the request did not run. responded is called when
-// the object's response begins.
+// forward sends a request to node once and copies the response to w. Once any part of the request
+// has been sent, only an explicit rejection from the node proves that the request did not run.
+// forward calls responded when the object's response begins.
 func (p *Client) forward(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
 	node string, responded func(),
 ) error {

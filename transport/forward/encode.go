@@ -38,7 +38,7 @@ func newRequestEncoder(r *http.Request, target record.Target, socket actor.Socke
 	if r.Body == nil || r.Body == http.NoBody {
 		out.length = 0
 	}
-	out.expectContinue = out.length < 0 || out.length > replayBytes // too large to replay after a rejection
+	out.expectContinue = out.length < 0 || out.length > replayBytes // such a body may be too large to buffer for a retry
 	return out
 }
 
@@ -119,7 +119,7 @@ func (out *requestEncoder) appendOwnFields(buf []byte) []byte {
 		buf = appendField(buf, link.HeaderName, url.PathEscape(out.target.Name))
 	}
 	if out.socket != (actor.SocketID{}) {
-		// This connection is not upgraded. Messages travel over the socket link.
+		// The peer connection is not upgraded, because WebSocket messages use the socket link.
 		buf = appendField(buf, headerSocket, out.socket.String())
 		buf = appendField(buf, headerSwitch, out.request.Header.Get("Upgrade"))
 	}
@@ -145,7 +145,6 @@ func (out *requestEncoder) appendBodyFields(buf []byte) []byte {
 	return buf
 }
 
-// needsContentLength reports whether the method requires Content-Length even for an empty body.
 func needsContentLength(method string) bool {
 	return method == http.MethodPost || method == http.MethodPut || method == http.MethodPatch
 }
@@ -178,7 +177,6 @@ func isToken(s string) bool {
 	return s != ""
 }
 
-// isWord reports whether s has neither spaces nor control characters.
 func isWord(s string) bool { return isText(s) && !strings.ContainsAny(s, " \t") }
 
 func allText(values []string) bool {
@@ -200,7 +198,7 @@ func isText(s string) bool {
 const (
 	headerSocket = "Holdfast-Socket" // socket ID in hex; WebSocket requests only
 	headerClient = "Holdfast-Client" // address of the client
-	headerSwitch = "Holdfast-Switch" // the object accepted the socket
+	headerSwitch = "Holdfast-Switch" // replaces Upgrade in a request, and status 101 in a response
 	headerPlace  = "Holdfast-Place"  // position in a stub's call order
 	headerOwner  = "Holdfast-Owner"  // owner hint in a rejection
 )
@@ -228,7 +226,6 @@ func parsePlace(text string) (p callorder.Position, err error) {
 	return p, nil
 }
 
-// formatHint encodes the ownership epoch and the node name.
 func formatHint(h link.OwnerHint) string { return strconv.FormatUint(h.Ownership, 10) + " " + h.Node }
 
 // parseHint ignores malformed hints, since hints are only an optimization.

@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// Forwarded requests are checked every ownerCheckInterval, because a deposed owner's connections
-// may still look healthy. A request to a deposed owner is canceled immediately if that node is
-// unresponsive. Otherwise it is canceled after ownerChecks consecutive checks, so that a response
-// in transit can arrive. Once the response has begun, the request is canceled only if the node is
-// unresponsive.
+// Connections to a former owner may still look healthy, so the owner of each forwarded request is
+// checked every ownerCheckInterval. If the owner has changed and the former owner is unresponsive,
+// the request is canceled at once. If the former owner is responsive, the request is canceled after
+// ownerChecks consecutive checks, which gives a response in transit time to arrive. A response that
+// has already begun is aborted only if the former owner is unresponsive.
 const (
 	ownerCheckInterval = 250 * time.Millisecond
 	ownerChecks        = 2
@@ -46,8 +46,8 @@ type inFlightRequest struct {
 	responded atomic.Bool // the response has begun
 }
 
-// watch returns the context for a request to node. The caller calls responded when the response
-// begins, and done at the end.
+// watch monitors a request to node and returns a context that is canceled if the owner changes. The
+// caller must call responded when the response begins, and done when the request ends.
 func (m *failoverMonitor) watch(ctx context.Context, object actor.ID, node string) (_ context.Context, responded, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	call := &inFlightRequest{object: object, node: node, newest: m.newest(object), cancel: cancel}
@@ -69,7 +69,7 @@ func (m *failoverMonitor) watch(ctx context.Context, object actor.ID, node strin
 	}
 }
 
-// check examines all requests, and reschedules itself while there are any.
+// check cancels the requests whose owner has changed. It reschedules itself while requests remain.
 func (m *failoverMonitor) check() {
 	m.mu.Lock()
 	waiting := slices.Collect(maps.Keys(m.requests))

@@ -18,7 +18,7 @@ import (
 type mapHints struct {
 	own   string // the node's name
 	hint  link.OwnerHint
-	asked int // hints that were learnt
+	asked int // number of calls to Learn
 }
 
 func (m *mapHints) Hint(actor.ID) (link.OwnerHint, bool) { return m.hint, m.hint.Node != "" }

@@ -21,7 +21,7 @@ const (
 	probeWait = 100 * time.Millisecond
 	// probeTimeout is the time after which a probe is repeated on another connection.
 	probeTimeout = time.Second
-	// probeRequest is handled by net/http itself.
+	// probeRequest is answered by the peer's net/http server, without calling a handler.
 	probeRequest = "OPTIONS * HTTP/1.1\r\nHost: node\r\n\r\n"
 )
 
@@ -63,7 +63,7 @@ func (s *peerLiveness) overdue() bool {
 	return since != 0 && time.Since(s.epoch)-time.Duration(since) >= probeWait
 }
 
-// expired reports whether the state can be discarded.
+// expired reports whether s can be discarded: no reply is pending, or the wait exceeded idleTime.
 func (s *peerLiveness) expired() bool {
 	since := s.awaitingSince.Load()
 	return since == 0 || time.Since(s.epoch)-time.Duration(since) >= idleTime

@@ -135,7 +135,7 @@ func TestRequestsAvoidFrozenOwner(t *testing.T) {
 	})
 }
 
-// Retries on the shard's replicas skip a frozen node.
+// When the router tries the shard's replicas in turn, it sends no request to a frozen one.
 func TestRetriesAvoidFrozenNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFreezablePeer(t)

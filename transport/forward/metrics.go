@@ -75,7 +75,7 @@ type retryMetrics struct {
 	events    *MetricHooks
 	sends     int
 	waitStart time.Time // start of the first wait; zero if none
-	sent      time.Time // the last attempt after a wait
+	sent      time.Time // start of the latest attempt that followed a wait
 }
 
 func (t *retryMetrics) send() {
@@ -93,7 +93,6 @@ func (t *retryMetrics) wait() {
 	}
 }
 
-// finish reports the time spent waiting for an owner, if any.
 func (t *retryMetrics) finish() {
 	if t.waitStart.IsZero() {
 		return

@@ -43,7 +43,7 @@ func (p *connPool) livenessOf(node string) *peerLiveness {
 	return liveness
 }
 
-// get returns an idle or new connection. After an error, the request certainly did not run.
+// get returns an idle or new connection. If get fails, no part of the request has been sent.
 func (p *connPool) get(ctx context.Context, node string) (*peerConn, error) {
 	for {
 		c, err := p.pop(node)
@@ -52,7 +52,7 @@ func (p *connPool) get(ctx context.Context, node string) (*peerConn, error) {
 			return nil, err
 		case c == nil:
 			liveness := p.livenessOf(node)
-			liveness.sent() // a frozen node does not complete the handshake
+			liveness.sent() // a dial counts as a send, because a frozen node does not complete the handshake
 			conn, err := p.dial(ctx, node)
 			if err != nil {
 				return nil, err
@@ -180,7 +180,7 @@ func newPeerConn(conn net.Conn, node string, liveness *peerLiveness) *peerConn {
 	return c
 }
 
-// Read implements net.Conn and enforces limit.
+// Read implements net.Conn. It fails once c.limit bytes have been read.
 func (c *peerConn) Read(p []byte) (int, error) {
 	if c.limit <= 0 {
 		return 0, errHeadersTooLarge

@@ -15,11 +15,12 @@ const replayBytes = 1 << 20
 
 var errReplayed = errors.New("transport: request is being retried")
 
-// replayBody buffers a request body for retries, up to replayBytes or until the memory budget
-// evicts it. The previous attempt may still be reading when the next one starts.
+// replayBody keeps a copy of a request body for retries. The copy is dropped if it exceeds
+// replayBytes or the memory budget evicts it. One attempt may still be reading when the next
+// starts.
 type replayBody struct {
 	src     io.ReadCloser
-	reading chan struct{} // semaphore for src
+	reading chan struct{} // semaphore that lets one attempt at a time read src
 	account *membudget.Account
 
 	mu      sync.Mutex // guards the following fields
@@ -38,7 +39,7 @@ func newReplayBody(r *http.Request, l *membudget.Budget) *replayBody {
 	return b
 }
 
-// drop discards the buffer, unless a retry is reading it. No further retry is possible.
+// drop discards the buffer, which rules out further retries. It does nothing during a replay.
 func (b *replayBody) drop() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

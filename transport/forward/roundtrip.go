@@ -26,7 +26,6 @@ type roundTrip struct {
 	body     *eofTracker // the response body
 }
 
-// send writes the request and reads the response headers.
 func (e *roundTrip) send(call []byte, whole bool) (*http.Response, error) {
 	e.sent = whole
 	e.conn.liveness.sent()
@@ -98,7 +97,7 @@ type bodySender struct {
 	out  *requestEncoder
 	done chan struct{}
 
-	err error // read only after done
+	err error // valid after done is closed
 }
 
 func (s *bodySender) run() {
@@ -154,7 +153,6 @@ func (s *bodySender) sendFixed() error {
 // chunkRoom is the space reserved before a chunk for its length line.
 const chunkRoom = 8
 
-// sendChunked sends a body of unknown length, and its trailers.
 func (s *bodySender) sendChunked() error {
 	buf := make([]byte, chunkRoom+copyBytes+2)
 	for {

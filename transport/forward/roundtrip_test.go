@@ -139,7 +139,7 @@ func TestConnectionReuse(t *testing.T) {
 		t.Errorf("%d connections were dialled for 18 calls in turn, want 1", dialled)
 	}
 	h.mu.Unlock()
-	for range 3 { // a sender that finishes late prevents reuse
+	for range 3 { // reuse is not checked here, because it depends on when the body sender finishes
 		post("/", 10_000)
 		post("/streams", 10_000)
 		chunked := httptest.NewRequest("POST", "/streams", io.NopCloser(strings.NewReader("b")))
@@ -262,7 +262,8 @@ func (c *halfCloseConn) CloseWrite() error {
 	return nil
 }
 
-// Closing a connection with unread data would send a reset and lose the response.
+// If the body is unread, the server half-closes the connection first. A full close would send a TCP
+// reset, which could discard the response.
 func TestUnreadBodyHalfCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)

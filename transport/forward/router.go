@@ -46,7 +46,7 @@ type Config struct {
 	Client   *Client                 // nil on a single node
 	Hints    link.OwnerHintExchanger // optional
 	Relay    *relay.Relay            // if nil, WebSockets reach only local objects
-	Budget   *membudget.Budget       // counts buffered bodies; if nil, the router creates its own
+	Budget   *membudget.Budget       // charged for buffered bodies; if nil, the router creates its own
 	Events   MetricHooks
 }
 
@@ -71,7 +71,7 @@ func (rt *Router) Dispatch(w http.ResponseWriter, r *http.Request, target record
 	return rt.Relay.Open(w, r, target, socket, func(w http.ResponseWriter) error { return rt.route(w, r, target, socket) })
 }
 
-// route sends the request to the owner, and retries rejections for up to link.OwnerWait.
+// route sends the request to the owner. A rejected request is retried for up to link.OwnerWait.
 func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	body := newReplayBody(r, rt.Budget)
 	defer body.close()
@@ -81,7 +81,7 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 	retries := retryMetrics{events: &rt.Events}
 	defer retries.finish()
 	err := actor.ErrNotOwner
-	var missing error // a missing-class error, which is reported in preference to later rejections
+	var missing error // the last ErrClassMissing; on timeout it is returned instead of later errors
 	for try := 0; ; try++ {
 		owner, ok, changed := rt.Resolver.Owner(target.ID)
 		if replicas := rt.Resolver.Replicas(target.ID); try >= ownerTries && try%2 == 0 && len(replicas) > 0 {

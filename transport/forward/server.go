@@ -42,7 +42,7 @@ func NewServer(local ObjectHost, hints link.OwnerHintExchanger, log *slog.Logger
 	s.http = &http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: headerTimeout,
-		IdleTimeout:       2 * idleTime, // the client must close first, or a request could race with the close
+		IdleTimeout:       2 * idleTime, // longer than the client's idle time, so that a close does not race with a request
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	return s
@@ -75,7 +75,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Body != nil && r.Body != http.NoBody {
 		a.Body = httpio.NewBody(r.Body, rc, bodyStall, nil)
 		defer a.Body.Finish()
-		r = r.WithContext(r.Context()) // copy: net/http needs the original Body to close gracefully
+		r = r.WithContext(r.Context()) // copy the request, because net/http needs the original Body to close gracefully
 		r.Body = a.Body
 	}
 	target, socket, err := s.decodeRequest(r)

@@ -19,7 +19,7 @@ type groupTableSlot struct {
 	groups map[actor.ID]*broadcastGroup
 }
 
-// slot relies on object IDs being uniformly distributed.
+// slot selects a slot by the first byte of the object ID, which is uniformly distributed.
 func (t *broadcastGroupTable) slot(object actor.ID) *groupTableSlot {
 	return &t.slots[object[0]%tableSlots]
 }
@@ -53,7 +53,7 @@ func (t *broadcastGroupTable) join(s *socket, frame record.Frame) bool {
 	return true
 }
 
-// leave removes a socket, and deletes its group if that becomes empty.
+// leave removes a socket from its group, and deletes the group if it is now empty.
 func (t *broadcastGroupTable) leave(s *socket) {
 	slot := t.slot(s.object)
 	slot.mu.Lock()
@@ -68,7 +68,7 @@ type broadcastMember struct {
 	group    *broadcastGroup
 	tags     []string
 	protocol string
-	index    int // in group.sockets; guarded by group.mu
+	index    int // position in group.sockets; guarded by group.mu
 }
 
 // broadcastGroup is the set of one object's sockets at this gateway.
@@ -123,7 +123,7 @@ func (a *broadcastGroup) leave(s *socket) bool {
 	return last == 0
 }
 
-// broadcast queues a shared frame on every socket that matches the filter.
+// broadcast queues f on all sockets not listed in except. If tag is set, they must have that tag.
 func (a *broadcastGroup) broadcast(f frame, tag string, except []actor.SocketID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 
 // Config configures a Gateway. Zero values select the defaults.
 type Config struct {
-	// MessageBytes limits a client's message (close code 1009). Default 8 MiB, at most
-	// link.MaxMessageBytes.
+	// MessageBytes limits the size of a client's message. A larger message closes the socket with
+	// code 1009. The default is 8 MiB, and the maximum is link.MaxMessageBytes.
 	MessageBytes int
 	// WindowMessages and WindowBytes limit a socket's unacknowledged messages. At the limit the
 	// gateway stops reading, which applies backpressure. A single message may exceed WindowBytes.
@@ -69,11 +69,11 @@ func (c *Config) Validate() error {
 type MetricHooks struct {
 	SocketOpened  func(class string)
 	SocketClosed  func(class string, code int) // the code received or sent, or 1006
-	SlowConsumer  func()                       // closed because the client stopped reading
-	SocketStalled func()                       // closed because a message arrived too slowly
-	MessageIn     func(bytes int)              // passed to the object
+	SlowConsumer  func()                       // a socket was closed because its client stopped reading
+	SocketStalled func()                       // a socket was closed because a message arrived too slowly
+	MessageIn     func(bytes int)              // a message was passed to the object
 	AutoReplied   func()
-	FramesOut     func(frames, bytes int) // written to one socket, in one write
+	FramesOut     func(frames, bytes int) // frames were sent to one socket in a single write
 }
 
 func (e MetricHooks) withDefaults() MetricHooks {

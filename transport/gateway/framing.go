@@ -28,8 +28,8 @@ func encodeFrame(opcode byte, data []byte) []byte {
 	return append(frame, data...)
 }
 
-// encodeClose returns a Close frame. Codes 0 and 1005 omit the status. A long reason is truncated
-// at a rune boundary.
+// encodeClose returns a Close frame. If code is 0 or 1005, the frame has no status code or reason.
+// A reason that is too long is truncated at a rune boundary.
 func encodeClose(code int, reason string) []byte {
 	if code == 0 || code == websocket.CloseNoStatusReceived {
 		return encodeFrame(websocket.CloseMessage, nil)

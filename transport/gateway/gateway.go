@@ -22,8 +22,8 @@ import (
 
 // Gateway holds clients' WebSocket connections. It implements record.Gateway.
 //
-// The lock order is groupTableSlot.mu, broadcastGroup.mu, socket.mu, frameSender.mu; and Gateway.mu before
-// pinger.mu. No lock is held during I/O or a dispatcher call.
+// The lock order is groupTableSlot.mu, broadcastGroup.mu, socket.mu, frameSender.mu. Gateway.mu is
+// acquired before pinger.mu. No lock is held during I/O or a dispatcher call.
 type Gateway struct {
 	start      uint64
 	cfg        Config
@@ -38,7 +38,7 @@ type Gateway struct {
 	buffers *messageBuffers
 	writers *senderResources
 	headers sync.Pool      // gorilla's write buffers; only handshakes use them
-	running sync.WaitGroup // readers, writers, pending handshakes, late closes
+	running sync.WaitGroup // tracks readers, writers, pending handshakes and close reports
 
 	mu      sync.Mutex // guards the following field
 	closing bool
@@ -108,8 +108,8 @@ func (g *Gateway) isClosing() bool {
 	return g.closing
 }
 
-// closeSpread closes the sockets evenly over CloseSpread. It does so even for a few sockets,
-// because a reconnect may be expensive for the object.
+// closeSpread closes the sockets at even intervals over CloseSpread. It does so however few sockets
+// there are, because each reconnect may be expensive for the object.
 func (g *Gateway) closeSpread() {
 	var all []*socket
 	for slot := range g.sockets.slots {
@@ -171,7 +171,6 @@ func (g *Gateway) accept(object actor.ID, frame record.Frame) {
 	})
 }
 
-// message queues a direct message or a broadcast.
 func (g *Gateway) message(object actor.ID, m record.Frame) {
 	if m.Socket != (actor.SocketID{}) {
 		if s := g.find(object, m.Socket); s != nil {
@@ -186,7 +185,6 @@ func (g *Gateway) message(object actor.ID, m record.Frame) {
 	}
 }
 
-// find returns the object's socket, or nil.
 func (g *Gateway) find(object actor.ID, id actor.SocketID) *socket {
 	if id.Gateway() != g.start {
 		return nil
@@ -201,8 +199,8 @@ func (g *Gateway) find(object actor.ID, id actor.SocketID) *socket {
 // Dispatcher delivers requests and messages to objects. It must be safe for concurrent use.
 type Dispatcher interface {
 	// Dispatch runs a request on the object and writes the response to w. If it returns an error,
-	// nothing was written. A failure after the headers panics with http.ErrAbortHandler. It returns
-	// soon after r's context is done.
+	// nothing was written. If the request fails after the response headers were written, Dispatch
+	// panics with http.ErrAbortHandler. Dispatch returns soon after r's context is done.
 	//
 	// A non-zero socket marks a WebSocket request. If the object accepts it, the gateway receives
 	// FrameOpen, and then Dispatch calls w.WriteHeader(101).
@@ -227,7 +225,7 @@ type SessionResumer interface {
 }
 
 // Probe asks the object's resumable clients to confirm receipt of the frames up to number. It
-// queues a ping that carries number. A client's pong proves that it has read the earlier frames.
+// queues a ping behind those frames, so a client's pong proves that the client has read them.
 func (g *Gateway) Probe(object actor.ID, number uint64) {
 	if a := g.groups.get(object); a != nil {
 		a.probe(frame{bytes: encodeFrame(websocket.PingMessage, binary.BigEndian.AppendUint64(nil, number))})

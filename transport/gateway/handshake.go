@@ -22,8 +22,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// readBufferBytes is the size of each socket's read buffer. It must fit a control frame; larger
-// reads bypass it.
+// readBufferBytes is the size of each socket's read buffer. The buffer must be large enough for a
+// control frame. Larger reads bypass the buffer.
 const readBufferBytes = 512
 
 // handshakeHeaders lists the headers that an object may not set in a handshake response.
@@ -193,7 +193,7 @@ type pendingUpgrade struct {
 	gateway *Gateway
 
 	mu     sync.Mutex // guards the following fields
-	closed bool       // claimed, or the middleware has returned
+	closed bool       // the handshake has been claimed, or the middleware has returned
 	socket *socket    // nil unless claimed
 }
 

@@ -14,7 +14,7 @@ type clientLiveness struct {
 	active  atomic.Bool  // the client was active since the last check
 	busy    atomic.Bool  // the reader waits for the object, not for the client
 
-	pinged bool // owned by the pinger
+	pinged bool // a ping has been sent; accessed only by the pinger
 }
 
 // States of the incoming message.
@@ -28,7 +28,7 @@ type livenessResult uint8
 
 const (
 	alive   livenessResult = iota
-	stalled                // its message made too little progress
+	stalled                // the incoming message made too little progress
 	silent                 // nothing received since the last ping
 )
 
@@ -46,7 +46,7 @@ func (p *clientLiveness) resume() {
 	p.busy.Store(false)
 }
 
-// check is called once per ping interval, unless paused.
+// check returns the client's state. The pinger calls it once per interval unless p is paused.
 func (p *clientLiveness) check() livenessResult {
 	if !p.message.CompareAndSwap(messageProgressing, messageUnchanged) && p.message.Load() == messageUnchanged {
 		return stalled

@@ -49,8 +49,8 @@ func (r *socketReader) run() {
 	}
 }
 
-// next reads a message. Reading can continue after problem.ErrMessageTooLarge and
-// problem.ErrNotText, to find the client's Close frame.
+// next reads a message. After problem.ErrMessageTooLarge or problem.ErrNotText the connection is
+// still readable, so the caller can keep reading until the client's Close frame arrives.
 func (r *socketReader) next() (actor.Message, error) {
 	opcode, body, err := r.ws.NextReader()
 	if err != nil {

@@ -39,9 +39,9 @@ type sendState uint8
 
 const (
 	sendOpen     sendState = iota
-	sendClosing            // writes the queued frames and the Close frame
+	sendClosing            // the remaining frames and then the Close frame are being written
 	sendStopped            // the Close frame was written, or the connection is lost
-	sendReleased           // the account is closed when the writer exits
+	sendReleased           // the memory account is closed as soon as no writer is running
 )
 
 const reasonSlow = "the client reads too slowly"
@@ -57,7 +57,7 @@ func (s *frameSender) send(f frame) {
 	}
 }
 
-// watchLocked schedules a stall check while the queue is long.
+// watchLocked schedules a stall check if the queue exceeds QueueFrames or QueueBytes.
 func (s *frameSender) watchLocked() {
 	if !s.watched && s.queue.exceeds(s.cfg.QueueFrames, s.cfg.QueueBytes) {
 		s.watched = true
@@ -104,8 +104,8 @@ func (s *frameSender) ping() {
 	s.startLocked()
 }
 
-// handlePing queues a pong. Only the latest ping needs one (RFC 6455 5.5.3), so pings cannot fill
-// the queue.
+// handlePing queues a pong, replacing any pong that has not been sent yet (RFC 6455 5.5.3). A
+// client therefore cannot fill the queue by sending pings.
 func (s *frameSender) handlePing(payload string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,7 +145,7 @@ func (s *frameSender) abort(last []byte) {
 	s.closeLocked(last)
 }
 
-// stop discards everything, because the connection is lost.
+// stop discards the queued frames and prevents further writes, after the connection is lost.
 func (s *frameSender) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -183,7 +183,7 @@ func (s *frameSender) write() {
 		}
 		if err := s.writers.write(s, batch); err != nil {
 			s.observer.writeFailed(err)
-			s.stop() // nothing can follow a partial frame
+			s.stop() // a frame may be partly written, so no other frame can follow
 			s.next(batch)
 			return
 		}

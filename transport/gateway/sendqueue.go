@@ -15,22 +15,21 @@ type sendQueue struct {
 	account *membudget.Account
 
 	frames   []frame
-	bytes    int    // queued or being written
+	bytes    int    // total size of the frames queued or being written
 	shared   int    // the part of bytes that belongs to broadcasts
 	reported int    // the value of shared that was last reported to the account
-	advanced bool   // frames is the tail of a possibly large array
+	advanced bool   // frames has been resliced and may keep a large array alive
 	ping     bool   // a ping is due
 	pong     []byte // reply to the client's last ping
 	last     []byte // the Close frame
 }
 
-// exceeds reports whether more than maxFrames or maxBytes are queued.
 func (q *sendQueue) exceeds(maxFrames, maxBytes int) bool {
 	return len(q.frames) > maxFrames || len(q.frames) > 1 && q.bytes > maxBytes
 }
 
-// setFrames replaces the queue and charges the slice's own memory to the budget, since an element
-// can be larger than its payload. It charges per 256 elements, so short queues cost nothing.
+// setFrames replaces q.frames. It charges the slice itself to the memory budget, because an element
+// can be larger than its payload. The charge is rounded down to a multiple of 256 elements.
 func (q *sendQueue) setFrames(frames []frame) {
 	const step, slotBytes = 256, 64
 	if change := len(frames)/step - len(q.frames)/step; change != 0 {

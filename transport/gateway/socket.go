@@ -30,7 +30,7 @@ type socket struct {
 	session bool // the client has a session key
 	account *membudget.Account
 
-	member   *broadcastMember // set by open, before any use
+	member   *broadcastMember // set by open when the object accepts the socket
 	liveness clientLiveness
 	out      frameSender // its lock is acquired after mu
 
@@ -45,8 +45,8 @@ type socket struct {
 type closeReason struct {
 	info       actor.CloseInfo
 	cause      error
-	byObject   bool // the object needs no notification
-	resumable  bool // the connection broke, or the node is stopping
+	byObject   bool // the object closed the socket, so it gets no close event
+	resumable  bool // a session may resume, because the connection broke or the node is stopping
 	superseded bool // the session has resumed on another connection
 	forced     bool // do not wait for the client's Close frame
 	draining   bool // messages that the client sent before it saw the Close frame are still forwarded
@@ -118,7 +118,7 @@ func (s *socket) finish() {
 	s.gateway.unregister(s)
 }
 
-// reading marks the client as alive while a ping is queued behind a large frame.
+// reading marks the client as alive while it reads a large frame, which can delay a ping.
 func (s *socket) reading() { s.liveness.touch() }
 
 // writeFailed handles a failed write. If the client has disconnected, the reader keeps running,
@@ -129,8 +129,8 @@ func (s *socket) writeFailed(err error) {
 	}
 }
 
-// supersededWait replaces CloseWait when a session has resumed on a new connection. The wait is
-// short because the old connection is usually dead and delays the new connection's messages.
+// supersededWait is used instead of CloseWait once a session has resumed on a new connection. It is
+// short because the old connection is usually dead, and new messages wait until it has closed.
 const supersededWait = 500 * time.Millisecond
 
 // supersede closes a connection whose session was resumed on another one.
@@ -154,8 +154,9 @@ func (s *socket) stopDraining() {
 	s.stopDrainingLocked()
 }
 
-// reportGapLocked makes a superseded connection that loses messages close with 1013. The owner then
-// ends the resumed session, whose client would otherwise not notice the loss.
+// reportGapLocked is called when messages may have been dropped. If the session has resumed on
+// another connection, it changes the reported close code to 1013. That code makes the owner end the
+// session, so that the client notices the loss.
 func (s *socket) reportGapLocked() {
 	if s.closing != nil && s.closing.superseded {
 		s.closing.info.Code = websocket.CloseTryAgainLater
@@ -169,7 +170,6 @@ func (s *socket) stopDrainingLocked() {
 	}
 }
 
-// stalled closes a slow consumer with 1013.
 func (s *socket) stalled() {
 	s.gateway.cfg.Events.SlowConsumer()
 	s.mu.Lock()
@@ -233,7 +233,7 @@ func (s *socket) closeByObject(code int, reason string) {
 	}
 }
 
-// closeByGateway closes the socket because of a node condition or a client error.
+// closeByGateway closes the socket because of a shutdown, an invalid message or a failed delivery.
 func (s *socket) closeByGateway(code int, reason string, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -248,7 +248,7 @@ func (s *socket) closeByGateway(code int, reason string, cause error) {
 	}
 }
 
-// evictionWait replaces CloseWait for an evicted socket.
+// evictionWait is used instead of CloseWait for a socket that is closed to free memory.
 const evictionWait = time.Second
 
 // evict closes the socket to free memory when the memory budget is exhausted.
@@ -321,7 +321,6 @@ func (s *socket) peerClosed(code int, reason string) {
 	s.closer.peerClosed()
 }
 
-// protocolError closes the socket with the given Close frame.
 func (s *socket) protocolError(frame []byte) {
 	code, reason, ok := decodeClose(frame)
 	if !ok {
@@ -399,7 +398,7 @@ func (s *socket) armCloseTimerLocked(limit time.Duration) {
 	}
 }
 
-// closeHandshake closes the connection once both Close frames have been sent (RFC 6455 7.1.1), or
+// closeHandshake closes the connection once both sides have sent a Close frame (RFC 6455 7.1.1), or
 // on timeout. It is guarded by socket.mu.
 type closeHandshake struct {
 	conn     net.Conn    // nil while the socket is pending
@@ -409,7 +408,8 @@ type closeHandshake struct {
 	final    bool        // the deadline is no longer extended
 }
 
-// begin starts a timer that closes the connection. extended returns true if it restarted the timer.
+// begin starts a timer that closes the connection after limit. When the timer fires, it first calls
+// extended, which can keep the connection open by restarting the timer and returning true.
 func (h *closeHandshake) begin(limit time.Duration, extended func() bool) {
 	conn := h.conn
 	h.timer = time.AfterFunc(limit, func() {
@@ -419,7 +419,7 @@ func (h *closeHandshake) begin(limit time.Duration, extended func() bool) {
 	})
 }
 
-// closeWithin sets a final deadline, if begin has been called.
+// closeWithin resets the timer to limit and prevents extensions. It does nothing before begin.
 func (h *closeHandshake) closeWithin(limit time.Duration) {
 	if h.timer != nil {
 		h.final = true
@@ -441,8 +441,8 @@ func (h *closeHandshake) closeSent() {
 	}
 }
 
-// finish returns the connection. The caller closes it without the lock, because closing TLS can
-// block.
+// finish stops the timer and returns the connection. The caller must release socket.mu before
+// closing the connection, because closing a TLS connection can block.
 func (h *closeHandshake) finish() net.Conn {
 	h.timer.Stop()
 	return h.conn

@@ -6,7 +6,8 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// The owner ends a resumed session only if the old connection closes with 1013.
+// A superseded connection that drops a message must report close code 1013, because only that code
+// makes the owner end the resumed session.
 func TestDroppedMessageOfSupersededConnectionIsReported(t *testing.T) {
 	s := &socket{gateway: new(Gateway), closing: &closeReason{superseded: true, draining: true}}
 	s.stopDraining()

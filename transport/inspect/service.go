@@ -39,8 +39,8 @@ type Config struct {
 	Owners link.OwnerResolver
 	Peers  *peers.AdminRPC // nil on a single node
 	Log    *slog.Logger
-	// Context derives a context that is also canceled at shutdown, because open snapshots block
-	// closing the Store.
+	// Context returns a child context that is canceled at shutdown. Operations must stop then,
+	// because the Store cannot close while their snapshots are open.
 	Context func(context.Context) (context.Context, context.CancelFunc)
 }
 
@@ -62,7 +62,7 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// Object runs tables, query, export or import on the object's owner.
+// Object runs an operation on the object's owner: "tables", "query", "export" or "import".
 func (s *Service) Object(target record.Target, operation string) admin.StreamingResult {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		owner, err := s.owner(r.Context(), target.ID)
@@ -130,7 +130,7 @@ func unavailable(err error) error {
 	return errorResponse(http.StatusServiceUnavailable, "unavailable", "The object is unavailable: %v. Try again.", err)
 }
 
-// listBatchSize keeps iterators short-lived, because an open iterator pins obsolete files.
+// listBatchSize limits the objects listed per iterator, since an open iterator pins obsolete files.
 const listBatchSize = 256
 
 // IntegrityCheckResult is the result of checking one database. Its JSON encoding is stable.

@@ -34,7 +34,7 @@ const (
 
 const (
 	prefaceVersion = 1
-	// handshakeWait limits the TLS handshake and preface together.
+	// handshakeWait limits the total time for the TLS handshake and the preface.
 	handshakeWait = 5 * time.Second
 )
 
@@ -102,7 +102,7 @@ func (l *Connector) Watch(key *Credentials) {
 func (l *Connector) OnReject(f func(port string)) { l.count = f }
 
 // Handle registers the handler of a protocol. f runs on the connection's goroutine and owns the
-// connection. Without a handler, connections are rejected.
+// connection. Connections for a protocol that has no handler are rejected.
 func (l *Connector) Handle(protocol Protocol, f func(net.Conn)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -161,7 +161,6 @@ const (
 	maxAcceptPause = time.Second
 )
 
-// temporary reports whether an Accept may succeed soon.
 func temporary(err error) bool {
 	passing, ok := errors.AsType[interface {
 		error

@@ -38,7 +38,7 @@ func LoadCredentials(files CredentialFiles) (*Credentials, error) {
 	return k, nil
 }
 
-// credentialSnapshot is a comparable snapshot of the files.
+// credentialSnapshot holds the contents of the credential files. It can be compared with ==.
 type credentialSnapshot struct {
 	clusterKey                    string
 	certificate, key, authorities string
@@ -104,7 +104,7 @@ func (c credentialSnapshot) parse(host string) (*keyMaterial, error) {
 	return credentials, nil
 }
 
-// parseAuthorities rejects a partially written file, unlike AppendCertsFromPEM.
+// parseAuthorities parses CA certificates. Unlike AppendCertsFromPEM, it rejects a truncated block.
 func parseAuthorities(text string) (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	rest := []byte(text)
@@ -165,7 +165,7 @@ type credentialReloader struct {
 	log         *slog.Logger
 
 	// Owned by run.
-	seen   credentialSnapshot // at the previous poll
+	seen   credentialSnapshot // the content read by the previous poll
 	logged credentialSnapshot // invalid content that has been logged
 
 	rotating bool // new cluster keys are in use, but the reload has not been logged yet
@@ -235,7 +235,7 @@ func (r *credentialReloader) finishRotation() {
 	r.log.Info("cluster keys reloaded", "file", r.credentials.files.ClusterKey, "accepted", fingerprints, "used", fingerprints[0])
 }
 
-// reportFailure logs an error once for each distinct content.
+// reportFailure records a failed reload. It does not log again until the files change.
 func (r *credentialReloader) reportFailure(content credentialSnapshot, err error) {
 	r.credentials.reloadFailed.Store(true)
 	if content == r.logged {

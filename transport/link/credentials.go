@@ -38,7 +38,7 @@ type keyMaterial struct {
 	content         credentialSnapshot
 	server          *tls.Config
 	client          *tls.Config
-	gossip          [][]byte // derived from the cluster's keys, 32 bytes each; the first encrypts
+	gossip          [][]byte // one 32-byte key per cluster key; the first is used for encryption
 	issued, expires time.Time
 }
 
@@ -54,7 +54,7 @@ func NewCredentials(clusterKey []byte) (*Credentials, error) {
 	return k, nil
 }
 
-// deriveKeyMaterial trusts all keys in content and signs with the first.
+// deriveKeyMaterial derives a trusted CA from each key. The first CA signs this node's certificate.
 func deriveKeyMaterial(content []byte) (*keyMaterial, error) {
 	keys, err := parseClusterKeys(content)
 	if err != nil {
@@ -105,7 +105,7 @@ func deriveAuthority(clusterKey []byte) (*x509.Certificate, ed25519.PrivateKey, 
 }
 
 const (
-	// gossipKeyBytes is for AES-256.
+	// gossipKeyBytes is the key size of AES-256.
 	gossipKeyBytes = 32
 	// wrappedLine is the line length at which the base64 command wraps its output.
 	wrappedLine = 76

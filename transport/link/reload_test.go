@@ -114,14 +114,14 @@ func TestCertificateReload(t *testing.T) {
 		}
 		defer old.Close()
 
-		// Nothing changes: nothing is renewed.
+		// Unchanged files are not reloaded.
 		time.Sleep(time.Minute)
 		n.wantConnect(t, 101, 102)
 		if logged := n.server.log.String() + n.client.log.String(); logged != "" {
 			t.Errorf("the log contains %q of files that did not change", logged)
 		}
 
-		// Certificates are renewed, one node after the other, with the clock near their end.
+		// Renew the certificates shortly before they expire, one node at a time.
 		time.Sleep(2*time.Hour - 5*time.Minute)
 		cert3, key3 := issue(first, 103)
 		n.server.volume.replace(t, cert3, key3, first.pem)
@@ -188,7 +188,7 @@ func TestInvalidFilesAreIgnored(t *testing.T) {
 	for _, tc := range []struct {
 		name    string
 		corrupt func(s badFilesFixture)
-		want    string // in the log
+		want    string // expected substring of the log
 	}{
 		{"a key that does not fit", func(s badFilesFixture) {
 			certificate, _ := s.own.issue(s.t, 2, nil)

@@ -23,7 +23,7 @@ type ShardOwner struct {
 // OwnerHint is a peer's information about the owner of a shard.
 type OwnerHint struct {
 	Node      string
-	Ownership uint64 // ownership epoch; the higher one wins
+	Ownership uint64 // ownership epoch; a hint with a higher epoch is newer
 }
 
 // OwnerResolver finds the owner of an object.
@@ -43,8 +43,8 @@ type OwnerHintExchanger interface {
 	Learn(object actor.ID, hint OwnerHint) (ShardOwner, bool)
 }
 
-// Headers that identify an object between peers. The public listener strips them from clients'
-// requests.
+// Headers that identify the target object in a request between nodes. The public listener strips
+// them from clients' requests.
 const (
 	HeaderClass  = "Holdfast-Class"
 	HeaderObject = "Holdfast-Object" // 64 hex digits

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// classesTimeout limits a request for a peer's class list.
+	// classesTimeout limits the duration of a request for a peer's class list.
 	classesTimeout = time.Second
 	// classesBackoff is how long a failure to fetch a peer's class list is cached.
 	classesBackoff = time.Second
@@ -144,7 +144,7 @@ func (c *ClassDirectory) classesOf(ctx context.Context, m NodeIncarnation) ([]re
 	if n.failure != nil && time.Since(n.failed) < classesBackoff {
 		return nil, n.failure
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), classesTimeout) // other callers share the result
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), classesTimeout) // ignore cancellation: other callers share the result
 	defer cancel()
 	var classes []record.ClassInfo
 	if n.failure = c.rpc.call(ctx, m.Node, http.MethodGet, classesPath, nil, &classes); n.failure != nil {

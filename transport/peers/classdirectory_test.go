@@ -27,7 +27,7 @@ type classNode struct {
 	slow    time.Duration // delay before listing its classes
 	asked   int
 	absent  bool
-	taken   int // shards of others
+	taken   int // number of shards taken over from other nodes
 	down    bool
 	start   uint64
 
@@ -142,7 +142,8 @@ func TestAClassOfAnotherNodeIsFound(t *testing.T) {
 		// A restarted node may have different classes.
 		f.nodes["c"].start, f.nodes["c"].classes = 2, named("Hut=Hall")
 		find("Hut", nil)
-		// So may a node with a new data directory, whose start numbers begin again.
+		// A node with a new data directory may have different classes even if its start number is
+		// the same.
 		f.nodes["c"].directory, f.nodes["c"].classes = "new", named("Den=Hall")
 		find("Den", nil)
 		// An unresponsive node may have the class.

@@ -18,7 +18,7 @@ import (
 // The sum of these timeouts must stay below the admin server's write timeout.
 const (
 	countTime = 15 * time.Second
-	// deleteTime limits one delete request. The client repeats it until nothing is left.
+	// deleteTime limits the duration of a delete request. Clients retry until no object is left.
 	deleteTime = 10 * time.Second
 )
 
@@ -35,7 +35,7 @@ type ClassList struct {
 type ClassStatus struct {
 	Name    string   `json:"name"`    // equals IDName if no node has the class
 	IDName  string   `json:"id_name"` // the name from which object IDs are derived
-	Version int      `json:"version"` // highest on any node
+	Version int      `json:"version"` // highest version on any node
 	Objects int      `json:"objects"` // objects with stored data
 	Nodes   []string `json:"nodes"`   // nodes that have the class
 }
@@ -43,7 +43,7 @@ type ClassStatus struct {
 // classCount is one node's contribution to a ClassList.
 type classCount struct {
 	Classes []record.ClassInfo `json:"classes"`
-	Objects map[string]int     `json:"objects"` // by IDName, in the shards that it owns
+	Objects map[string]int     `json:"objects"` // counts by IDName, for the shards that the node owns
 	Shards  int                `json:"shards"`
 }
 
@@ -176,7 +176,6 @@ func (c *ClassDirectory) deleteLocal(ctx context.Context, idName string) (ClassD
 	return ClassDeletionProgress{Class: idName, Deleted: deleted}, err
 }
 
-// checkDeletable returns an error if the class's data must not be deleted now.
 func (l *ClassList) checkDeletable(idName string, expected int) error {
 	i := slices.IndexFunc(l.Classes, func(v ClassStatus) bool { return v.IDName == idName })
 	switch {

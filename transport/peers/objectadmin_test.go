@@ -53,7 +53,7 @@ func (f resolverFunc) Owner(actor.ID) (link.ShardOwner, bool, <-chan struct{}) {
 
 func (f resolverFunc) Replicas(actor.ID) []string { return nil }
 
-// The resolver names the wrong owner at first.
+// An admin operation reaches the owner even if the resolver names the wrong node at first.
 func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 	ids := record.NewIDSource(make([]byte, record.IDSecretBytes), "Counter")
 	id, err := ids.Named("größe")

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// requestTimeout limits one RPC, which may include a commit.
+	// requestTimeout limits the duration of one RPC, which may have to wait for a commit.
 	requestTimeout  = 5 * time.Second
 	responseTimeout = 20 * time.Second
 	// forwardTimeout limits the wait for response headers after the request has been sent.
@@ -88,7 +88,7 @@ func (l *AdminRPC) Forward(r *http.Request, node, path string, target record.Tar
 	}
 	if r.ContentLength != 0 {
 		out.Body = io.NopCloser(r.Body)
-		out.Header.Set("Expect", "100-continue") // the body is read only if the node wants it
+		out.Header.Set("Expect", "100-continue") // send the body only once the peer starts reading it
 	}
 	resp, err := l.client.RoundTrip(out.WithContext(r.Context()))
 	if err != nil {

@@ -21,9 +21,9 @@ type Problem struct {
 // internal is the code of errors that are not in the table.
 const internal = "internal"
 
-// Of returns the Problem for err. Statuses 503 and 507 guarantee that the request had no effect.
-// Idempotency key errors give the same guarantee, except for response_too_large and
-// partially_applied. Status 504 means that the outcome is unknown. Other statuses make no promise.
+// Of returns the Problem for err. Statuses 503 and 507 guarantee that the request had no effect. So
+// do idempotency key errors, except response_too_large and partially_applied. Status 504 means that
+// the outcome is unknown. Other statuses do not indicate whether the request took effect.
 func Of(err error) Problem {
 	for _, part := range tables() {
 		for _, r := range part() {

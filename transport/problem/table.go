@@ -11,7 +11,7 @@ import (
 // errorMapping is one row of the error table.
 type errorMapping struct {
 	err   error            // matched with errors.Is
-	match func(error) bool // replaces err for error types
+	match func(error) bool // if set, used instead of err to match an error by its type
 
 	status  int
 	code    string // stable; also a metric label
@@ -97,7 +97,7 @@ func rejections() []errorMapping {
 		{err: actor.ErrStuck, status: later, code: "overloaded", wireCode: "stuck", message: overloaded},
 		{err: actor.ErrOverloaded, status: later, code: "overloaded", wireCode: "overloaded", message: overloaded},
 		{
-			// Older nodes ignore the reason and retry, which is correct.
+			// Older nodes ignore the reason and see only not_owner, so they still retry.
 			err: actor.ErrClassMissing, status: later, code: "class_missing", wireCode: "not_owner", reason: "class_missing",
 			message: "Some nodes do not have this class, possibly during a rolling upgrade. Nothing was done; try again. " +
 				"If this persists, deploy the same program to all nodes.",
@@ -140,7 +140,7 @@ func clientErrors() []errorMapping {
 	return append(requestErrors(), routingErrors()...)
 }
 
-// requestErrors concern headers and bodies.
+// requestErrors lists the errors caused by a request's headers or body.
 func requestErrors() []errorMapping {
 	const tooLarge = "The request body exceeds the node's size limit."
 	const tooSlow = "The request body did not arrive in time."
@@ -181,7 +181,7 @@ func requestErrors() []errorMapping {
 	}
 }
 
-// routingErrors concern methods, paths, hosts and origins.
+// routingErrors lists the errors caused by a request's method, path, host or origin.
 func routingErrors() []errorMapping {
 	const method = http.StatusMethodNotAllowed
 	return []errorMapping{

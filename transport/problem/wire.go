@@ -19,7 +19,7 @@ const (
 	HeaderReason = "Holdfast-Reason" // optional detail
 )
 
-// maxReasonBytes limits the transmitted reason of an abort.
+// maxReasonBytes limits the length of an ErrAborted reason that is sent to a peer.
 const maxReasonBytes = 512
 
 // SetHeader encodes err in the headers of a response to a peer.
@@ -99,7 +99,7 @@ func quarantineDetails(err error) string {
 }
 
 func parseQuarantine(text string) error {
-	wait, _ := strconv.ParseInt(text, 10, 32) // the rejection holds even if this is malformed
+	wait, _ := strconv.ParseInt(text, 10, 32) // malformed details do not change the kind of error
 	return &host.QuarantineError{Wait: time.Duration(wait) * time.Millisecond}
 }
 
@@ -110,6 +110,6 @@ func versionDetails(err error) string {
 
 func parseVersion(text string) error {
 	newer := new(host.StorageVersionError)
-	_, _ = fmt.Sscanf(text, "%d %d", &newer.Stored, &newer.Known) // the rejection holds even if this is malformed
+	_, _ = fmt.Sscanf(text, "%d %d", &newer.Stored, &newer.Known) // malformed details do not change the kind of error
 	return newer
 }

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// Retained frames are acknowledged after ackDelay, ackFrames or ackBytes, whichever comes
-	// first.
+	// An acknowledgement is sent at most ackDelay after a retained frame arrives. It is sent sooner
+	// once ackFrames frames or ackBytes bytes have accumulated.
 	ackDelay  = 50 * time.Millisecond
 	ackFrames = 64
 	ackBytes  = 128 << 10
@@ -139,8 +139,8 @@ func (p *frameAckTracker) shouldAck(number uint64) bool {
 	return !p.stopped && number > p.acked
 }
 
-// behind reports whether the unconfirmed frames exceed limit. If so, clients that have not
-// confirmed the returned frame must be closed.
+// behind reports whether the unconfirmed frames exceed limit bytes. If so, it returns the middle
+// frame's number, and the caller must close the clients that have not confirmed that frame.
 func (p *frameAckTracker) behind(limit int) (number uint64, ok bool) {
 	if p.unconfirmedBytes <= limit {
 		return 0, false

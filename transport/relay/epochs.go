@@ -8,11 +8,11 @@ import (
 
 // streamEpochTable keeps messages in order after a loss. It is guarded by messageReceiver.mu.
 //
-// When a message or close is lost, its stream is interrupted: nothing later takes effect until the
-// gateway reattaches and resends. Each message carries the epoch in which it arrived, so queued
-// messages from an earlier epoch are recognized as stale.
+// When a message or close event is lost, its stream is marked as interrupted. Later messages are
+// then discarded until the gateway reattaches and resends them. Each message records the epoch in
+// which it arrived, so queued messages from an earlier epoch are recognized as stale.
 type streamEpochTable struct {
-	streams map[wire.StreamID]*inboundStream // streams with a socket, under the current ownership
+	streams map[wire.StreamID]*inboundStream // only streams that have a socket and whose object this node owns
 	newest  uint64                           // highest epoch number assigned
 }
 
@@ -24,8 +24,8 @@ type inboundStream struct {
 }
 
 type inboundSocket struct {
-	muted    bool   // the runtime is closing it; its messages are stale
-	openedIn uint64 // the interrupted epoch in which it was opened, if any
+	muted    bool   // the runtime is closing the socket, so its messages are discarded
+	openedIn uint64 // number of the epoch in which the socket opened, if that epoch was interrupted
 }
 
 // streamEpoch is a uniquely numbered period in a stream's life. Each lost message or attach request
@@ -41,7 +41,7 @@ func newEpochTable() streamEpochTable {
 	return streamEpochTable{streams: make(map[wire.StreamID]*inboundStream)}
 }
 
-// epoch returns a stream's current epoch. An unknown stream is interrupted.
+// epoch returns a stream's current epoch. For an unknown stream it returns interrupted epoch 0.
 func (t *streamEpochTable) epoch(id wire.StreamID) streamEpoch {
 	if s := t.streams[id]; s != nil {
 		return s.epoch
@@ -83,8 +83,8 @@ func (t *streamEpochTable) observe(id wire.StreamID, f record.Frame) {
 	}
 }
 
-// opened adds a socket. A new socket has lost no messages, so it may deliver even while the stream
-// is interrupted. Otherwise it could wait forever, since the gateway might never reattach.
+// opened adds a socket. A new socket has lost no messages, so its messages are accepted even while
+// the stream is interrupted. They cannot wait for a reattach, because there may never be one.
 func (t *streamEpochTable) opened(id wire.StreamID, socket actor.SocketID) {
 	s, now := t.getOrCreate(id), inboundSocket{}
 	if s.epoch.interrupted {
@@ -155,7 +155,6 @@ func (t *streamEpochTable) needsResend(a inboundMessage) bool {
 	return a.epoch.number == 0 || now.openedIn != a.epoch.number
 }
 
-// current reports whether the message arrived in the current epoch.
 func (t *streamEpochTable) current(a inboundMessage) bool { return t.epoch(a.id) == a.epoch }
 
 // stale reports whether the message must be discarded.

@@ -14,11 +14,11 @@ const (
 	windowStallTimeout = time.Second
 )
 
-// flowControl limits the unacknowledged messages on a link, so that neither the link's queue nor
-// the owner fills up.
+// flowControl limits the unacknowledged messages on a link, so that they cannot pile up in the
+// link's queue or in the owner's memory.
 //
-// Waiting streams take turns, one message each. The limit is soft: it is reset if nothing has been
-// acknowledged for windowStallTimeout.
+// Waiting streams take turns, one message each. If nothing is acknowledged for windowStallTimeout,
+// the count of bytes in flight is reset to zero, so that sending can continue.
 type flowControl struct {
 	spawn func(func()) bool
 
@@ -26,7 +26,7 @@ type flowControl struct {
 	used       int            // bytes in flight
 	waiting    []windowWaiter // FIFO
 	waits      map[windowWaiter]struct{}
-	turn       windowWaiter // may bypass the waiting streams
+	turn       windowWaiter // the stream just woken, which may send ahead of the waiting ones
 	waking     bool         // wake is running
 	progressed bool         // bytes were released since the timer was set
 	timer      *time.Timer  // nil if no stream is waiting
@@ -92,7 +92,7 @@ func (c *flowControl) wake() {
 	}
 }
 
-// checkStall runs every windowStallTimeout while a stream is waiting.
+// checkStall resets the window if streams are waiting and no bytes were released since it last ran.
 func (c *flowControl) checkStall() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-type idleFlusher struct{ _ byte } // makes values distinct
+type idleFlusher struct{ _ byte } // has a nonzero size, so that pointers to it are distinct
 
 func (*idleFlusher) flush() {}
 

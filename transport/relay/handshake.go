@@ -14,12 +14,12 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// openWait limits the wait for FrameOpen after the 101 response. The two use different connections.
+// openWait limits the wait for FrameOpen, which arrives separately from the owner's 101 response.
 const openWait = 5 * time.Second
 
 // pendingOpen is the state of a socket between its request and FrameOpen.
 type pendingOpen struct {
-	// These fields describe the latest attempt. gatewayStream.mu guards them until the response.
+	// These fields describe the latest attempt. Until its response, gatewayStream.mu guards them.
 	route  ownerRoute
 	result chan error // buffered
 }
@@ -32,8 +32,8 @@ func (o *pendingOpen) finish(err error) {
 	}
 }
 
-// Prepare connects the socket's gateway to owner, before the WebSocket request is sent there. After
-// an error the request certainly did not run.
+// Prepare connects the socket's gateway to owner. It must be called before the WebSocket request is
+// sent to that owner. If Prepare fails, the request has not run and can be retried.
 func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.SocketID, session bool, owner link.ShardOwner) error {
 	to, err := rl.routeTo(ctx, owner)
 	if err != nil {
@@ -67,7 +67,7 @@ func (rl *Relay) Open(w http.ResponseWriter, st *http.Request, target record.Tar
 	held := &upgradeInterceptor{ResponseWriter: w}
 	returned := false
 	defer func() {
-		if !returned { // dispatch panicked during an ordinary response
+		if !returned { // dispatch panicked while writing a response other than 101
 			rl.streams.with(id, nil, func(st *gatewayStream) { st.removeLocked(socket) })
 		}
 	}()
@@ -100,7 +100,7 @@ func (rl *Relay) awaitOpen(ctx context.Context, id wire.StreamID, socket actor.S
 	if st == nil {
 		return nil
 	}
-	if o == nil { // already open or closed, but the frame may still be in delivery
+	if o == nil { // the socket is already open or closed, but the gateway may still be receiving that frame
 		st.sink.wait()
 		return nil
 	}

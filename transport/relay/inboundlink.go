@@ -82,7 +82,6 @@ func (l *inboundLink) readHello() error {
 	return nil
 }
 
-// writeLoop replies to the hello and then sends queued messages.
 func (l *inboundLink) writeLoop() {
 	_ = l.Conn.SetWriteDeadline(time.Now().Add(helloWait))
 	if _, err := l.Conn.Write([]byte{wire.SocketVersion}); err != nil {

@@ -69,13 +69,13 @@ func closeCauseOf(cause error) LinkCloseCause {
 
 // Stats describes a relay's current state. The fields are not read atomically.
 type Stats struct {
-	OutboundStreams      int // from local gateways
+	OutboundStreams      int // streams from local gateways
 	SocketsAwaitingOwner int // connected sockets without a route
 	OwnerLinks           int // links to owners on other nodes
 	GatewayLinks         int // links from gateways on other nodes
-	QueuedBytes          int // in the send queues of all links
-	InFlightBytes        int // messages that remote objects have not acknowledged
-	InboundStreams       int // to local objects
+	QueuedBytes          int // bytes in the send queues of all links
+	InFlightBytes        int // size of the messages that remote objects have not acknowledged
+	InboundStreams       int // streams to local objects
 }
 
 // Stats returns the current statistics. Its cost is linear in the number of streams.

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// helloWait limits the hello exchange.
+// helloWait limits the time to exchange hello messages on a new link.
 const helloWait = 5 * time.Second
 
 // outboundLink is the gateway's end of a socket link. All local gateways share it.
@@ -129,7 +129,6 @@ func (l *outboundLink) leadsTo(owner link.ShardOwner) bool {
 	return !owner.Local && owner.Node == l.node
 }
 
-// abort breaks the link if it is established.
 func (l *outboundLink) abort(cause error) {
 	if l.MultiplexedConn != nil {
 		l.MultiplexedConn.Abort(cause)
@@ -208,7 +207,7 @@ func (p *linkPool) abort() {
 	}
 }
 
-// reap closes idle links until none is left or the relay is closed.
+// reap periodically closes idle links. It returns when the pool is empty or the relay is closed.
 func (p *linkPool) reap() {
 	idle := linkIdleTimeout
 	tick := time.NewTicker(idle)
@@ -229,7 +228,7 @@ func (p *linkPool) reap() {
 	}
 }
 
-// closeIdle reports whether any links remain.
+// closeIdle closes the unused links and reports whether the pool still has any links.
 func (p *linkPool) closeIdle(busy map[ownerRoute]bool, idle time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

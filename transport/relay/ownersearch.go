@@ -22,11 +22,11 @@ const (
 
 // pendingAttach is an outstanding attach request. It is guarded by gatewayStream.mu.
 type pendingAttach struct {
-	to   ownerRoute    // nil if there is none
+	to   ownerRoute    // nil if no request is outstanding
 	done chan struct{} // closed on reply or cancellation
 }
 
-// start replaces any outstanding request.
+// start records a new attach request and cancels the outstanding one, if any.
 func (q *pendingAttach) start(to ownerRoute) (reply <-chan struct{}) {
 	q.finish()
 	q.to, q.done = to, make(chan struct{})
@@ -175,8 +175,8 @@ func (s *ownerSearch) attach(to ownerRoute, a wire.AttachRequest) {
 	st.flush()
 }
 
-// finished ends the search and reports true if the stream has a route that the resolver does not
-// contradict, or if no socket needs a route.
+// finished reports whether the search is over, and if so marks it as ended. It is over if no socket
+// needs a route, or if the stream has a route and the resolver does not name a different owner.
 func (s *ownerSearch) finished() (over bool) {
 	st := s.stream
 	owner, ok, _ := s.relay.resolver.Owner(st.id.Object)
@@ -221,8 +221,8 @@ func (rl *Relay) routeTo(ctx context.Context, owner link.ShardOwner) (ownerRoute
 // maxSearches limits concurrent attach attempts, and thus the rate of activations after a failover.
 const maxSearches = 64
 
-// ownerWatcher makes streams reattach when their owner changes, even if they are idle. The streams
-// of a shard share one goroutine.
+// ownerWatcher makes streams reattach when their owner changes, even if they are idle. It runs one
+// goroutine per watched shard.
 type ownerWatcher struct {
 	relay *Relay
 

@@ -21,7 +21,7 @@ type messageReceiver struct {
 	moved    func(id wire.StreamID)                 // tells the gateway to reattach
 	reply    func(id wire.StreamID, f record.Frame) // sends a frame to the gateway
 	noWait   context.Context                        // already canceled, for non-blocking calls
-	accounts *peerMemoryAccounts                    // nil for local gateways, which count their own messages
+	accounts *peerMemoryAccounts                    // nil for local gateways, which charge the memory budget themselves
 
 	mu       sync.Mutex // guards the following fields
 	epochs   streamEpochTable
@@ -194,7 +194,7 @@ func (in *messageReceiver) drainBacklog(object actor.ID) {
 				in.lost(a, err)
 			}
 		}
-		in.accounts.add(a.id, a.socket, -int64(len(a.m.Data))) // the runtime has counted it by now
+		in.accounts.add(a.id, a.socket, -int64(len(a.m.Data))) // the message is now either dropped or charged by the runtime
 	}
 }
 
@@ -211,7 +211,7 @@ func (in *messageReceiver) lost(a inboundMessage, err error) {
 		f.Code, f.Reason = websocket.CloseServiceRestart, "the object does not know this socket"
 	case broken:
 		f.Code, f.Reason = websocket.CloseInternalServerErr, "the object failed, fault "+fault.ID
-	case errors.Is(err, actor.ErrAborted): // in the constructor or its background work
+	case errors.Is(err, actor.ErrAborted): // the object was aborted by its constructor or the constructor's background work
 		f.Code, f.Reason = websocket.CloseInternalServerErr, "the object failed to start"
 	default:
 		in.interrupt(a)
@@ -322,8 +322,8 @@ func (b *mailboxOverflowQueues) count(a inboundMessage, bytes int) {
 	b.accounts.add(a.id, a.socket, int64(bytes))
 }
 
-// peerMemoryAccounts charges a peer's unhandled messages to the memory budget. Client IPs are
-// unknown here, so all sockets are treated as one client. A nil value charges nothing.
+// peerMemoryAccounts charges a peer's unhandled messages to the memory budget. The owner does not
+// know the client IPs, so all sockets count as one client. A nil pointer is valid and does nothing.
 type peerMemoryAccounts struct {
 	budget *membudget.Budget
 	evict  func(id wire.StreamID, socket actor.SocketID) // must not block

@@ -108,14 +108,15 @@ func TestBacklogs(t *testing.T) {
 	}
 }
 
-// Remote messages count against the memory budget until handled, and the largest socket is evicted.
+// Messages from a peer count against the memory budget until they are handled. At the limit, the
+// socket that uses the most memory is evicted.
 func TestRemoteMessageAccounting(t *testing.T) {
 	withStream(t, func(c *streamFixture) {
 		const mib = 1 << 20
 		l := membudget.New(10 * mib)
 		defer l.Close()
 		rejected, free := false, make(chan struct{})
-		var held []func(int64) // by the runtime
+		var held []func(int64) // Hold functions of the messages that the runtime has accepted
 		c.host.take = func(a record.InboundMessage) error {
 			if !rejected {
 				rejected = true
@@ -207,7 +208,7 @@ func TestEvictionKeepsResentMessages(t *testing.T) {
 
 // Messages between objects count against the memory budget until acknowledged.
 func TestObjectMessageAccounting(t *testing.T) {
-	withStream(t, func(c *streamFixture) { // not a ClientGateway
+	withStream(t, func(c *streamFixture) { // the fixture's gateway is not a ClientGateway
 		c.host.take = func(record.InboundMessage) error { return nil }
 		l := c.relay.cfg.Budget
 		c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text, Data: make([]byte, 1000)})

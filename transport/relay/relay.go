@@ -52,11 +52,12 @@ type Config struct {
 	// sockets between objects.
 	Gateways map[uint64]record.Gateway
 
-	// Heartbeat is the heartbeat interval of a link. Three silent intervals break the link. Default
-	// 1 s.
+	// Heartbeat is the interval between heartbeats on a link. A link that receives nothing for
+	// three intervals is closed. Default 1 s.
 	Heartbeat time.Duration
-	// QueueBytes limits the frames queued for one peer. At the limit the largest stream is reset.
-	// Default: an eighth of the memory budget, at least 16 MiB.
+	// QueueBytes limits the size of the frames queued for one peer. Above the limit, the frames of
+	// the largest stream are dropped and its gateway must reattach. The default is an eighth of the
+	// memory budget, but at least 16 MiB.
 	QueueBytes int
 	// OwnerTimeout is how long sockets stay open while their object has no owner. Default 30 s.
 	OwnerTimeout time.Duration
@@ -83,10 +84,10 @@ func (c *Config) Validate() error {
 // Relay connects local gateways to the owners of their objects, and local objects to remote
 // gateways.
 //
-// The lock order is frameSink.mu, streamTableSlot.mu, gatewayStream.mu; then the locks of Relay, linkPool or
-// ownerWatcher; then those of queues, flow control and receivers; and taskGroup.mu last. Only
-// frameSink.mu is held while a gateway receives a frame. No lock is held during I/O or a call to
-// the host.
+// The lock order starts with frameSink.mu, streamTableSlot.mu and gatewayStream.mu. Next come the
+// locks of Relay, linkPool and ownerWatcher, and then the locks of queues, flow control and
+// receivers. taskGroup.mu is last. Only frameSink.mu is held while a gateway receives a frame. No
+// lock is held during I/O or a call to the host.
 type Relay struct {
 	host        SocketHost
 	resolver    link.OwnerResolver
@@ -192,8 +193,8 @@ func (rl *Relay) deliver(from ownerRoute, id wire.StreamID, f record.Frame) {
 	}
 }
 
-// gone handles FrameGone, which is valid from any route. It also closes the client's side, because
-// the FrameClose may have been dropped while the stream had no route.
+// gone handles FrameGone, which is accepted from any route. It also closes the client's connection,
+// because the preceding FrameClose may have been dropped while the stream had no route.
 func (rl *Relay) gone(id wire.StreamID, socket actor.SocketID) {
 	open := false
 	st := rl.streams.with(id, nil, func(st *gatewayStream) {
@@ -206,7 +207,7 @@ func (rl *Relay) gone(id wire.StreamID, socket actor.SocketID) {
 	}
 }
 
-// moved handles an owner's request to reattach.
+// moved is called when an owner tells the gateway to reattach a stream.
 func (rl *Relay) moved(from ownerRoute, id wire.StreamID) {
 	rl.streams.with(id, nil, func(st *gatewayStream) { st.lostLocked(from) })
 }

@@ -8,8 +8,8 @@ import (
 )
 
 // ownerRoute is a connection to a presumed owner: the local runtime or a socket link. Its methods
-// do not block, and those that send must be called without locks. Results arrive through
-// Relay.deliver, moved and lost.
+// do not block. The caller must hold no lock when it calls a method that sends. Results arrive
+// through Relay.deliver, Relay.moved and Relay.lost.
 type ownerRoute interface {
 	attach(id wire.StreamID, a wire.AttachRequest)
 	message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message)

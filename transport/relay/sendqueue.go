@@ -47,8 +47,8 @@ func (q *sendQueue) requeue(all socketSet) {
 	}
 }
 
-// next returns the next item to send. It reports false if there is none or the link's window is
-// full; in the latter case waiter is flushed later.
+// next returns the next item to send. It reports false if nothing can be sent now. If that is
+// because the link's window is full, waiter.flush is called once there is room.
 func (q *sendQueue) next(to ownerRoute, waiter windowWaiter) (p outboundMessage, ok bool) {
 	for !q.paused && len(q.ready) > 0 {
 		s := q.ready[0]
@@ -72,8 +72,8 @@ func (q *sendQueue) next(to ownerRoute, waiter windowWaiter) (p outboundMessage,
 	return outboundMessage{}, false
 }
 
-// release returns size bytes to the window of the route, which may be nil. Bytes sent on earlier
-// routes are ignored.
+// release frees size bytes in the flow control window of the given route, which may be nil. Bytes
+// that were sent on earlier routes are ignored.
 func (q *sendQueue) release(on ownerRoute, size int) {
 	if size = min(size, q.inFlight); size > 0 && on != nil {
 		q.inFlight -= size

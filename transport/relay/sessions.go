@@ -14,9 +14,9 @@ import (
 const (
 	// resumeTimeout is how long a disconnected client has to resume its session.
 	resumeTimeout = 30 * time.Second
-	// maxDetached limits detached sessions. At the limit the oldest expires early.
+	// maxDetached limits the sessions awaiting a resume. At the limit, the oldest expires early.
 	maxDetached = 65_536
-	// Clients are probed after probePause, probeFrames or probeBytes, whichever comes first.
+	// Probes are probePause apart, unless probeFrames frames or probeBytes bytes arrive sooner.
 	probePause  = 250 * time.Millisecond
 	probeFrames = 256
 	probeBytes  = 512 << 10
@@ -51,7 +51,7 @@ func (st *gatewayStream) detachLocked(socket actor.SocketID, info actor.CloseInf
 		st.closeLocked(socket, wire.SocketClosed{Info: info})
 		return false
 	}
-	if s.opening != nil { // the object may still accept it
+	if s.opening != nil { // the object may still accept the socket
 		s.opening, s.confirmed = nil, st.frames.last
 		st.frames.sessions = true
 	}
@@ -70,8 +70,8 @@ func (st *gatewayStream) deliveredLocked() uint64 {
 
 const reasonBehind = "the client is too far behind"
 
-// closeLaggingLocked closes the sessions with too many unconfirmed frames. It returns those that
-// are still connected.
+// closeLaggingLocked closes the sessions that have too many unconfirmed frames. It returns the
+// sockets whose client is still connected, which the caller must close at the gateway.
 func (st *gatewayStream) closeLaggingLocked() (ended []actor.SocketID) {
 	half, behind := st.frames.behind(st.relay.cfg.Budget.UnconfirmedLimit())
 	if !behind {
@@ -168,7 +168,6 @@ func (d *sessionExpiry) run() {
 	}
 }
 
-// expireSession closes a socket if it is still detached.
 func (rl *Relay) expireSession(a detachedSocket) {
 	rl.streams.with(a.id, nil, func(st *gatewayStream) {
 		if s := st.sockets[a.socket]; s != nil && s.detached != nil && s.closing == nil {

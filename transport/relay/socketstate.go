@@ -11,7 +11,7 @@ import (
 // socketState tracks a socket from its handshake until the object has recorded its close.
 type socketState struct {
 	id           actor.SocketID
-	opening      *pendingOpen // nil once the object has accepted it
+	opening      *pendingOpen // nil once the object has accepted the socket
 	disconnected bool         // closed at the gateway
 	unacked      []unackedMessage
 	bytes        int                // total size of unacked
@@ -21,7 +21,7 @@ type socketState struct {
 
 	session   bool               // the client has a session key
 	confirmed uint64             // last retained frame that the client confirmed
-	replayed  uint64             // number of FrameOpen or of the last replayed frame
+	replayed  uint64             // sequence number of the last replayed frame, initially that of FrameOpen
 	detached  *wire.SocketClosed // the close to report unless the client resumes
 
 	// account charges the unacknowledged messages to the memory budget. It is nil while an external
@@ -108,7 +108,7 @@ func (s *socketState) advanceReplay(number uint64) bool {
 // socketSet holds a stream's sockets. It is guarded by gatewayStream.mu.
 type socketSet map[actor.SocketID]*socketState
 
-// accepted returns the sockets that the object has or may have accepted.
+// accepted returns the sockets that the object has accepted or may have accepted.
 func (all socketSet) accepted() (ids []actor.SocketID) {
 	for id, s := range all {
 		if s.opening == nil {
@@ -139,7 +139,7 @@ func (all socketSet) connected() (ids []actor.SocketID) {
 }
 
 // confirmed returns the highest frame number, at most limit, that every resumable client has
-// confirmed. some reports whether there are any resumable clients.
+// confirmed. The second result is false if there are no resumable clients.
 func (all socketSet) confirmed(limit uint64) (number uint64, some bool) {
 	for _, s := range all {
 		if s.confirms() {

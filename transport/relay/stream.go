@@ -17,9 +17,9 @@ var errLinkBroke = errors.New("transport: socket link to the owner failed")
 
 // gatewayStream is the gateway's side of the traffic between one gateway and one object.
 //
-// A stream has at most one route, and drops frames from any other, which fences deposed owners. It
-// switches routes only when a node proves its ownership with FrameAttached. Without a route, its
-// sockets stay open and their messages are buffered.
+// A stream has at most one route. It drops frames from other routes, so a former owner cannot reach
+// the clients. It switches routes only when a node proves its ownership with FrameAttached. While
+// the stream has no route, its sockets stay open and their messages are buffered.
 type gatewayStream struct {
 	relay *Relay
 	id    wire.StreamID
@@ -40,7 +40,7 @@ type gatewayStream struct {
 }
 
 func (st *gatewayStream) messageLocked(socket actor.SocketID, number uint64, m actor.Message) {
-	if s := st.sockets[socket]; s != nil && !s.disconnected { // otherwise the gateway is about to close it
+	if s := st.sockets[socket]; s != nil && !s.disconnected { // drop the message if the socket is being closed
 		s.add(unackedMessage{number, m})
 		st.out.add(s)
 	}
@@ -63,7 +63,7 @@ func (st *gatewayStream) closeLocked(socket actor.SocketID, c wire.SocketClosed)
 		return
 	}
 	st.out.add(s)
-	st.relay.tasks.spawn(st.flush) // the caller may hold frameSink.mu
+	st.relay.tasks.spawn(st.flush) // flush in a new goroutine, because the caller may hold frameSink.mu
 }
 
 // flush sends queued messages, unless another goroutine is already doing so.
@@ -151,9 +151,10 @@ func (st *gatewayStream) applyFrame(from ownerRoute, f record.Frame) (v deferred
 	return v
 }
 
-// adoptRouteLocked handles FrameOpen from a new route. The stream's first socket adopts that route,
-// since only an owner sends FrameOpen. If there are other sockets, they may have missed frames, so
-// the stream reattaches and the frame is replayed.
+// adoptRouteLocked handles FrameOpen from a new route, and reports whether the stream switched to
+// that route. It switches for its first socket, because only an owner sends FrameOpen. If it has
+// other sockets, they may have missed frames. The stream then reattaches instead, and the owner
+// replays FrameOpen along with the missed frames.
 func (st *gatewayStream) adoptRouteLocked(from ownerRoute) bool {
 	if st.route == nil && !st.sockets.needOwner() {
 		st.setRouteLocked(from)
@@ -163,7 +164,7 @@ func (st *gatewayStream) adoptRouteLocked(from ownerRoute) bool {
 	return false
 }
 
-// seenLocked reports whether a retained frame is a duplicate, and records it otherwise.
+// seenLocked reports whether f is a duplicate of a retained frame. It records new retained frames.
 func (st *gatewayStream) seenLocked(f record.Frame, v *deferredFrameWork) bool {
 	if f.Number == 0 || f.Kind == record.FrameAck {
 		return false
@@ -306,7 +307,6 @@ func (st *gatewayStream) lostLocked(from ownerRoute) {
 	}
 }
 
-// searchLocked starts an owner search unless one is running.
 func (st *gatewayStream) searchLocked() {
 	if !st.searching {
 		st.searching = st.relay.tasks.spawn((&ownerSearch{stream: st, relay: st.relay}).run)
@@ -338,7 +338,7 @@ func (st *gatewayStream) evict(id actor.SocketID) {
 			return
 		}
 		if len(s.unacked) > 0 {
-			s.closing = nil // 1013 replaces a pending close, to tell the owner that messages are missing
+			s.closing = nil // replace any pending close with code 1013, which tells the owner that messages are missing
 		}
 		st.out.release(st.route, s.dropAll())
 		open = !s.disconnected

@@ -22,7 +22,7 @@ import (
 
 // scriptedHost is a SocketHost controlled by the test.
 type scriptedHost struct {
-	gateway record.Gateway // the relay's
+	gateway record.Gateway // registered by the relay
 	take    func(record.InboundMessage) error
 }
 
@@ -222,7 +222,7 @@ func TestHandshakeSurvivesReattach(t *testing.T) {
 					if err := c.relay.Prepare(st.Context(), target.ID, socket, false, link.ShardOwner{Local: true}); err != nil {
 						t.Error(err)
 					}
-					if !others { // the object closes it, and so does its client
+					if !others { // close the stream's only open socket
 						c.deliver(record.Frame{Kind: record.FrameClose, Socket: c.socket, Number: 2})
 					}
 					c.relay.local.closed(c.id, record.NewSocketID(2, 6), wire.SocketClosed{})
@@ -239,7 +239,8 @@ func TestHandshakeSurvivesReattach(t *testing.T) {
 	}
 }
 
-// The owner ends a resumed session only if the old connection closes with 1013.
+// A superseded connection whose messages are evicted must report close code 1013, because only that
+// code makes the owner end the resumed session.
 func TestEvictionOfSupersededConnectionIsReported(t *testing.T) {
 	s := &socketState{id: record.NewSocketID(2, 2), disconnected: true}
 	s.add(unackedMessage{number: 1})

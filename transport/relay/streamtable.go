@@ -32,8 +32,8 @@ func (t *streamTable) get(id wire.StreamID) *gatewayStream {
 	return slot.streams[id]
 }
 
-// with calls f on the locked stream. If the stream does not exist, it calls create, or returns nil
-// if create is nil. A stream left without sockets is removed.
+// with locks the stream and calls f on it. A missing stream is first created by create, unless
+// create is nil, in which case with returns nil. If f leaves no sockets, the stream is removed.
 func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *gatewayStream, f func(st *gatewayStream)) *gatewayStream {
 	slot := t.slot(id)
 	for {

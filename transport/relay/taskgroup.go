@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// taskGroup owns the relay's goroutines. Tasks may be started under any other lock.
+// taskGroup tracks the relay's goroutines. Callers may hold other locks when they start a task.
 type taskGroup struct {
 	ctx    context.Context // canceled by stop
 	cancel context.CancelFunc
@@ -45,7 +45,7 @@ func (t *taskGroup) add() bool {
 
 func (t *taskGroup) done() { t.running.Done() }
 
-// spawnChild runs f in a new goroutine, even after stop. The caller must be a task.
+// spawnChild runs f in a new goroutine, even after stop. Only a running task may call it.
 func (t *taskGroup) spawnChild(f func()) { t.running.Go(f) }
 
 // stop cancels ctx and rejects new tasks.

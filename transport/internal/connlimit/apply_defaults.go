@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// Default sets a zero limit to def, and rejects a negative one.
+// Default sets *v to def if *v is zero. It returns an error if *v is negative.
 func Default[T int | int64 | time.Duration](v *T, def T, name string) error {
 	*v = cmp.Or(*v, def)
 	if *v < 0 {

@@ -34,8 +34,8 @@ type PreAuthConn struct {
 	evicted bool // guarded by PreAuthLimiter.mu
 }
 
-// NewPreAuthLimiter returns a limiter that admits up to limit connections from known peers and as
-// many from unknown addresses. Each unknown address may have up to perAddress connections.
+// NewPreAuthLimiter returns a limiter with one pool for known peers and one for unknown addresses.
+// Each pool holds up to limit connections. One unknown address may hold up to perAddress of them.
 func NewPreAuthLimiter(limit, perAddress int, known *KnownPeers) *PreAuthLimiter {
 	return &PreAuthLimiter{limit: limit, perAddress: perAddress, known: known}
 }

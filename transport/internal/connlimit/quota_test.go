@@ -9,7 +9,7 @@ import (
 )
 
 func TestQuotaPerAddress(t *testing.T) {
-	const limit = 1600 // scarce from 1,280 slots, then 100 per address
+	const limit = 1600 // once 1,280 slots are in use, each address is limited to 100
 	s := NewQuota(limit)
 	fill := func(address string, want int) {
 		t.Helper()

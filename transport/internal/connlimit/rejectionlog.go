@@ -13,9 +13,9 @@ import (
 const (
 	// logInterval is the minimum time between log lines for one address.
 	logInterval = time.Minute
-	// maxTracked limits the tracked addresses. All others share one entry.
+	// maxTracked limits how many addresses are tracked separately. Further ones share one entry.
 	maxTracked = 1024
-	// Rate per second and burst size of the rejections allowed before an address is throttled.
+	// An address is throttled above rejectionRate rejections per second, after an initial burst.
 	rejectionRate  = 10
 	rejectionBurst = 50
 )
@@ -101,7 +101,6 @@ func (r *RejectionLog) due(address netip.Addr, now time.Time) (suppressed int, d
 	return suppressed, true
 }
 
-// forgetLocked removes inactive addresses.
 func (r *RejectionLog) forgetLocked(now time.Time) {
 	for address, state := range r.addresses {
 		if now.Sub(state.loggedAt) >= 2*logInterval {

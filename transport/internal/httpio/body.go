@@ -27,7 +27,7 @@ type TimeoutBody struct {
 	stall   time.Duration
 	trailer http.Header
 
-	mu      sync.Mutex                 // guards the following fields and the order of deadlines
+	mu      sync.Mutex                 // guards the following fields and serializes deadline changes
 	limit   time.Time                  // set by StatusWriter.SetReadDeadline; may be zero
 	began   time.Time                  // start of the pending Read; zero if none
 	ended   bool                       // the body was read to its end, or failed
@@ -145,5 +145,5 @@ func (b *TimeoutBody) applyLocked() {
 	b.setLocked(deadline)
 }
 
-// setLocked ignores errors, which occur only on a closed connection.
+// setLocked sets the read deadline. It ignores errors, which occur only on a closed connection.
 func (b *TimeoutBody) setLocked(t time.Time) { _ = b.conn.SetReadDeadline(t) }

@@ -8,8 +8,8 @@ import (
 
 var errUpgraded = errors.New("transport: connection was upgraded to a WebSocket")
 
-// StatusWriter is the ResponseWriter passed to the runtime. It records the status and intercepts 101,
-// because the WebSocket handshake is written later.
+// StatusWriter is the ResponseWriter passed to the runtime. It records the response status. It does
+// not send status 101, because the gateway writes the WebSocket handshake later.
 type StatusWriter struct {
 	http.ResponseWriter
 

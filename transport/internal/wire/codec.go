@@ -203,7 +203,6 @@ func (r *decoder) uvarint() uint64 {
 	return v
 }
 
-// code reads a close code.
 func (r *decoder) code() int {
 	v := r.uvarint()
 	if v > 0xffff {

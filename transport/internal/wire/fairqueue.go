@@ -52,8 +52,8 @@ func newFairQueue(limit int, l *membudget.Budget) *fairQueue {
 	return &fairQueue{limit: limit, budget: l, ready: make(chan struct{}, 1), streams: make(map[StreamID]*streamQueue)}
 }
 
-// push takes ownership of message. While the queue exceeds its limit, it resets the largest stream.
-// It returns the number of resets.
+// push queues message and takes ownership of it. It then resets streams, largest first, until the
+// queue is within its limit or no stream can be reset. It returns the number of resets.
 func (q *fairQueue) push(id StreamID, message []byte) (resets int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -41,7 +41,8 @@ type MultiplexedConn struct {
 // missedHeartbeats is the number of silent intervals after which the peer is considered dead.
 const missedHeartbeats = 3
 
-// NewMultiplexedConn wraps conn. If more than queueBytes are queued, it resets streams and calls onReset.
+// NewMultiplexedConn wraps conn. When more than queueBytes are queued, the connection drops the
+// unsent messages of its largest streams and calls onReset. A queueBytes of 0 means no limit.
 func NewMultiplexedConn(conn net.Conn, queueBytes int, heartbeat time.Duration, l *membudget.Budget,
 	onReset func(streams int),
 ) *MultiplexedConn {
