@@ -33,7 +33,6 @@ func AdminCommand(s IOStreams, cmd *cobra.Command,
 	return cmd
 }
 
-// adminFlags are the flags shared by all admin commands.
 type adminFlags struct {
 	address   string
 	tokenFile string
@@ -50,9 +49,9 @@ func addAdminFlags(cmd *cobra.Command) *adminFlags {
 	return f
 }
 
-// open validates the flags and returns a client. The address and token fall back to the node's
-// environment variables. The other flags ignore the environment, so that a variable cannot turn on a
-// flag such as --force.
+// open validates the flags and returns a client. --admin and --admin-token-file default to the same
+// environment variables that a node reads. The other flags ignore the environment, so that a
+// variable cannot turn on a flag such as --force.
 func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*AdminClient, error) {
 	for name, value := range map[string]*string{"admin": &f.address, "admin-token-file": &f.tokenFile} {
 		if text, ok := s.LookupEnv(command.EnvironmentName(name)); ok && !cmd.Flags().Changed(name) {
@@ -73,7 +72,7 @@ func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*AdminClient, error)
 	return &AdminClient{f.output.To(s.Stdout), adminclient.New(dialable(f.address), token)}, nil
 }
 
-// dialable replaces a wildcard host, as used in containers, with the loopback address.
+// dialable replaces a wildcard host such as 0.0.0.0 with the loopback address.
 func dialable(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -100,7 +99,7 @@ func retry(ctx context.Context, interval time.Duration, transient func(error) bo
 		if err == nil || !transient(err) {
 			return err
 		}
-		if last == nil || ctx.Err() == nil { // the error of an interrupted attempt is less informative
+		if last == nil || ctx.Err() == nil { // if ctx interrupted this attempt, keep the previous error
 			last = err
 		}
 		if !loadclient.Pause(ctx, interval) {

@@ -103,7 +103,6 @@ func printDecommissionStatus(node *AdminClient, d admin.DecommissionStatus) erro
 	}
 }
 
-// decommissionWaiter waits for decommissioned nodes to leave the cluster.
 type decommissionWaiter struct {
 	clusterPoller
 
@@ -119,11 +118,11 @@ var (
 type leavingNode struct {
 	admin.DecommissionStatus
 
-	activeSince time.Time // since when all overviews have shown the node as not leaving, or zero
+	activeSince time.Time // when overviews began to show the node as not leaving; zero while it is leaving
 }
 
-// wait returns when all the given nodes have left or are no longer listed. From a stale overview, it
-// uses only the state of the node that sent the overview.
+// wait returns when all the given nodes have left or are no longer listed. An overview from a
+// decommissioned node is stale, so wait trusts it only for the state of that node itself.
 func (w decommissionWaiter) wait(ctx context.Context, nodes []placement.NodeID) ([]admin.DecommissionStatus, error) {
 	all := make([]leavingNode, len(nodes))
 	for i, node := range nodes {
@@ -170,7 +169,7 @@ func (w decommissionWaiter) update(l *leavingNode, o cluster.Overview) error {
 		return nil
 	case "leaving":
 		l.activeSince = time.Time{}
-	default: // the decommission was canceled, or the overview predates it
+	default: // either the decommission was canceled, or the responding node has not seen it yet
 		if l.activeSince.IsZero() {
 			l.activeSince = time.Now()
 		}
@@ -208,7 +207,7 @@ func decommissionStatus(o cluster.Overview, name placement.NodeID) admin.Decommi
 type clusterPoller struct {
 	overview     func(context.Context) (cluster.Overview, error)
 	interval     time.Duration
-	retryTimeout time.Duration // how long to tolerate an unreachable address
+	retryTimeout time.Duration // how long to keep retrying while the address is unreachable
 	// staleTimeout is how long to keep polling while the responses may be stale.
 	staleTimeout time.Duration
 }

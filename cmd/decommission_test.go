@@ -47,8 +47,8 @@ func TestDecommissionWaiter(t *testing.T) {
 		name      string
 		waitFor   string
 		responses []response // the last one repeats
-		want      error      // nil: all have left
-		lines     int        // of progress
+		want      error      // nil if all nodes should leave
+		lines     int        // expected number of progress lines
 	}{
 		{"left", "n", []response{{leaving(3), nil}, {leaving(3), nil}, {leaving(1), nil}, {left, nil}}, nil, 2},
 		{"forgotten", "n", []response{{leaving(3), nil}, {forgotten, nil}}, nil, 1},

@@ -37,7 +37,7 @@ func TestOperatingGuide(t *testing.T) {
 	}
 }
 
-// Every command line in the documentation parses.
+// Every holdfast command shown in the documentation has valid flags and arguments.
 func TestCommandsInPages(t *testing.T) {
 	pages, err := filepath.Glob("../docs/*/*.md")
 	if err != nil {

@@ -22,7 +22,7 @@ type serveConfig struct {
 	logLevel       string // debug, info, warn or error
 	logFormat      string // text or json
 
-	// Peer credentials. Without them or --insecure-peers, the node is standalone.
+	// Peer credentials. The node runs standalone unless these or --insecure-peers are set.
 	clusterKeyFile string
 	peerCert       string
 	peerKey        string
@@ -41,8 +41,8 @@ func (c *serveConfig) clustered() bool {
 	return c.clusterKeyFile != "" || c.peerCert != "" || c.cluster.Insecure
 }
 
-// nodeConfig validates the flags, reporting all errors at once, and then loads the secrets that
-// they name.
+// nodeConfig validates the flags and reports all invalid ones in a single error. If they are valid,
+// it loads the secret files and returns the node's configuration.
 func (c *serveConfig) nodeConfig() (holdfast.Config, error) {
 	node := c.node
 	errs := []error{c.validate()}
@@ -79,7 +79,7 @@ func (c *serveConfig) readSecrets(node *holdfast.Config) error {
 
 func (c *serveConfig) validate() error {
 	l := c.node.Limits
-	errs := []error{ // holdfast.Config would silently replace a zero with the default
+	errs := []error{ // reject explicit zeros, which holdfast.Config would silently replace with defaults
 		notZero("http", c.node.HTTPAddr), notZero("admin", c.node.AdminAddr), notZero("data", c.node.Dir),
 		notZero("shards", c.node.Shards), notZero("feature-level", c.node.FeatureLevel), notZero("max-objects", l.Objects),
 		notZero("max-body-bytes", l.BodyBytes), notZero("max-message-bytes", l.MessageBytes),
@@ -127,7 +127,7 @@ func (c *serveConfig) loadKeys(cluster *holdfast.ClusterConfig) (err error) {
 // withFlagNames rewrites each holdfast.FieldError in err to name the flag instead of the field.
 func withFlagNames(err error) error {
 	if several, ok := err.(interface{ Unwrap() []error }); ok {
-		if parts := several.Unwrap(); errors.Join(parts...).Error() == err.Error() { // a plain Join, with no added text
+		if parts := several.Unwrap(); errors.Join(parts...).Error() == err.Error() { // split err only if it adds no text of its own
 			errs := make([]error, len(parts))
 			for i, part := range parts {
 				errs[i] = withFlagNames(part)
@@ -229,8 +229,8 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 		"disable authentication and encryption between nodes")
 }
 
-// setFromEnvironment sets the flags not given on the command line from their environment variables,
-// and reports all invalid values.
+// setFromEnvironment sets each flag from its environment variable, unless the flag was given on the
+// command line. The error lists all invalid values.
 func setFromEnvironment(flags *pflag.FlagSet, lookupEnv func(string) (string, bool)) error {
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -249,7 +249,7 @@ func setFromEnvironment(flags *pflag.FlagSet, lookupEnv func(string) (string, bo
 	return errors.Join(errs...)
 }
 
-// flagsByField maps the fields that a holdfast.FieldError can name to their flags.
+// flagsByField maps each value of holdfast.FieldError.Field to the flag that sets the field.
 func flagsByField() map[string]string {
 	return map[string]string{
 		"HTTPAddr":                "http",

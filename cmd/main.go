@@ -31,8 +31,8 @@ type Program struct {
 	Name    string // shown in help texts; default "holdfast"
 	Classes map[string]actor.Class
 	Version string // default: the module version
-	// Extend, if set, adds commands and flags. Use javascript.Extend from package cmd/javascript for
-	// JavaScript support. It may be called more than once.
+	// Extend, if set, adds commands and flags to the program. It may be called more than once. For
+	// JavaScript support, set it to javascript.Extend from package cmd/javascript.
 	Extend func(Program, IOStreams) Extension
 }
 
@@ -40,7 +40,7 @@ type Program struct {
 type Extension interface {
 	// Commands returns the additional commands.
 	Commands() []*cobra.Command
-	// AddFlags adds flags to the serve command. Each also gets an environment variable.
+	// AddFlags adds flags to the serve command. Each can also be set by an environment variable.
 	AddFlags(flags *pflag.FlagSet)
 	// Configure modifies the node's configuration before the node starts. It may return a nil RunningExtension.
 	Configure(config *holdfast.Config) (RunningExtension, error)
@@ -48,7 +48,7 @@ type Extension interface {
 
 // RunningExtension is the part of an Extension that runs alongside a node.
 type RunningExtension interface {
-	// Attach is called once, after the node has started. An error stops the node.
+	// Attach is called once, after the node has started. If it returns an error, the node stops.
 	Attach(ctx context.Context, node *holdfast.Node) error
 	// Close is called after the node has stopped or failed to start.
 	Close()
@@ -82,12 +82,12 @@ func (p Program) build() holdfast.BuildInfo {
 	return b
 }
 
-// IOStreams connects [Run] to its process. Stdin may be nil; the other fields are required:
+// IOStreams gives [Run] its environment and standard streams. All fields except Stdin are required:
 //
 //	LookupEnv      func(name string) (string, bool)
 //	Stdin          io.Reader
 //	Stdout, Stderr io.Writer
-//	Die            func() // exits immediately after a fatal disk error
+//	Die            func() // called after a fatal disk error; must exit the process immediately
 type IOStreams = command.IOStreams
 
 // Run runs one command line and returns its exit code; see [Main]. Canceling ctx shuts a running

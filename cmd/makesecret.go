@@ -140,7 +140,7 @@ func (m kubeSecretCreator) validateExisting(ctx context.Context) error {
 	return nil
 }
 
-// newSecret generates values in the format of "head -c 32 /dev/urandom | base64".
+// newSecret returns a Secret with a random cluster key and admin token, each 32 bytes in base64.
 func newSecret(namespace, name string) kube.Secret {
 	random := func() []byte {
 		var b [secretBytes]byte

@@ -30,7 +30,7 @@ import (
 type fakeKubernetes struct {
 	*httptest.Server
 
-	directory   string // of a service account
+	directory   string // service account directory
 	environment map[string]string
 
 	mu      sync.Mutex // guards the following fields

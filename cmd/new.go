@@ -206,7 +206,7 @@ func (g moduleGenerator) copySource(ctx context.Context) error {
 			return err
 		}
 	}
-	return g.copyFile("go.sum", "go.sum") // saves lookups in the checksum database
+	return g.copyFile("go.sum", "go.sum") // reuse Holdfast's checksums, to avoid lookups in the checksum database
 }
 
 func (g moduleGenerator) copyFile(from, to string) error {

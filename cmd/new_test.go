@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// A module created without flags builds without any files outside its directory, as a container
-// build requires. The resulting program has the JavaScript commands.
+// By default, "holdfast new" creates a module that needs no files outside its own directory, so
+// that it can be built in a container. The resulting program has the JavaScript commands.
 func TestNewFromCheckout(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a copy of Holdfast")

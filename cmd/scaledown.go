@@ -151,7 +151,7 @@ func (s scaleDownCommand) excessNodes(o cluster.Overview) ([]placement.NodeID, e
 	return leave, nil
 }
 
-// ordinal parses a StatefulSet pod name. Suffixes such as "03" and "3x" do not match.
+// ordinal returns the number that follows prefix in a pod name. It rejects "03", "3x" and the like.
 func ordinal(name, prefix string) (int, bool) {
 	text, ok := strings.CutPrefix(name, prefix)
 	if !ok {
@@ -161,8 +161,8 @@ func ordinal(name, prefix string) (int, bool) {
 	return number, err == nil && strconv.Itoa(number) == text && number >= 0
 }
 
-// precheck fails early if the control group's leader would reject the scale-down halfway through.
-// The leader still makes the final decision.
+// precheck returns an error if too few nodes would remain. The control group's leader enforces that
+// rule too, but only per decommission, so it would reject the scale-down halfway through.
 func (s scaleDownCommand) precheck(o cluster.Overview, excess []placement.NodeID) error {
 	left, marked := 0, 0
 	for _, node := range o.Nodes {
@@ -214,8 +214,8 @@ func (s scaleDownCommand) decommissionAll(ctx context.Context, o cluster.Overvie
 	return nil
 }
 
-// decommissionOne retries transient errors, because the responding node may be starting or
-// decommissioned.
+// decommissionOne starts decommissioning a node. It retries transient errors, because the request
+// may reach a node that is still starting or has already left the cluster.
 func (s scaleDownCommand) decommissionOne(ctx context.Context, node placement.NodeID) error {
 	began := time.Now()
 	for {

@@ -23,7 +23,7 @@ import (
 // replica per poll.
 type fakeStatefulSet struct {
 	nodes      []cluster.NodeOverview
-	requests   int      // selects the responding node
+	requests   int      // number of overviews served, which determines the next node to respond
 	log        []string // membership changes
 	reject     string   // node whose decommission is rejected
 	failures   int      // number of upcoming requests that fail
@@ -112,8 +112,8 @@ func TestScaleDown(t *testing.T) {
 		replicas int
 		force    bool
 		prepare  func(*fakeStatefulSet)
-		log      []string // of changes
-		want     string   // in the output, or in the error
+		log      []string // expected membership changes
+		want     string   // expected substring of the output or the error
 		fails    bool
 	}{
 		{name: "two of five", nodes: five, replicas: 3, log: []string{"decommission h-4", "decommission h-3"}, want: "h-4, h-3: left the cluster"},

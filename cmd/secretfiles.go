@@ -44,7 +44,7 @@ func readSecret(path string) ([]byte, error) {
 	return secret, nil
 }
 
-// Group access is allowed, because Kubernetes mounts Secrets that way.
+// Group permissions are not checked, because Kubernetes mounts Secrets with group access.
 const (
 	othersRead  = 0o004
 	othersWrite = 0o002

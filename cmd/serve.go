@@ -179,14 +179,15 @@ func newLogger(w io.Writer, cfg *serveConfig) (*slog.Logger, error) {
 }
 
 const (
-	// gcLimitPercent is the share of a container's limit that becomes the Go memory limit. The
-	// headroom covers allocation bursts and kernel socket buffers.
+	// gcLimitPercent sets the Go memory limit as a percentage of the container's memory limit. The
+	// remainder is left for allocation bursts and kernel socket buffers.
 	gcLimitPercent = 80
 	percent        = 100
 )
 
-// applyMemoryLimit returns the process's memory limit in bytes, or 0 if there is none. GOMEMLIMIT takes
-// precedence over the cgroup limit. If the cgroup limit applies, it also configures the garbage collector.
+// applyMemoryLimit returns the process's memory limit in bytes, or 0 if there is none. The limit is
+// GOMEMLIMIT if that is set. Otherwise it is the cgroup limit, and applyMemoryLimit sets the Go
+// memory limit to gcLimitPercent of that value.
 func applyMemoryLimit() uint64 {
 	if limit := health.RuntimeMemoryLimit(); limit > 0 {
 		return limit

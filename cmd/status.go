@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// maxProblems limits the problems in table output. JSON output lists all.
+// maxProblems limits how many problems the table shows. The JSON output lists all of them.
 const maxProblems = 10
 
 // errDegraded makes the program exit with the code exitDegraded.
@@ -194,7 +194,7 @@ owner. Unknown values are shown as ?.`,
 	})
 }
 
-// memberState returns the most significant of a node's states.
+// memberState returns the STATE column for a node. If several states apply, the first case wins.
 func memberState(n cluster.NodeOverview) string {
 	switch {
 	case n.State == "left" || n.State == "gone":
@@ -212,7 +212,6 @@ func memberState(n cluster.NodeOverview) string {
 	}
 }
 
-// orUnknown formats n, or returns "?" if it is nil.
 func orUnknown[T int | uint64](n *T) string {
 	if n == nil {
 		return "?"
@@ -279,7 +278,6 @@ func replicaNames(replicas []cluster.ReplicaOverview) string {
 	return strings.Join(names, ",")
 }
 
-// maxLag formats the largest replica lag, or "?" if any is unknown.
 func maxLag(replicas []cluster.ReplicaOverview) string {
 	var most uint64
 	for _, r := range replicas {

@@ -30,7 +30,7 @@ func writeArtifacts(output, dir string, r *report.Result, workloads []workload.W
 	for _, f := range r.Faults {
 		words := strings.Fields(f.What)
 		if len(f.Nodes) == 1 {
-			words[1] = f.Nodes[0] // a replay must hit the same node, even if ownership differs
+			words[1] = f.Nodes[0] // name the node, so that a replay hits it even if the shard owners differ
 		}
 		fmt.Fprintf(&schedule, "%s # %s\n", strings.Join(words, " "), f.What)
 	}
@@ -105,8 +105,8 @@ func readHistory(path string) (history []workload.Op, err error) {
 	}
 }
 
-// copyNodeFiles copies the nodes' logs and metrics, and optionally their data. It does not copy the
-// cluster key or admin token.
+// copyNodeFiles copies the nodes' logs and metrics from dir to output. If data is set, it also
+// copies their data directories. It never copies the cluster key or admin token.
 func copyNodeFiles(output, dir string, data bool) error {
 	old, err := filepath.Glob(filepath.Join(output, "*.metrics")) // left by an earlier run
 	errs := []error{err}

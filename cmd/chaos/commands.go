@@ -68,7 +68,7 @@ func recheck(p Program, dir string, out io.Writer) (*report.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &report.Result{Exceeded: before.Exceeded, Untested: before.Untested} // not derivable from the history
+	r := &report.Result{Exceeded: before.Exceeded, Untested: before.Untested} // the history does not record these problems
 	if len(history) != before.Stats.Ops {
 		r.Untested = append(r.Untested, fmt.Sprintf("the history has %d of %d operations", len(history), before.Stats.Ops))
 	}

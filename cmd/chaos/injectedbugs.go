@@ -27,11 +27,11 @@ type injectedBug struct {
 	workloads string
 	schedule  []string
 	maxRuns   int
-	tune      func(*options) // optional
+	tune      func(*options) // adjusts the options of the run; may be nil
 }
 
-// injectedBugs returns the bugs that real processes expose quickly. Bugs that depend on rare timing
-// are covered by the simulation tests of cmd/holdfast.
+// injectedBugs returns the bugs that a short run on real processes can detect. Bugs that depend on
+// rare timing are covered by the simulation tests of cmd/holdfast.
 func injectedBugs() []injectedBug {
 	times := func(n int, faults ...string) (all []string) {
 		for range n {
@@ -56,8 +56,8 @@ func hangEachDisk() []string {
 	return []string{"disk-hang node-1 5s", "disk-hang node-2 5s", "disk-hang node-3 5s"}
 }
 
-// manyReaders puts readers on every node. It uses only two shards, so that each shard always has a
-// write in flight. A hung disk then blocks the shard's Raft loop.
+// manyReaders adds enough clients to have readers on every node. It uses only two shards, so that
+// each shard always has a write in flight and a hung disk blocks the shard's Raft loop.
 func manyReaders(o *options) {
 	o.clients, o.every, o.cluster.shards = 24, 200*time.Millisecond, 2
 }
@@ -106,7 +106,7 @@ func detectAll(ctx context.Context, p Program, names []string, out, progress io.
 	return nil
 }
 
-// detect repeats runs with the bug until one detects it.
+// detect runs a cluster with the bug until a run detects it, at most m.maxRuns times.
 func (m injectedBug) detect(ctx context.Context, p Program, progress io.Writer) (run int, finding string, err error) {
 	for run = 1; run <= m.maxRuns && ctx.Err() == nil; run++ {
 		if finding, err = m.try(ctx, p, uint64(run), progress); err != nil || finding != "" {
@@ -142,7 +142,8 @@ func (m injectedBug) try(ctx context.Context, p Program, seed uint64, progress i
 	return firstFinding(t.result), nil
 }
 
-// firstFinding returns a violation or a failure to recover, or "" if the run had neither.
+// firstFinding describes the run's first violation or, if there was none, the first fault from
+// which the cluster did not recover. It returns "" if the run had neither.
 func firstFinding(r *report.Result) string {
 	for _, a := range r.Anomalies {
 		return a.Workload + ": " + a.Text

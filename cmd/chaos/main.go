@@ -41,7 +41,7 @@ func Main(p Program) {
 		p.Workloads = Workloads()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	if !netfault.Isolated() { // the child in the namespaces gets each Ctrl-C twice, so only its parent handles a second press
+	if !netfault.Isolated() { // the isolated child receives each Ctrl-C twice, from the terminal and from its parent
 		context.AfterFunc(ctx, stop) // a second signal kills the process
 	}
 	if len(os.Args) > 1 && os.Args[1] == nodeCommand {
@@ -50,7 +50,7 @@ func Main(p Program) {
 	// Faults must be undone even if the terminal closes, so SIGPIPE and SIGHUP must not be fatal.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	if !signal.Ignored(syscall.SIGHUP) {
-		ctx, _ = signal.NotifyContext(ctx, syscall.SIGHUP) // never stopped
+		ctx, _ = signal.NotifyContext(ctx, syscall.SIGHUP) // the handler stays installed until the process exits
 	}
 	if netfault.Isolated() {
 		os.Exit(isolatedExitOffset + int(execute(ctx, p)))
@@ -113,8 +113,8 @@ Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 an availability
 	return root
 }
 
-// isolated calls do, inside new Linux namespaces if they are wanted and available. To enter the
-// namespaces it re-executes the program, and then returns the child's verdict.
+// isolated calls do. If wanted is set and Linux namespaces are available, it instead re-executes
+// the program in new namespaces. The child process then calls do, and isolated returns its verdict.
 func isolated(wanted bool, do func() error) error {
 	if netfault.Isolated() {
 		return do()

@@ -124,8 +124,9 @@ func givenFlags(flags *pflag.FlagSet) map[string][]string {
 	return all
 }
 
-// restoreFlags applies the flags of a recorded run, except output flags and those already set. A
-// report may be untrusted, so flags that select a program or cluster must be given again.
+// restoreFlags applies the flags of a recorded run. It skips --output, --schedule, --view and any
+// flag that is already set. Flags that select a program or cluster are never restored, because the
+// report may be untrusted; restoreFlags returns an error unless the user has given them again.
 func restoreFlags(flags *pflag.FlagSet, run map[string][]string) error {
 	var errs []error
 	for name, values := range run {
@@ -190,7 +191,6 @@ func (o *options) scheduled() ([]plan.Fault, error) {
 	return faults, nil
 }
 
-// chosen returns the workloads selected by --workloads.
 func (o *options) chosen(all []workload.Workload) []workload.Workload {
 	if len(o.workloads) == 0 {
 		return all

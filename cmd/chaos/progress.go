@@ -46,7 +46,8 @@ func (r *runner) setPhase(now string, affected ...string) {
 	r.phase, r.affected = now, affected
 }
 
-// sampleTimeout is longer than a node waits for an unreachable peer when it serves a status request.
+// sampleTimeout limits a status request. It must exceed the time that the responding node spends
+// waiting for an unreachable peer.
 const sampleTimeout = 3 * time.Second
 
 // sampleOwners periodically records the owner of each shard until ctx ends.
@@ -54,7 +55,7 @@ func (r *runner) sampleOwners(ctx context.Context) {
 	for more := true; more; more = loadclient.Pause(ctx, sampleEvery) {
 		at := r.load.Now()
 		asking, cancel := context.WithTimeout(ctx, sampleTimeout)
-		owners, _ := r.target.Monitor().Owners(asking) // empty if unknown
+		owners, _ := r.target.Monitor().Owners(asking) // on error, record a sample without owners
 		cancel()
 		r.mu.Lock()
 		r.samples = append(r.samples, report.ShardOwnersSample{At: at, Owners: owners})
@@ -62,7 +63,6 @@ func (r *runner) sampleOwners(ctx context.Context) {
 	}
 }
 
-// showProgress updates the view until ctx ends.
 func (r *runner) showProgress(ctx context.Context) {
 	from, looked := 0, r.load.Now()
 	state := tui.State{Title: fmt.Sprintf("seed %d, %s", r.result.Seed, r.result.Target)}
@@ -87,14 +87,14 @@ func (r *runner) showProgress(ctx context.Context) {
 		looked = at
 		state.SinceResponse = report.SinceResponse(ops, lastResponse, at)
 		if state.Phase == phaseChecking {
-			clear(state.SinceResponse) // the clients have stopped
+			clear(state.SinceResponse) // the clients have stopped, so a lack of responses is not an outage
 		}
 		r.view.Show(state)
 	}
 }
 
-// displayNodes returns the nodes to display: current owners, affected nodes, and those shown
-// before.
+// displayNodes returns the nodes to display. It includes the current shard owners, the nodes
+// affected by the current fault, and every node that was displayed before.
 func displayNodes(owners []string, before []tui.Node, affected []string) (all []tui.Node) {
 	for _, n := range before {
 		all = append(all, tui.Node{Name: n.Name})

@@ -24,8 +24,8 @@ import (
 const (
 	formTimeout   = 2 * time.Minute  // for the nodes to form a cluster
 	readTimeout   = 3 * time.Minute  // for the final reads
-	shortTimeout  = 15 * time.Second // replaces longer timeouts after a failed recovery or an interrupt
-	faultInterval = time.Second / 2  // before and between faults
+	shortTimeout  = 15 * time.Second // used in place of the longer timeouts after a failed recovery or Ctrl-C
+	faultInterval = time.Second / 2  // pause before each fault
 	sampleEvery   = 500 * time.Millisecond
 )
 
@@ -99,7 +99,6 @@ func runIn(ctx context.Context, dir string, p Program, o *options, progress io.W
 	return t, nil
 }
 
-// verdict returns a verdictError unless the run passed.
 func verdict(r *report.Result) error {
 	if r.Verdict == report.Passed {
 		return nil
@@ -145,7 +144,8 @@ func (r *runner) execute(ctx context.Context) {
 	r.conclude(context.WithoutCancel(ctx))
 }
 
-// waitHealthy waits until the cluster is healthy. Canceling ctx shortens the wait to shortTimeout.
+// waitHealthy waits until the cluster is healthy or the timeout expires. If ctx is canceled, it
+// keeps waiting for at most shortTimeout.
 func (r *runner) waitHealthy(ctx context.Context, timeout time.Duration) error {
 	waiting, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
@@ -173,7 +173,8 @@ func (r *runner) injectAll(ctx context.Context) {
 	r.result.Untested = append(r.result.Untested, "the run was interrupted")
 }
 
-// faults returns a generator of scheduled or random faults.
+// faults returns a function that produces the nth fault, from the schedule file or at random. The
+// function's late argument reports whether --duration has passed.
 func (r *runner) faults(ctx context.Context) (next func(n int, late bool) (plan.Fault, bool), err error) {
 	if r.options.schedule != "" {
 		faults, err := r.options.scheduled()
@@ -213,7 +214,7 @@ func (r *runner) faults(ctx context.Context) (next func(n int, late bool) (plan.
 		return nil, errors.New("this cluster supports no kind of fault")
 	}
 	return func(n int, late bool) (plan.Fault, bool) {
-		// The generator starts with one fault of each kind.
+		// The first len(kinds) faults cover each kind once. With --duration 0, run exactly those.
 		if late && (r.options.duration > 0 || n >= len(kinds)) {
 			for range len(kinds) - n {
 				f, _ := generator.Next()
@@ -236,7 +237,7 @@ func (r *runner) runFault(ctx context.Context, f plan.Fault) bool {
 	if err == nil {
 		loadclient.Pause(ctx, f.Length)
 	}
-	undoing := context.WithoutCancel(ctx) // even after Ctrl-C
+	undoing := context.WithoutCancel(ctx) // undo the fault even after Ctrl-C
 	if undo != nil {
 		err = errors.Join(err, undo(undoing))
 	}
@@ -250,7 +251,7 @@ func (r *runner) runFault(ctx context.Context, f plan.Fault) bool {
 	switch {
 	case healed == nil:
 		record.Recovered = r.load.Now()
-	case ctx.Err() != nil: // the wait was cut short
+	case ctx.Err() != nil: // the run was interrupted, so the cluster did not get the full --max-heal
 	default:
 		r.result.Exceeded = append(r.result.Exceeded, fmt.Sprintf("%v after %s: %v", r.options.maxHeal, f, healed))
 	}
@@ -261,7 +262,6 @@ func (r *runner) runFault(ctx context.Context, f plan.Fault) bool {
 	return healed == nil && err == nil
 }
 
-// inject resolves the victims of a fault and injects it.
 func (r *runner) inject(ctx context.Context, f plan.Fault) (affected []string, undo plan.Undo, err error) {
 	class, name, named := f.Victims.Object()
 	if !named {
@@ -295,7 +295,7 @@ func (r *runner) conclude(ctx context.Context) {
 	r.result.Decide()
 }
 
-// checkDatabases checks and compares the replicas of all SQL databases. It needs a local cluster.
+// checkDatabases checks and compares the replicas of all SQL databases, on local clusters only.
 func (r *runner) checkDatabases(ctx context.Context) {
 	started, ok := r.target.(*local.Cluster)
 	if !ok {

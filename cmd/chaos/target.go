@@ -21,11 +21,11 @@ import (
 type targetCluster interface {
 	// Endpoints returns the public listeners of all nodes, including those that are down.
 	Endpoints() []workload.Endpoint
-	// Monitor returns nil if no admin address is known.
+	// Monitor returns the cluster's monitor, or nil if no admin address is known.
 	Monitor() *monitor.Monitor
-	// WaitHealthy waits until all nodes, owners and replicas are available.
+	// WaitHealthy waits until every node is up and every shard has an owner and all its replicas.
 	WaitHealthy(ctx context.Context) error
-	// Supports returns the reason why a kind of fault cannot be injected, or nil.
+	// Supports returns an error if this kind of fault cannot be injected.
 	Supports(ctx context.Context, kind plan.Kind) error
 	// Inject starts a fault and returns the affected nodes. owner names the node to hit if the fault targets
 	// plan.Owner; it is "" if no owner is known. The caller must call a non-nil undo even after an error.
@@ -77,7 +77,6 @@ func startLocal(o *options, dir string) (*local.Cluster, error) {
 	return local.Start(cfg)
 }
 
-// saveMetrics saves the metrics of a local cluster under a label.
 func (r *runner) saveMetrics(ctx context.Context, label string) {
 	if started, ok := r.target.(*local.Cluster); ok {
 		started.SaveMetrics(ctx, label)

@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// httpLoad generates closed-loop HTTP load. It spreads its connections evenly over the addresses.
+// httpLoad generates HTTP load. Each client has one connection and sends its next request as soon
+// as it gets a response. The clients are spread evenly over the addresses.
 type httpLoad struct {
 	addresses []string
 	clients   int
@@ -31,7 +32,6 @@ type loadResult struct {
 	unavailable int // 503 and 504 responses
 }
 
-// errUnavailable reports a 503 or 504 response.
 var errUnavailable = errors.New("unavailable")
 
 // run sends requests for the given duration, at least one per connection.
@@ -74,8 +74,8 @@ func (l httpLoad) client(ctx context.Context, client int, end time.Time) (result
 	}
 }
 
-// httpConn is a minimal HTTP/1.1 client. The overhead of a full client would hide part of the
-// difference between the compared servers.
+// httpConn is a minimal HTTP/1.1 client. The overhead of net/http's client would hide part of the
+// difference between the servers being compared.
 type httpConn struct {
 	net.Conn
 

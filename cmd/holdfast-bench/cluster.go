@@ -25,7 +25,6 @@ const (
 	metricWritten = "holdfast_log_written_bytes_total"
 )
 
-// processCluster is a cluster of server processes.
 type processCluster []*process
 
 // startNodes starts a cluster with new data directories under dir and waits until it has settled.
@@ -45,7 +44,7 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 		errs    [members]error
 	)
 	for i := range members {
-		group.Go(func() { // a node is ready only after it has found its peers
+		group.Go(func() { // start the nodes concurrently, because none is ready until it has found its peers
 			started[i], errs[i] = startHoldfast(ctx, o, dir, append([]string{
 				"--name", "n" + strconv.Itoa(i+1), "--shards", strconv.Itoa(shards),
 				"--peer-addr", internal[i], "--gossip", gossip[i], "--join", strings.Join(gossip, ","),
@@ -160,8 +159,8 @@ func (n processCluster) stop() error {
 }
 
 // freeAddresses returns loopback addresses that are free for TCP and UDP. Cluster members need each
-// other's addresses before they start, so they cannot use port 0. If another program takes a port
-// first, the start fails.
+// other's addresses before they start, so they cannot use port 0. The ports are not reserved: if
+// another program takes one first, the member fails to start.
 func freeAddresses(ctx context.Context, count int) (addresses []string, err error) {
 	var listen net.ListenConfig
 	var open []interface{ Close() error }

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	hogs         = 192 // looping objects in the cluster: eight per VM with two CPUs
+	hogs         = 192 // number of looping objects; with two CPUs, this puts eight on each JavaScript VM
 	hogClients   = 8
 	metricLosses = "holdfast_leaderships_lost_total"
 )

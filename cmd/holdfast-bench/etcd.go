@@ -23,7 +23,6 @@ const etcdTool = "go.etcd.io/etcd/v3/tools/benchmark@v3.6.8"
 
 const members = 3
 
-// etcdCluster is a cluster of etcd processes.
 type etcdCluster struct {
 	processCluster
 	tool      string // path of the load generator
@@ -113,7 +112,7 @@ func (e *etcdCluster) waitUp(ctx context.Context) error {
 // putValueBytes approximates the size of the value that an increment stores.
 const putValueBytes = 16
 
-// etcdLoad is a closed-loop load of puts.
+// etcdLoad configures a run of etcd's load generator, in which each client sends one put at a time.
 type etcdLoad struct {
 	endpoints []string
 	conns     int // gRPC connections, which the clients share
@@ -126,7 +125,7 @@ type etcdLoad struct {
 type etcdResult struct {
 	rate     float64 // puts per second
 	p50, p99 time.Duration
-	cpu      time.Duration // used by the load generator
+	cpu      time.Duration // CPU time used by the load generator
 }
 
 func (e *etcdCluster) put(ctx context.Context, p etcdLoad) (etcdResult, error) {

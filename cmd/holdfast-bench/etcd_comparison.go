@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// maxUnavailable limits the 503 and 504 responses per connection and sample. A cluster that exceeds
-// the limit is too unstable to measure.
+// maxUnavailable is how many 503 and 504 responses one connection may get in one round. A cluster
+// that exceeds the limit is too unstable to measure.
 const maxUnavailable = 100
 
-// warmUpPuts is enough for a first estimate of etcd's rate.
+// warmUpPuts is the number of puts sent to get a first estimate of etcd's rate.
 const warmUpPuts = 2000
 
 type roundResult struct {
@@ -69,7 +69,7 @@ type etcdComparison struct {
 	ours   processCluster
 	theirs *etcdCluster
 
-	rate float64 // etcd's rate in its last sample
+	rate float64 // etcd's puts per second in its most recent round
 }
 
 func oneIncrement(int, int) string { return "/objects/Counter/one/increment" }
@@ -224,7 +224,7 @@ func (a *etcdComparison) puts(ctx context.Context, p etcdLoad) (roundResult, err
 // The fastest node is taken to be the owner (or etcd's leader), because the others forward requests.
 func (a *etcdComparison) latency(ctx context.Context, t *resultTable) (owner int, err error) {
 	var ours, theirs [members]roundResults
-	rate := 1.0 / time.Millisecond.Seconds() // sizes etcd's first sample
+	rate := 1.0 / time.Millisecond.Seconds() // initial guess, which determines the number of puts in etcd's first round
 	for range a.rounds {
 		for i := range members {
 			result, err := a.increments(ctx, httpLoad{addresses: a.ours.addresses()[i : i+1], clients: 1, path: oneIncrement})

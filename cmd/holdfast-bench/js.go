@@ -27,7 +27,7 @@ type serverUnderTest struct {
 	*process
 
 	name string
-	root string // path prefix of the class name
+	root string // part of the URL path that precedes the class name
 }
 
 func (s serverUnderTest) increments(clients, objects int) httpLoad {
@@ -44,8 +44,8 @@ const (
 	serverWorkerd
 )
 
-// withServers returns a benchmark that runs measure on new servers. environment applies to the
-// Holdfast processes.
+// withServers returns a benchmark that starts new servers and passes them to measure. The variables
+// in environment are set for the Holdfast processes only.
 func withServers(measure func(context.Context, options, *resultTable, []serverUnderTest) error, environment ...string) benchmark {
 	return func(ctx context.Context, o options, dir string, t *resultTable) error {
 		t.other = "other"
@@ -119,7 +119,7 @@ func startServers(ctx context.Context, o options, dir string, environment []stri
 	return append(servers, serverUnderTest{p, "workerd", "/"}), nil
 }
 
-// packProject builds one environment of the project under dir and returns the path of the bundle.
+// packProject bundles jsProject for a Wrangler environment. It returns the bundle's path under dir.
 func packProject(ctx context.Context, dir, environment string) (string, error) {
 	home, err := os.MkdirTemp(dir, "project-")
 	if err != nil {
@@ -167,8 +167,8 @@ func medianRates(
 	return medians, nil
 }
 
-// addRates compares JavaScript, with and without a Worker, against Go and workerd. workerd always
-// uses a Worker.
+// addRates adds rows that compare Holdfast's JavaScript classes with its Go classes and with
+// workerd. Holdfast is measured with and without a Worker, whereas workerd always uses one.
 func addRates(t *resultTable, what string, servers []serverUnderTest, rates []float64, workerdAim string) {
 	for _, pair := range []struct {
 		ours, other int
@@ -223,7 +223,7 @@ func measureJSMemory(ctx context.Context, o options, t *resultTable, servers []s
 	servers = servers[serverWorker:]
 	grown := make([]float64, len(servers))
 	for i, s := range servers {
-		if err := s.wake(ctx, "first", o.objects/5); err != nil { // start the VMs
+		if err := s.wake(ctx, "first", o.objects/5); err != nil { // start the VMs first, so that their memory is not counted
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		before, err := usageOf(s.cmd.Process.Pid)

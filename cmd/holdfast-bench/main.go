@@ -37,7 +37,7 @@ type options struct {
 	workerd string
 
 	idle  time.Duration
-	quiet time.Duration // time without changes after which a cluster has settled
+	quiet time.Duration // a cluster counts as settled after this long without changes
 }
 
 // quietPeriod is longer than any pause between two rebalancing steps of a new cluster.

@@ -49,7 +49,8 @@ func measureMemory(ctx context.Context, o options, dir string, t *resultTable) (
 		return err
 	}
 	defer func() { err = errors.Join(err, idle.stop()) }()
-	// Create two sets of objects. The first set grows the tables and caches, which the second set reuses.
+	// Create two sets of objects and measure only the second. The first set grows the node's tables
+	// and caches, so that this one-time growth is not counted.
 	var held [2]float64
 	for generation := range held {
 		if err := idle.wake(ctx, "generation-"+strconv.Itoa(generation), o.objects); err != nil {

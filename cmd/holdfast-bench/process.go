@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// Labels of the lines in which a server prints its addresses.
+// A server prints its addresses at startup, on lines that begin with these words.
 const (
 	clientsLine = "clients"
 	adminLine   = "admin"
@@ -28,7 +28,7 @@ const startTimeout = 30 * time.Second
 type process struct {
 	cmd       *exec.Cmd
 	httpAddr  string // HOST:PORT
-	adminAddr string // HOST:PORT; "" where there is none
+	adminAddr string // HOST:PORT, or "" if the server has no admin listener
 }
 
 // launch starts a command and returns a scanner of its standard output.
@@ -86,7 +86,7 @@ func startHoldfastEnv(ctx context.Context, environment []string, o options, dir 
 	return start(ctx, environment, o.holdfast, append(args, flags...)...)
 }
 
-// startSelf starts a baseline server.
+// startSelf re-executes this program as the baseline server for the given role.
 func startSelf(ctx context.Context, role string) (*process, error) {
 	path, err := os.Executable()
 	if err != nil {
@@ -167,7 +167,7 @@ func usageOf(pids ...int) (resourceUsage, error) {
 	return sum, nil
 }
 
-// ownCPU returns the CPU time of this process, which is the client.
+// ownCPU returns the CPU time used by this process, which generates the load.
 func ownCPU() (time.Duration, error) {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {

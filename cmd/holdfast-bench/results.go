@@ -36,7 +36,6 @@ func (t *resultTable) write(out io.Writer) error {
 	return columns.Write(out)
 }
 
-// median returns the middle value, or 0 if values is empty.
 func median[T float64 | time.Duration](values []T) T { return quantile(values, 0.5) }
 
 // quantile returns the given quantile of values, or 0 if there are none.

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	openDatabases     = 400    // fewer than a node keeps open
-	idleDatabases     = 10_000 // far more than a node keeps open
+	openDatabases     = 400    // few enough that a node keeps all of them open
+	idleDatabases     = 10_000 // so many that a node must close most of them
 	endlessStatements = 48
 )
 
@@ -94,8 +94,8 @@ func measureIdleSQL(ctx context.Context, o options, dir string, t *resultTable) 
 	return errors.Join(err, node.kill())
 }
 
-// bytesEach returns the resident memory per object. warm is the number of other objects that are
-// used first, to warm up the server.
+// bytesEach calls method on the given number of objects and returns the growth in resident memory
+// per object. Before measuring, it warms up the server with other objects; warm is their number.
 func (s sqlTarget) bytesEach(ctx context.Context, method string, warm, objects int) (float64, error) {
 	const clients = 8
 	err := s.each(ctx, method, clients, 0, warm)
@@ -157,7 +157,7 @@ func measureEndlessSQL(ctx context.Context, o options, s sqlTarget, t *resultTab
 	return nil
 }
 
-// String returns rate and latencies.
+// String formats the request rate and latencies.
 func (o loadResult) String() string {
 	const precision = 100 * time.Microsecond
 	return fmt.Sprintf("%.0f/s, p50 %v, p99 %v, %d unavailable",

@@ -36,14 +36,15 @@ const main :Workerd.Worker = (
 );
 `
 
-// maxAttempts limits the retries of unavailable objects.
+// maxAttempts limits how often a request is sent while it keeps getting 503 or 504.
 const maxAttempts = 20
 
-// sqlTarget is a node, cluster or workerd that serves numbered objects with one table each.
+// sqlTarget is the server under test: a node, a cluster or workerd. Its objects are named by
+// number, and each has one table.
 type sqlTarget struct {
 	processCluster
 
-	root string // path prefix of the object number
+	root string // part of the URL path that precedes the object's number
 }
 
 func goTarget(n ...*process) sqlTarget { return sqlTarget{n, "/objects/GoRowStore/"} }
@@ -75,7 +76,7 @@ func (s sqlTarget) each(ctx context.Context, method string, clients, from, to in
 	return err
 }
 
-// growth returns the increase of a metric during work.
+// growth calls work and returns how much the metric increased meanwhile, summed over all nodes.
 func (s sqlTarget) growth(ctx context.Context, metric string, work func() error) (float64, error) {
 	before, err := s.sum(ctx, metric)
 	if err == nil {
@@ -128,8 +129,8 @@ const (
 	selectRow  = `SELECT text FROM rows WHERE id = 1`
 )
 
-// perSecond repeats work on each worker for the given duration, at least once, and returns the
-// total rate.
+// perSecond starts the given number of workers. Each calls work at least once, and repeats the call
+// until length has passed. The result is the total number of calls per second.
 func perSecond(ctx context.Context, workers int, length time.Duration, work func(worker int) error) (float64, error) {
 	var done atomic.Int64
 	var running sync.WaitGroup

@@ -28,7 +28,7 @@ func exitCode(err error) int {
 	return 0
 }
 
-// A run with a kill and a partition passes, and its report can be checked again.
+// A run that kills and partitions nodes passes, and the check command accepts its saved history.
 func TestChaos(t *testing.T) {
 	binary := build(t)
 	report := filepath.Join(t.TempDir(), "report")
@@ -36,7 +36,7 @@ func TestChaos(t *testing.T) {
 	if err := os.WriteFile(schedule, []byte("kill Counter/clicks 500ms\npartition owner 1s\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	// Namespaces are not available everywhere; `make chaos` covers them.
+	// Run without namespaces, which are not available everywhere. `make chaos` tests with them.
 	out, err := exec.CommandContext(t.Context(), binary, "--schedule", schedule, "--output", report, "--shards", "4", "--network=false").CombinedOutput()
 	if exitCode(err) != 0 || !strings.Contains(string(out), "all guarantees held") {
 		t.Fatalf("exit code %d, want 0\n%s", exitCode(err), out)

@@ -22,6 +22,6 @@
 // to see which failures the load balancer causes.
 //
 // A client uses one connection, and reconnects after a failure and after every 50 requests. The
-// dial timeout is two seconds. Like any net/http client, it transparently retries reads, and
-// requests of which no byte was sent.
+// dial timeout is two seconds. Like any net/http client, it may silently retry a request after a
+// connection failure, but only if the request is a read or none of it was sent.
 package main

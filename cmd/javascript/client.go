@@ -37,7 +37,7 @@ func (pc *projectClient) call(ctx context.Context, method, what string, query ur
 }
 
 // retryOnFailover retries an idempotent request that a failover interrupted. It needs no backoff,
-// because the node waits for the next owner.
+// because the node holds each request while it waits for the shard to get a new owner.
 func retryOnFailover(operation func() error) (err error) {
 	for range 3 {
 		err = operation()
@@ -86,8 +86,8 @@ func simplifyLoadError(err error) error {
 }
 
 const (
-	trialTimeout   = 30 * time.Second // for nodes to load a version before it is deployed
-	rolloutTimeout = 10 * time.Second // for nodes to switch to it afterwards
+	trialTimeout   = 30 * time.Second // how long nodes get to load a version before it is deployed
+	rolloutTimeout = 10 * time.Second // how long nodes get to switch to a version after it is deployed
 )
 
 // deploy asks all nodes to load a version, and then switches them to that version.
@@ -113,8 +113,8 @@ func (pc *projectClient) deploy(ctx context.Context, version string, percent int
 	return pc.node.Printf(now, "%s runs version %s.\n", pc.name, now.Version[:12])
 }
 
-// runTrial asks all nodes to load a version. It fails if a node cannot, and warns about nodes that
-// do not report.
+// runTrial asks all nodes to load a version without switching to it. It fails if any node cannot
+// load the version. If a node does not report within trialTimeout, runTrial only prints a warning.
 func (pc *projectClient) runTrial(ctx context.Context, version string) error {
 	var started deployments.TrialLoadRequest
 	if err := pc.call(ctx, http.MethodPost, "/trial", url.Values{"version": {version}}, &started); err != nil {
@@ -142,8 +142,8 @@ func (pc *projectClient) runTrial(ctx context.Context, version string) error {
 	return err
 }
 
-// awaitRollout waits until all reporting nodes run the deployment, and warns about those that are
-// late.
+// awaitRollout waits until every node that reports its status runs the given deployment. If some
+// nodes have not switched after rolloutTimeout, it prints a warning and returns nil.
 func (pc *projectClient) awaitRollout(ctx context.Context, number int) error {
 	var late []string
 	err := pc.pollTrial(ctx, rolloutTimeout, func(now deployments.TrialLoadStatus) (bool, error) {
@@ -164,7 +164,7 @@ func (pc *projectClient) awaitRollout(ctx context.Context, number int) error {
 
 var errPollTimeout = errors.New("timed out waiting for nodes")
 
-// pollTrial polls the nodes' reports until done returns true, or fails with errPollTimeout.
+// pollTrial polls the nodes' reports until done returns true. On timeout it returns errPollTimeout.
 func (pc *projectClient) pollTrial(ctx context.Context, timeout time.Duration, done func(deployments.TrialLoadStatus) (bool, error)) error {
 	for began := time.Now(); time.Since(began) < timeout; {
 		var now deployments.TrialLoadStatus

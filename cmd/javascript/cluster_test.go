@@ -21,7 +21,7 @@ type testCluster struct {
 	t     *testing.T
 	args  [][]string
 	stops []func()
-	stdin string // for commands
+	stdin string // standard input of the commands that the test runs
 
 	rotated chan struct{} // receives when a node reports a step of a key rotation
 }
@@ -39,7 +39,7 @@ func startCluster(t *testing.T, nodes int) *testCluster {
 		t.Fatal(err)
 	}
 	c := &testCluster{t: t, stops: make([]func(), nodes), rotated: make(chan struct{}, 16)}
-	// A random loopback subnet keeps the well-known ports free.
+	// The nodes use the default ports, so pick a random loopback subnet to avoid conflicts.
 	host := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(255))
 	for i := range nodes {
 		own := host + fmt.Sprint(i+1)
@@ -125,7 +125,7 @@ func testStreams(out, errs io.Writer) cmd.IOStreams {
 	}
 }
 
-// writeSignal closes written on the first write.
+// writeSignal is a writer that closes its channel on the first write.
 type writeSignal struct {
 	once    sync.Once
 	written chan struct{}

@@ -227,7 +227,7 @@ func TestRoutesOfUnloadableProjectAreReserved(t *testing.T) {
 	c.args[0] = []string{
 		"--data", t.TempDir(), "--http", c.address(0, "--http"), "--admin", c.address(0, "--admin"), "--shards", "8", "--secrets-key-file", keys,
 	}
-	defer c.stop(0) // before its directory is removed
+	defer c.stop(0) // stop the node before its data directory is removed
 	restartWithKey("a")
 	writeProject(t, dir, counterSource("bank "))
 	if err := os.WriteFile(filepath.Join(dir, "wrangler.toml"), []byte("routes = [\"*/bank/*\"]\n"+wranglerFile), 0o644); err != nil {
@@ -245,8 +245,8 @@ func TestRoutesOfUnloadableProjectAreReserved(t *testing.T) {
 	}
 }
 
-// A proxy forwards each request of a deployment but reports an unknown outcome. The deploy command
-// must retry the request.
+// A proxy forwards every request to the node, but replaces every other response with an "unknown
+// outcome" error. The deploy command must retry those requests.
 func TestDeployRetriesUnknownOutcomes(t *testing.T) {
 	c := startCluster(t, 1)
 	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: c.address(0, "--admin")})

@@ -84,7 +84,7 @@ func awaitPrefix(t *testing.T, url, word string) string {
 	return ""
 }
 
-// startDev runs 'holdfast dev' and returns its URL and its further output.
+// startDev runs 'holdfast dev'. It returns the server's URL and a scanner for the remaining output.
 func startDev(t *testing.T, dir string, flags ...string) (address string, output *bufio.Scanner) {
 	t.Helper()
 	read, write := io.Pipe()
@@ -95,7 +95,7 @@ func startDev(t *testing.T, dir string, flags ...string) (address string, output
 	go func() { over <- dev.ExecuteContext(ctx) }()
 	t.Cleanup(func() {
 		cancel()
-		go func() { _, _ = io.Copy(io.Discard, read) }() // unblock the remaining output
+		go func() { _, _ = io.Copy(io.Discard, read) }() // drain the pipe, so that dev does not block while it exits
 		if err := <-over; err != nil {
 			t.Errorf("dev exits with %v", err)
 		}
@@ -175,11 +175,11 @@ func TestDevWatchesBuildInputs(t *testing.T) {
 	write("wrangler.toml", wranglerFile+"[build]\ncommand = 'cp $(ls src/* | tail -1) index.js'\n")
 	write("src/1", counterSource("first "))
 	address, output := startDev(t, dir)
-	if got := get(t, address+"/?id=a"); got != "first 1" { // it waits for the first build
+	if got := get(t, address+"/?id=a"); got != "first 1" { // the request waits for the first build
 		t.Errorf("as soon as dev has an address it responds %q", got)
 	}
 	expectLine(t, output, "clicks runs")
-	go func() { // until dev ends; it may build more than once
+	go func() { // drain the output until dev exits, because it may build more than once
 		for output.Scan() {
 			continue
 		}

@@ -76,7 +76,7 @@ func (e *extension) Configure(config *holdfast.Config) (cmd.RunningExtension, er
 	return attachment(deployments.NewController(config, options, key))
 }
 
-// attachment keeps a nil pointer from becoming a non-nil interface value.
+// attachment returns a nil interface if err is set, instead of one that holds a nil pointer.
 func attachment(a cmd.RunningExtension, err error) (cmd.RunningExtension, error) {
 	if err != nil {
 		return nil, err

@@ -14,7 +14,7 @@ import (
 // startProgram runs a project from testdata/programs and returns its URL.
 func startProgram(t *testing.T, name string) string {
 	t.Helper()
-	// A copy keeps the source tree clean.
+	// Run a copy of the project, so that dev writes nothing to the source tree.
 	dir := t.TempDir()
 	if err := os.CopyFS(filepath.Join(dir, name), os.DirFS("testdata/programs/"+name)); err != nil {
 		t.Fatal(err)

@@ -60,7 +60,7 @@ func (pc *projectClient) tail(ctx context.Context, s cmd.IOStreams, query url.Va
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
-		_ = pc.call(ctx, http.MethodDelete, "/log/"+id, nil, new(struct{})) // otherwise it expires
+		_ = pc.call(ctx, http.MethodDelete, "/log/"+id, nil, new(struct{})) // if this fails, the subscription expires by itself
 	}()
 	printf(s.Stderr, "listening\n")
 	printer := devserver.NewConsoleLogger(s.Stdout).Handler()

@@ -35,7 +35,8 @@ func TestTail(t *testing.T) {
 		return bufio.NewScanner(read)
 	}
 	all, one := listen("--class", "Counter"), listen("--class", "Counter", "--object", "5")
-	// Nodes learn of a subscription asynchronously, so keep logging.
+	// Nodes learn of a subscription asynchronously, so keep sending requests that produce log
+	// output.
 	var talk sync.WaitGroup
 	talk.Go(func() {
 		for ctx.Err() == nil {
@@ -57,7 +58,7 @@ func TestTail(t *testing.T) {
 	cancel()
 	talk.Wait()
 	for _, s := range []*bufio.Scanner{all, one} {
-		for s.Scan() { // unblock the remaining output
+		for s.Scan() { // drain the pipe, so that the command can exit
 		}
 	}
 }

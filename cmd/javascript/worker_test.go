@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Covers static assets, the order of calls on one stub, and the client IP header.
+// Static assets are served, calls on one stub arrive in order, and the Worker sees the client's IP.
 func TestWorkerAndObjects(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{

@@ -45,7 +45,7 @@ type loadRun struct {
 type reportStep struct {
 	name    string
 	start   time.Duration
-	planned bool // no request through the first endpoint may fail
+	planned bool // if set, every request through the first endpoint must succeed
 }
 
 func newLoad(o options) (*loadRun, error) {
@@ -73,7 +73,7 @@ func newLoad(o options) (*loadRun, error) {
 }
 
 // parseEndpoints names each endpoint after the first DNS label of its host. If two names would
-// collide, it uses host and port instead.
+// collide or a host is an IP address, it names all endpoints by host and port instead.
 func parseEndpoints(urls []string) ([]workload.Endpoint, error) {
 	var endpoints []workload.Endpoint
 	seen := make(map[string]bool)
@@ -124,7 +124,7 @@ func (l *loadRun) run(ctx context.Context, progress io.Writer) {
 
 	timeout := verifyTimeout
 	if report.Count(l.clients.History()).Done == 0 {
-		timeout = l.options.timeout // the cluster is unreachable
+		timeout = l.options.timeout // no request got a response, so do not wait long for the final reads
 	}
 	verifying, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
@@ -132,7 +132,7 @@ func (l *loadRun) run(ctx context.Context, progress io.Writer) {
 	close(l.done)
 }
 
-// conclude fills in the result. It holds mu so that no step can start.
+// conclude fills in l.result. It holds mu throughout, so that mark cannot add a step meanwhile.
 func (l *loadRun) conclude(ctx context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 )
 
-// defaultControl is where `mark` and `finish` look for a run.
+// defaultControl is the address at which `mark` and `finish` contact a run by default.
 const defaultControl = "127.0.0.1:8099"
 
 // Main runs the command line and exits with the same codes as holdfast-chaos.

@@ -38,7 +38,7 @@ type Client struct {
 // Number returns the client's zero-based index within its workload.
 func (c *Client) Number() int { return c.number }
 
-// Random returns the client's source of random numbers, which the run's seed determines.
+// Random returns the client's random number generator, which is derived from the run's seed.
 func (c *Client) Random() *rand.Rand { return c.random }
 
 // Pace waits until the next request is due. It returns false when ctx ends.
@@ -50,9 +50,9 @@ func (c *Client) Pace(ctx context.Context) bool {
 	return loadclient.Pause(ctx, every/2+time.Duration(c.random.Int64N(int64(every)+1)))
 }
 
-// Object returns the workload's object with the given class and number, as "Class/ID". All clients
-// of a workload share the same objects. Each run creates new objects. Object retries until ctx ends;
-// the only other error is [ErrNoClass].
+// Object returns the workload's object with the given class and number, as "Class/ID". Each run
+// creates new objects on first use, and all clients of a workload share them. Object returns
+// [ErrNoClass] if the nodes lack the class, and retries after other errors until ctx ends.
 func (c *Client) Object(ctx context.Context, class string, number int) (string, error) {
 	return c.run.object(ctx, c, fmt.Sprint(c.name, " ", class, " ", number), class)
 }
@@ -68,7 +68,6 @@ func (c *Client) Objects() []string {
 	return slices.Sorted(maps.Keys(called))
 }
 
-// newObject asks a node for a new object ID.
 func (c *Client) newObject(ctx context.Context, class string) (string, error) {
 	for {
 		o := c.httpClient().Do(ctx, http.MethodPost, "/ids/"+class, "")

@@ -16,10 +16,11 @@ import (
 const searchTimeout = 20 * time.Second
 
 // Linearizable checks that each object's history is linearizable with respect to model. For each
-// object that fails, it returns the shortest failing prefix with a visualization.
+// object that fails, it returns an anomaly that shows the shortest failing prefix of the history.
 //
-// input and output convert an operation to the arguments of the model's Step. If an operation's outcome is
-// unknown, Step gets a nil output and must accept it. Such an operation may take effect at any later time.
+// The input and output functions convert an operation to the arguments of model.Step. If an
+// operation's outcome is unknown, Step gets a nil output and must accept it. Such an operation may
+// take effect at any time after it started.
 func Linearizable(history []Op, model porcupine.Model, input, output func(Op) any) (found []Anomaly) {
 	objects := make(map[string][]Op)
 	for _, o := range history {

@@ -24,11 +24,11 @@ type Config struct {
 	Workloads []Workload
 	Clients   int               // clients per workload
 	ClientsOf map[string]int    // overrides Clients, by workload name
-	Sticky    bool              // return to the initial endpoint for every request, even after a failure
+	Sticky    bool              // if set, clients return to their initial endpoint at each Pace, even after a failure
 	Every     time.Duration     // mean interval between a client's requests
 	Timeout   time.Duration     // request timeout
 	Seed      uint64            // seeds Client.Random
-	Endpoints func() []Endpoint // returns the current endpoints, at least one
+	Endpoints func() []Endpoint // returns the current endpoints; the result must not be empty
 }
 
 // Run drives the clients of a set of workloads and records their history.
@@ -40,7 +40,7 @@ type Run struct {
 	history []Op
 	pending map[*Client]Op // requests in flight
 	objects map[string]*sharedObject
-	missing map[string]error // workloads whose class the nodes lack
+	missing map[string]error // by workload name; set if the nodes lack a class that the workload needs
 }
 
 // sharedObject is an object that clients share. ready is closed when name and err are set.
@@ -108,7 +108,7 @@ func (r *Run) Read(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Missing returns the reason why a workload was skipped, or nil.
+// Missing returns an [ErrNoClass] error if the named workload was skipped, and nil otherwise.
 func (r *Run) Missing(name string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -150,7 +150,7 @@ func (r *Run) record(c *Client, o Op) Op {
 func (r *Run) CheckLive() []Anomaly {
 	r.mu.Lock()
 	history := slices.Clone(r.history)
-	for _, o := range r.pending { // these may have taken effect
+	for _, o := range r.pending { // include requests in flight, because they may have taken effect
 		o.Number, o.Outcome, o.End = len(history), Unknown, r.Now()
 		history = append(history, o)
 	}

@@ -20,8 +20,8 @@ type Workload interface {
 }
 
 // LiveChecker is a workload that can detect some violations during the run. Requests in flight
-// appear in the history as [Unknown]. CheckLive must be fast, because the same process forwards the
-// nodes' packets.
+// appear in the history as [Unknown]. CheckLive must be fast, because it runs in the process that
+// forwards packets between the nodes and could delay those packets.
 type LiveChecker interface {
 	CheckLive(history []Op) []Anomaly
 }
@@ -33,7 +33,7 @@ type GuaranteeDescriber interface{ Guarantee() string }
 // Outcome is the result of an operation as far as the client knows.
 type Outcome string
 
-// Outcomes.
+// The possible outcomes of an operation.
 const (
 	Done     Outcome = "done"     // the object responded, possibly with a 4xx status
 	Rejected Outcome = "rejected" // certainly not applied
@@ -57,7 +57,7 @@ type Op struct {
 	Response string        `json:"response,omitempty"`
 	Cause    string        `json:"cause,omitempty"`  // why the outcome is not Done
 	Socket   bool          `json:"socket,omitempty"` // a WebSocket operation
-	Final    bool          `json:"final,omitempty"`  // part of Workload.Read
+	Final    bool          `json:"final,omitempty"`  // set if Workload.Read issued the operation
 }
 
 // OK reports whether the operation is Done and its status is below 300.
@@ -70,7 +70,7 @@ type Anomaly struct {
 	Guarantee string `json:"guarantee,omitempty"` // set if the workload is a GuaranteeDescriber
 	Text      string `json:"text"`                // human-readable description
 	Ops       []int  `json:"ops"`                 // numbers of the operations that show the violation
-	// Undecided means that the check could not finish, for the reason in Text.
+	// Undecided means that the check could not finish. Text then gives the reason.
 	Undecided bool `json:"undecided,omitempty"`
 	// Visualization is an optional HTML timeline of the operations.
 	Visualization string `json:"visualization,omitempty"`

@@ -1,2 +1,3 @@
-// The same classes without a Worker. They are renamed to avoid the names of the built-in classes.
+// Exports the classes of index.js without its Worker. They are renamed so that they do not clash
+// with the built-in classes.
 export { Counter as JSCounter, ChatRoom as JSChatRoom } from "./index.js";

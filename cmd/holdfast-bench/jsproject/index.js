@@ -1,4 +1,4 @@
-// The benchmarked parts of the built-in classes Counter and ChatRoom.
+// JavaScript versions of the built-in Counter and ChatRoom, with only what the benchmarks use.
 import { DurableObject } from "cloudflare:workers";
 
 export class Counter extends DurableObject {
@@ -24,7 +24,7 @@ export class ChatRoom extends DurableObject {
   }
 }
 
-// Words is CPU-bound: arithmetic, strings, a Map and a sort.
+// Words is a CPU-bound class. It exercises arithmetic, strings, a Map and sorting.
 export class Words extends DurableObject {
   fetch() {
     const counts = new Map();

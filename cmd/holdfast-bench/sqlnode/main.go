@@ -55,7 +55,7 @@ func (s *rowStore) do(ctx context.Context, path string) (body []byte, err error)
 		body, found, err = s.storage.Get(ctx, "text")
 	case "/open":
 		_, err = s.db.Exec(ctx, `SELECT 1`)
-	case "/grow": // by 4 MiB: four rows fill a page
+	case "/grow": // adds 4 MiB, because four of these rows fill a 4 KiB page
 		_, err = s.db.Exec(ctx, numbers+`INSERT INTO rows (text) SELECT hex(randomblob(500)) FROM n LIMIT 4096`)
 	case "/endless":
 		if _, err = s.db.Exec(ctx, numbers+`SELECT count(*) FROM n`); errors.Is(err, sqlite.ErrTimeout) {

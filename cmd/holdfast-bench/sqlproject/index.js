@@ -1,4 +1,4 @@
-// The benchmarked parts of sqlnode's Go class.
+// A JavaScript version of the Go class in ../sqlnode, with only what the benchmarks use.
 import { DurableObject } from "cloudflare:workers";
 
 const text = "0123456789".repeat(10);

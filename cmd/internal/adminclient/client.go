@@ -138,7 +138,7 @@ func (c *Client) Stream(ctx context.Context, path string, sent io.Reader, size i
 		return nil, fmt.Errorf("request to %s: %w", c.Address, err)
 	}
 	if request.ContentLength = size; size > 0 {
-		request.Header.Set("Expect", "100-continue") // a rejection during the upload would look like a broken connection
+		request.Header.Set("Expect", "100-continue") // let the node reject the request before the upload, so that its error is not lost
 	}
 	response, err := c.do(&http.Client{Transport: c.http.Transport}, request)
 	if err != nil {
@@ -168,7 +168,8 @@ func WithoutURL(err error) error {
 	return err
 }
 
-// ParseError converts an error response to a [*ResponseError] if it came from a node.
+// ParseError converts a node's error response to a [*ResponseError]. If the body has another
+// format, it returns a plain error saying that the server is not a Holdfast node.
 func ParseError(server string, status int, body []byte) error {
 	var result struct {
 		Error struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 )
 
-// IOStreams connects a command to its process.
+// IOStreams gives a command access to the environment, the standard streams and process exit.
 type IOStreams struct {
 	LookupEnv func(name string) (string, bool)
 	Stdin     io.Reader // may be nil

@@ -29,9 +29,9 @@ const (
 // Client calls the API server with a pod's service account.
 type Client struct {
 	URL       string
-	Namespace string // of the pod
+	Namespace string // namespace of this pod
 
-	Directory string // of the service account; the token rotates, so it is read for each request
+	Directory string // service account directory; its token file is reread for each request, because the token rotates
 	HTTP      *http.Client
 }
 
@@ -121,9 +121,9 @@ func secretsPath(namespace string) string {
 	return "/api/v1/namespaces/" + url.PathEscape(namespace) + "/secrets"
 }
 
-// Call sends body as JSON and decodes the response into the last argument; either may be nil. A
-// PATCH is a strategic merge patch. Error responses have type [*Error]. Errors never include a
-// body, which may hold secrets.
+// Call sends body as JSON and decodes the response into the last argument. Both arguments may be
+// nil. PATCH requests use a strategic merge patch. An error response is returned as an [*Error].
+// Errors never include the raw request or response body, which may hold secrets.
 func (k *Client) Call(ctx context.Context, method, path string, body, into any) error {
 	token, err := os.ReadFile(filepath.Join(k.Directory, "token"))
 	if err != nil {

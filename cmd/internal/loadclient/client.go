@@ -31,7 +31,7 @@ const (
 	Succeeded  OutcomeKind = iota
 	Rejected               // certainly not applied
 	Unknown                // may have been applied
-	Unexpected             // an unexpected response; may have been applied
+	Unexpected             // any other error status; the request may have been applied
 )
 
 // Outcome is the result of a request.
@@ -127,7 +127,7 @@ func classifyResponse(response *http.Response, body []byte) Outcome {
 		return Outcome{Kind: Succeeded, Status: response.StatusCode, Body: body}
 	}
 	var parsed struct{ Error struct{ Code string } }
-	_ = json.Unmarshal(body, &parsed) // other bodies have no error code
+	_ = json.Unmarshal(body, &parsed) // if the body is not a Holdfast error, the code stays empty
 	cause := strings.TrimSpace(fmt.Sprint(response.StatusCode, " ", parsed.Error.Code))
 	o := Outcome{Kind: Unexpected, Status: response.StatusCode, Code: parsed.Error.Code, Cause: cause, Body: body}
 	switch response.StatusCode {

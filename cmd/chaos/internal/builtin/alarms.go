@@ -15,7 +15,8 @@ import (
 const (
 	classAlarms  = "ChaosAlarms"
 	alarmObjects = 8
-	// maxAlarmLateness covers a failover, plus the period over which the new owner fires overdue alarms.
+	// maxAlarmLateness is how late an alarm may fire. It allows time for a failover, and for the
+	// new owner to work through the overdue alarms.
 	maxAlarmLateness = 30 * time.Second
 	maxAlarmDelay    = 5 * time.Second
 )
@@ -45,7 +46,7 @@ func (alarmWorkload) Run(ctx context.Context, c *workload.Client) {
 	}
 }
 
-// Read waits for pending alarms and reads the results.
+// Read waits until the pending alarms have fired, and reads how late each one was.
 func (alarmWorkload) Read(ctx context.Context, c *workload.Client) error {
 	deadline := c.Now() + maxAlarmDelay + maxAlarmLateness
 	for _, object := range c.Objects() {
@@ -106,8 +107,8 @@ func (alarmWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// tooLate reports whether an alarm exceeded maxAlarmLateness, not counting periods in which all
-// requests failed.
+// tooLate reports whether an alarm fired more than maxAlarmLateness after its due time. Periods in
+// which all of the workload's requests failed do not count toward the lateness.
 func tooLate(recorded []workload.Op, set workload.Op, late time.Duration) bool {
 	from, to := set.Start, set.End+maxAlarmDelay+late
 	responded, failing := from, false
@@ -127,13 +128,13 @@ func tooLate(recorded []workload.Op, set workload.Op, late time.Duration) bool {
 	return late > maxAlarmLateness
 }
 
-// multiAlarmObject multiplexes named alarms onto the object's alarm.
+// multiAlarmObject implements many named alarms on top of the single alarm that an object has.
 //
 //	POST /set?name=…&in=milliseconds  {"name":…}
 //	GET  /fired                       {"waiting":n,"late":{name:milliseconds}}
 //
-// Storage: "due/<name>" holds an alarm's due time. "late/<name>" holds how late it fired. "armed"
-// holds the time of the object's alarm.
+// The storage key "due/<name>" holds a named alarm's due time, and "late/<name>" holds how late it
+// fired. The key "armed" holds the time to which the object's own alarm is set.
 type multiAlarmObject struct{ storage actor.Storage }
 
 func newMultiAlarmObject(_ context.Context, state actor.State) (http.Handler, error) {
@@ -150,7 +151,7 @@ func (a *multiAlarmObject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		value, err = a.report(r.Context())
 	}
 	if err != nil {
-		panic(err) // discards the event's writes
+		panic(err) // panicking makes the runtime discard the event's writes
 	}
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(value) //nolint:errcheck // the client is gone
@@ -183,8 +184,8 @@ func (a *multiAlarmObject) arm(ctx context.Context) error {
 	return a.storage.SetAlarm(ctx, time.UnixMilli(first))
 }
 
-// Alarm fires the named alarm that was scheduled next, without checking that it is due. An alarm
-// that runs too early is therefore recorded with a negative lateness.
+// Alarm fires all named alarms that are due. It also fires the one that the object's alarm was set
+// for, even if that one is not due yet. An early call is therefore recorded as a negative lateness.
 func (a *multiAlarmObject) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	due, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "due/"})
 	if err != nil {

@@ -30,13 +30,13 @@ func Workloads() []workload.Workload {
 	}
 }
 
-// Counters returns the counter workload for a number of objects.
+// Counters returns a counter workload that uses the given number of objects.
 func Counters(objects int) workload.Workload { return counterWorkload{objects} }
 
-// Events returns the events workload for a number of objects.
+// Events returns an event log workload that uses the given number of objects.
 func Events(objects int) workload.Workload { return eventWorkload{objects} }
 
-// Chat returns the chat workload for a number of rooms.
+// Chat returns a chat workload that uses the given number of rooms.
 func Chat(rooms int) workload.Workload { return chatWorkload{rooms} }
 
 // Classes returns the classes that the workloads need in addition to the built-in classes.
@@ -61,7 +61,7 @@ func byObject(recorded []workload.Op) (objects []string, opsOf map[string][]work
 	return objects, opsOf
 }
 
-// decode returns the JSON response of a successful operation, or the zero value.
+// decode parses the JSON response of o. It returns the zero value if o did not succeed.
 func decode[T any](o workload.Op) (value T) {
 	if o.OK() {
 		_ = json.Unmarshal([]byte(o.Response), &value) // the checks see a malformed response as the zero value
@@ -72,7 +72,8 @@ func decode[T any](o workload.Op) (value T) {
 // absoluteTime converts an offset from the start of the run to the time.Time that package history needs.
 func absoluteTime(d time.Duration) time.Time { return time.Unix(1, 0).Add(d) }
 
-// historyOp converts o to a history.Op. It ignores number unless the operation succeeded.
+// historyOp converts o to a history.Op. number is the counter value or event version in the
+// response, and is ignored unless o succeeded.
 func historyOp(o workload.Op, token string, read bool, number int64) history.Op {
 	h := history.Op{Object: o.Object, Token: token, Read: read, Started: absoluteTime(o.Start), Rejected: o.Outcome == workload.Rejected}
 	if o.OK() {
@@ -100,7 +101,6 @@ func anomalies(object string, found history.Violations, recorded []workload.Op) 
 	return all
 }
 
-// unreadable reports an object whose final state is unknown.
 func unreadable(object string) workload.Anomaly {
 	return workload.Anomaly{Object: object, Text: "the final state could not be read", Undecided: true}
 }

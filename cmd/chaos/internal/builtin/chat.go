@@ -22,8 +22,8 @@ const rooms = 2
 // Operations of the chat workload.
 const (
 	opJoin       = "join"                // a failed attempt to connect
-	opNewSession = "begin a new session" // a failure to resume; starts when the member was last known to be connected
-	opSend       = "send"                // a message; Done when its sender has received the broadcast
+	opNewSession = "begin a new session" // the session was not resumed; Op.Start is when it was last known to be connected
+	opSend       = "send"                // a sent message; it is Done once the sender has received it back
 	opReceived   = "received"            // all messages that a member received, recorded at the end
 )
 
@@ -67,7 +67,8 @@ type chatMember struct {
 	room    string
 	session string
 	sent    int
-	// sections holds the messages received in each session. A session must have no gaps.
+	// sections holds one list of received messages per session. Messages may be missed between
+	// sessions, but not within one.
 	sections  [][]string
 	lastSeen  time.Duration // start of the last confirmed send; 0 if the session may have ended
 	replaying bool          // the resumed session may still repeat messages
@@ -109,7 +110,7 @@ func (m *chatMember) connect(ctx context.Context) error {
 	}
 }
 
-// send sends a message and receives until its broadcast arrives.
+// send sends a chat message, and then reads from the socket until the room broadcasts it back.
 func (m *chatMember) send(socket *websocket.Conn) error {
 	m.sent++
 	text := fmt.Sprintf("%d-%d", m.client.Number(), m.sent)
@@ -133,7 +134,7 @@ func (m *chatMember) send(socket *websocket.Conn) error {
 		o.Cause = causeOfEnd(err)
 	}
 	if websocket.IsUnexpectedCloseError(err, websocket.CloseAbnormalClosure, websocket.CloseServiceRestart) {
-		m.lastSeen = 0 // any other Close frame ends the session
+		m.lastSeen = 0 // every close code except these two ends the session
 	}
 	m.client.Record(o)
 	return err
@@ -192,7 +193,8 @@ func (chatWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 }
 
 // resumable reports whether a client was disconnected so briefly that its session must have
-// survived. A session survives for 30 s and 2,048 missed frames.
+// survived. A session expires after 30 s, or earlier if the frames that it missed use too much
+// memory. The thresholds below leave a safety margin.
 func resumable(room []workload.Op, away workload.Op) bool {
 	const mostTime, mostFrames = 20 * time.Second, 1000
 	frames := 0

@@ -86,7 +86,7 @@ func TestChecks(t *testing.T) {
 		name     string
 		workload workload.Workload
 		history  []testOp
-		want     string // part of the first anomaly; "" = none
+		want     string // substring of the first anomaly's text, or "" if the history is valid
 	}{
 		{"counts", counterWorkload{}, []testOp{increment(1, done, `{"value":1}`), increment(3, unknown, ""), value(`{"value":2}`)}, ""},
 		{"a lost increment", counterWorkload{}, []testOp{increment(1, done, `{"value":1}`), value(`{"value":0}`)}, "lost"},

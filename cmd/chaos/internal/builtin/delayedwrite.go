@@ -23,8 +23,9 @@ const (
 	awaitObjects = 4
 
 	awaitBeforeWrite = time.Millisecond
-	// awaitAfterReply is how long a handler keeps running after its write. The message stays
-	// unacknowledged meanwhile, so most failovers redeliver a message that has already taken effect.
+	// awaitAfterReply is how long a socket handler keeps running after it has written and replied.
+	// The runtime does not acknowledge the message until the handler ends, so most failovers
+	// redeliver a message that has already taken effect.
 	awaitAfterReply = 200 * time.Millisecond
 )
 

@@ -11,8 +11,8 @@ import (
 
 const (
 	documentObjects  = 4
-	editsPerDocument = 2000 // edits per client before it moves to new documents, to keep documents small
-	maxVersionLag    = 20   // how many versions behind an edit may be
+	editsPerDocument = 2000 // after this many edits a client moves to new documents, which keeps them small
+	maxVersionLag    = 20   // an edit is based on a version up to this far behind the last one seen
 )
 
 // documentWorkload concurrently inserts text at the start of documents. The edits are based on

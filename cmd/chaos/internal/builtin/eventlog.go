@@ -48,7 +48,6 @@ type eventLogPage struct {
 	CurrentVersion int64
 }
 
-// readLogs reads whole logs, page by page.
 func readLogs(ctx context.Context, c *workload.Client, count int) error {
 	for i := range count {
 		object, err := c.Object(ctx, classEvents, i)
@@ -71,7 +70,7 @@ func token(data json.RawMessage) string { return strings.Trim(string(data), `"`)
 
 // finalLog assembles the event log from the reads at the end of the run. ok is false if pages are missing.
 func finalLog(recorded []workload.Op) (log []history.LogEntry, ok bool) {
-	var asked int64 // events requested; a log with gaps returns fewer
+	var asked int64 // number of events requested so far; exceeds len(log) if the log has gaps
 	for _, o := range recorded {
 		if !o.Final || !o.OK() {
 			continue

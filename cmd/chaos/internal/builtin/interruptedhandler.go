@@ -105,7 +105,7 @@ func (w *twoStepObject) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		value, err = listByName[handlerStepCounts](r.Context(), w.state.Storage(), "gone/")
 	}
 	if err != nil {
-		panic(err) // discards the event's writes
+		panic(err) // panicking makes the runtime discard the event's writes
 	}
 	out.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(out).Encode(value) //nolint:errcheck // the client is gone

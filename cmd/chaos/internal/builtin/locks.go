@@ -58,7 +58,7 @@ func (lockWorkload) Read(context.Context, *workload.Client) error { return nil }
 type lockHeldInterval struct {
 	client     int
 	from, to   time.Duration
-	taken, end int // operation numbers
+	taken, end int // numbers of the operations that began and ended the interval
 }
 
 func (lockWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
@@ -94,7 +94,7 @@ func checkTokens(object string, recorded []workload.Op) (found []workload.Anomal
 	}
 	token := func(o workload.Op) int64 { return decode[lockResponse](o).FencingToken }
 	byEnd := slices.SortedFunc(slices.Values(given), func(a, b workload.Op) int { return cmp.Compare(a.End, b.End) })
-	var largest workload.Op // among the operations that ended before o started
+	var largest workload.Op // the grant with the highest token among those that ended before o started
 	for _, o := range given {
 		for ; len(byEnd) > 0 && byEnd[0].End < o.Start; byEnd = byEnd[1:] {
 			if token(byEnd[0]) >= token(largest) {
@@ -111,8 +111,9 @@ func checkTokens(object string, recorded []workload.Op) (found []workload.Anomal
 	return found
 }
 
-// holdsOf returns the intervals in which clients certainly held the lock. An interval ends when the
-// lock is released or could first have expired. The TTL is counted from the start of the request.
+// holdsOf returns the intervals in which clients certainly held the lock. An interval begins when
+// the client receives the grant. It ends when the client sends the release or one TTL after the
+// client requested the lock, whichever comes first.
 func holdsOf(recorded []workload.Op) (holds []lockHeldInterval) {
 	open := make(map[int]lockHeldInterval)
 	for _, o := range recorded {
@@ -122,7 +123,7 @@ func holdsOf(recorded []workload.Op) (holds []lockHeldInterval) {
 			var body struct{ TTL int64 }
 			_ = json.Unmarshal([]byte(o.Body), &body) // encoded by Run
 			expires := o.Start + time.Duration(body.TTL)*time.Millisecond
-			if holding { // extended or reacquired; holds of one client may overlap
+			if holding { // the client extended or reacquired the lock; its own intervals may overlap
 				holds = append(holds, h)
 			}
 			open[o.Client] = lockHeldInterval{client: o.Client, from: o.End, to: expires, taken: o.Number, end: o.Number}

@@ -23,9 +23,9 @@ const (
 
 // registerWorkload checks that compare-and-set registers are linearizable.
 //
-// Half of the clients only read, always from the same register and node. They detect a former owner
-// that serves stale data. The registers that they read are rarely written, because the output gate
-// would hold reads behind a pending write.
+// Half of the clients only read, each from a fixed register through a fixed node. They detect a
+// former owner that serves stale data. Their registers are rarely written, because during a pending
+// write the output gate would hold back the stale response and hide the bug.
 type registerWorkload struct{}
 
 func (registerWorkload) Name() string { return "register" }
@@ -102,7 +102,7 @@ type registerInput struct {
 
 type registerOutput struct {
 	conflict bool
-	version  int64 // read or written
+	version  int64 // the version that the operation read or wrote
 }
 
 func (r registerWorkload) Check(recorded []workload.Op) []workload.Anomaly {

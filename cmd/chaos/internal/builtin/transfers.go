@@ -12,7 +12,8 @@ import (
 const (
 	accounts       = 4
 	transferAmount = 100
-	// transferTimeout limits the duration of a transfer. A transfer in progress continues after the run ends.
+	// transferTimeout limits the duration of a transfer. The end of the run does not cancel a
+	// transfer, because a debit without its credit would change the total.
 	transferTimeout = time.Minute
 )
 
@@ -20,7 +21,6 @@ const (
 // idempotency key and are retried until done, so the total must not change.
 type bankTransferWorkload struct{}
 
-// debitOrCredit is one half of a transfer.
 type debitOrCredit struct {
 	Transfer string `json:"transfer"`
 	Amount   int    `json:"amount"`

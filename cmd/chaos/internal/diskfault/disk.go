@@ -30,7 +30,7 @@ func New(below vfs.FS, modeFile string) *Disk {
 // Unwrap implements vfs.FS.
 func (d *Disk) Unwrap() vfs.FS { return d.FS }
 
-// awaitWritable blocks while the disk hangs, and returns the current mode.
+// awaitWritable blocks while the mode is Hang, and then returns the current mode.
 func (d *Disk) awaitWritable() Mode {
 	for {
 		t := readMode(d.modeFile)
@@ -160,7 +160,7 @@ func (d *Disk) MkdirAll(name string, mode os.FileMode) error {
 // Mode is the fault injected into a disk.
 type Mode string
 
-// Modes.
+// The supported disk fault modes.
 const (
 	None Mode = ""
 	// Slow delays every sync.
@@ -181,7 +181,7 @@ const (
 
 var errSync = errors.New("injected input/output error")
 
-// SetMode sets the mode of the disks that use the file at path.
+// SetMode writes the mode file at path. The mode applies to every Disk created with that file.
 func SetMode(path string, t Mode) error {
 	if t == None {
 		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
@@ -213,8 +213,8 @@ type file struct {
 
 	// The disk's mutex guards the following fields.
 	name     string
-	buffered []byte // unsynced data, in mode BufferWrites
-	closed   bool   // close the underlying file after flushing
+	buffered []byte // data that was written in mode BufferWrites and has not been flushed
+	closed   bool   // Close was called while data was buffered; the next flush closes the underlying file
 }
 
 func (f *file) flushLocked() error {

@@ -29,7 +29,7 @@ type Cluster struct {
 	lock    *os.File // excludes other runs on the same cluster
 	journal *undoJournal
 	monitor *monitor.Monitor // nil if no admin address is known
-	turn    int              // rotates the victims
+	turn    int              // incremented for each fault, so that successive faults hit different nodes
 }
 
 // journalSuffix is appended to the path of the cluster file to name the journal.
@@ -94,10 +94,9 @@ func (c *Cluster) Endpoints() (endpoints []workload.Endpoint) {
 	return endpoints
 }
 
-// Monitor returns nil if no admin address is known.
+// Monitor returns the cluster's monitor, or nil if the cluster file has no admin address.
 func (c *Cluster) Monitor() *monitor.Monitor { return c.monitor }
 
-// Probing of the public listeners.
 const (
 	probeTimeout  = 5 * time.Second
 	probeInterval = 250 * time.Millisecond
@@ -125,7 +124,7 @@ func (c *Cluster) WaitHealthy(ctx context.Context) error {
 	return nil
 }
 
-// Supports returns the reason why a kind of fault cannot be injected, or nil.
+// Supports returns nil if this kind of fault can be injected, or an error that explains why not.
 func (c *Cluster) Supports(_ context.Context, kind plan.Kind) error {
 	if _, ok := c.file.Faults[kind.Name]; !ok {
 		return fmt.Errorf("%s has no command for it", c.path)
@@ -170,7 +169,6 @@ func (c *Cluster) Inject(ctx context.Context, f plan.Fault, owner string) (affec
 	return affected, c.undoFunc(started), err
 }
 
-// environment returns the variables passed to a command.
 func (c *Cluster) environment(f plan.Fault, victim string) []string {
 	var others []string
 	environment := []string{
@@ -198,7 +196,6 @@ func (c *Cluster) undoFunc(started []*activeFault) plan.Undo {
 	}
 }
 
-// Retries of a failed undo command.
 const (
 	undoTries = 3
 	undoPause = 2 * time.Second
@@ -224,15 +221,15 @@ func (c *Cluster) Close() error {
 
 const (
 	commandTimeout  = 2 * time.Minute
-	outputTailBytes = 400 // output included in an error
+	outputTailBytes = 400 // how much of a failed command's output its error includes
 )
 
-// run runs a shell command in dir with additional environment variables. Background processes may
-// outlive the command, but if ctx ends first, its whole process group is killed.
+// run runs a shell command in dir with additional environment variables. The command may leave
+// background processes running. If ctx ends before the command exits, run kills its process group.
 func run(ctx context.Context, dir, command string, environment []string) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	output, err := os.CreateTemp("", "holdfast-chaos-command-") // background processes would keep a pipe open
+	output, err := os.CreateTemp("", "holdfast-chaos-command-") // not a pipe, which background processes would keep open
 	if err != nil {
 		return err
 	}

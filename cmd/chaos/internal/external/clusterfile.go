@@ -19,9 +19,9 @@ import (
 
 // clusterFile is the TOML file given to --commands.
 type clusterFile struct {
-	TokenFile string                   `toml:"admin-token-file"` // relative to the file itself
+	TokenFile string                   `toml:"admin-token-file"` // a relative path starts at the cluster file's directory
 	Nodes     []nodeAddresses          `toml:"node"`
-	Faults    map[string]faultCommands `toml:"fault"` // by kind
+	Faults    map[string]faultCommands `toml:"fault"` // keyed by the kind of fault
 }
 
 type nodeAddresses struct {

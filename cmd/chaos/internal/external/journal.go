@@ -16,7 +16,7 @@ import (
 type activeFault struct {
 	Fault       string   `json:"fault"`
 	Node        string   `json:"node"` // empty for a cluster-wide fault
-	Undo        string   `json:"undo"` // the command
+	Undo        string   `json:"undo"` // shell command that ends the fault
 	Environment []string `json:"environment"`
 }
 

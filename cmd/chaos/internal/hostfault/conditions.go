@@ -16,8 +16,8 @@ const pollInterval = 50 * time.Millisecond
 // Conditions are the clock and network faults of a node. The zero value means none.
 type Conditions struct {
 	Ahead time.Duration                       // sum of all clock jumps; never decreases
-	Drift float64                             // relative error of the clock rate, greater than -1; negative is slow
-	Links map[string]netfault.LinkImpairments // by the address of the other node
+	Drift float64                             // clock rate error: -0.05 runs 5% slow; must be greater than -1
+	Links map[string]netfault.LinkImpairments // keyed by the peer's address
 }
 
 // Write atomically replaces the conditions in a file.
@@ -32,7 +32,7 @@ func Write(path string, c Conditions) error {
 	return os.Rename(path+".new", path)
 }
 
-// Injector applies the conditions in a file. It is safe for concurrent use.
+// Injector applies the Conditions that it reads from a file. It is safe for concurrent use.
 type Injector struct {
 	path  string
 	clock func() time.Duration // the real clock
@@ -60,7 +60,7 @@ func (m *Injector) Poll(ctx context.Context) {
 func (m *Injector) load() {
 	var c Conditions
 	if text, err := os.ReadFile(m.path); err != nil || json.Unmarshal(text, &c) != nil {
-		return // not written yet
+		return // the file has not been written yet
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

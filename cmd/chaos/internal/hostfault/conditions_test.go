@@ -13,7 +13,7 @@ func TestClock(t *testing.T) {
 	m := New(path, func() time.Duration { return now })
 	for _, step := range []struct {
 		notified Conditions
-		want     time.Duration // 10 s later
+		want     time.Duration // clock reading 10 s after the conditions are set
 	}{
 		{Conditions{}, 10 * time.Second},
 		{Conditions{Drift: -0.5}, 15 * time.Second},

@@ -28,8 +28,8 @@ import (
 
 // Config describes a local cluster.
 type Config struct {
-	Command []string // runs a node, without flags
-	Upgrade []string // replaces Command in the upgrade fault; optional
+	Command []string // command that runs a node, without flags
+	Upgrade []string // command that the upgrade fault switches the nodes to; optional
 	Flags   []string // additional flags
 	Env     []string // additional environment variables
 	Nodes   int
@@ -46,11 +46,11 @@ type Config struct {
 // Endpoints and Monitor.
 type Cluster struct {
 	cfg     Config
-	subnet  netip.Addr // on loopback, the address of all nodes; on a Network, node addresses count up from it
+	subnet  netip.Addr // base address: all nodes share it on loopback; on a Network they get the addresses after it
 	token   string     // admin token
 	monitor *monitor.Monitor
 	created int // nodes created so far
-	turn    int // rotates the victims
+	turn    int // incremented for each fault, so that successive faults hit different nodes
 
 	mu    sync.Mutex // guards the following field
 	nodes []*node
@@ -165,7 +165,8 @@ func (c *Cluster) add() (*node, error) {
 	return n, nil
 }
 
-// freeAddress returns the address for a new node. Addresses are reused, as they are for pods.
+// freeAddress returns the address for a new node. Like Kubernetes, it reuses the addresses of
+// removed nodes.
 func (c *Cluster) freeAddress() netip.Addr {
 	if c.cfg.Network == nil {
 		return c.subnet
@@ -201,7 +202,7 @@ func (c *Cluster) Endpoints() (endpoints []workload.Endpoint) {
 	return endpoints
 }
 
-// adminClients returns clients for the running nodes, which may be frozen.
+// adminClients returns a client for each node whose process exists, even if it is frozen.
 func (c *Cluster) adminClients() (clients []*adminclient.Client) {
 	for _, n := range c.all() {
 		if n.running() {
@@ -232,7 +233,6 @@ func (c *Cluster) WaitHealthy(ctx context.Context) error {
 
 const logPollInterval = 250 * time.Millisecond
 
-// describeExited lists the nodes that are not running, with the ends of their logs.
 func (c *Cluster) describeExited() string {
 	var ended []string
 	for _, n := range c.all() {
@@ -302,8 +302,8 @@ func (c *Cluster) checkReplicas(ctx context.Context) (replicaChecksByObject, err
 	return all, nil
 }
 
-// anomalies reports the databases that are corrupt or whose replicas differ. It compares replicas only if
-// the database has not changed since the earlier check, because an alarm may still be writing to it.
+// anomalies reports the databases that are corrupt or whose replicas differ. An alarm may still be
+// writing to a database, so a difference counts only if the earlier check had the same results.
 func (c replicaChecksByObject) anomalies(earlier replicaChecksByObject) (found []workload.Anomaly) {
 	for _, id := range slices.Sorted(maps.Keys(c)) {
 		first := c[id][0]

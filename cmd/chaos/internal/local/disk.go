@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// smallHeap is less than a node needs, so the garbage collector runs constantly.
+// smallHeap sets a memory limit below what a node needs, so the garbage collector runs constantly.
 const smallHeap = "GOMEMLIMIT=32MiB"
 
 func limitMemory(n *node) error { return errors.Join(n.stop(), n.start(smallHeap)) }
@@ -26,7 +26,7 @@ func setDiskMode(t diskfault.Mode) func(*node) error {
 	return func(n *node) error { return diskfault.SetMode(n.diskModeFile(), t) }
 }
 
-// repairDisk ends a disk fault and restarts the node, which may have exited because of it.
+// repairDisk ends a disk fault and restarts the node, because the fault may have made it exit.
 func repairDisk(n *node) error {
 	return errors.Join(diskfault.SetMode(n.diskModeFile(), diskfault.None), n.stop(), n.start())
 }

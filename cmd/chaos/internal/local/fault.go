@@ -52,7 +52,7 @@ func injectors() map[string]faultInjector {
 	}
 }
 
-// Supports returns the reason why a kind of fault cannot be injected, or nil.
+// Supports returns nil if this kind of fault can be injected, or an error that explains why not.
 func (c *Cluster) Supports(_ context.Context, kind plan.Kind) error {
 	switch {
 	case kind.Network && c.cfg.Network == nil && !c.cfg.Instrumented:
@@ -132,7 +132,7 @@ func setDrift(share float64) func(*node) error {
 	}
 }
 
-// A CPU-starved process may run only for starvedShare in each period of length starvedSlice.
+// A CPU-starved process runs for starvedShare out of every starvedSlice, and is stopped otherwise.
 const (
 	starvedSlice = 50 * time.Millisecond
 	starvedShare = 5 * time.Millisecond

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 )
 
-// Injectors and kinds of faults correspond one to one.
+// Every kind of fault has an injector, and every injector belongs to a kind of fault.
 func TestFaultsAreKinds(t *testing.T) {
 	all := injectors()
 	for _, kind := range plan.Kinds() {
@@ -23,7 +23,7 @@ func TestFaultsAreKinds(t *testing.T) {
 	}
 }
 
-// Corruption changes bytes in place.
+// corrupt overwrites bytes at the given offset, and does not change the size of the file.
 func TestCorrupt(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	before := bytes.Repeat([]byte("x"), 1000)

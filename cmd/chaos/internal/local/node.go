@@ -49,7 +49,7 @@ const (
 	stopTimeout    = 30 * time.Second
 	forceStopGrace = time.Second
 	logFile        = "log"
-	logTailBytes   = 400 // log output included in an error
+	logTailBytes   = 400 // how much of the node's log an error includes
 )
 
 // node is a cluster member, whose process may or may not be running.
@@ -65,7 +65,7 @@ type node struct {
 	env     []string
 
 	admin      *adminclient.Client
-	conditions hostfault.Conditions // owned by the goroutine that injects faults
+	conditions hostfault.Conditions // accessed only by the goroutine that injects faults
 
 	process atomic.Pointer[process] // the latest process; nil before the first start
 }
@@ -85,7 +85,7 @@ func (n *node) conditionsFile() string { return filepath.Join(n.dir, "conditions
 
 func (n *node) writeConditions() error { return hostfault.Write(n.conditionsFile(), n.conditions) }
 
-// running reports whether the process exists. It may be frozen.
+// running reports whether the node's process exists. A frozen process counts as running.
 func (n *node) running() bool {
 	p := n.process.Load()
 	if p == nil {
@@ -108,7 +108,8 @@ func (n *node) wait(ctx context.Context) {
 	}
 }
 
-// start starts the process with additional environment variables, unless it is running.
+// start starts the node with additional environment variables. It does nothing if the node is
+// already running.
 func (n *node) start(environment ...string) error {
 	if n.running() {
 		return nil
@@ -127,7 +128,7 @@ func (n *node) start(environment ...string) error {
 	args := slices.Concat(n.command[1:], n.args, n.join)
 	cmd := exec.Command(n.command[0], args...) //nolint:noctx // ended by stop or kill
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // nodes must survive Ctrl-C for the final reads
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // keep Ctrl-C from stopping the node, which must serve the final reads
 	cmd.ExtraFiles = []*os.File{alive}
 	cmd.Env = slices.Concat(os.Environ(), n.env, environment)
 	start := cmd.Start
@@ -144,7 +145,7 @@ func (n *node) start(environment ...string) error {
 		os.Remove(filepath.Join(n.dir, aliveFile)) //nolint:errcheck // it matters only if a child of the node keeps the lock
 		close(p.ended)
 	}()
-	if n.host == nil { // Sweep needs the PID only outside namespaces; inside them, the kernel kills leftover nodes
+	if n.host == nil { // record the PID for Sweep; this is unnecessary in namespaces, where the kernel kills leftover nodes
 		_, err = fmt.Fprint(alive, p.Pid)
 	}
 	return err
@@ -169,7 +170,6 @@ func (n *node) kill() error {
 	return err
 }
 
-// forceStop sends SIGTERM, and SIGKILL after a short grace period.
 func (n *node) forceStop() error {
 	err := n.signal(syscall.SIGTERM)
 	if p := n.process.Load(); p != nil {
@@ -183,7 +183,8 @@ func (n *node) forceStop() error {
 	return errors.Join(err, n.kill())
 }
 
-// stop sends SIGTERM. After stopTimeout it kills the process and returns an error.
+// stop sends SIGTERM and waits for the process to exit. If that takes longer than stopTimeout, stop
+// kills the process and returns an error.
 func (n *node) stop() error {
 	err := errors.Join(n.signal(syscall.SIGCONT), n.signal(syscall.SIGTERM))
 	p := n.process.Load()
@@ -209,7 +210,7 @@ func (n *node) remove() error {
 	return err
 }
 
-// saveMetrics saves the node's metrics beside its log, if it responds.
+// saveMetrics writes the node's metrics to its directory. It skips a node that does not respond.
 func (n *node) saveMetrics(ctx context.Context, label string) {
 	response, err := n.admin.Do(ctx, http.MethodGet, "/metrics")
 	if err != nil {
@@ -222,7 +223,6 @@ func (n *node) saveMetrics(ctx context.Context, label string) {
 	}
 }
 
-// readLog returns the node's log from an offset on.
 func (n *node) readLog(from int64) []byte {
 	file, err := os.Open(filepath.Join(n.dir, logFile))
 	if err != nil {

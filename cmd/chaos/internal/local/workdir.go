@@ -40,8 +40,8 @@ func NewWorkdir() (*Workdir, error) {
 // Close removes the directory.
 func (w *Workdir) Close() error { return errors.Join(os.RemoveAll(w.Path), w.alive.Close()) }
 
-// markAlive creates a locked aliveFile. It locks before renaming, so Sweep never sees the file
-// unlocked.
+// markAlive creates and locks the aliveFile in dir. The file is locked under a temporary name and
+// then renamed, so that Sweep never sees it unlocked.
 func markAlive(dir string) (*os.File, error) {
 	file, err := os.CreateTemp(dir, aliveFile)
 	if err != nil {
@@ -75,8 +75,8 @@ func Sweep(progress io.Writer) {
 	}
 }
 
-// ownedByUser reports whether the current user owns dir. PIDs written by other users are not
-// trusted.
+// ownedByUser reports whether the current user owns dir. Sweep must not kill a process based on a
+// PID that another user wrote.
 func ownedByUser(dir string) bool {
 	var info syscall.Stat_t
 	return syscall.Lstat(dir, &info) == nil && int(info.Uid) == os.Getuid()
@@ -85,7 +85,7 @@ func ownedByUser(dir string) bool {
 func killNodes(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
-		if pid, running, _ := readAlive(filepath.Join(dir, entry.Name())); running && pid > 1 { // not every entry is a node
+		if pid, running, _ := readAlive(filepath.Join(dir, entry.Name())); running && pid > 1 { // fails for entries that are not nodes
 			err = errors.Join(err, syscall.Kill(pid, syscall.SIGKILL))
 		}
 	}

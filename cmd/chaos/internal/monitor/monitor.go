@@ -19,7 +19,7 @@ import (
 const (
 	requestTimeout = 5 * time.Second // per node
 	pollInterval   = 250 * time.Millisecond
-	maxProblems    = 5 // listed in an error
+	maxProblems    = 5 // maximum number of problems that an error lists
 )
 
 // Monitor queries a cluster through its admin listeners. It is safe for concurrent use.
@@ -28,10 +28,10 @@ type Monitor struct {
 	preferred atomic.Uint64 // index of the node that last responded
 }
 
-// New returns a monitor. nodes returns the clients of the nodes that are currently running.
+// New returns a monitor. Before each query, it calls nodes to get clients for the running nodes.
 func New(nodes func() []*adminclient.Client) *Monitor { return &Monitor{nodes: nodes} }
 
-// tryEach calls ask on one node after another until it succeeds.
+// tryEach calls ask with one node after another until a call succeeds.
 func (m *Monitor) tryEach(ctx context.Context, ask func(context.Context, *adminclient.Client) error) error {
 	nodes := m.nodes()
 	err := errors.New("no node is running")
@@ -44,7 +44,7 @@ func (m *Monitor) tryEach(ctx context.Context, ask func(context.Context, *adminc
 		if failure == nil {
 			return nil
 		}
-		m.preferred.CompareAndSwap(turn, turn+1) // advance once, even if several callers failed
+		m.preferred.CompareAndSwap(turn, turn+1) // move to the next node, unless a concurrent caller already has
 		failures = append(failures, failure)
 		err = errors.Join(failures...)
 		if ctx.Err() != nil {
@@ -127,7 +127,6 @@ func (m *Monitor) Decommission(ctx context.Context, name string) error {
 	})
 }
 
-// await polls the cluster status until the good function returns true.
 func (m *Monitor) await(ctx context.Context, complaint string, good func(cluster.Overview) bool) error {
 	for {
 		view, err := m.Overview(ctx)
@@ -163,7 +162,8 @@ func problems(o cluster.Overview) string {
 }
 
 // fullyReplicated reports whether every shard is assigned its full number of replicas. A new
-// cluster is healthy with one replica per shard, and losing a disk at that point would lose data.
+// cluster reports that it is healthy while each shard still has only one replica. A fault that
+// destroyed a disk at that point would lose data.
 func fullyReplicated(view cluster.Overview) bool {
 	const replicas = 3
 	return !slices.ContainsFunc(view.Shards, func(s cluster.ShardOverview) bool { return len(s.Wanted) < min(replicas, len(view.Nodes)) })

@@ -20,7 +20,7 @@ const (
 	prefix    = 24     // length of the subnet prefix
 )
 
-// Host is a network namespace on a network.
+// Host is a Linux network namespace that is connected to a Network.
 type Host struct {
 	Address   netip.Addr
 	namespace *os.File

@@ -12,7 +12,7 @@ import (
 // isolatedVariable is set in the process that Isolate starts.
 const isolatedVariable = "HOLDFAST_CHAOS_ISOLATED"
 
-// Isolated reports whether this process may use JoinSelf and Join.
+// Isolated reports whether Isolate started this process. Only then may it use JoinSelf and Join.
 func Isolated() bool { return os.Getenv(isolatedVariable) != "" }
 
 // Isolate re-executes this program in new user, PID and network namespaces, and returns its exit

@@ -29,7 +29,7 @@ func NewNetwork() *Network {
 	}
 }
 
-// Set sets the impairment of one direction between two hosts.
+// Set applies w to the packets sent from one host to another. The reverse direction is unchanged.
 func (n *Network) Set(from, to netip.Addr, w Impairment) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -51,7 +51,7 @@ func (n *Network) Close() {
 	n.wg.Wait()
 }
 
-// join adds a device that reads and writes one whole packet at a time.
+// join connects a host's device. Each Read or Write on the device must transfer one whole packet.
 func (n *Network) join(address netip.Addr, device io.ReadWriteCloser) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -87,7 +87,7 @@ func destination(packet []byte) (netip.Addr, bool) {
 	return netip.AddrFrom4([4]byte(packet[at : at+4])), true
 }
 
-// send delivers a packet subject to its route's impairment. It does not retain the slice.
+// send applies the link's impairment to a packet and delivers it. It does not retain the slice.
 func (n *Network) send(w directedHostPair, packet []byte) {
 	n.mu.Lock()
 	impairment, device := n.impairment[w], n.devices[w.to]
@@ -137,7 +137,7 @@ type Impairment struct {
 	Loss      float64 // fraction of packets dropped
 	Duplicate float64 // fraction of packets duplicated
 	Delay     time.Duration
-	Jitter    time.Duration // maximum additional delay; preserves order
+	Jitter    time.Duration // maximum random delay added to Delay; it does not reorder packets
 	Rate      int64         // bytes per second; 0 is unlimited
 }
 
@@ -152,16 +152,15 @@ func (w Impairment) copies() int {
 	return 1
 }
 
-// instant reports whether packets are delivered without delay.
 func (w Impairment) instant() bool { return w.Delay == 0 && w.Jitter == 0 && w.Rate == 0 }
 
-// maxQueued limits the bytes queued on one route. Further packets are dropped, as by a router.
+// maxQueued limits the bytes queued for one direction of a link. Further packets are dropped.
 const maxQueued = 4 << 20
 
-// delayQueue schedules the delayed packets of one route.
+// delayQueue computes the delivery times of the packets in one direction of a link.
 type delayQueue struct {
 	bytes int
-	last  time.Time // when the last packet arrives
+	last  time.Time // delivery time of the most recently queued packet
 	free  time.Time // when the rate limit admits the next packet
 }
 

@@ -15,7 +15,7 @@ type fakeDevice struct {
 	started time.Time
 
 	mu       sync.Mutex      // guards the following field
-	arrivals []time.Duration // since the start of the test
+	arrivals []time.Duration // arrival time of each packet, relative to the start of the test
 }
 
 func (d *fakeDevice) Read(p []byte) (int, error) {
@@ -95,7 +95,7 @@ func TestImpairments(t *testing.T) {
 	}
 }
 
-// The queue is limited, and jitter does not reorder packets.
+// The queue holds at most maxQueued bytes, and jitter does not reorder packets.
 func TestQueue(t *testing.T) {
 	q := &delayQueue{}
 	now := time.Unix(0, 0)

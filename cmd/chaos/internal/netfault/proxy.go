@@ -16,17 +16,18 @@ const (
 	// retransmission is Linux's minimum retransmission timeout (TCP_RTO_MIN).
 	retransmission = 200 * time.Millisecond
 	segmentBytes   = 32 << 10
-	window         = 64 // segments in flight per direction; their total is below maxQueued
+	window         = 64 // maximum segments in flight per direction; window*segmentBytes is below maxQueued
 )
 
 // LinkImpairments holds the impairments of both directions between two hosts.
 type LinkImpairments struct{ Out, In Impairment }
 
-// InProcessProxy injects network faults inside a node's process. Calling it returns the current
-// impairments for a peer address.
+// InProcessProxy injects network faults inside a node's process. The function itself returns the
+// current impairments of the link to a peer address.
 //
-// The dialing node impairs both directions of a connection. The sending node impairs datagrams. As
-// with TCP, loss and partitions only delay a stream, and nothing is duplicated.
+// For a TCP connection, the proxy of the dialing node impairs both directions. For a datagram, the
+// sender's proxy does the work. Because TCP retransmits, packet loss and partitions only delay the
+// data on a connection, and packet duplication has no effect on it.
 type InProcessProxy func(address string) LinkImpairments
 
 // Dial opens an impaired TCP connection. The forwarding goroutines exit when both ends are closed
@@ -45,7 +46,6 @@ func (p InProcessProxy) Dial(ctx context.Context, address string) (net.Conn, err
 	return p.wrap(far, address), nil
 }
 
-// wrap returns a connection that relays to the given one and applies the impairments.
 func (p InProcessProxy) wrap(far net.Conn, address string) net.Conn {
 	near, inner := net.Pipe()
 	go pump(far, inner, func() Impairment { return p(address).Out })

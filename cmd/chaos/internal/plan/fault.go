@@ -74,7 +74,7 @@ type Generator struct {
 	random *rand.Rand
 	all    []Fault
 	left   []Fault
-	brief  int // number of upcoming faults that get a shortened duration
+	brief  int // number of faults that Next has yet to shorten
 }
 
 // NewGenerator returns a generator whose sequence is determined by seed.
@@ -91,9 +91,9 @@ func NewGenerator(seed uint64, kinds []Kind) *Generator {
 // Len returns the number of distinct faults.
 func (g *Generator) Len() int { return len(g.all) }
 
-// Next returns the next fault. ok is false if there are no kinds. The first fault of each kind lasts
-// 0.3 to 0.5 times its default duration, so that a short run covers all kinds. Later faults last 0.5
-// to 2 times as long as the default.
+// Next returns the next fault. ok is false if the generator was given no kinds. The first fault of
+// each kind lasts 0.3 to 0.5 times its default duration, so that a short run covers all kinds.
+// Later faults last 0.5 to 2 times their default duration.
 func (g *Generator) Next() (f Fault, ok bool) {
 	if len(g.all) == 0 {
 		return Fault{}, false

@@ -14,8 +14,8 @@ type Undo func(ctx context.Context) error
 // VictimSelector selects the nodes that a fault affects.
 type VictimSelector string
 
-// Victim selectors. A value with a slash, such as ChatRoom/lobby, selects the owner of that object.
-// Any other value is a node name.
+// Predefined victim selectors. A selector can also be the name of a node, or an object such as
+// ChatRoom/lobby, which selects the node that owns the object.
 const (
 	ClusterWide VictimSelector = "cluster"  // a cluster-wide operation
 	Any         VictimSelector = "any"      // one node
@@ -29,8 +29,9 @@ func (v VictimSelector) Object() (class, name string, ok bool) { return strings.
 
 func (v VictimSelector) breaksQuorum() bool { return v == Majority || v == All }
 
-// Pick selects victims from nodes, which must not be empty. Increment turn for each fault to rotate
-// the choice. owner names the node to pick for the [Owner] selector; it is "" if no owner is known.
+// Pick selects victims from nodes, which must not be empty. Callers increment turn for each fault,
+// so that successive faults hit different nodes. The [Owner] selector picks the node named by
+// owner, or any node if owner is empty.
 func (v VictimSelector) Pick(nodes []string, turn int, owner string) ([]string, error) {
 	if v == Owner {
 		v = Any
@@ -61,7 +62,7 @@ func (v VictimSelector) Pick(nodes []string, turn int, owner string) ([]string, 
 type Kind struct {
 	Name        string
 	Description string
-	Victims     []VictimSelector // choices for random faults; the first is the default
+	Victims     []VictimSelector // selectors that random faults choose from; the first is the default in a schedule
 	Length      time.Duration    // default duration
 	Network     bool             // needs network fault injection
 }
@@ -111,7 +112,7 @@ func KindOf(name string) (Kind, bool) {
 	return kinds[i], true
 }
 
-// Unsupported returns the faults that cannot be injected anywhere, with the reasons.
+// Unsupported maps each fault that no type of cluster supports to the reason why.
 func Unsupported() map[string]string {
 	return map[string]string{
 		"time-of-day": "the wall clock is shared by the whole machine. Only alarms use it; " +

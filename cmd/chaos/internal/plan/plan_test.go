@@ -34,7 +34,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// String and ParseLine round-trip.
+// ParseLine parses the output of Fault.String back into the same fault.
 func TestString(t *testing.T) {
 	generator := NewGenerator(1, Kinds())
 	for range generator.Len() {

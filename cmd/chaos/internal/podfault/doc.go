@@ -1,7 +1,8 @@
-// Package podfault injects process faults from an unprivileged container in a node's pod, running as
-// the same user.
+// Package podfault injects faults into a node's process from another container in the same pod.
+// That container needs no privileges, but must run as the same user as the node.
 //
-// PID 1 ignores SIGKILL and SIGSTOP from its own namespace. However, any process of the same user can lower
-// the resource limits of PID 1. RLIMIT_CPU makes the kernel kill it, and RLIMIT_FSIZE simulates a full disk.
-// Freezing needs SIGSTOP, so the pod must set shareProcessNamespace. The node is then no longer PID 1.
+// The node is normally PID 1, which ignores SIGKILL and SIGSTOP from its own PID namespace. This
+// package lowers the node's resource limits instead: RLIMIT_CPU makes the kernel kill the node, and
+// RLIMIT_FSIZE simulates a full disk. Freezing a node does need SIGSTOP, so it works only if the
+// pod sets shareProcessNamespace, which gives the node a PID other than 1.
 package podfault

@@ -16,7 +16,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// Kinds maps each supported kind of fault to whether it needs a shared process namespace.
+// Kinds returns the supported kinds of faults. A true value means that the kind works only in a pod
+// that sets shareProcessNamespace.
 func Kinds() map[string]bool {
 	return map[string]bool{"kill": false, "disk-full": false, "freeze": true, "starve": true}
 }
@@ -47,7 +48,7 @@ func Do(ctx context.Context, kind, node string, length time.Duration) error {
 	return errors.Join(starve(ctx, pid, length), resume(pid))
 }
 
-// find returns the lowest PID whose environment has the node's name.
+// find returns the lowest PID among the processes whose HOLDFAST_NAME variable equals node.
 func find(node string) (int, error) {
 	environments, err := filepath.Glob("/proc/[0-9]*/environ")
 	if err != nil {
@@ -57,7 +58,7 @@ func find(node string) (int, error) {
 	for _, path := range environments {
 		content, err := os.ReadFile(path)
 		if err != nil {
-			continue // exited, or owned by another user
+			continue // the process has exited or belongs to another user
 		}
 		if !slices.ContainsFunc(bytes.Split(content, []byte{0}), func(v []byte) bool { return string(v) == "HOLDFAST_NAME="+node }) {
 			continue
@@ -74,7 +75,6 @@ func find(node string) (int, error) {
 	return slices.Min(found), nil
 }
 
-// Polling for the exit of a killed process.
 const (
 	killTimeout = 30 * time.Second
 	killPause   = 10 * time.Millisecond
@@ -109,7 +109,6 @@ func fillDisk(ctx context.Context, pid int, length time.Duration) error {
 	return err
 }
 
-// resume sends SIGCONT, unless the process has exited.
 func resume(pid int) error {
 	if err := unix.Kill(pid, unix.SIGCONT); !errors.Is(err, unix.ESRCH) {
 		return err
@@ -117,7 +116,7 @@ func resume(pid int) error {
 	return nil
 }
 
-// A CPU-starved process may run only for starvedShare in each period of length starvedSlice.
+// A CPU-starved process runs for starvedShare out of every starvedSlice, and is stopped otherwise.
 const (
 	starvedSlice = 50 * time.Millisecond
 	starvedShare = 5 * time.Millisecond

@@ -50,7 +50,7 @@ func runRole() {
 	}
 }
 
-// start starts a process under the name of a node.
+// start runs the test binary in the given role, with HOLDFAST_NAME set to name.
 func start(t *testing.T, name, role string, attributes *syscall.SysProcAttr) (cmd *exec.Cmd, output *bytes.Buffer) {
 	t.Helper()
 	cmd = exec.CommandContext(t.Context(), "/proc/self/exe")

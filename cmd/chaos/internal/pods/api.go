@@ -58,7 +58,6 @@ type containerStatus struct {
 	} `json:"state"`
 }
 
-// statusOf returns the status of the named container, or the zero value.
 func statusOf(all []containerStatus, name string) containerStatus {
 	for _, s := range all {
 		if s.Name == name {
@@ -81,7 +80,7 @@ type statefulSet struct {
 }
 
 const (
-	apiTimeout   = 30 * time.Second // including retries
+	apiTimeout   = 30 * time.Second // limits one API call, including its retries
 	pollInterval = 500 * time.Millisecond
 )
 
@@ -110,7 +109,8 @@ func status(err error) int {
 	return 0
 }
 
-// await polls until done returns true or an error. The timeout error includes the description in what.
+// await polls until done returns true or an error. If ctx ends first, the error message uses the
+// what argument to describe the awaited condition.
 func await(ctx context.Context, what string, done func() (bool, error)) error {
 	for {
 		ok, err := done()
@@ -145,7 +145,7 @@ func (c *Cluster) awaitDeleted(ctx context.Context, kind, name string) error {
 // permission is an RBAC permission.
 type permission struct{ verb, group, resource, subresource, name string }
 
-// may returns an error if the service account lacks a permission.
+// may returns an error unless the service account has all the given permissions.
 func (c *Cluster) may(ctx context.Context, permissions ...permission) error {
 	for _, r := range permissions {
 		review := map[string]any{

@@ -13,12 +13,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 )
 
-// Network faults use Chaos Mesh (https://chaos-mesh.org). A NetworkPolicy would not work, because it
-// cannot deny traffic that the chart's policy allows. It also rarely affects open connections.
+// Network faults use Chaos Mesh (https://chaos-mesh.org). A NetworkPolicy would not work: it cannot
+// deny traffic that the chart's own policy allows, and it usually leaves open connections intact.
 const (
 	meshGroup   = "chaos-mesh.org"
 	meshVersion = "v1alpha1"
-	meshLabel   = "holdfast-chaos" // label of the created resources; its value is the release
+	meshLabel   = "holdfast-chaos" // label on the NetworkChaos resources; its value is the StatefulSet's name
 )
 
 type chaosMeshProbe struct{ err error }
@@ -62,8 +62,8 @@ func spec(kind string) map[string]any {
 const (
 	injectTimeout  = 20 * time.Second
 	restoreTimeout = time.Minute
-	// expiryMargin is added to a fault's duration. If the fault is still active after that time, Chaos
-	// Mesh ends it.
+	// expiryMargin is added to the duration after which Chaos Mesh ends a fault by itself. That
+	// expiry matters only if this program fails to undo the fault first.
 	expiryMargin = 30 * time.Second
 )
 

@@ -24,7 +24,7 @@ type Config struct {
 	API       *kube.Client
 	Name      string // name of the StatefulSet, in this pod's namespace
 	TokenFile string // path of the admin token
-	Image     string // image of this program; empty disables process faults
+	Image     string // container image of this program; if empty, process faults are disabled
 }
 
 // Ports used by the chart.
@@ -33,8 +33,8 @@ const (
 	adminPort = 8081
 )
 
-// Cluster is a Helm release. One goroutine may inject faults while others call Endpoints and
-// Monitor.
+// Cluster is a cluster installed by the Helm chart. One goroutine may inject faults while others
+// call Endpoints and Monitor.
 type Cluster struct {
 	api        *kube.Client
 	name       string
@@ -43,8 +43,8 @@ type Cluster struct {
 	service    string // headless service of the StatefulSet
 	sharedPIDs bool   // the pods set shareProcessNamespace
 	monitor    *monitor.Monitor
-	turn       int             // rotates the victims
-	mesh       *chaosMeshProbe // nil until first needed
+	turn       int             // incremented for each fault, so that successive faults hit different nodes
+	mesh       *chaosMeshProbe // cached result of mayImpairNetwork; nil before its first call
 
 	mu       sync.Mutex // guards the following field
 	replicas int
@@ -96,7 +96,7 @@ func (c *Cluster) nodes() (names []string) {
 	return names
 }
 
-// hostPort returns a node's address by DNS name, because a replaced pod has a new IP.
+// hostPort returns a node's address. It uses the DNS name, because a replaced pod gets a new IP.
 func (c *Cluster) hostPort(node string, port int) string {
 	return fmt.Sprintf("%s.%s:%d", node, c.service, port)
 }
@@ -181,7 +181,7 @@ func (c *Cluster) shrink(ctx context.Context, number int) error {
 	}
 	c.resize(number)
 	if err := errors.Join(c.awaitDeleted(ctx, podKind, c.node(number)), c.remove(ctx, claimKind, c.claim(c.node(number)), nil)); err != nil {
-		return err // keep the record for the next run
+		return err // leave grownKey set, so that the next run finishes the cleanup
 	}
 	return c.recordGrown(ctx, nil)
 }

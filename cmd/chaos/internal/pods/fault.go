@@ -40,7 +40,7 @@ func injectors() map[string]faultInjector {
 	return all
 }
 
-// Supports returns the reason why a kind of fault cannot be injected, or nil.
+// Supports returns nil if this kind of fault can be injected, or an error that explains why not.
 func (c *Cluster) Supports(ctx context.Context, kind plan.Kind) error {
 	f, ok := injectors()[kind.Name]
 	if !ok {
@@ -83,7 +83,7 @@ func mayStop(ctx context.Context, c *Cluster) error {
 		permission{verb: "delete", resource: "pods", name: c.node(0)})
 }
 
-// replaceTimeout limits the wait for a replacement pod, in addition to the grace period.
+// replaceTimeout is how long to wait for a replacement pod after the old pod's grace period.
 const replaceTimeout = 2 * time.Minute
 
 // minGraceSeconds is the shortest safe grace period. With 0, Kubernetes could start the replacement
@@ -92,7 +92,6 @@ const minGraceSeconds = 1
 
 func (c *Cluster) stop(ctx context.Context, node string) error { return c.deletePod(ctx, node, nil) }
 
-// forceStop deletes a pod with the minimum grace period.
 func (c *Cluster) forceStop(ctx context.Context, node string) error {
 	grace := minGraceSeconds
 	return c.deletePod(ctx, node, &grace)
@@ -108,7 +107,7 @@ func (c *Cluster) deletePod(ctx context.Context, node string, grace *int) error 
 	if grace != nil {
 		options["gracePeriodSeconds"] = *grace
 	}
-	if err := c.remove(ctx, podKind, node, options); err != nil && status(err) != http.StatusConflict { // a conflict means already replaced
+	if err := c.remove(ctx, podKind, node, options); err != nil && status(err) != http.StatusConflict { // 409 means already replaced
 		return err
 	}
 	timeout := time.Duration(before.Spec.Grace)*time.Second + replaceTimeout

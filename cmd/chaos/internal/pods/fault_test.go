@@ -51,7 +51,8 @@ func TestStop(t *testing.T) {
 	}
 }
 
-// An ephemeral container of the same user kills the node. A pod in CrashLoopBackOff is replaced.
+// The kill fault adds an ephemeral container that runs as the node's user. If the pod then enters
+// CrashLoopBackOff, undoing the fault deletes the pod.
 func TestKill(t *testing.T) {
 	w, c := newFakeKubernetes(t)
 	for _, waits := range []bool{false, true} {
@@ -88,7 +89,7 @@ func TestKill(t *testing.T) {
 	}
 }
 
-// An unsupported fault is reported with its missing prerequisite.
+// If a fault is not supported, the error names the missing prerequisite.
 func TestSupports(t *testing.T) {
 	w, c := newFakeKubernetes(t)
 	for name, want := range map[string]string{

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 )
 
-// mayAddContainer returns the reason why process faults cannot be injected, or nil.
+// mayAddContainer returns an error if a prerequisite for injecting process faults is missing.
 func (c *Cluster) mayAddContainer(ctx context.Context, needsSharedPIDs bool) error {
 	switch {
 	case c.image == "":
@@ -67,7 +67,7 @@ func (b *faultContainer) begin(ctx context.Context) (err error) {
 		"args": []string{"inside", b.fault.Kind, b.node, b.fault.Length.String()},
 	}
 	for _, other := range b.pod.Spec.Containers {
-		if other.Name == containerName { // run as the same user, within the namespace's security policy
+		if other.Name == containerName { // copy the node's security context, to run as its user and satisfy the same policy
 			container["securityContext"] = other.SecurityContext
 		}
 	}
@@ -103,7 +103,7 @@ func (b *faultContainer) end(ctx context.Context) error {
 	err := await(ctx, b.fault.Kind+" of "+b.node+" is over", func() (_ bool, err error) {
 		now, err = b.getPod(ctx)
 		container := statusOf(now.Status.Ephemeral, b.name)
-		return container.Name == "" || container.State.Terminated != nil, err // a replaced pod has no fault
+		return container.Name == "" || container.State.Terminated != nil, err // the container is absent if the pod was replaced
 	})
 	if err != nil {
 		return err

@@ -28,9 +28,9 @@ const expandedFindings = 2
 type finding struct {
 	workload.Anomaly
 
-	Number   int // chronological, from 1
+	Number   int // position in chronological order, starting at 1
 	At       time.Duration
-	When     string // relative to the nearest fault
+	When     string // describes At relative to the nearest fault
 	Evidence []workload.Op
 	More     int
 }
@@ -73,7 +73,7 @@ func (r *Result) findings(history []workload.Op) []finding {
 			}
 		}
 		if len(f.Evidence) == 2 {
-			f.At = f.Evidence[0].Start // the first operation was lost soon after it ran
+			f.At = f.Evidence[0].Start // of two conflicting operations, the first is typically the lost write
 		}
 		f.When = r.when(f.At)
 		if f.More = len(f.Evidence) - maxEvidence; f.More > 0 {

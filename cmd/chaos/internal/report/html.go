@@ -19,11 +19,11 @@ var pageSource string
 // Dimensions of the timeline, in SVG units.
 const (
 	pictureWidth = 1000.0
-	columns      = 200 // of the heat map
+	columns      = 200 // number of columns in the heat map
 	laneHeight   = 16.0
-	lineHeight   = 5.0 // of a shard
+	lineHeight   = 5.0 // height of one shard's lane
 	titleHeight  = 20.0
-	labelWidth   = 12.0 // of a number
+	labelWidth   = 12.0 // width of a fault or finding number
 )
 
 // minShownOutage is the shortest outage that the page shows.
@@ -71,7 +71,7 @@ type timelineBox struct {
 	Class      string
 	Strength   float64
 	Title      string
-	Label      string // set if there is room
+	Label      string // empty if it would overlap the previous label
 }
 
 // findingMarker links a point on the timeline to a finding.
@@ -117,7 +117,7 @@ func (r *Result) view(history []workload.Op) *pageData {
 	return v
 }
 
-// add appends lanes, whose heights must be set.
+// add appends a titled group of lanes to the timeline. The caller must have set each lane's H.
 func (v *pageData) add(title string, lanes []timelineLane) {
 	v.Height += titleHeight
 	if len(lanes) > 0 {
@@ -145,7 +145,6 @@ func (r *Result) x(at time.Duration) float64 {
 	return math.Round(float64(at)/float64(r.Length)*pictureWidth*10) / 10
 }
 
-// span returns a box that covers a time interval.
 func (r *Result) span(from, to time.Duration, height float64) timelineBox {
 	const thinnest = 1.5
 	return timelineBox{X: r.x(from), W: max(r.x(to)-r.x(from), thinnest), H: height, Strength: 1}
@@ -166,7 +165,7 @@ func (r *Result) ticks() (ticks []axisTick) {
 
 func (r *Result) faultLane() timelineLane {
 	l := timelineLane{H: laneHeight}
-	free := 0.0 // first x with room for a label
+	free := 0.0 // smallest x at which a label does not overlap the previous one
 	for i, f := range r.Faults {
 		b := r.span(f.Start, f.Undone, laneHeight-2)
 		b.Class, b.Title = "fault", fmt.Sprintf("%d: %s %s", i+1, f.What, strings.Join(f.Nodes, " "))
@@ -233,7 +232,7 @@ func (r *Result) ownerLanes() (lanes []timelineLane) {
 	return lanes
 }
 
-// mostOwned returns the most shards that a node has owned.
+// mostOwned returns the highest number of shards that any node owned at one time.
 func (r *Result) mostOwned() (most int) {
 	for _, s := range r.Samples {
 		counts := make(map[string]int)
@@ -280,7 +279,7 @@ func (r *Result) moveLane() timelineLane {
 	return l
 }
 
-// recentlyAffected reports whether a fault affected a node at or shortly before a time.
+// recentlyAffected reports whether a fault hit the node at the given time or shortly before.
 func (r *Result) recentlyAffected(node string, at time.Duration) bool {
 	const shortly = 2 * time.Second
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool {
@@ -357,14 +356,14 @@ func (r *Result) outageLanes(outages []Outage) []timelineLane {
 	for i := range lanes {
 		lanes[i].H = lineHeight
 	}
-	const few = 3 // with so few lanes, the labels would overlap
+	const few = 3 // with this many lanes or fewer, the first and last labels would overlap
 	if r.Shards > few {
 		lanes[0].Name = "0"
 		lanes[r.Shards-1].Name = fmt.Sprint(r.Shards - 1)
 	}
 	for _, g := range outages {
 		if g.Shard >= r.Shards {
-			continue // the number of shards is unknown
+			continue // r.Shards is 0 if the number of shards is unknown
 		}
 		b := r.span(g.From, g.To, lineHeight-1)
 		b.Class, b.Title = "gap", fmt.Sprintf("shard %d: unavailable for %s, starting at %s", g.Shard, brief(g.Length()), brief(g.From))

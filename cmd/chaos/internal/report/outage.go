@@ -21,7 +21,7 @@ type Outage struct {
 // Length returns the duration of the outage.
 func (g Outage) Length() time.Duration { return g.To - g.From }
 
-// shardOf derives an object's shard from its ID. ok is false if it cannot.
+// shardOf returns the shard of a "Class/ID" object. It fails if the ID is invalid or shards is 0.
 func shardOf(object string, shards int) (shard int, ok bool) {
 	const digits = 16 // hex digits of the first 8 bytes
 	_, id, _ := strings.Cut(object, "/")
@@ -32,9 +32,9 @@ func shardOf(object string, shards int) (shard int, ok bool) {
 	return int(first % uint64(shards)), err == nil
 }
 
-// Outages returns the outages of the given minimum length, sorted by shard and time. Pass 0 for
-// shards if the count is unknown. Outages then assumes the maximum count, so that it never groups
-// objects from different shards.
+// Outages returns the outages that lasted at least the given time, sorted by shard and start. Pass
+// 0 for shards if their number is unknown. Outages then assumes placement.MaxShards, so that it
+// never treats objects from different shards as sharing one.
 func Outages(history []workload.Op, shards int, least time.Duration) (outages []Outage) {
 	shards = cmp.Or(shards, placement.MaxShards)
 	ops := make([][]workload.Op, shards)
@@ -52,7 +52,7 @@ func Outages(history []workload.Op, shards int, least time.Duration) (outages []
 func outagesOf(shard int, ops []workload.Op, least time.Duration) (outages []Outage) {
 	slices.SortFunc(ops, func(a, b workload.Op) int { return cmp.Compare(a.End, b.End) })
 	var lastResponse time.Duration // time of the last response
-	waiting := time.Duration(-1)   // start of the current wait, or -1
+	waiting := time.Duration(-1)   // when clients began waiting for the next response, or -1
 	for i, o := range ops {
 		if since := max(o.Start, lastResponse); waiting < 0 || since < waiting {
 			waiting = since
@@ -67,8 +67,8 @@ func outagesOf(shard int, ops []workload.Op, least time.Duration) (outages []Out
 	return outages
 }
 
-// SinceResponse returns the time since each shard's last response. It first updates lastResponse
-// from the new operations.
+// SinceResponse returns the time since each shard's last response. lastResponse holds the time of
+// that response for each shard; SinceResponse first updates it in place from ops.
 func SinceResponse(ops []workload.Op, lastResponse []time.Duration, at time.Duration) []time.Duration {
 	for _, o := range ops {
 		if shard, ok := shardOf(o.Object, len(lastResponse)); ok && o.Outcome == workload.Done {
@@ -77,7 +77,7 @@ func SinceResponse(ops []workload.Op, lastResponse []time.Duration, at time.Dura
 	}
 	silent := make([]time.Duration, len(lastResponse))
 	for i, last := range lastResponse {
-		if last > 0 { // otherwise the shard is unused
+		if last > 0 { // a shard that has never responded is treated as unused
 			silent[i] = max(0, at-last)
 		}
 	}
@@ -115,7 +115,8 @@ func (r *Result) outages(history []workload.Op, least time.Duration) []Outage {
 	return Outages(telling, r.Shards, least)
 }
 
-// CheckOutages records each outage that reached the limit while a quorum was available.
+// CheckOutages adds to r.Exceeded each outage that lasted at least the given time, unless a loss of
+// quorum explains it.
 func (r *Result) CheckOutages(history []workload.Op, most time.Duration) {
 	for _, g := range r.outages(history, most) {
 		if r.Shards > 0 && !Expected(g, r.Faults, most) {

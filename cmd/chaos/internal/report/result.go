@@ -14,7 +14,7 @@ import (
 // Verdict is the overall result of a run. Its value is the program's exit code.
 type Verdict int
 
-// Verdicts.
+// The possible verdicts of a run.
 const (
 	Passed        Verdict = iota // all guarantees held
 	Violated                     // a guarantee was violated
@@ -27,7 +27,7 @@ func (v Verdict) String() string {
 	return [...]string{"all guarantees held", "a guarantee was violated", "an availability limit was exceeded", "inconclusive"}[v]
 }
 
-// Result describes a run, without its history. Durations are relative to Start.
+// Result describes a run, apart from its operation history. Points in time are offsets from Start.
 type Result struct {
 	Start   time.Time     `json:"start"`
 	Length  time.Duration `json:"length"`
@@ -56,7 +56,7 @@ func New(target string, seed uint64) *Result {
 
 // Fault records an injected fault.
 type Fault struct {
-	What      string          `json:"what"`  // in schedule syntax
+	What      string          `json:"what"`  // the fault as a line of a schedule file
 	Nodes     []string        `json:"nodes"` // empty for a cluster-wide fault
 	Serving   bool            `json:"serving"`
 	Start     time.Duration   `json:"start"`
@@ -89,7 +89,7 @@ type SkippedItem struct {
 	Why  string `json:"why"`
 }
 
-// ShardOwnersSample holds the owner of each shard at one time. An owner is "" if absent or unknown.
+// ShardOwnersSample holds the owner of each shard at one time, or "" if it had no known owner.
 type ShardOwnersSample struct {
 	At     time.Duration `json:"at"`
 	Owners []string      `json:"owners"`

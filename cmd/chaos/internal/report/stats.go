@@ -49,8 +49,8 @@ func Count(history []workload.Op) (f Stats) {
 	return f
 }
 
-// EndpointStats summarizes the requests or socket messages that started at one endpoint during a
-// fault.
+// EndpointStats summarizes the operations that clients sent to one node during a fault and its
+// recovery. It covers WebSocket operations if Sockets is set, and HTTP requests otherwise.
 type EndpointStats struct {
 	Stats
 

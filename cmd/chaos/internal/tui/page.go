@@ -14,12 +14,11 @@ const (
 	bars     = "▁▂▃▄▅▆▇█"
 	margin   = 9 // width of the label column
 	barCells = 24
-	slow     = time.Second // time without a response at which a shard turns yellow
+	slow     = time.Second // a shard turns yellow after this long without a response
 	silent   = 3 * time.Second
-	recent   = 10 // samples included in the statistics
+	recent   = 10 // number of recent samples that the statistics cover
 )
 
-// screenContent is the content of a terminal screen.
 type screenContent struct {
 	width, height int
 	lines         []string
@@ -160,8 +159,8 @@ type State struct {
 // Node is the displayed state of a node.
 type Node struct {
 	Name     string
-	Owned    int  // number of shards
-	Affected bool // by the current fault
+	Owned    int  // number of shards that the node owns
+	Affected bool // whether the current fault affects the node
 }
 
 // TrafficSample summarizes the operations of one sampling interval.

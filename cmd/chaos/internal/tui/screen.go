@@ -91,7 +91,7 @@ type ProgressLogger struct {
 // NewProgressLogger returns a view that writes to out.
 func NewProgressLogger(out io.Writer) *ProgressLogger { return &ProgressLogger{out: out} }
 
-// Show prints new violations immediately. It prints statistics once per lineEvery interval.
+// Show prints new violations immediately, and statistics at most once every five seconds.
 func (l *ProgressLogger) Show(s State) {
 	l.samples++
 	for _, text := range s.Violations[min(l.violations, len(s.Violations)):] {

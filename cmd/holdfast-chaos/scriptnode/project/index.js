@@ -11,7 +11,8 @@ export class Counter extends DurableObject {
   }
 }
 
-// Stores events in SQL and the version under a key, to check that both are written atomically.
+// Stores the events in SQL and the version in key-value storage, to check that writes to the two
+// commit atomically.
 export class EventStore extends DurableObject {
   constructor(ctx, env) {
     super(ctx, env);
@@ -60,8 +61,8 @@ export class CoordinationService extends DurableObject {
   }
 }
 
-// Multiplexes named alarms onto the object's alarm. An early alarm is recorded with a negative
-// delay.
+// Implements many named alarms on top of the object's single alarm. An alarm that fires early is
+// recorded with a negative lateness.
 export class ChaosAlarms extends DurableObject {
   async fetch(request) {
     const { pathname, searchParams } = new URL(request.url);
@@ -127,7 +128,7 @@ export class ChaosAwaits extends DurableObject {
   async webSocketMessage(socket, name) {
     await this.increment(name);
     socket.send(name);
-    await scheduler.wait(200); // a failover now redelivers a message that has taken effect
+    await scheduler.wait(200); // a failover during this wait redelivers a message that has already taken effect
   }
 
   async increment(name) {
@@ -136,8 +137,8 @@ export class ChaosAwaits extends DurableObject {
   }
 }
 
-// Mirrors the routes for Go classes: POST /ids/Class creates an ID, and /ids/Class/ID/path reaches
-// the object.
+// This Worker provides the same routes that a node has for Go classes: POST /ids/Class creates an
+// ID, and /ids/Class/ID/path is forwarded to the object.
 export default {
   async fetch(request, env) {
     const url = new URL(request.url);
