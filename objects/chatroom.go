@@ -16,9 +16,9 @@ const (
 	messageTTL   = int64(7 * 24 * time.Hour / time.Millisecond)
 	recentLength = 50 // messages returned by GET /messages
 	joinLength   = 10 // messages sent to a new socket
-	// These limit the bytes of a GET /messages page and of the history sent to a new socket. A
-	// larger message gets a page of its own. The history limit is small because its frames are
-	// replicated and retained until the gateway has them.
+	// maxPageBytes limits a GET /messages page, but a single larger message is still returned.
+	// maxJoinBytes limits the history sent to a new socket. It is small because the frames that
+	// carry the history are replicated and retained until the gateway has received them.
 	maxPageBytes = 1 << 20
 	maxJoinBytes = 64 << 10
 )
@@ -31,8 +31,8 @@ const (
 // A page cut short by the size limit has a cursor, "before":m. GET /messages?before=m returns the
 // preceding page.
 //
-// A socket sends chat, typing and ping. It receives history (the last 10 messages, up to 64 KiB),
-// user_count, chat, typing and pong.
+// A client sends messages of type chat, typing and ping. It receives history (the last 10 messages,
+// up to 64 KiB), user_count, chat, typing and pong.
 //
 // Storage: "message/<sequence number, 16 digits>" holds one message. The numbers have no gaps.
 type chatRoom struct {
@@ -42,7 +42,7 @@ type chatRoom struct {
 	next    int64 // sequence number of the next message
 }
 
-// chatMessage is the stored and the broadcast format of a message.
+// chatMessage is a message in the format used for both storage and broadcasts.
 type chatMessage struct {
 	ID        string  `json:"id"`
 	Username  rawJSON `json:"username"`
@@ -150,8 +150,8 @@ func (c *chatRoom) publish(ctx context.Context, in jsonObject, rejection *client
 	return broadcast(ctx, c.state, m)
 }
 
-// page returns the last messages before a sequence number, oldest first, up to limit and maxBytes.
-// The newest of them is returned even if it exceeds maxBytes.
+// page returns the newest messages whose sequence numbers are less than before, oldest first. It
+// stops at limit messages or maxBytes bytes, but includes the newest message whatever its size.
 func (c *chatRoom) page(ctx context.Context, before int64, limit, maxBytes int) ([]rawJSON, error) {
 	messages, size := []rawJSON{}, 0
 	for number := before - 1; number >= c.first && len(messages) < limit; number-- {

@@ -44,7 +44,7 @@ type lock struct {
 	OwnerID    rawJSON `json:"ownerId"`
 	AcquiredAt int64   `json:"acquiredAt"`
 	ExpiresAt  int64   `json:"expiresAt"`
-	Number     int64   `json:"number"` // fencing token and sort key
+	Number     int64   `json:"number"` // the fencing token; GET /locks also sorts by it
 }
 
 func (l lock) held() bool { return now() < l.ExpiresAt }
@@ -92,7 +92,6 @@ func (c *coordinationService) route(r *http.Request) (any, error) {
 	return nil, errNotFound
 }
 
-// nextSeq allocates the sequence number of a lock or item.
 func (c *coordinationService) nextSeq(ctx context.Context) (int64, error) {
 	c.lastSeq++
 	return c.lastSeq, actor.Put(ctx, c.storage, "number", c.lastSeq)
@@ -143,9 +142,11 @@ func (c *coordinationService) acquire(r *http.Request) (any, error) {
 	return response, err
 }
 
-// storeLock replaces old, which may be zero, with l. It returns l with its fencing token set.
+// storeLock stores l and returns it with its fencing token set. old is the lock that l replaces, or
+// the zero value if there is none.
 func (c *coordinationService) storeLock(ctx context.Context, l, old lock) (kept lock, err error) {
-	// Write the longest key first, so that nothing is written if it exceeds the limit.
+	// The deadline has the longest key. Writing it first means that nothing has been written if the
+	// client's key turns out to be too long.
 	if err := c.deadlines.add(ctx, l.deadline()); err != nil {
 		return l, limitAs(err, errLockRequest)
 	}
@@ -262,9 +263,9 @@ var errQueueRequest = &clientError{http.StatusBadRequest, "Queue name and item r
 
 // rank encodes a priority as 16 hex digits that sort higher priorities first.
 func rank(priority float64) string {
-	bits := math.Float64bits(priority + 0) // -0 is 0
+	bits := math.Float64bits(priority + 0) // adding 0 turns -0 into 0
 	if bits>>63 == 0 {
-		bits ^= math.MaxInt64 // the higher of two positive numbers comes first
+		bits ^= math.MaxInt64 // invert the bits, so that larger positive numbers sort first
 	}
 	return fmt.Sprintf("%016x", bits)
 }

@@ -37,7 +37,7 @@ func (d deadlineIndex) remove(ctx context.Context, entry deadline) error {
 	return err
 }
 
-// first returns up to limit of the earliest deadlines.
+// first returns the earliest deadlines, at most limit of them.
 func (d deadlineIndex) first(ctx context.Context, limit int) ([]deadline, error) {
 	entries, err := d.storage.List(ctx, actor.ListOptions{Prefix: "due/", Limit: limit})
 	if err != nil {

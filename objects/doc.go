@@ -31,19 +31,19 @@
 //   - A page of messages is limited to 1 MiB, and the history sent to a new socket to 64 KiB.
 //
 // DocumentEditor:
-//   - Concurrent operations converge. Of two inserts at one position, the later comes second. Text
-//     inserted into a concurrently deleted range is kept; the delete is then reported as a
-//     replacement of the range, with its splices in "parts".
+//   - Concurrent operations converge. If two insert at the same position, the text that reached the
+//     server first comes first. Text inserted into a concurrently deleted range is kept; the delete
+//     is then reported as a replacement of the range, with its splices in "parts".
 //   - A socket operation with an "id" is acknowledged by {"type":"ack","id","version","operation"}.
-//   - Positions and lengths count UTF-16 code units. The text is limited to 524,288 of them.
+//   - Positions and lengths count UTF-16 code units. The maximum text length is 524,288.
 //   - An operation is rejected if it is malformed, is out of range, splits a surrogate pair,
 //     contains a lone surrogate, or is more than 1,000 versions old.
 //   - A document has at most 2,000 collaborators, each with about 4,000 bytes for cursor and
 //     selection.
 //
 // GameSession:
-//   - A game admits two players, and a new player gets the free symbol.
-//   - The game pauses while a player is disconnected, and resumes with the same turn.
+//   - A game admits two players, and a new player gets whichever of X and O is not taken.
+//   - The game pauses while a player is disconnected, and resumes with the same player to move.
 //   - A position is an integer from 0 to 8.
 //
 // CoordinationService:

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	maxDocumentUnits   = 512 << 10 // UTF-16 code units of the text; at most 1.5 MiB of UTF-8
-	retainedOperations = 1000      // older operations are deleted
+	maxDocumentUnits   = 512 << 10 // maximum text length in UTF-16 code units; at most 1.5 MiB as UTF-8
+	retainedOperations = 1000      // length of the edit history; older operations are deleted
 	// The whole text is stored after this many operations or inserted code units. An activation
 	// loads that checkpoint and replays the later operations.
 	operationsPerCheckpoint = 100
@@ -32,7 +32,7 @@ type document struct {
 	text    []uint16
 	version int
 
-	// Counted since the last checkpoint.
+	// The numbers of operations and of inserted code units since the last checkpoint.
 	operations int
 	units      int
 }
@@ -123,7 +123,6 @@ func (d *document) rebase(ctx context.Context, op clientEdit) (Edit, error) {
 	return e, nil
 }
 
-// splitsSurrogatePair reports whether a splice begins or ends inside a surrogate pair.
 func (d *document) splitsSurrogatePair(e Edit) bool {
 	inside := func(at int) bool {
 		return at > 0 && at < len(d.text) && utf16.DecodeRune(rune(d.text[at-1]), rune(d.text[at])) != '\uFFFD'
@@ -146,7 +145,6 @@ func (d *document) advance(e Edit) {
 	}
 }
 
-// maybeCheckpoint stores the text if enough has changed since the last checkpoint.
 func (d *document) maybeCheckpoint(ctx context.Context) error {
 	if d.operations < operationsPerCheckpoint && d.units < unitsPerCheckpoint {
 		return nil
@@ -192,7 +190,7 @@ func parseOperation(in jsonObject) (clientEdit, error) {
 	return op, nil
 }
 
-// jsonSplice is the stored and the wire format of a Splice.
+// jsonSplice is a Splice in the JSON format that is stored and sent to clients.
 type jsonSplice struct {
 	Position int    `json:"position"`
 	Length   int    `json:"length"`

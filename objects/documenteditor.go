@@ -21,9 +21,9 @@ const (
 //	GET  /document    {"content":…,"version":n}
 //	POST /operations  an operation  {"operation":as applied,"version":n}
 //
-// A socket sends operation, cursor and ping. It receives document_state, collaborators, operation,
-// cursor_update, pong, and an ack for each of its own operations that has an "id". Each
-// collaborator is stored in the attachment of its socket.
+// A client sends messages of type operation, cursor and ping. It receives document_state,
+// collaborators, operation, cursor_update, pong, and an ack for each of its own operations that has
+// an "id". Each collaborator is stored in the attachment of its socket.
 type documentEditor struct {
 	state    actor.State
 	document *document
@@ -182,7 +182,6 @@ func (d *documentEditor) edit(ctx context.Context, in jsonObject, author actor.S
 	}{"operation", applied, d.document.version}, author)
 }
 
-// moveCursor updates a collaborator's cursor and selection.
 func (d *documentEditor) moveCursor(ctx context.Context, socket actor.Socket, in jsonObject) error {
 	attachment, err := socket.Attachment(ctx)
 	if err != nil {

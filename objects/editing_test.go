@@ -197,7 +197,7 @@ func (c *editingClient) catchUp(version int) error {
 	return nil
 }
 
-// Clients that edit optimistically converge through the real class.
+// Clients that apply their own edits immediately end up with the same text as the DocumentEditor.
 func TestEditorsConvergeOverSockets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newTestGateway(t)

@@ -26,7 +26,7 @@ type eventStore struct {
 	updatedAt   int64 // time of the newest event, or of activation if there is none
 }
 
-// event is the stored and the wire format of an event.
+// event is an entry of the log, in the JSON format that is stored and sent to clients.
 type event struct {
 	ID        string        `json:"id"`
 	Type      rawJSON       `json:"type,omitempty"`
@@ -147,7 +147,7 @@ func (s *eventStore) list(w http.ResponseWriter, r *http.Request) {
 	to, toOK := parseInt(query.Get("to"), current)
 	kind := query.Get("type")
 	w.Header().Set("Content-Type", "application/json")
-	out := bufio.NewWriterSize(w, 32<<10) // write errors are sticky, so one check suffices
+	out := bufio.NewWriterSize(w, 32<<10) // a bufio.Writer keeps its first error, so one check per event is enough
 	count := 0
 	separator := `{"events":[`
 	for e, err := range scan[event](r.Context(), s.storage, eventsFrom(max(from, 1))) {

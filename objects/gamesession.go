@@ -17,11 +17,11 @@ const maxPlayers = 2
 //	GET  /state  {"gameState":…,"playerCount":n}
 //	POST /reset  {"success":true}
 //
-// Each socket is a player. It sends move, chat and ping. It receives game_state, player_joined,
-// game_started, move, chat, game_reset, player_left, game_paused and pong.
+// Each socket is a player. It sends messages of type move, chat and ping. It receives game_state,
+// player_joined, game_started, move, chat, game_reset, player_left, game_paused and pong.
 //
-// Storage: "gameState" holds the game. Each socket has its player as attachment and its symbol as
-// tag.
+// Storage: "gameState" holds the game. A socket's attachment holds its player, and its tag is the
+// player's symbol.
 type gameSession struct {
 	state   actor.State
 	storage actor.Storage
@@ -51,7 +51,7 @@ const (
 	empty   playerMark = "" // null in JSON
 	playerX playerMark = "X"
 	playerO playerMark = "O"
-	draw    playerMark = "draw" // only as a result
+	draw    playerMark = "draw" // used only for game.Winner, never in a cell
 )
 
 // MarshalJSON implements json.Marshaler.
@@ -75,7 +75,6 @@ type player struct {
 	Name   string     `json:"name"`
 }
 
-// gameMessage is a socket message that carries the game state.
 type gameMessage struct {
 	Type string `json:"type"`
 	Game game   `json:"gameState"`
@@ -98,7 +97,7 @@ func newGameSession(ctx context.Context, state actor.State) (http.Handler, error
 	}
 	g.game = saved
 	players, err := state.Sockets(ctx, "")
-	if g.game.Status == playing && len(players) < maxPlayers { // a player's gateway failed
+	if g.game.Status == playing && len(players) < maxPlayers { // a player's socket was lost when its gateway failed
 		g.game.Status = waiting
 	}
 	return g, err
@@ -267,7 +266,6 @@ func (g *game) applyMove(p player, position int) {
 	}
 }
 
-// won reports whether a symbol fills a row, a column or a diagonal.
 func (g *game) won(s playerMark) bool {
 	for _, line := range [][3]int{
 		{0, 1, 2},

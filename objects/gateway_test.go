@@ -31,7 +31,7 @@ type testGateway struct {
 	wg     sync.WaitGroup
 
 	mu      sync.Mutex // guards the following fields
-	start   uint64     // start number of the gateway
+	start   uint64     // how many times the gateway has started
 	last    uint64     // number of the newest socket
 	sockets map[actor.SocketID]*clientSocket
 }

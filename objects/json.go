@@ -28,8 +28,8 @@ type jsonMember struct {
 	value rawJSON
 }
 
-// readObject reads a request body. Call it before reading storage: waiting for a large body is a
-// yield point.
+// readObject reads a request body as a JSON object. Call it before reading storage, because other
+// events can run and change storage while it waits for a large body.
 func readObject(r *http.Request) (jsonObject, error) {
 	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
 	var tooLarge *http.MaxBytesError
@@ -44,8 +44,8 @@ func readObject(r *http.Request) (jsonObject, error) {
 	return parseObject(data)
 }
 
-// parseObject returns an error for invalid JSON and for null. Any other non-object is treated as an
-// empty object.
+// parseObject parses a JSON object. It returns an error for invalid JSON and for null. Arrays,
+// strings, numbers and booleans are treated as an empty object.
 func parseObject(data []byte) (jsonObject, error) {
 	data = bytes.ToValidUTF8(data, []byte("\uFFFD"))
 	if !json.Valid(data) || string(bytes.TrimSpace(data)) == "null" {
@@ -92,13 +92,13 @@ func (o *jsonObject) set(name string, v rawJSON) {
 	*o = append(*o, jsonMember{name, v})
 }
 
-// text returns a member that is a string without lone surrogates.
+// text returns the named member, or false if it is not a string or has a lone surrogate.
 func (o jsonObject) text(name string) (string, bool) { return textOf(o.get(name)) }
 
-// number returns the value of a member that is a finite number.
+// number returns the named member, or false if it is not a finite number.
 func (o jsonObject) number(name string) (float64, bool) { return numberOf(o.get(name)) }
 
-// integer returns a member that is an integer of at most 53 bits.
+// integer returns the named member, or false if it is not an integer of at most 53 bits.
 func (o jsonObject) integer(name string) (int, bool) {
 	n, ok := o.number(name)
 	if !ok || n != math.Trunc(n) || math.Abs(n) > 1<<53-1 {

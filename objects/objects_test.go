@@ -17,7 +17,7 @@ func TestClasses(t *testing.T) {
 	for _, c := range suite.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				t.Cleanup(func() { time.Sleep(time.Second) }) // net/http lingers after a body that it did not read
+				t.Cleanup(func() { time.Sleep(time.Second) }) // net/http delays closing a connection with an unread body
 				d := newTestGateway(t)
 				c.Run(t, suite.Target{
 					URL:  func() string { return "http://gateway" },

@@ -14,12 +14,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// projection is a view derived from the events, as named rows of JSON. Storage holds the rows as of
-// the last snapshot, and memory holds the rows changed since. An activation replays the events
-// after the snapshot; automatic snapshots limit their number.
+// projection is a view derived from the events. It consists of named rows of JSON. Storage holds
+// the rows as of the last snapshot, and memory holds the rows changed since. An activation replays
+// the events that followed the snapshot. Snapshots are taken automatically to keep that replay
+// short.
 //
-// Storage: "row/<projection>/<row>" holds a row, and "snapshot/<projection>" the snapshot's
-// version.
+// Storage: "row/<projection>/<row>" holds a row. "snapshot/<projection>" holds the version of the
+// last event that the snapshot includes.
 type projection struct {
 	// These fields are immutable. The reducer computes an event's row changes but does not apply
 	// them.
@@ -147,7 +148,7 @@ type parsedEvent struct {
 
 	kind string     // the event's type, "undefined" if it has none
 	user string     // data.userId as text, for UserCreated, OrderCompleted and UserDeleted
-	data jsonObject // set for the same three types
+	data jsonObject // the parsed event data; set for the same event types as user
 	sum  float64    // data.total, for OrderCompleted
 }
 
@@ -190,7 +191,6 @@ func parseEvent(e event) (parsedEvent, error) {
 	return f, nil
 }
 
-// summary describes the event for the activity log.
 func (f parsedEvent) summary() string {
 	switch f.kind {
 	case "UserCreated":

@@ -37,7 +37,7 @@ type requestBodyError struct {
 // Error implements error.
 func (e *requestBodyError) Error() string { return "objects: request body: " + e.message }
 
-// respond calls route and sends its result as JSON, or its error.
+// respond calls route and sends its result as JSON. If route fails, it sends the error instead.
 func respond(w http.ResponseWriter, r *http.Request, route func(*http.Request) (any, error)) {
 	value, err := route(r)
 	if err != nil {

@@ -132,7 +132,7 @@ func TestAlarmClearedAfterExpiry(t *testing.T) {
 		tests := []struct {
 			class, path, body string
 			ttl               time.Duration
-			rest              bool // something else remains
+			rest              bool // other keys remain after the entry has expired
 		}{
 			{"UserSession", "/session", `{}`, day, false},
 			{"CoordinationService", "/lock", `{"key":"k","ownerId":"o"}`, 30 * time.Second, true},

@@ -9,12 +9,13 @@ type Splice struct {
 	Insert []uint16
 }
 
-// Edit is one or more ascending, disjoint splices. Positions count UTF-16 code units in the text
-// before the edit. A splice inserts before the range that it deletes. Splices at the same position
-// apply in order.
+// Edit is a list of one or more splices that are sorted by position and do not overlap. Positions
+// count UTF-16 code units in the text before the edit. A splice inserts before the range that it
+// deletes. Splices at the same position apply in order.
 type Edit []Splice
 
-// Apply returns the edited text. It may overwrite text. The edit must be within range.
+// Apply returns the edited text, and may modify the slice passed to it. Every splice must lie
+// within the text.
 func (e Edit) Apply(text []uint16) []uint16 {
 	// Working from the end keeps the remaining positions valid.
 	for _, s := range slices.Backward(e) {
@@ -53,8 +54,8 @@ func Transform(earlier, later Edit) (earlier2, later2 Edit) {
 	return earlier.rebase(later, true), later.rebase(earlier, false)
 }
 
-// rebase adjusts e so that it can be applied after the other edit. If both insert at the same
-// position, the flag first selects whether e's text comes first.
+// rebase adjusts e so that it can be applied after the edit named over. If both insert at the same
+// position, e's text goes before the other text if first is true, and after it otherwise.
 func (e Edit) rebase(over Edit, first bool) Edit {
 	var out Edit
 	for _, s := range e {
@@ -69,8 +70,8 @@ func (e Edit) rebase(over Edit, first bool) Edit {
 	return out
 }
 
-// deleteRemaining appends splices that delete the range [start, end) after e has been applied. They
-// skip the text that e deleted or inserted.
+// deleteRemaining appends to out the splices that delete whatever is left of the original range
+// [start, end) once e has been applied. Text that e inserted into the range is kept.
 func (e Edit) deleteRemaining(start, end int, out Edit) Edit {
 	for _, s := range e {
 		if s.At >= end {

@@ -57,8 +57,8 @@ func TestTransformPreservesIntent(t *testing.T) {
 	}
 }
 
-// randomEdit returns an edit of up to most splices. Inserted characters start at mark, which
-// distinguishes them from those of other edits.
+// randomEdit returns a random edit. The argument most limits its number of splices. The inserted
+// characters have code points from mark upward, which distinguishes them from those of other edits.
 func randomEdit(r *rand.Rand, length, most int, mark rune) Edit {
 	var e Edit
 	at := 0
@@ -186,9 +186,9 @@ type modelClient struct {
 	text    []uint16
 	version int
 	sent    Edit   // the edit in flight, or nil
-	base    int    // version to which sent belongs
+	base    int    // the version on which the edit in flight is based
 	pending []Edit // unacknowledged edits, in order
-	arrived bool   // the server has committed sent
+	arrived bool   // the server has committed the edit in flight
 }
 
 func (c *modelClient) edit(e Edit) {
@@ -199,8 +199,8 @@ func (c *modelClient) edit(e Edit) {
 	}
 }
 
-// receive applies the server's next version. naive injects a bug: only the first pending edit is
-// transformed.
+// receive applies the server's next version. If naive is set, it has an injected bug: it transforms
+// only the first pending edit.
 func (c *modelClient) receive(s *modelServer, naive bool) {
 	incoming, author := s.history[c.version], s.authors[c.version]
 	c.version++

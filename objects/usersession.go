@@ -18,8 +18,9 @@ const sessionTTL = int64(24 * time.Hour / time.Millisecond)
 //	GET    /session/{id}  the session
 //	DELETE /session/{id}  {"deleted":true}
 //
-// Storage: "session/<id>" holds the session as created, and "active/<id>" its last activity. A read
-// writes only the latter. The session's entry in the deadline index is moved lazily, by the alarm.
+// Storage: "session/<id>" holds the session as created, and "active/<id>" its last activity.
+// Reading a session updates only "active/<id>". When the old deadline arrives, the alarm handler
+// sees the newer activity and moves the deadline.
 type userSession struct {
 	storage   actor.Storage
 	deadlines deadlineIndex
@@ -35,7 +36,7 @@ type session struct {
 
 type sessionActivity struct {
 	Last int64 `json:"last"`
-	Due  int64 `json:"due"` // the session's entry in the deadline index
+	Due  int64 `json:"due"` // the time under which the session is listed in the deadline index
 }
 
 var errNoSession = &clientError{http.StatusNotFound, "Session not found"}
@@ -127,7 +128,6 @@ func (u *userSession) find(ctx context.Context, id string) (sessionActivity, err
 	return a, nil
 }
 
-// remove deletes a session and its deadline.
 func (u *userSession) remove(ctx context.Context, due deadline) error {
 	if _, err := u.storage.DeleteMany(ctx, []string{"session/" + due.name, "active/" + due.name}); err != nil {
 		return err

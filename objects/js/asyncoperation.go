@@ -17,7 +17,7 @@ var errEnded = fmt.Errorf("js: %w", actor.ErrEnded)
 // JavaScript and settles the waiting promise.
 type asyncOperation struct {
 	object  *object
-	ctx     context.Context // of the event that began it
+	ctx     context.Context // the context of the event that started the operation
 	pending actor.PendingOperation
 	finish  func(ended error) // set by Resume; guarded by pendingOperations.mu
 }
@@ -54,7 +54,7 @@ func (ws *pendingOperations) busy() bool {
 	return len(ws.open) > 0
 }
 
-// remove reports whether the operation was in the set.
+// remove deletes w from the set and reports whether it was there.
 func (ws *pendingOperations) remove(w *asyncOperation) bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -109,7 +109,7 @@ func (o *object) begin(ctx context.Context, what string) (web.AsyncOp, error) {
 // Context implements web.AsyncOp.
 func (w *asyncOperation) Context() context.Context { return w.object.operations.ctx }
 
-// AfterCommit implements web.AsyncOp. It is called in the turn in which the work began.
+// AfterCommit implements web.AsyncOp. It is called in the turn that started the operation.
 func (w *asyncOperation) AfterCommit(f func(err error)) {
 	err := w.object.sends.flush(w.object)
 	if err == nil {

@@ -19,9 +19,9 @@ import (
 type exclusiveRegionStack struct {
 	open    []*exclusiveRegion
 	waiting []engine.Value // functions that start the waiting top-level regions
-	// finished holds the functions that end completed critical sections. They are called only after
-	// the next section has begun. Otherwise an object would count as started between two critical
-	// sections of its constructor.
+	// finished holds the functions that end critical sections whose callbacks have completed. If
+	// another section is waiting, they are called only after it has begun. Otherwise the object
+	// would count as fully started in the gap between two critical sections of its constructor.
 	finished []func(error)
 	lastID   int64
 }
@@ -31,11 +31,11 @@ type exclusiveRegion struct {
 	id      int64
 	waiting []engine.Value // functions that start the regions waiting to run inside this one
 
-	tx        actor.Transaction // nil for a section
-	reject    engine.Value      // rejects the promise of transaction(); undefined if there is none
+	tx        actor.Transaction // nil for a critical section
+	reject    engine.Value      // rejects the promise returned by transaction(); undefined for other regions
 	abandoned bool              // see abandonTransaction
 
-	end func(error) // ends a section
+	end func(error) // ends the critical section; nil for a transaction
 }
 
 func exclusiveFunctions() map[string]objectHostFunction {
@@ -78,7 +78,7 @@ func (e *exclusiveRegionStack) remove(i int) {
 	e.open = slices.Delete(e.open, i, i+1)
 }
 
-// innermostTransaction returns an index into open, or -1.
+// innermostTransaction returns the index in e.open of the innermost transaction, or -1 if none.
 func (e *exclusiveRegionStack) innermostTransaction() int {
 	i := len(e.open) - 1
 	for i >= 0 && e.open[i].tx == nil {
@@ -111,7 +111,7 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 	var err error
 	commit, async := args.at(1).Truthy(), !e.open[i].reject.IsUndefined()
 	if commit {
-		if err = e.open[i].tx.Commit(); errors.Is(err, actor.ErrInTransaction) { // it stays open
+		if err = e.open[i].tx.Commit(); errors.Is(err, actor.ErrInTransaction) { // the transaction stays open
 			return engine.Undefined(), err
 		}
 	}
@@ -125,11 +125,11 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 	return engine.Undefined(), err
 }
 
-// checkpoint makes the writes so far survive an abort() that follows directly. It is called after a
-// successful transaction() or critical section, because workerd commits at those points.
+// checkpoint ensures that the writes so far are kept if abort() is called before the next write. It
+// is called after a successful transaction() or critical section, because workerd commits there.
 //
-// It does nothing while another callback is waiting, because that handler's writes may be
-// incomplete.
+// It does nothing if the writes may be incomplete: a transaction is still open, another callback is
+// waiting to start, or a write has failed in this turn.
 func (o *object) checkpoint() {
 	t, e := o.vm.turn, &o.exclusives
 	unfinished := func(x *exclusiveRegion) bool { return x.tx != nil || len(x.waiting) > 0 }
@@ -177,7 +177,7 @@ func (e *exclusiveRegionStack) endFinished() {
 	e.finished = nil
 }
 
-// drain runs the turn's microtasks. Whenever the queue is empty, it starts a waiting callback.
+// drain runs the turn's microtasks. Each time none is left, it starts the next waiting region.
 func (e *exclusiveRegionStack) drain(v *vm) error {
 	for {
 		err := v.js.Drain()

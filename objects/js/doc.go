@@ -9,6 +9,6 @@
 // pool. An API that Holdfast lacks throws an error that names it. DESIGN.md explains how promises
 // map to the input and output gates.
 //
-// VMs contain bugs such as endless loops, memory leaks and deep recursion. They are not a security
-// boundary: scripts run in the node's process.
+// VMs limit the damage from endless loops, memory leaks and deep recursion in scripts. They are not
+// a security boundary: scripts run in the node's process.
 package js

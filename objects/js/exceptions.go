@@ -20,7 +20,7 @@ const maxCauses = 5
 type thrownError struct {
 	Name    string // empty if the value is not an Error
 	Message string
-	Stack   string // with positions in the bundle
+	Stack   string // positions refer to the bundled code, not to the original sources
 	Cause   *thrownError
 }
 
@@ -113,7 +113,8 @@ type UncaughtError struct {
 	Stack string `json:"stack"`
 }
 
-// Failures returns a script's recent uncaught errors, newest first. A node keeps 100 in total.
+// Failures returns a script's recent uncaught errors, newest first. A node keeps only the last 100
+// errors, counted across all scripts.
 func (rt *Runtime) Failures(script string) []UncaughtError {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 // heapStep is how much a VM's heap must grow or shrink before the budget is updated.
 const heapStep = 64 << 10
 
-// errHeaps rejects a new VM while retiring VMs still hold too much memory.
+// errHeaps means that no VM can be created, because retiring VMs still hold too much memory.
 var errHeaps = fmt.Errorf("%w: JavaScript heaps have reached their memory limit; raise --max-memory-bytes", actor.ErrOverloaded)
 
 // heapBudget tracks the heap size of every VM on a node, as of its last turn. These heaps are
@@ -31,9 +31,10 @@ type heapUsage struct {
 	retiring bool
 }
 
-// LimitHeaps limits the total heap size of all VMs, and reports each change in bytes to changed.
-// Above the limit the largest VMs are retired: their objects restart in new VMs once their running
-// handlers finish. LimitHeaps must be called before Load.
+// LimitHeaps limits the total heap size of all VMs. Whenever the total changes, the callback
+// changed receives the difference in bytes. If the total exceeds the limit, the largest VMs are
+// retired: their objects restart in new VMs once their running handlers finish. LimitHeaps must be
+// called before Load.
 func (rt *Runtime) LimitHeaps(limit int64, changed func(bytes int64)) {
 	rt.heaps.mu.Lock()
 	defer rt.heaps.mu.Unlock()
@@ -55,7 +56,7 @@ func (h *heapBudget) count(v *vm, bytes int64) {
 	changed(bytes - was.bytes)
 }
 
-// excess marks the largest VMs as retiring until the others fit the limit, and returns them.
+// excess marks the largest VMs as retiring until the rest fit the limit. It returns the marked VMs.
 func (h *heapBudget) excess() (largest []*vm) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -81,7 +82,8 @@ func (h *heapBudget) full() bool {
 	return h.limit > 0 && h.total > h.limit+h.limit/2
 }
 
-// awaitRoom waits until the budget has room for a VM, or until retiring VMs should have closed.
+// awaitRoom waits until the budget has room for another VM. It gives up after the time that
+// retiring VMs normally need to close.
 func (h *heapBudget) awaitRoom(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, waitUntilTimeout+handlerGrace)
 	defer cancel()

@@ -8,7 +8,6 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// socketFunctions returns the WebSocket hibernation API.
 func socketFunctions() map[string]objectHostFunction {
 	return map[string]objectHostFunction{
 		"acceptWebSocket": acceptWebSocket, "getWebSockets": getWebSockets, "getTags": getTags,

@@ -38,7 +38,7 @@ func (a arguments) at(i int) engine.Value {
 	return engine.Undefined()
 }
 
-// hostFunctions returns the host object for prelude.js.
+// hostFunctions returns the JavaScript object through which prelude.js calls Go.
 func (v *vm) hostFunctions() engine.Value {
 	functions := v.js.Object()
 	for _, group := range []map[string]objectHostFunction{
@@ -88,7 +88,6 @@ func (v *vm) running(number engine.Value) (*object, error) {
 	return nil, &engine.Error{Name: "Error", Message: foreignIOMessage}
 }
 
-// missing throws the exception for an unimplemented API.
 func missing(args arguments) (engine.Value, error) {
 	return engine.Undefined(), unavailable(args.at(0).Text())
 }
@@ -104,7 +103,6 @@ func promised(f objectHostFunction) objectHostFunction {
 	}
 }
 
-// items returns the elements of an array.
 func items(array engine.Value) ([]engine.Value, error) {
 	length, err := array.Get("length")
 	if err != nil {
@@ -120,14 +118,14 @@ func items(array engine.Value) ([]engine.Value, error) {
 }
 
 // hostError converts an error of package actor to a JavaScript exception. If the activation has
-// ended, the result aborts the turn, because the script can no longer have any effect.
+// ended, the returned error aborts the turn, because the script can no longer have any effect.
 func hostError(err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, actor.ErrEnded), errors.Is(err, actor.ErrNotInHandler):
 		return engine.Abort(err)
-	case errors.Is(err, actor.ErrBatchTooLarge): // programs written for workerd do not expect it, and would commit half a turn
+	case errors.Is(err, actor.ErrBatchTooLarge): // a script that caught this error would commit only part of the turn's writes
 		return engine.Abort(err)
 	case errors.Is(err, actor.ErrKey):
 		return engine.RangeError("Keys cannot be empty, larger than %d bytes, or have lone surrogates.", actor.MaxKeyBytes)

@@ -22,7 +22,7 @@ type idempotencyKeyDeriver struct {
 	counts map[string]int // calls so far, by object and method; used only in turns
 
 	mu      sync.Mutex // guards failure
-	failure error      // the first error of a call that the client can act on
+	failure error      // the first call error that should be reported to the client
 }
 
 // newIdempotencyKeyDeriver returns nil for a request without a key.
@@ -75,7 +75,8 @@ func (c *idempotencyKeyDeriver) observe(err error) {
 	}
 }
 
-// err returns the error that replaces a 500 from the Worker, or nil. c may be nil.
+// err returns the call error to send to the client if the Worker throws or responds with 500. It
+// returns nil if there is no such error or if c is nil.
 func (c *idempotencyKeyDeriver) err() error {
 	if c == nil {
 		return nil

@@ -123,7 +123,7 @@ func (n *roomNode) failover() {
 func (n *roomNode) occupyVM() (release func()) {
 	synctest.Wait()
 	v := n.script.objects[0].Load()
-	_ = v.acquire(n.t.Context(), nil) // it is free
+	_ = v.acquire(n.t.Context(), nil) // cannot fail, because the VM is idle
 	return func() { v.busy.Store(0); <-v.lock }
 }
 
@@ -280,7 +280,7 @@ func TestSiblingSectionsAreSerialized(t *testing.T) {
 			await this.storage.put("n", n + 1);
 		});
 	}`, func(n *roomNode) {
-		for range 100 { // more than sections may be nested
+		for range 100 { // more than the nesting limit, so the test fails if the sections are nested
 			n.start("a", "/run")
 		}
 		time.Sleep(time.Second)
@@ -525,7 +525,8 @@ func TestAbortAfterTransactionOrSection(t *testing.T) {
 	}
 }
 
-// Every activation starts the same background work, so a redelivery would fail in the same way.
+// If background work started by the constructor resets the object, the running message is not
+// redelivered. Every activation starts the same work, so a redelivery would fail in the same way.
 func TestConstructorTaskFailureEndsRedelivery(t *testing.T) {
 	withRoom(t, `timer = setInterval(() => this.poisoned && this.ctx.abort(), 10);
 		webSocketMessage() { this.poisoned = true; return scheduler.wait(100) }

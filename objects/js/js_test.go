@@ -350,7 +350,7 @@ func TestHungHandlersEnd(t *testing.T) {
 		}
 		var poll sync.WaitGroup
 		poll.Go(func() { expectResponse(t, o, "/polls", "news") })
-		time.Sleep(time.Minute) // it may wait: a later call can answer it
+		time.Sleep(time.Minute) // the poll must not be treated as hung, because a later request can resolve it
 		expectResponse(t, o, "/tell", "")
 		poll.Wait()
 	})

@@ -53,7 +53,7 @@ func TestSubrequestLimit(t *testing.T) {
 		expectResponse(t, startObject(t, Config{Fetch: slowServer{}}, classWithFetch(`const began = Date.now();
 			const all = await Promise.allSettled(Array.from({ length: 1001 }, () => fetch("http://a/")));
 			return Response.json([(Date.now() - began) / 1000, ...all.flatMap((r) => r.reason?.message.slice(0, 20) ?? [])]);`)),
-			"/", `[167,"Too many subrequests"]`) // six a second
+			"/", `[167,"Too many subrequests"]`) // 1,000 fetches at six per second take 167 s
 	})
 }
 
@@ -123,7 +123,7 @@ func TestBusyVM(t *testing.T) {
 		occupy := func(d time.Duration) {
 			synctest.Wait()
 			v := script.objects[0].Load()
-			_ = v.acquire(t.Context(), nil) // it is free
+			_ = v.acquire(t.Context(), nil) // cannot fail, because the VM is idle
 			turns.Go(func() { time.Sleep(d); v.busy.Store(0); <-v.lock })
 		}
 		occupy(25 * time.Second)
@@ -137,7 +137,7 @@ func TestBusyVM(t *testing.T) {
 		}
 		occupy(time.Hour)
 		time.Sleep(time.Minute)
-		_, _, _ = o.Call("GET", "/", "") // it finds the VM stuck
+		_, _, _ = o.Call("GET", "/", "") // this request detects that the VM is stuck and terminates it
 		expectResponse(t, o, "/", "fine")
 	})
 }

@@ -97,8 +97,8 @@ func templateOf(vm *engine.VM, made engine.Value, name string, fields ...string)
 	return vm.NewObjectTemplate(sample, fields...)
 }
 
-// makeEnv creates the script's bindings. Bindings of the same class share a class number, so their
-// IDs are interchangeable.
+// makeEnv creates env, which holds the script's bindings. Bindings of the same class share a class
+// number, so an object ID created through one of them is accepted by the others.
 func (v *vm) makeEnv() error {
 	v.env = v.js.Object()
 	b := v.script.bundle

@@ -25,12 +25,12 @@ type object struct {
 
 	usage              resourceUsage
 	exclusives         exclusiveRegionStack
-	postponed          map[host.InvocationScope][]engine.PromiseJob // see postpone; changed in any turn of the VM
+	postponed          map[host.InvocationScope][]engine.PromiseJob // see postpone; may also change during turns of other objects
 	database           *sqlite.DB                                   // nil until first use
 	sockets            socketTable
 	operations         pendingOperations
 	sends              sendCoalescer
-	waiting            int  // handlers whose promise is not settled
+	waiting            int  // the number of handlers whose promises have not settled
 	hungCheckScheduled bool // a check for hung handlers is scheduled
 }
 
@@ -42,8 +42,8 @@ func (o *object) run(ctx context.Context, f func() error) error {
 	return retryWhileBusy(func() error { return o.try(ctx, f) })
 }
 
-// try runs f as a turn of the object, or returns ErrBusy. If the turn exceeds a limit, the
-// activation ends and the turn's writes are discarded.
+// try runs f as a turn of the object. It returns ErrBusy if it times out waiting for the VM. If the
+// turn exceeds a limit, the activation ends and the turn's writes are discarded.
 func (o *object) try(ctx context.Context, f func() error) error {
 	own := o.state.Scope(ctx)
 	err := o.vm.do(ctx, o, func() error {
@@ -128,13 +128,13 @@ func (o *object) Deactivate(error) {
 }
 
 // A resultConsumer reads a handler's result and reports whether it is a stream. If so, the
-// invocation lasts until the stream ends. This keeps the effects of the stream's producer
-// attributed to that invocation.
+// invocation lasts until the stream ends, so that writes made by the code that produces the stream
+// are still attributed to that invocation.
 type resultConsumer func(result engine.Value) (streams bool, err error)
 
 // handle calls start in a turn to begin a handler. It then waits for the handler to finish, with
-// the input gate open. The optional consume reads the result in the turn that produces it. If
-// handle returns ErrBusy, the handler has not run.
+// the input gate open. If consume is not nil, it receives the handler's result, in the turn in
+// which the handler finishes. If handle returns ErrBusy, the handler has not run.
 func (o *object) handle(ctx context.Context, event string, start func(handlerDoneFunc) error, consume resultConsumer) error {
 	c, own := &handlerResult{}, o.state.Scope(ctx)
 	err := o.try(ctx, func() error {
@@ -144,7 +144,7 @@ func (o *object) handle(ctx context.Context, event string, start func(handlerDon
 			if err == nil && consume != nil {
 				streams, err = consume(value)
 			}
-			if t := o.vm.turn; !streams && t.turnOwner == turnOwner(o) { // a hung handler may be detected in any turn
+			if t := o.vm.turn; !streams && t.turnOwner == turnOwner(o) { // a hung handler can be detected in another object's turn
 				t.completed = append(t.completed, own)
 			}
 			c.settle(err)
@@ -194,8 +194,8 @@ func (o *object) method(name string, args func() ([]engine.Value, error)) func(h
 	}
 }
 
-// deliver runs an alarm or socket handler. No caller would retry, so it keeps waiting for a busy
-// VM.
+// deliver runs an alarm or socket handler. If the VM is busy, deliver waits without a time limit,
+// because these events have no caller that could retry them.
 func (o *object) deliver(ctx context.Context, method string, args func() ([]engine.Value, error)) error {
 	return o.failed(method, retryWhileBusy(func() error { return o.handle(ctx, method, o.method(method, args), nil) }))
 }
@@ -263,7 +263,7 @@ func (c *class) start(ctx context.Context, state actor.State) (*object, error) {
 	}
 	started := false
 	defer func() {
-		if !started { // also after abort(), which does not return
+		if !started { // this also runs if the constructor calls abort(), which exits the goroutine
 			o.Deactivate(nil)
 		}
 	}()
@@ -274,7 +274,7 @@ func (c *class) start(ctx context.Context, state actor.State) (*object, error) {
 		return err
 	})
 	if err != nil {
-		state.Reset(o.class.script.reset(o.origin(), event, err)) // unlike a returned error, this tells callers the message
+		state.Reset(o.class.script.reset(o.origin(), event, err)) // Reset passes the message to callers; returning err would not
 		return nil, errEnded
 	}
 	started = true
@@ -311,7 +311,7 @@ func abort(o *object, args arguments) (engine.Value, error) {
 	if !args.at(0).IsUndefined() {
 		reason = args.at(0).Text()
 	}
-	if err := o.sends.flush(o); err != nil { // if the batch is kept, so are its frames
+	if err := o.sends.flush(o); err != nil { // if abort keeps the turn's writes, its WebSocket messages must be sent too
 		return engine.Undefined(), err
 	}
 	o.state.Abort(o.vm.turn.ctx, actor.AbortOptions{Reason: errors.New(reason), DropAlarm: !args.at(1).Truthy()})
@@ -348,7 +348,7 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 	}
 	promise, resolve, reject := o.vm.js.Promise()
 	reject.Free()
-	err = o.state.OnSync(o.vm.turn.ctx, func(error) { // an error ends the activation
+	err = o.state.OnSync(o.vm.turn.ctx, func(error) { // the error can be ignored, because a failed commit ends the activation
 		work.Resume(func(ended error) {
 			if ended == nil {
 				done, _ := resolve.Call(engine.Undefined()) // cannot throw
@@ -395,16 +395,16 @@ const hungMessage = "The Workers runtime canceled this request because it detect
 // hungAfter is how long a handler waits without pending work before the VM checks whether it hangs.
 const hungAfter = 100 * time.Millisecond
 
-// checkHung schedules a garbage collection if handlers are waiting and no work is pending. A
-// promise that is collected can never be settled. Handlers that wait for a later event, such as
-// long polls, are unaffected.
+// checkHung schedules a garbage collection if handlers are waiting and no work is pending. If a
+// handler's promise is collected, nothing could have settled it, and the handler fails as hung. A
+// handler that waits for a later event, such as a long poll, is still referenced and keeps waiting.
 func (o *object) checkHung(ctx context.Context) {
 	if o.waiting == 0 || o.hungCheckScheduled || o.operations.busy() {
 		return
 	}
 	pending, err := o.state.Pending(ctx)
 	if err != nil {
-		return // an object with that much pending work does not hang
+		return // the object has reached its limit of pending work, so it is not hung
 	}
 	o.hungCheckScheduled = true
 	time.AfterFunc(hungAfter, func() {
@@ -425,7 +425,7 @@ type handlerDoneFunc func(value engine.Value, err error)
 type handlerResult struct {
 	mu      sync.Mutex // guards the following fields
 	settled bool
-	err     error  // fixed once settled
+	err     error  // does not change once settled is true
 	wake    func() // nil until a goroutine waits
 }
 
@@ -482,7 +482,7 @@ func (v *vm) await(promise engine.Value, settled handlerDoneFunc) error {
 	if err := v.js.Drain(); err != nil {
 		return err
 	}
-	v.turn.enter(own) // the jobs may have belonged to other invocations
+	v.turn.enter(own) // restore the scope, because Drain may have run jobs of other invocations
 	v.js.SetOwner(v.turn.owner())
 	state, value := promise.State()
 	defer value.Free()

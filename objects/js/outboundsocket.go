@@ -15,14 +15,15 @@ const (
 	closeInternal = 1011
 )
 
-// outboundSocket is the client end of a WebSocket to another object. Its owner either accepts it or
-// returns it in a response. It closes with the activation and implements web.Socket.
+// outboundSocket is the client end of a WebSocket to another object, and implements web.Socket. The
+// object that opened it either accepts it or returns it in a response. The socket closes when that
+// object's activation ends.
 type outboundSocket struct {
 	owner    *object
 	live     actor.ClientSocket
 	protocol string
 	state    int
-	taken    bool // accepted or proxied
+	taken    bool // the socket has already been accepted or proxied
 }
 
 // listen calls receive for every message from the other object, and when the socket closes.
@@ -54,7 +55,7 @@ func (d *outboundSocket) Accept(self engine.Value) error {
 func (d *outboundSocket) dispatch(ctx context.Context, message actor.Message, end error) {
 	const event = "webSocketMessage"
 	o := d.owner
-	_ = o.failed(event, o.run(ctx, func() error { // failed logs the error, and there is no caller to return it to
+	_ = o.failed(event, o.run(ctx, func() error { // o.failed logs the error, and there is no caller to return it to
 		o.usage.reset(event)
 		value := o.sockets.outbound[d]
 		code, reason, closed := actor.IsSocketClosed(end)
@@ -74,14 +75,15 @@ func (d *outboundSocket) dispatch(ctx context.Context, message actor.Message, en
 func (d *outboundSocket) proxy(w http.ResponseWriter, r *http.Request, protocol string) error {
 	client := &socket{vm: d.owner.vm, owner: d.owner, upstream: d.live}
 	err := d.listen(func(ctx context.Context, message actor.Message, end error) {
-		// The ignored errors mean that one side has left, which causes a close event.
+		// Errors are ignored here: they mean that one side has disconnected, so a close event
+		// follows.
 		switch code, reason, closed := actor.IsSocketClosed(end); {
 		case client.live == nil:
 		case closed:
 			_ = forwardClose(ctx, client.live.Close, code, reason)
 			delete(d.owner.sockets.connected, client.live.ID())
 		default:
-			if errors.Is(client.live.Send(ctx, message), actor.ErrOverloaded) { // the client must not continue after a gap
+			if errors.Is(client.live.Send(ctx, message), actor.ErrOverloaded) { // the message was dropped, so close both sockets
 				const tryAgainLater = 1013
 				_ = client.live.Close(ctx, tryAgainLater, "memory budget exceeded")
 				_ = d.live.Close(ctx, tryAgainLater, "memory budget exceeded")

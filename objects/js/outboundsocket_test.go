@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// echoRoom greets, echoes, closes on request, and reports how its last socket was closed.
+// echoRoom is a class that sends "hello" to each new socket, echoes messages, and closes the socket
+// on "bye". The path /closed returns the code with which its last socket was closed.
 const echoRoom = `export class Room {
 	constructor(ctx) { this.ctx = ctx }
 	async fetch(request) {

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// methodHost is the host in the URL of an RPC. RFC 2606 reserves the domain, so it cannot collide
-// with a fetch.
+// methodHost is the host in the URL of an RPC. RFC 2606 reserves the .invalid domain, so the name
+// cannot clash with a real host that a script fetches.
 const methodHost = "method.invalid"
 
 // rpcRequest builds the request that calls a JavaScript method. If args is undefined, the request

@@ -14,14 +14,14 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// maxRPC limits the encoded arguments or result of an RPC, in bytes, excluding a stream.
+// maxRPC limits the encoded arguments or result of an RPC, in bytes. Streamed bodies do not count.
 const maxRPC = 32 << 20
 
 // An encoded payload starts with a version byte and two big-endian 32-bit lengths. They are
 // followed by the structured-clone value, the web objects as JSON, and the bytes of the stream, if
 // any.
 const (
-	payloadVersion     = 2 // 1 was a structured value alone
+	payloadVersion     = 2 // version 1 held only the structured-clone value
 	payloadHeaderBytes = 9
 )
 
@@ -29,7 +29,7 @@ const (
 type rpcPayload struct {
 	value      []byte
 	webObjects []encodedWebObject // in the order of their placeholders in value
-	stream     io.ReadCloser      // the body of the one web object that streams
+	stream     io.ReadCloser      // the streamed body, if any; at most one web object may have one
 }
 
 // encodedWebObject is a Request, Response, Headers or ReadableStream within an rpcPayload.
@@ -103,8 +103,8 @@ func errTooLargeForRPC() error {
 	return engine.RangeError("Serialized RPC arguments or return values are limited to %dMiB. Send more as a ReadableStream.", maxRPC>>20)
 }
 
-// pack encodes a value as a payload, and returns the stream that must follow it, if any. It
-// consumes the bodies within the value.
+// pack encodes value as an RPC payload. If value contains a stream, the caller must send that
+// stream after head. The bodies of any requests and responses in value are consumed.
 func (v *vm) pack(value engine.Value) (head []byte, stream io.ReadCloser, err error) {
 	var p rpcPayload
 	var objects []engine.Value
@@ -179,7 +179,6 @@ func (v *vm) unpack(p *rpcPayload) (engine.Value, error) {
 	return v.js.Decode(p.value, objects...)
 }
 
-// decode is the inverse of encode.
 func (e *encodedWebObject) decode(api *web.API, stream io.ReadCloser) (engine.Value, error) {
 	header, body := convertHeader[string](e.Header), web.Body{Bytes: e.Body}
 	if e.Streams {

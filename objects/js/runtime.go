@@ -50,7 +50,7 @@ type Runtime struct {
 
 	mu       sync.Mutex // guards the following fields
 	scripts  map[*Script]struct{}
-	prelude  engine.CompiledModule // compiled by the first Load, as is web
+	prelude  engine.CompiledModule // prelude and web are compiled by the first call of Load
 	web      *web.Prelude
 	failures []UncaughtError // the oldest first
 }
@@ -93,7 +93,7 @@ var (
 	stubsSource string
 )
 
-// compile compiles the preludes, once.
+// compile compiles the preludes of this package and of package web, unless that was already done.
 func (rt *Runtime) compile() error {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

@@ -24,7 +24,7 @@ type LoadOptions struct {
 	// Name returns the name under which the node serves a class. If it is nil, the exported name is
 	// used.
 	Name func(script, class string) string
-	// IDNames overrides actor.Class.IDName, by exported class name.
+	// IDNames maps the name of an exported class to the actor.Class.IDName to use for it.
 	IDNames map[string]string
 	// Version names the bundle in logs.
 	Version string
@@ -41,13 +41,13 @@ type Script struct {
 	modules map[string]engine.CompiledModule
 	targets []callableClass // the bound and exported classes, by class number
 	classes map[string]*class
-	worker  bool         // it has a default export
-	files   *assets.Site // nil without static files
+	worker  bool         // the script has a default export
+	files   *assets.Site // nil if the bundle has no static files
 	stacks  *stackMapper
 
-	objects    []atomic.Pointer[vm] // the VMs for new activations, indexed by a hash of the ID
+	objects    []atomic.Pointer[vm] // the VMs for new activations, indexed by a hash of the object ID
 	workers    []atomic.Pointer[vm] // the VMs for Worker requests
-	background sync.WaitGroup       // Worker requests, and VMs that are closing
+	background sync.WaitGroup       // counts running Worker requests and VMs that are closing
 
 	mu     sync.Mutex // guards the following fields; held while a VM is made
 	all    []*vm      // the open VMs
@@ -114,7 +114,7 @@ func (s *Script) Classes() map[string]actor.Class {
 	classes := make(map[string]actor.Class, len(s.classes))
 	for name, c := range s.classes {
 		class := c.actorClass(s.options.IDNames[name])
-		if !s.worker { // with a Worker, clients must not bypass it
+		if !s.worker { // an alias would let clients bypass the Worker
 			class.Alias = name
 		}
 		classes[s.nodeName("", name)] = class
@@ -189,7 +189,7 @@ func (s *Script) assignVM(o *object, id actor.ID) error {
 		return s.join(&s.objects[binary.BigEndian.Uint32(id[len(id)-4:])%uint32(len(s.objects))], o, &o.vm)
 	}
 	own := new(atomic.Pointer[vm])
-	defer own.Store(nil) // the VM closes with the object
+	defer own.Store(nil) // retire the VM at once, so that it closes when the object ends
 	return s.join(own, o, &o.vm)
 }
 
@@ -235,8 +235,8 @@ func (s *Script) nodeName(script, class string) string {
 
 // callableClass is a class whose objects the script can call.
 type callableClass struct {
-	name   string // the node's name for it
-	native bool   // it is written in Go
+	name   string // the name under which the node serves the class
+	native bool   // the class is written in Go
 }
 
 // classNumber returns the index of a class in targets. Load registers all classes while it creates
@@ -249,7 +249,6 @@ func (s *Script) classNumber(script, class string) int {
 	return slices.Index(s.targets, t)
 }
 
-// find resolves an import.
 func (s *Script) find(importer, specifier string) (engine.CompiledModule, error) {
 	names := []string{specifier}
 	if strings.HasPrefix(specifier, ".") {

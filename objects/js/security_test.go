@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// bodyRecorder is a transport that reports each chunk of a request body.
+// bodyRecorder is a transport that sends the whole body of each request on the channel.
 type bodyRecorder chan string
 
 func (l bodyRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -19,7 +19,7 @@ func (l bodyRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody, Request: r}, nil
 }
 
-// Each chunk of a body passes the output gate, not only the request headers.
+// The output gate holds back each chunk of a streamed request body, not only the request headers.
 func TestStreamedBodiesPassTheOutputGate(t *testing.T) {
 	for lost, want := range map[bool]string{false: "paid", true: ""} {
 		synctest.Test(t, func(t *testing.T) {

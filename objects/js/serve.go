@@ -49,8 +49,8 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// fetch serves a request with the fetch handler. The context caller ends when the caller
-// disconnects.
+// fetch serves a request with the object's fetch handler. The first argument is a context that is
+// canceled when the caller disconnects.
 func (o *object) fetch(caller context.Context, w http.ResponseWriter, r *http.Request, scheme string) error {
 	whole, stream, err := host.BodyOf(r)
 	if err != nil {
@@ -74,7 +74,7 @@ func (o *object) fetch(caller context.Context, w http.ResponseWriter, r *http.Re
 	case !response.Socket.IsUndefined():
 		return o.connect(w, r, response)
 	}
-	o.sockets.fetching.Add(-counted) // a stream may go on for hours
+	o.sockets.fetching.Add(-counted) // stop counting this request now, because its response may stream for hours
 	counted = 0
 	o.endStream(writeResponse(caller, w, r, response, o.yielding(r.Context())))
 	return nil
@@ -97,19 +97,19 @@ func (o *object) endStream(err error) {
 
 // incoming converts a request for the web API.
 func incoming(caller context.Context, r *http.Request, scheme string, body web.Body) *web.Request {
-	host := cmp.Or(r.Host, "unknown.invalid") // otherwise the first path segment would become the host
+	host := cmp.Or(r.Host, "unknown.invalid") // with an empty host, the first path segment would be parsed as the host
 	return &web.Request{Method: r.Method, URL: scheme + "://" + host + r.URL.RequestURI(), Header: r.Header, Body: body, Context: caller}
 }
 
-// writeResponse writes a program's response to r. It returns the error of copyStream.
+// writeResponse writes the script's response to w. It fails only if a streamed body fails.
 func writeResponse(caller context.Context, w http.ResponseWriter, r *http.Request, response *web.Response, wait func(func()) error) error {
 	header := w.Header()
 	maps.Copy(header, response.Header)
 	delete(header, headerResult)
 	if encoding := header.Get("Content-Encoding"); !response.Encoded && (encoding == "gzip" || encoding == "br") {
-		delete(header, "Content-Encoding") // the program asks for compression, and its body is plain
+		delete(header, "Content-Encoding") // the script asked for compression, but the body is sent uncompressed
 	}
-	if r.Method != http.MethodHead { // programs copy the headers of one response to another body
+	if r.Method != http.MethodHead { // the length may be wrong, because scripts often copy headers from another response
 		delete(header, "Content-Length")
 	}
 	if length := len(response.Body.Bytes); length > 0 {
@@ -180,7 +180,7 @@ func rejectionOf(err error) *actor.Error {
 
 // writeError writes an error in the node's JSON format.
 func writeError(w http.ResponseWriter, e *actor.Error) {
-	body, _ := json.Marshal(map[string]any{"error": map[string]string{"code": e.Code, "message": e.Message, "id": e.ID}}) // only strings
+	body, _ := json.Marshal(map[string]any{"error": map[string]string{"code": e.Code, "message": e.Message, "id": e.ID}}) // cannot fail
 	w.Header().Set("Content-Type", typeJSON)
 	if e.Status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")

@@ -26,7 +26,7 @@ const (
 // Messages sent before the upgrade completes are buffered, up to a limit.
 const (
 	maxEarlyBytes = 2 * actor.MaxFrameBytes
-	earlyOverhead = 100 // bytes of memory for each message
+	earlyOverhead = 100 // bytes counted per buffered message, in addition to its data
 )
 
 const headerProtocol = "Sec-Websocket-Protocol"
@@ -39,17 +39,17 @@ const noStatus = 1005
 type socket struct {
 	vm         *vm
 	owner      *object            // nil until accepted
-	hibernates bool               // accepted by acceptWebSocket: handlers of the class get its events
+	hibernates bool               // accepted by acceptWebSocket, so events go to the class's handler methods
 	value      engine.Value       // the JavaScript object: the same throughout an activation
 	live       actor.Socket       // nil until the upgrade completes
-	upstream   actor.ClientSocket // see outboundSocket.proxy; such a socket has no JavaScript object
+	upstream   actor.ClientSocket // set by outboundSocket.proxy; a proxied socket has no JavaScript object
 
 	tags       []string
 	early      []func(ctx context.Context) error // operations buffered until the upgrade
 	earlyBytes int
 	dropped    bool // the upgrade will never complete
 	attachment []byte
-	closed     bool // by the object itself
+	closed     bool // the script has called close(), or the close event was delivered
 	round      int  // see sendCoalescer.round
 }
 
@@ -160,7 +160,7 @@ func (o *object) queueCloseEvent(ctx context.Context, live actor.Socket, code in
 		code = noStatus
 	}
 	pending.Resume(func(ctx context.Context) {
-		_ = o.SocketClose(ctx, live, actor.CloseInfo{Code: code, Reason: reason, Clean: true}) // it has reported its error
+		_ = o.SocketClose(ctx, live, actor.CloseInfo{Code: code, Reason: reason, Clean: true}) // SocketClose logs its own error
 	})
 	return nil
 }
@@ -269,7 +269,7 @@ func (*socketPairClient) Protocol() string { return "" }
 type socketTable struct {
 	connected  map[actor.SocketID]*socket
 	connecting []*socket                        // accepted, but the upgrade is not complete
-	fetching   atomic.Int32                     // requests whose response may still connect one of them
+	fetching   atomic.Int32                     // the number of running requests that could still complete an upgrade
 	outbound   map[*outboundSocket]engine.Value // accepted sockets to other objects
 }
 
@@ -317,12 +317,12 @@ func (t *socketTable) free() {
 type sendCoalescer struct {
 	message actor.Message
 	to      []actor.Socket
-	scope   *continuationScope // of the sender
-	round   int                // sockets with this round number are already recipients
+	scope   *continuationScope // the scope of the code that sent the message
+	round   int                // identifies the pending message; a socket with the same round is already a recipient
 }
 
 func (s *sendCoalescer) add(to *socket, message actor.Message) error {
-	again := to.round == s.round // a repeated send must not be merged
+	again := to.round == s.round // a message sent twice to one socket must arrive twice
 	if len(s.to) > 0 && (again || s.scope != to.vm.turn.scope ||
 		s.message.Kind != message.Kind || !bytes.Equal(s.message.Data, message.Data)) {
 		if err := s.flush(to.owner); err != nil {

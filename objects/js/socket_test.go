@@ -53,7 +53,7 @@ func TestHibernation(t *testing.T) {
 				t.Fatal(err)
 			}
 			hears(`["ada",0,"` + message + `",["red"],true,0,1]`)
-			time.Sleep(time.Hour) // the object leaves memory
+			time.Sleep(time.Hour) // long enough for the object to be evicted
 		}
 		if err := socket.SendMessage(actor.Message{Kind: actor.Binary, Data: []byte{1, 2, 3}}); err != nil {
 			t.Fatal(err)
@@ -105,7 +105,7 @@ func TestAResetConsumesOnlyTheMessageThatCausedIt(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 			for socket, want := range map[*actortest.Socket]bool{innocent: true, offender: false} {
-				if _, lost := socket.Closed(); lost != want { // this gateway sends nothing again
+				if _, lost := socket.Closed(); lost != want { // the test gateway closes the socket instead of redelivering
 					t.Errorf("%s: a message is lost: %v, want %v; acknowledged: %v", reset, lost, want, socket.Acked())
 				}
 			}

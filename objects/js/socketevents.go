@@ -113,7 +113,7 @@ func (o *object) SocketClose(ctx context.Context, live actor.Socket, info actor.
 // SocketError implements actor.SocketErrorHandler.
 func (o *object) SocketError(ctx context.Context, live actor.Socket, cause error) error {
 	if o.sockets.upstream(live) != nil {
-		return nil // the close follows
+		return nil // a close event follows, and SocketClose forwards it
 	}
 	return o.socketEvent(ctx, live, "webSocketError", func() []engine.Value {
 		return []engine.Value{o.vm.js.Error("Error", cause.Error())}

@@ -13,7 +13,6 @@ func sqlFunctions() map[string]objectHostFunction {
 	return map[string]objectHostFunction{"execute": execute, "databaseSize": databaseSize}
 }
 
-// db returns the object's database, opening it on first use.
 func (o *object) db() *sqlite.DB {
 	if o.database == nil {
 		o.database = sqlite.Open(o.state)
@@ -57,14 +56,14 @@ func execute(o *object, args arguments) (engine.Value, error) {
 		engine.Number(float64(result.Read)), engine.Number(float64(result.Written))), nil
 }
 
-// binding converts a query parameter. Every number is bound as REAL; an INTEGER column converts
-// whole numbers.
+// binding converts a query parameter to Go. Every number is bound as REAL. SQLite converts a whole
+// number to an integer when it is stored in an INTEGER column.
 func binding(value engine.Value) any {
 	if value.IsNullish() {
 		return nil
 	}
 	if data, ok := value.Data(); ok {
-		return append([]byte{}, data...) // nil would be NULL
+		return append([]byte{}, data...) // a nil slice would be bound as NULL, not as an empty blob
 	}
 	if value.Type() == engine.TypeNumber {
 		return value.Float()

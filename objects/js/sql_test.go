@@ -154,11 +154,11 @@ func TestSQLOutlivesTheObject(t *testing.T) {
 	expectResponse(t, o, "/c", `[3,"/a","/b","/c"]`)
 }
 
-// A statement is charged to the script's CPU limit, so it also yields to other VMs.
+// The time spent in an SQL statement counts toward the script's CPU limit.
 func TestSQLCountsAsCPUTime(t *testing.T) {
 	b := bundleOf(classWithFetch(`try { this.storage.sql.exec("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT count(*) FROM n") } catch {}
 		return new Response()`), "Thing")
-	b.CPUMillis = 200 // Config.CPU would limit the load, too
+	b.CPUMillis = 200 // not Config.CPU, which would also limit the time to load the script
 	o := actortest.NewObject(t, loadBundle(t, Config{}, b).Classes()["Thing"], nil)
 	if _, _, err := o.Call("POST", "/", ""); !errors.Is(err, ErrCPU) {
 		t.Errorf("an endless statement = %v, want ErrCPU", err)

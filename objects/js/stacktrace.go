@@ -15,7 +15,7 @@ import (
 // stackMapper applies a bundle's source map to stack traces.
 type stackMapper struct {
 	main string
-	read func() *sourcemap.Consumer // nil if the bundle has no map that can be read
+	read func() *sourcemap.Consumer // returns nil if the bundle's source map is missing or invalid
 }
 
 func newStackMapper(b *bundle.Bundle) *stackMapper {
@@ -48,7 +48,7 @@ func (s *stackMapper) describe(err error) string {
 		quoted := false
 		for frame := range strings.SplitSeq(truncate(t.Stack, maxFailureBytes), "\n") {
 			if !strings.HasPrefix(frame, "    at ") || strings.Contains(frame, "holdfast:") {
-				continue // the message, or a function of the runtime
+				continue // skip the message line and the frames of the runtime's own JavaScript
 			}
 			mapped, source, line := s.locate(frame)
 			text.WriteString("\n" + mapped)

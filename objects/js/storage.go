@@ -198,8 +198,8 @@ func deleteAlarm(o *object, _ arguments) (engine.Value, error) {
 	return engine.Undefined(), o.state.Storage().DeleteAlarm(o.vm.turn.ctx)
 }
 
-// texts copies an array of keys or tags. Their total size is limited, because the array may hold
-// one large string many times.
+// texts converts a JavaScript array of keys or tags to Go strings. It limits their total size,
+// because an array can refer to one large string many times, and each reference becomes a copy.
 func texts(array engine.Value) ([]string, error) {
 	length, err := array.Get("length")
 	if err != nil {

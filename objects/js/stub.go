@@ -40,7 +40,7 @@ type stub struct {
 	owner  turnOwner
 	target callee
 	native bool  // the class is written in Go
-	broken error // set after a lost call, so that no later call takes effect out of order
+	broken error // set when a call gets no response; later calls then fail, so that none takes effect out of order
 }
 
 // newStub returns a DurableObjectStub. Its arguments are a class number and an object name or ID.
@@ -138,7 +138,7 @@ func (s *stub) outcome(signal context.Context, a callResult, read func(callResul
 // the program whether to retry.
 func (v *vm) callError(err error) engine.Value {
 	message := err.Error()
-	if _, reason, ok := strings.Cut(message, actor.ErrAborted.Error()+": "); ok { // a remote error has a prefix
+	if _, reason, ok := strings.Cut(message, actor.ErrAborted.Error()+": "); ok { // an error from another node has an extra prefix
 		message = reason
 	}
 	value := v.js.Error("Error", message)
@@ -146,7 +146,7 @@ func (v *vm) callError(err error) engine.Value {
 	switch {
 	case failed, errors.Is(err, actor.ErrAborted), errors.Is(err, actor.ErrHandlerTimeout), errors.Is(err, actor.ErrEnded):
 		value.Set("durableObjectReset", engine.Bool(true))
-	case errors.Is(err, actor.ErrOutcomeUnknown): // it may have run
+	case errors.Is(err, actor.ErrOutcomeUnknown): // the call may have run, so it is not marked as retryable
 	case errors.Is(err, actor.ErrOverloaded):
 		value.Set("overloaded", engine.Bool(true))
 	case errors.Is(err, actor.ErrRejected), errors.Is(err, actor.ErrNotOwner),
@@ -300,13 +300,13 @@ type callResult struct {
 	response *http.Response
 	body     web.Body
 	payload  *rpcPayload // set instead of body for RPC
-	socket   web.Socket  // for status 101; nil if the socket belongs to the Worker's client
+	socket   web.Socket  // set for status 101, unless the caller is a Worker that forwards its client's upgrade
 	err      error       // set if there is no response
 	ended    error       // set if the calling turn owner has ended
 }
 
 // readCallResult reads the part of a response that is not streamed to JavaScript. Any streamed part
-// is closed when the context lifetime ends.
+// is closed when the given context is canceled.
 func readCallResult(lifetime context.Context, r *http.Request, response *http.Response, err error) callResult {
 	a := callResult{response: response, err: err}
 	if err != nil {
@@ -358,7 +358,7 @@ func (b *closeOnCancelBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// result converts the response to a fetch or an RPC into a JavaScript value.
+// result converts an object's response into a Response for a fetch, or a return value for an RPC.
 func (v *vm) result(a callResult) (engine.Value, error) {
 	header := a.response.Header
 	switch header.Get(headerResult) {
@@ -386,7 +386,7 @@ func (v *vm) result(a callResult) (engine.Value, error) {
 type remoteError struct {
 	Name       string `json:"name"`
 	Message    string `json:"message"`
-	Code       string `json:"code,omitempty"`       // of an actor.Error
+	Code       string `json:"code,omitempty"`       // the code of the actor.Error, if a Go class returned one
 	Overloaded bool   `json:"overloaded,omitempty"` // the handler did not run
 }
 
@@ -410,12 +410,12 @@ func (e *remoteError) value(vm *engine.VM) engine.Value {
 func (o *object) failStub(w http.ResponseWriter, method string, err error) {
 	thrown := thrownOf(err)
 	remote := remoteError{Name: thrown.Name, Message: thrown.Message, Overloaded: errors.Is(err, ErrBusy)}
-	status := http.StatusServiceUnavailable // this status releases the idempotency key
+	status := http.StatusServiceUnavailable // a 503 releases the idempotency key, so that a retry runs the handler
 	if !remote.Overloaded {
 		status = http.StatusInternalServerError
 		o.class.script.report(o.origin(), method, err)
 	}
-	body, _ := json.Marshal(remote) // strings and a bool
+	body, _ := json.Marshal(remote) // cannot fail
 	w.Header().Set(headerResult, resultException)
 	w.WriteHeader(status)
 	_, _ = w.Write(body)

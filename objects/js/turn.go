@@ -40,13 +40,13 @@ var (
 type turn struct {
 	vm        *vm
 	turnOwner turnOwner          // nil while the script is evaluated
-	scope     *continuationScope // of the running code; nil without a turn owner
+	scope     *continuationScope // the scope of the running code; nil if there is no turn owner
 	usage     *resourceUsage
-	ctx       context.Context // of the event that holds the gate
-	began     time.Duration   // in the VM's CPU time
-	limit     time.Duration   // for usage.cpu
+	ctx       context.Context // the context of the event that holds the input gate
+	began     time.Duration   // the VM's CPU time when the turn began
+	limit     time.Duration   // the turn is interrupted when the handler's CPU time reaches this limit
 	yielded   time.Duration   // the VM's CPU time at the last yield
-	ended     error           // why it was interrupted
+	ended     error           // the reason why the turn was interrupted, or nil
 
 	emitted   []streamChunk  // see webAPIHost.AfterCommit
 	unhandled []engine.Value // reasons of unhandled rejections
@@ -57,7 +57,7 @@ type turn struct {
 
 // streamChunk is stream output that waits for the end of the turn.
 type streamChunk struct {
-	scope   *continuationScope // of the code that wrote it
+	scope   *continuationScope // the scope of the code that wrote the chunk
 	release func(error)
 }
 
@@ -115,10 +115,10 @@ func (t *turn) yield() {
 	}
 	yieldThread()
 	t.yielded = t.vm.js.CPU()
-	t.began += t.yielded - now // not charged to the script
+	t.began += t.yielded - now // do not charge the script for the time spent yielding
 }
 
-// do runs f and the resulting microtasks as one turn. After ErrBusy, f has not run.
+// do runs f and the resulting microtasks as one turn. If it returns ErrBusy, f has not run.
 func (v *vm) do(ctx context.Context, p turnOwner, f func() error) error {
 	if err := v.acquire(ctx, p); err != nil {
 		return err
@@ -135,7 +135,7 @@ func (v *vm) do(ctx context.Context, p turnOwner, f func() error) error {
 	var err error
 	v.js.Turn(func() {
 		v.js.SetOwner(t.owner())
-		defer func() { t.scope = nil }() // keep the failure attributed to its invocation while jobs are discarded
+		defer func() { t.scope = nil }() // so that discarding a failed turn's jobs cannot shift the blame to another invocation
 		err = f()
 		if drained := t.drain(); drained != nil {
 			err = drained
@@ -146,7 +146,7 @@ func (v *vm) do(ctx context.Context, p turnOwner, f func() error) error {
 	case t.ended != nil:
 		return t.ended
 	case errors.Is(err, engine.ErrMemory), exhausted == nil && errors.Is(v.js.Err(), engine.ErrMemory):
-		return ErrMemory // even if the script caught it: its state may be inconsistent
+		return ErrMemory // even if the script caught the error, because its state may be inconsistent
 	}
 	return err
 }
@@ -160,8 +160,8 @@ func retryWhileBusy(try func() error) error {
 	}
 }
 
-// drain runs the turn's microtasks and reports unhandled rejections. It loops because reading a
-// rejection's reason may run getters.
+// drain runs the turn's microtasks and reports unhandled rejections. It loops because reporting a
+// rejection may run getters, which can queue more microtasks.
 func (t *turn) drain() error {
 	for {
 		err := t.vm.js.Drain()

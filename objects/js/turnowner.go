@@ -34,7 +34,8 @@ type turnOwner interface {
 	suspend(ctx context.Context, wait func()) error
 	// hold keeps the turn owner alive until a turn calls release.
 	hold(ctx context.Context) (release func(), err error)
-	// fail ends the activation or request because of an outside failure. Do not call it in a turn.
+	// fail ends the activation or request because of a failure outside its own code, such as a
+	// broken VM. It must not be called in one of the receiver's own turns.
 	fail(cause error)
 }
 
@@ -61,7 +62,7 @@ func (v *vm) schedule(owner any, job engine.PromiseJob) (as any, now bool) {
 	t := v.turn
 	s, ok := owner.(*continuationScope)
 	switch {
-	case !ok: // registered while the module was evaluated
+	case !ok: // the continuation was registered during module evaluation and has no owner
 	case s.turnOwner == t.turnOwner:
 		if t.scope != nil {
 			t.enter(s)
@@ -72,7 +73,7 @@ func (v *vm) schedule(owner any, job engine.PromiseJob) (as any, now bool) {
 	return t.owner(), true
 }
 
-// owner returns the turn's scope as the engine stores it.
+// owner returns the turn's scope as an argument for engine.VM.SetOwner, avoiding a typed nil.
 func (t *turn) owner() any {
 	if t.scope == nil {
 		return nil
@@ -104,8 +105,8 @@ func (o *object) scope(ctx context.Context) *continuationScope {
 	return &continuationScope{turnOwner: o, invocation: o.state.Scope(ctx)}
 }
 
-// postpone implements turnOwner. The continuations of an ended activation are discarded: they could
-// reveal writes that were lost with it.
+// postpone implements turnOwner. If the activation has ended, its continuations are discarded,
+// because they could reveal writes that were never committed.
 func (o *object) postpone(s *continuationScope, job engine.PromiseJob) bool {
 	if queued := o.postponed[s.invocation]; queued != nil {
 		o.postponed[s.invocation] = append(queued, job)

@@ -14,13 +14,13 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// vm is a JavaScript heap in which objects or Worker requests run one script. The fields js through
-// counted may be used only while holding lock.
+// vm is a JavaScript heap in which objects or Worker requests run one script. The second group of
+// fields, from js to counted, may be used only while holding vm.lock.
 type vm struct {
 	script *Script
 	slot   *atomic.Pointer[vm] // the pool entry; cleared when the VM retires
 	lock   chan struct{}       // held during a turn
-	busy   atomic.Int64        // the start of the current turn as Runtime.age, or 0
+	busy   atomic.Int64        // the value of Runtime.age when the current turn began, or 0 if idle
 
 	js              *engine.VM
 	web             *web.API
@@ -111,7 +111,7 @@ func (v *vm) release(exhausted error) {
 	v.busy.Store(0)
 	<-v.lock
 	switch {
-	case loads: // newVM closes it after an error
+	case loads: // newVM closes the VM if loading fails
 	case errors.Is(condemned, engine.ErrBroken):
 	case condemned != nil && exhausted == nil:
 		v.drain()
@@ -136,7 +136,7 @@ func (v *vm) drain() {
 		if o, ok := member.(*object); ok {
 			o.state.Reload()
 		} else {
-			time.AfterFunc(waitUntilTimeout, func() { member.fail(ErrMemory) }) // it may stream forever
+			time.AfterFunc(waitUntilTimeout, func() { member.fail(ErrMemory) }) // a Worker request could otherwise stream forever
 		}
 	}
 	v.removeTurnOwner(nil) // closes the VM if it is already empty
@@ -220,7 +220,6 @@ func (v *vm) close() {
 	v.script.runtime.heaps.count(v, 0)
 }
 
-// newVM makes a VM and evaluates the script in it.
 func (s *Script) newVM(slot *atomic.Pointer[vm]) (*vm, error) {
 	if s.runtime.heaps.full() {
 		return nil, errHeaps

@@ -45,7 +45,7 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	if err != nil {
 		return err
 	}
-	c := &workerRequest{objects: objects, keyed: keyed, open: 1} // its first turn
+	c := &workerRequest{objects: objects, keyed: keyed, open: 1} // the first turn counts as pending work
 	c.own.turnOwner = c
 	c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(r.Context()))
 	s.background.Add(1)
@@ -64,7 +64,7 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	if err != nil {
 		return err
 	}
-	if response.Status == http.StatusInternalServerError && keyed.err() != nil { // frameworks turn every exception into 500
+	if response.Status == http.StatusInternalServerError && keyed.err() != nil { // frameworks often turn a failed call into a 500
 		if response.Body.Stream != nil {
 			_ = response.Body.Stream.Close()
 		}
@@ -106,7 +106,7 @@ func (c *workerRequest) respond(request *web.Request) (*web.Response, error) {
 				response, err = c.vm.web.ReadResponse(value)
 			}
 			if err == nil {
-				response.Socket.Free() // a 101 came from an object, which has the socket
+				response.Socket.Free() // not needed: the object that returned status 101 has already accepted the socket
 			}
 			c.result.settle(err)
 		})
@@ -163,7 +163,7 @@ func setClientHeaders(r *http.Request) (scheme string) {
 	return scheme
 }
 
-// clientBodyOf buffers a short request body and streams any other.
+// clientBodyOf buffers a short request body. It streams a body that is long or of unknown length.
 func clientBodyOf(r *http.Request) (web.Body, error) {
 	if r.ContentLength < 0 || r.ContentLength > maxBufferedBody {
 		return web.Body{Stream: &sizedRequestBody{io.NopCloser(r.Body), r.ContentLength}}, nil

@@ -37,7 +37,7 @@ func TestHungWorkersEnd(t *testing.T) {
 	})
 }
 
-// Promises passed to waitUntil outlive the client, for up to 30 s.
+// Work passed to waitUntil continues for up to 30 s after the client disconnects.
 func TestWaitUntilOfAWorker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		script := load(t, Config{}, `const seen = [], never = new Promise(() => {});
@@ -57,7 +57,7 @@ func TestWaitUntilOfAWorker(t *testing.T) {
 		if got := workerResponse(t, script, "/seen"); got != "left,20" {
 			t.Errorf("the Worker has seen %q, want left,20", got)
 		}
-		script.Close() // it would wait for an invocation that is not over
+		script.Close() // this would block if the request had not ended
 	})
 }
 

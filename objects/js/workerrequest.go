@@ -33,8 +33,8 @@ type workerRequest struct {
 	result handlerResult
 
 	mu      sync.Mutex    // guards the following fields
-	open    int           // work that has not finished
-	held    int           // promises given to waitUntil that are not settled
+	open    int           // the number of unfinished operations
+	held    int           // the number of unsettled promises passed to waitUntil
 	resumed []func(error) // completions waiting for a turn; the first is running
 	timer   *time.Timer   // ends the request; nil until the response is complete
 	ended   bool
@@ -49,7 +49,7 @@ func (c *workerRequest) count(open, held int) {
 	switch {
 	case c.open > 0 || c.ended:
 	case c.timer != nil && c.held == 0:
-		c.timer.Reset(0) // the request cannot end within a turn
+		c.timer.Reset(0) // end the request from the timer, because it must not end during one of its turns
 	case !c.result.isSettled() && open < 0:
 		time.AfterFunc(hungAfter, c.checkHung)
 	}
@@ -69,7 +69,7 @@ func (c *workerRequest) checkHung() {
 	}
 }
 
-// linger ends the request when its pending work has finished or timed out.
+// linger is called after the response. It ends the request once pending work finishes or times out.
 func (c *workerRequest) linger(clientLeft bool) {
 	c.mu.Lock()
 	busy := c.open+c.held > 0 && !c.ended
@@ -209,7 +209,7 @@ func (c *workerRequest) run(finish func(ended error)) {
 	if err == nil || c.ctx.Err() != nil {
 		return
 	}
-	if c.result.isSettled() { // else it is reported with the response
+	if c.result.isSettled() { // if the response is still pending, ServeWorker reports the error
 		c.vm.script.report(c.origin(), "waitUntil", err)
 	}
 	c.fail(err)
@@ -220,7 +220,7 @@ type workerAsyncOperation struct{ request *workerRequest }
 // Context implements web.AsyncOp.
 func (t workerAsyncOperation) Context() context.Context { return t.request.ctx }
 
-// AfterCommit implements web.AsyncOp. A Worker writes nothing that could be lost.
+// AfterCommit implements web.AsyncOp. It calls f at once, because a Worker has no writes to commit.
 func (t workerAsyncOperation) AfterCommit(f func(err error)) { f(nil) }
 
 // Cancel implements web.AsyncOp.
@@ -229,6 +229,6 @@ func (t workerAsyncOperation) Cancel() { t.request.count(-1, 0) }
 // Resume implements web.AsyncOp.
 func (t workerAsyncOperation) Resume(finish func(ended error)) {
 	if t.request.enqueue(finish) {
-		go t.request.runResumed() // Script.Close waits for it
+		go t.request.runResumed() // Script.Close waits for this goroutine
 	}
 }

@@ -57,7 +57,6 @@ func (o *objectClient) restart() {
 	o.target.Restart()
 }
 
-// response is an HTTP response with assertion methods.
 type response struct {
 	o           *objectClient
 	call        string
@@ -133,7 +132,6 @@ func (r response) json(pattern string) []string {
 	return match(r.o.t, r.call, r.body, pattern)
 }
 
-// text expects a plain-text body.
 func (r response) text(status int, body string) {
 	r.o.t.Helper()
 	r.is(status, "text/plain;charset=UTF-8")

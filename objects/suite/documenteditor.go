@@ -41,7 +41,6 @@ func replaceOp(position, length int, content string, version int) string {
 	return fmt.Sprintf(`{"type":"replace","position":%d,"length":%d,"content":%q,"version":%d}`, position, length, content, version)
 }
 
-// document checks the text and version.
 func (o *objectClient) document(content string, version int) {
 	o.t.Helper()
 	o.get("/document").json(fmt.Sprintf(`{"content":%q,"version":%d}`, content, version))
@@ -181,7 +180,7 @@ func documentParts(o *objectClient) {
 	o.operate(deleteOp(1, 4, 1), `{"type":"replace","position":1,"length":6,"version":1,"content":"XY",`+
 		`"parts":[{"position":1,"length":2,"content":""},{"position":5,"length":2,"content":""}]}`, 3)
 	o.document("aXYf", 3)
-	// A third operation on version 1 is transformed against both.
+	// A third operation based on version 1 is transformed against both the insert and the delete.
 	o.operate(replaceOp(2, 4, "Z", 1), `{"type":"replace","position":1,"length":3,"content":"ZXY","version":1,`+
 		`"parts":[{"position":1,"length":0,"content":"Z"},{"position":3,"length":1,"content":""}]}`, 4)
 	o.document("aZXY", 4)
@@ -256,7 +255,7 @@ type nonOptimisticEditorClient struct {
 
 	text    []uint16
 	version int
-	waits   bool // for an ack
+	waits   bool // the client is waiting for an ack
 }
 
 // receive applies the next message.

@@ -31,7 +31,7 @@ func (o *objectClient) appendEvent(kind, data string, version int) []string {
 		fmt.Sprintf(`{"eventId":"$uuid","version":%d,"timestamp":$ms}`, version))
 }
 
-// stored returns the pattern of a listed event. fields holds its type and data.
+// stored returns the pattern of an event in GET /events. fields is the JSON of its type and data.
 func stored(fields string, version int) string {
 	return fmt.Sprintf(`{"id":"$uuid",%s"version":%d,"timestamp":$ms,"metadata":{"correlationId":"$uuid","causationId":null}}`, fields,
 		version)
@@ -285,7 +285,7 @@ func eventEviction(o *objectClient) {
 	o.appendEvent("UserCreated", `{"userId":"u1","email":"a@b"}`, 1)
 	o.elapse(time.Hour)
 	o.appendEvent("OrderCompleted", `{"userId":"u1","total":3}`, 2)
-	o.elapse(25 * time.Hour) // another day, perhaps another month
+	o.elapse(25 * time.Hour) // the next order falls on a different day, and possibly in a different month
 	o.appendEvent("OrderCompleted", `{"userId":"u1","total":4}`, 3)
 	totals := o.get("/projection/order_totals").json(projected("order_totals",
 		`{"daily":{"$text":{"count":1,"total":3},"$text":{"count":1,"total":4}},"monthly":{"$text":{$any}}}`, 3))

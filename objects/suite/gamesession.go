@@ -77,7 +77,6 @@ func newGameFixture(o *objectClient) *gameFixture {
 	return g
 }
 
-// expectBoth expects both players to receive a message.
 func (g *gameFixture) expectBoth(pattern string) {
 	g.o.t.Helper()
 	for _, s := range g.players {
@@ -90,7 +89,7 @@ func (g *gameFixture) current() int { return len(g.moves) % 2 }
 func (g *gameFixture) state(status string) string {
 	current := g.current()
 	if g.over {
-		current = 1 - current // a finished game keeps its last player as current
+		current = 1 - current // the turn does not pass to the other player after the final move
 	}
 	return game(status, string(g.board), "XO"[current:current+1], g.winner, strings.Join(g.moves, ","))
 }

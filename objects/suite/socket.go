@@ -16,7 +16,6 @@ import (
 // time. Without a buffer, the server would treat the other sockets as slow consumers.
 const maxUnread = 4096
 
-// socket is the client's end of a WebSocket.
 type socket struct {
 	t        *testing.T
 	conn     *websocket.Conn
@@ -88,7 +87,6 @@ func (s *socket) drop() {
 	s.wg.Wait()
 }
 
-// close performs the closing handshake.
 func (s *socket) close() {
 	s.t.Helper()
 	message := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "bye")

@@ -30,7 +30,7 @@ type Bundle struct {
 
 	// Objects are the durable object bindings.
 	Objects []Binding `json:"objects,omitempty"`
-	// Vars are the bindings of plain JSON values.
+	// Vars holds the variables that the script sees in env, as JSON values.
 	Vars map[string]json.RawMessage `json:"vars,omitempty"`
 	// Assets are the static files served with the script, or nil.
 	Assets *Assets `json:"assets,omitempty"`
@@ -60,14 +60,15 @@ type Module struct {
 	Body []byte     `json:"body"`
 }
 
-// NativeScript is the Script of a binding to a Go class that is compiled into the node.
+// NativeScript is the value of Binding.Script for a Go class that is compiled into the node.
 const NativeScript = "holdfast:native"
 
 // Binding makes a durable object class available in env.
 type Binding struct {
 	Name  string `json:"name"`
 	Class string `json:"class"`
-	// Script is the script that defines the class: empty for this script, or [NativeScript].
+	// Script names the script that defines the class. It is empty for a class of this script, and
+	// [NativeScript] for a Go class.
 	Script string `json:"script,omitempty"`
 	// OwnVM gives each object of the class a VM of its own.
 	OwnVM bool `json:"ownVM,omitempty"`
@@ -202,8 +203,8 @@ type AssetFile struct {
 // Values of Assets.HTML, which determine the URL paths of HTML files.
 const (
 	HTMLAutoSlash  = "auto-trailing-slash"  // foo.html is /foo, and foo/index.html is /foo/
-	HTMLForceSlash = "force-trailing-slash" // both are /foo/
-	HTMLDropSlash  = "drop-trailing-slash"  // both are /foo
+	HTMLForceSlash = "force-trailing-slash" // foo.html and foo/index.html are both served at /foo/
+	HTMLDropSlash  = "drop-trailing-slash"  // foo.html and foo/index.html are both served at /foo
 	HTMLNone       = "none"                 // the path is the file name
 )
 
@@ -304,7 +305,6 @@ func checkName(what, name string) error {
 	return nil
 }
 
-// checkIdentifier accepts ASCII JavaScript identifiers.
 func checkIdentifier(what, name string) error {
 	if !regexp.MustCompile(`^[A-Za-z_$][A-Za-z0-9_$]{0,127}$`).MatchString(name) {
 		return fmt.Errorf("%s %q: want an identifier of at most 128 letters, digits, _ and $", what, name)

@@ -99,7 +99,7 @@ func Open(data []byte) (*Bundle, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bundle: not a bundle file: %w", err)
 	}
-	const limit = MaxBytes/3*4 + 1<<20 // modules are in base64
+	const limit = MaxBytes/3*4 + 1<<20 // base64 makes the modules a third larger
 	content, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err != nil {
 		return nil, fmt.Errorf("bundle: unpack: %w", err)

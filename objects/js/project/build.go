@@ -275,8 +275,8 @@ func unsupportedAPIs() []string {
 	}
 }
 
-// lint returns a warning for each unsupported API that the sources mention. It is not an error,
-// because libraries contain code that never runs.
+// lint returns a warning for each unsupported API that the sources mention. These are warnings
+// rather than errors, because libraries often contain code that never runs.
 func lint(b *bundle.Bundle) (warnings []string) {
 	sources := sync.OnceValue(b.Sources)
 	for _, api := range unsupportedAPIs() {

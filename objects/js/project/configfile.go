@@ -29,7 +29,8 @@ type configFile struct {
 	lines map[string]int // line numbers by key path, such as migrations.0.tag
 }
 
-// errorAt returns an error with the line number of a key path or of its nearest ancestor.
+// errorAt returns an error about the key at path, with its line number. If that line is unknown, it
+// uses the line of the nearest enclosing key.
 func (d *configFile) errorAt(path, format string, args ...any) error {
 	message := fmt.Sprintf(format, args...)
 	for p := path; ; p = p[:max(strings.LastIndexByte(p, '.'), 0)] {
@@ -42,7 +43,6 @@ func (d *configFile) errorAt(path, format string, args ...any) error {
 	}
 }
 
-// readConfigFile reads the configuration file in dir.
 func readConfigFile(dir string) (*configFile, error) {
 	for _, name := range configFileNames() {
 		path := filepath.Join(dir, name)
@@ -102,7 +102,7 @@ func parseConfigFile(path string, data []byte) (*configFile, error) {
 	if filepath.Ext(path) == ".toml" {
 		return d, d.parseTOML(data)
 	}
-	return d, d.parseJSON(jsonc.ToJSON(data)) // preserves line numbers
+	return d, d.parseJSON(jsonc.ToJSON(data)) // ToJSON strips comments without changing line numbers
 }
 
 func (d *configFile) parseJSON(data []byte) error {
@@ -174,7 +174,7 @@ func (d *configFile) walkTOML(data []byte) {
 	var p unstable.Parser
 	p.Reset(data)
 	table := ""
-	lengths := make(map[string]int) // of arrays of tables
+	lengths := make(map[string]int) // the number of elements seen so far in each array of tables
 	for p.NextExpression() {
 		e := p.Expression()
 		path := ""

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// ignoredKeys have no effect on a self-hosted node and produce a warning.
+// ignoredKeys returns the keys that have no effect on a self-hosted node. They produce a warning.
 func ignoredKeys() []string {
 	return []string{
 		"account_id", "cache", "compliance_region", "dependencies_instrumentation", "dev", "first_party_worker", "keep_vars",
@@ -19,7 +19,7 @@ func ignoredKeys() []string {
 	}
 }
 
-// silentKeys are metadata of editors and build tools, and are ignored without a warning.
+// silentKeys returns the keys that editors and build tools add. They are ignored without a warning.
 func silentKeys() []string {
 	return []string{"$schema", "configPath", "definedEnvironments", "python_modules", "topLevelName", "userConfigPath"}
 }
@@ -78,7 +78,7 @@ func (d *configFile) checkKeys() (warnings []string, err error) {
 				warnings = append(warnings, d.errorAt(path, "has no effect here").Error())
 			case advice != "" && !isEmpty(section.keys[key]):
 				errs = append(errs, d.errorAt(path, "not supported by Holdfast; %s", advice))
-			case isEmpty(section.keys[key]) && suggestKey(key, known) == "": // build tools emit every possible key
+			case isEmpty(section.keys[key]) && suggestKey(key, known) == "": // build tools write empty values for unused keys
 			default:
 				errs = append(errs, d.errorAt(path, "unknown key%s", suggestKey(key, known)))
 			}

@@ -95,8 +95,8 @@ func (i *importResolver) resolveCloudflare(args api.OnResolveArgs) (api.OnResolv
 	return i.resolveUnsupported(args), nil
 }
 
-// resolveNode resolves Node.js built-in modules. Without the "node:" prefix, an installed package
-// of the same name takes precedence.
+// resolveNode resolves Node.js built-in modules. If the import has no "node:" prefix and an npm
+// package of the same name is installed, that package is used instead.
 func (i *importResolver) resolveNode(build api.PluginBuild, args api.OnResolveArgs) api.OnResolveResult {
 	name := strings.TrimPrefix(args.Path, "node:")
 	if !slices.Contains(nodeModules(), name) || (name == args.Path && i.installed(args.ResolveDir, name)) {
@@ -137,8 +137,8 @@ func (i *importResolver) resolveUnsupported(args api.OnResolveArgs) api.OnResolv
 }
 
 // loadUnsupported returns a module that throws on any property access. It is CommonJS, so that
-// esbuild does not check the imported names. The proxy is the prototype, because esbuild copies the
-// exports object but keeps its prototype.
+// esbuild does not check the imported names. The Proxy that throws is the prototype of the exports
+// object, because esbuild copies that object but keeps its prototype.
 func loadUnsupported(args api.OnLoadArgs) (api.OnLoadResult, error) {
 	source := fmt.Sprintf(`const name = %q;
 module.exports = Object.create(new Proxy({}, { get(_, key) {

@@ -18,7 +18,7 @@ import (
 
 // Options control how a project is read and built.
 type Options struct {
-	// Environment selects a section under env. Empty selects the top level.
+	// Environment selects a section under the "env" key. If empty, the top-level settings are used.
 	Environment string
 	// Main, if set, overrides the main module. It is relative to the project directory.
 	Main string
@@ -162,7 +162,6 @@ func (p *Project) varFiles() []string {
 	return []string{".dev.vars." + p.options.Environment, ".dev.vars", ".env." + p.options.Environment, ".env"}
 }
 
-// applySettings copies the configuration into b.
 func (p *Project) applySettings(b *bundle.Bundle) {
 	s := &p.settings
 	b.Script, b.CompatibilityDate, b.Flags, b.Vars, b.CPUMillis = s.Name, s.CompatibilityDate, p.flags, p.vars, s.Limits.CPUMillis

@@ -58,10 +58,9 @@ type assetSettings struct {
 	WorkerFirst pathPatterns `json:"run_worker_first"`
 }
 
-// pathPatterns is a list of URL path patterns.
 type pathPatterns []string
 
-// UnmarshalJSON accepts a list, or a boolean where true matches every path.
+// UnmarshalJSON accepts a list of patterns or a boolean. The value true matches every path.
 func (p *pathPatterns) UnmarshalJSON(data []byte) error {
 	var all bool
 	if json.Unmarshal(data, &all) != nil {

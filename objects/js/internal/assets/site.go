@@ -18,12 +18,11 @@ import (
 type Site struct {
 	config bundle.Assets
 	routes routeTable
-	// navigationFallback sends unmatched browser navigations to the fallback page instead of the
-	// Worker.
+	// If navigationFallback is set, a browser navigation that matches no file gets the fallback
+	// page instead of going to the Worker.
 	navigationFallback bool
 }
 
-// file is a static file with its ETag.
 type file struct {
 	bundle.AssetFile
 
@@ -155,8 +154,8 @@ type routeTable struct {
 // "index.html". The handling mode determines whether they end in a slash.
 func newRouteTable(all []*file, handling string) routeTable {
 	p := routeTable{files: make(map[string]*file, len(all)), redirects: make(map[string]string)}
-	// /foo.html and /foo/index.html may map to the same URL. index.html wins only with
-	// HTMLForceSlash.
+	// /foo.html and /foo/index.html may map to the same URL. That URL serves /foo/index.html with
+	// HTMLForceSlash, and /foo.html otherwise.
 	last := handling == bundle.HTMLForceSlash
 	for _, index := range []bool{!last, last} {
 		for _, f := range all {

@@ -21,31 +21,31 @@ type asyncContext struct {
 // asyncContextTracker records which async context each promise continuation belongs to.
 type asyncContextTracker struct {
 	current              asyncContext
-	ownerAtom, frameAtom lib.TJSAtom // private names, invisible to programs
+	ownerAtom, frameAtom lib.TJSAtom // names of the private fields that hold the tags; scripts cannot see them
 
 	// cursor marks how far QuickJS's object list has been scanned. Garbage collection may move
 	// scanned objects past the cursor, but it never moves an unscanned object into the scanned
 	// part.
 	cursor   uintptr
-	lastJob  uintptr // the last queued job that has been visited, or 0
+	lastJob  uintptr // the last queued job that tagContinuations has seen, or 0
 	untagged []Value // scratch space
 }
 
-// Argument counts of the engine's jobs.
+// The kinds of QuickJS jobs are told apart by their numbers of arguments.
 const (
 	reactionJobArgs = 5 // resolve, reject, handler, whether rejected, value
 	thenableJobArgs = 3 // promise, thenable, then
 )
 
 func (vm *VM) openContexts() error {
-	// The API cannot create private names, so they are taken from an object that is never freed.
+	// The QuickJS API cannot create private names, so take them from an object that is never freed.
 	sample, err := vm.Eval("holdfast:context", "new class { #owner; #frame }")
 	if err != nil {
 		return err
 	}
 	names := objectOf(sample).properties()
 	vm.contexts = asyncContextTracker{ownerAtom: names[0].atom, frameAtom: names[1].atom, cursor: objectOf(sample).address}
-	vm.Promise() // never freed: once tagged, it keeps the shape of tagged functions alive
+	vm.Promise() // leaked on purpose: its resolve function gets tagged, which keeps the shape of tagged functions alive
 	return nil
 }
 
@@ -64,7 +64,7 @@ func (vm *VM) SwapFrame(frame Value) Value {
 // Frame returns the value set by SwapFrame in the current async context, or undefined.
 func (vm *VM) Frame() Value { return vm.contexts.current.frame.Dup() }
 
-// setContext takes ownership of next.frame.
+// setContext makes next the current async context. It takes ownership of next.frame.
 func (vm *VM) setContext(next asyncContext) {
 	previous := vm.contexts.current
 	if vm.usable() && (next.owner != previous.owner || next.frame.js() != previous.frame.js()) {
@@ -82,13 +82,14 @@ func (vm *VM) tagContinuations() {
 	for p := listNode(c.cursor).Fnext; p != objects; p = listNode(p).Fnext {
 		switch classOfEntry(p) {
 		case lib.EJS_CLASS_ASYNC_FUNCTION_RESOLVE, lib.EJS_CLASS_ASYNC_FUNCTION_REJECT,
-			lib.EJS_CLASS_PROMISE_RESOLVE_FUNCTION, lib.EJS_CLASS_C_FUNCTION_DATA: // of await, then and async generators
+			lib.EJS_CLASS_PROMISE_RESOLVE_FUNCTION, lib.EJS_CLASS_C_FUNCTION_DATA: // created by await, then and async generators
 			vm.collectUntagged(p)
 		case lib.EJS_CLASS_PROMISE:
 			subclassed = subclassed || vm.isPromiseSubclass(p)
 		}
 	}
-	// The constructor of a subclass may replace the engine's resolve function with its own.
+	// The constructor of a Promise subclass may replace QuickJS's resolve function with its own, so
+	// ordinary functions must be tagged as well.
 	for p := listNode(c.cursor).Fnext; subclassed && p != objects; p = listNode(p).Fnext {
 		switch classOfEntry(p) {
 		case lib.EJS_CLASS_BYTECODE_FUNCTION, lib.EJS_CLASS_ASYNC_FUNCTION, lib.EJS_CLASS_BOUND_FUNCTION:
@@ -187,7 +188,7 @@ func (vm *VM) enterNextJob() bool {
 		if carrier = vm.value(args[0]); carrier.IsUndefined() { // an await has no resulting promise
 			carrier = vm.value(args[2])
 		}
-	case len(args) == thenableJobArgs && vm.contexts.lastJob != 0: // else it was queued in this context
+	case len(args) == thenableJobArgs && vm.contexts.lastJob != 0: // if lastJob is 0, the job was queued in the current context
 		carrier = vm.value(args[0])
 	}
 	next, tagged := vm.contextOf(carrier)

@@ -8,7 +8,7 @@ import (
 
 const valueSize = unsafe.Sizeof(rawValue{})
 
-// execute runs javascript on the fiber and converts its result or exception.
+// execute runs the given function on the fiber and converts its result or exception for Go.
 func (vm *VM) execute(javascript func() lib.TJSValue) (Value, error) {
 	if vm == nil {
 		return Value{}, TypeError("not a function")
@@ -37,7 +37,7 @@ func (vm *VM) execute(javascript func() lib.TJSValue) (Value, error) {
 	if vm.broken != nil {
 		return Value{}, vm.broken
 	}
-	if vm.turn.terminated != nil { // even if a promise absorbed the exception
+	if vm.turn.terminated != nil { // report the termination even if JavaScript turned it into a rejected promise
 		result.Free()
 		return Value{}, vm.turn.terminated
 	}

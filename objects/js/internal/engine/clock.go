@@ -12,7 +12,7 @@ import (
 type nativeFunction = func(tls *libc.TLS, context uintptr, this lib.TJSValue, argc int32, argv uintptr) lib.TJSValue
 
 // installClock makes Date use time.Now, so that JavaScript sees virtual time under
-// testing/synctest. It replaces the native code pointers and keeps the function objects.
+// testing/synctest. Date and Date.now remain the same objects; only their native code is replaced.
 func (vm *VM) installClock() error {
 	global := vm.Global()
 	defer global.Free()

@@ -14,8 +14,8 @@ import (
 var ErrMalformed = errors.New("engine: malformed value")
 
 // Decode deserializes the output of Encode. It is safe for untrusted input: it runs no user code
-// and allocates in proportion to len(b). The opaque values replace, in order, the objects that
-// EncodeOptions.Opaque accepted.
+// and allocates in proportion to len(b). Encode writes a placeholder for each object that
+// EncodeOptions.Opaque accepts; Decode fills those placeholders from opaque, in order.
 func (vm *VM) Decode(b []byte, opaque ...Value) (Value, error) {
 	if len(b) == 0 {
 		return Value{}, fmt.Errorf("%w: empty input", ErrMalformed)
@@ -64,8 +64,8 @@ type decoder struct {
 	vm      *VM
 	in      []byte
 	depth   int
-	objects []Value // by object number; retained because a duplicate key could otherwise free one
-	opaque  []Value // not yet used by a placeholder
+	objects []Value // indexed by object number; holds references, so that a duplicate key cannot free an object
+	opaque  []Value // the values for the remaining placeholders
 	shapes  []*decodedShape
 	empty   Value
 	failed  error
@@ -118,7 +118,8 @@ func (d *decoder) uvarint() (uint64, error) {
 	return n, nil
 }
 
-// count reads a number of items, each of which occupies at least one byte.
+// count reads an item count. Each item takes at least one byte, so a count larger than the
+// remaining input is an error.
 func (d *decoder) count() (int, error) {
 	n, err := d.uvarint()
 	if err == nil && n > uint64(len(d.in)) {
@@ -223,7 +224,7 @@ func (d *decoder) bigInt() (Value, error) {
 func (d *decoder) object(tag byte) (Value, error) {
 	number := len(d.objects)
 	d.objects = append(d.objects, Value{})
-	begin := func(v Value) Value { // makes v available to references
+	begin := func(v Value) Value { // registers v, so that back-references can find it
 		d.objects[number] = v.Dup()
 		return v
 	}
@@ -600,7 +601,6 @@ func elementSize(kind byte) uint64 {
 	return [...]uint64{1, 1, 1, 2, 2, 4, 4, 8, 8, 2, 4, 8}[kind]
 }
 
-// nextOpaque returns the object for the next placeholder.
 func (d *decoder) nextOpaque() (Value, error) {
 	if len(d.opaque) == 0 {
 		return Value{}, d.malformed("placeholder without an object")

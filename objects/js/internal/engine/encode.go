@@ -29,7 +29,7 @@ const (
 	tagReference
 	tagObject      // a shape, then its values
 	tagPairsObject // pairs of key and value
-	tagArray       // a length, then as many values
+	tagArray       // a length, then that many values
 	tagSparseArray // a length, then pairs of key and value
 	tagDate
 	tagRegExp
@@ -53,9 +53,9 @@ const maxDepth = 4000
 type EncodeOptions struct {
 	Limit  int  // maximum size of the result in bytes; 0 means 64 MiB
 	Stacks bool // include stack traces of errors; disable for untrusted recipients
-	// Opaque is called for each instance of a class registered with VM.MarkOpaque, and reports
-	// whether the caller will pass it separately. It borrows v and must not run JavaScript. If it
-	// is nil, all such instances are rejected.
+	// Opaque is called for each instance v of a class registered with VM.MarkOpaque. If it returns
+	// true, Encode writes a placeholder and the caller must transfer v separately. If it returns
+	// false or is nil, Encode fails. Opaque borrows v and must not run JavaScript.
 	Opaque func(v Value, class string) bool
 }
 
@@ -70,7 +70,7 @@ func (v Value) Encode(options EncodeOptions) ([]byte, error) {
 		options.Limit = 64 << 20
 	}
 	e := encoder{vm: v.vm, options: options}
-	if !v.IsObject() { // a primitive cannot run JavaScript
+	if !v.IsObject() { // encoding a primitive never runs JavaScript
 		return e.encode(v)
 	}
 	out, err := e.encode(v)
@@ -109,7 +109,7 @@ type encoder struct {
 // encodedShape is a shape whose keys have already been written.
 type encodedShape struct {
 	number uint64
-	slots  []int32 // of the properties to be written
+	slots  []int32 // slot indexes of the properties to write
 }
 
 func (e *encoder) encode(v Value) ([]byte, error) {
@@ -329,7 +329,7 @@ func (e *encoder) array(v Value, o object) error {
 	return e.pairs(v)
 }
 
-// item writes an element of a dense array. A getter may have removed it in the meantime.
+// item writes element i of a dense array, or a hole if a getter has shortened the array meanwhile.
 func (e *encoder) item(o object, i int) error {
 	items := *o.items()
 	if uint32(i) >= items.count {
@@ -462,7 +462,7 @@ func (e *encoder) buffer(v Value, o object) error {
 	return nil
 }
 
-// view writes a typed array or DataView. Sharing of a buffer between views is preserved.
+// view writes a typed array or DataView. Views that share a buffer still share it after decoding.
 func (e *encoder) view(v Value, o object) error {
 	view := (*lib.TJSTypedArray)(pointer(o.Fu.Fopaque))
 	b, _ := v.View()
@@ -476,8 +476,8 @@ func (e *encoder) view(v Value, o object) error {
 	return e.value(Value{e.vm, uint64(view.Fbuffer), lib.EJS_TAG_OBJECT ^ lib.EJS_TAG_UNDEFINED})
 }
 
-// errorNames returns the error names that are preserved; others become Error. The order is part of
-// the format.
+// errorNames returns the error types that survive encoding. Any other type is decoded as Error. A
+// type is stored as its index in this list, so the order must not change.
 func errorNames() []string {
 	return []string{"Error", "EvalError", "RangeError", "ReferenceError", "SyntaxError", "TypeError", "URIError"}
 }
@@ -530,8 +530,8 @@ func optionalText(v Value) string {
 	return v.Text()
 }
 
-// field returns a property of an error, optionally searching its prototypes. If there is none, the
-// result has a nil vm.
+// field returns a property of an error. If inherited is set, it also searches the prototype chain.
+// If the property does not exist, it returns the zero Value, whose vm is nil.
 func (e *encoder) field(v Value, atom uint32, inherited bool) (Value, error) {
 	for o := objectOf(v); ; {
 		for i, p := range o.properties() {
@@ -573,7 +573,7 @@ func (e *encoder) cloneError(v Value, o object) error {
 		return notCloned("#<" + name + ">")
 	}
 	if !e.slowPath {
-		return errNeedsSlowPath // the message needs toString
+		return errNeedsSlowPath // the error message includes the result of toString, which may run JavaScript
 	}
 	text := lib.XJS_ToString(e.vm.c.tls, e.vm.c.context, v.js())
 	if int32(text.Ftag) == lib.EJS_TAG_EXCEPTION {

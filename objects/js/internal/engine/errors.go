@@ -62,7 +62,8 @@ func (a *abortError) Error() string { return a.cause.Error() }
 func (a *abortError) Unwrap() error { return a.cause }
 
 // SetErrorFactory sets the function f(message, name) that creates errors with non-standard names,
-// such as DOMExceptions. It borrows f. By default they are instances of Error with that name.
+// such as DOMExceptions. It borrows f. Without a factory, such an error is a plain Error whose name
+// property is set.
 func (vm *VM) SetErrorFactory(f Value) {
 	vm.newError.Free()
 	vm.newError = f.Dup()

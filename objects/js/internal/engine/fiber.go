@@ -14,10 +14,10 @@ type fiber struct {
 	stop  func()
 	yield func(struct{}) bool // switches back
 
-	inside  bool   // control is on the fiber
+	inside  bool   // the fiber is currently running
 	task    func() // the next function to run on the fiber
 	request func() // the next function to run on the caller's goroutine
-	unwound bool   // request panicked or exited instead of returning
+	unwound bool   // the request function panicked or called runtime.Goexit
 }
 
 func (f *fiber) start(vm *VM) {
@@ -50,7 +50,7 @@ func (vm *VM) runTask() {
 // one of them panics or calls runtime.Goexit, JavaScript is terminated before the unwinding
 // continues.
 func (vm *VM) run(task func()) {
-	if vm.fiber.inside { // for example while converting a host function's error
+	if vm.fiber.inside { // already on the fiber, for example while converting a host function's error
 		task()
 		return
 	}

@@ -110,8 +110,8 @@ func (vm *VM) heapFunctions() uintptr {
 	return vm.c.scratch
 }
 
-// capGCThreshold makes garbage collection run before the heap is full. By default QuickJS waits for
-// 50% growth since the last collection, which may exceed the limit.
+// capGCThreshold makes garbage collection run before the heap is full. By default QuickJS waits
+// until the heap has grown by 50% since the last collection, and could hit the memory limit first.
 func (vm *VM) capGCThreshold() {
 	if vm.c.runtime == 0 {
 		return

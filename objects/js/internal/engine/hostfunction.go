@@ -18,7 +18,7 @@ type HostFunction func(this Value, args []Value) (Value, error)
 
 type hostFunctionEntry struct {
 	call   HostFunction
-	inline bool // runs on the fiber; only for this package's functions, which always return
+	inline bool // call runs directly on the fiber, so it must not panic; used only within this package
 	data   any  // the Go value of a handle
 }
 
@@ -30,8 +30,8 @@ type hostFunctionTable struct {
 	functions  []hostFunctionEntry
 	free       []int
 	freeBuffer uintptr           // the QuickJS function that frees an ArrayBuffer's memory
-	calls      []*hostCall       // free list
-	orphans    []*promiseWatcher // watchers of promises freed while pending; notified by Drain
+	calls      []*hostCall       // finished calls, kept for reuse
+	orphans    []*promiseWatcher // watchers whose promises were freed without settling; Drain notifies them
 }
 
 // hostCall is a call of a host function. It is reused, so that a call allocates nothing.
@@ -63,7 +63,6 @@ func (h *hostFunctionTable) endCall(c *hostCall) (Value, error) {
 	return result, err
 }
 
-// register defines the class of host functions.
 func (h *hostFunctionTable) register(vm *VM) error {
 	name, free := vm.cString("Function")
 	defer free()
@@ -91,8 +90,8 @@ func (vm *VM) inline(name string, length int, f HostFunction) Value {
 	return vm.function(name, length, hostFunctionEntry{call: f, inline: true})
 }
 
-// Handle returns a JavaScript function that calls f and carries the Go value data. Both are
-// released when the function is garbage collected.
+// Handle returns a JavaScript function that calls f and carries an arbitrary Go value, data. The VM
+// drops its references to f and data when the function is garbage collected.
 func (vm *VM) Handle(data any, f HostFunction) Value {
 	return vm.newHostObject(hostFunctionEntry{call: f, data: data})
 }

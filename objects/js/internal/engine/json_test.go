@@ -2,8 +2,8 @@ package engine
 
 import "testing"
 
-// compareJSON checks the fast paths against QuickJS. An identity replacer or reviver forces the
-// fallback.
+// compareJSON checks the fast paths against QuickJS's own JSON functions. It forces the use of
+// those functions by passing a replacer or reviver that changes nothing.
 const compareJSON = `(function () {
 	let seed = 42
 	const random = n => (seed = (seed * 1103515245 + 12345) % 2147483648) % n

@@ -14,7 +14,7 @@ type jsonParser[C uint8 | uint16] struct {
 	text  []C
 	pos   int
 	depth int
-	known map[string]*parsedShape // by the first key
+	known map[string]*parsedShape // shapes of the objects parsed so far, indexed by their first key
 	empty Value
 }
 
@@ -25,14 +25,14 @@ type parsedShape struct {
 }
 
 func (vm *VM) parse(text Value) (Value, bool) {
-	c := text.characters() // kept alive by the caller's reference
+	c := text.characters() // c stays valid because the caller holds a reference to text
 	if len(c.bytes) == 0 {
 		return Value{}, false
 	}
 	if !c.wide {
 		return parseText(&jsonParser[uint8]{vm: vm, text: c.bytes})
 	}
-	// String data is 4-byte aligned.
+	// The cast to []uint16 is safe because string data is 4-byte aligned.
 	return parseText(&jsonParser[uint16]{vm: vm, text: unsafe.Slice((*uint16)(unsafe.Pointer(&c.bytes[0])), len(c.bytes)/2)})
 }
 
@@ -75,7 +75,6 @@ func (p *jsonParser[C]) peek() C {
 	return p.text[p.pos]
 }
 
-// accept consumes the next character if it is c.
 func (p *jsonParser[C]) accept(c C) bool {
 	if p.peek() != c || c == 0 {
 		return false
@@ -215,7 +214,8 @@ func (p *jsonParser[C]) string(name []C, plain bool) (Value, bool) {
 	return p.vm.value(v), err == nil
 }
 
-// unescape decodes escape sequences. It returns false if one is invalid or does not fit in C.
+// unescape decodes escape sequences. It returns false if a sequence is invalid, or if it produces a
+// character outside Latin-1 while the input is Latin-1.
 func (p *jsonParser[C]) unescape(name []C) ([]C, bool) {
 	out := make([]C, 0, len(name))
 	for i := 0; i < len(name); i++ {

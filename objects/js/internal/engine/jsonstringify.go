@@ -8,9 +8,9 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// QuickJS's JSON functions are slow, and scripts call them often. The replacements access QuickJS
-// memory directly. If the input is invalid or could run user code, they fall back to QuickJS before
-// causing any side effect.
+// QuickJS's JSON functions are slow, and scripts call them often. This package replaces them with
+// versions that access QuickJS memory directly. If the input is invalid or could run user code,
+// those versions fall back to QuickJS before causing any side effect.
 
 // installJSON replaces JSON.stringify and JSON.parse.
 func (vm *VM) installJSON() error {
@@ -57,8 +57,8 @@ func indentOf(args []Value) (string, bool) {
 	}
 }
 
-// jsonWriter is the fast path of JSON.stringify. It writes Latin-1, and is restarted in UTF-16 if a
-// string requires it.
+// jsonWriter is the fast path of JSON.stringify. It first tries to write Latin-1. If it meets a
+// string that needs UTF-16, the caller starts over with wide set.
 type jsonWriter struct {
 	vm     *VM
 	out    []byte
@@ -100,7 +100,7 @@ func (vm *VM) stringify(v Value, indent string) (Value, bool) {
 	return vm.value(text), err == nil
 }
 
-// put writes Latin-1.
+// put appends the Latin-1 text s, converting it to UTF-16 if the output is wide.
 func (w *jsonWriter) put(s string) {
 	if !w.wide {
 		w.out = append(w.out, s...)
@@ -210,7 +210,6 @@ func (w *jsonWriter) array(o object) stringifyResult {
 	return written
 }
 
-// line starts an indented line, if indentation is enabled.
 func (w *jsonWriter) line() {
 	if w.indent != "" {
 		w.put("\n")

@@ -136,7 +136,6 @@ func (vm *VM) stringOf(c stringData) (lib.TJSValue, error) {
 	return Value{vm, uint64(p), lib.EJS_TAG_STRING ^ lib.EJS_TAG_UNDEFINED}.js(), nil
 }
 
-// isLatin reports whether a UTF-16 string contains only Latin-1 characters.
 func isLatin(utf16 []byte) bool {
 	for i := 1; i < len(utf16); i += 2 {
 		if utf16[i] != 0 {
@@ -146,8 +145,8 @@ func isLatin(utf16 []byte) bool {
 	return true
 }
 
-// atomCharacters returns the name of an atom, and false if it is a symbol. Small integers are atoms
-// without a table entry.
+// atomCharacters returns the text of an atom (an interned property name), and false if the atom is
+// a symbol. A small integer is encoded in the atom itself and has no entry in the atom table.
 func (vm *VM) atomCharacters(atom uint32) (stringData, bool) {
 	if atom&lib.MJS_ATOM_TAG_INT != 0 {
 		return stringData{bytes: strconv.AppendUint(nil, uint64(atom&^lib.MJS_ATOM_TAG_INT), 10)}, true
@@ -179,7 +178,7 @@ func (vm *VM) fillArray(array Value, n int) (uintptr, error) {
 // shapeTemplate is an object whose shape is reused for new objects. It keeps that shape alive.
 type shapeTemplate struct {
 	object object
-	empty  Value // keeps the initial shape of all objects alive
+	empty  Value // an empty object, which keeps alive the shape that every new object starts with
 }
 
 // newWithShape returns a new object with the properties of t, all undefined.

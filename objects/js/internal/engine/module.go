@@ -54,7 +54,7 @@ func withoutValue(err error) error {
 type moduleRegistry struct {
 	found     map[string]CompiledModule // results of Config.Import, by name
 	provided  map[string]bool
-	compiling bool // imports resolve to an empty module
+	compiling bool // set by Compile: every import resolves to an empty module
 }
 
 // Load evaluates a module and its imports, and returns its namespace object. done is a promise that
@@ -85,7 +85,6 @@ func (vm *VM) Load(code CompiledModule) (namespace, done Value, err error) {
 
 func exception() lib.TJSValue { return lib.TJSValue{Ftag: lib.EJS_TAG_EXCEPTION} }
 
-// readModule creates a module from bytecode.
 func (vm *VM) readModule(code CompiledModule) lib.TJSValue {
 	p := vm.heap.alloc(vm.c.tls, int64(len(code.bytecode))+1)
 	if p == 0 {
@@ -103,8 +102,8 @@ func (vm *VM) readModule(code CompiledModule) lib.TJSValue {
 	return module
 }
 
-// Provide defines a module and takes ownership of its exports. It takes precedence over
-// Config.Import.
+// Provide defines a module with the given exports and takes ownership of their values. Imports of
+// name resolve to this module without calling Config.Import.
 func (vm *VM) Provide(name string, exports map[string]Value) error {
 	fill := func(_ *libc.TLS, _, module uintptr) int32 {
 		for export, v := range exports {

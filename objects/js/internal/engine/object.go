@@ -43,15 +43,14 @@ func (vm *VM) Array(items ...Value) Value {
 	return a
 }
 
-// recordOutOfMemory replaces the pending exception with a deferred ErrMemory.
+// recordOutOfMemory clears the pending exception. The next call into JavaScript returns ErrMemory.
 func (vm *VM) recordOutOfMemory() {
 	vm.clearException()
 	vm.turn.deferredErr = ErrMemory
 }
 
-// keys returns an object's own enumerable string keys, in JavaScript's order. The keys are
-// atoms, which the caller must pass to freeAtoms. It must run on the
-// fiber.
+// keys returns an object's own enumerable string keys, in JavaScript's order. It must run on the
+// fiber. The keys are atoms, which the caller must pass to freeAtoms.
 func (v Value) keys() ([]lib.TJSAtom, error) {
 	vm := v.vm
 	table, length := vm.c.out, vm.c.out+8
@@ -75,8 +74,8 @@ func (vm *VM) freeAtoms(atoms []lib.TJSAtom) {
 	}
 }
 
-// Record returns the alternating names and values of a plain object whose values are all strings,
-// and false for any other value. It runs no JavaScript.
+// Record returns the properties of v as alternating names and values. It returns false unless v is
+// a plain object whose values are all strings. It runs no JavaScript.
 func (v Value) Record() ([]string, bool) {
 	if !v.IsObject() || !v.vm.usable() {
 		return nil, false

@@ -16,14 +16,14 @@ type ObjectTemplate struct {
 	fields   []privateField
 }
 
-// privateField is the name and property slot of a private field.
 type privateField struct {
 	atom uint32
 	slot int
 }
 
-// NewObjectTemplate returns a template for objects like sample. It takes ownership of sample,
-// which user code must not have seen. Fields are numbered in the order of names, such as "#url".
+// NewObjectTemplate returns a template for objects like sample. It takes ownership of sample, which
+// user code must not have seen. names lists private fields, such as "#url". The template's methods
+// identify a field by its index in names.
 func (vm *VM) NewObjectTemplate(sample Value, names ...string) (*ObjectTemplate, error) {
 	if !sample.IsObject() || objectOf(sample).Fclass_id != lib.EJS_CLASS_OBJECT {
 		return nil, errors.New("engine: create instance template: the sample is not an ordinary object")
@@ -43,8 +43,8 @@ func (vm *VM) NewObjectTemplate(sample Value, names ...string) (*ObjectTemplate,
 	return t, vm.takeDeferredError()
 }
 
-// New returns an instance whose first fields are set to values, and takes ownership of them. The
-// other fields are undefined.
+// New returns a new instance. It assigns values to the fields in order, and takes ownership of the
+// values. Any remaining fields are undefined.
 func (t *ObjectTemplate) New(values ...Value) (Value, error) {
 	if !t.vm.usable() {
 		return Value{}, t.vm.unusable()
@@ -74,12 +74,13 @@ func (t *ObjectTemplate) Matches(v Value) bool {
 	return true
 }
 
-// Field returns a field of a matching value. The result is borrowed until JavaScript runs.
+// Field returns a field of v, for which Matches must be true. The result is borrowed, and is valid
+// only until JavaScript next runs.
 func (t *ObjectTemplate) Field(v Value, number int) Value {
 	return t.vm.value(*objectOf(v).slot(t.fields[number].slot))
 }
 
-// SetField sets a field of a matching value and takes ownership of w.
+// SetField sets a field of v, for which Matches must be true. It takes ownership of w.
 func (t *ObjectTemplate) SetField(v Value, number int, w Value) {
 	old := t.Field(v, number)
 	*objectOf(v).slot(t.fields[number].slot) = w.js()

@@ -52,11 +52,11 @@ func (vm *VM) Resolved(value Value) Value {
 
 // promiseWatcher observes a promise through two callbacks: one for fulfillment, one for rejection.
 type promiseWatcher struct {
-	notify  func(PromiseState, Value) // nil once it was called
-	handles int                       // not yet garbage collected
+	notify  func(PromiseState, Value) // set to nil when the promise settles
+	handles int                       // how many of the two callbacks have not been garbage collected
 }
 
-// release records that a handle was freed, and reports whether the promise can no longer settle.
+// release records that a callback was freed, and reports whether the promise can no longer settle.
 func (w *promiseWatcher) release() bool {
 	w.handles--
 	return w.handles == 0 && w.notify != nil
@@ -86,7 +86,7 @@ func (v Value) Watch(notify func(PromiseState, Value)) error {
 // PromiseState is the state of a promise.
 type PromiseState int
 
-// The states of a promise. NoPromise stands for any other value.
+// The states of a promise. NoPromise means that the value is not a promise.
 const (
 	NoPromise PromiseState = iota
 	Pending
@@ -149,7 +149,6 @@ func (vm *VM) discardJobs() {
 	}
 }
 
-// unhandledRejection is a promise that was rejected without a handler.
 type unhandledRejection struct{ promise, reason Value }
 
 // trackRejection is called by QuickJS when a promise is rejected without a handler. It is called

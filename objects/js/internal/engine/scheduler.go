@@ -17,8 +17,8 @@ const (
 	// stallTimeout detects stalls. If no slot is released for this long, the running VMs are
 	// assumed to be stuck in built-in functions that cannot be interrupted.
 	stallTimeout = 250 * time.Millisecond
-	// sparesPerSlot limits the extra slots lent during stalls, so that the node's own work still
-	// runs.
+	// sparesPerSlot is how many temporary slots may be added per regular slot during a stall. The
+	// limit leaves CPU time for the node's own work.
 	sparesPerSlot = 2
 )
 
@@ -32,13 +32,13 @@ const (
 type Scheduler struct {
 	mu        sync.Mutex
 	free      int
-	starting  []*schedulerWaiter // new turns
+	starting  []*schedulerWaiter // VMs waiting to start a new turn
 	preempted []*schedulerWaiter // VMs that used up their time slice
-	streak    int                // new turns served since the last preempted VM
+	streak    int                // new turns served since a preempted VM last got a slot
 
-	spares     int  // slots that can still be lent
-	lent       int  // slots that stalled VMs will repay on release
-	epoch      int  // incremented by each loan; holders from earlier epochs had stalled
+	spares     int  // temporary slots that can still be added
+	lent       int  // temporary slots in use; one is removed each time a stalled VM releases its slot
+	epoch      int  // incremented when a temporary slot is added; a VM with a slot from an earlier epoch had stalled
 	watched    bool // the stall timer is running
 	progressed bool // a slot was released since the timer started
 }
@@ -75,7 +75,7 @@ func (s *Scheduler) acquire(starting bool) (epoch int) {
 		if w == nil {
 			w = &schedulerWaiter{since: time.Now(), woken: make(chan bool, 1)}
 			*queue = append(*queue, w)
-		} else { // it lost the race and keeps its position
+		} else { // another goroutine took the slot, so w returns to the front of the queue
 			*queue = slices.Insert(*queue, 0, w)
 		}
 		s.watchLocked()

@@ -51,7 +51,7 @@ func TestSchedulerOrder(t *testing.T) {
 		for _, starting := range slices.Concat(slices.Repeat([]bool{false}, 2), slices.Repeat([]bool{true}, maxStartingStreak+2)) {
 			go func() {
 				slots.acquire(starting)
-				got = append(got, starting) // protected by the slot
+				got = append(got, starting) // no race, because this goroutine holds the only slot
 				slots.release(0)
 			}()
 			synctest.Wait()

@@ -7,8 +7,8 @@ import (
 )
 
 // installStackTraces makes error.stack start with the name and message, as in V8. QuickJS stores
-// only the frames, in an own property. That property's name is made private, and an accessor on
-// Error.prototype adds the first line.
+// only the frames, in a property of each error. This function hides that property, and defines a
+// getter on Error.prototype that returns the name and message followed by the frames.
 func (vm *VM) installStackTraces() error {
 	table := (*lib.TJSRuntime)(pointer(vm.c.runtime)).Fatom_array
 	name := *(*uintptr)(pointer(table + lib.EJS_ATOM_stack*8))
@@ -43,7 +43,6 @@ func (vm *VM) installStackTraces() error {
 
 const symbolType = 3 // the atom type, stored in the upper two bits
 
-// captureStackTrace implements Error.captureStackTrace(object, constructor).
 func (vm *VM) captureStackTrace(_ Value, args []Value) (Value, error) {
 	if len(args) == 0 || !args[0].IsObject() {
 		return Value{}, TypeError("Invalid object passed to captureStackTrace")

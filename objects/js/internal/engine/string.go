@@ -10,7 +10,8 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// String returns a string. Lone surrogates in WTF-8 are kept; any other byte that is not UTF-8 becomes U+FFFD.
+// String converts s to a JavaScript string. s may be WTF-8, which is UTF-8 that allows lone
+// surrogates. Invalid bytes become U+FFFD.
 func (vm *VM) String(s string) Value {
 	if !vm.usable() {
 		return Value{}
@@ -41,8 +42,8 @@ func isASCII[T string | []byte](s T) bool {
 	return true
 }
 
-// cString copies s into VM memory with a NUL terminator. The copy is valid until free or the next
-// cString call. The address is 0 if out of memory.
+// cString copies s into VM memory with a NUL terminator. The copy is valid until free is called or
+// cString is called again. p is 0 if the VM is out of memory.
 func (vm *VM) cString(s string) (p uintptr, free func()) {
 	if len(s) < scratchSize {
 		vm.write(vm.c.scratch, s)
@@ -105,7 +106,6 @@ func wellFormed(s string) string {
 	return b.String()
 }
 
-// surrogate reports whether s begins with a surrogate in WTF-8.
 func surrogate(s string) bool {
 	return len(s) >= 3 && s[0] == 0xED && s[1] >= 0xA0 && s[1] <= 0xBF && s[2] >= 0x80 && s[2] <= 0xBF
 }

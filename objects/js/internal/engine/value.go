@@ -15,7 +15,7 @@ import (
 type Value struct {
 	vm   *VM
 	bits uint64
-	tag  int64 // the QuickJS tag, XORed so that 0 is undefined
+	tag  int64 // the QuickJS tag XOR the tag of undefined, so that the zero Value is undefined
 }
 
 // rawValue has the layout of lib.TJSValue, whose union field is named differently on each platform.
@@ -82,7 +82,7 @@ func (v Value) Dup() Value {
 // Type is the result of typeof, except that null has its own type.
 type Type string
 
-// The types.
+// The possible results of Value.Type.
 const (
 	TypeUndefined Type = "undefined"
 	TypeNull      Type = "null"

@@ -12,7 +12,7 @@ import (
 
 const (
 	defaultMemory = 128 << 20
-	stackLimit    = 1000 // limits the call depth; a call uses one to nine units
+	stackLimit    = 1000 // limits the call depth; each nested call counts as 1 to 9 toward this limit
 
 	scratchSize = 4096
 )
@@ -29,20 +29,21 @@ type Config struct {
 	// VM. Returning true terminates the turn without running catch or finally blocks, and the call
 	// from Go returns ErrInterrupted.
 	Interrupt func() bool
-	// Import resolves an import and must not use the VM. Results with the same Name are one module,
-	// evaluated once. If nil, only modules defined by Provide can be imported.
+	// Import resolves an import and must not use the VM. Modules with the same Name are treated as
+	// one and evaluated once. If Import is nil, only modules defined by Provide can be imported.
 	Import func(importer, specifier string) (CompiledModule, error)
 	// Unhandled is called at the end of Drain for each unhandled rejection. It borrows reason.
 	Unhandled func(reason Value)
 	// Schedule is called before running a promise job whose owner is not the current owner; see
 	// VM.SetOwner. To run the job now, it returns the owner to use and true. If it returns false,
-	// it has taken the job. It must not use the VM. If Schedule is nil, every job runs under its
-	// own owner.
+	// the job leaves the queue, and the host must later requeue or free it. Schedule must not use
+	// the VM. If Schedule is nil, every job runs under its own owner.
 	Schedule func(owner any, job PromiseJob) (as any, now bool)
 }
 
 // VM is a JavaScript heap with one global object. The VM and its values must be used by one
-// goroutine at a time, except for Memory. The caller must close it.
+// goroutine at a time; only the Memory method is safe for concurrent use. The caller must close the
+// VM.
 type VM struct {
 	config Config
 	c      nativeState
@@ -69,7 +70,7 @@ type nativeState struct {
 	context uintptr
 	scratch uintptr // scratchSize bytes for short string arguments
 	out     uintptr // a few words for output parameters
-	stack   uint32  // the atom of the public name "stack"
+	stack   uint32  // the atom of the "stack" property that scripts see; see installStackTraces
 	keep    []any   // keeps the results of funcPointer alive
 }
 
@@ -158,8 +159,8 @@ func (vm *VM) CollectGarbage() {
 
 func (vm *VM) usable() bool { return !vm.closed && vm.broken == nil }
 
-// deferredFreeQueue holds JavaScript values whose Go holders were garbage collected. The next turn
-// frees the values.
+// deferredFreeQueue holds the JavaScript values of Exceptions that Go has garbage collected. The
+// next turn frees the values.
 type deferredFreeQueue struct {
 	mu     sync.Mutex
 	values []Value

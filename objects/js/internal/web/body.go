@@ -125,7 +125,7 @@ func (a *API) readAll(stream io.ReadCloser) ([]byte, error) {
 	}
 }
 
-// readChunk returns the next chunk. At the end of the stream it closes it and returns nil.
+// readChunk returns the next chunk. When no data is left, it closes the stream and returns nil.
 func readChunk(stream io.ReadCloser) ([]byte, error) {
 	buffer := make([]byte, chunkSize)
 	for {

@@ -19,8 +19,8 @@ type bodyPipe struct {
 	data     []byte
 	read     int64  // stream offset of data[0]
 	released int64  // stream offset up to which the reader may read
-	err      error  // returned after the released bytes; io.EOF on success
-	closed   bool   // by the reader
+	err      error  // what Read returns once all released bytes are read; io.EOF on success
+	closed   bool   // the reader has called Close
 	ready    func() // wakes the writer; nil unless it is waiting
 	onEnd    func(reason string)
 }
@@ -63,7 +63,7 @@ func (p *bodyPipe) Close() error {
 	return nil
 }
 
-// end finishes the pipe from either side and wakes all waiters.
+// end finishes the pipe and wakes all waiters. Both the reader and the writer can call it.
 func (p *bodyPipe) end(err error, closed bool, reason string) {
 	p.mu.Lock()
 	p.closed = p.closed || closed

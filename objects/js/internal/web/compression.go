@@ -61,12 +61,11 @@ func compressor(format string, out io.Writer) io.WriteCloser {
 // inflater adapts Go's pull-based decompressors to a push-based stream. The decompressor runs in a
 // coroutine that yields when it has output or needs input.
 type inflater struct {
-	next  func() ([]byte, bool) // returns output, nil if input is needed, or false at the end
+	next  func() ([]byte, bool) // returns the next output, or nil if more input is needed; false means the stream has ended
 	stop  func()
 	input *inflaterInput
 }
 
-// inflaterInput is the reader from which the coroutine takes its input.
 type inflaterInput struct {
 	data        []byte
 	ended       bool
@@ -126,7 +125,8 @@ func newInflater(format string) (*inflater, error) {
 		}
 	})
 	z := &inflater{next: next, stop: stop, input: in}
-	// Stop the coroutine of an abandoned stream. It does not reference z, so z can be collected.
+	// Stop the coroutine if the script abandons the stream. The coroutine does not reference z, so
+	// it does not prevent z from being garbage collected.
 	runtime.AddCleanup(z, func(stop func()) { stop() }, stop)
 	return z, nil
 }

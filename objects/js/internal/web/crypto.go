@@ -73,7 +73,8 @@ func dataOf(v engine.Value) []byte {
 	return data
 }
 
-// compute returns the result of work as an ArrayBuffer, or as a promise for one if slow is set.
+// compute returns the result of work as an ArrayBuffer. If slow is set, work runs on another
+// goroutine and compute returns a promise instead.
 func (a cryptoAPI) compute(slow bool, work func() ([]byte, error)) (engine.Value, error) {
 	return a.computeValue(slow, func() (func() engine.Value, error) {
 		data, err := work()
@@ -129,7 +130,7 @@ func (a cryptoAPI) verify(_ engine.Value, args []engine.Value) (engine.Value, er
 	})
 }
 
-// maxInlineIterations limits the PBKDF2 iterations that run synchronously. They take about 0.2 ms.
+// maxInlineIterations is the most PBKDF2 iterations that run within the turn (about 0.2 ms).
 const maxInlineIterations = 1000
 
 func (a cryptoAPI) derive(_ engine.Value, args []engine.Value) (engine.Value, error) {
@@ -176,7 +177,7 @@ func (a cryptoAPI) keyValue(key *webcrypto.Key) engine.Value {
 func (a cryptoAPI) keyOf(handle engine.Value) *webcrypto.Key {
 	key, _ := handle.HandleData().(*webcrypto.Key)
 	if key == nil {
-		return &webcrypto.Key{} // valid for no algorithm
+		return &webcrypto.Key{} // every algorithm rejects an empty key
 	}
 	return key
 }

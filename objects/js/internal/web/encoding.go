@@ -78,7 +78,7 @@ type textDecoder struct {
 	utf8    bool
 	keepBOM bool
 	fatal   bool
-	started bool   // text was returned, so a BOM is no longer stripped
+	started bool   // some text has already been returned, so a byte order mark is no longer stripped
 	failed  bool   // the input contained an invalid sequence
 	rest    []byte // an incomplete character at the end of the previous input
 }
@@ -245,7 +245,6 @@ func atob(s string) ([]byte, bool) {
 	return data, err == nil
 }
 
-// fromLatin1 decodes ISO-8859-1.
 func fromLatin1(b []byte) string {
 	ascii := true
 	for _, c := range b {

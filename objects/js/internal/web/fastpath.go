@@ -64,8 +64,8 @@ func (a *API) messageFunctions() map[string]engine.HostFunction {
 	}
 }
 
-// plainHeaderText serializes name/value pairs like headerText, with contentType as the default
-// content type. It returns false if the pairs need validating, trimming or combining.
+// plainHeaderText serializes name/value pairs in the format of headerText. It adds contentType if
+// the pairs have no Content-Type. It returns false if they need validating, trimming or combining.
 func plainHeaderText(pairs []string, contentType string) (string, bool) {
 	const maxHeaders = 32 // the search for duplicate names is quadratic
 	if len(pairs) > 2*maxHeaders {
@@ -87,8 +87,8 @@ func plainHeaderText(pairs []string, contentType string) (string, bool) {
 	return strings.Join(pairs, "\n"), true
 }
 
-// readRequestFast converts an unmodified request that NewRequest created. For any other value it
-// returns nil and has no effect.
+// readRequestFast converts v to a Go Request if NewRequest created v and the script has not
+// modified it. Otherwise it returns nil and has no effect.
 func (a *API) readRequestFast(v engine.Value) *Request {
 	m := a.request
 	if !m.Matches(v) || !m.Field(v, fieldSignal).IsUndefined() {
@@ -127,7 +127,8 @@ func (a *API) readResponseFast(v engine.Value) *Response {
 	return &Response{Status: int(m.Field(v, fieldStatus).Int()), Header: header, Body: body}
 }
 
-// consumeBodyFast returns a body that JavaScript never accessed, and marks it as used.
+// consumeBodyFast returns the body of v and marks it as used. It returns false if the body needs
+// the slow path, for example because JavaScript has accessed it.
 func (a *API) consumeBodyFast(m *engine.ObjectTemplate, v engine.Value) (Body, bool) {
 	source := m.Field(v, fieldPayload)
 	if source.Type() != engine.TypeString && source.HandleData() == nil {

@@ -139,7 +139,7 @@ func send(client *http.Client, request *http.Request, released <-chan error) (*h
 	return response, nil
 }
 
-// responseFields returns the argument of the prelude's responseOf.
+// responseFields returns the array from which the prelude's responseOf builds a Response.
 func (a *API) responseFields(request *http.Request, response *http.Response, cancel func()) (engine.Value, error) {
 	body := Body{}
 	if response.Body != http.NoBody && request.Method != http.MethodHead && !nullBody(response.StatusCode) {

@@ -46,8 +46,8 @@ const (
 type AsyncOp interface {
 	// Context is done when the object's activation has ended.
 	Context() context.Context
-	// AfterCommit calls f, on any goroutine, once the object's writes before Begin are durable.
-	// After an error, no output that depends on those writes may be sent.
+	// AfterCommit calls f, on any goroutine, once the writes that the object made before Begin are
+	// durable. If f receives an error, the caller must not send output that depends on them.
 	AfterCommit(f func(err error))
 	// Cancel ends the operation without a turn. It must be called on the goroutine that is using
 	// the VM.
@@ -58,16 +58,17 @@ type AsyncOp interface {
 	Resume(f func(ended error))
 }
 
-// Socket implements a JavaScript WebSocket. Errors are thrown in JavaScript.
+// Socket is the Go side of a JavaScript WebSocket. Errors from its methods are thrown in
+// JavaScript.
 type Socket interface {
-	// Accept starts delivering events to self, the borrowed JavaScript object.
+	// Accept starts delivering events to self, the JavaScript WebSocket object. It borrows self.
 	Accept(self engine.Value) error
 	// Send sends text, or data if binary is true. It may retain data.
 	Send(text string, data []byte, binary bool) error
-	// Close starts the closing handshake. The arguments are already validated; code 0 means no
-	// code.
+	// Close starts the closing handshake. The arguments are already validated. If code is 0, the
+	// Close frame has no status code.
 	Close(code int, reason string) error
-	// Attach stores a copy of the borrowed value v while the socket is open. Attachment returns it.
+	// Attach borrows v and keeps a copy until the socket closes. Attachment returns that copy.
 	Attach(v engine.Value) error
 	Attachment() (engine.Value, error)
 	// ReadyState returns WebSocket.readyState, from 0 to 3.

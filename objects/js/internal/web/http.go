@@ -15,9 +15,9 @@ type Request struct {
 	URL    string
 	Header http.Header // shared with JavaScript; must not be modified
 	Body   Body
-	// Context corresponds to request.signal and may be nil. For an incoming request, canceling it
-	// aborts the signal unless the cause is ErrResponded. For an outgoing request, aborting the
-	// signal cancels it.
+	// Context corresponds to request.signal and may be nil. For an incoming request, canceling the
+	// context aborts the signal unless the cause is ErrResponded. For an outgoing request, aborting
+	// the signal cancels the context.
 	Context context.Context
 }
 
@@ -114,8 +114,8 @@ type Response struct {
 	// Socket is a WebSocket object or undefined. NewResponse borrows it; the caller of ReadResponse
 	// owns it.
 	Socket engine.Value
-	// Encoded reports that the body already has its Content-Encoding and must not be compressed
-	// again.
+	// Encoded reports that the body is already compressed as its Content-Encoding header says, and
+	// must not be compressed again.
 	Encoded bool
 }
 
@@ -172,7 +172,7 @@ func (a *API) fields(name string, n int, args ...engine.Value) ([]engine.Value, 
 	return fields, nil
 }
 
-// headerText serializes headers for the prelude as alternating lines of lower-case name and value.
+// headerText serializes headers for the prelude. Each takes two lines: lower-case name, then value.
 func headerText(h http.Header) string {
 	var b strings.Builder
 	for name, values := range h {
@@ -206,7 +206,7 @@ func (a *API) NewHeaders(h http.Header) (engine.Value, error) {
 	return a.call("headersOf", a.vm.String(headerText(h)), engine.Bool(false))
 }
 
-// ReadHeaders converts a Headers object. Any other value is a TypeError.
+// ReadHeaders converts a Headers object to Go. It returns a TypeError if v is not a Headers object.
 func (a *API) ReadHeaders(v engine.Value) (http.Header, error) {
 	text, err := a.call("headerText", v.Dup())
 	defer text.Free()

@@ -23,7 +23,6 @@ func (a *API) socketPair(engine.Value, []engine.Value) (engine.Value, error) {
 	return a.vm.Array(a.socketHandle(client), a.socketHandle(server)), nil
 }
 
-// socketHandle returns the JavaScript handle of a socket.
 func (a *API) socketHandle(s Socket) engine.Value {
 	return a.vm.Handle(s, func(this engine.Value, args []engine.Value) (engine.Value, error) {
 		switch arg(args, 0).Int() {
@@ -55,7 +54,7 @@ func (a *API) NewSocket(s Socket) (engine.Value, error) {
 	return a.call("newSocket", a.socketHandle(s))
 }
 
-// SocketOf returns the Socket of a WebSocket object, or false for any other value.
+// SocketOf returns the Socket behind v, or false if v is not a WebSocket object.
 func (a *API) SocketOf(v engine.Value) (Socket, bool) {
 	handle, err := a.call("linkOf", v.Dup())
 	defer handle.Free()

@@ -31,7 +31,7 @@ type timer struct {
 	work       AsyncOp
 	callback   engine.Value
 	frame      engine.Value // the AsyncLocalStorage frame in which the timer was set
-	unregister func() bool  // unregisters the callback for the end of the activation
+	unregister func() bool  // cancels the cleanup that would run when the activation ends
 
 	at    time.Time
 	order int64
@@ -163,7 +163,6 @@ func (ts *timerScheduler) close() {
 	}
 }
 
-// timerQueue implements heap.Interface.
 type timerQueue []*timer
 
 func (q timerQueue) Len() int { return len(q) }

@@ -95,8 +95,8 @@ func origin(u *url.Url) string {
 	return "null"
 }
 
-// changeURL sets one component of a URL. It returns nil for an invalid href, and ignores invalid
-// values of other components.
+// changeURL sets one component of a URL. An invalid value is ignored, unless part is "href", in
+// which case changeURL returns nil.
 func changeURL(href, part, value string) *url.Url {
 	if part == "href" {
 		return parseURL(value, "", false)

@@ -25,7 +25,7 @@ type API struct {
 	request, response *engine.ObjectTemplate
 
 	background sync.WaitGroup // goroutines of asynchronous operations
-	buffered   atomic.Int64   // bytes held by calls of readAll
+	buffered   atomic.Int64   // total bytes buffered by the readAll calls in progress
 }
 
 // Install defines the web API's globals in vm. It must be called before user code runs, and the API
@@ -123,7 +123,6 @@ func (a *API) hostObject() engine.Value {
 	return object
 }
 
-// arg returns args[i], or undefined if it is absent.
 func arg(args []engine.Value, i int) engine.Value {
 	if i < len(args) {
 		return args[i]

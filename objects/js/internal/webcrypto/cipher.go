@@ -112,8 +112,8 @@ func blockOf(key *Key) (cipher.Block, error) {
 	return block, nil
 }
 
-// gcm returns the AES-GCM cipher for a. Package cipher supports a non-standard IV size or tag size,
-// but not both.
+// gcm returns an AES-GCM cipher with the algorithm's IV and tag sizes. Package cipher allows one of
+// the two sizes to be non-standard, but not both.
 func gcm(a Algorithm, block cipher.Block) (cipher.AEAD, error) {
 	tag := a.Length / 8
 	tag = cmp.Or(tag, 16)

@@ -11,7 +11,7 @@ import (
 
 // Key is a symmetric key or one half of a key pair.
 type Key struct {
-	// Kind is secret, public or private.
+	// Kind is "secret", "public" or "private".
 	Kind string
 	// Bits is the length of a secret key or an RSA modulus.
 	Bits int
@@ -37,7 +37,6 @@ func newKey(material any) *Key {
 	return nil
 }
 
-// public returns the public half of a private key.
 func (k *Key) public() *Key {
 	switch private := k.material.(type) {
 	case *rsa.PrivateKey:
@@ -64,7 +63,8 @@ func curveOf(name string) (elliptic.Curve, error) {
 	return nil, errUnsupported("curve " + name)
 }
 
-// Generate returns a new key pair, or a secret key and nil.
+// Generate returns a new private key and its public key. For a symmetric algorithm, key is the
+// secret key and public is nil.
 func Generate(a Algorithm) (key, public *Key, err error) {
 	var private any
 	switch a.Name {
@@ -128,14 +128,14 @@ type Algorithm struct {
 	Name  string // such as AES-GCM
 	Hash  string // such as SHA-256
 	Curve string // such as P-256
-	IV    []byte // also the counter of AES-CTR
+	IV    []byte // the initialization vector, or the counter block for AES-CTR
 	Data  []byte // additional data of AES-GCM, label of RSA-OAEP, info of HKDF
 	Salt  []byte
 	// Length is the size in bits of a key, an AES-CTR counter or an AES-GCM tag. Zero selects the
 	// default.
 	Length     int
-	Iterations int // of PBKDF2
-	SaltLength int // of RSA-PSS, in bytes
+	Iterations int // used by PBKDF2
+	SaltLength int // used by RSA-PSS; in bytes
 	Public     *Key
 }
 

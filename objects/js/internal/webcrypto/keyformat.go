@@ -67,7 +67,6 @@ func importRaw(a Algorithm, data []byte) (*Key, error) {
 	return secretKey(data), nil
 }
 
-// validFor reports whether key can be used with the algorithm.
 func validFor(a Algorithm, key *Key) bool {
 	switch material := key.material.(type) {
 	case []byte:
