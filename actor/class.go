@@ -39,8 +39,8 @@ type Class struct {
 	// class whose name sorts first.
 	Alias string
 
-	// Internal restricts the class to calls from other objects; clients get ErrInternalOnly.
-	// [MethodOf.Internal] restricts a single method.
+	// Internal restricts the class to calls from other objects. Requests from clients fail with
+	// ErrInternalOnly. To restrict only one method, use [MethodOf.Internal].
 	Internal bool
 
 	// KeepInMemory disables hibernation: the object stays in memory while it has an open socket.
@@ -64,13 +64,13 @@ type Class struct {
 	// Sockets limits the open sockets per object. Zero means MaxSockets, the highest allowed value.
 	Sockets int
 
-	// MemoryBytes estimates the memory of one active object. Zero means DefaultObjectBytes. When
-	// the estimates exceed the node's MaxActivations times DefaultObjectBytes, the least recently
-	// used idle objects are evicted.
+	// MemoryBytes estimates the memory of one active object. Zero means DefaultObjectBytes. A node
+	// allows MaxActivations * DefaultObjectBytes for all its active objects. To stay within that
+	// total, it evicts idle objects, least recently used first.
 	MemoryBytes int64
 
-	// PrivateTables lists SQL tables that operators cannot query. Exports include them only on
-	// request.
+	// PrivateTables lists SQL tables that operators cannot query. A database export omits these
+	// tables unless the operator explicitly asks for them.
 	PrivateTables []string
 
 	// Example, if not nil, is shown on the node's home page.
@@ -90,7 +90,7 @@ type Example struct {
 
 const maxClassMailbox = 1 << 20
 
-// Validate returns all configuration errors of the class, if it were registered under name.
+// Validate checks the class's configuration and the given class name, and returns all errors found.
 func (c *Class) Validate(name string) error {
 	var all []error
 	check := func(invalid bool, format string, args ...any) {
@@ -124,7 +124,6 @@ func (c *Class) Validate(name string) error {
 	return errors.Join(all...)
 }
 
-// validClassName reports whether name consists of non-empty path segments that need no escaping.
 func validClassName(name string) bool {
 	for part := range strings.SplitSeq(name, "/") {
 		if part == "" || url.PathEscape(part) != part {
@@ -134,7 +133,7 @@ func validClassName(name string) bool {
 	return true
 }
 
-// AllowsClient reports whether a client, as opposed to another object, may send r.
+// AllowsClient reports whether an external client may send r. It is false for internal classes and methods.
 func (c *Class) AllowsClient(r *http.Request) bool {
 	return !c.Internal && !(r.Method == http.MethodPost && c.internalMethods[strings.TrimPrefix(r.URL.EscapedPath(), "/")])
 }

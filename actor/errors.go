@@ -9,8 +9,8 @@ import (
 
 // Errors returned to the code of a class.
 var (
-	// ErrNotInHandler means that the context's handler does not hold the input gate: it has
-	// returned, is at a yield point, or belongs to another object.
+	// ErrNotInHandler means that a method was called with the context of a handler that is not
+	// running. That handler has returned, is waiting at a yield point, or belongs to another object.
 	ErrNotInHandler = errors.New("actor: the context's handler is not running: it has returned, has yielded, or belongs to another object")
 	// ErrEnded means that the activation has ended. Its handlers can have no further effect.
 	ErrEnded = errors.New("actor: the activation has ended")
@@ -25,7 +25,7 @@ var (
 	ErrValueTooLarge = fmt.Errorf("actor: value larger than %d bytes", MaxValueBytes)
 	// ErrBatchTooLarge rejects a write that would exceed MaxBatchBytes.
 	ErrBatchTooLarge = fmt.Errorf("actor: more than %d bytes written between two yield points", MaxBatchBytes)
-	// ErrSQLFeatureLevel rejects SQL writes while some node could not read them.
+	// ErrSQLFeatureLevel rejects SQL writes until every node supports the SQL storage format.
 	ErrSQLFeatureLevel = errors.New("actor: SQL needs feature level 4; upgrade all nodes and remove --feature-level")
 	// ErrTooManyKeys rejects an operation on more than MaxKeysPerCall keys.
 	ErrTooManyKeys = fmt.Errorf("actor: more than %d keys in one call", MaxKeysPerCall)
@@ -83,7 +83,7 @@ var (
 	ErrMailboxFull = fmt.Errorf("%w: the object's mailbox is full", ErrOverloaded)
 	// ErrStuck wraps ErrOverloaded. A handler of the object has timed out and is still running.
 	ErrStuck = fmt.Errorf("%w: a handler of the object timed out and has not returned", ErrOverloaded)
-	// ErrDamaged is an ErrOverloaded: a committed write of the object could not be applied, and the
+	// ErrDamaged wraps ErrOverloaded. A committed write to the object could not be applied, so the
 	// object does not run until an operator repairs it. Its acknowledged writes are intact.
 	ErrDamaged = fmt.Errorf("%w: the object is damaged and needs repair", ErrOverloaded)
 	// ErrClosing rejects a request because the node is stopping.
@@ -96,8 +96,8 @@ var (
 	ErrSession = errors.New("actor: invalid or repeated session key")
 	// ErrIdempotencyKey rejects a malformed Idempotency-Key.
 	ErrIdempotencyKey = errors.New("actor: an Idempotency-Key is one string of 1 to 255 visible ASCII characters, optionally quoted")
-	// ErrKeyedBody rejects a request with an idempotency key whose body is too large to
-	// fingerprint.
+	// ErrKeyedBody rejects a request that has an idempotency key and a body too large to buffer.
+	// The whole body is needed to check that a retry matches the original request.
 	ErrKeyedBody = errors.New("actor: the body is too large for a request with an Idempotency-Key")
 	// ErrKeyReused rejects a request whose idempotency key was used for a different request.
 	ErrKeyReused = errors.New("actor: the Idempotency-Key was used for another request")

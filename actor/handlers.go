@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// AlarmHandler is implemented by objects that use an alarm. Alarm runs at least once for each alarm that
-// comes due. After an error, panic or timeout it is retried up to 6 times, after 2, 4, ... 64 s
-// plus jitter, and then dropped.
+// AlarmHandler is implemented by objects that use an alarm. Alarm runs at least once for each alarm
+// that comes due. After an error, panic or timeout, the alarm is retried up to 6 times and then
+// dropped. The delay between retries doubles from 2 s to 64 s, plus jitter.
 type AlarmHandler interface {
 	Alarm(ctx context.Context, info AlarmInfo) error
 }
@@ -28,15 +28,15 @@ type SocketMessageHandler interface {
 	SocketMessage(ctx context.Context, socket Socket, message Message) error
 }
 
-// SocketCloseHandler is implemented by objects that want to know when a client closes its socket or is
-// lost. It is not called for sockets that the object has closed. The socket is no longer in
-// [State.Sockets], and Send fails.
+// SocketCloseHandler is implemented by objects that want to know when a client closes its socket or
+// loses its connection. SocketClose is not called for sockets that the object itself has closed.
+// When it runs, the socket is no longer in [State.Sockets], and Send fails.
 type SocketCloseHandler interface {
 	SocketClose(ctx context.Context, socket Socket, info CloseInfo) error
 }
 
 // SocketErrorHandler is implemented by objects that want to know of protocol errors: an oversized
-// message, invalid UTF-8 or a malformed frame. SocketClose follows in the same event.
+// message, invalid UTF-8 or a malformed frame. SocketClose is called next, in the same event.
 type SocketErrorHandler interface {
 	SocketError(ctx context.Context, socket Socket, err error) error
 }

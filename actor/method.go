@@ -84,7 +84,6 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 
 var methodName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)
 
-// methodHandler routes requests to the typed methods of an object.
 type methodHandler[T any] struct {
 	object   T
 	state    State
@@ -93,7 +92,7 @@ type methodHandler[T any] struct {
 	fallback http.Handler // nil unless the object is an http.Handler
 }
 
-// Unwrap returns the object, in which the runtime looks for the optional handler interfaces.
+// Unwrap returns the object, so that the runtime can check it for the optional handler interfaces.
 func (h *methodHandler[T]) Unwrap() any { return h.object }
 
 // ServeHTTP implements http.Handler.
@@ -121,7 +120,7 @@ func (h *methodHandler[T]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// respond writes a result or an error. A result that cannot be encoded is a failure of the method.
+// respond writes a result or an error. If the result cannot be encoded, it writes an error.
 func (h *methodHandler[T]) respond(w http.ResponseWriter, method string, reply any, err error) {
 	status, body := http.StatusOK, []byte(nil)
 	if err == nil {
@@ -258,8 +257,8 @@ func encodeJSON(value any) ([]byte, error) {
 	return bytes.TrimSuffix(data.Bytes(), []byte("\n")), nil
 }
 
-// methodBody reads the argument of a call. It accepts the default content types of curl and fetch
-// as JSON, and rejects others to reserve them for future encodings.
+// methodBody reads the argument of a call. It treats the body as JSON even if it has the default
+// content type of curl or fetch. Other content types are rejected, to reserve them for future use.
 func methodBody(r *http.Request) ([]byte, error) {
 	if text := r.Header.Get("Content-Type"); text != "" {
 		switch kind, _, _ := mime.ParseMediaType(text); kind {
@@ -308,7 +307,6 @@ func decodeArgument(body []byte, in any) error {
 	return &Error{Status: http.StatusBadRequest, Code: "bad_argument", Message: "Invalid argument: " + reason + "."}
 }
 
-// jsonTypeName describes a Go type in terms that a JSON client understands.
 func jsonTypeName(t reflect.Type) string {
 	switch kind := t.Kind(); {
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()), t == reflect.TypeFor[[]byte]():

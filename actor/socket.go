@@ -50,7 +50,7 @@ type SocketOptions struct {
 // BroadcastOptions select the recipients of [State.Broadcast]. The zero value selects all sockets.
 type BroadcastOptions struct {
 	Tag    string   // if not empty, only sockets with this tag
-	Except []Socket // not these
+	Except []Socket // sockets to leave out
 	Only   []Socket // if not nil, only these; duplicates and closed sockets are ignored
 }
 
@@ -86,15 +86,16 @@ type AutoReply struct {
 
 // Names that clients use to resume a session after reconnecting.
 const (
-	// SessionParameter is the query parameter for the session key, a secret that the client chooses.
-	// The subprotocol "holdfast.session.KEY" is equivalent. The object sees neither.
+	// SessionParameter is the query parameter for the session key, a secret that the client
+	// chooses. A client may instead send the key as the subprotocol "holdfast.session.KEY". In both
+	// cases the key is removed before the request reaches the object.
 	SessionParameter = "holdfast-session"
 	// SessionHeader is the handshake response header that says "new" or "resumed".
 	SessionHeader = "Holdfast-Session"
 )
 
-// SocketID identifies a socket, and is never reused. It consists of the number of the gateway that
-// accepted the connection, which changes with each restart, and a counter.
+// SocketID identifies a socket, and is never reused. It consists of a gateway number and a counter.
+// The gateway is the one that accepted the connection; its number changes with each restart.
 type SocketID [16]byte
 
 // Gateway returns the gateway's number.

@@ -28,7 +28,7 @@ type State interface {
 	Log() *slog.Logger
 	// Storage returns the object's private storage.
 	Storage() Storage
-	// Namespace returns the objects of a class, or ErrUnknownClass.
+	// Namespace gives access to the objects of the named class, or returns ErrUnknownClass.
 	Namespace(class string) (Namespace, error)
 
 	// AcceptSocket accepts the WebSocket upgrade that r requests. The handshake completes when the
@@ -36,31 +36,31 @@ type State interface {
 	AcceptSocket(w http.ResponseWriter, r *http.Request, opt SocketOptions) (Socket, error)
 	// Sockets returns the open sockets with the tag, or all if tag is empty, newest first.
 	Sockets(ctx context.Context, tag string) ([]Socket, error)
-	// Broadcast is Socket.Send for all sockets that the options select. It costs one frame per node,
-	// not per socket.
+	// Broadcast sends a message to all sockets that the options select, with the guarantees of
+	// Socket.Send. Within the cluster, the message travels once to each node, not once per socket.
 	Broadcast(ctx context.Context, message Message, opt BroadcastOptions) error
 	// SetAutoReply sets the automatic reply for all sockets of the object. nil removes it.
 	SetAutoReply(ctx context.Context, reply *AutoReply) error
 	// AutoReply returns the automatic reply, or nil.
 	AutoReply(ctx context.Context) (*AutoReply, error)
 
-	// Outside runs f, which calls an external service, and lets other events run meanwhile. Inside f,
-	// storage, sockets and stubs return ErrNotInHandler. Outside returns f's error.
+	// Outside runs f, which calls an external service, and lets other events run meanwhile. Inside
+	// f, storage, sockets and stubs return ErrNotInHandler. Outside returns f's error.
 	//
-	// f starts when all earlier writes have committed, together with the idempotency key or message
-	// number of the handler. Neither a retry nor a redelivery runs f again.
+	// f starts only after all earlier writes have committed. The request's idempotency key or the
+	// message's sequence number is committed too, so a retry or redelivery does not run f again.
 	Outside(ctx context.Context, f func(ctx context.Context) error) error
-	// Yield runs wait with the input gate open, without waiting for earlier writes to commit. wait
-	// must have no side effects: it may sleep, compute or read. A message whose handler has only
-	// yielded is redelivered after a failover.
+	// Yield calls the wait function and lets other events run meanwhile. Unlike Outside, it does not
+	// wait for earlier writes to commit, so the function must have no side effects: it may sleep,
+	// compute or read. Calling Yield does not keep a message from being redelivered after a failover.
 	Yield(ctx context.Context, wait func()) error
-	// WaitUntil queues f as a separate event, for which the response does not wait. It keeps the
-	// object in memory for up to 15 minutes, but is lost with the activation: use an alarm for work
-	// that must happen. It may return ErrMailboxFull.
+	// WaitUntil queues f as a separate event and does not delay the response. f keeps the object in
+	// memory for up to 15 minutes. If the activation ends, f is lost, so use an alarm for work that
+	// must happen. WaitUntil may return ErrMailboxFull.
 	WaitUntil(ctx context.Context, f func(ctx context.Context)) error
-	// Pending registers an asynchronous operation, such as a timer, that completes in a later event.
-	// It keeps the object in memory for up to 15 minutes. Beyond MaxPending operations it returns
-	// ErrTooMuchPending.
+	// Pending registers an asynchronous operation, such as a timer, that completes in a later
+	// event. The operation keeps the object in memory for up to 15 minutes. If MaxPending
+	// operations are already in progress, Pending returns ErrTooMuchPending.
 	Pending(ctx context.Context) (PendingOperation, error)
 
 	// BlockConcurrencyWhile runs f as a critical section: no other event runs, even at yield points.
@@ -79,9 +79,9 @@ type State interface {
 	// therefore delete itself by calling DeleteAll and then Abort. Hibernatable sockets stay open, and
 	// the next event starts a new activation.
 	Abort(ctx context.Context, opt AbortOptions)
-	// Reset ends the activation from any goroutine. Open requests fail with an ErrAborted that wraps
-	// reason. The handler that holds the input gate counts as failed; other messages that have had no
-	// effect are redelivered.
+	// Reset ends the activation, and may be called from any goroutine. Requests in progress fail
+	// with an ErrAborted that wraps reason. The currently running handler counts as failed. Other
+	// socket messages are redelivered if their handlers have had no effect yet.
 	Reset(reason error)
 }
 
@@ -94,9 +94,9 @@ type AbortOptions struct {
 // PendingOperation is an asynchronous operation, such as a timer, that completes in a later event.
 // See [State.Pending].
 type PendingOperation interface {
-	// Resume completes the operation and queues f, if not nil, as an event. Capacity was reserved up
-	// front, so it succeeds even when the mailbox is full. Any goroutine may call it. Only the first
-	// call counts, and f does not run if the activation ends first.
+	// Resume completes the operation and queues f, if not nil, as an event. It succeeds even when
+	// the mailbox is full, because Pending reserved room for the event. Any goroutine may call
+	// Resume; calls after the first are ignored. f does not run if the activation ends first.
 	Resume(f func(ctx context.Context))
 	// Await is a yield point that waits for Resume. Use it when other events produce the handler's result.
 	// If the activation fails after any of those events had an effect, the handler's outcome is unknown.

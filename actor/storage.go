@@ -25,11 +25,11 @@ type KV interface {
 	// List returns copies of the entries that the options select, up to MaxListBytes.
 	List(ctx context.Context, opt ListOptions) ([]Entry, error)
 
-	// GetEncoded is Get for a value with a known encoding. It returns ErrEncoding for any other.
+	// GetEncoded is like Get, but returns ErrEncoding unless the value has the given encoding.
 	GetEncoded(ctx context.Context, encoding Encoding, key string) (value []byte, ok bool, err error)
-	// PutEncoded is Put for a value that the caller has encoded.
+	// PutEncoded is like Put, but also records the encoding that the caller used for the value.
 	PutEncoded(ctx context.Context, encoding Encoding, key string, value []byte) error
-	// ListEncoded is List for values with a known encoding. It returns ErrEncoding for any other.
+	// ListEncoded is like List, but returns ErrEncoding unless every value has the given encoding.
 	ListEncoded(ctx context.Context, encoding Encoding, opt ListOptions) ([]Entry, error)
 }
 
@@ -56,7 +56,7 @@ type Storage interface {
 	// unless it has been set again.
 	Alarm(ctx context.Context) (at time.Time, ok bool, err error)
 	// SetAlarm replaces the alarm. The alarm never fires before the given time, as measured by the
-	// owner's clock. An alarm that is set by the alarm handler replaces any retry.
+	// owner's clock. If the alarm handler sets a new alarm and then fails, the old one is not retried.
 	SetAlarm(ctx context.Context, at time.Time) error
 	// DeleteAlarm removes the alarm. A running handler continues, but is not retried.
 	DeleteAlarm(ctx context.Context) error
@@ -71,8 +71,8 @@ type Storage interface {
 	// Sync is a yield point that returns when all earlier writes have committed.
 	Sync(ctx context.Context) error
 	// AfterCommit calls f once all earlier writes have committed and this node is confirmed as the
-	// owner. It counts as an outgoing call, and is not a yield point. f must not block, and gets an
-	// error if the writes are lost.
+	// owner. If the writes are lost, f gets an error. f must not block. AfterCommit is not a yield
+	// point, but it counts as a side effect of the handler, like a call to another object.
 	AfterCommit(ctx context.Context, f func(err error)) error
 }
 

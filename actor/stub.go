@@ -18,7 +18,8 @@ type Namespace interface {
 }
 
 // Stub calls another object on any node. It is valid for the activation that created it. The calls
-// of one stub arrive in the order in which they were started; different stubs are not ordered.
+// of one stub arrive in the order in which they were started. Calls made through different stubs
+// may arrive in any order.
 type Stub interface {
 	// ID returns the target's ID.
 	ID() ID
@@ -30,8 +31,8 @@ type Stub interface {
 	Start(ctx context.Context, r *http.Request) (Call, error)
 	// Dial opens a WebSocket to the object. Unless the response has status 101, the socket is nil.
 	Dial(ctx context.Context, r *http.Request) (ClientSocket, *http.Response, error)
-	// StartDial is Dial without waiting. The socket is usable once the call has a response with
-	// status 101, and is closed after any other outcome.
+	// StartDial is like Dial, but does not wait for the response. The socket becomes usable if the
+	// response has status 101. If the call fails or returns another status, the socket is closed.
 	StartDial(ctx context.Context, r *http.Request) (ClientSocket, Call, error)
 }
 
@@ -41,10 +42,10 @@ type Call interface {
 	// yields, and the body must be closed. A rejection means that the call did not run.
 	// ErrOutcomeUnknown means that the call may have run; it is also returned if ctx expires.
 	Response(ctx context.Context) (*http.Response, error)
-	// Notify replaces Response for callers that do not wait. It calls f on another goroutine, which
-	// may read the body. f may run after the activation has ended, but not after the node has stopped.
+	// Notify is the callback form of Response. It calls f on another goroutine, and f may read the
+	// body. f may run after the activation has ended, but not after the node has stopped.
 	Notify(f func(*http.Response, error))
-	// Cancel abandons the call, which may still run. Any goroutine may call it.
+	// Cancel stops waiting for the response. The target may still run the call. Any goroutine may use it.
 	Cancel()
 }
 
@@ -54,11 +55,12 @@ type ClientSocket interface {
 	// Receive returns the next message, and is a yield point if it has to wait. After the last
 	// message it returns a *SocketClosedError.
 	Receive(ctx context.Context) (Message, error)
-	// Listen is the callback form of Receive. It runs receive as a separate event for each message, in
-	// order, and a last time with the *SocketClosedError. Only the first call counts.
+	// Listen is the callback form of Receive. It runs receive as a separate event for each message,
+	// in order. When the socket closes, receive runs once more with a *SocketClosedError. Calls to
+	// Listen after the first are ignored.
 	Listen(ctx context.Context, receive func(ctx context.Context, m Message, err error)) error
-	// Send queues a message and never waits; a fast sender calls Drain for backpressure. A socket
-	// whose queue exhausts the node's memory budget is closed with 1013.
+	// Send queues a message and never waits, so a fast sender should call Drain for backpressure.
+	// If the queue exhausts the node's memory budget, the socket is closed with code 1013.
 	Send(ctx context.Context, m Message) error
 	// Drain waits until the receiver has admitted all messages sent so far, or the socket is closed.
 	// It is a yield point if it has to wait.

@@ -72,8 +72,8 @@ func (act *activation) fault(reason, detail, stack string) error {
 
 var errPostEnded = errors.New("actor: the activation has ended before the event was posted")
 
-// post queues an event. After errPostEnded the caller must look up the next activation. If the
-// error is ErrMailboxFull, post also returns a channel that is closed when there may be room.
+// post queues an event. If it returns errPostEnded, the caller must retry on the next activation.
+// If it returns ErrMailboxFull, it also returns a channel that is closed when there may be room.
 func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 	act.mu.Lock()
 	if act.lifecycle.ended {
@@ -100,8 +100,8 @@ func (act *activation) queueLocked(ev *event) {
 	act.gate.queue(ev)
 }
 
-// grantLocked gives the input gate, if it is free, to the first queued event, unless that event is
-// throttled. It returns the event if the caller has to run it.
+// grantLocked gives the input gate to the first queued event. It does nothing if the gate is held
+// or the event is throttled. If it returns an event, the caller must run that event.
 func (act *activation) grantLocked() (start *event) {
 	next := act.gate.next()
 	if next == nil || !act.host.throttle.mayBegin(next) || !act.gate.grant(act.host.runners.now(), next.limit()) {
@@ -111,7 +111,6 @@ func (act *activation) grantLocked() (start *event) {
 	return next
 }
 
-// grantAndUnlock calls grantLocked, releases mu, and runs the granted event on a new goroutine.
 func (act *activation) grantAndUnlock() {
 	start := act.grantLocked()
 	act.mu.Unlock()
@@ -130,7 +129,7 @@ func (act *activation) grantUntrackedAndUnlock() {
 	}
 }
 
-// holderLocked returns the event of ctx, or an error if it does not hold the input gate.
+// holderLocked returns the event stored in ctx. It fails unless that event holds the input gate.
 func (act *activation) holderLocked(ctx context.Context) (*event, error) {
 	ev := eventOf(ctx)
 	if ev == nil || ev.act != act {
@@ -199,8 +198,8 @@ type activationLifecycle struct {
 	settled chan struct{} // closed when it is settled
 
 	ended   bool
-	removed bool  // from the host's table
-	holds   int32 // batches in flight and other holds
+	removed bool  // it was removed from the activation table
+	holds   int32 // unreleased calls to hold, such as one per batch in flight
 
 	deactivate func()   // the scheduled Deactivate, or nil
 	successors []*event // unstarted events for the next activation
@@ -235,7 +234,7 @@ func (l *activationLifecycle) settle(quiet bool) bool {
 	return true
 }
 
-// remove returns true only the first time. That caller must remove the activation from the table.
+// remove returns true to its first caller only, which must then remove the activation from the table.
 func (l *activationLifecycle) remove() bool {
 	first := !l.removed
 	l.removed = true
@@ -248,8 +247,8 @@ func (l *activationLifecycle) takeSuccessors() []*event {
 	return successors
 }
 
-// unwrapObject returns the value that may implement the optional handler interfaces. actor.ClassOf
-// wraps that value.
+// unwrapObject removes the wrapper that actor.ClassOf puts around an object, so that the caller can
+// check the object for the optional handler interfaces.
 func unwrapObject(object http.Handler) any {
 	if wrapped, ok := object.(interface{ Unwrap() any }); ok {
 		return wrapped.Unwrap()

@@ -36,14 +36,14 @@ type failureBlame struct {
 	reset    bool // the object reset itself: all open requests get the cause
 }
 
-// recurs reports whether the failure could repeat in every later activation if an unfinished
-// message or close event were redelivered. That is so if the failed code is background work of the
-// constructor, which each activation repeats.
+// recurs reports whether redelivering an unfinished socket event could crash every later activation
+// too. This can happen if the code that failed is background work started by the constructor,
+// because each activation starts that work again.
 func (b failureBlame) recurs(ev *event) bool {
 	return ev.source.socket != nil && !ev.applied && b.culprits[1] != nil && b.culprits[1].trigger == events.Start
 }
 
-// covers reports whether the event's invocation has failed.
+// covers reports whether the event's invocation is blamed for the failure.
 func (b failureBlame) covers(ev *event) bool {
 	return b.culprits.has(ev.invocation) || ev.kind == events.Close && b.recurs(ev)
 }
@@ -163,7 +163,7 @@ func (act *activation) fence(cause error, batch uint64) {
 		act.flushAndUnlock()
 		return
 	}
-	act.lifecycle.hold() // as in end
+	act.lifecycle.hold() // the next activation must not read state until all callers are notified
 	var dropped []gatedOutput
 	if act.lifecycle.ended {
 		dropped = act.outputs.drop(act.writes.Current())
@@ -186,7 +186,8 @@ func (act *activation) takeSuccessors() []*event {
 	return act.lifecycle.takeSuccessors()
 }
 
-// startSuccessor starts a new activation if act has left queued events, or fails them if it cannot.
+// startSuccessor starts a new activation for the events that act left queued, if there are any. If
+// no activation can start, those events fail.
 func (h *Host) startSuccessor(act *activation) {
 	act.mu.Lock()
 	successors := len(act.lifecycle.successors)
@@ -204,8 +205,8 @@ func (h *Host) startSuccessor(act *activation) {
 }
 
 // failureBatchLocked returns the batch that records the failure of a blamed event, or nil. The batch
-// reschedules an alarm, or marks a message or close event as handled. Otherwise the event would be
-// redelivered and crash every new activation. unstarted holds the queued events that fail with ev.
+// reschedules an alarm, or marks a socket event as handled. Without this batch, the event would be
+// redelivered and crash every new activation. unstarted holds the queued events that also fail.
 func (ev *event) failureBatchLocked(cause error, unstarted []*event) *record.Batch {
 	if ev == nil || ev.source.acked || isRejection(cause) || errors.Is(cause, actor.ErrOutcomeUnknown) || !ev.act.writes.HasRecord() {
 		return nil
@@ -233,13 +234,13 @@ func (ev *event) failureBatchLocked(cause error, unstarted []*event) *record.Bat
 		return alarm(act.writes.Alarm.Running())
 	case ev.kind == events.Close && socket != nil: // a nil socket means that the handler did not start
 		return &record.Batch{Sockets: []record.SocketChange{{Op: record.SocketClosed, Socket: socket.id}}}
-	case ev.kind == events.Message && socket != nil: // likewise
+	case ev.kind == events.Message && socket != nil: // as above, the handler must have started
 		return &record.Batch{Sockets: []record.SocketChange{{Op: record.SocketMessage, Socket: socket.id, Number: ev.source.number}}}
 	}
 	return nil
 }
 
-// failureCommitted tells the gateway whether its failed message or close event was durably marked as handled.
+// failureCommitted reports the outcome of a failure batch to the gateway that sent the event.
 func (ev *event) failureCommitted(err error) {
 	act, source := ev.act, &ev.source
 	switch {

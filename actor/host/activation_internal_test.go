@@ -92,7 +92,8 @@ func TestLifecycleSettlesWithoutHolds(t *testing.T) {
 	}
 }
 
-// The list is compared with a slice, including removal during iteration.
+// The test applies random operations to the list and to a slice, and compares the two. The
+// operations include removal during iteration.
 func TestOpenEventsBehaveLikeASlice(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	var open unfinishedEventList

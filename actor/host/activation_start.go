@@ -46,7 +46,6 @@ func newStartup(act, prev *activation, waiting []*event) *activationStartup {
 	return s
 }
 
-// run starts the object and then runs its queued events.
 func (s *activationStartup) run() {
 	act := s.act
 	err := s.prepare()
@@ -65,7 +64,7 @@ func (s *activationStartup) run() {
 	act.end(err, nil)
 }
 
-// prepare performs the steps that precede any code of the class.
+// prepare performs the startup steps that must finish before any code of the class runs.
 func (s *activationStartup) prepare() error {
 	act := s.act
 	if err := s.awaitPredecessors(); err != nil {
@@ -128,8 +127,8 @@ func (s *activationStartup) resumeClock() error {
 	return nil
 }
 
-// checkQuarantineState counts a strike against the object if a previous owner left a crash mark,
-// and waits until the strike is durable. After an error the activation must end.
+// checkQuarantineState counts a strike against the object if a previous owner left a crash mark, and
+// waits until the strike is durable. If it returns an error, the caller must end the activation.
 func (s *activationStartup) checkQuarantineState() error {
 	act := s.act
 	found, err := act.host.store.QuarantineState(act.target.ID)
@@ -263,7 +262,6 @@ func (s *activationStartup) restoreSockets(records []store.Socket) {
 	}
 }
 
-// construct is the body of the start event.
 func (s *activationStartup) construct(ctx context.Context, ev *event) {
 	act := s.act
 	if !s.migrate(ctx) {

@@ -85,7 +85,7 @@ func (a *activationTable) getOrStart(
 	return act, true, nil
 }
 
-// lock keeps later activations of the object from reading state, and returns the current one, if any.
+// lock makes new activations of the object wait until unlock. It returns the current activation, or nil.
 func (a *activationTable) lock(ctx context.Context, object actor.ID) (*activation, error) {
 	for {
 		a.mu.Lock()
@@ -206,8 +206,8 @@ func (a *activationTable) sweep(closing <-chan struct{}) {
 	}
 }
 
-// evictIdle evicts activations whose idle timeout has passed, and returns the delay until the next
-// one.
+// evictIdle evicts activations whose idle timeout has passed. It returns the time until the next
+// idle timeout expires.
 func (a *activationTable) evictIdle(now time.Time) (wait time.Duration, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -288,15 +288,15 @@ func (a *activationTable) evictLocked(act *activation, now time.Time) bool {
 	return true
 }
 
-// hasEnded reports whether the activation has ended, and whether a handler of it still runs.
+// hasEnded reports whether the activation has ended, and whether a timed-out handler is still running.
 func (act *activation) hasEnded() (ended, stuck bool) {
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	return act.lifecycle.ended, act.gate.stuck != nil
 }
 
-// evict ends the activation if it is idle. A final batch deletes acknowledged frames or, if the
-// object is empty, its record. The caller holds activationTable.mu.
+// evict ends the activation if it is idle. It may commit a final batch, which deletes acknowledged
+// frames or the record of an empty object. The caller holds activationTable.mu.
 func (act *activation) evict(now time.Time) evictionResult {
 	act.mu.Lock()
 	defer act.mu.Unlock()
@@ -333,7 +333,7 @@ func (act *activation) evict(now time.Time) evictionResult {
 	return evictionResult{done: true, sockets: hasSockets}
 }
 
-// lruEntry is a node of a circular LRU list. The sentinel's next is the least recently used.
+// lruEntry is a node of a circular LRU list. The least recently used entry follows the sentinel.
 type lruEntry struct {
 	act        *activation
 	prev, next *lruEntry
@@ -348,12 +348,11 @@ func (e *lruEntry) since() time.Time {
 	return e.used
 }
 
-// init makes e the root of an empty list.
 func (e *lruEntry) init() { e.prev, e.next = e, e }
 
 func (e *lruEntry) empty() bool { return e.next == e }
 
-// unlink reports whether e was in a list.
+// unlink removes e from its list. It returns false if e was not in a list.
 func (e *lruEntry) unlink() bool {
 	if e.prev == nil {
 		return false

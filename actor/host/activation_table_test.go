@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// newTestTable returns a table with a limit of 100 bytes, whose activations are idle unless they
-// are in busy.
+// newTestTable returns a table with a limit of 100 bytes. The table treats an activation as idle
+// unless it is listed in *busy.
 func newTestTable(busy *[]*activation, classes ...*registeredClass) *activationTable {
 	for _, class := range classes {
 		class.lru.init()

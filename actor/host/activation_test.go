@@ -112,7 +112,7 @@ func TestObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 				if i > 0 {
 					continue
 				}
-				advance(2 * time.Minute) // long enough to span several activations
+				advance(2 * time.Minute) // the object is evicted, so the next step gets a new activation
 			}
 			advance(2 * time.Minute)
 			if got := b.keys(); got != empty {
@@ -141,7 +141,7 @@ func (b *testNode) keys() int {
 	return n
 }
 
-// An object that is used while its record is being deleted starts empty.
+// If a request arrives while an empty object's record is being deleted, the request's write survives.
 func TestActivationDuringRecordDeletion(t *testing.T) {
 	class := behavior{serve: routes{"/put": put, "/value": value, "/delete": func(
 		s actor.State, _ http.ResponseWriter, r *http.Request,

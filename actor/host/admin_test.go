@@ -32,7 +32,8 @@ func (b *testNode) setClasses(classes map[string]actor.Class) {
 	}
 }
 
-// An activation outlives the removal of its class, and may not have written anything yet.
+// An object can still be running after its class is removed. DeleteObjects must stop it, even if it
+// has not stored anything yet.
 func TestDeleteObjectsStopsRunningObjects(t *testing.T) {
 	class := behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		for range 50 {
@@ -59,7 +60,7 @@ func TestDeleteObjectsStopsRunningObjects(t *testing.T) {
 	}
 }
 
-// A rollback can restore a class while its objects are being deleted.
+// Rolling back a deployment can restore a class while its objects are being deleted.
 func TestActivationWaitsForDeletionInFlight(t *testing.T) {
 	classes := map[string]actor.Class{"Gone": behavior{serve: routes{"/put": put, "/get": value}.serve}.class()}
 	inBubble(t, classes["Gone"], func(b *testNode) {
@@ -80,7 +81,8 @@ func TestActivationWaitsForDeletionInFlight(t *testing.T) {
 	})
 }
 
-// If an activation ends while waiting for its predecessor, its successor must still wait for that predecessor.
+// The second of three activations ends while it waits for the first one's commit. The third
+// activation must still wait for that commit.
 func TestActivationWaitsForAllPredecessors(t *testing.T) {
 	inBubble(t, behavior{serve: routes{"/put": put, "/get": value}.serve}.class(), func(b *testNode) {
 		b.Committer.Hold()
@@ -156,7 +158,8 @@ func TestDamagedObjectIsRejectedUntilRepaired(t *testing.T) {
 	}
 }
 
-// The handler hides the underlying storage error, as every JavaScript handler does.
+// A storage failure must not use up an alarm's retries, even if the handler returns a different
+// error. JavaScript handlers always replace the error in this way.
 func TestUnavailableStorageUsesNoAlarmRetries(t *testing.T) {
 	var level, succeeded atomic.Int32
 	level.Store(3)

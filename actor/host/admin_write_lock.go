@@ -78,7 +78,6 @@ func (l *adminWriteLock) release() {
 	}
 }
 
-// propose starts to commit a batch and returns a channel that receives its outcome.
 func (l *adminWriteLock) propose(b *record.Batch) <-chan error {
 	b.Object = l.object
 	h, outcome := l.host, make(chan error, 1)

@@ -35,7 +35,7 @@ func (s *Storage) Alarm(ctx context.Context) (at time.Time, ok bool, err error) 
 func (s *Storage) SetAlarm(ctx context.Context, at time.Time) error {
 	due := at.UnixMilli()
 	if at.After(time.UnixMilli(due)) {
-		due++ // never early
+		due++ // round up, so that the alarm never fires early
 	}
 	if due <= 0 {
 		return actor.ErrAlarmTime
@@ -65,8 +65,8 @@ func (s *Storage) DeleteAlarm(ctx context.Context) error {
 	return nil
 }
 
-// storageFailed notes that a non-nil err is the node's fault, and returns err. If an alarm handler
-// fails afterwards, that attempt does not count against its retry limit.
+// storageFailed returns err unchanged. If err is not nil and an alarm handler is running, a failure
+// of that handler will not count against the retry limit, because the node is at fault.
 func (act *activation) storageFailed(err error) error {
 	if err == nil {
 		return nil
@@ -163,7 +163,7 @@ func (c *alarmScheduler) start() {
 	c.timer.Start(func(now time.Time) (time.Duration, bool) { return c.fireDue(now.Add(earlyBy(c.fault))) })
 }
 
-// earlyBy returns the clock error of the injected bug fault.EarlyAlarm.
+// earlyBy returns how early alarms fire. It is zero unless the bug fault.EarlyAlarm is injected.
 func earlyBy(broken fault.Set) time.Duration {
 	if broken.Has(fault.EarlyAlarm) {
 		return time.Second
@@ -268,7 +268,6 @@ func (c *alarmScheduler) retry() {
 	c.timer.Wake()
 }
 
-// alarmBackoff returns the delay before a run that failed with err is attempted again.
 func alarmBackoff(err error) time.Duration {
 	if quarantined, ok := errors.AsType[*QuarantineError](err); ok {
 		return max(quarantined.Wait, transientRetryDelay)
@@ -280,8 +279,8 @@ func alarmBackoff(err error) time.Duration {
 	return transientRetryDelay
 }
 
-// finished frees the run's slot and schedules another scan. After an error the stored alarm may
-// still be due, so the object backs off.
+// finished frees the slot of an alarm run and schedules another scan for due alarms. If the run
+// failed, the stored alarm may still be due, so the next attempt is delayed to avoid a busy loop.
 func (c *alarmScheduler) finished(object actor.ID, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

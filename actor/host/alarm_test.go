@@ -77,7 +77,7 @@ func TestSettingTheAlarm(t *testing.T) {
 		d.want(t, "")
 		want(t, "the alarm after its run", b.get("/get"), "none")
 
-		b.get("/set?in=-1h") // at once
+		b.get("/set?in=-1h") // an alarm in the past fires at once
 		d.want(t, "0s#0")
 
 		b.get("/set?in=1m")
@@ -242,7 +242,7 @@ func TestAlarmThatFailsIsRetriedSixTimes(t *testing.T) {
 			b.get("/set?in=1s")
 			scheduled := time.Now().Add(time.Second)
 			advance(2 * time.Second)
-			left := b.get("/get") // a retry is pending: the time is set
+			left := b.get("/get") // returns the time of the pending retry
 			want(t, name+": an alarm is set while a retry is pending", left != "none", true)
 			advance(time.Hour)
 			if len(times) != 7 {
@@ -279,7 +279,7 @@ func TestAlarmSuccessEndsRetries(t *testing.T) {
 		b.get("/set?in=0s")
 		synctest.Wait()
 		d.take()
-		want(t, "the alarm", b.get("/get") != "none", true) // counts from 0 again
+		want(t, "the alarm", b.get("/get") != "none", true) // the new alarm's retry count starts at 0, so it fails again
 	})
 }
 
@@ -359,10 +359,10 @@ func TestAlarmOutlivesACrashOfItsNode(t *testing.T) {
 		b.Committer.Hold()
 		advance(2 * time.Second)
 		d.want(t, "1s#0")
-		b.Crash(nil) // after the run, before its end was committed
+		b.Crash(nil) // after the run, but before its last batch has committed
 		synctest.Wait()
 		d.want(t, "2s#0")
-		b.Crash(nil) // after its end was committed
+		b.Crash(nil) // after the run's last batch has committed
 		advance(time.Hour)
 		d.want(t, "")
 	})
@@ -419,7 +419,7 @@ func TestAlarmIsMovedWhileItComesDue(t *testing.T) {
 	})
 }
 
-// If the last batch of an alarm handler is lost, the alarm runs again without using a retry.
+// If the last batch of an alarm handler is lost, the alarm runs again and its retry count stays the same.
 func TestLostAlarmCommitUsesNoRetry(t *testing.T) {
 	var d traceLog
 	class := alarmClass(&d, nil)
@@ -471,7 +471,7 @@ func TestAlarmsOfAnObjectThatDoesNotStart(t *testing.T) {
 	})
 }
 
-// All alarms run, within the concurrency limit.
+// When many alarms come due together, each runs once and the concurrency limit is respected.
 func TestManyAlarmsAtOnce(t *testing.T) {
 	const objects, maxRunning = 700, 256
 	var mu sync.Mutex

@@ -81,7 +81,7 @@ func (t *ClassRegistry) Set(classes map[string]actor.Class) error {
 	return nil
 }
 
-// add registers a class. A new class is validated and gets its defaults.
+// add registers a class. If the class is new, add also validates it and applies the defaults.
 func (s *classSet) add(cfg *Config, c *registeredClass) error {
 	var errs []error
 	if c.lru.next == nil { // not initialized yet
@@ -182,7 +182,6 @@ func (t *ClassRegistry) target(object actor.ID) (record.Target, error) {
 	return record.Target{Class: stored.Class, ID: object, Name: stored.Name}, nil
 }
 
-// registeredClass is a class with its defaults applied.
 type registeredClass struct {
 	actor.Class
 
@@ -201,8 +200,8 @@ func (c *registeredClass) setDefaults(cfg *Config) {
 	c.MemoryBytes = cmp.Or(c.MemoryBytes, actor.DefaultObjectBytes)
 }
 
-// CountObjects scans the shards that this node owns. It returns the number of stored objects by
-// Class.IDName, and the number of shards.
+// CountObjects counts the stored objects in the shards that this node owns. It returns the counts
+// keyed by Class.IDName, and the number of shards scanned.
 func (t *ClassRegistry) CountObjects(ctx context.Context) (objects map[string]int, shards int, err error) {
 	objects = make(map[string]int)
 	owned := t.owned()
@@ -234,7 +233,7 @@ func (t *ClassRegistry) DeleteObjects(ctx context.Context, idName string) (delet
 	if _, ok := t.current.Load().byIDName[idName]; ok {
 		return 0, ErrClassServed
 	}
-	// An activation can outlive its class, and may store an object record after the scan has passed its ID.
+	// Delete active objects first. They could otherwise store a record after the scan has passed their ID.
 	var active []actor.ID
 	for _, act := range t.host.activations.all() {
 		if act.target.Class == idName {
@@ -279,7 +278,7 @@ func (t *ClassRegistry) objectsOf(shard uint32, idName string, from actor.ID) (p
 	return page, next, more, err
 }
 
-// deletePage deletes objects concurrently. The end of ctx is not an error.
+// deletePage deletes objects concurrently. If ctx ends, it stops early without returning an error.
 func (t *ClassRegistry) deletePage(ctx context.Context, idName string, page []actor.ID) (deleted int, err error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -299,7 +298,6 @@ func (t *ClassRegistry) deletePage(ctx context.Context, idName string, page []ac
 	return deleted, err
 }
 
-// deleteObject ends the object's activation and deletes everything that the object stores.
 func (t *ClassRegistry) deleteObject(ctx context.Context, idName string, id actor.ID) (existed bool, err error) {
 	lock, err := t.host.lockObject(ctx, id, false)
 	if err != nil {

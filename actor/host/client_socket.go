@@ -37,12 +37,12 @@ type ClientSocket struct {
 	open   bool       // accepted by the object
 	tags   []string
 	auto   *actor.AutoReply
-	queue  queue[actor.Message] // received
+	queue  queue[actor.Message] // received messages that have not been read yet
 	closed *actor.SocketClosedError
 	change conditionVariable
 
 	gated       int                  // messages that wait at the output gate
-	unsent      queue[actor.Message] // wait for room in the window
+	unsent      queue[actor.Message] // messages that wait for room in the send window
 	window      queue[int]           // sizes of the unacknowledged messages
 	windowBytes int
 	sent        uint64           // sequence number of the last message in the window
@@ -84,7 +84,7 @@ func (s *Stub) StartDial(ctx context.Context, r *http.Request) (actor.ClientSock
 	return socket, call, nil
 }
 
-// track makes the socket close with the activation that dialled it.
+// track registers the socket with the activation that dialled it, which closes the socket when it ends.
 func (c *ClientSocket) track() {
 	c.act.mu.Lock()
 	defer c.act.mu.Unlock()
@@ -164,7 +164,7 @@ func (c *ClientSocket) Drain(ctx context.Context) error {
 	return ev.reacquire()
 }
 
-// backlog returns nil if Drain need not wait, and otherwise a channel that is closed on progress.
+// backlog returns nil if Drain need not wait. Otherwise it returns a channel that signals progress.
 func (c *ClientSocket) backlog() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -218,7 +218,6 @@ func (c *ClientSocket) countLocked(m actor.Message, sign int64) {
 	}
 }
 
-// enqueue queues a message for sending once it has passed the output gate.
 func (c *ClientSocket) enqueue(m actor.Message) {
 	c.mu.Lock()
 	if auto := c.auto; auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
@@ -269,7 +268,7 @@ func (c *ClientSocket) canSendLocked() bool {
 	return next != nil && (inFlight == 0 || inFlight < clientWindowMessages && c.windowBytes+len(next.Data) <= clientWindowBytes)
 }
 
-// sendNextLocked sends the first unsent message. It releases the lock meanwhile.
+// sendNextLocked sends the first unsent message. It releases c.mu while sending.
 func (c *ClientSocket) sendNextLocked(mayBlock bool) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -316,7 +315,7 @@ func (c *ClientSocket) lost() {
 	c.flush(false)
 }
 
-// shutdown closes this end. Messages sent before are still delivered.
+// shutdown closes this end of the socket. Messages that are already queued are still delivered.
 func (c *ClientSocket) shutdown(info actor.CloseInfo) {
 	c.mu.Lock()
 	if c.closed == nil {
@@ -327,7 +326,6 @@ func (c *ClientSocket) shutdown(info actor.CloseInfo) {
 	c.wakeListener()
 }
 
-// abort closes both ends with 1013 and drops the unsent messages.
 func (c *ClientSocket) abort(reason string) {
 	c.release(actor.CloseInfo{Code: closeTryLater, Reason: reason}, true)
 }
@@ -341,7 +339,7 @@ func (c *ClientSocket) evict() {
 	c.closed = &actor.SocketClosedError{Code: closeTryLater, Reason: "memory budget exceeded"}
 }
 
-// release ends the socket, once. If report is set, the other object gets a SocketClose.
+// release ends the socket and is idempotent. If report is set, the other object gets a SocketClose.
 func (c *ClientSocket) release(info actor.CloseInfo, report bool) {
 	c.gateway.forget(c)
 	c.shutdown(info)
@@ -461,7 +459,7 @@ func (c *ClientSocket) handleFrame(f record.Frame) {
 
 type socketListener struct {
 	receive func(ctx context.Context, m actor.Message, err error)
-	section *criticalSection // in which Listen was called
+	section *criticalSection // the critical section in which Listen was called
 	posted  bool             // an event is pending, or the final one has run; guarded by ClientSocket.mu
 }
 

@@ -11,15 +11,15 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// hasRoomLocked reports whether the batch can grow by growth bytes. Space stays reserved for
-// message sequence numbers and for an idempotent request's response.
+// hasRoomLocked reports whether the given number of bytes fits into the current batch. It leaves
+// room for message sequence numbers and for the response to an idempotent request.
 func (act *activation) hasRoomLocked(growth int) bool {
 	ev := act.gate.holder
 	numbers := len(ev.effects.writers) * record.SocketChangeBytes(&record.SocketChange{})
 	return act.writes.Size()+growth+numbers+ev.responseReserve() <= actor.MaxBatchBytes
 }
 
-// sealFor seals the batch on behalf of the event of ctx, which must hold the input gate.
+// sealFor seals the current batch. It fails unless the event stored in ctx holds the input gate.
 func (act *activation) sealFor(ctx context.Context) (*event, error) {
 	act.mu.Lock()
 	ev, err := act.holderLocked(ctx)
@@ -34,8 +34,8 @@ func (act *activation) sealFor(ctx context.Context) (*event, error) {
 	return ev, nil
 }
 
-// seal closes the current batch, unless it is empty, and submits it. Only the holder of the input
-// gate seals, so batches are submitted in order.
+// seal closes the current batch and submits it for commit, unless it is empty. Only the event that
+// holds the input gate calls seal, so batches are submitted in order.
 func (act *activation) seal(ev *event) {
 	act.mu.Lock()
 	ev.enforceDeferredLocked()
@@ -58,7 +58,7 @@ func (act *activation) seal(ev *event) {
 	injectEarlyResponse(act, b)
 	held := int64(len(data))
 	for i := range b.Idempotency {
-		held += int64(len(b.Idempotency[i].Response)) // a second copy serves retries until the commit
+		held += int64(len(b.Idempotency[i].Response)) // a second copy stays in memory to answer retries until the commit
 	}
 	for i := range b.Pages {
 		host.events.PageSealed(len(b.Pages[i].Patch))

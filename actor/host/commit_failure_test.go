@@ -240,8 +240,8 @@ func TestQueuedRequestsSurviveEpochChange(t *testing.T) {
 // The loss of ownership and the outcomes of batches can arrive in any order. A request reported as rejected
 // must never have been applied. If the outcomes arrive first, each caller gets the outcome of its own batch.
 func TestOwnershipLossRacesWithCommits(t *testing.T) {
-	// The keys are outcomes of the second of three batches. The values are the errors that its caller
-	// gets if the outcome arrives before the loss of ownership.
+	// The test commits three batches and varies the outcome of the second. This map gives the error
+	// that the second caller should get if that outcome arrives before ownership is lost.
 	outcomes := map[actortest.CommitOutcome]error{
 		actortest.Apply: nil, actortest.Reject: actor.ErrRejected,
 		actortest.UnknownApplied: actor.ErrOutcomeUnknown, actortest.UnknownDropped: actor.ErrOutcomeUnknown,

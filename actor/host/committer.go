@@ -11,8 +11,8 @@ import (
 
 // Committer provides ownership and durability to a host. It must be safe for concurrent use.
 type Committer interface {
-	// Ownership returns this node's ownership epoch for the object, or ErrNotOwner. The epochs of a
-	// shard increase.
+	// Ownership returns this node's ownership epoch for the object, or ErrNotOwner. Each new epoch
+	// of a shard is higher than the previous one.
 	Ownership(object actor.ID) (uint64, error)
 
 	// Commit makes an encoded batch durable under an ownership epoch. It retains batch and does not
@@ -29,8 +29,8 @@ type Committer interface {
 
 	// Prove confirms that the ownership epoch was valid at some moment after the call began, which
 	// makes reads of committed state linearizable. It calls done exactly once, on any goroutine,
-	// usually before it returns. After an error no output may be released. Neither Prove nor done
-	// may block.
+	// usually before Prove returns. If done gets an error, the caller must not send the outputs
+	// that were waiting for the proof. Neither Prove nor done may block.
 	Prove(object actor.ID, ownership uint64, done func(error))
 }
 
@@ -88,5 +88,5 @@ func (c *batchCommitter) hasAdmin() bool { return c.featureLevel() >= levelAdmin
 // levelSuperseded is the feature level at which superseded connections are stored.
 const levelSuperseded = 6
 
-// storesSuperseded reports whether every node can tell a superseded connection from a socket.
+// storesSuperseded reports whether every node understands the stored record of a superseded connection.
 func (c *batchCommitter) storesSuperseded() bool { return c.featureLevel() >= levelSuperseded }

@@ -9,15 +9,15 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// A criticalSection, opened by State.Block, reserves the input gate for its own events. An open
-// inner section also excludes the events of the outer one. It is guarded by activation.mu.
+// A criticalSection is opened by State.Block. While it is open, only its own events may take the
+// input gate. If sections are nested, only the innermost may run. It is guarded by activation.mu.
 type criticalSection struct {
 	outer    *criticalSection // nil at the top level
 	inner    int              // number of open child sections
 	ended    bool
 	by       *event                 // the event that opened it
 	culprits responsibleInvocations // blamed if it fails
-	limit    *time.Timer            // ends the activation
+	limit    *time.Timer            // ends the activation if the section lasts too long
 }
 
 // live returns s or its nearest open ancestor, or nil if all have ended.
@@ -36,8 +36,8 @@ func (s *criticalSection) depth() (depth int) {
 	return depth
 }
 
-// criticalSectionRoot is the root of an activation's tree of critical sections. It holds the excluded
-// events.
+// criticalSectionRoot is the root of an activation's tree of critical sections. It holds the events
+// that must wait until a section ends.
 type criticalSectionRoot struct {
 	inner  int // number of open top-level sections
 	held   queue[*event]
@@ -45,7 +45,6 @@ type criticalSectionRoot struct {
 	object http.Handler // the constructed object, until the constructor's sections end
 }
 
-// allows reports whether an event may take the input gate.
 func (s *criticalSectionRoot) allows(ev *event) bool {
 	if s == nil {
 		return true
@@ -72,8 +71,8 @@ func (m *mailbox) beginSection(by *event, outer *criticalSection) *criticalSecti
 	return s
 }
 
-// endSection ends a critical section, whose children move to its parent. If the object was waiting
-// for this section in order to start, endSection returns the object.
+// endSection ends a critical section and moves its children to its parent. If this was the last
+// section that the constructor left open, endSection returns the object, which can now start.
 func (m *mailbox) endSection(s *criticalSection) (started http.Handler) {
 	s.ended = true
 	s.limit.Stop()
@@ -86,7 +85,7 @@ func (m *mailbox) endSection(s *criticalSection) (started http.Handler) {
 	return started
 }
 
-// drain permanently holds back unstarted events.
+// drain keeps any further event from starting. Events that have already started may finish.
 func (m *mailbox) drain() {
 	if m.sections == nil {
 		m.sections = new(criticalSectionRoot)
@@ -134,8 +133,8 @@ func (s *State) Block(ctx context.Context) (inside context.Context, end func(err
 	return context.WithValue(ctx, criticalSectionKey{}, started), func(err error) { act.endSection(started, err) }, nil
 }
 
-// endSection ends a critical section, or resets the object if failure is not nil. Only the first
-// call counts.
+// endSection ends a critical section. If failure is not nil, it resets the object instead. It does
+// nothing if the section has already ended.
 func (act *activation) endSection(s *criticalSection, failure error) {
 	act.mu.Lock()
 	if s.ended || act.lifecycle.ended {

@@ -14,9 +14,9 @@ import (
 )
 
 // Dispatch delivers a request to an object and writes the response to w on the calling goroutine.
-// After an error nothing has been written; a failure after the headers panics with
-// http.ErrAbortHandler. If the client disconnects, Dispatch returns ErrCallerLeft and the handler
-// continues. Object calls are admitted in the order of their stub.
+// If it returns an error, nothing has been written to w. If the response fails after its headers
+// were written, Dispatch panics with http.ErrAbortHandler. If the client disconnects, Dispatch
+// returns ErrCallerLeft and the handler continues. Calls from one stub are admitted in order.
 //
 // A non-zero socket identifies the connection of a WebSocket upgrade. If the object accepts it, the
 // gateway gets FrameOpen before w gets status 101.
@@ -25,7 +25,7 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 		return h.reject(actor.ErrClosing)
 	}
 	position, fromStub := callorder.PositionOf(r.Context())
-	// Hold back a Worker's calls like client requests. Otherwise they would keep the shard from draining.
+	// Calls from a Worker wait at the barrier, as client requests do. Otherwise the shard might never drain.
 	if err := h.shards.awaitBarrier(r.Context(), target.ID, !fromStub || position.External(), h.work.closing); err != nil {
 		if errors.Is(err, actor.ErrCallerLeft) {
 			return err
@@ -80,7 +80,6 @@ type incomingRequest struct {
 	pipe    *responsePipe
 }
 
-// receive enforces call order, prepares the body, and delivers a request from the network.
 func (c *incomingRequest) receive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
 	place, ordered := callorder.PositionOf(c.request.Context())
 	prepare := prepareBody
@@ -156,10 +155,10 @@ func (h *Host) deliver(target record.Target, ev *event) (full <-chan struct{}, e
 	return full, err
 }
 
-// deliverStored is deliver for an object whose class is read from its record. If the error is
+// deliverStored is like deliver, but looks up the object's class in the store. If the error is
 // ErrMailboxFull, it also returns a channel that is closed when there may be room.
 func (h *Host) deliverStored(object actor.ID, ev *event) (full <-chan struct{}, err error) {
-	// Only the owner can tell that there is no record.
+	// Check ownership first: on any other node, the record may be missing because the store is behind.
 	if _, err := h.committer.Ownership(object); err != nil {
 		return nil, err
 	}
@@ -179,8 +178,8 @@ func (h *Host) target(object actor.ID) (record.Target, error) {
 	return h.classes.target(object)
 }
 
-// activation returns the object's activation, starting one if needed. posted is true if a new
-// activation was started with the optional event first already queued.
+// activation returns the object's activation, starting one if needed. If it starts one, it also
+// queues the given event, which may be nil. posted reports whether the event was queued.
 func (h *Host) activation(target record.Target, first *event) (act *activation, posted bool, err error) {
 	for {
 		ownership, class, err := h.mayRun(target, first)
@@ -220,8 +219,8 @@ func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, cla
 	return ownership, class, nil
 }
 
-// startActivation starts act as the successor of prev. The event first is queued before startup, so
-// that a failed startup also fails that event. prev and first may be nil.
+// startActivation starts act as the successor of prev. It queues the given event before the startup
+// begins, so that a failed startup also fails the event. Both prev and the event may be nil.
 func (h *Host) startActivation(act, prev *activation, first *event) *activation {
 	var waiting []*event
 	if prev != nil {

@@ -32,7 +32,7 @@ type event struct {
 	runner atomic.Pointer[eventRunner] // nil until the event runs
 
 	// Guarded by act.mu.
-	entered  *invocation // set by InvocationScope.Enter; nil means the event's own
+	entered  *invocation // set by InvocationScope.Enter; nil means the event's own invocation
 	progress eventProgress
 	effects  eventBatchState
 }
@@ -73,7 +73,6 @@ func (e *eventBatchState) inTransaction() bool { return e.transaction != nil || 
 // ones that specify no ownership epoch.
 func (ev *event) fromClient() bool { return ev.kind == events.Request && ev.epoch == 0 }
 
-// responseReserve returns the batch capacity reserved for storing an idempotent response.
 func (ev *event) responseReserve() int {
 	if ev.key == nil {
 		return 0
@@ -149,8 +148,8 @@ func (ev *event) enforceFinished() {
 	}
 }
 
-// unfinished describes a yield or transaction that the handler left open, or returns "". Finishing
-// such an event would seal another event's writes or half a transaction.
+// unfinished describes a yield or transaction that the handler left open, or returns "". Such an
+// event must not seal the batch, which may hold another event's writes or half a transaction.
 func (ev *event) unfinished() string {
 	ev.act.mu.Lock()
 	defer ev.act.mu.Unlock()
@@ -164,7 +163,7 @@ func (ev *event) unfinished() string {
 	return ""
 }
 
-// finishAbnormally ends an event after a panic or, if p is nil, after runtime.Goexit.
+// finishAbnormally ends an event whose handler panicked with p. A nil p means runtime.Goexit.
 func (ev *event) finishAbnormally(p any) {
 	act := ev.act
 	act.mu.Lock()
@@ -172,7 +171,7 @@ func (ev *event) finishAbnormally(p any) {
 	act.mu.Unlock()
 	switch {
 	case ended && p != nil:
-		// The panic is usually a reaction to ErrEnded.
+		// The handler most likely panicked because a method returned ErrEnded, so this is not a new failure.
 		act.log().Debug("panic in a handler of an ended activation", "detail", fmt.Sprint(p))
 	case p != nil:
 		ev.countFailure()
@@ -186,7 +185,7 @@ func (ev *event) finishAbnormally(p any) {
 	act.host.eventDone(act, ev)
 }
 
-// finish seals the event's batch and passes on the input gate.
+// finish seals the event's batch and gives the input gate to the next event.
 func (ev *event) finish() (next *event) {
 	act := ev.act
 	if ev.kind == events.Close {
@@ -227,7 +226,7 @@ func (ev *event) suspendLocked() {
 	act.host.throttle.releaseEvent(ev)
 	act.crashes.unmark(ev)
 	if act.crashes.dirty() {
-		act.host.work.spawn(act.saveQuarantineStateLocked()) // an event is running, so Close still waits
+		act.host.work.spawn(act.saveQuarantineStateLocked()) // safe, because Host.Close is still waiting for this event
 	}
 }
 
@@ -250,8 +249,8 @@ func (ev *event) reacquire() error {
 	}
 }
 
-// limit returns how long the event may hold the input gate. runAlarm also limits an alarm's total
-// time.
+// limit returns how long the event may hold the input gate without yielding. The total duration of
+// an alarm handler is limited separately, by runAlarm.
 func (ev *event) limit() time.Duration {
 	switch {
 	case ev.progress.blockDepth > 0:
@@ -262,13 +261,13 @@ func (ev *event) limit() time.Duration {
 	return ev.act.class.HandlerTimeout
 }
 
-// startWatchdogLocked gives the event, which holds the input gate, its full time limit.
+// startWatchdogLocked restarts the event's timeout from zero. The event must hold the input gate.
 func (ev *event) startWatchdogLocked() {
 	ev.act.gate.watchdog.start(ev.act.host.runners.now(), ev.limit())
 }
 
 // expire ends the activation because the event has timed out. If the handler is still running, this
-// node rejects the object until it returns.
+// node rejects requests to the object until the handler returns.
 func (ev *event) expire() {
 	act := ev.act
 	act.mu.Lock()

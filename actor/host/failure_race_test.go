@@ -139,7 +139,8 @@ func TestEvictedDiallerClosesItsSocket(t *testing.T) {
 	})
 }
 
-// A yield on another goroutine must not reacquire the gate for a finished event.
+// A handler returns while a goroutine that it started is at a yield point. That goroutine must not
+// reacquire the input gate.
 func TestYieldThatOutlivesItsHandler(t *testing.T) {
 	dr := newLatch()
 	class := behavior{serve: routes{
@@ -200,7 +201,7 @@ func TestNoMessageTakesEffectAfterALostOne(t *testing.T) {
 	})
 }
 
-// The next activation waits for a commit as long as it takes.
+// A new activation does not time out while it waits for the previous activation's commit.
 func TestSlowCommitIsNoHandlerTimeout(t *testing.T) {
 	class := behavior{serve: routes{
 		"/put":   put,
@@ -233,7 +234,7 @@ func TestSentFrameIsAnEffect(t *testing.T) {
 			if err := s.Broadcast(r.Context(), actor.Message{Kind: actor.Text, Data: []byte("hi")}, actor.BroadcastOptions{}); err != nil {
 				return err
 			}
-			err := s.Storage().Put(r.Context(), "k", []byte("v")) // dropped with the ownership
+			err := s.Storage().Put(r.Context(), "k", []byte("v")) // discarded when ownership is lost
 			dr.wait()
 			return err
 		},
@@ -291,7 +292,7 @@ func TestQueuedCallIsAnEffect(t *testing.T) {
 	})
 }
 
-// A WaitUntil task runs regardless of the outcome of its request.
+// A WaitUntil task runs even if its request fails, so that request must not be reported as rejected.
 func TestTaskIsAnEffect(t *testing.T) {
 	class := behavior{serve: routes{
 		"/body": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
@@ -329,7 +330,7 @@ func (f *fullDisk) Commit(object actor.ID, ownership uint64, batch []byte, done 
 	f.Committer.Commit(object, ownership, batch, done)
 }
 
-// A capacity rejection does not affect batches in flight.
+// Rejecting a batch for lack of capacity does not affect earlier batches that are still committing.
 func TestRejectionLeavesEarlierWritesAlone(t *testing.T) {
 	inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *testNode) {
 		disk := &fullDisk{}

@@ -37,11 +37,11 @@ func (s *GatewayAPI) ObjectGateway() (start uint64, gateway record.Gateway) {
 }
 
 // Attach reconnects a gateway to an object after a failover or a broken link. It does not block,
-// and fails if this node cannot run the object.
+// and fails if this node cannot run the object. last is the number of the last frame received.
 //
 // Once this node has confirmed its ownership, the gateway receives FrameAttached, which lists the
-// sockets unknown to the object. Retained frames numbered above last follow, and then new frames.
-// If the ownership proof fails, the gateway receives nothing.
+// sockets unknown to the object. The gateway then receives the retained frames that it missed,
+// followed by new frames. If the ownership proof fails, the gateway receives nothing.
 func (s *GatewayAPI) Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error {
 	h := s.host
 	ownership, err := h.committer.Ownership(object)
@@ -71,8 +71,8 @@ func (s *GatewayAPI) Attach(object actor.ID, gateway uint64, sockets []actor.Soc
 	}
 }
 
-// Acknowledge reports that a gateway has queued the object's retained frames up to number. It does
-// not block.
+// Acknowledge tells the host that a gateway has queued the object's retained frames up to the given
+// frame number. It does not block.
 func (s *GatewayAPI) Acknowledge(object actor.ID, gateway, number uint64) {
 	act := s.host.activations.get(object)
 	if act == nil {
@@ -122,8 +122,8 @@ func (s *GatewayAPI) Take(ctx context.Context, a record.InboundMessage) error {
 	}
 }
 
-// CloseSocket is like [Host.SocketClosed], but for a gateway that can resend a lost close event.
-// After an error the close was not queued.
+// CloseSocket is like [Host.SocketClosed], but for a gateway that can resend a lost close event. If
+// it returns an error, the event was not queued.
 func (s *GatewayAPI) CloseSocket(c record.InboundClose) error {
 	ev := s.closeEvent(c.Object, c.Socket, c.Info, c.Cause)
 	tell := ev.body
@@ -151,9 +151,9 @@ func (s *GatewayAPI) CloseSocket(c record.InboundClose) error {
 	return err
 }
 
-// Message queues a socket message. Sequence numbers start at 1 and have no gaps. It waits only
-// while the mailbox is full, until ctx ends. After an error the message was not queued; otherwise a
-// FrameAck confirms that it was handled.
+// Message queues a socket message. Sequence numbers start at 1 and have no gaps. If the mailbox is
+// full, Message waits until there is room or ctx ends. If it returns an error, the message was not
+// queued. Otherwise the gateway gets a FrameAck once the message has been handled.
 func (h *Host) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, message actor.Message) error {
 	return h.sockets.Take(ctx, record.InboundMessage{
 		Object: object, Socket: socket, Number: number, Message: message,
@@ -178,15 +178,15 @@ func (s *GatewayAPI) closeAfterLoss(object actor.ID, socket actor.SocketID, caus
 	if isRejection(cause) {
 		info = actor.CloseInfo{Code: closeTryLater, Reason: "a message was rejected, try again"}
 	}
-	// Record the close before the next activation can start, so that it handles no later message of this socket.
+	// Record the close first, so that the next activation handles no further message from this socket.
 	s.deferClose(object, socket, info)
 	s.gateways.Deliver(socket.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: socket, Code: info.Code, Reason: info.Reason})
 	s.host.SocketClosed(object, socket, info, nil)
 }
 
-// disconnectLocked closes both ends of sockets whose clients would otherwise miss messages without
-// noticing. The current batch detaches them from their connections and sessions, so neither a
-// resume nor a failover can revive them. The caller's event holds the gate.
+// disconnectLocked closes both ends of the given sockets, so that their clients do not miss
+// messages unnoticed. The current batch detaches the sockets from their connections and sessions,
+// so neither a resume nor a failover can revive them. The caller's event holds the input gate.
 func (act *activation) disconnectLocked(reason string, sockets ...*Socket) {
 	var conns []actor.SocketID
 	for _, socket := range sockets {
@@ -195,7 +195,7 @@ func (act *activation) disconnectLocked(reason string, sockets ...*Socket) {
 		socket.storeLocked(act.sockets.rebind(socket, record.Session{}, record.Detached(socket.conn), socket.number))
 	}
 	h, object := act.host, act.target.ID
-	h.work.spawn(func() { // an event is running, so Close still waits
+	h.work.spawn(func() { // safe, because Host.Close is still waiting for the running event
 		for _, id := range conns {
 			h.gateways.Deliver(id.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: id, Code: closeTryLater, Reason: reason})
 			h.SocketClosed(object, record.Detached(id), actor.CloseInfo{Code: closeTryLater, Reason: reason}, nil)
@@ -203,8 +203,8 @@ func (act *activation) disconnectLocked(reason string, sockets ...*Socket) {
 	})
 }
 
-// endResumedSession closes the socket that has superseded conn, if any. The client no longer reads
-// from conn, and would not otherwise learn that messages sent on it were rejected.
+// endResumedSession closes the new connection of a client that left conn and resumed its session.
+// That client no longer reads from conn, so it would not otherwise learn that messages were rejected.
 func (act *activation) endResumedSession(conn actor.SocketID) {
 	act.mu.Lock()
 	defer act.mu.Unlock()
@@ -232,8 +232,8 @@ func (s *GatewayAPI) closeEvent(object actor.ID, socket actor.SocketID, info act
 	return ev
 }
 
-// onGatewayDead closes the active objects' sockets that were connected through the dead gateway.
-// Other objects find out when they are activated.
+// onGatewayDead closes the sockets that were connected through a dead gateway. It handles only
+// active objects. The sockets of an inactive object are closed when it is next activated.
 func (s *GatewayAPI) onGatewayDead(gateway gateways.DeadGateway) {
 	for _, act := range s.host.activations.all() {
 		act.mu.Lock()
@@ -288,7 +288,6 @@ func (a attachRequest) respondLocked() {
 	}})
 }
 
-// handleMessage is the body of a message's event.
 func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	act, conn := ev.act, ev.source.conn
 	act.mu.Lock()
@@ -320,7 +319,6 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	}
 }
 
-// handleClose is the body of a close event.
 func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.CloseInfo, cause error) {
 	act := ev.act
 	act.mu.Lock()
@@ -398,7 +396,8 @@ type undeliveredCloses struct {
 	byObject map[actor.ID]map[actor.SocketID]actor.CloseInfo
 }
 
-// add stores a close event. It checks ownership afterwards, so that a concurrent forget cannot leak the entry.
+// add stores a close event. It then checks ownership, so that the entry does not leak if the shard
+// just moved.
 func (u *undeliveredCloses) add(object actor.ID, socket actor.SocketID, info actor.CloseInfo, owned func() bool) {
 	u.mu.Lock()
 	if u.byObject == nil {

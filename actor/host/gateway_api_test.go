@@ -50,8 +50,8 @@ func (l *closeRecorder) received() []string {
 	return slices.Clone(l.ends)
 }
 
-// The sockets of a missing gateway stay open until it is dead. The object then gets one close event
-// per socket, even if it was hibernating.
+// The sockets of a disconnected gateway stay open until the gateway is declared dead. The object
+// then gets one close event per socket, even if it was hibernating.
 func TestSocketsOfAMissingGateway(t *testing.T) {
 	var over atomic.Bool
 	l := new(closeRecorder)
@@ -259,7 +259,8 @@ type attachingGateway struct{ *actortest.Gateway }
 
 func (attachingGateway) OwnershipEnded(func(actor.ID) bool) {}
 
-// Replaying the FrameOpen of a closed socket would make the gateway close it and attach again.
+// Attach must not replay the FrameOpen of a closed socket. The gateway would respond by closing the
+// socket and attaching again, in an endless loop.
 func TestAttachOpensNoSocketThatHasEnded(t *testing.T) {
 	l := new(closeRecorder)
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: new(actortest.Network)}, func(b *testNode) {

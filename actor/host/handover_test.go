@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// leave drains the shards of all objects and returns the time taken.
+// leave drains the shard of the object "a" and returns the time taken.
 func (b *testNode) leave(ctx context.Context) time.Duration {
 	b.t.Helper()
 	began := time.Now()
@@ -34,8 +34,8 @@ func TestLeave(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		path string
-		ran  time.Duration // before Leave
-		took time.Duration // Leave
+		ran  time.Duration // how long the request runs before Leave is called
+		took time.Duration // how long Leave should take
 	}{
 		{"nothing is in flight", "/", 0, 0},
 		{"a call that is outside", "/outside?for=300ms", 100 * time.Millisecond, 200 * time.Millisecond},
@@ -116,7 +116,8 @@ func TestRequestsWaitForHandover(t *testing.T) {
 	})
 }
 
-// sibling returns an object in the same shard as "a", or in a different one.
+// sibling returns another object. If same is set, it is in the shard of "a"; otherwise it is in
+// another shard.
 func (b *testNode) sibling(same bool) record.Target {
 	b.t.Helper()
 	for i := range 1000 {

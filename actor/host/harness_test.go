@@ -160,7 +160,7 @@ func (b *testNode) begin(path, body string) *actortest.Call {
 	return c
 }
 
-// wantErr checks that a request has failed with want.
+// wantErr checks that a request has failed with the given error.
 func (b *testNode) wantErr(c *actortest.Call, what string, want error) {
 	b.t.Helper()
 	synctest.Wait()
@@ -172,7 +172,7 @@ func (b *testNode) wantErr(c *actortest.Call, what string, want error) {
 	}
 }
 
-// wantBody checks that a request has succeeded with the body want.
+// wantBody checks that a request has succeeded with the given response body.
 func (b *testNode) wantBody(c *actortest.Call, what, want string) {
 	b.t.Helper()
 	synctest.Wait()
@@ -276,7 +276,7 @@ func (d *latch) outside(ctx context.Context, s actor.State) error {
 	return s.Outside(ctx, func(context.Context) error { d.wait(); return nil })
 }
 
-// sleep is for handlers, in bubbles only.
+// sleep pauses a handler in virtual time. It must be called inside a synctest bubble.
 func sleep(d time.Duration) { time.Sleep(d) }
 
 // advance moves virtual time forward and waits until all goroutines are blocked.

@@ -30,8 +30,8 @@ type Config struct {
 	// Start is the node's start number, which increases with each restart. Gateway numbers derive
 	// from it.
 	Start uint64
-	// Network reaches objects on other nodes. It must be usable from the first SetOwnership. It is
-	// nil for a standalone node.
+	// Network reaches objects on other nodes. It must be ready before SetOwnership is first called.
+	// It is nil for a standalone node.
 	Network record.Network
 	// FeatureLevel returns the highest data format level that all nodes can read. It must never
 	// decrease. nil means the latest level.
@@ -39,7 +39,7 @@ type Config struct {
 	Log          *slog.Logger
 
 	IdleTimeout    time.Duration     // default for Class.IdleTimeout; 0 means DefaultIdleTimeout
-	MaxActivations int               // objects of default size in memory; 0 means DefaultMaxActivations
+	MaxActivations int               // how many objects of default size fit in memory; 0 means DefaultMaxActivations
 	KeyTTL         time.Duration     // lifetime of idempotency records; 0 means idempotency.DefaultTTL
 	Budget         *membudget.Budget // nil means a private budget of the default size
 	Events         events.Hooks
@@ -167,7 +167,7 @@ func (h *Host) IDs(class string) (record.IDSource, bool) { return h.classes.IDs(
 // IDsFrom is [ClassRegistry.IDsFrom].
 func (h *Host) IDsFrom(idName string) record.IDSource { return h.classes.IDsFrom(idName) }
 
-// NewSequence returns a sequence that orders the calls of a caller that is not an object.
+// NewSequence returns a sequence that keeps calls in order. It is for callers other than objects.
 func (h *Host) NewSequence() *callorder.Sequence { return h.callOrder.NewExternalSequence() }
 
 // Shards returns the interface through which the cluster reports ownership changes.
@@ -211,8 +211,8 @@ func (h *Host) Stats() events.Stats {
 	return s
 }
 
-// CheckLiveness returns once the activation table's lock and the background loops have responded.
-// ctx does not interrupt the wait for the lock.
+// CheckLiveness detects deadlocks: it acquires the activation table's lock, and then waits for the
+// alarm and eviction loops to respond. ctx does not interrupt the wait for the lock.
 func (h *Host) CheckLiveness(ctx context.Context) error {
 	h.activations.count()
 	for name, pulse := range map[string]chan<- struct{}{"alarm scheduler": h.alarms.timer.Probe(), "sweeper": h.activations.probe} {

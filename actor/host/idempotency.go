@@ -52,7 +52,7 @@ func (w *responseWriter) claimKey() (run bool) {
 		}})
 		return false
 	}
-	// Even if the handler writes nothing, a batch now records that the request started or stores its response.
+	// From here on, the request commits an idempotency record even if its handler writes nothing.
 	act.writes.StartRequest(key)
 	return true
 }
@@ -201,12 +201,12 @@ func (l idempotencyLookup) reserve() error {
 
 // Rate limits for deleting expired idempotency keys.
 const (
-	sweepKeys     = 256                    // keys per shard and round; also limits batches in flight
+	sweepKeys     = 256                    // limit on keys per shard in one round, and on batches in flight
 	sweepInterval = 100 * time.Millisecond // between rounds
 )
 
-// idempotencySweeper deletes expired idempotency records, by the owner's clock. A delete applies only if
-// the record's expiry time is unchanged, so it can safely race with the object's own batches.
+// idempotencySweeper deletes idempotency records that have expired according to the owner's clock. A delete
+// applies only if the record's expiry time is unchanged, so it can safely race with the object's own batches.
 type idempotencySweeper struct {
 	// Immutable.
 	limits    idempotency.Limits
@@ -250,7 +250,7 @@ func (k *idempotencySweeper) ready(now time.Time) bool {
 	return k.pending == 0 && !now.Before(k.notBefore)
 }
 
-// sweepShard deletes expired keys of a shard, or postpones the shard if the round is full.
+// sweepShard deletes a shard's expired keys, or postpones that if too many batches are in flight.
 func (k *idempotencySweeper) sweepShard(shard uint32, ms int64) {
 	k.mu.Lock()
 	full := k.pending >= sweepKeys
@@ -297,8 +297,8 @@ func (k *idempotencySweeper) commit(shard uint32, b *record.Batch) {
 	k.committer.write(ownership, b, func(err error) { k.swept(shard, err) })
 }
 
-// swept handles the outcome of a batch by scheduling another scan, which also retries failed
-// deletes.
+// swept is called with the outcome of a batch of deletes. It schedules another scan of the shard,
+// which retries any deletes that failed.
 func (k *idempotencySweeper) swept(shard uint32, err error) {
 	k.mu.Lock()
 	k.pending--
@@ -314,7 +314,6 @@ func (k *idempotencySweeper) swept(shard uint32, err error) {
 	}
 }
 
-// clear durably deletes the idempotency records that the forget callback selects.
 func (k *idempotencySweeper) clear(
 	ctx context.Context, object actor.ID, forget func([]record.IdempotencyChange) []record.IdempotencyChange,
 ) error {

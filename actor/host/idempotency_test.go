@@ -65,7 +65,7 @@ func keyedRoutes() routes {
 	}
 }
 
-// beginKeyed is begin with an idempotency key.
+// beginKeyed is like testNode.begin, but the request carries an idempotency key.
 func (b *testNode) beginKeyed(key, method, path, body string) *actortest.Call {
 	b.t.Helper()
 	return b.beginReader(key, method, path, strings.NewReader(body))
@@ -234,7 +234,7 @@ func TestRetryWhileTheCallRuns(t *testing.T) {
 	})
 }
 
-// A stored response is replayed only after its commit and an ownership proof.
+// A stored response is replayed only after it has committed and the node has proved its ownership.
 func TestRetryWaitsForItsProof(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "a response that waits for nothing": true} {
 		t.Run(name, func(t *testing.T) {
@@ -306,7 +306,7 @@ type lossCase struct {
 	path    string
 	batch   int                     // 1-based; may exceed the number of batches
 	crash   bool                    // the node crashes before it is applied
-	outcome actortest.CommitOutcome // otherwise
+	outcome actortest.CommitOutcome // the batch's outcome if there is no crash
 }
 
 func lossCases() (all []lossCase) {
@@ -785,7 +785,8 @@ func TestClientsShareIdempotencyKeys(t *testing.T) {
 	})
 }
 
-// A running request keeps its key, so it does not run twice if the node then crashes.
+// ClearIdempotencyKeys keeps the key of a running request, so the request does not run twice if the
+// node then crashes.
 func TestClearIdempotencyKeysSparesRunningRequests(t *testing.T) {
 	dr := newLatch()
 	r := keyedRoutes()

@@ -79,8 +79,8 @@ func TestBatchIsAtomic(t *testing.T) {
 	}
 }
 
-// checkAtomic repeatedly writes two keys and the alarm together, and crashes after each batch in
-// turn.
+// checkAtomic sends requests that each write two keys and the alarm, and checks that all three
+// agree after a crash. It repeats the run with the crash at a different batch each time.
 func checkAtomic(t *testing.T, last actortest.CommitOutcome) (err error) {
 	t.Helper()
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
@@ -115,7 +115,7 @@ func checkAtomic(t *testing.T, last actortest.CommitOutcome) (err error) {
 	return err
 }
 
-// The committed batches form a prefix that includes every acknowledged write.
+// Once a batch is lost, no later batch commits. Every acknowledged write has committed.
 func TestNothingCommitsOnTopOfALostBatch(t *testing.T) {
 	for outcome, broken := range map[actortest.CommitOutcome]bool{
 		actortest.Reject: false, actortest.UnknownDropped: false, actortest.UnknownApplied: false, actortest.AckUnapplied: true,
@@ -168,7 +168,7 @@ func wantVariant(t *testing.T, err error, broken bool) {
 	}
 }
 
-// A restart at any batch loses no acknowledged increment.
+// No acknowledged increment is lost, no matter after which batch the node crashes.
 func TestCounterSurvivesCrashes(t *testing.T) {
 	inBubble(t, handler(count), func(b *testNode) {
 		acked := 0

@@ -21,7 +21,6 @@ type inputGate struct {
 	parked      int32 // open events without a goroutine
 }
 
-// checkHolder returns an error unless ev holds the gate.
 func (g *inputGate) checkHolder(ev *event) error {
 	switch {
 	case ev.progress.finished:
@@ -65,8 +64,8 @@ func (g *inputGate) next() *event {
 	return nil
 }
 
-// grant gives the gate to the event that next returned. If a goroutine is waiting to continue the
-// event, grant wakes it. Otherwise grant returns true, and the caller must run the event.
+// grant gives the gate to the first queued event. If a goroutine is waiting to continue the event,
+// grant wakes it. Otherwise grant returns true, and the caller must run the event.
 func (g *inputGate) grant(now, limit time.Duration) (begins bool) {
 	ev := g.mailbox.waiting.pop()
 	g.holder = ev
@@ -91,7 +90,6 @@ func (g *inputGate) begin(ev *event, now, limit time.Duration) {
 	g.watchdog.start(now, limit)
 }
 
-// release frees the gate if ev holds it, and reports whether it did.
 func (g *inputGate) release(ev *event) bool {
 	if g.holder != ev {
 		return false
@@ -140,7 +138,7 @@ const (
 )
 
 // checkWatchdog returns the event that holds the gate, how long it has run, and the action that is
-// due. The timer may have fired for an earlier event, so ev can be nil.
+// due. ev is nil if no event is being timed, which happens when the timer fires late.
 func (g *inputGate) checkWatchdog(now time.Duration) (ev *event, ran time.Duration, due watchdogAction) {
 	ev = g.holder
 	switch {
@@ -161,8 +159,8 @@ func (g *inputGate) checkWatchdog(now time.Duration) (ev *event, ran time.Durati
 	return ev, ran, watchdogReport
 }
 
-// expire times out an event that is still open. A goroutine cannot be killed, so an event that is
-// running the object's code is stuck until it returns.
+// expire times out an unfinished event. A goroutine cannot be killed, so if the event is running
+// the object's code, it is recorded as stuck until that code returns.
 func (g *inputGate) expire(ev *event) (expired, stuck bool) {
 	if g.closed || ev.progress.finished {
 		return false, false
@@ -173,7 +171,7 @@ func (g *inputGate) expire(ev *event) (expired, stuck bool) {
 	return true, stuck
 }
 
-// finish ends an event and admits the next message of its socket.
+// finish ends an event. If the event came from a socket, that socket's next event may now be queued.
 func (g *inputGate) finish(ev *event) (wasStuck bool) {
 	ev.progress.finished = true
 	g.open.remove(ev)
@@ -204,7 +202,7 @@ func (g *inputGate) idle() bool {
 	return g.holder == nil && g.mailbox.waiting.len() == 0 && g.mailbox.sections == nil && !g.open.any(keeps)
 }
 
-// any reports whether began returns true for a started event, or waits returns true for a queued event.
+// any reports whether any event matches. It tests started events with began, and queued ones with waits.
 func (g *inputGate) any(began, waits func(ev *event) bool) bool {
 	return g.open.any(began) || slices.ContainsFunc(g.mailbox.waiting.all(), waits) ||
 		g.mailbox.sections != nil && slices.ContainsFunc(g.mailbox.sections.held.all(), waits)
@@ -236,7 +234,7 @@ func (g *inputGate) failures(cause error, b failureBlame, lost commitFailure) (t
 	return tell
 }
 
-// park registers an open event that waits without a goroutine.
+// park registers an event that waits to be resumed and has no goroutine until then.
 func (g *inputGate) park(ev *event, of *criticalSection) {
 	g.parked++
 	now := time.Now()

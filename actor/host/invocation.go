@@ -26,7 +26,7 @@ type invocation struct {
 	source socketEventSource
 
 	firstBatch uint64 // the first sealed batch that may hold its writes; 0 if there is none
-	escaped    bool   // an effect may have left the object, so no failure counts as a rejection
+	escaped    bool   // an effect may be visible outside the object, so the invocation cannot be rejected
 	applied    bool   // it has written or made an outgoing call, so it must not run again
 	completed  bool   // the handler has returned, although continuations may remain
 
@@ -43,7 +43,7 @@ func (inv *invocation) continuation(act *activation) *event {
 	return &event{kind: events.Task, invocation: inv, act: act}
 }
 
-// systemEvent returns an event for work of the runtime that no handler has started.
+// systemEvent returns an event for work that the runtime itself starts, outside any handler.
 func (act *activation) systemEvent() *event {
 	ev := newEvent(events.Task, nil)
 	ev.act = act
@@ -80,7 +80,7 @@ type waitingCaller struct {
 	notified bool            // fail was called, or is about to be
 }
 
-// take returns fail the first time it is called, and nil afterwards.
+// take returns the fail callback on the first call, and nil on later calls.
 func (c *waitingCaller) take() (fail func(err error)) {
 	if c.notified {
 		return nil
@@ -94,12 +94,12 @@ func (c *waitingCaller) take() (fail func(err error)) {
 type socketEventSource struct {
 	conn   actor.SocketID // zero if the event is not ordered with the socket's other events
 	number uint64         // the sequence number of a message within its connection
-	// socket is nil until the handler starts, unless the socket was lost before this activation.
+	// socket is set when the handler starts. For a socket lost before this activation, it is set earlier.
 	socket *Socket
 	acked  bool // the acknowledgement is queued, or none is to be sent
 }
 
-// closes returns the connection whose end a close event reports.
+// closes returns the ID of the closed connection. It applies only to close events.
 func (s *socketEventSource) closes() actor.SocketID {
 	if s.socket != nil {
 		return s.socket.conn
@@ -107,8 +107,8 @@ func (s *socketEventSource) closes() actor.SocketID {
 	return s.conn
 }
 
-// responsibleInvocations identifies the invocations to which the running code's writes and failures
-// are attributed. The two entries are usually equal. The zero value names none.
+// responsibleInvocations holds the invocations that are responsible for the running code's writes
+// and failures. The two entries are usually equal; see attributionLocked. The zero value is empty.
 type responsibleInvocations [2]*invocation
 
 func (a responsibleInvocations) has(inv *invocation) bool { return a[0] == inv || a[1] == inv }
@@ -132,7 +132,7 @@ func (ev *event) attributionLocked() responsibleInvocations {
 	return responsibleInvocations{inv, inv}
 }
 
-// attributeWritesLocked assigns the writes since the previous call to the running code.
+// attributeWritesLocked attributes all writes made since it was last called to the running invocations.
 func (ev *event) attributeWritesLocked() {
 	if ev.act.writes.TakeModified() {
 		for _, inv := range ev.attributionLocked() {
@@ -186,8 +186,8 @@ func (s *State) Scope(ctx context.Context) InvocationScope {
 	return InvocationScope{act: s.act, inv: eventOf(ctx).running(), section: sectionOf(ctx)}
 }
 
-// Enter switches the event of ctx to the scope's invocation. Later writes, calls, pending work and
-// failures are attributed to that invocation. It does nothing unless that event holds the gate.
+// Enter switches the current event to the scope's invocation. Later writes, calls, pending work and
+// failures are attributed to that invocation. Enter does nothing unless ctx's event holds the gate.
 func (s InvocationScope) Enter(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
@@ -197,8 +197,9 @@ func (s InvocationScope) Enter(ctx context.Context) {
 	}
 }
 
-// Complete reports that the scope's handler has finished during the event of ctx. If that event writes, its
-// batch also marks the scope's message as handled, because other code may have written on the handler's behalf.
+// Complete reports that the scope's handler has finished during the current event. Other code in
+// that event may have written on the handler's behalf. If the event writes anything, its batch
+// therefore also marks the scope's message as handled.
 func (s InvocationScope) Complete(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// deliverMessage queues a message like a gateway that redelivers lost ones.
+// deliverMessage queues a message through the API for gateways that can redeliver lost messages.
 func (b *testNode) deliverMessage(socket *actortest.Socket, number uint64) {
 	b.t.Helper()
 	arrival := record.InboundMessage{Object: b.thing.ID, Socket: socket.ID(), Number: number, Message: actor.Message{Kind: actor.Text}}

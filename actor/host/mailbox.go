@@ -14,7 +14,7 @@ type mailbox struct {
 	lanes    socketEventQueues
 	events   int               // number of unstarted events
 	bytes    int64             // their total size
-	space    conditionVariable // capacity was freed
+	space    conditionVariable // signalled when capacity is freed
 }
 
 // wait queues an event for the gate, or holds it back while a critical section excludes it.
@@ -26,8 +26,8 @@ func (m *mailbox) wait(ev *event) {
 	}
 }
 
-// full returns nil if an event fits, or else a channel that is closed when there may be room. If no
-// bytes are queued, an event of any size fits.
+// full returns nil if an event of the given size fits. Otherwise it returns a channel that is
+// closed when there may be room. The byte limit does not apply while no bytes are queued.
 func (m *mailbox) full(size int64, limit int) <-chan struct{} {
 	if m.events >= limit || m.bytes > 0 && m.bytes+size > maxMailboxBytes {
 		return m.space.waitLocked()
@@ -45,9 +45,9 @@ func (m *mailbox) add(ev *event) {
 	}
 }
 
-// pause holds back a connection's events until unpause. None of them may have started. Paused
-// events do not count against the mailbox limits, because they could crowd out the older messages
-// that must run first. The gateway's send window bounds their number.
+// pause holds back a connection's events until unpause. It must be called before any of them
+// starts. Paused events do not count against the mailbox limits, because they could crowd out the
+// older messages that must run first. The gateway's send window bounds their number.
 func (m *mailbox) pause(conn actor.SocketID) {
 	paused := &socketEventQueue{paused: true}
 	if old := m.lanes[conn]; old != nil {
@@ -116,9 +116,9 @@ func (m *mailbox) takeAll() []*event {
 	return m.lanes.takeAll(waiting)
 }
 
-// socketEventQueues serializes the events of each connection: one is queued for the input gate only
-// after the previous one has ended. A connection's queue (its lane) exists only while it is paused
-// or has an event queued or running.
+// socketEventQueues runs the events of each connection one at a time. An event is queued for the
+// input gate only after the previous one has ended. A connection has a queue (its lane) only while
+// the connection is paused or has an event queued or running.
 type socketEventQueues map[actor.SocketID]*socketEventQueue
 
 type socketEventQueue struct {
@@ -142,7 +142,6 @@ func (l *socketEventQueues) admit(ev *event) bool {
 	return true
 }
 
-// next returns the event that follows ev on the same connection, or nil.
 func (l *socketEventQueues) next(ev *event) *event {
 	busy, ok := (*l)[ev.source.conn]
 	if !ok || !ev.isFirst() {

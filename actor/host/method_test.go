@@ -75,8 +75,8 @@ func quizMethods() []actor.MethodOf[*quiz] {
 	}
 }
 
-// quizBubble runs a test on a node with the class Quiz. call makes a call to the
-// object "a" and returns status and body.
+// quizBubble runs a test on a node with the class Quiz. The test receives a function that sends a
+// request to the object "a" and returns the status and body.
 func quizBubble(t *testing.T, test func(n *actortest.Node, call func(method, path, body string) string)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestMethodsOfAClass(t *testing.T) {
 			{
 				"POST", "/invite", `{"Player":"kim"}`,
 				`409 {"error":{"code":"quiz_full","message":"The quiz has 2 players.","id":""}}`,
-			}, // two objects away
+			}, // the other quiz's error is passed on to the client
 		} {
 			want(t, c.method+" "+c.path+" "+c.body, call(c.method, c.path, c.body), c.want)
 		}

@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/fault"
 )
 
-// outputGate is the FIFO queue of everything that could reveal a write. An output is released once
-// its batch has committed. This node must also have confirmed its ownership since the output was
-// queued. It is guarded by activation.mu.
+// outputGate is a FIFO queue of the responses, frames and calls that could reveal a write. An
+// output is released once its batch has committed and this node has confirmed its ownership. That
+// confirmation must be newer than the output. The gate is guarded by activation.mu.
 type outputGate struct {
 	queue   queue[gatedOutput]
 	lost    commitFailure
@@ -60,11 +60,10 @@ func (g *outputGate) dequeue() gatedOutput {
 	return o
 }
 
-// idle reports whether no output is queued or being sent.
 func (g *outputGate) idle() bool { return g.queue.len() == 0 && !g.sending }
 
-// prove starts a proof that covers all queued outputs, and returns its callback. reorder injects
-// the bug fault.ReorderOutputs.
+// prove starts an ownership proof that covers all queued outputs, and returns its callback. If
+// reorder is set, it injects the bug fault.ReorderOutputs.
 func (g *outputGate) prove(reorder bool) (done func(error)) {
 	g.proving = int32(g.queue.len())
 	if reorder {
@@ -73,8 +72,8 @@ func (g *outputGate) prove(reorder bool) (done func(error)) {
 	return g.proved
 }
 
-// proofDone applies the result of a proof. It relies on the queue having only grown, or been
-// emptied for good, since the proof started.
+// proofDone applies the result of a proof to the outputs at the front of the queue. These are still
+// the outputs that the proof covers, because meanwhile the queue can only grow or be discarded.
 func (g *outputGate) proofDone(good bool) {
 	served := g.queue.all()
 	served = served[:min(int(g.proving), len(served))]
@@ -135,7 +134,6 @@ type commitFailure struct {
 	batch uint64 // the first failed batch; 0 if ownership was lost
 }
 
-// covers reports whether batch is the failed batch or a later one.
 func (l commitFailure) covers(batch uint64) bool { return l.cause != nil && batch >= l.batch }
 
 // emitLocked queues an output. The output waits for the current batch or, if that batch has no writes, for the
@@ -165,7 +163,7 @@ func (act *activation) emit(ctx context.Context, sideEffect bool, send func(err 
 	return nil
 }
 
-// yieldUntilCommitted opens the input gate, waits for the output gate, and then runs f.
+// yieldUntilCommitted lets other events run, waits until earlier writes have committed, and then runs f.
 func (act *activation) yieldUntilCommitted(ctx context.Context, sideEffect bool, f func() error) error {
 	released := make(chan error, 1)
 	err := act.emit(ctx, sideEffect, func(err error) { released <- err })
@@ -180,9 +178,9 @@ func (act *activation) yieldUntilCommitted(ctx context.Context, sideEffect bool,
 	return cmp.Or(ended, err)
 }
 
-// flushAndUnlock sends the outputs that are ready, releases mu, and removes a settled activation
-// from the table. Code that may have queued or unblocked an output must unlock with it. One
-// goroutine sends at a time, and releases mu around each send or proof.
+// flushAndUnlock sends the outputs that are ready and releases mu. If the activation has settled,
+// it is removed from the table. Use this method instead of mu.Unlock after queuing or unblocking an
+// output. Only one goroutine sends at a time, and it releases mu during each send or proof.
 func (act *activation) flushAndUnlock() {
 	if !act.outputs.sending {
 		act.outputs.sending = true
@@ -197,7 +195,7 @@ func (act *activation) flushAndUnlock() {
 	}
 }
 
-// flushOneLocked advances the first output, and reports whether it made progress.
+// flushOneLocked sends the first output or requests a proof for it. It returns false if it can do neither.
 func (act *activation) flushOneLocked() bool {
 	committed := act.writes.Committed()
 	if act.host.fault.Has(fault.NoOutputGate) {
@@ -228,7 +226,6 @@ func (act *activation) flushOneLocked() bool {
 	return true
 }
 
-// onProof handles the result of Committer.Prove. A failure fences the activation.
 func (act *activation) onProof(err error) {
 	act.mu.Lock()
 	act.outputs.proofDone(err == nil)

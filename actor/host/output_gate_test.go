@@ -344,7 +344,7 @@ func TestLargeWriteIsNotSplit(t *testing.T) {
 		return err
 	}}.serve}.class()
 	inBubble(t, class, func(b *testNode) {
-		b.Committer.HoldProofs() // the commit is a proof; a second chunk would need another
+		b.Committer.HoldProofs() // the commit proves ownership for the first chunk only, so a second chunk would block
 		call := b.begin("/", "")
 		synctest.Wait()
 		want(t, "the call has ended", call.Done(), true)
@@ -468,7 +468,8 @@ func TestLateRejectionOfAProof(t *testing.T) {
 	})
 }
 
-// A late ownership proof still releases the outputs of an ended activation, unless the activation was fenced.
+// If an ownership proof arrives after the activation has ended, the waiting outputs are still sent.
+// They are dropped only if the activation was fenced.
 func TestProofAfterTheEnd(t *testing.T) {
 	class := behavior{serve: routes{
 		"/read":  func(actor.State, http.ResponseWriter, *http.Request) error { return nil },

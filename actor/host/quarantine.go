@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// markAfter is how long a handler runs before it gets a crash mark. A node crash within that time
-	// is not attributed to the object.
+	// markAfter is how long a handler runs before a crash mark is stored for its object. If the
+	// node crashes sooner, the crash is not attributed to the object.
 	markAfter = 250 * time.Millisecond
 	// reportAfter is how long a handler runs before its stack is logged.
 	reportAfter = 5 * time.Second
@@ -37,7 +37,7 @@ type crashState struct {
 	saving   bool                   // a batch is in flight
 	failure  error                  // outcome of the last batch
 	fenced   bool                   // a commit has failed permanently
-	saved    conditionVariable      // saving ended
+	saved    conditionVariable      // signalled when a commit ends
 	running  *event                 // the marked event
 }
 
@@ -48,7 +48,6 @@ func (s *crashTracker) state() *crashState {
 	return s.crashState
 }
 
-// load initializes both the stored quarantine state and the state that should be stored next.
 func (s *crashTracker) load(found, want record.QuarantineState) {
 	s.loaded = true
 	known := s.state()
@@ -84,7 +83,7 @@ func (s *crashTracker) yield(stuck *event) {
 	}
 }
 
-// strike adds a strike and returns the new record, unless the record cannot be stored.
+// strike adds a strike and returns the new state. It does nothing if the state cannot be stored.
 func (s *crashTracker) strike(class, name string, now time.Time) (p record.QuarantineState, counted bool) {
 	if !s.loaded || s.state().fenced {
 		return record.QuarantineState{}, false
@@ -123,8 +122,8 @@ func (s *crashTracker) saveDone(err error) (again bool) {
 	return !noRoom
 }
 
-// stored returns a channel to wait on while a commit is in flight. Otherwise it returns an error
-// unless the desired record is durable.
+// stored checks whether the desired state is durable. While a commit is in flight, it returns a
+// channel to wait on. Otherwise it returns an error if the state could not be stored.
 func (s *crashTracker) stored() (wait <-chan struct{}, err error) {
 	switch {
 	case s.crashState == nil:
@@ -242,7 +241,7 @@ var errCleared = errors.New("actor: the quarantine is cleared")
 // object. It returns ErrNotOwner if another node owns the object, and ErrStuck while a timed-out
 // handler is still running.
 //
-// It also removes the mark of a damaged object, which resumes from the last write that was applied.
+// It also lets a damaged object run again, starting from the last write that could be applied.
 func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error {
 	if err := h.clearDamage(ctx, target.ID); err != nil {
 		return err
@@ -278,7 +277,6 @@ func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error 
 	}
 }
 
-// clearDamage removes the object's damage mark, if it has one.
 func (h *Host) clearDamage(ctx context.Context, object actor.ID) error {
 	if damaged, err := h.store.Damaged(object); err != nil || !damaged {
 		return err

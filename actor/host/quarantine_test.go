@@ -98,7 +98,7 @@ func checkQuarantine(b *testNode, dr *latch, breaks func(h *host.Host)) error {
 	if p := b.quarantineState(); p.Strikes == 0 {
 		return fmt.Errorf("%w: nothing is known of the object that crashed its node", errVariant)
 	}
-	// This request discovers the last crash, which counts as a first strike again.
+	// This request discovers the last crash. The earlier strikes have expired, so it counts as the first.
 	if err := b.begin("/", "").Err(); err != nil {
 		return fmt.Errorf("when the strikes have lapsed: %w", err)
 	}
@@ -332,7 +332,7 @@ func TestYield(t *testing.T) {
 	}
 }
 
-// A change that was rejected as overloaded is retried after the next event.
+// If the removal of a crash mark is rejected because of overload, it is retried after the next event.
 func TestMarkIsRetriedAfterOverload(t *testing.T) {
 	dr := newLatch()
 	inBubble(t, slow(dr), func(b *testNode) {

@@ -19,12 +19,13 @@ const (
 
 var errReloaded = errors.New("actor: the activation ended for a reload")
 
-// Reload ends the activations of the class's objects whose IDs satisfy match, so that their next events run the
-// latest code. It handles up to 1,000 per second, and returns when all have ended, or with ErrClosing.
+// Reload ends the activations of a class, so that their next events run the latest code. It affects
+// only objects for which match returns true, at a rate of up to 1,000 per second. It returns when
+// all those activations have ended. If the host stops first, it returns ErrClosing.
 //
-// Until ctx ends, it waits for each object to become idle. After ctx ends, Reload holds back new events and
-// gives running handlers 10 s to finish. Handlers that take longer are interrupted as in a failover. Queued
-// events move to the next activation in order. NoHibernate sockets are closed with 1012; others stay open.
+// Until ctx ends, Reload waits for each object to become idle. After that, it holds back new events
+// and gives running handlers 10 s to finish. Slower handlers are interrupted as in a failover. Queued
+// events move to the next activation in order. Only NoHibernate sockets are closed, with code 1012.
 func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
 	var waiting queue[*pendingReload]
 	for _, act := range h.activations.all() {
@@ -53,7 +54,7 @@ func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bo
 // goroutine may call it, and it does not block.
 func (s *State) Reload() {
 	work := s.act.host.work
-	_ = work.trySpawn(func() { // it fails when the node stops, which ends the activation, too
+	_ = work.trySpawn(func() { // fails only if the node is stopping, which ends the activation anyway
 		pause := time.NewTicker(reloadInterval)
 		defer pause.Stop()
 		for r := (pendingReload{act: s.act}); !r.tryEnd(true); {
@@ -71,8 +72,8 @@ type pendingReload struct {
 	since time.Time // when the mailbox began to hold back new events, or zero
 }
 
-// tryEnd ends the activation if possible, and reports whether it has ended. force starts the grace
-// period.
+// tryEnd ends the activation if it is idle, and reports whether it has ended. If force is set, a
+// busy activation gets reloadGrace to finish and is then ended by a later call.
 func (r *pendingReload) tryEnd(force bool) bool {
 	act := r.act
 	act.mu.Lock()

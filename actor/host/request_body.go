@@ -66,9 +66,9 @@ func newBufferedBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request
 	return &bufferedBody{budget: l, client: requestmeta.ClientIP(r.Context()), conn: http.NewResponseController(w)}
 }
 
-// prepareCallBody is prepareBody for an object call. It streams a body of unknown length
-// immediately, because the stub's later calls wait for this one. A body with an idempotency key is
-// always buffered.
+// prepareCallBody is like prepareBody, but for an object call. It streams a body of unknown length
+// immediately, because buffering would delay the stub's later calls. If the call has an idempotency
+// key, its body is always buffered.
 func prepareCallBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *bufferedBody, pump *bodyPump, err error) {
 	if r.Body != nil && r.Body != http.NoBody && (r.ContentLength < 0 || r.ContentLength > maxBufferedBody) &&
 		!idempotency.HasKey(r, actor.SocketID{}) {
@@ -97,8 +97,8 @@ type bodyPump struct {
 	body io.ReadCloser
 	conn *http.ResponseController // controls the client's connection; nil if an object supplied the body
 	done chan struct{}            // closed when the goroutine has ended
-	// account is charged for the buffer. If the account is evicted, the read fails. It is nil for
-	// local object calls.
+	// account charges the buffer to the memory budget. If the budget evicts the account, reading
+	// the body fails. account is nil for local object calls.
 	account *membudget.Account
 
 	mu     sync.Mutex // guards the following fields
@@ -175,7 +175,7 @@ func (p *bodyPump) stop() {
 	_ = p.body.Close()
 }
 
-// prefill waits until the body is complete (done), fills the buffer, or stalls.
+// prefill waits until the body is complete, fills the buffer, or stalls. done is true if it is complete.
 func (p *bodyPump) prefill(left <-chan struct{}) (whole []byte, done bool, err error) {
 	silence := time.NewTimer(bodyStallTimeout)
 	defer silence.Stop()
@@ -235,7 +235,7 @@ type streamedBody struct {
 	pump *bodyPump
 }
 
-// Read opens the gate while it waits for the client.
+// Read lets other events run while it waits for data from the client.
 func (b *streamedBody) Read(p []byte) (int, error) {
 	n, more, err := b.pump.tryRead(p)
 	if more == nil {
@@ -288,8 +288,9 @@ func (b *pumpReader) Read(p []byte) (int, error) {
 // Close implements io.Closer. The pump is stopped when the request ends.
 func (b *pumpReader) Close() error { return nil }
 
-// BodyOf returns the body of a handler's request for use without the input gate. A buffered body is
-// returned whole. Otherwise any one goroutine may read the stream until the handler returns.
+// BodyOf returns a request's body in a form that can be read without holding the input gate. A
+// buffered body is returned as bytes. Any other body is returned as a stream, which a single
+// goroutine may read until the handler returns.
 func BodyOf(r *http.Request) (whole []byte, stream io.ReadCloser, err error) {
 	if streamed, ok := r.Body.(*streamedBody); ok {
 		return nil, &pumpReader{streamed.pump}, nil
@@ -316,7 +317,7 @@ var errBodyEvicted = fmt.Errorf(
 	"%w: request body dropped: the memory budget is exhausted and this client is the largest consumer", actor.ErrOverloaded,
 )
 
-// errResponseEvicted fails a request whose handler has already started.
+// errResponseEvicted fails a request that was dropped to free memory after its handler had started.
 var errResponseEvicted = fmt.Errorf(
 	"%w: response dropped: the memory budget is exhausted and this client is the largest consumer",
 	actor.ErrOutcomeUnknown,
@@ -367,7 +368,6 @@ func (b *bufferedBody) evict() {
 	}
 }
 
-// adopt takes over a body that has already been read.
 func (b *bufferedBody) adopt(data []byte) {
 	b.data = data
 	if len(data) > firstBodyBytes {
@@ -430,7 +430,7 @@ func (b *bufferedBody) begin() (data []byte, ok bool) {
 }
 
 // read buffers the whole body. The buffer grows with the bytes received, not with the announced
-// length. A negative length means unknown, up to maxBufferedBody.
+// length. A negative length means that the length is unknown; the limit is then maxBufferedBody.
 func (b *bufferedBody) read(ctx context.Context, src io.Reader, length int64) error {
 	size := length
 	if length < 0 {
@@ -481,7 +481,7 @@ func (b *bufferedBody) isEvicted() bool {
 	return b.evicted
 }
 
-// grow waits for the memory budget, charges the next buffer and returns its size.
+// grow waits for room in the memory budget, charges a larger buffer to it, and returns the new size.
 func (b *bufferedBody) grow(ctx context.Context, from, size int) int {
 	to := min(from*bodyGrowth, size)
 	b.mu.Lock()

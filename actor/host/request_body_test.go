@@ -385,8 +385,8 @@ func TestHeadersAndTrailers(t *testing.T) {
 	})
 }
 
-// The budget evicts the largest client's request bodies, both arriving and queued. Other clients
-// are unaffected.
+// When memory runs out, the budget evicts request bodies of the client that uses the most memory.
+// Other clients are unaffected.
 func TestBudgetEvictsBodiesOfLargestConsumer(t *testing.T) {
 	const size = 512 << 10
 	hold := newLatch()
@@ -434,7 +434,7 @@ func TestBudgetEvictsBodiesOfLargestConsumer(t *testing.T) {
 	})
 }
 
-// An unread response is aborted, and its handler continues.
+// When memory runs out, responses that the client is not reading are aborted. Their handlers continue.
 func TestBudgetEvictsResponsesOfLargestConsumer(t *testing.T) {
 	const size = 1 << 20
 	class := behavior{serve: func(_ actor.State, w http.ResponseWriter, _ *http.Request) {

@@ -87,7 +87,7 @@ func (rp *responsePipe) push(p responseChunk) {
 }
 
 // onSettle arranges for call c to be marked as settled when its response starts, fails or is
-// abandoned. If retryable is set, ErrNotOwner resends the call instead.
+// abandoned. If retryable is set and the call fails with ErrNotOwner, the call is resent instead.
 func (rp *responsePipe) onSettle(c *Call, retryable bool) {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
@@ -172,7 +172,7 @@ func (rp *responsePipe) hasChunk() bool {
 	return len(rp.chunks) > 0
 }
 
-// receive waits until the next chunk arrives or the channel named left is closed.
+// receive waits for the next chunk. It returns ErrCallerLeft if the given channel is closed first.
 func (rp *responsePipe) receive(left <-chan struct{}) (responseChunk, error) {
 	for {
 		rp.mu.Lock()
@@ -344,8 +344,8 @@ func (rp *responsePipe) written(n int) {
 	rp.account.account.Add(-int64(n))
 }
 
-// evict drops the response to free memory. The client gets a 504, or loses its connection if the
-// response has begun.
+// evict drops the response to free memory. If the response has already begun, the client loses its
+// connection. Otherwise the client gets status 504.
 func (rp *responsePipe) evict() {
 	rp.mu.Lock()
 	rp.chunks = nil
@@ -419,7 +419,6 @@ func (w *remoteResponseWriter) push(p responseChunk) {
 	w.pipe.push(p)
 }
 
-// run calls dispatch and converts a panic with http.ErrAbortHandler to an error.
 func (w *remoteResponseWriter) run(dispatch func() error) (err error) {
 	defer func() {
 		switch p := recover(); p {

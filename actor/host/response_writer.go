@@ -39,7 +39,7 @@ func (w *responseWriter) Header() http.Header { return w.header }
 
 func (w *responseWriter) began() bool { return w.status != 0 }
 
-// WriteHeader fixes status and header. Informational statuses are ignored.
+// WriteHeader records the status and a copy of the header. Informational statuses are ignored.
 func (w *responseWriter) WriteHeader(status int) {
 	if w.status != 0 || w.accepted || (status >= 100 && status < 200) {
 		return
@@ -51,8 +51,8 @@ func (w *responseWriter) WriteHeader(status int) {
 	requestmeta.DropReservedHeaders(w.sent)
 }
 
-// Write buffers p, first flushing earlier data if the buffer would overflow. That flush yields if
-// the caller is slow. A single Write is never split.
+// Write buffers p, first flushing earlier data if the buffer would overflow. If the client reads
+// slowly, that flush is a yield point. The data of a single Write is never split.
 func (w *responseWriter) Write(p []byte) (int, error) {
 	w.act.mu.Lock()
 	ev, err := w.act.holderLocked(w.ctx)
@@ -75,7 +75,7 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 		return 0, w.tooLarge()
 	}
 	over := len(w.buffer) > 0 && len(w.buffer)+len(p) > limit
-	if over && ev.key == nil && !ev.effects.inTransaction() { // a transaction keeps its batch open
+	if over && ev.key == nil && !ev.effects.inTransaction() { // a flush seals the batch, which a transaction forbids
 		if err := w.FlushError(); err != nil {
 			return 0, err
 		}
@@ -223,8 +223,8 @@ func (w *responseWriter) trailer() http.Header {
 	return trailer
 }
 
-// trailerOf returns the trailers in header: fields that the sent headers announced, and fields with
-// http.TrailerPrefix.
+// trailerOf returns the fields of header that are trailers. A field is a trailer if it was
+// announced in the Trailer header, or if its name starts with http.TrailerPrefix.
 func trailerOf(sent, header http.Header) http.Header {
 	trailer := make(http.Header)
 	for _, declared := range sent.Values("Trailer") {
@@ -247,7 +247,6 @@ func bodyAllowed(status int) bool {
 	return status >= 200 && status != http.StatusNoContent && status != http.StatusNotModified
 }
 
-// serve is the body of a request event.
 func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
 	whole, ok := w.ev.requestBody.begin()
 	if !ok || !w.claimKey() {

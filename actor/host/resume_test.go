@@ -330,8 +330,8 @@ func TestSessionsDiffer(t *testing.T) {
 	})
 }
 
-// The batch that drops a lagging gateway's frames also ends that gateway's sessions. No client can
-// then resume with missing messages, even on the next owner.
+// When a gateway falls too far behind, one batch both drops its retained frames and ends its
+// sessions. A client therefore cannot resume and silently miss messages, even after a failover.
 func TestNoResumeAfterOutboxOverrun(t *testing.T) {
 	for _, next := range []bool{false, true} {
 		t.Run(fmt.Sprint("next owner: ", next), func(t *testing.T) {
@@ -368,7 +368,7 @@ func TestNoResumeAfterOutboxOverrun(t *testing.T) {
 	}
 }
 
-// A session key works the same in a subprotocol as in the query. The class sees it in neither case.
+// A client may send its session key as a subprotocol or in the query. The class never sees the key.
 func TestSessionAsSubprotocol(t *testing.T) {
 	var seen []string
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {

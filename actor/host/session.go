@@ -29,7 +29,7 @@ const (
 // subprotocol keeps it out of access logs.
 const (
 	sessionProtocol        = "holdfast.session." // followed by the key
-	PlainProtocol          = "holdfast.v1"       // the fallback: a browser that offers subprotocols requires one
+	PlainProtocol          = "holdfast.v1"       // selected if the class selects none, because browsers require a selection
 	reservedProtocolPrefix = "holdfast."
 )
 
@@ -64,7 +64,7 @@ func sessionOf(r *http.Request, socket actor.SocketID) (record.Session, *http.Re
 	return hashSession(key, r.URL.EscapedPath()), without, nil
 }
 
-// hashSession derives the stored session ID from everything that a client must present to resume.
+// hashSession derives the stored session ID. A client can resume only with the same key and path.
 func hashSession(key, path string) record.Session { return sha256.Sum256([]byte(key + " " + path)) }
 
 // sessionKey extracts the key from the query or the subprotocols, and returns the remaining query.
@@ -118,7 +118,6 @@ func offers(r *http.Request) (all []string) {
 	return all
 }
 
-// withoutReservedProtocols hides the runtime's subprotocols from the class.
 func withoutReservedProtocols(r *http.Request) *http.Request {
 	all := offers(r)
 	isOwn := func(offer string) bool { return strings.HasPrefix(offer, reservedProtocolPrefix) }
@@ -149,8 +148,8 @@ func validSession(key string) bool {
 	return len(key) >= minSessionKey && len(key) <= maxSessionKey && len(different) >= minSessionCharacters
 }
 
-// beginSessionLocked assigns a session to s, taking it from any previous socket. The caller has
-// checked the batch size.
+// beginSessionLocked assigns a session to s. If another socket has that session, it loses it. The
+// caller has checked that the batch has room for these changes.
 func (s *Socket) beginSessionLocked(session record.Session) {
 	act := s.act
 	if last := act.sockets.bySession[session]; last != nil {
@@ -159,7 +158,8 @@ func (s *Socket) beginSessionLocked(session record.Session) {
 	act.writes.ChangeSocket(act.sockets.rebind(s, session, s.conn, s.number))
 }
 
-// When many clients resume at once, a replay waits up to replayWait for room in the outbox.
+// beginSessionLocked assigns a session to s. Any socket that had the session before loses it. The
+// caller has checked that the batch has room for these changes.
 const (
 	replayWait = 10 * time.Second
 	replayPoll = 100 * time.Millisecond
@@ -227,9 +227,9 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 	return true, false
 }
 
-// missed selects the socket's messages from unacknowledged frames, starting after its FrameOpen if
-// that is present. Recent acknowledgements are not durable, so after a failover the result may
-// include delivered messages.
+// missed returns the socket's messages among the unacknowledged frames. It skips any frames that
+// precede the socket's FrameOpen. Recent acknowledgements are not durable, so after a failover the
+// result may include messages that were already delivered.
 func (s *Socket) missed(kept []*record.Frame) (missed []*record.Frame) {
 	for _, f := range kept {
 		switch {
@@ -289,7 +289,7 @@ func (s *Socket) supersedeLocked(next actor.SocketID) {
 		resumedAs: s, transient: !act.host.committer.storesSuperseded(),
 	}
 	for ev := range act.gate.open.all() {
-		if ev.source.socket == s { // a running message is numbered within the old connection
+		if ev.source.socket == s { // a running message's sequence number belongs to the old connection
 			ev.source.socket = old
 		}
 	}
@@ -301,7 +301,7 @@ func (s *Socket) supersedeLocked(next actor.SocketID) {
 
 // loadSupersededLocked restores superseded connections. The open sockets are already loaded.
 func (act *activation) loadSupersededLocked(records []store.Socket) {
-	for _, r := range slices.Backward(records) { // each refers to a newer one, or to the socket
+	for _, r := range slices.Backward(records) { // newest first, because each connection refers to its replacement
 		if r.Protocol != supersededProtocol {
 			continue
 		}
@@ -313,7 +313,7 @@ func (act *activation) loadSupersededLocked(records []store.Socket) {
 	}
 }
 
-// visible returns the socket as the class knows it.
+// visible returns the Socket that the class sees. For a superseded connection, that is the resumed socket.
 func (s *Socket) visible() *Socket {
 	if s.resumedAs != nil {
 		return s.resumedAs
@@ -328,7 +328,7 @@ func (s *Socket) startDrainLocked() {
 	s.requestCloseLocked(0)
 }
 
-// finishDrainLocked forgets a superseded connection and admits the messages of the next one.
+// finishDrainLocked removes a superseded connection and unpauses the connection that replaced it.
 func (s *Socket) finishDrainLocked() {
 	s.resumedAs.superseded--
 	delete(s.act.sockets.byConn, s.conn)

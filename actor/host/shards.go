@@ -28,8 +28,8 @@ type ShardOwnership struct {
 	barriers handoverBarriers
 }
 
-// SetOwnership sets the ownership epoch of a shard; 0 means not owned. Activations of other epochs
-// are fenced.
+// SetOwnership sets the ownership epoch of a shard; 0 means not owned. Activations that started
+// under a different epoch are ended, and their pending outputs are dropped.
 func (s *ShardOwnership) SetOwnership(shard uint32, ownership uint64) {
 	for _, act := range s.activations.ofShard(shard) {
 		if act.ownership != ownership {
@@ -47,8 +47,8 @@ func (s *ShardOwnership) SetOwnership(shard uint32, ownership uint64) {
 	s.gateways.OwnershipEnded(of)
 }
 
-// AlarmSet reports that the state store has applied an alarm due at that Unix millisecond. It does
-// not block.
+// AlarmSet tells the scheduler that the state store has a new alarm in the shard. due is the
+// alarm's time in Unix milliseconds. AlarmSet does not block.
 func (s *ShardOwnership) AlarmSet(shard uint32, due int64) { s.alarms.Schedule(shard, due) }
 
 // Yield removes the crash marks of running handlers just before a planned handover, so that the
@@ -61,17 +61,17 @@ func (s *ShardOwnership) Yield(shard uint32) {
 }
 
 // A handover needs a moment with no request in progress. The shard keeps serving until its slow
-// requests finish, and then closes a barrier to drain the fast ones. If a remaining request turns
-// out to be slow, the barrier reopens.
+// requests finish. It then closes a barrier, which holds back new requests while the remaining ones
+// finish. If one of those turns out to be slow, the barrier reopens.
 
 const (
-	// barrierTimeout limits how long the barrier stays closed per attempt. A request that runs this
-	// long is slow.
+	// barrierTimeout limits how long the barrier stays closed in one attempt to drain a shard. A
+	// request that has run for at least this long is considered slow.
 	barrierTimeout = 500 * time.Millisecond
 	// backgroundGrace is how long a handover waits for the timers and unawaited calls of a finished handler.
 	// It is below barrierTimeout, so that endless background work cannot make a drain attempt time out.
 	backgroundGrace = 400 * time.Millisecond
-	// Polling intervals while the barrier is closed and open.
+	// A handover polls at the first interval while the barrier is closed, and at the second while it is open.
 	closedPollInterval = 2 * time.Millisecond
 	openPollInterval   = 20 * time.Millisecond
 )
@@ -128,7 +128,7 @@ func (s *ShardOwnership) tryDrain(ctx context.Context, shard uint32) bool {
 }
 
 // await polls until no activation of the shard matches filter. It returns false if ctx ends first.
-// It rescans the whole shard only when the previous candidates are done.
+// Each poll checks only the previous matches; once none is left, it scans the whole shard again.
 func (s *ShardOwnership) await(ctx context.Context, shard uint32, every time.Duration, filter func([]*activation) []*activation) bool {
 	poll := time.NewTicker(every)
 	defer poll.Stop()
@@ -207,7 +207,8 @@ func (s *ShardOwnership) awaitHandover(ctx context.Context, ev *event) error {
 	}
 }
 
-// blocksHandover reports whether a handover must wait for the event because the next owner might not rerun it.
+// blocksHandover reports whether a handover must wait for the event to finish. It must wait for
+// requests and socket events, because the next owner might not run them again.
 func (ev *event) blocksHandover() bool {
 	return ev.kind == events.Request || (ev.kind == events.Message || ev.kind == events.Close) && !ev.progress.postponed
 }
@@ -230,8 +231,8 @@ func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 }
 
 // drainStatus reports whether the handover must wait for any event of the activation, and whether
-// such an event is at a yield point. Events that can be rerun count only if they are recent and
-// began before the barrier closed.
+// such an event is at a yield point. An event that the next owner can rerun, such as an alarm,
+// delays the handover only if it began shortly before the barrier closed.
 func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
 	background := func(ev *event) bool {
 		return !ev.isFirst() && max(time.Since(ev.finishedAt), time.Since(shut)) < backgroundGrace

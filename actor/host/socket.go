@@ -71,8 +71,8 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	case act.sockets.len() >= act.class.Sockets:
 		return nil, actor.ErrTooManySockets
 	case act.host.gateways.Get(rw.upgrade.Gateway()) == nil:
-		// The gateway has disconnected and failed the handshake, so it would never learn of the
-		// socket.
+		// The gateway has disconnected and has already failed the client's handshake. If the socket
+		// were accepted now, the gateway would never learn of it.
 		return nil, actor.ErrSocketClosed
 	}
 	socket := &Socket{
@@ -102,7 +102,6 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	return socket, nil
 }
 
-// offered reports whether protocol is empty or was offered by the client.
 func offered(r *http.Request, protocol string) bool {
 	if protocol == "" {
 		return true
@@ -288,7 +287,7 @@ func (s *Socket) SetAttachment(ctx context.Context, attachment []byte) error {
 	})
 }
 
-// use runs f with the lock held if the socket is open and ctx holds the gate.
+// use runs f under act.mu. It fails if the socket is closed or the caller does not hold the input gate.
 func (s *Socket) use(ctx context.Context, f func(ev *event) error) error {
 	s.act.mu.Lock()
 	defer s.act.flushAndUnlock()
@@ -340,7 +339,7 @@ func (s *Socket) storeLocked(change record.SocketChange) {
 	}
 }
 
-// removeLocked closes the socket with the current batch.
+// removeLocked closes the socket and records the close in the current batch.
 func (s *Socket) removeLocked() {
 	s.hideLocked()
 	s.recordCloseLocked()
@@ -364,8 +363,8 @@ func (s *Socket) recordCloseLocked() {
 	}
 }
 
-// leftLocked is called when the socket leaves a connection. If the connection's gateway is dead and
-// holds no other socket of the object, its retained frames are released.
+// leftLocked is called when the socket stops using a connection. If the connection's gateway is
+// dead and holds no other socket of the object, the frames retained for that gateway are released.
 func (s *Socket) leftLocked(conn actor.SocketID) {
 	if gateway := conn.Gateway(); s.act.sockets.perGateway[gateway] == 0 && s.act.host.gateways.IsDead(gateway) {
 		s.act.writes.Frames.Acknowledge(gateway, math.MaxUint64)
@@ -404,8 +403,8 @@ func (act *activation) retainsFramesLocked() bool {
 	return !inv.completed && (inv.applied || inv.trigger == events.Close)
 }
 
-// multicastLocked sends a message to opt.Only. Each gateway gets either one broadcast with
-// exceptions or one frame per recipient, whichever is smaller.
+// multicastLocked sends a message to the sockets in opt.Only. Each gateway gets either one frame
+// per recipient, or a single broadcast frame that lists the sockets to skip, whichever is smaller.
 func (act *activation) multicastLocked(ev *event, message *record.Frame, opt actor.BroadcastOptions) error {
 	chosen := make(map[actor.Socket]struct{}, len(opt.Only))
 	for _, s := range opt.Only {

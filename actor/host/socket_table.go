@@ -41,7 +41,7 @@ func (t *socketTable) add(s *Socket) {
 	t.link(s)
 }
 
-// index makes s the receiver of its connection's messages.
+// index routes the messages that arrive on s.conn to s.
 func (t *socketTable) index(s *Socket) {
 	if t.byConn == nil {
 		t.byConn, t.perGateway = make(map[actor.SocketID]*Socket), make(map[uint64]int)
@@ -80,7 +80,7 @@ func (t *socketTable) remove(s *Socket) {
 	t.unlink(s)
 }
 
-// markClosing records that batch closes a connection, and prunes committed entries.
+// markClosing records which batch closes a connection, and forgets earlier closes that have committed.
 func (t *socketTable) markClosing(id actor.SocketID, batch, committed uint64) {
 	done := 0
 	for done < len(t.closing) && t.closing[done].batch <= committed {
@@ -178,7 +178,6 @@ func (t *socketTable) attach(a attachRequest) (now bool) {
 	return t.loaded
 }
 
-// load marks the sockets as loaded and returns the queued requests.
 func (t *socketTable) load() []attachRequest {
 	waiting := t.attaching
 	t.loaded, t.attaching = true, nil

@@ -167,7 +167,7 @@ func TestCloseCodes(t *testing.T) {
 		b.send(s, "close")
 		info, ok := s.Closed()
 		want(t, "closed", fmt.Sprint(info.Code, len(info.Reason), ok), "1000 123 true")
-		s.Close(actor.CloseInfo{Code: 1000, Clean: true}, nil) // at the same moment
+		s.Close(actor.CloseInfo{Code: 1000, Clean: true}, nil) // the client closes its end at the same time
 		synctest.Wait()
 	})
 }
@@ -396,7 +396,7 @@ func TestMessageIsAcknowledgedWhenItTookEffect(t *testing.T) {
 		b.Committer.Release()
 		synctest.Wait()
 		want(t, "acknowledged after the commit", fmt.Sprint(s.Acked()), "[1 2 3]")
-		b.send(s, "write-wait-write") // with its first batch
+		b.send(s, "write-wait-write") // acknowledged when the handler's first batch commits
 		want(t, "acknowledged while the event waits outside", fmt.Sprint(s.Acked()), "[1 2 3 4]")
 		gate.open()
 		synctest.Wait()

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// ErrHasPages rejects an import that would overwrite a database without permission.
+// ErrHasPages rejects an import because the object already has a database and replace is not set.
 var ErrHasPages = errors.New("actor: the object has a database")
 
 // SQLAdmin gives operators the [SQLPageStore] of the objects that a node owns. It works even if the
@@ -52,12 +52,12 @@ func (d SQLAdmin) Snapshot(ctx context.Context, target record.Target) (pages *st
 	return pages, class.PrivateTables, nil
 }
 
-// Import atomically replaces the object's pages, and repairs the object if it is damaged. The
-// batches are staged in the inactive page bank, which one final batch activates. After an error the
-// object keeps its old pages. If the outcome is unknown, it may have all the new pages instead.
+// Import atomically replaces the object's pages, and repairs the object if it is damaged. It writes the
+// new pages to the inactive page bank, and then switches banks in one final batch. If Import fails, the
+// object keeps its old pages. If the outcome is unknown, it has either all old or all new pages.
 //
-// The object handles no event meanwhile and starts again afterwards. Each batch must list its pages in
-// ascending order and be well below MaxBatchBytes. The source of the batches must not block indefinitely.
+// The object is stopped during the import and restarts afterwards. Each batch must list its pages
+// in ascending order and be well below MaxBatchBytes. The iterator must not block indefinitely.
 // Unless replace is set, Import returns ErrHasPages for an object that already has a database.
 func (d SQLAdmin) Import(ctx context.Context, target record.Target, replace bool, batches iter.Seq2[[]SQLPage, error]) (err error) {
 	h := d.host
@@ -68,7 +68,7 @@ func (d SQLAdmin) Import(ctx context.Context, target record.Target, replace bool
 	if err != nil {
 		return err
 	}
-	// The first check keeps a rejected import from disturbing the object.
+	// Check once before taking the lock, so that a rejected import does not stop the object.
 	var startErr error
 	if _, err = d.checkImport(target.ID, class, replace); errors.Is(err, errNotMigrated) {
 		startErr = d.start(ctx, target) // the migration can succeed although the constructor fails
@@ -90,7 +90,7 @@ func (d SQLAdmin) Import(ctx context.Context, target record.Target, replace bool
 		}
 	}
 	defer func() {
-		if err != nil { // if this fails too, the next activation or import discards the pages
+		if err != nil { // if the discard fails too, the next activation or import repeats it
 			lock.propose(&record.Batch{Admin: record.AdminDiscard, DeleteIfEmpty: true})
 		}
 	}()

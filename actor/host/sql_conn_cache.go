@@ -44,7 +44,6 @@ func newConnCache(l *membudget.Budget) *sqlConnCache {
 	return &sqlConnCache{limit: l.Limit() / connCacheDivisor, budget: l, pool: pool, entries: make(map[*activation]*sqlConnCacheEntry)}
 }
 
-// getOrAdd returns the activation's connection, registering candidate if there is none.
 func (c *sqlConnCache) getOrAdd(act *activation, candidate CachedSQLConn) CachedSQLConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -54,7 +53,7 @@ func (c *sqlConnCache) getOrAdd(act *activation, candidate CachedSQLConn) Cached
 	return c.entries[act].conn
 }
 
-// use records a use and the current size of a connection, and evicts others if the cache is full.
+// use marks a connection as recently used and updates its size. It evicts others if the cache is full.
 func (c *sqlConnCache) use(act *activation, bytes int64) {
 	c.mu.Lock()
 	entry := c.entries[act]
@@ -115,7 +114,7 @@ func ConnOf[R CachedSQLConn](p SQLPageStore, candidate R) R {
 	return p.act.host.conns.getOrAdd(p.act, candidate).(R) //nolint:errcheck // two kinds of databases cannot share the pages
 }
 
-// Keep records a use of the activation's connection and its current size.
+// Keep marks the activation's connection as recently used and updates its size in the cache.
 func (p SQLPageStore) Keep(bytes int64) { p.act.host.conns.use(p.act, bytes) }
 
 // Pool returns the node's pool for long computations.

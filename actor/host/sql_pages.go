@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// SQLPageStore is the page storage in which package sqlite keeps an object's database. Pages share
-// batches, transactions and DeleteAll with the object's keys.
+// SQLPageStore is the page storage in which package sqlite keeps an object's database. Page writes
+// commit in the same batches as key writes. Transactions and DeleteAll also cover the pages.
 type SQLPageStore struct {
 	act *activation
 }
@@ -53,7 +53,7 @@ func (p SQLPageStore) Read(ctx context.Context, number uint32) ([]byte, error) {
 		return page, nil
 	}
 	act.host.events.PageRead()
-	page, err = act.host.store.Page(act.target.ID, number) // as in getTagged
+	page, err = act.host.store.Page(act.target.ID, number) // safe without the lock; see getTagged
 	return page, act.storageFailed(err)
 }
 
@@ -94,8 +94,8 @@ func (p SQLPageStore) Write(ctx context.Context, pages []SQLPage) error {
 
 // Defer registers a check of deferred constraints, replacing any pending check.
 //
-// In a transaction, check runs at the outermost Commit, and an error rolls back. Otherwise it runs
-// when the batch is sealed, and an error discards the batch and ends the activation.
+// In a transaction, the check runs at the outermost Commit, which rolls back if the check fails. Outside a
+// transaction, it runs when the batch is sealed; a failure then discards the batch and ends the activation.
 func (p SQLPageStore) Defer(ctx context.Context, check func(ctx context.Context) error) error {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
@@ -107,9 +107,9 @@ func (p SQLPageStore) Defer(ctx context.Context, check func(ctx context.Context)
 	return nil
 }
 
-// OnRollback calls undo if the open transaction or an enclosing one is rolled back. Only the first
-// call in a transaction counts, and calls outside one are ignored. undo must not block or use the
-// object.
+// OnRollback arranges for undo to run if the open transaction or an enclosing one is rolled back.
+// It does nothing outside a transaction, or if the transaction already has an undo function. undo
+// must not block or use the object.
 func (p SQLPageStore) OnRollback(ctx context.Context, undo func()) error {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()

@@ -98,9 +98,9 @@ func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) erro
 	return err
 }
 
-// PauseTimeout runs wait with the input gate closed and the handler timeout paused. It is for
-// delays that the object does not cause, such as waiting for a shared interpreter. wait must be
-// certain to return. The error is ErrEnded if the activation has ended meanwhile.
+// PauseTimeout calls the wait function with the handler timeout paused. No other event runs
+// meanwhile. It is for delays that the object does not cause, such as waiting for a shared
+// interpreter. The function must always return. The error is ErrEnded if the activation has ended.
 func (s *State) PauseTimeout(ctx context.Context, wait func()) error {
 	act := s.act
 	act.mu.Lock()
@@ -177,8 +177,8 @@ func (s *State) Abort(ctx context.Context, opt actor.AbortOptions) {
 	runtime.Goexit()
 }
 
-// StateOf returns the implementation behind the state that a constructor has received. It has the
-// further methods that interpreters and the SQL database need.
+// StateOf returns the concrete *State behind an actor.State. The concrete type has additional
+// methods that interpreters and the SQL database need.
 func StateOf(state actor.State) *State { return state.(*State) } //nolint:errcheck // there is no other implementation
 
 // OnSync is Storage.Sync with a callback, and is not a yield point. f must not block, and must have no

@@ -61,7 +61,7 @@ func (s *Storage) PutMany(ctx context.Context, values map[string][]byte) error {
 	return s.write(ctx, func(w *writebuffer.Buffer) error {
 		growth := 0
 		for key, value := range values {
-			growth += w.Growth(key, value) + 1 // the tag
+			growth += w.Growth(key, value) + 1 // one byte for the encoding tag
 		}
 		if !s.act.hasRoomLocked(growth) {
 			return actor.ErrBatchTooLarge
@@ -195,7 +195,7 @@ func (s *Storage) getTagged(ctx context.Context, key string) ([]byte, bool, erro
 	if known {
 		return slices.Clone(value), value != nil, nil
 	}
-	// No batch in flight writes the key, and none can start while this event holds the gate.
+	// The store is current for this key: no uncommitted batch writes it, and only this event can write now.
 	value, found, err := act.host.store.Get(act.target.ID, key)
 	return value, found, act.storageFailed(err)
 }
@@ -310,7 +310,6 @@ func (s *Storage) listTagged(ctx context.Context, opt actor.ListOptions) ([]acto
 	return m.entries, nil
 }
 
-// listMerger merges two sorted sequences into the result of List.
 type listMerger struct {
 	writes  []record.Write // remaining buffered writes, ascending by key
 	reverse bool

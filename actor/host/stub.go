@@ -157,7 +157,7 @@ func (c *Call) dispatch() error {
 		return err
 	}
 	if c.socket != (actor.SocketID{}) && !standalone {
-		ownership = 0 // never direct: the network must track the socket to follow a failover
+		ownership = 0 // always use the network, which must track the socket to reconnect it after a failover
 	}
 	number, direct, err := c.sequence.Next(ownership)
 	if err != nil {
@@ -179,7 +179,7 @@ func (c *Call) dispatch() error {
 	return h.work.trySpawn(func() { c.route(c.pipe) })
 }
 
-// post delivers the call to a local object under an ownership epoch; 0 means any.
+// post delivers the call to a local object. A non-zero ownership must match the object's current epoch.
 func (c *Call) post(ownership uint64) error {
 	h := c.act.host
 	p := incomingRequest{
@@ -251,8 +251,8 @@ func (c *Call) Notify(f func(*http.Response, error)) {
 // Cancel implements actor.Call.
 func (c *Call) Cancel() { c.close() }
 
-// response builds the response from its first chunk. Reads of the body use the wait function to
-// block, and give up when the channel named left is closed.
+// response builds the response from its first chunk. When a read of the body has to block, it does
+// so inside the wait function. Closing the given channel cancels the read.
 func (c *Call) response(head responseChunk, err error, left <-chan struct{}, wait func(func()) error) (*http.Response, error) {
 	if c.dials != nil && (err != nil || head.status != http.StatusSwitchingProtocols) {
 		c.dials.lost()

@@ -359,8 +359,8 @@ func TestLongCallIsNoTimeout(t *testing.T) {
 	})
 }
 
-// dialer returns a class whose route /dial opens a socket to the object "server" and sends the
-// requested messages.
+// dialer returns routes in which /dial opens a socket to the object "server" and sends the messages
+// given in the query.
 func dialer(t *testing.T, d *traceLog) routes {
 	t.Helper()
 	return routes{
@@ -517,7 +517,8 @@ func TestDiallerThatDoesNotReceiveLosesItsSocket(t *testing.T) {
 	})
 }
 
-// Drain slows a sender down to the pace of its receiver, whose mailbox is smaller than the window.
+// Drain slows a sender down to the pace of its receiver. In this test, the receiver's mailbox is
+// smaller than the send window.
 func TestClientSocketBackpressure(t *testing.T) {
 	const messages, mailbox = 300, 8
 	var handled atomic.Int64

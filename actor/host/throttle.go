@@ -8,7 +8,7 @@ import (
 const (
 	// largeBytes is the size at which an event or batch counts as large.
 	largeBytes = 16 << 10
-	// maxThrottleLimit is the highest limit on large bytes in flight. A single event may exceed it.
+	// maxThrottleLimit caps the adaptive limit on bytes in flight. A single event may exceed it.
 	maxThrottleLimit = 4 << 20
 	// initialThrottleLimit applies until commit latency has been measured.
 	initialThrottleLimit = 256 << 10
@@ -66,7 +66,7 @@ func (t *largeEventThrottle) add(size int64) {
 	t.used += size
 }
 
-// committed releases the bytes of a batch and adapts the limit to its latency.
+// committed stops counting a batch's bytes, and adjusts the limit based on how long the commit took.
 func (t *largeEventThrottle) committed(size int64, took time.Duration) {
 	t.mu.Lock()
 	if took > slowCommit {
@@ -94,7 +94,7 @@ func (t *largeEventThrottle) wakeLocked() {
 	}
 }
 
-// run admits queued activations as capacity frees up, and all of them at shutdown.
+// run admits queued activations as capacity frees up. At shutdown it admits all that remain.
 func (t *largeEventThrottle) run(closed <-chan struct{}) {
 	timeout := time.NewTimer(throttleStallTimeout)
 	defer timeout.Stop()
@@ -160,7 +160,7 @@ func (t *largeEventThrottle) mayBegin(ev *event) bool {
 	return ev.progress.throttled
 }
 
-// releaseEvent returns the capacity of an event that has ended or yielded.
+// releaseEvent stops counting an event against the limit once the event has ended or yielded.
 func (t *largeEventThrottle) releaseEvent(ev *event) {
 	if ev.progress.throttled {
 		ev.progress.throttled = false

@@ -17,7 +17,7 @@ type Transaction struct {
 	ev        *event
 	outer     *Transaction // nil at the top level
 	savepoint writebuffer.Savepoint
-	checks    bool // Commit checks deferred constraints: it is the outermost, and none were deferred before it
+	checks    bool // Commit checks deferred constraints; true for an outermost transaction that began with no check pending
 
 	// Guarded by act.mu.
 	ended bool
@@ -103,7 +103,7 @@ func (s *Storage) Transaction(ctx context.Context, f func(ctx context.Context, t
 	if err := tx.Commit(); !errors.Is(err, actor.ErrRolledBack) {
 		return err
 	}
-	return nil // f has ended it
+	return nil // f has already committed or rolled back
 }
 
 func (t *Transaction) usable() error {

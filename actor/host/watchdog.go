@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/compute"
 )
 
-// watchdog times the holder of the input gate. A single timer triggers the crash mark, the stack report
-// and the timeout in turn. Timestamps come from runnerPool.now. It is guarded by activation.mu.
+// watchdog measures how long an event holds the input gate. One timer triggers first the crash mark, then
+// the stack report, then the timeout. Times come from runnerPool.now. It is guarded by activation.mu.
 type watchdog struct {
 	fire     func()        // timer callback; called without the lock
 	timer    *time.Timer   // nil before the first handler
@@ -106,7 +106,6 @@ func (rs *runnerPool) get() *eventRunner {
 
 func (rs *runnerPool) put(r *eventRunner) { rs.pool.Put(r) }
 
-// now returns the monotonic time since the host started.
 func (rs *runnerPool) now() time.Duration { return time.Since(rs.began) }
 
 // abandon counts a handler that ran into its time limit and has not returned.
@@ -162,8 +161,8 @@ func extractStack(profile string, runner uint64) string {
 	return "not found: the handler has just returned"
 }
 
-// run runs ev and then the object's following events on this goroutine, which saves context
-// switches.
+// run runs ev and then the object's other queued events. Running them all on one goroutine saves
+// context switches.
 func (rs *runnerPool) run(ev *event) {
 	compute.GrowStack()
 	r := rs.get()

@@ -19,7 +19,7 @@ type workTracker struct {
 	goroutines sync.WaitGroup
 
 	mu      sync.Mutex        // guards the following fields; leaf lock
-	stopped bool              // closing is closed
+	stopped bool              // the closing channel has been closed
 	ended   bool              // trySpawn fails
 	idle    conditionVariable // pending fell to 0
 }
@@ -56,7 +56,7 @@ func (w *workTracker) add(n int64) {
 	}
 }
 
-// count adds an event and its bytes to the totals when it is posted (1), or subtracts them when it ends (-1).
+// count updates the event and byte totals. n is 1 when the event is posted, and -1 when it ends.
 func (w *workTracker) count(ev *event, n int64) {
 	if ev.charge != nil {
 		ev.charge(n * ev.size)
@@ -68,7 +68,7 @@ func (w *workTracker) count(ev *event, n int64) {
 	}
 }
 
-// addRunning counts an event that starts (1) or finishes (-1).
+// addRunning updates the number of running events. n is 1 when ev starts, and -1 when it finishes.
 func (w *workTracker) addRunning(ev *event, n int64) {
 	if ev.kind != events.Task {
 		w.running.Add(n)
@@ -82,7 +82,6 @@ func (w *workTracker) drop(ev *event, cause error) {
 	}
 }
 
-// awaitIdle waits until no event is pending or ctx ends.
 func (w *workTracker) awaitIdle(ctx context.Context) {
 	for {
 		w.mu.Lock()
@@ -100,8 +99,8 @@ func (w *workTracker) awaitIdle(ctx context.Context) {
 	}
 }
 
-// spawn runs f on a tracked goroutine. The caller must be sure that workTracker.wait has not
-// returned, as is the case on a tracked goroutine.
+// spawn runs f on a goroutine that Host.Close waits for. It must not be called after that wait has
+// returned. Calling it from another tracked goroutine is always safe.
 func (w *workTracker) spawn(f func()) { w.goroutines.Go(f) }
 
 // trySpawn is like spawn, but safe to call from an untracked goroutine. It returns ErrClosing once
@@ -116,7 +115,6 @@ func (w *workTracker) trySpawn(f func()) error {
 	return nil
 }
 
-// end makes trySpawn fail.
 func (w *workTracker) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
