@@ -41,9 +41,9 @@ func (e *DecommissionError) Error() string {
 }
 
 // Decommission starts moving all replicas off a node, which then leaves the cluster. Overview shows
-// the progress. Decommission returns a *DecommissionError if no node would remain. Unless force is
-// set, it also does so if the cluster would drop below three nodes. After any other error the
-// outcome is unknown and the call can be retried.
+// the progress. Decommission returns a *DecommissionError if no node would remain, or if the
+// cluster would drop below three nodes and force is not set. After any other error the outcome is
+// unknown and the call can be retried.
 func (n *Node) Decommission(ctx context.Context, node placement.NodeID, force bool) error {
 	return n.requestDecommission(ctx, control.DecommissionRequest{Node: node, Force: force})
 }
@@ -70,8 +70,8 @@ func (n *Node) requestDecommission(ctx context.Context, req control.Decommission
 }
 
 // callLeader runs an idempotent request on the control leader and retries until the leader applies
-// it or rejects it permanently. local runs the request on this node, or returns a redirect. After
-// an error the outcome is unknown.
+// it or rejects it permanently. The local callback runs the request if this node is the leader, and
+// otherwise returns a redirect. After an error the outcome is unknown.
 func (n *Node) callLeader(ctx context.Context, req peerRequest, local func() control.Response) (control.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderCallTimeout)
 	defer cancel()
@@ -114,12 +114,13 @@ func (n *Node) Metadata() (entries map[string]Metadata, changed <-chan struct{})
 	return all.ByName, changed
 }
 
-// WriteMetadata replaces the named entry if it has the given revision (0 if it must not exist). An
-// empty body deletes the entry.
+// WriteMetadata replaces the named entry if it has the given revision. Revision 0 means that the
+// entry must not exist yet. An empty body deletes the entry.
 //
-// It returns ErrMetadataConflict if the entry has another revision and value, and
-// ErrMetadataRejected if the write is not allowed. If ctx ends, or no control leader responds within
-// 10 s, the error wraps the context error and the outcome is unknown; the call can be retried.
+// It returns ErrMetadataConflict if the revision does not match, unless the entry already has the
+// requested value. It returns ErrMetadataRejected if the write is not allowed. If ctx ends, or no
+// control leader responds within 10 s, the error wraps the context error. The outcome is then
+// unknown, and the call can be retried.
 func (n *Node) WriteMetadata(ctx context.Context, name string, revision uint64, body []byte) error {
 	req := table.WriteMetadata{Name: name, Revision: revision, Body: body}
 	resp, err := n.callLeader(ctx, peerRequest{Write: &req}, func() control.Response { return n.control.WriteMetadata(req) })

@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// BenchmarkPropose measures closed-loop 200-byte proposals on a real disk. Compare the p50 of one
-// worker with BenchmarkSync.
+// BenchmarkPropose measures 200-byte proposals on a real disk. Each worker waits for one result
+// before it proposes again. Compare the median latency of a single worker with BenchmarkSync.
 func BenchmarkPropose(b *testing.B) {
 	for _, shards := range []int{1, 32} {
 		for _, workers := range []int{1, 64, 512} {

@@ -16,7 +16,7 @@ import (
 const (
 	// bootstrapInterval is the mean time between attempts to form or join a cluster.
 	bootstrapInterval = 300 * time.Millisecond
-	// A waiting node logs the reason after waitLogDelay and then every waitLogInterval.
+	// A node logs why it is waiting, first after waitLogDelay and then every waitLogInterval.
 	waitLogInterval = 5 * time.Second
 	waitLogDelay    = time.Second
 )
@@ -36,7 +36,7 @@ type bootstrapper struct {
 	promises  *promiseStore
 	members   func() []gossip.Member // includes this node
 	call      func(ctx context.Context, node string, req peerRequest) (peerResponse, error)
-	wake      chan struct{} // capacity 1: membership changed
+	wake      chan struct{} // capacity 1; signaled when the gossip members change
 	level     int           // highest feature level that this node supports
 	joinError func() string // why no seed is reachable, or ""
 	// nameConflict returns another live member with this node's name; ping checks that it responds.
@@ -45,7 +45,6 @@ type bootstrapper struct {
 	log          *slog.Logger
 }
 
-// notify triggers another attempt. It does not block.
 func (b *bootstrapper) notify() {
 	select {
 	case b.wake <- struct{}{}:
@@ -112,8 +111,8 @@ func (b *bootstrapper) attempt(ctx context.Context) (result bootstrapResult, wai
 	return b.campaign(ctx, members)
 }
 
-// checkName returns ErrNameTaken if another node with this node's name responds to a ping. The ping
-// rules out stale gossip records, such as the one this node left before it lost its disk.
+// checkName returns ErrNameTaken if another node with this node's name responds to a ping. Gossip
+// alone is not proof, because it may still describe this very node from before it lost its disk.
 func (b *bootstrapper) checkName(ctx context.Context) error {
 	other, ok := b.nameConflict()
 	if !ok || !b.ping(ctx, other) {
@@ -124,7 +123,7 @@ func (b *bootstrapper) checkName(ctx context.Context) error {
 		ErrNameTaken, other.Node, other.PeerAddr, other.Directory, b.dir.Path())
 }
 
-// join sends a join request to the node via and follows one redirect to the control leader.
+// join sends a join request to the given node and follows one redirect to the control leader.
 func (b *bootstrapper) join(ctx context.Context, via string) (result bootstrapResult, waitingFor string, err error) {
 	req := peerRequest{Join: &table.JoinNode{
 		Node: b.dir.Name(), DirectoryID: b.dir.Identity().DirectoryID,
@@ -152,8 +151,8 @@ func (b *bootstrapper) join(ctx context.Context, via string) (result bootstrapRe
 	return bootstrapResult{clusterID: resp.Joined.ClusterID, control: resp.Joined.Control, heartbeatMS: resp.Joined.HeartbeatMS}, "", nil
 }
 
-// checkPromise returns ErrPromiseLost if the candidate that holds this node's promise has restarted
-// with a different data directory.
+// checkPromise returns ErrPromiseLost if the candidate that this node promised to join has
+// restarted with a different data directory.
 func (b *bootstrapper) checkPromise(members []gossip.Member) error {
 	promise := b.promises.current()
 	for _, m := range members {
@@ -229,8 +228,8 @@ func (b *bootstrapper) handlePromise(req promiseRequest) (promiseResponse, error
 	return promiseResponse{Node: promise.Node, Directory: promise.Directory}, nil
 }
 
-// bootstrap waits until the node may form a cluster or is accepted by one. It records an acceptance
-// in the data directory.
+// bootstrap waits until the node may form a cluster or is accepted by one. If a cluster accepts the
+// node, bootstrap records that in the data directory.
 func (n *Node) bootstrap(ctx context.Context) (bootstrapResult, error) {
 	p, err := openPromiseStore(n.dir, n.cfg.faults)
 	if err != nil {

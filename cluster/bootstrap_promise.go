@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-// promiseFile holds the promise of a node that has no cluster yet.
+// promiseFile stores a node's bootstrapPromise until the node has joined a cluster.
 const promiseFile = "promise.json"
 
 const promiseVersion = 1
@@ -92,8 +92,8 @@ func (p *promiseStore) current() bootstrapPromise {
 	return p.promise
 }
 
-// grant promises to join the requester's cluster, unless an earlier promise binds this node. It
-// returns the promise now in force, which is durable.
+// grant promises to join the requester's cluster, unless this node has already given its promise.
+// In both cases it returns the node's current promise, which is on disk by then.
 func (p *promiseStore) grant(req promiseRequest) (bootstrapPromise, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -113,7 +113,7 @@ func (p *promiseStore) grant(req promiseRequest) (bootstrapPromise, error) {
 }
 
 // promiseSelf makes this node a candidate and returns true, unless it has promised to join another
-// node. Call it with asked set before requesting a promise from any peer.
+// node. A candidate must call promiseSelf(true) before it requests a promise from any peer.
 func (p *promiseStore) promiseSelf(asked bool) (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -127,7 +127,6 @@ func (p *promiseStore) promiseSelf(asked bool) (bool, error) {
 	return true, p.storeLocked(next)
 }
 
-// remove deletes the promise after the node has joined a cluster.
 func (p *promiseStore) remove() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -50,7 +50,7 @@ func TestPromiseStore(t *testing.T) {
 	if promise := crash().current(); promise.Node != "b" || !promise.Asked {
 		t.Errorf("promise after a crash = %+v", promise)
 	}
-	if candidate, err := p.promiseSelf(false); err != nil || !candidate { // nobody has promised
+	if candidate, err := p.promiseSelf(false); err != nil || !candidate { // withdraw, as if no peer had promised
 		t.Fatalf("stand = %v, %v", candidate, err)
 	}
 	if promise, err := p.grant(c); err != nil || promise.Node != "c" {

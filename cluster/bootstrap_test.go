@@ -233,7 +233,7 @@ func raceCandidates(t *testing.T, f fault.Set) map[string]bool {
 	return ids
 }
 
-// TestTwoClustersDoNotMix points a node of one cluster at another cluster.
+// A node stays in its own cluster even if one of its join addresses belongs to another cluster.
 func TestTwoClustersDoNotMix(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)
@@ -287,14 +287,15 @@ func TestDuplicateNodeName(t *testing.T) {
 	}
 }
 
-// A candidate loses its disk after it has collected a promise.
+// If a candidate loses its disk, a node that promised to join it fails with ErrPromiseLost. That
+// node can start again once its promise file is deleted.
 func TestPromiseLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)
 		defer m.close()
 		a := m.startAsync("a", Network{BootstrapExpect: 3, Join: []string{"10.0.0.2:7946", "10.0.0.3:7946"}})
 		b := m.startAsync("b", Network{BootstrapExpect: 3, Join: []string{a.address()}})
-		m.links.Cut("a", "c", true) // the third promise does not come
+		m.links.Cut("a", "c", true) // node a cannot get a promise from node c
 		m.links.Cut("c", "a", true)
 		c := m.startAsync("c", Network{BootstrapExpect: 3, Join: []string{a.address()}})
 		time.Sleep(30 * time.Second)

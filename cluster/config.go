@@ -50,9 +50,9 @@ type Config struct {
 	DefaultName string
 	// Bootstrap applies only if this node forms a new cluster.
 	Bootstrap BootstrapConfig
-	// FeatureLevel is the highest data format version that this node accepts. Pinning one node to
-	// an older level holds the whole cluster there, which allows a downgrade. The default is
-	// NewestFeatureLevel.
+	// FeatureLevel is the highest data format version that this node accepts. If one node sets an
+	// older level, the cluster's level does not rise above it, so nodes can still be downgraded.
+	// The default is NewestFeatureLevel.
 	FeatureLevel int
 	// Network connects the node to its peers. If it is nil, the node runs standalone.
 	Network *Network
@@ -70,7 +70,7 @@ type Config struct {
 	Control ControlStore
 	Events  Events
 	// Fatal is called when the node cannot safely continue, for example after a failed log write or
-	// sync. It must not return. The default panics.
+	// sync. It must not return. If it is nil, the node panics instead.
 	Fatal func(error)
 
 	// snapshotEntries overrides the snapshot threshold in tests.
@@ -89,8 +89,8 @@ type BootstrapConfig struct {
 
 // Limits are a node's resource limits.
 type Limits struct {
-	// MinFreeBytes is the disk reserve. With less free space, proposals are rejected with
-	// group.ErrStorageFull; reads continue. The default is DefaultMinFreeBytes.
+	// MinFreeBytes is the disk reserve. While less space is free, proposals are rejected with
+	// group.ErrStorageFull, but reads continue. The default is DefaultMinFreeBytes.
 	MinFreeBytes uint64
 	// InFlightBytes limits the total size of pending proposals across all shards. Further proposals
 	// are rejected with group.ErrOverloaded. The default is 256 MiB.
@@ -152,7 +152,6 @@ const (
 	minGracePeriod     = time.Second
 )
 
-// maxBootstrapExpect is a sanity limit.
 const maxBootstrapExpect = 255
 
 // Network configures peer discovery and connections.
@@ -169,8 +168,8 @@ type Network struct {
 	WaitForName bool
 	// Zone is the node's failure domain. Replicas are spread across zones.
 	Zone string
-	// GracePeriod is how long a node must be down before its replicas move to other nodes. The
-	// control leader's value applies. The default is DefaultGracePeriod.
+	// GracePeriod is how long a node must be down before its replicas move to other nodes. Only the
+	// value configured on the current control leader is used. The default is DefaultGracePeriod.
 	GracePeriod time.Duration
 
 	// PeerAddr is the advertised address of the peer listener.
@@ -231,8 +230,8 @@ type GossipKeys = gossip.Keys
 // NewGossipKeys returns a keyring of 32-byte keys. The first key encrypts, and all keys decrypt.
 func NewGossipKeys(keys [][]byte) (*GossipKeys, error) { return gossip.NewKeys(keys) }
 
-// ListenGossip returns a UDP and TCP transport for Network.GossipTransport whose TCP streams pass
-// through limiter. The caller must call Shutdown, which is idempotent.
+// ListenGossip returns a UDP and TCP transport for Network.GossipTransport. The limiter restricts
+// the resources that its TCP streams may use. The caller must call Shutdown, which is idempotent.
 func ListenGossip(address string, limiter gossip.StreamLimiter) (memberlist.Transport, error) {
 	t, err := gossip.Listen(address, limiter)
 	if err != nil {
@@ -256,7 +255,6 @@ type Events struct {
 	StorageFull func(full bool, freeBytes uint64)
 }
 
-// withDefaults replaces nil callbacks with no-ops.
 func (e Events) withDefaults() Events {
 	e.Events = e.Events.WithDefaults()
 	if e.LogStored == nil {

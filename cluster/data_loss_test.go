@@ -172,7 +172,8 @@ func TestStartDetectsDataLoss(t *testing.T) {
 	}
 }
 
-// State without a log may be the last copy of acknowledged writes. Startup fails and keeps it.
+// If a shard has state but no log, startup fails. The state is kept, because it may be the last
+// copy of acknowledged writes.
 func TestStateWithoutLog(t *testing.T) {
 	fs, control := vfs.NewMem(), control.NewMemoryStore()
 	n := startNode(t, testConfig(fs, control))

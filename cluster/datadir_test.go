@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 )
 
-// holdEnv makes the test binary hold a data directory instead of testing.
+// holdEnv names the environment variable that tells the child process which data directory to lock.
 const holdEnv = "HOLDFAST_TEST_HOLD_DIRECTORY"
 
 // TestHelperHoldDirectory is the child process of TestDirectoryLock.

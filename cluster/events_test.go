@@ -138,7 +138,7 @@ func TestReplicationStatus(t *testing.T) {
 		m.eventually("full replication", time.Minute, func() error { return m.checkUnderReplicated(0) })
 
 		table := a.Node.control.Table()
-		gone := table.Shards[0].Wanted[:2] // a majority of at least one shard
+		gone := table.Shards[0].Wanted[:2] // stopping these two nodes leaves at least shard 0 without a quorum
 		lost, reduced := 0, 0
 		for _, shard := range table.Shards {
 			hit := 0

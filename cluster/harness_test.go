@@ -91,7 +91,8 @@ func (n *testNode) writeAs(shard placement.ShardID, ownership uint64, batch stri
 	return <-resp
 }
 
-// memberlist's Shutdown does not wait for a running probe, which ends within a second.
+// The leak check ignores memberlist's probe goroutine, which can outlive Shutdown by up to a
+// second.
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
 }
@@ -237,13 +238,13 @@ func (m *testCluster) close() {
 	for _, n := range m.nodes {
 		n.halt()
 	}
-	time.Sleep(time.Minute) // memberlist does not wait for its timers
+	time.Sleep(time.Minute) // let memberlist's timers expire; they outlive its Shutdown
 }
 
 // address returns the node's gossip address.
 func (n *clusterNode) address() string { return n.endpoint.Address.String() }
 
-// up returns the nodes that have started, by name.
+// up returns the nodes that have started, sorted by name.
 func (m *testCluster) up() []*clusterNode {
 	var running []*clusterNode
 	for _, n := range m.nodes {
@@ -272,8 +273,8 @@ func (m *testCluster) eventually(what string, limit time.Duration, f func() erro
 	m.t.Fatalf("%s: timed out after %v: %v", what, limit, err)
 }
 
-// settled checks that the shards and the control group are fully replicated on the named nodes
-// only.
+// settled checks that the shards and the control group are fully replicated, and that all their
+// replicas are on the named nodes.
 func (m *testCluster) settled(names ...string) error {
 	if err := m.shardsSettled(names...); err != nil {
 		return err

@@ -32,7 +32,7 @@ type Node struct {
 	start    uint64 // start number: how often the directory has been opened
 	space    *disk.SpaceMonitor
 	db       *raftlog.DB
-	table    *table.Table // as of Open; use only its immutable fields
+	table    *table.Table // the table at the time of Open; use only the fields that never change
 	control  *control.Group
 	host     *group.SharedResources // resources shared by all replicas
 	replicas *localReplicaSet
@@ -120,7 +120,6 @@ func (n *Node) open(ctx context.Context) (err error) {
 	return n.announceCluster()
 }
 
-// newSharedResources starts the resources shared by all local replicas.
 func (n *Node) newSharedResources() *group.SharedResources {
 	h := &group.SharedResources{
 		DB: n.db, Spool: spool.New(n.cfg.FS, n.dir.Join(datadir.SnapshotDir), n.space), Space: n.space,
@@ -169,7 +168,7 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	}
 	if n.peers != nil {
 		n.controllers.Store(n.startControllers(h))
-		n.onTableChanged() // changes before this point notified nobody
+		n.onTableChanged() // handle table changes that happened before the loops were running
 	}
 	return nil
 }
@@ -241,13 +240,13 @@ func (n *Node) Ownership(shard placement.ShardID) (uint64, error) {
 	return g.Ownership()
 }
 
-// Propose appends batch to the shard's log in the given ownership epoch. It retains batch, does not
-// wait for I/O and has no timeout. Batches of one shard and epoch are applied in call order; if one
-// is not applied, no later one is.
+// Propose appends a batch to the shard's log in the given ownership epoch. It keeps a reference to
+// the batch, does not wait for I/O and has no timeout. Batches of one shard and epoch are applied
+// in call order. If one batch is not applied, no later batch of that epoch is applied either.
 //
-// done is called exactly once, on any goroutine, possibly before Propose returns, and must not
-// block. It receives nil after the state machine has applied the batch, group.ErrRejected if the
-// batch will never be applied, and group.ErrUnknown if the outcome is unknown.
+// The done callback runs exactly once and must not block. It may run on any goroutine, even before
+// Propose returns. It receives nil after the state machine has applied the batch, group.ErrRejected
+// if the batch will never be applied, and group.ErrUnknown if the outcome is unknown.
 func (n *Node) Propose(shard placement.ShardID, ownership uint64, batch []byte, done func(error)) {
 	g := n.replicas.get(shard)
 	if g == nil {
@@ -258,7 +257,7 @@ func (n *Node) Propose(shard placement.ShardID, ownership uint64, batch []byte, 
 }
 
 // Confirm verifies that the ownership epoch was current at some point during the call. After an
-// error the caller must not release output that depends on it.
+// error the shard's local state may be stale, so the caller must not send any output based on it.
 func (n *Node) Confirm(shard placement.ShardID, ownership uint64) error {
 	g := n.replicas.get(shard)
 	if g == nil {
@@ -267,9 +266,9 @@ func (n *Node) Confirm(shard placement.ShardID, ownership uint64) error {
 	return g.Confirm(ownership)
 }
 
-// Prove is the asynchronous form of Confirm. If there is no lease, as after a failed handover, it
-// commits a no-op entry. done is called exactly once, on any goroutine, possibly before Prove
-// returns, and must not block.
+// Prove is the asynchronous form of Confirm. If there is no lease, for example after a failed
+// handover, it proves ownership by committing an empty entry. The done callback runs exactly once
+// and must not block. It may run on any goroutine, even before Prove returns.
 func (n *Node) Prove(shard placement.ShardID, ownership uint64, done func(error)) {
 	g := n.replicas.get(shard)
 	if g == nil {
@@ -280,8 +279,8 @@ func (n *Node) Prove(shard placement.ShardID, ownership uint64, done func(error)
 }
 
 // HandOver completes the pending proposals of a shard and transfers its ownership to the named
-// node, or to the most up-to-date replica if to is empty. It returns group.ErrNotOwner if this node
-// does not own the shard.
+// node. If the name is empty, it picks any up-to-date voter. It returns group.ErrNotOwner if this
+// node does not own the shard.
 func (n *Node) HandOver(ctx context.Context, shard placement.ShardID, to string) error {
 	g := n.replicas.get(shard)
 	if g == nil {
@@ -455,9 +454,10 @@ func (n *Node) StartID() uint64 {
 	return table.ControlReplica(n.dir).Number<<startBits | n.start
 }
 
-// StartEnded reports whether the process with the given StartID is gone. That is so if its node
-// restarted, was removed, rejoined with another directory, or has been down in gossip for 30 s. The
-// last case is a heuristic, so callers should not ask about a node they are still connected to.
+// StartEnded reports whether the process with the given StartID has exited. It returns true if that
+// node has restarted, was removed, or has rejoined with another data directory. It also returns
+// true if gossip has reported the node down for 30 s. Gossip can be wrong, so callers should not
+// ask about a node they are still connected to.
 //
 // StartEnded returns false for a node that joined too recently to be in the local table.
 func (n *Node) StartEnded(id uint64) bool {

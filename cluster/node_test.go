@@ -39,8 +39,8 @@ func TestNodeRealDisk(t *testing.T) {
 	before, _ := n.Ownership(7)
 	n.stop(t)
 
-	cfg.Name = ""            // the recorded one
-	cfg.Bootstrap.Shards = 8 // fixed since the cluster was created
+	cfg.Name = ""            // the node must use its stored name
+	cfg.Bootstrap.Shards = 8 // must be ignored, because the cluster already exists
 	n = startNode(t, cfg)
 	defer n.stop(t)
 	if n.ClusterID() != clusterID || !slices.Equal(n.IDSecret(),

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Timeouts for fetching a node's report, and for that node to prove which shards it owns.
+// A node has viewTimeout to return its report, and may spend proofTimeout of it proving ownership.
 const (
 	viewTimeout  = time.Second
 	proofTimeout = 700 * time.Millisecond
@@ -70,7 +70,7 @@ type NodeOverview struct {
 	// State is "in", "leaving" (being decommissioned), "left", or "gone" (down for longer than the
 	// grace period).
 	State string `json:"state"`
-	// Alive is the node's state in gossip. Responded reports whether the node answered the query.
+	// Alive reports whether gossip sees the node. Responded reports whether it answered the query.
 	Alive     bool `json:"alive"`
 	Responded bool `json:"responded"`
 	// Start is the node's start number and Address its peer address. Both are zero if gossip does
@@ -115,7 +115,8 @@ type ReplicaOverview struct {
 	Role string `json:"role"`
 	// Healthy reports whether the replica responds to the owner.
 	Healthy *bool `json:"healthy"`
-	// Applied is the replica's applied index, and Lag its distance from the owner's commit index.
+	// Applied is the replica's applied index. Lag is how far that is behind the owner's commit
+	// index.
 	Applied *uint64 `json:"applied"`
 	Lag     *uint64 `json:"lag"`
 	// Stopped is the error that stopped the replica, if any. A stopped replica waits for an
@@ -187,7 +188,6 @@ func (n *Node) Overview(ctx context.Context) Overview {
 	return o
 }
 
-// fetchViews queries all live nodes concurrently.
 func (n *Node) fetchViews(ctx context.Context, t *table.Table) map[string]*overviewReport {
 	views := make(map[string]*overviewReport)
 	var mu sync.Mutex

@@ -20,7 +20,7 @@ type overviewBuilder struct {
 	unreachable map[string]bool // alive in gossip, but did not respond
 	reports     map[placement.ShardID]control.ShardReport
 	views       map[raft.ServerID]openReplicaReport
-	failed      map[uint64]string // open errors by replica number
+	failed      map[uint64]string // by replica number: why the replica could not be opened
 	steps       map[placement.ShardID]control.ShardStep
 }
 
@@ -141,8 +141,8 @@ func ownedCondition(s ShardOverview) Condition {
 	return ConditionOK
 }
 
-// ownerlessCondition classifies a shard that no responding node owns. An unreachable node could be
-// the owner or complete a quorum.
+// ownerlessCondition classifies a shard that no responding node owns. The condition may be unknown,
+// because an unreachable node could be the owner or the missing member of a quorum.
 func (b *overviewBuilder) ownerlessCondition(replicas []ReplicaOverview) Condition {
 	var voters, available, unreachable int
 	configured := false

@@ -93,7 +93,7 @@ func (o *OwnerLocator) attach(r *localReplicaSet, newest func() *table.Table, ad
 
 // Of returns the presumed owner of the shard.
 func (o *OwnerLocator) Of(shard placement.ShardID) Owner {
-	changed := o.notifier.watch(shard) // before reading, so that no change is missed
+	changed := o.notifier.watch(shard) // watch before reading the owner, so that no change is missed
 	if g := o.replicas.get(shard); g != nil {
 		if _, err := g.Ownership(); err == nil {
 			return Owner{Node: o.self, Local: true, Changed: changed}
@@ -111,7 +111,7 @@ func (o *OwnerLocator) Of(shard placement.ShardID) Owner {
 }
 
 // guess returns the leader that the local replica knows. It falls back to the owner hint, and then
-// to the preferred owner. A hint that names this node is stale, because the caller has already
+// to the preferred owner. It ignores a hint that names this node, because the caller has already
 // checked that this node is not the owner.
 func (o *OwnerLocator) guess(shard placement.ShardID) string {
 	if g := o.replicas.get(shard); g != nil {

@@ -35,8 +35,8 @@ type peerNetwork struct {
 	members      *gossip.MemberTracker
 	seeds        *gossip.SeedDiscovery
 	cancel       context.CancelFunc
-	addrsChanged chan struct{} // capacity 1: gossip addresses may have changed
-	unverified   chan struct{} // capacity 1: a dead member is reported alive
+	addrsChanged chan struct{} // capacity 1; signaled when gossip addresses may have changed
+	unverified   chan struct{} // capacity 1; signaled when gossip reports a dead member alive
 	leaveOnce    sync.Once
 	running      sync.WaitGroup
 
@@ -142,7 +142,7 @@ func (p *peerNetwork) ping(ctx context.Context, m gossip.Member) bool {
 	if err != nil {
 		return false
 	}
-	// The peer rejects the empty request, which shows that it is alive.
+	// A live peer rejects the empty request, so a rejection counts as success.
 	_, err = roundTrip(string(m.Node), peerRequest{}, func(request []byte) ([]byte, error) {
 		return p.mux.Load().RequestOver(ctx, conn, string(m.Node), request)
 	})
@@ -210,13 +210,12 @@ func (p *peerNetwork) transport(group wire.GroupID, me replica.ID) (raft.Transpo
 
 func (p *peerNetwork) call(ctx context.Context, node string, req peerRequest) (peerResponse, error) {
 	ask := p.mux.Load().Request
-	if req.View != nil || req.Report != nil { // frequent and idempotent
+	if req.View != nil || req.Report != nil { // these requests are frequent and idempotent, so they reuse a connection
 		ask = p.mux.Load().Poll
 	}
 	return roundTrip(node, req, func(request []byte) ([]byte, error) { return ask(ctx, node, request) })
 }
 
-// leave announces the node's departure. It is idempotent.
 func (p *peerNetwork) leave() {
 	p.leaveOnce.Do(func() {
 		if err := p.members.Leave(); err != nil {
@@ -276,7 +275,7 @@ func (p *peerNetwork) pollMembership(ctx context.Context) error {
 }
 
 // watchMembership runs pollMembership in the background and cancels the returned context if the
-// node is no longer a member. stop ends the polling and returns its error.
+// node is no longer a member. The returned function ends the polling and returns its error.
 func (p *peerNetwork) watchMembership(ctx context.Context) (watched context.Context, stop func() error) {
 	if p == nil || p.cfg.dir.Identity().ClusterID == "" {
 		return ctx, func() error { return nil }
@@ -301,7 +300,7 @@ func (p *peerNetwork) hasLivePeer() bool {
 	})
 }
 
-// describeWait explains, for the log, which nodes of t are down and why no seed is reachable.
+// describeWait returns a log message that lists the unreachable nodes and the last join error.
 func (p *peerNetwork) describeWait(t *table.Table) string {
 	var missing []string
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {

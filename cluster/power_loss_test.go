@@ -56,8 +56,8 @@ func (r *crashRun) load(t *testing.T, batches, every, limit int) {
 			return point
 		},
 		func() any {
-			// Clone the control store after the disk image. A newer control store is harmless; an
-			// older one would look like data loss.
+			// Clone the control store after the disk image is taken. If the clone were older than
+			// the image, the restarted node would report data loss.
 			control, err := cloneControl(r.cfg.Control)
 			if err != nil {
 				panic(err)
@@ -79,7 +79,7 @@ func (r *crashRun) client(n *testNode, shard placement.ShardID, batches int) {
 	for i := range batches {
 		number, err := n.Ownership(shard)
 		if err != nil {
-			continue // between two ownerships
+			continue // the next ownership epoch has not started yet
 		}
 		slots <- struct{}{}
 		batch := fmt.Sprintf("%d/%d/%d/%s", r.round, shard, i, strings.Repeat("x", i%300))
@@ -103,8 +103,8 @@ func (r *crashRun) recoverFrom(t *testing.T, p testdisk.CrashImage, seed int64) 
 		return nil, fmt.Errorf("start after the crash: %w", err)
 	}
 	defer n.stop(t)
-	// The state may include batches proposed between the history copy and the crash. The final
-	// history lists them.
+	// The state may include batches that were proposed after the history was copied but before the
+	// crash. Take the list of proposals from the final history, which includes them.
 	for shard, h := range point.histories {
 		state, err := n.state.List(uint32(shard))
 		if err != nil {

@@ -58,7 +58,7 @@ func TestGrowAndShrink(t *testing.T) {
 }
 
 // The checks of TestGrowAndShrink must detect replicas that are deleted before they leave their
-// group. The moves vary, so a single run may miss the bug.
+// group. Shards move differently in each run, so the test tries several times.
 func TestRebalanceCatchesEarlyDrop(t *testing.T) {
 	requireFaults(t)
 	if testing.Short() {

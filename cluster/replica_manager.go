@@ -34,17 +34,16 @@ type replicaManager struct {
 	table      func() *table.Table                   // returns the latest table
 	log        *slog.Logger
 
-	wake    chan struct{} // capacity 1: the table may have changed
+	wake    chan struct{} // capacity 1; signaled when the table may have changed
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	// Owned by Node.Start, then by run.
+	// Used first by Node.Start, and afterwards only by the run goroutine.
 	savedIndex    uint64 // index of the last table saved to disk
 	savedRevision uint64 // revision of the last metadata saved to disk
 	empty         []bool // by shard: cached result of isEmpty
 }
 
-// notify triggers a reconciliation. It does not block.
 func (m *replicaManager) notify() {
 	select {
 	case m.wake <- struct{}{}:
@@ -101,10 +100,10 @@ func (m *replicaManager) run(ctx context.Context) {
 	}
 }
 
-// applyTable saves t to disk and then reconciles with it.
+// applyTable saves the table to disk, and then opens and deletes replicas to match it.
 func (m *replicaManager) applyTable(t *table.Table) ([]error, error) {
 	if t.Index < m.savedIndex {
-		return nil, nil // from a stale snapshot
+		return nil, nil // ignore a table that was restored from an older snapshot
 	}
 	if t.Metadata.Revision > m.savedRevision {
 		if err := control.SaveMetadata(m.dir, t.Metadata); err != nil {
@@ -191,9 +190,10 @@ func (m *replicaManager) reconcileShard(shard placement.ShardID, g *group.Group,
 // The state is deleted before the log. A crash in between leaves only a log, which the next start
 // deletes. In the opposite order, the next replica could mistake leftover state for its own.
 //
-// State without a log therefore means that the log was lost. Such state may hold the last copy of
-// acknowledged writes. It is deleted only after its replica has failed to open in this process and
-// has been dropped from the table. A replica is dropped only if the others form an intact quorum.
+// So if a shard has state but no log, the log was lost. That state may hold the last copy of
+// acknowledged writes. It is kept until the replica has failed to open in this process and the
+// rebalancer has dropped it from the table. The rebalancer does that only if the shard's other
+// replicas form an intact quorum.
 func (m *replicaManager) deleteStale(shard placement.ShardID, keep uint64) error {
 	numbers, err := m.host.DB.Replicas(shard)
 	if err != nil {

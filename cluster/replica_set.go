@@ -29,7 +29,6 @@ func newReplicaSet(shards int) *localReplicaSet {
 	return &localReplicaSet{groups: make([]atomic.Pointer[group.Group], shards), failed: make(map[placement.ShardID]failedReplica)}
 }
 
-// get returns the shard's local replica, or nil.
 func (r *localReplicaSet) get(shard placement.ShardID) *group.Group {
 	if r == nil || int64(shard) >= int64(len(r.groups)) {
 		return nil
@@ -74,7 +73,7 @@ func (r *localReplicaSet) lost() []uint64 {
 	return numbers
 }
 
-// stopped returns the numbers of the replicas that stopped with an intact log and need an operator.
+// stopped returns the numbers of the replicas whose state machine failed. Their logs are intact.
 func (r *localReplicaSet) stopped() []uint64 {
 	var numbers []uint64
 	for _, g := range r.all() {
@@ -128,7 +127,6 @@ func (r *localReplicaSet) close() {
 	closing.Wait()
 }
 
-// handOverAll hands over all owned shards concurrently.
 func (r *localReplicaSet) handOverAll(ctx context.Context) error {
 	groups := r.all()
 	errs := make([]error, len(groups))

@@ -72,8 +72,8 @@ func decodeRPC(data []byte, v any) error {
 	return nil
 }
 
-// roundTrip sends a request through exchange and decodes the response. If there is no response, the
-// outcome is unknown.
+// roundTrip encodes a request, sends it with the exchange callback and decodes the response. If
+// there is no response, the outcome is unknown.
 func roundTrip(node string, req peerRequest, exchange func([]byte) ([]byte, error)) (peerResponse, error) {
 	data, err := encodeRPC(req)
 	if err != nil {
@@ -92,7 +92,6 @@ func roundTrip(node string, req peerRequest, exchange func([]byte) ([]byte, erro
 	return a, nil
 }
 
-// serveRPC wraps a handler with request decoding and response encoding.
 func serveRPC(handle func(context.Context, peerRequest) peerResponse) func(context.Context, []byte) ([]byte, error) {
 	return func(ctx context.Context, data []byte) ([]byte, error) {
 		var req peerRequest
@@ -177,7 +176,6 @@ func (h *rpcHandler) handlePromise(req promiseRequest) peerResponse {
 	return peerResponse{Promise: &resp}
 }
 
-// report returns this node's report for a rebalancer round.
 func (h *rpcHandler) report(ctx context.Context, at group.RebalanceRound) control.NodeReport {
 	r := h.joined.Load().replicas
 	return control.NodeReport{

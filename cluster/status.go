@@ -40,9 +40,9 @@ type Status struct {
 type NodeStatus struct {
 	Node placement.NodeID
 	Zone string
-	// State is "", "gone", "leaving" or "left".
+	// State is empty for a regular member, and otherwise "gone", "leaving" or "left".
 	State string
-	// Alive is the node's state in gossip.
+	// Alive reports whether gossip sees the node.
 	Alive bool
 	// Preferred counts the shards whose preferred owner is this node. Replicas counts the replicas
 	// assigned to this node.
@@ -110,15 +110,15 @@ type DiskUsage struct {
 	ReserveBytes uint64 // writes are rejected below this much free space
 }
 
-// Disk returns the last measurement and triggers a new one. It does not block, since the disk may
-// hang.
+// Disk returns the last measured disk usage. If that measurement is stale, Disk starts a new one in
+// the background, so that a hung disk cannot block the caller.
 func (n *Node) Disk() DiskUsage {
 	free, size := n.space.Usage()
 	return DiskUsage{FreeBytes: free, SizeBytes: size, ReserveBytes: n.cfg.Limits.MinFreeBytes}
 }
 
-// CheckLiveness detects deadlocks: it acquires the locks of the node and of every shard, and waits
-// for one iteration of the election trigger. ctx cancels only the latter wait.
+// CheckLiveness detects deadlocks. It acquires the locks of the node and of every shard, and then
+// pings the election trigger. Canceling ctx interrupts the ping, but not the wait for a lock.
 func (n *Node) CheckLiveness(ctx context.Context) error {
 	n.Status()
 	return n.host.Elections.Ping(ctx)

@@ -19,8 +19,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// An owner with a stalled state machine is replaced and shown in the overview. Its node still
-// passes the liveness check.
+// If the owner's state machine stalls, another replica takes over and the overview shows the stall.
+// The stalled node still passes the liveness check.
 func TestStalledShardFailsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)
@@ -29,7 +29,7 @@ func TestStalledShardFailsOver(t *testing.T) {
 		m.run("b", Network{Join: []string{a.address()}})
 		m.run("c", Network{Join: []string{a.address()}})
 		m.eventually("three nodes", time.Minute, func() error { return m.settled("a", "b", "c") })
-		time.Sleep(5 * time.Second) // let followers apply the last move, or that shard would stall too
+		time.Sleep(5 * time.Second) // let node a apply all pending entries, so that only one shard stalls
 
 		a.state.SlowDown(time.Minute)
 		shard, ownership := ownedBy(t, a)

@@ -44,9 +44,9 @@ func NewNetwork(seed uint64) *Network { return memnet.NewNetwork(seed) }
 type Cluster struct {
 	// Network connects nodes and clients. Each node runs on a host of the same name.
 	Network *Network
-	// Heartbeat is the Raft heartbeat timeout; the default is 500 ms. A long timeout makes idle
-	// virtual time cheaper and failover slower: 10 minutes suits tests that cover days. Set it
-	// before the first node starts.
+	// Heartbeat is the Raft heartbeat timeout; the default is 500 ms. With a longer timeout, an
+	// idle cluster takes less CPU to simulate, but failover is slower. Use 10 minutes for tests
+	// that cover days. Set it before the first node starts.
 	Heartbeat time.Duration
 	// Shards is the number of shards. Set it before the first node starts.
 	Shards int
@@ -84,8 +84,8 @@ func Run(t *testing.T, nodes int, classes map[string]actor.Class, test func(t *t
 	})
 }
 
-// New returns an empty cluster. It must be called inside a bubble. configure is called at every
-// node start. seed determines packet loss and jitter, and seeds Random.
+// New returns an empty cluster. It must be called inside a synctest bubble. The configure callback
+// runs each time a node starts. The seed determines packet loss, jitter and the values of Random.
 func New(t *testing.T, seed uint64, configure func(node string, c *holdfast.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{
@@ -100,8 +100,8 @@ func New(t *testing.T, seed uint64, configure func(node string, c *holdfast.Conf
 func NewRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x706c6f74)) }
 
 // Add creates a stopped node with an empty disk. Once started, the node contacts the nodes listed
-// in join and joins their cluster, or forms a new one with them. expect is the size of a new
-// cluster.
+// in join and joins their cluster, or forms a new one with them. The expect argument is the number
+// of nodes needed to form a new cluster.
 func (c *Cluster) Add(name string, expect int, join ...string) *Node {
 	n := &Node{
 		cluster: c, name: name, Disk: NewDisk(), control: newControlStore(),
@@ -157,8 +157,8 @@ func (c *Cluster) Form(names ...string) error {
 // Timeout returns a duration that is long enough for several elections.
 func (c *Cluster) Timeout() time.Duration { return max(time.Minute, 24*c.Heartbeat) }
 
-// Eventually polls f until it returns nil or limit has passed. what describes the condition in the
-// error.
+// Eventually polls f until it returns nil or the time limit has passed. After a timeout it returns
+// an error that starts with the given description.
 func (c *Cluster) Eventually(what string, limit time.Duration, f func() error) error {
 	began := time.Now()
 	err := f()
@@ -239,8 +239,8 @@ func (c *Cluster) Owner(class, name string) *Node {
 // ShardOf returns an object's shard in a cluster with the default number of shards.
 func ShardOf(object actor.ID) placement.ShardID { return placement.ShardOf(object, Shards) }
 
-// Partition separates the named nodes from the other nodes until Heal. They still reach each other
-// and clients.
+// Partition separates the named nodes from the other nodes until Heal is called. The named nodes
+// can still reach each other, and clients can still reach all nodes.
 func (c *Cluster) Partition(names ...string) {
 	for _, a := range names {
 		for b := range c.nodes {
@@ -287,5 +287,5 @@ func (c *Cluster) Close() {
 	}
 	stopping.Wait()
 	c.crashed.Wait()
-	time.Sleep(time.Minute + 12*c.Heartbeat) // memberlist does not wait for its timers
+	time.Sleep(time.Minute + 12*c.Heartbeat) // let memberlist's timers expire; they outlive its Shutdown
 }

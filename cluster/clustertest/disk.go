@@ -26,7 +26,6 @@ type Disk struct {
 	trigger *diskHangTrigger
 }
 
-// diskHangTrigger is the state of HangAfter.
 type diskHangTrigger struct {
 	dir   string
 	syncs int // syncs still to let through
@@ -43,8 +42,8 @@ func diskOf(mem *vfs.MemFS) *Disk {
 	return d
 }
 
-// Crash returns a copy of the disk as a crash would leave it. With powerLoss, unsynced data is
-// dropped. The original disk is resumed so that its users can exit.
+// Crash returns a copy of the disk as a crash would leave it. If powerLoss is set, unsynced data is
+// dropped. If the original disk hangs, Crash resumes it so that blocked goroutines can exit.
 func (d *Disk) Crash(powerLoss bool, random *rand.Rand) *Disk {
 	survives := 100
 	if powerLoss {
@@ -82,8 +81,8 @@ func (d *Disk) Resume() {
 	}
 }
 
-// HangAfter waits for a file to be created in a directory named dir, lets the given number of syncs
-// pass, and hangs at the next one. It then closes the returned channel.
+// HangAfter makes the disk hang later. Once a file is created in a directory named dir, the disk
+// allows the given number of syncs and hangs at the next one. The returned channel is then closed.
 func (d *Disk) HangAfter(dir string, syncs int) (fired <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

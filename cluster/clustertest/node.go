@@ -21,7 +21,7 @@ type Node struct {
 	cluster *Cluster
 	name    string
 	control *controlStore
-	join    []string // hosts
+	join    []string // names of the hosts to contact at startup
 	expect  int
 	proc    *nodeProcess // the current or last run
 	stopped bool
@@ -37,7 +37,6 @@ type nodeProcess struct {
 	internals Internals
 }
 
-// detach marks the node as stopped and returns its last process.
 func (n *Node) detach() *nodeProcess {
 	n.stopped = true
 	return n.proc
@@ -233,7 +232,7 @@ func (n *Node) Thaw() {
 	n.setLinks(func(w *LinkConfig) { *w = n.cluster.Network.Default })
 }
 
-// setLinks changes all links to and from the node, including those of stopped nodes.
+// setLinks changes the links between this node and every other host, whether running or stopped.
 func (n *Node) setLinks(change func(*LinkConfig)) {
 	for _, other := range append(n.cluster.Network.Names(), n.cluster.Names()...) {
 		if other != n.name {

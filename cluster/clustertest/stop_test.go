@@ -26,8 +26,8 @@ func (s fullControlStore) StoreLogs(logs []*raft.Log) error {
 	return s.controlStore.StoreLogs(logs)
 }
 
-// The control leader tries to record that c is down, but its remaining follower acknowledges
-// heartbeats without storing entries. The proposal neither commits nor fails.
+// A node must be able to stop while a control proposal can neither commit nor fail. To reach that
+// state, the test kills node c and makes node b acknowledge heartbeats without storing entries.
 func TestNodeStopsWhileControlGroupCannotCommit(t *testing.T) {
 	Bubble(t, func(t *testing.T) {
 		var full atomic.Bool

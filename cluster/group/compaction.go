@@ -30,7 +30,7 @@ type logCompactor struct {
 	events    *Events
 	log       *slog.Logger
 	raft      *raftlib.Raft
-	short     bool // fault.ShortLog
+	short     bool // truncate aggressively; set by fault.ShortLog
 
 	due    snapshotTrigger
 	newest atomic.Uint64 // index of the latest snapshot
@@ -72,7 +72,6 @@ func (c *logCompactor) compact() {
 	c.events.SnapshotTaken(c.snapshots.shard, index, time.Since(start), err)
 }
 
-// install restores the state from the content of the received snapshot.
 func (c *logCompactor) install(content io.Reader) error {
 	received, err := c.snapshots.log.PendingInstall()
 	if err != nil {
@@ -99,7 +98,7 @@ type snapshotTrigger struct {
 	request func()
 	limit   int64 // in entries
 
-	armed     atomic.Bool // the group can take a snapshot
+	armed     atomic.Bool // set once Raft has started and can take snapshots
 	entries   atomic.Int64
 	bytes     atomic.Int64
 	requested atomic.Bool
@@ -113,7 +112,6 @@ func (t *snapshotTrigger) add(entries, logBytes int) {
 	}
 }
 
-// begin resets the counters and returns their previous values.
 func (t *snapshotTrigger) begin() (entries, logBytes int64) {
 	entries, logBytes = t.entries.Swap(0), t.bytes.Swap(0)
 	t.requested.Store(false)
@@ -130,11 +128,11 @@ func (t *snapshotTrigger) restore(entries, logBytes int64) {
 // does not need the whole snapshot.
 const (
 	trailingBytes = 8 << 20
-	// minTrailing exceeds the number of entries that a leader can append without a quorum:
-	// maxInflight plus a few internal Raft entries. So when a deposed leader receives a snapshot,
-	// its log has no entries beyond the snapshot's index.
+	// minTrailing exceeds the number of entries that a leader can append without a quorum, which is
+	// maxInflight plus a few internal Raft entries. This ensures that any snapshot sent to a
+	// deposed leader is ahead of that leader's whole log. DESIGN.md explains why that matters.
 	minTrailing = 64
-	// maxTrailing applies to shards with small entries.
+	// maxTrailing limits the number of entries when many small ones would fit in trailingBytes.
 	maxTrailing = snapshotEntries
 )
 

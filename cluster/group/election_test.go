@@ -60,7 +60,8 @@ func (q *testShard) ownerless(except int) time.Duration {
 	return time.Since(began)
 }
 
-// The survivors elect a new owner as soon as they may vote.
+// After the owner is killed or isolated, the other replicas elect a new one as soon as they may
+// vote.
 func TestElectionAfterKill(t *testing.T) {
 	for seed := range uint64(8) {
 		synctest.Test(t, func(t *testing.T) {
@@ -94,8 +95,8 @@ func TestElectionAfterKill(t *testing.T) {
 type faultInjector struct {
 	q      *testShard
 	random *rand.Rand
-	down   int    // -1: none
-	resume func() // ends the stall of a log; nil: none is stalled
+	down   int    // index of the node that is down, or -1
+	resume func() // ends a simulated log stall; nil if there is none
 	story  strings.Builder
 }
 

@@ -16,8 +16,8 @@ import (
 const (
 	// maxChecksPerTimeout limits how often the trigger's timer fires per heartbeat timeout.
 	maxChecksPerTimeout = 50
-	// rechecksPerTimeout is how often per heartbeat timeout the trigger rechecks a replica that was
-	// just triggered or is not a follower.
+	// rechecksPerTimeout is the number of checks per heartbeat timeout for a replica that has no
+	// deadline to wait for: a leader, a candidate, or a follower whose deadline has passed.
 	rechecksPerTimeout = 10
 )
 
@@ -25,12 +25,12 @@ const (
 // expires. On its own, Raft checks only every one to two timeouts, which doubles failover time. The
 // trigger does not shorten the timeout or affect votes.
 //
-// It sleeps until the earliest deadline of any group, and has no timer if no group has other
-// voters.
+// The trigger sleeps until the earliest deadline of any group. If this node is the only voter in
+// all its groups, the trigger sets no timer.
 type ElectionTrigger struct {
 	timeout time.Duration
 	groups  func() []*Group
-	changed chan struct{} // capacity 1; a group may have a new deadline
+	changed chan struct{} // capacity 1; signaled when a group may have a new deadline
 	pings   chan struct{} // liveness probes
 	done    chan struct{}
 	running sync.WaitGroup
@@ -89,7 +89,7 @@ func (t *ElectionTrigger) run() {
 	}
 }
 
-// checkAll triggers the groups that are due and returns the next deadline, if there is one.
+// checkAll checks the election timer of every group and returns the earliest next deadline, if any.
 func (t *ElectionTrigger) checkAll(now time.Time) (next time.Time, ok bool) {
 	for _, g := range t.groups() {
 		at, again := g.election.check(now)
@@ -154,9 +154,9 @@ type leaseAndFollowerView struct {
 	transport *raftnet.Transport // nil if there can be no other replicas
 }
 
-// confirmed reports whether this replica is provably the leader in term. If the group has other
-// voters, the proof requires a lease. Reading the Raft state before the term detects leadership
-// that was lost and regained in between.
+// confirmed reports whether this replica is provably the leader in the given term. If the group has
+// other voters, the proof requires a lease. The term is read after the Raft state, so that
+// leadership in a later term cannot be mistaken for leadership in the given term.
 func (l *leaseAndFollowerView) confirmed(term uint64) bool {
 	if l.transport != nil {
 		return l.transport.HoldsLease(term)
@@ -164,7 +164,6 @@ func (l *leaseAndFollowerView) confirmed(term uint64) bool {
 	return l.members.current().Alone && l.raft.State() == raft.Leader && l.raft.CurrentTerm() == term
 }
 
-// follower returns whether a follower is responding, and its match index.
 func (l *leaseAndFollowerView) follower(id raft.ServerID) (healthy bool, matched uint64) {
 	if l.transport == nil {
 		return false, 0

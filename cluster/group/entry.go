@@ -21,8 +21,8 @@ const (
 )
 
 // entry is a command in a shard's log. It is encoded as a version byte, a kind byte and the
-// proposer's term. entryBatches adds the epoch, the sequence number and the batches. Numbers are
-// unsigned varints.
+// proposer's term. An entry of kind entryBatches continues with the epoch, the sequence number and
+// the batches. Numbers are unsigned varints.
 type entry struct {
 	kind    entryKind
 	term    uint64
@@ -42,8 +42,8 @@ func appendOpen(dst []byte, term uint64) []byte {
 	return binary.AppendUvarint(dst, term)
 }
 
-// appendBatchesHeader encodes the header of an entryBatches. The caller then adds count batches
-// with codec.AppendBytes.
+// appendBatchesHeader encodes the header of an entry of kind entryBatches. The caller must then
+// append the given number of batches with codec.AppendBytes.
 func appendBatchesHeader(dst []byte, term, epoch, n uint64, count int) []byte {
 	dst = append(dst, entryVersion, byte(entryBatches))
 	dst = binary.AppendUvarint(dst, term)
@@ -52,7 +52,7 @@ func appendBatchesHeader(dst []byte, term, epoch, n uint64, count int) []byte {
 	return binary.AppendUvarint(dst, uint64(count))
 }
 
-// decodeEntry reads an entry. Its batches alias data.
+// decodeEntry decodes an entry. The batches in the result share memory with the input.
 func decodeEntry(data []byte) (entry, error) {
 	if len(data) < 2 {
 		return entry{}, fmt.Errorf("cluster: decode entry of %d bytes: %w", len(data), codec.ErrCorrupt)

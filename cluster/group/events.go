@@ -17,9 +17,9 @@ type Events struct {
 	OwnershipChanged func(shard placement.ShardID, epoch uint64)
 	// OwnershipEnded reports why an epoch ended, just before OwnershipChanged is called with 0.
 	OwnershipEnded func(shard placement.ShardID, cause OwnershipEndCause)
-	// DrainShard is called before a handover, while this node still owns the shard. It returns when
-	// running requests have finished or ctx is done. HandoverDone follows whether or not the
-	// handover succeeds. Handovers of one shard do not overlap.
+	// DrainShard is called before a handover, while this node still owns the shard. It must return
+	// when running requests have finished or ctx is done. HandoverDone is called afterwards, even
+	// if the handover fails. Handovers of one shard do not overlap.
 	DrainShard   func(ctx context.Context, shard placement.ShardID)
 	HandoverDone func(shard placement.ShardID)
 	// BeforeHandover is called just before a handover ends the epoch. Batches proposed before it
@@ -32,8 +32,8 @@ type Events struct {
 	EntryResolved func(shard placement.ShardID, batches, batchBytes int, latency time.Duration, err error)
 	// SnapshotTaken reports an attempt to sync a shard's state up to index and truncate its log.
 	SnapshotTaken func(shard placement.ShardID, index uint64, latency time.Duration, err error)
-	// SnapshotInstalled reports an attempt to restore a received snapshot. latency excludes the
-	// transfer.
+	// SnapshotInstalled reports an attempt to restore a received snapshot. The latency does not
+	// include the time spent receiving it.
 	SnapshotInstalled func(shard placement.ShardID, bytes int64, latency time.Duration, err error)
 	// ReplicaStopped reports that a replica stopped because it could not apply an entry or a
 	// snapshot.

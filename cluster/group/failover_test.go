@@ -107,7 +107,7 @@ func TestQuorumHandOverFails(t *testing.T) {
 		if err := g.Confirm(epoch); err != nil {
 			t.Errorf("confirm after a transfer for which there was no ticket = %v, want the lease to go on", err)
 		}
-		g.lead.transport.EndLease(term) // as if the ticket had arrived and TimeoutNow had been lost
+		g.lead.transport.EndLease(term) // simulate a transfer whose TimeoutNow request was lost
 		if err := g.Confirm(epoch); !errors.Is(err, ErrNotOwner) {
 			t.Errorf("confirm in a term without lease = %v, want ErrNotOwner", err)
 		}
@@ -247,8 +247,8 @@ func quorumPowerLoss(t *testing.T, seed uint64, f fault.Set) {
 	random := rand.New(rand.NewPCG(seed, 77))
 	h := batchlist.NewHistory(ErrRejected)
 	stop, stopped := make(chan struct{}), make(chan struct{})
-	// This channel is a lock that keeps the writer away from a restarting node. It is not a mutex,
-	// because waiting for a mutex would stop virtual time.
+	// This channel is a lock that stops the writer from proposing while nodes restart. It is not a
+	// mutex, because virtual time does not advance while a goroutine waits for a mutex.
 	turn := make(chan struct{}, 1)
 	go func() {
 		defer close(stopped)

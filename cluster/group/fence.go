@@ -9,9 +9,9 @@ import (
 
 const fenceVersion = 1
 
-// fence determines which entries may be applied. It holds the latest epoch, its term, and the
-// sequence number of its last entry. It is identical on all replicas at the same index, and is
-// stored as the state's header.
+// fence determines which entries may be applied. It holds the latest ownership epoch, that epoch's
+// term, and the sequence number of the last entry applied in it. Replicas that have applied the
+// same log index have the same fence. It is stored through StateMachine.Apply's header argument.
 type fence struct {
 	epoch uint64 // 0 before the first Open entry
 	term  uint64
@@ -21,8 +21,8 @@ type fence struct {
 // admit reports whether the entry at the given index and Raft term may be applied, and returns the
 // resulting fence.
 //
-// Checking the term is not enough. Raft rejects proposals during a leadership transfer, and accepts
-// them again in the same term if the transfer fails. The sequence number detects the gap.
+// Checking the term is not enough. Raft rejects proposals during a leadership transfer, but accepts
+// new ones in the same term if the transfer fails. The sequence number reveals the missing entries.
 func (f fence) admit(e entry, index, term uint64) (fence, bool) {
 	if e.term != term {
 		return f, false

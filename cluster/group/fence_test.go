@@ -50,7 +50,7 @@ func newLeaselessShard(t *testing.T, f fault.Set) *leaselessShard {
 	return tr
 }
 
-// join reconnects replica i to the others after cut.
+// join connects replica i to the other replicas.
 func (tr *leaselessShard) join(i int) {
 	for j, other := range tr.transports {
 		if i != j {
@@ -105,7 +105,8 @@ func (tr *leaselessShard) close() {
 	}
 }
 
-// owner waits until a replica other than except claims ownership, and returns its index and epoch.
+// owner waits until a replica claims ownership, and returns its index and epoch. It ignores the
+// replica with the given index.
 func (tr *leaselessShard) owner(except int) (int, uint64) {
 	tr.t.Helper()
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
@@ -119,8 +120,8 @@ func (tr *leaselessShard) owner(except int) (int, uint64) {
 	return 0, 0
 }
 
-// The owner is repeatedly partitioned with proposals in flight. Their outcome is unknown, none is
-// applied after the next Open entry, and all replicas converge.
+// The owner is repeatedly partitioned with proposals in flight. Those proposals have an unknown
+// outcome, but none of them is applied after the next epoch starts. All replicas converge.
 func TestReplicatedFence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tr := newLeaselessShard(t, fault.Set{})
@@ -177,8 +178,8 @@ func TestReplicatedFence(t *testing.T) {
 	})
 }
 
-// transferTries repeats the test, because scheduling decides whether a transfer rejects any
-// proposal.
+// transferTries is how often the transfer tests repeat. Depending on goroutine scheduling, a single
+// transfer may not reject any proposal.
 const transferTries = 20
 
 // After a failed transfer Raft accepts proposals again in the same term. No proposal that follows a
@@ -206,8 +207,8 @@ func TestFailedTransfer(t *testing.T) {
 	}
 }
 
-// With the fence disabled, the scenario of TestFailedTransfer must fail, because the term does not
-// change.
+// With the fence disabled, the scenario of TestFailedTransfer must fail. The term does not change
+// in that scenario, so only the fence can detect a missing entry.
 func TestFailedTransferDetectsMissingFence(t *testing.T) {
 	needsFaults(t)
 	found := false

@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// applyResult is the state machine's result for one log entry.
 type applyResult byte
 
 const (
@@ -82,7 +81,7 @@ type shardFSM struct {
 
 	// mu is held while the state changes, so that a snapshot always matches meta.
 	mu   sync.Mutex
-	meta raftlog.SnapshotMeta // describes the state; lags position until the log is replayed
+	meta raftlog.SnapshotMeta // describes the state; after a restart, it is outdated until the log is replayed
 }
 
 func newShardFSM(shard placement.ShardID, sm StateMachine, position uint64, f fence, from raftlog.SnapshotMeta,
@@ -142,10 +141,9 @@ func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 	return f.buffer.results
 }
 
-// decide reads a log entry and checks it against the fence.
 func (f *shardFSM) decide(now fence, l *raft.Log) (entry, fence, applyResult, error) {
 	if l.Type != raft.LogCommand {
-		return entry{}, now, resultApplied, nil // a configuration only advances the position
+		return entry{}, now, resultApplied, nil // a configuration entry changes no data, only the position
 	}
 	e, err := decodeEntry(l.Data)
 	if err != nil {
@@ -199,7 +197,6 @@ func (f *shardFSM) commit(next fence, index uint64, logs []*raft.Log) error {
 	return nil
 }
 
-// snapshot returns the current state and its metadata.
 func (f *shardFSM) snapshot() (Snapshot, raftlog.SnapshotMeta, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

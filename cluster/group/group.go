@@ -147,7 +147,6 @@ func (g *Group) prepare(h *SharedResources, snapshots *snapshotStore, bootstrap 
 	return nil
 }
 
-// start attaches the transport and starts the leader loop.
 func (g *Group) start(h *SharedResources, cfg Config) error {
 	g.proposals.raft = g.raft
 	if h.Faults.Has(fault.RejectProposals) {
@@ -182,7 +181,7 @@ func (g *Group) start(h *SharedResources, cfg Config) error {
 		cfg.Opened(g)
 	}
 	if g.members.current().Peers {
-		h.Elections.Wake() // the trigger can see the group only after Opened
+		h.Elections.Wake() // the trigger cannot see this group until cfg.Opened has registered it
 	}
 	g.loop = &leaderLoop{
 		shard: g.shard, raft: g.raft, health: g.health, members: g.members, proposals: g.proposals, handovers: g.handovers,
@@ -236,8 +235,8 @@ func (g *Group) Abort() { g.raft.Abort() }
 // ID returns the replica's ID.
 func (g *Group) ID() replica.ID { return g.me }
 
-// WaitReady waits until this replica owns its shard, if it is the only voter. Otherwise it returns
-// immediately. It fails if the replica stops or ctx is done.
+// WaitReady waits until this replica owns its shard. It fails if the replica stops or ctx is done.
+// It waits only if this replica is the group's only voter, and otherwise returns nil immediately.
 func (g *Group) WaitReady(ctx context.Context) error {
 	if !g.members.current().Alone {
 		return nil
@@ -250,8 +249,8 @@ func (g *Group) WaitReady(ctx context.Context) error {
 	}
 }
 
-// Propose submits a batch under the given ownership epoch. It calls done exactly once, possibly
-// before returning, with nil, ErrRejected or ErrUnknown. done must not block.
+// Propose submits a batch under the given ownership epoch. It calls the done callback exactly once,
+// possibly before returning, with nil, ErrRejected or ErrUnknown. The callback must not block.
 func (g *Group) Propose(epoch uint64, batch []byte, done func(error)) {
 	if err := g.proposals.enqueue(epoch, proposal{batch: batch, done: done}); err != nil {
 		done(err)
@@ -277,7 +276,7 @@ func (g *Group) Confirm(epoch uint64) error {
 }
 
 // Prove is like Confirm, but if there is no lease it proves ownership by committing an empty entry.
-// Concurrent calls can share one entry. done is called exactly once and must not block.
+// Concurrent calls can share one entry. The done callback runs exactly once and must not block.
 func (g *Group) Prove(epoch uint64, done func(error)) {
 	err := g.Confirm(epoch)
 	if err != nil {
@@ -318,7 +317,7 @@ type Status struct {
 
 // ReplicationStatus is the owner's view of a shard's replicas. It is zero on other nodes.
 type ReplicationStatus struct {
-	Wanted  int    // replicas in the wanted placement; set by the caller of Status
+	Wanted  int    // number of replicas that the shard should have; set by the caller of Status
 	Healthy int    // responding replicas, including the owner
 	Lag     uint64 // entries by which the slowest healthy replica lags
 }
@@ -343,8 +342,8 @@ func (g *Group) Status() Status {
 func (g *Group) Failed() error { return g.health.failed() }
 
 // Stalled reports whether the state machine is stuck or has failed. Raft keeps sending heartbeats
-// in both cases, so the transport must suppress them to let another replica take over. It takes no
-// lock.
+// in both cases, so the transport must suppress the heartbeats to let another replica take over.
+// Stalled takes no lock.
 func (g *Group) Stalled() bool { return g.health.failed() != nil || g.fsm.busy.exceeds(applyStall) }
 
 // Leader returns the node that leads the group, as far as this replica knows, or "".
@@ -370,7 +369,7 @@ func (g *Group) Owner() (node string, epoch uint64) {
 
 // replicaHealth records whether a replica is ready and whether it has stopped.
 type replicaHealth struct {
-	ready     chan struct{} // closed at the first epoch, on failure, or at startup if there are other voters
+	ready     chan struct{} // closed when the replica first owns the shard, stops, or starts with other voters
 	readyOnce sync.Once
 	failure   atomic.Pointer[error] // why the replica stopped
 }

@@ -83,7 +83,8 @@ func (h *handoverManager) toReplica(ctx context.Context, to raft.ServerID) error
 	}
 }
 
-// prepare finds a successor and drains the shard. After a slow drain it checks the successor again.
+// prepare finds a successor and drains the shard. If draining took long, the successor may have
+// failed in the meantime, so prepare checks it again.
 func (h *handoverManager) prepare(ctx context.Context, to raft.ServerID) (raft.ServerID, error) {
 	to, err := h.findSuccessor(ctx, to)
 	if err != nil {
@@ -102,8 +103,8 @@ func (h *handoverManager) prepare(ctx context.Context, to raft.ServerID) (raft.S
 	return to, nil
 }
 
-// drainContext limits a drain to maxDrainTime, and reserves enough of ctx's deadline for the
-// transfer.
+// drainContext returns a context that ends after maxDrainTime. If ctx has a deadline, the returned
+// context ends early enough to leave time for the leadership transfer.
 func (h *handoverManager) drainContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	end := time.Now().Add(maxDrainTime)
 	if whole, ok := ctx.Deadline(); ok {
@@ -117,10 +118,10 @@ func (h *handoverManager) drainContext(ctx context.Context) (context.Context, co
 // maxDrainTime limits how long slow requests can delay a handover.
 const maxDrainTime = 10 * time.Second
 
-// recheckDivisor sets how long a successor check stays valid, as a fraction of the heartbeat timeout.
+// A successor is checked again if draining took longer than heartbeat timeout / recheckDivisor.
 const recheckDivisor = 5
 
-// findSuccessor returns a voter that is ready to lead: the given one, or any if to is empty.
+// findSuccessor returns a voter that is ready to lead. If an ID is given, only that voter is tried.
 func (h *handoverManager) findSuccessor(ctx context.Context, to raft.ServerID) (raft.ServerID, error) {
 	if h.transport == nil {
 		return to, nil
@@ -176,7 +177,7 @@ func (h *handoverManager) transfer(next *handoverRequest) {
 				return
 			}
 		}
-		// End the lease first: voters do not wait for a timeout in the election that follows.
+		// End the lease first, because voters will elect the successor before the lease expires.
 		h.transport.EndLease(term)
 	}
 	var err error
@@ -203,8 +204,8 @@ func (h *handoverManager) await(transfer raft.Future) error {
 // transferTimeouts is the number of heartbeat timeouts that a leadership transfer may take.
 const transferTimeouts = 4
 
-// outcome interprets the result of a transfer. The successor can win its election before its
-// response arrives, so losing leadership counts as success regardless of err.
+// outcome interprets the result of a transfer. The successor can win its election before this node
+// receives its response. So if this replica has lost leadership, outcome ignores the error.
 func (h *handoverManager) outcome(term uint64, err error) error {
 	if err == nil || h.raft.State() != raft.Leader || h.raft.CurrentTerm() != term {
 		return nil

@@ -38,7 +38,7 @@ type testShard struct {
 	wrap            func(proposer) proposer // may be nil
 }
 
-// testNode is a node of a testShard. fs survives restarts.
+// testNode is a node of a testShard. Its file system survives restarts.
 type testNode struct {
 	id        replica.ID
 	fs        vfs.FS
@@ -46,12 +46,12 @@ type testNode struct {
 	transport *raftnet.Transport
 	db        *raftlog.DB
 	state     *batchlist.State
-	group     atomic.Pointer[Group] // the newest; closed after stop
+	group     atomic.Pointer[Group] // from the latest start; closed while the node is stopped
 
 	snapshots *Snapshotter
 	elections *ElectionTrigger
 	running   atomic.Bool
-	opened    bool // stop has resources to close
+	opened    bool // the node has resources that must be closed
 }
 
 type unlimitedSpace struct{}
@@ -191,7 +191,8 @@ func (q *testShard) close() {
 	}
 }
 
-// owner waits until a replica other than except owns the shard with a lease.
+// owner waits until a replica owns the shard and holds a lease. It ignores the replica with the
+// given index.
 func (q *testShard) owner(except int) (int, uint64) {
 	q.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
@@ -208,8 +209,7 @@ func (q *testShard) owner(except int) (int, uint64) {
 	return 0, 0
 }
 
-// write proposes a batch to the owner, wherever that is, until it is committed or
-// its outcome is unknown.
+// write proposes a batch to the current owner, and retries as long as the batch is rejected.
 func (q *testShard) write(h *batchlist.ProposalHistory, batch string) error {
 	q.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); {

@@ -26,7 +26,7 @@ type leaderLoop struct {
 	events        *Events
 	log           *slog.Logger
 	ownBeforeOpen bool // injected bug: fault.OwnBeforeOpen
-	leading       bool // as last reported to events
+	leading       bool // the value last passed to Events.LeadershipChanged
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -44,7 +44,6 @@ func (l *leaderLoop) close() {
 	l.running.Wait()
 }
 
-// run returns when ctx is done or the replica stops.
 func (l *leaderLoop) run(ctx context.Context) {
 	defer close(l.handovers.ended)
 	for ctx.Err() == nil && l.health.failed() == nil {
@@ -93,7 +92,6 @@ func (l *leaderLoop) pause(ctx context.Context) {
 	}
 }
 
-// open starts an ownership epoch in the given term and calls OwnershipChanged.
 func (l *leaderLoop) open(term uint64) bool {
 	if l.ownBeforeOpen {
 		l.proposals.begin(l.raft.LastIndex()+1, term)
@@ -114,7 +112,7 @@ func (l *leaderLoop) serve(ctx context.Context, term uint64) (*handoverRequest, 
 	for {
 		select {
 		case <-l.raft.LeaderCh():
-			// Read the term last, to detect leadership that was lost and regained.
+			// Check the term too, because leadership may have been lost and regained meanwhile.
 			if l.raft.State() != raft.Leader || l.raft.CurrentTerm() != term {
 				return nil, EndLostLeadership
 			}

@@ -48,7 +48,7 @@ func (r *staleReadChecker) write(stop <-chan struct{}) {
 			result := make(chan error, 1)
 			note := r.h.Record(epoch, name)
 			n.group.Load().Propose(epoch, []byte(name), func(err error) { note(err); result <- err })
-			// Two replicas may claim ownership. The partitioned one responds late.
+			// Wait in the background, because a partitioned former owner takes long to respond.
 			go func() {
 				if <-result == nil {
 					r.mu.Lock()

@@ -73,7 +73,8 @@ func (f lostFuture) Error() error  { return f.err }
 func (f lostFuture) Response() any { return nil }
 func (f lostFuture) Index() uint64 { return 0 }
 
-// dropEntries makes some batch entries fail with err. lost lists their positions in proposal order.
+// dropEntries makes the listed batch entries fail with err. Entries are numbered from 1 in the
+// order in which they are proposed.
 func dropEntries(err error, lost ...int) func(proposer) proposer {
 	return func(p proposer) proposer {
 		return &lossyProposer{proposer: p, err: err, lose: func(count int, e entry) bool {
@@ -111,7 +112,7 @@ func lostRun(t *testing.T, err error) (*batchlist.ProposalHistory, error) {
 		epoch, err := n.group.Load().Ownership()
 		if err != nil {
 			<-slots
-			time.Sleep(time.Millisecond) // until the next ownership
+			time.Sleep(time.Millisecond) // wait for the next epoch
 			continue
 		}
 		batch := fmt.Sprint(i)
@@ -241,7 +242,8 @@ func TestUnknownEntry(t *testing.T) {
 			t.Error("a stopped replica took a snapshot, which would truncate its log")
 		}
 
-		// The entry is still there, so the replica stops again: no entry is skipped.
+		// After a restart the entry is still in the log. The replica must stop again rather than
+		// skip it.
 		q.stop(0)
 		q.run(0, q.configuration(1))
 		again := n.group.Load()

@@ -49,8 +49,8 @@ func (m *membership) update(c raft.Configuration, index uint64) {
 	}
 }
 
-// configuration returns the index of the applied configuration, which raft.GetConfiguration does
-// not report. committed is false while a newer configuration is pending.
+// configuration returns the log index of the applied configuration, which raft.GetConfiguration
+// does not report. The second result is false while a newer configuration is pending.
 func (m *membership) configuration(r *raftlib.Raft) (index uint64, committed bool) {
 	now := m.current()
 	return now.Index, slices.Equal(now.Servers, r.GetConfiguration().Configuration().Servers)
@@ -67,7 +67,7 @@ type MembershipChange struct {
 	Ownership     uint64 `json:"ownership"`
 	Configuration uint64 `json:"configuration"`
 	// Round must be the latest rebalancer round in which the owner sent a report.
-	Round RebalanceRound `json:"look"` // the key that older nodes expect
+	Round RebalanceRound `json:"look"` // older nodes expect the JSON key "look"
 }
 
 // RebalanceRound identifies one pass of the rebalancer over all shards. Rounds are ordered by the control
@@ -108,7 +108,7 @@ type staleChangeGuard struct {
 }
 
 // report records a rebalancer round and returns the current epoch. It fails if the round is stale
-// or this replica is not the owner. Read-only callers pass the zero RebalanceRound.
+// or this replica is not the owner. Status queries pass the zero round, which is never recorded.
 func (c *staleChangeGuard) report(at RebalanceRound) (epoch uint64, busy, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +122,7 @@ func (c *staleChangeGuard) report(at RebalanceRound) (epoch uint64, busy, ok boo
 	return epoch, c.ongoing > 0, true
 }
 
-// begin admits a change. If it returns nil, the caller must call end.
+// begin registers a change, or rejects it as stale. If it returns nil, the caller must call end.
 func (c *staleChangeGuard) begin(next MembershipChange) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -191,8 +191,8 @@ func (g *Group) LeaderlessReport() (r MembershipReport, ok bool) {
 }
 
 // Change performs a membership change or a handover and waits for it. After an error the outcome is
-// unknown. ctx can cancel only a handover. A membership change remains in progress until it
-// commits, leadership is lost, or the replica is aborted.
+// unknown. Canceling ctx interrupts a handover, but not a membership change. A membership change
+// remains in progress until it commits, leadership is lost, or the replica is aborted.
 func (g *Group) Change(ctx context.Context, c MembershipChange) error {
 	if err := g.changes.begin(c); err != nil {
 		return err

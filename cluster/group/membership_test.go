@@ -176,7 +176,8 @@ func TestMembership(t *testing.T) {
 	}
 }
 
-// A failure releases the waiters, and marking a replica ready twice is harmless.
+// A replica's failure wakes those waiting for it to be ready. Marking it ready afterwards is
+// harmless.
 func TestHealth(t *testing.T) {
 	h := newReplicaHealth()
 	if h.failed() != nil {

@@ -11,9 +11,9 @@ import (
 const (
 	// MaxBatchBytes is the maximum size of a batch.
 	MaxBatchBytes = 16 << 20
-	// maxEntryBytes limits an entry, unless it holds a single larger batch.
+	// maxEntryBytes limits the size of an entry. A larger batch gets an entry of its own.
 	maxEntryBytes = 1 << 20
-	// maxShardBytes limits the unresolved batches of one shard.
+	// maxShardBytes limits the total size of one shard's batches that are awaiting their outcome.
 	maxShardBytes = 16 << 20
 )
 
@@ -23,7 +23,7 @@ const maxInflight = 4
 // proposal is a batch awaiting its outcome. done is called exactly once.
 type proposal struct {
 	batch   []byte
-	isProof bool // no batch; the commit itself proves ownership
+	isProof bool // sent by Prove; has no batch, because committing any entry proves ownership
 	done    func(error)
 }
 
@@ -77,7 +77,7 @@ func (q *proposalQueue) push(p proposal) {
 	q.waitingBytes += len(p.batch)
 }
 
-// gather dequeues as many waiting proposals as fit in an entry, and at least one.
+// gather dequeues as many waiting proposals as fit in an entry. It always takes at least one.
 func (q *proposalQueue) gather() (proposals []proposal, bytes int) {
 	count := 0
 	for _, p := range q.waiting {
@@ -119,7 +119,6 @@ func (q *proposalQueue) removeInflight(n uint64) *inflightEntry {
 	return nil
 }
 
-// dropWaiting removes and returns the proposals that were never submitted.
 func (q *proposalQueue) dropWaiting() []proposal {
 	dropped := q.waiting
 	q.waiting, q.waitingBytes = nil, 0

@@ -23,9 +23,9 @@ type proposer interface {
 	Wait(future raft.Future) error
 }
 
-// proposalPipeline holds a shard's unresolved proposals and their ownership epoch. Proposals are
+// proposalPipeline holds a shard's pending proposals and their ownership epoch. Proposals are
 // applied in arrival order. Once a proposal fails, no later proposal of the same epoch is applied.
-// Each proposal is resolved exactly once.
+// Each proposal is resolved exactly once, by calling its done callback with the outcome.
 type proposalPipeline struct {
 	// Set once, before the first ownership epoch starts.
 	raft       proposer
@@ -39,7 +39,7 @@ type proposalPipeline struct {
 	mu       sync.Mutex // guards the following fields
 	own      ownershipState
 	queue    proposalQueue
-	watching bool // watch is armed
+	watching bool // the watch timer is running
 }
 
 func newProposalPipeline(budget *InflightBudget, space DiskSpace, alone func() bool,
@@ -135,8 +135,8 @@ func (p *proposalPipeline) submitLocked() {
 	}
 }
 
-// applied resolves an entry with the state machine's result, on Raft's apply goroutine. It ignores
-// entries of other epochs.
+// applied reports the state machine's result for an entry to the entry's proposers. It runs on
+// Raft's apply goroutine and ignores entries of other epochs.
 func (p *proposalPipeline) applied(e entry, o applyResult) {
 	p.mu.Lock()
 	var f *inflightEntry
@@ -246,8 +246,9 @@ func (p *proposalPipeline) end(drain bool, failure func() error) (epoch uint64) 
 	return epoch
 }
 
-// drain waits until all accepted proposals are applied or one fails. If Raft has finished with an
-// entry that is still in the queue, this replica will never apply it. The end method resolves it.
+// drain waits until all accepted proposals are applied or one fails. If an entry is still in the
+// queue after its Raft future has completed, this replica will never apply it. In that case drain
+// returns, and the caller resolves the entry.
 func (p *proposalPipeline) drain(failure func() error) {
 	var waited *inflightEntry
 	for {
@@ -264,7 +265,6 @@ func (p *proposalPipeline) drain(failure func() error) {
 	}
 }
 
-// bytes returns the total size of the unresolved batches.
 func (p *proposalPipeline) bytes() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -307,7 +307,6 @@ func (o *ownershipState) accept(epoch uint64) error {
 	return nil
 }
 
-// proposed reports whether the entry was proposed under this ownership.
 func (o *ownershipState) proposed(e entry) bool { return e.epoch == o.epoch && e.term == o.term }
 
 const rejectEvery = 16

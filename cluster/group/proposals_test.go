@@ -79,7 +79,8 @@ func TestProposalsInOrder(t *testing.T) {
 	}
 }
 
-// A rejected entry closes the epoch to new proposals and signals the leader loop.
+// After an entry is rejected, the pipeline accepts no more proposals in that epoch and wakes the
+// leader loop.
 func TestProposalsAfterALoss(t *testing.T) {
 	p, log := newTestPipeline(true)
 	results := make(chan error, 2)

@@ -45,8 +45,8 @@ func TestFailoverTime(t *testing.T) {
 	})
 }
 
-// A follower that is behind the truncated log receives a snapshot under load, and survives a
-// restart.
+// A follower that needs entries that the leader has already truncated catches up from a snapshot
+// while writes continue. Its state survives a restart.
 func TestQuorumCatchesUpBySnapshot(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long")

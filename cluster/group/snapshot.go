@@ -18,8 +18,8 @@ import (
 var (
 	errNoContent   = errors.New("cluster: snapshot has no content")
 	errOldSnapshot = errors.New("cluster: snapshot is older than the state")
-	// errNotReplayed means that the state's term and configuration are not yet known after a
-	// restart.
+	// errNotReplayed means that a restarted replica cannot provide a snapshot yet. It learns the
+	// snapshot's term and configuration only by replaying its log.
 	errNotReplayed = errors.New("cluster: the log has not been replayed yet")
 )
 
@@ -130,9 +130,9 @@ func (s *snapshotSink) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// Close implements raft.SnapshotSink. For a local snapshot it stores the metadata. This must follow
-// Persist, or a power loss could leave a gap between state and log. For a received snapshot it
-// syncs the file and sets the pending-install marker.
+// Close implements raft.SnapshotSink. For a local snapshot it stores the metadata. Persist must
+// have synced the state first, or a power loss could leave a gap between state and log. For a
+// received snapshot, Close syncs the file and sets the pending-install marker.
 func (s *snapshotSink) Close() error {
 	if s.ended {
 		return nil
@@ -200,8 +200,8 @@ func (s *snapshotStore) recoverInstall() error {
 
 func (s *snapshotStore) resumeInstall(received raftlog.SnapshotMeta) error {
 	if received.Index <= s.fsm.position.Load() {
-		// Either the install crashed just before its last step, or the snapshot was rejected as
-		// stale. The log already covers the index of a stale snapshot.
+		// Either the node crashed just before the last step of the install, or the snapshot was
+		// rejected as stale. If the log already reaches the snapshot's index, it was stale.
 		snap, err := s.log.Snapshot()
 		if err != nil {
 			return err

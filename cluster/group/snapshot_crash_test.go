@@ -46,7 +46,7 @@ func installServers() raft.Configuration {
 	return raft.Configuration{Servers: append(leader.Configuration().Servers, installMe().Configuration().Servers...)}
 }
 
-// newInstallRun takes the snapshot from another replica's state.
+// newInstallRun builds the state of a leader and takes the snapshot that the follower will install.
 func newInstallRun(t *testing.T, f fault.Set, noSync bool, seed int64) *installRun {
 	t.Helper()
 	r := &installRun{faults: f, noSync: noSync, disk: testdisk.NewCrashFS(vfs.NewCrashableMem(), seed)}
@@ -177,7 +177,7 @@ func (r *installRun) load(t *testing.T) {
 	if err := content.Close(); err != nil {
 		t.Fatal(err)
 	}
-	r.disk.MaybeCrash() // the last crash: everything is done
+	r.disk.MaybeCrash() // capture a final image after the completed install
 }
 
 // verifyRecovery starts the replica from a crash image. It must have either the old state and log,
@@ -249,7 +249,8 @@ func TestInstallCrashDetectsInjectedBugs(t *testing.T) {
 		{"state not synced before the log is reset", fault.Set{}, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			// Only one sync exposes the bug, and unsynced data may survive by chance.
+			// Try many seeds. Only a crash at one particular sync exposes the bug, and even then
+			// the unsynced data may survive by chance.
 			for seed := range int64(20) {
 				r := newInstallRun(t, tt.faults, tt.noSync, seed)
 				r.load(t)

@@ -73,7 +73,7 @@ func TestCloseDoesNotWaitForStalledQuorum(t *testing.T) {
 			t.Helper()
 			written, changed, closed := make(chan error, 1), make(chan error, 2), make(chan error, 1)
 			leader.Propose(epoch, []byte("x"), func(err error) { written <- err })
-			for range cap(changed) { // one waits for its commit, the other for its turn
+			for range cap(changed) { // the first change waits to commit, and the second waits behind it
 				go func() {
 					changed <- leader.Change(context.Background(), MembershipChange{Kind: stepAdd, Replica: "n9/0000000000000009/9", Ownership: epoch})
 				}()

@@ -56,8 +56,8 @@ func (h *ProposalHistory) Record(ownership uint64, batch string) func(error) {
 }
 
 // Check verifies the applied batches against the history. Every acknowledged batch must have been
-// applied, and none that was rejected or never proposed. Batches must appear once, in proposal
-// order, and without gaps within an ownership epoch.
+// applied. A batch that was rejected or never proposed must not have been applied. Batches must
+// appear once, in proposal order, and without gaps within an ownership epoch.
 func (h *ProposalHistory) Check(state []string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

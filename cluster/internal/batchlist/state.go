@@ -26,7 +26,7 @@ type State struct {
 	mu     sync.Mutex // guards the following fields
 	counts map[uint32]uint64
 	fail   error         // returned by Apply
-	slow   time.Duration // before Apply
+	slow   time.Duration // delay before each Apply
 
 	RestoreNoSync bool // injected bug: Restore does not sync
 }

@@ -30,7 +30,7 @@ type Reader struct {
 	failed bool
 }
 
-// NewReader returns a Reader whose results alias data.
+// NewReader returns a Reader. The slices that the Reader returns share memory with the input.
 func NewReader(data []byte) Reader { return Reader{left: data} }
 
 // Fail marks the input as invalid.
@@ -89,8 +89,8 @@ func (r *Reader) Bytes() []byte {
 func (r *Reader) Rest() []byte { return r.Next(len(r.left)) }
 
 // RecoverCorrupt runs f and converts a panic into ErrCorrupt. Storage libraries panic on damaged
-// files, and reading a truncated memory-mapped file causes a fault. The what argument names the
-// files in the error.
+// files, and reading a truncated memory-mapped file causes a memory fault. The first argument
+// describes the files for the error message.
 func RecoverCorrupt(what string, f func() error) (err error) {
 	before := debug.SetPanicOnFault(true)
 	defer debug.SetPanicOnFault(before)

@@ -17,12 +17,12 @@ var _ raft.ConfigurationStore = (*fsm)(nil)
 
 // fsm applies the control group's commands and configuration changes to the table.
 type fsm struct {
-	// fatal does not return. A node that cannot read the table does not know which replicas to
-	// hold.
+	// fatal stops the node when the table cannot be read, because the node then does not know which
+	// replicas to hold. It does not return.
 	fatal func(error)
 	node  string
 	level int // highest feature level that this node supports
-	// Once opened is set, errors are fatal. Open returns the errors that occur before then.
+	// opened is set when Open succeeds. Open returns any earlier error; later errors are fatal.
 	opened  atomic.Bool
 	changed func() // called after each change of the table; must not block
 
@@ -78,8 +78,7 @@ func (f *fsm) publish(t *table.Table) {
 	f.changed()
 }
 
-// StoreConfiguration implements raft.ConfigurationStore: the configuration is
-// committed.
+// StoreConfiguration implements raft.ConfigurationStore. It records a committed configuration.
 func (f *fsm) StoreConfiguration(index uint64, c raft.Configuration) {
 	f.mu.Lock()
 	next := *f.table

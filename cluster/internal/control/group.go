@@ -30,13 +30,13 @@ const trailingLogs = 1024
 // before it starts from its saved table.
 const leaderWaitHeartbeats = 10
 
-// isolatedWaitFactor multiplies the wait for a control leader while the node sees no peer.
+// A node that sees no peer waits isolatedWaitFactor times as long for a control leader.
 const isolatedWaitFactor = 4
 
 // commitTimeout is how soon an idle follower learns of a commit.
 const commitTimeout = 200 * time.Millisecond
 
-// A waiting node logs the reason after waitLogDelay and then every waitLogInterval.
+// A node logs why it is waiting, first after waitLogDelay and then every waitLogInterval.
 const (
 	waitLogDelay    = time.Second
 	waitLogInterval = 5 * time.Second
@@ -76,7 +76,7 @@ type Config struct {
 	FeatureLevel int                       // highest level that this node supports
 	Changed      func()                    // called when the table has changed; must not block
 	HasLivePeer  func() bool               // nil on a standalone node
-	DescribeWait func(*table.Table) string // explains a wait in the log; may be nil
+	DescribeWait func(*table.Table) string // tells the log what the node is waiting for; may be nil
 	Log          *slog.Logger
 	Fatal        func(error) // see cluster.Config
 }
@@ -122,11 +122,11 @@ func Open(ctx context.Context, cfg Config) (*Group, error) {
 
 func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 	conf := raftlib.Config(cfg.Me.ServerID(), cfg.Timeout, 0, log)
-	conf.NoSnapshotRestoreOnStart = false // the FSM is in memory
+	conf.NoSnapshotRestoreOnStart = false // the table is kept in memory, so each start must restore it
 	conf.SnapshotInterval = raft.DefaultConfig().SnapshotInterval
 	conf.SnapshotThreshold = raft.DefaultConfig().SnapshotThreshold
 	conf.TrailingLogs = trailingLogs
-	conf.CommitTimeout = max(commitTimeout, cfg.Timeout/4) // larger only in tests
+	conf.CommitTimeout = max(commitTimeout, cfg.Timeout/4) // exceeds commitTimeout only in tests with long timeouts
 	empty, err := raftlib.IsNew(store, store)
 	if err != nil {
 		return fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
@@ -193,8 +193,8 @@ func (g *Group) initTable(ctx context.Context, cfg Config) error {
 			dir.Identity().DirectoryID, codec.ErrCorrupt)
 	}
 	g.fsm.opened.Store(true)
-	// If the node crashed just after committing FormCluster, the table has a cluster ID but the
-	// data directory does not. The next start resumes here.
+	// The data directory has no cluster ID yet if the node is new, or if it crashed just after
+	// committing FormCluster. There is then nothing to compare with the table.
 	if dir.Identity().ClusterID == "" {
 		return nil // cluster.Open records the ID
 	}
@@ -205,12 +205,12 @@ func (g *Group) initTable(ctx context.Context, cfg Config) error {
 	return nil
 }
 
-// awaitLeader waits until this node has a current table. A leader must have applied its log. A
-// follower must know a leader and appear in the table. Shards work without a control leader, so a
-// node with a saved table eventually stops waiting and returns with leaderless set.
+// awaitLeader waits until this node has a current table. If the node is the leader, it must have
+// applied its log. Otherwise it must know the leader and be listed in the table. Shards work
+// without a control leader, so a node with a saved table eventually stops waiting and returns true.
 //
-// The wait is longer while no peer is visible, because a peer could report that this node was
-// removed. A node that the saved table shows as decommissioned never stops waiting.
+// A node that sees no peer waits longer, because only a peer can tell it that it has been removed.
+// If the saved table shows that the node is decommissioned, the wait has no time limit.
 func (g *Group) awaitLeader(ctx context.Context, cfg Config) (leaderless bool, err error) {
 	dir := cfg.Dir
 	usual := leaderWaitHeartbeats * cfg.Timeout
@@ -316,8 +316,8 @@ func (g *Group) Table() *table.Table {
 	return t
 }
 
-// configuration returns the index of the latest committed configuration. committed is false while a
-// change is in flight.
+// configuration returns the log index of the latest committed configuration. The second result is
+// false while a newer configuration is pending.
 func (g *Group) configuration() (index uint64, committed bool) {
 	now := g.Table().Configuration
 	return now.Index, slices.Equal(now.Servers, raftlib.StoredServers(g.raft.GetConfiguration().Configuration()))
@@ -342,7 +342,7 @@ func (g *Group) FeatureLevel() int {
 	}
 	level := g.Table().FeatureLevel
 	if level >= g.fsm.level {
-		g.atMaxLevel.Store(true) // avoids the lock from now on
+		g.atMaxLevel.Store(true) // the level cannot rise further, so later calls skip the table's lock
 	}
 	return level
 }
@@ -364,7 +364,7 @@ func (g *Group) Resign(ctx context.Context) error {
 	return g.transferLeadership(ctx, "")
 }
 
-// transferLeadership transfers leadership to the given voter, or to any voter if to is empty.
+// transferLeadership transfers leadership to the given voter, or to any voter if the ID is empty.
 func (g *Group) transferLeadership(ctx context.Context, to raft.ServerID) error {
 	next, err := g.port.FindSuccessor(ctx, to, g.raft.LastIndex())
 	if err == nil {

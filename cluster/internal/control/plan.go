@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// planNodeStates returns the node state changes that are due. A node that is down for the grace
-// period becomes Gone, if enough nodes remain. A Gone node that returns becomes In. A leaving node
-// becomes Left once it holds no replicas.
+// planNodeStates returns the node state changes that are due. A node that has been down for the
+// grace period changes to table.Gone, if enough nodes remain. If it returns, it changes back to
+// table.In. A leaving node changes to table.Left once it holds no replicas.
 func planNodeStates(t *table.Table, alive map[string]bool, downSince map[string]time.Time, now time.Time,
 	grace time.Duration,
 ) (all []table.SetNodeState) {

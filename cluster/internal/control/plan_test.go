@@ -27,7 +27,7 @@ func TestPlanNodeStates(t *testing.T) {
 		t     *table.Table
 		away  string
 		since time.Duration
-		want  table.NodeState // new state of a; In means no change
+		want  table.NodeState // new state of node a; table.In means no change
 	}{
 		{"all nodes present", nodes(table.In, table.In, table.In, table.In), "", 0, table.In},
 		{"away for a moment", nodes(table.In, table.In, table.In, table.In), "a", time.Second, table.In},

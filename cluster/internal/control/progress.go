@@ -26,7 +26,7 @@ type ShardStep struct {
 	Node  placement.NodeID
 }
 
-// progressOf summarizes steps, which is indexed by shard.
+// progressOf summarizes the steps of a round. The slice is indexed by shard.
 func progressOf(steps []placement.Step) RebalanceProgress {
 	m := RebalanceProgress{Settled: true}
 	for i, step := range steps {
@@ -51,7 +51,7 @@ type progressLogger struct {
 	seen       map[placement.ShardID]bool // shards that made a step
 	lost       map[placement.ShardID]bool // shards whose quorum was lost as of the last round
 
-	failing time.Time // first failure or last warning; zero after a successful round
+	failing time.Time // when the failures began or were last logged as a warning; zero after a successful round
 }
 
 func newProgressLogger(log *slog.Logger) *progressLogger {
@@ -74,7 +74,7 @@ func (l *progressLogger) logLostShards(steps []placement.Step) {
 	l.lost = lost
 }
 
-// logProgress logs a round's progress. It stays silent if shards merely wait for a short time.
+// logProgress logs a round's progress. It logs nothing if shards only wait briefly and none moves.
 func (l *progressLogger) logProgress(m RebalanceProgress, now time.Time) {
 	left, moved := 0, len(l.seen)
 	for _, move := range m.Steps {
@@ -104,8 +104,8 @@ func (l *progressLogger) logProgress(m RebalanceProgress, now time.Time) {
 	}
 }
 
-// logError records the result of a round. Rounds fail briefly whenever a node restarts, so only
-// persistent failure is a warning.
+// logError logs the error of a round. Rounds fail briefly whenever a node restarts, so it logs at
+// debug level, and warns only if the failures last for progressLogInterval.
 func (l *progressLogger) logError(err error, now time.Time) {
 	const text = "rebalance step failed"
 	switch {

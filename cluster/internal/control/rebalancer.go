@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// The time between rounds while shards are moving, and while no work remains.
+	// Rounds run every activeInterval while shards are moving, and every idleInterval otherwise.
 	activeInterval = 250 * time.Millisecond
 	idleInterval   = 5 * time.Second
 	// MaxConcurrentRPCs limits the fan-out of requests to other nodes.
@@ -51,8 +51,8 @@ type RebalancerConfig struct {
 }
 
 // Rebalancer changes the control group and the shards' Raft groups to match the cluster table. In
-// each round it makes at most one change per group. It is active only on the control leader. The
-// table is its only durable state, so leadership may change at any time.
+// each round it makes at most one change per group. It is active only on the control leader. All
+// its durable state is in the table, so a new control leader can take over at any time.
 type Rebalancer struct {
 	// Immutable.
 	cfg          RebalancerConfig
@@ -63,7 +63,7 @@ type Rebalancer struct {
 	cancel       context.CancelFunc
 	running      sync.WaitGroup
 
-	// Owned by run.
+	// Used only by the run goroutine.
 	state       rebalancerTermState
 	progressLog *progressLogger
 
@@ -235,7 +235,7 @@ func (rb *Rebalancer) updatePlacement() error {
 	return nil
 }
 
-// raiseFeatureLevel raises the level if all members reported a higher one in this round.
+// raiseFeatureLevel raises the cluster's level if all members reported support for a higher one.
 func (rb *Rebalancer) raiseFeatureLevel() error {
 	t := rb.group.Table()
 	c := planFeatureLevel(t, rb.state.levels)
@@ -323,7 +323,7 @@ func (rb *Rebalancer) removeLeftNodes(nodes []voterCandidate) error {
 func (rb *Rebalancer) stepShards(ctx context.Context) (RebalanceProgress, error) {
 	t := rb.group.Table()
 	steps := make([]placement.Step, len(t.Shards))
-	numbers := make(map[placement.ShardID]uint64) // shards to step, with the number of a replica to add
+	numbers := make(map[placement.ShardID]uint64) // shards that have a step to run; the value is the new replica's number, or 0
 	errs := make([]error, len(t.Shards))
 	ownerless := 0
 	for i := range t.Shards {
@@ -383,8 +383,8 @@ func (rb *Rebalancer) executeSteps(ctx context.Context, steps []placement.Step, 
 }
 
 // prepareStep updates the table before a step. It drops replicas that have left the Raft group. If
-// the step adds a replica, prepareStep assigns its number, which makes the target node open the
-// replica.
+// the step adds a replica, prepareStep enters that replica in the table and returns its number. The
+// target node opens the replica when it sees the new table.
 func (rb *Rebalancer) prepareStep(t *table.Table, r group.MembershipReport, step *placement.Step) (number uint64, err error) {
 	if r.Busy {
 		return 0, nil
@@ -436,7 +436,6 @@ func (rb *Rebalancer) allocateReplica(t *table.Table, shard placement.ShardID, s
 	return added.Number, nil
 }
 
-// executeStep asks the shard's owner to execute a step.
 func (rb *Rebalancer) executeStep(ctx context.Context, shard placement.ShardID, o ShardReport, step placement.Step, number uint64) error {
 	t := rb.group.Table()
 	c := group.MembershipChange{

@@ -16,10 +16,10 @@ type rebalancerTermState struct {
 	roundReports // of the current round
 
 	round     group.RebalanceRound // the current round
-	alive     map[string]bool      // gossip state in this round
+	alive     map[string]bool      // by node: whether gossip saw it alive in this round
 	downSince map[string]time.Time
 	fresh     map[uint64]bool // numbers of new replicas that no owner has reported yet
-	placed    string          // the member list of the last placement
+	placed    string          // the members for which the placement was last computed
 }
 
 func newLeaderState(term uint64) rebalancerTermState {
@@ -51,8 +51,8 @@ type NodeReport struct {
 	// Owned has a report for each replica on the node that either owns its shard or knows no
 	// leader.
 	Owned []group.MembershipReport
-	// Lost lists the numbers of replicas that lost data. Stopped lists replicas that need an
-	// operator and must not be promoted or made leader.
+	// Lost lists the numbers of replicas that lost data. Stopped lists replicas whose state machine
+	// failed. Stopped replicas must not be promoted or made leader until an operator repairs them.
 	Lost    []uint64
 	Stopped []uint64
 	// Draining means that the node must not receive leadership.
@@ -126,9 +126,9 @@ func (r *roundReports) placementGroup(t *table.Table, report group.MembershipRep
 	return g
 }
 
-// diffReplicas compares a shard's replicas in the table with its Raft configuration. drops lists
-// the replica numbers to delete from the table. If the step adds a replica that already has a
-// number, waiting is that number; otherwise it is 0.
+// diffReplicas compares a shard's replicas in the table with its Raft configuration. It returns the
+// numbers of the replicas to delete from the table. If the step adds a replica that is already in
+// the table, the second result is that replica's number; otherwise it is 0.
 func (s *rebalancerTermState) diffReplicas(shard table.Shard, r group.MembershipReport, step placement.Step,
 	gone func(table.Replica) bool,
 ) (drops []uint64, waiting uint64, err error) {
@@ -140,7 +140,7 @@ func (s *rebalancerTermState) diffReplicas(shard table.Shard, r group.Membership
 		present := slices.ContainsFunc(r.Replicas, func(have raftlib.ReplicaReport) bool { return have.ID == id.ServerID() })
 		switch {
 		case present && s.lost[replica.Number] && step.Kind != placement.StepLost:
-			drops = append(drops, replica.Number) // frees its node for a replacement
+			drops = append(drops, replica.Number) // lets the same node host a replacement replica
 		case present:
 		case s.fresh[replica.Number] && step.Kind == placement.StepAddNonvoter && string(step.Node) == replica.Node && !gone(replica):
 			waiting = replica.Number

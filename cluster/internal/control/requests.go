@@ -23,7 +23,7 @@ type Response struct {
 	Joined     *JoinResponse       `json:"join,omitempty"`
 	Membership *MembershipResponse `json:"known,omitempty"`
 	// FeatureLevel is the highest level that the responder supports; 0 means level 1. If a join was
-	// rejected, it is the cluster's level instead.
+	// rejected because the joining node is too old, the field holds the cluster's level instead.
 	FeatureLevel int `json:"feature_level,omitempty"`
 }
 
@@ -50,8 +50,8 @@ type JoinResponse struct {
 	Control uint64 `json:"control"`
 }
 
-// Join adds a node to the cluster or redirects to the leader. It is idempotent for each data
-// directory.
+// Join adds a node to the cluster or redirects to the leader. A repeated request from the same data
+// directory gets the same response.
 func (g *Group) Join(req *table.JoinNode, isAlive func(replica.DirectoryID) bool) Response {
 	if resp, ok := g.requireLeader(); !ok {
 		return resp

@@ -11,19 +11,19 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// savedTablePath holds the newest table that this node has acted on.
+// savedTablePath holds the newest table that this node has used to open or delete replicas.
 //
-// After a restart, raft applies nothing until a leader reports the commit index, and then replays
-// the log from the last snapshot. Acting on an intermediate table could bootstrap a shard a second
-// time, after its founding replica was deleted. A node therefore saves each table before acting on
-// it and never acts on an older one. The saved table also lets it start without a control leader.
+// After a restart, Raft replays the log from the last snapshot, which produces a series of outdated
+// tables. One of them may still list a shard's founding replica, which this node has since deleted.
+// Opening that replica would bootstrap the shard a second time. A node therefore saves each table
+// before using it and never uses an older one. Replay needs a control leader, so the saved table
+// also lets the node start when there is none.
 const savedTablePath = datadir.ControlDir + "/table.json"
 
-// savedMetadataPath holds the cluster metadata, which is at least as new as the saved table. It is
-// a separate file because the table can change hundreds of times per second.
+// savedMetadataPath holds the cluster metadata, which is at least as new as the saved table. A
+// separate file avoids rewriting it with the table, which can change hundreds of times per second.
 const savedMetadataPath = datadir.ControlDir + "/documents.json"
 
-// loadTable returns the saved table, or nil.
 func loadTable(d *datadir.Dir) (*table.Table, error) {
 	data, err := d.Read(savedTablePath)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -59,7 +59,7 @@ func loadMetadata(d *datadir.Dir) (metadata table.MetadataSet, err error) {
 	return metadata, nil
 }
 
-// SaveTable durably saves t without its metadata. Call it before acting on t.
+// SaveTable durably saves t without its metadata. Call it before opening or deleting replicas.
 func SaveTable(d *datadir.Dir, t *table.Table) error {
 	placed := *t
 	placed.Metadata = table.MetadataSet{}

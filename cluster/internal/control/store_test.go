@@ -84,7 +84,7 @@ func TestVoteIsAtomic(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := control.Close(); err != nil { // each of its writes is synced
+		if err := control.Close(); err != nil { // equivalent to a crash, because this store syncs every write
 			t.Fatal(err)
 		}
 		if control, err = openFileStore(vfs.Default, dir, slog.New(slog.DiscardHandler)); err != nil {

@@ -24,7 +24,7 @@ type voterCandidate struct {
 	id   raft.ServerID
 	name string
 	zone string
-	// state is Left for a replica that is not in the table.
+	// state is the node's state in the table, or table.Left if the table does not list the replica.
 	state table.NodeState
 
 	present  bool // in the configuration
@@ -75,8 +75,9 @@ func nextStep(nodes []voterCandidate, leader raft.ServerID) (placement.StepKind,
 	return retireVoter(nodes, target, leader)
 }
 
-// retireVoter demotes or removes one surplus voter. It picks voters on departed nodes first, then
-// unhealthy voters. If the leader itself is surplus, it first transfers leadership.
+// retireVoter returns a step that demotes or removes one voter that is not in the target set. It
+// picks voters on departed nodes first, then unhealthy voters. If it picks the leader, it returns a
+// leadership transfer instead.
 func retireVoter(nodes []voterCandidate, target []raft.ServerID, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
 	var surplus []voterCandidate
 	for _, n := range nodes {
@@ -148,7 +149,7 @@ func chooseVoters(nodes []voterCandidate, leader raft.ServerID) []raft.ServerID 
 	return target
 }
 
-// voterRank orders candidate voters lexicographically.
+// voterRank holds the criteria of chooseVoters, most important first. Higher values are preferred.
 type voterRank [4]int
 
 func (p voterRank) above(other voterRank) bool {

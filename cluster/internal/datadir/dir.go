@@ -39,7 +39,7 @@ const directoryVersion = 1
 const (
 	IdentityFile = "holdfast.json"
 	lockFile     = "LOCK" // locked while a process has the directory open
-	pidFile      = "PID"  // names that process in ErrDirectoryInUse
+	pidFile      = "PID"  // holds that process's ID, for the message of ErrDirectoryInUse
 	ControlDir   = "control"
 	LogDir       = "log"
 	SnapshotDir  = "snapshots"
@@ -58,8 +58,8 @@ type Identity struct {
 	HeartbeatMS int64 `json:"heartbeat_ms,omitempty"`
 	// Control is the node's replica number in the control group, or 0 if it formed the cluster.
 	Control uint64 `json:"control,omitempty"`
-	// Joining is the ID of the cluster that accepted this node, until ClusterID is set. It prevents
-	// a node with partially replicated data from joining a different cluster.
+	// Joining is the ID of the cluster that accepted this node. It is cleared once ClusterID is
+	// set. It prevents a node with partially replicated data from joining a different cluster.
 	Joining string `json:"joining,omitempty"`
 }
 
@@ -134,7 +134,6 @@ func (d *Dir) load(name, defaultName string) error {
 	return d.makeSubdirs()
 }
 
-// create writes the identity of a new directory.
 func (d *Dir) create(name string) error {
 	if name == "" {
 		return fmt.Errorf("cluster: create data directory %s: a new node needs a name", d.path)
@@ -175,7 +174,7 @@ func (d *Dir) SetJoining(id string, control uint64) error {
 	return d.store(next)
 }
 
-// store atomically replaces the identity file if next differs from it.
+// store atomically replaces the identity file, unless the identity is unchanged.
 func (d *Dir) store(next Identity) error {
 	if next == d.Identity() {
 		return nil
@@ -268,7 +267,6 @@ func checkForeign(fsys vfs.FS, path string) error {
 	return nil
 }
 
-// lockHolder describes the process named in the PID file, if any.
 func lockHolder(fsys vfs.FS, path string) string {
 	data, err := readFile(fsys, path)
 	pid := strings.TrimSpace(string(data))

@@ -39,15 +39,15 @@ type SpaceMonitor struct {
 	running sync.WaitGroup
 
 	left    atomic.Int64 // estimated bytes above the reserve
-	half    atomic.Int64 // half the measured headroom; measure again below it
+	half    atomic.Int64 // half of the last measured headroom; with less remaining, Take measures again
 	checked atomic.Int64 // time of the last measurement, in Unix nanoseconds
 	full    atomic.Bool
 	free    atomic.Uint64 // free and size are 0 if unknown
 	size    atomic.Uint64
 }
 
-// Usage returns the last measurement in bytes, or zeros if the file system provides none. A stale
-// measurement is refreshed in the background, since the disk may hang.
+// Usage returns the last measured free and total bytes, or zeros if the file system does not report
+// them. It refreshes a stale measurement in the background, so a hung disk cannot block the caller.
 func (s *SpaceMonitor) Usage() (free, size uint64) {
 	if time.Now().UnixNano()-s.checked.Load() > int64(checkPeriod) {
 		s.requestRefresh()
@@ -58,8 +58,8 @@ func (s *SpaceMonitor) Usage() (free, size uint64) {
 // Full reports whether writes are being rejected for lack of space.
 func (s *SpaceMonitor) Full() bool { return s.full.Load() }
 
-// Open starts monitoring the file system of dir. full is called whenever free space crosses
-// reserve, which is in bytes.
+// Open starts monitoring the file system of dir. The callback is called whenever free space falls
+// below the reserve or recovers. The reserve is given in bytes.
 func Open(fsys vfs.FS, dir string, reserve uint64, log *slog.Logger, full func(full bool, free uint64)) (*SpaceMonitor, error) {
 	s := &SpaceMonitor{
 		fs: fsys, dir: dir, reserve: reserve, log: log, changed: full,
@@ -78,7 +78,7 @@ func (s *SpaceMonitor) CheckSize(isNew bool) error {
 	free, size := s.free.Load(), s.size.Load()
 	switch {
 	case size == 0:
-		return nil // unknown
+		return nil // the file system does not report its size
 	case size < MinBytes:
 		return fmt.Errorf("cluster: the file system of %s has %d MiB, and a node needs at least %d MiB: choose a larger one",
 			s.dir, size>>20, MinBytes>>20)
@@ -102,7 +102,6 @@ func (s *SpaceMonitor) Take(bytes int64) bool {
 	return left >= 0 && !s.full.Load()
 }
 
-// requestRefresh does not block.
 func (s *SpaceMonitor) requestRefresh() {
 	select {
 	case s.wake <- struct{}{}:

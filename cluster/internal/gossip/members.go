@@ -26,12 +26,12 @@ type Member struct {
 	PeerAddr string // address of the peer listener
 	Alive    bool
 	Cluster  string // empty until the node has joined a cluster
-	// Directory identifies the data directory. A new directory begins again at start number 1.
+	// Directory identifies the data directory. Start counts from 1 again in a new directory.
 	Directory replica.DirectoryID
 
 	gossipAddr string
 	since      time.Time // when Alive last changed
-	unverified bool      // was dead and is reported alive; see MarkVerified
+	unverified bool      // was dead, and gossip now reports it alive; see MarkVerified
 }
 
 // outranks decides between two members with the same node name, and reports whether m wins. A
@@ -58,7 +58,7 @@ type Config struct {
 	Keys         *Keys  // nil disables encryption
 	Transport    memberlist.Transport
 	Changed      func() // called when a member changes; must not block
-	OnUnverified func() // see Unverified; must not block; nil disables verification
+	OnUnverified func() // called when a member becomes unverified; must not block; nil disables verification
 	Hints        *OwnerHintCache
 	Log          *slog.Logger
 	// Slowdown multiplies the gossip intervals, for tests that cover days of virtual time.
@@ -101,7 +101,7 @@ func New(cfg Config) (*MemberTracker, error) {
 	conf.Conflict = (*eventDelegate)(m)
 	conf.Alive = (*foreignClusterFilter)(m)
 	conf.Merge = (*foreignClusterFilter)(m)
-	conf.LogOutput = io.Discard // redundant with the events logged here
+	conf.LogOutput = io.Discard // MemberTracker logs the relevant events itself
 	conf.GossipToTheDeadTime = 10 * time.Second
 	if cfg.Slowdown > 1 {
 		m.timeout = scale(m.timeout, min(cfg.Slowdown, maxBroadcastSlowdown))
@@ -182,7 +182,8 @@ func (m *MemberTracker) SetCluster(id string) {
 	_ = m.list.UpdateNode(m.timeout)
 }
 
-// All returns one member per node name, sorted by name. It prefers a node's newest live process.
+// All returns one member per node name, sorted by name. If gossip knows several processes of one
+// node, All prefers the newest live one.
 func (m *MemberTracker) All() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -326,7 +327,8 @@ func (m *MemberTracker) Unverified() []Member {
 	return all
 }
 
-// MarkVerified marks a member alive after it responded directly, unless it has died again since.
+// MarkVerified marks a member as alive after it has responded to a ping. It does nothing if gossip
+// has declared the member dead again in the meantime.
 func (m *MemberTracker) MarkVerified(member Member) {
 	name := gossipName(member.Node, member.Start)
 	m.mu.Lock()

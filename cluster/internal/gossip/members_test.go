@@ -76,7 +76,7 @@ func stopAll(t *testing.T, all ...*testMember) {
 			t.Error(err)
 		}
 	}
-	time.Sleep(time.Minute) // the library does not wait for its timers
+	time.Sleep(time.Minute) // let memberlist's timers expire; they outlive its Shutdown
 }
 
 func TestJoinFailureAndRestart(t *testing.T) {

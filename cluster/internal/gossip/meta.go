@@ -69,9 +69,9 @@ func decodeMemberMeta(data []byte) (Meta, error) {
 	return m, nil
 }
 
-// gossipName combines a node name and a start number. memberlist rejects a new address for a name
-// that it still remembers, which would lock out a restarted node. A fresh name for each run is
-// admitted immediately.
+// gossipName combines a node name and a start number, so that each run has a new name in gossip.
+// memberlist rejects a new address for a name that it still remembers. With a fixed name, it would
+// therefore lock out a node that restarts at another address.
 func gossipName(node placement.NodeID, start uint64) string {
 	return string(node) + "/" + strconv.FormatUint(start, 10)
 }

@@ -36,8 +36,8 @@ type OwnerHintCache struct {
 	byShard map[placement.ShardID]OwnerHint
 }
 
-// NewHints returns an empty cache. nodes returns the cluster size. onChange is called when a
-// shard's hint changes and must not block.
+// NewHints returns an empty cache. The nodes callback returns the cluster size. The onChange
+// callback is called when a shard's hint changes and must not block.
 func NewHints(nodes func() int, onChange func(placement.ShardID)) *OwnerHintCache {
 	return &OwnerHintCache{
 		queue:    memberlist.TransmitLimitedQueue{NumNodes: nodes, RetransmitMult: hintRetransmit},

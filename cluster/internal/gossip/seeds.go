@@ -53,7 +53,6 @@ func (s *SeedDiscovery) LastError() string {
 // decryptErrorText is memberlist's error for a message encrypted with an unknown key.
 const decryptErrorText = "no installed keys could decrypt the message"
 
-// formatJoinError formats the errors of a join attempt as one line.
 func formatJoinError(err error) string {
 	all := []error{err}
 	if several, ok := errors.AsType[interface {
@@ -70,7 +69,7 @@ func formatJoinError(err error) string {
 	return strings.Join(words, "; ")
 }
 
-// Run keeps joining the seeds until ctx ends.
+// Run contacts the seed addresses repeatedly until ctx ends.
 func (s *SeedDiscovery) Run(ctx context.Context, m *MemberTracker) {
 	pause := minJoinBackoff
 	for {

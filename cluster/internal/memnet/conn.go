@@ -18,7 +18,6 @@ type conn struct {
 	local, remote addr
 }
 
-// newPair makes both ends of a connection to a listener.
 func newPair(from *Host, to *listener) (mine, theirs *conn) {
 	n := from.network
 	there := &oneWayStream{link: n.link(from.name, to.host.name), back: n.link(to.host.name, from.name)}
@@ -69,7 +68,7 @@ const bufferBytes = 256 << 10
 type oneWayStream struct {
 	// Immutable.
 	link *link // carries the data
-	back *link // carries the reader's close to the writer
+	back *link // the reverse link; while it is cut, the writer does not notice that the reader has closed
 
 	mu         sync.Mutex // guards the following fields
 	segments   []bufferedWrite
@@ -183,7 +182,6 @@ func (s *oneWayStream) write(p []byte) (int, error) {
 	}
 }
 
-// sendLocked queues a segment, preserving order.
 func (s *oneWayStream) sendLocked(p []byte) {
 	delay, _ := s.link.sampleDelay()
 	if at := time.Now().Add(delay); at.After(s.last) {

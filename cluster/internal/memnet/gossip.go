@@ -66,7 +66,6 @@ func (g *GossipTransport) WriteTo(b []byte, address string) (time.Time, error) {
 	return now, nil
 }
 
-// deliver queues a datagram, or drops it if the queue is full.
 func (g *GossipTransport) deliver(packet *memberlist.Packet) {
 	packet.Timestamp = time.Now()
 	select {

@@ -133,7 +133,6 @@ func (h *Host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return nil, errors.Join(err, mine.Close(), theirs.Close())
 }
 
-// awaitUncut waits until neither direction is cut.
 func awaitUncut(ctx context.Context, there, back *link) error {
 	for {
 		cut, changed := there.cut()

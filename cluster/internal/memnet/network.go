@@ -14,13 +14,13 @@ import (
 	"time"
 )
 
-// Network is an in-memory network of named hosts for synctest bubbles, in which real sockets would
-// stop virtual time. It has no delay or loss unless configured.
+// Network is an in-memory network of named hosts. It replaces real sockets in synctest bubbles,
+// where they would keep virtual time from advancing. By default it has no delay or packet loss.
 type Network struct {
 	// Default is the initial configuration of every link. Set it before the first host boots.
 	Default LinkConfig
-	// Interrupted, if set, is called when a host goes down (off is true), boots, or has its
-	// connections reset. Set it before the first host boots.
+	// Interrupted, if set, is called when a host goes down, boots, or has its connections reset.
+	// The second argument is true if the host went down. Set it before the first host boots.
 	Interrupted func(host string, off bool)
 
 	seed     uint64
@@ -32,7 +32,7 @@ type Network struct {
 	hosts     map[string]*Host  // hosts that are up
 	ips       map[string]net.IP // stable across reboots; gossip needs IP addresses
 	links     map[[2]string]*link
-	halfOpen  map[string][]*conn          // by powered-off host: remote ends not yet reset
+	halfOpen  map[string][]*conn          // connections that peers still hold to each powered-off host
 	gossip    map[string]*GossipTransport // by address
 	listeners map[string]*listener        // by address
 }
@@ -61,8 +61,8 @@ func NewNetwork(seed uint64) *Network {
 	}
 }
 
-// link is one direction between two hosts. It has its own random source, so that other traffic does
-// not affect it.
+// link is one direction between two hosts. It has its own random source, so that traffic on other
+// links does not change its sequence of delays and losses.
 type link struct {
 	network  *Network
 	from, to string
@@ -100,7 +100,7 @@ func (n *Network) link(from, to string) *link {
 	return l
 }
 
-// sampleDelay picks a random delay for a packet. arrives is false if a datagram would be lost.
+// sampleDelay picks a random delay for a packet and reports whether a datagram would arrive.
 func (l *link) sampleDelay() (d time.Duration, arrives bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

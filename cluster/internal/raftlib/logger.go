@@ -38,8 +38,8 @@ func (r *slogSink) Accept(_ string, level hclog.Level, text string, args ...any)
 	r.log.LogAttrs(context.Background(), to, "raft", attrs...)
 }
 
-// isPeerError reports whether Raft repeats this error for every group and retry while a peer is
-// down. Gossip already logs the outage once.
+// isPeerError reports whether the message is one that Raft logs on every retry, in every group,
+// while a peer is down. Such messages are redundant, because gossip logs the outage once.
 func isPeerError(text string) bool {
 	switch text {
 	case "failed to heartbeat to", "failed to appendEntries to", "failed to pipeline appendEntries",

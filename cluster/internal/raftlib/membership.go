@@ -63,8 +63,8 @@ func ConfigurationOf(servers []StoredServer) (c raft.Configuration) {
 
 var errUnknownChange = errors.New("cluster: change replicas: unknown kind of change")
 
-// Change makes one membership change and waits until it is applied. If previous is not 0, it must
-// be the index of the latest configuration, or the change fails.
+// Change makes one membership change and waits until it is applied. The last argument is the log
+// index that the latest configuration must have, or 0 to skip that check.
 func (r *Raft) Change(kind placement.StepKind, id raft.ServerID, previous uint64) error {
 	replica, err := replica.Parse(id)
 	if err != nil {
@@ -92,12 +92,12 @@ type ReplicaReport struct {
 	CaughtUp bool          `json:"caught_up"`
 }
 
-// caughtUpEntries is the maximum lag of a caught-up replica. It exceeds the entries in flight, so
-// that the status does not flap under load.
+// caughtUpEntries is how many entries a replica may lag and still count as caught up. It exceeds
+// the number of entries in flight, so that the status does not flap under load.
 const caughtUpEntries = 1024
 
-// Replicas reports on each member of the group. progress returns a follower's health and match
-// index.
+// Replicas reports on each member of the group. The progress callback returns whether a follower is
+// healthy, and the last log index that the follower has acknowledged.
 func (r *Raft) Replicas(me raft.ServerID, progress func(raft.ServerID) (healthy bool, last uint64)) (replicas []ReplicaReport) {
 	last := r.LastIndex()
 	for _, server := range r.GetConfiguration().Configuration().Servers {

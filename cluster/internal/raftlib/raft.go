@@ -58,9 +58,10 @@ func (r *Raft) WaitContext(ctx context.Context, future raft.Future) error {
 	giveUp := sync.OnceFunc(func() { close(interrupt) })
 	defer context.AfterFunc(ctx, giveUp)()
 	defer context.AfterFunc(r.aborted, giveUp)()
-	// Setting a future's ShutdownCh field makes Future.Error interruptible. The type is unexported,
-	// so this needs reflection; nothing else reads the field. Calling Error on a helper goroutine
-	// instead would leak that goroutine. Futures without the field are already resolved.
+	// Future.Error returns early when the future's ShutdownCh is closed, and nothing else reads
+	// that field. Setting it needs reflection, because the future's type is unexported. Futures
+	// without the field are already resolved. The alternative, calling Error on a helper goroutine,
+	// would leak that goroutine if the future never resolves.
 	if field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh"); field.CanSet() {
 		field.Set(reflect.ValueOf(interrupt))
 	}
@@ -71,9 +72,9 @@ func (r *Raft) WaitContext(ctx context.Context, future raft.Future) error {
 	return err
 }
 
-// Campaign makes a follower check its last leader contact now, and start an election if it has
-// timed out. Raft runs that check whenever the timeout is reduced, so Campaign raises it by a
-// nanosecond and lowers it again.
+// Campaign makes a follower start an election now if its leader has been silent for the heartbeat
+// timeout. Raft performs that check whenever the timeout is reduced, so Campaign raises the timeout
+// by a nanosecond and lowers it again.
 func (r *Raft) Campaign() error {
 	r.reloading.Lock()
 	defer r.reloading.Unlock()
@@ -99,9 +100,9 @@ func (r *Raft) SetTrailingLogs(entries uint64) error {
 // Bootstrap writes the initial configuration to a new log. It does nothing if the group already has
 // a log or a snapshot.
 //
-// It replaces raft.BootstrapCluster, which stores the term first and treats a stored term as an
-// existing group. A crash between its two writes would leave the group permanently without a
-// configuration. Here the first election stores the term.
+// It replaces raft.BootstrapCluster, which writes the term and then the configuration. After a
+// crash between these writes, BootstrapCluster would see the term and refuse to run again, so the
+// group would never get a configuration. Bootstrap writes no term; the first election does that.
 func Bootstrap(logs raft.LogStore, snaps raft.SnapshotStore, configuration raft.Configuration) error {
 	empty, err := IsNew(logs, snaps)
 	if err != nil {
@@ -158,11 +159,11 @@ func Config(id raft.ServerID, timeout time.Duration, trailing uint64, log *slog.
 	conf.MaxAppendEntries = maxAppendEntries
 	conf.BatchApplyCh = true
 	conf.TrailingLogs = trailing
-	conf.SnapshotInterval = math.MaxInt64 / 4 // Raft waits up to twice that
+	conf.SnapshotInterval = math.MaxInt64 / 4 // Raft waits up to twice this interval, which must not overflow
 	conf.SnapshotThreshold = math.MaxUint64
 	conf.NoLegacyTelemetry = true
 	conf.NoSnapshotRestoreOnStart = true
-	conf.ShutdownOnRemove = false // a replica is stopped before its data is removed
+	conf.ShutdownOnRemove = false // the node itself stops a removed replica before deleting its data
 	conf.Logger = NewLogger(log)
 	return conf
 }

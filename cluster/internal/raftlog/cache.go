@@ -11,10 +11,9 @@ type logCache struct {
 	truncations uint64     // incremented by every deletion
 }
 
-// next returns the index that the next entry must have. fixed is false for an empty log.
+// next returns the index that the next entry must have, or false if the log is empty.
 func (s *logCache) next() (index uint64, fixed bool) { return s.last + 1, s.last > 0 }
 
-// stored records newly appended entries.
 func (s *logCache) stored(logs []*raft.Log) {
 	if s.first == 0 {
 		s.first = logs[0].Index
@@ -57,7 +56,6 @@ func (s *logCache) truncate(first, last uint64) {
 	}
 }
 
-// reset records the deletion of all entries.
 func (s *logCache) reset() { *s = logCache{truncations: s.truncations + 1} }
 
 // entryCacheBytes limits an entryCache. Caching the newest entries lets replication avoid disk
@@ -95,7 +93,8 @@ func (t *entryCache) get(index uint64) (raft.Log, bool) {
 	return t.logs[index-t.logs[0].Index], true
 }
 
-// truncate removes the entries from first to last, and any later ones that would follow a gap.
+// truncate removes an inclusive range of entries. If that would leave a gap in the cache, it also
+// removes all later entries.
 func (t *entryCache) truncate(first, last uint64) {
 	if len(t.logs) == 0 {
 		return

@@ -22,7 +22,7 @@ import (
 // logFormatVersion is the format version of the database's keys and records.
 const logFormatVersion = 1
 
-// Most entries are deleted before they are compacted, so the memtables get most of the memory.
+// The memtables get more memory than the cache, because most entries are deleted before compaction.
 const (
 	logMemTableBytes = 32 << 20
 	logCacheBytes    = 8 << 20
@@ -115,7 +115,6 @@ func Open(cfg Config) (*DB, error) {
 	return d, nil
 }
 
-// checkMeta verifies the format version and the data directory ID.
 func (d *DB) checkMeta(directory replica.DirectoryID, create bool) error {
 	data, err := d.get(metaKey("format"))
 	if errors.Is(err, pebble.ErrNotFound) && create {
@@ -292,7 +291,6 @@ func (k replicaKeyPrefix) entry(index uint64) []byte {
 	return binary.BigEndian.AppendUint64(k.of(keyLog), index)
 }
 
-// index reads the index out of the key of a log entry.
 func (k replicaKeyPrefix) index(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(k)+1:]) }
 
 // putEntry writes an entry's key to dst, which must be entryBytes long.
@@ -302,7 +300,6 @@ func (k replicaKeyPrefix) putEntry(dst []byte, index uint64) {
 	binary.BigEndian.PutUint64(dst[n+1:], index)
 }
 
-// entryBytes returns the length of the key of a log entry.
 func (k replicaKeyPrefix) entryBytes() int { return len(k) + 9 }
 
 func (k replicaKeyPrefix) stable(name []byte) []byte { return append(k.of(keyStable), name...) }
@@ -347,7 +344,6 @@ func (w *stallDetector) end(p *writeInProgress) {
 	w.oldest.Store(w.writes[0])
 }
 
-// stalled reports whether the oldest write has been waiting for longer than d.
 func (w *stallDetector) stalled(d time.Duration) bool {
 	p := w.oldest.Load()
 	return p != nil && time.Since(p.start) > d

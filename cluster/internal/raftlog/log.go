@@ -70,8 +70,8 @@ func (g *Log) LastIndex() (uint64, error) {
 	return g.cache.last, nil
 }
 
-// IsMonotonic implements raft.MonotonicLogStore: after an installed snapshot the
-// library deletes the whole log instead of leaving a gap in it.
+// IsMonotonic implements raft.MonotonicLogStore. Returning true makes Raft delete the whole log
+// after it installs a snapshot, instead of leaving a gap in the log.
 func (g *Log) IsMonotonic() bool { return true }
 
 // GetLog implements raft.LogStore. It returns raft.ErrLogNotFound unwrapped, because Raft compares
@@ -101,7 +101,6 @@ func (g *Log) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
-// cached looks up an entry in memory and also returns the truncation count.
 func (g *Log) cached(index uint64, l *raft.Log) (found bool, truncations uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -207,8 +206,8 @@ func (g *Log) addRecord(batch *pebble.Batch, l *raft.Log) error {
 }
 
 // DeleteRange implements raft.LogStore. The inclusive range must be a prefix or suffix of the log.
-// The deletion is not synced: entries that reappear after a crash are harmless, and the next synced
-// write makes it durable.
+// The deletion becomes durable only with the next synced write. Deleted entries can therefore
+// reappear after a crash, which is harmless.
 func (g *Log) DeleteRange(first, last uint64) error {
 	if err := g.db.check(g.db.db.DeleteRange(g.keys.entry(first), g.keys.entry(last+1), pebble.NoSync)); err != nil {
 		return err

@@ -220,7 +220,7 @@ func TestStartNumber(t *testing.T) {
 		if got, err := db.NextStart(); got != want || err != nil {
 			t.Errorf("nextStart = %d, %v, want %d", got, err, want)
 		}
-		fs = fs.CrashClone(vfs.CrashCloneCfg{}) // it is durable at once
+		fs = fs.CrashClone(vfs.CrashCloneCfg{}) // the start number must survive an immediate power loss
 		if err := db.Close(); err != nil {
 			t.Fatal(err)
 		}

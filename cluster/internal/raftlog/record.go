@@ -32,7 +32,7 @@ func appendRecord(dst []byte, l *raft.Log) []byte {
 	return append(dst, l.Data...)
 }
 
-// decodeRecord reads a record into l, whose byte slices alias data.
+// decodeRecord decodes a record into l. The byte slices in l share memory with the input.
 func decodeRecord(data []byte, index uint64, l *raft.Log) error {
 	if len(data) < 2 {
 		return fmt.Errorf("cluster: decode log record %d: %w", index, codec.ErrCorrupt)

@@ -114,8 +114,8 @@ func (g *Log) ClearPendingInstall() error {
 }
 
 // ResetTo completes a snapshot install. In one durable write it deletes all entries, records the
-// snapshot and removes the pending-install marker. Any entries after the snapshot's index were
-// never committed.
+// snapshot and removes the pending-install marker. Deleting entries beyond the snapshot's index is
+// safe, because they were never committed.
 func (g *Log) ResetTo(s SnapshotMeta) error {
 	s.File, s.Size = "", 0
 	data, err := s.encode()

@@ -29,7 +29,7 @@ func (s *stableStore) Set(key, value []byte) error {
 		return s.db.set(s.keys.stable(key), value)
 	}
 	batch := s.db.db.NewBatch()
-	defer func() { _ = batch.Close() }() // it frees memory only
+	defer func() { _ = batch.Close() }() // Close only frees memory
 	if err := errors.Join(
 		batch.Set(s.keys.stable([]byte(raftlib.VoteTerm)), binary.BigEndian.AppendUint64(nil, s.vote), nil),
 		batch.Set(s.keys.stable(key), value, nil),

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Only the oldest unfinished write counts, regardless of completion order.
+// The detector measures the age of the oldest unfinished write, even if writes finish out of order.
 func TestStallDetector(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w stallDetector

@@ -66,7 +66,7 @@ func (c *tcpCluster) dial(ctx context.Context, node string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", c.listeners[int(node[1]-'0')].Addr().String())
 }
 
-// open starts the replicas of a group and makes one of them start an election.
+// open bootstraps and starts the three replicas of a group.
 func (c *tcpCluster) open(g int) {
 	c.b.Helper()
 	var all raft.Configuration
@@ -153,8 +153,8 @@ func cpuTime(b *testing.B) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// BenchmarkMuxIdle measures the CPU, memory and goroutines per node of idle three-replica groups.
-// One operation is one second.
+// BenchmarkMuxIdle measures the CPU, memory and goroutines that idle three-replica groups use on
+// each node. Each benchmark iteration idles for one second.
 func BenchmarkMuxIdle(b *testing.B) {
 	for _, groups := range []int{16, 64, 256} {
 		b.Run(fmt.Sprint(groups), func(b *testing.B) {

@@ -208,7 +208,7 @@ func (c *muxCluster) led(group int) bool {
 	return slices.ContainsFunc(c.nodes, func(n *muxNode) bool { return n.replicas[group].raft.State() == raft.Leader })
 }
 
-// apply commits a line through the group's leader, wherever that is.
+// apply commits a line of text through the group's current leader.
 func (c *muxCluster) apply(group int, line string) {
 	c.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); {
@@ -292,7 +292,8 @@ func newMuxPair(t *testing.T) *muxPair {
 	return p
 }
 
-// node creates a Mux. Its clock is an hour ahead, to expose comparisons between different clocks.
+// node creates a Mux. The nodes' clocks are hours apart, so that tests fail if the code compares
+// readings of different clocks.
 func (p *muxPair) node(name string, directory byte, stalled func(wire.GroupID) bool) *Mux {
 	start := time.Now().Add(-time.Hour * time.Duration(directory))
 	m := New(Config{
@@ -373,7 +374,7 @@ func (p *fakeReplica) next(t *testing.T) raft.RPC {
 	}
 }
 
-// none checks that no request comes.
+// none checks that the replica receives no request within a second.
 func (p *fakeReplica) none(t *testing.T, what string) {
 	t.Helper()
 	select {

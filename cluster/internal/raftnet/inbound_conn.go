@@ -73,9 +73,9 @@ type inboundConn struct {
 	hello wire.Hello
 	wake  chan struct{} // capacity 1; wakes the writer
 
-	// Owned by run.
+	// Used only by the run goroutine.
 	partials  map[uint64]*partialMessage
-	senders   map[uint64][]byte // the peer's replicas by number, as EncodePeer writes them
+	senders   map[uint64][]byte // encoded IDs of the peer's replicas, by replica number
 	beats     []wire.Heartbeat
 	responses []wire.NumberedResponse
 
@@ -91,7 +91,6 @@ type partialMessage struct {
 	data    []byte
 }
 
-// run reads requests until the connection ends.
 func (a *inboundConn) run(r *bufio.Reader) error {
 	var writing sync.WaitGroup
 	writing.Go(a.write)
@@ -114,8 +113,8 @@ func (a *inboundConn) run(r *bufio.Reader) error {
 		case wire.FrameHeartbeats:
 			err = a.handleHeartbeats(data, response)
 		case wire.FrameMessage:
-			// Copy a small frame out of a large buffer. Cached log entries would otherwise pin the
-			// buffer.
+			// Decoded log entries point into the frame and may be cached. Copy a small frame, so
+			// that its entries do not keep a large buffer alive.
 			if cap(data) > 2*len(data)+1024 {
 				err = a.handleFrame(slices.Clone(data))
 			} else {
@@ -202,7 +201,6 @@ func (a *inboundConn) handleFrame(data []byte) error {
 	return a.dispatch(p.address, f.ID, p.data)
 }
 
-// dispatch passes a request to the addressed replica.
 func (a *inboundConn) dispatch(address wire.ReplicaRoute, id uint64, data []byte) error {
 	m, err := wire.DecodeMessage(data)
 	if err != nil {
@@ -355,5 +353,5 @@ func (a *inboundConnSet) close() {
 	}
 }
 
-// wait waits for the serving goroutines. It must follow close.
+// wait waits for the serving goroutines to exit. Call close first.
 func (a *inboundConnSet) wait() { a.running.Wait() }

@@ -10,13 +10,13 @@ import (
 // Limits of one replica's inbox. Further requests are rejected.
 const (
 	maxInboxRequests = 64
-	maxInboxBytes    = 32 << 20 // a single request may be larger
+	maxInboxBytes    = 32 << 20 // an empty inbox also accepts one larger request
 )
 
 type inboundRequest struct {
 	message *wire.Message
-	sender  []byte // as EncodePeer writes it
-	bytes   int    // held in memory
+	sender  []byte // the sending replica's ID, in the format of EncodePeer
+	bytes   int    // memory that the request occupies
 	reader  io.Reader
 	reply   func(wire.Response) // must not block
 }

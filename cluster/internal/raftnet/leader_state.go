@@ -26,9 +26,9 @@ func newLeaderState(cfg *Config, self raft.ServerID, state *atomic.Pointer[raftA
 	return &leaderState{cfg: cfg, self: self, state: state, lease: newLease(cfg.Timeout)}
 }
 
-// HoldsLease reports whether, at some point during the call, this replica was the leader of term
-// and no later leader had been elected. It reads the clock, the Raft state and the term in that
-// order, to detect leadership that was lost and regained.
+// HoldsLease reports whether, at some point during the call, this replica was the leader in the
+// given term and no later leader had been elected. It reads the clock, then the Raft state, then
+// the term. This order detects a replica that lost leadership and regained it in a later term.
 func (l *leaderState) HoldsLease(term uint64) bool {
 	hooks := l.state.Load()
 	if hooks == nil {
@@ -85,8 +85,7 @@ func (l *leaderState) lastResponse(id raft.ServerID) time.Time {
 	return lastContact
 }
 
-// A follower counts as healthy if it has responded within the last healthyTimeouts heartbeat
-// timeouts.
+// healthyTimeouts is how many heartbeat timeouts a follower may be silent before it is unhealthy.
 const healthyTimeouts = 2
 
 // progressTracker tracks the followers' match indexes, which hashicorp/raft does not expose.
@@ -97,11 +96,11 @@ type progressTracker struct {
 
 type followerProgress struct {
 	term        uint64 // term of the last response
-	matched     uint64 // match index
+	matched     uint64 // last log index that the follower has acknowledged
 	lastContact time.Time
 }
 
-// record notes a successful append. matched is 0 for a heartbeat.
+// record notes a successful append and its last log index. For a heartbeat, the index is 0.
 func (p *progressTracker) record(id raft.ServerID, term, matched uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

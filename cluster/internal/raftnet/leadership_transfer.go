@@ -13,12 +13,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// transferTicket is a follower's single-use permission to transfer leadership to that follower.
+// transferTicket is issued by a follower. It lets the leader transfer leadership to it once.
 type transferTicket struct {
 	issuer raft.ServerID
 	term   uint64
 	number uint64
-	asked  time.Duration // lease clock reading
+	asked  time.Duration // when the ticket was requested, on the lease clock
 }
 
 // errDeclined means that the replica's node is draining, stalled or stopping.
@@ -89,8 +89,8 @@ var ErrNoSuccessor = errors.New("no reachable replica accepts leadership")
 
 var errSuccessorNotReady = errors.New("no eligible replica is reachable and up to date")
 
-// FindSuccessor waits up to one heartbeat timeout for a voter that is ready to lead. If to is not
-// empty, only that voter is considered. A voter is ready if it responds during the call, has all
+// FindSuccessor waits up to one heartbeat timeout for a voter that is ready to lead. If a server ID
+// is given, only that voter is considered. A voter is ready if it responds during the call, has all
 // entries up to the given index, and issues a transfer ticket.
 //
 // Call FindSuccessor before every leadership transfer. After repeated transfers to a follower whose
@@ -138,9 +138,9 @@ func (t *Transport) FindSuccessor(ctx context.Context, to raft.ServerID, last ui
 // ticketTTL is the lifetime of a ticket, measured on the issuer's clock.
 const ticketTTL = 100 * time.Millisecond
 
-// transferTicketIssuer issues the single-use tickets that a leader needs to transfer leadership to this
-// replica. Raft's TimeoutNow has no term or expiry, so a delayed one could otherwise depose a later
-// leader during its lease.
+// transferTicketIssuer issues the single-use tickets that a leader needs to transfer leadership to
+// this replica. Raft's TimeoutNow request, which starts the transfer, has no term or expiry.
+// Without tickets, a delayed request could depose a later leader that still holds a lease.
 type transferTicketIssuer struct {
 	mu     sync.Mutex // guards the following fields
 	number uint64     // the outstanding ticket, or 0

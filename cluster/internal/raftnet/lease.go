@@ -22,7 +22,7 @@ type lease struct {
 	duration time.Duration
 
 	mu    sync.Mutex                      // guards the following fields
-	term  uint64                          // the term to which sent refers
+	term  uint64                          // the term of the appends recorded below
 	sent  map[raft.ServerID]time.Duration // send time of each replica's latest acknowledged append
 	ended uint64                          // there is no lease in this term or earlier
 }
@@ -31,8 +31,8 @@ func newLease(heartbeat time.Duration) *lease {
 	return &lease{duration: heartbeat / 10 * LeaseTenths, sent: make(map[raft.ServerID]time.Duration)}
 }
 
-// record notes that id acknowledged an append in term. sent is the lease clock reading from before
-// the append was written.
+// record notes that a replica acknowledged an append in the given term. The last argument is the
+// time on the lease clock just before the append was sent.
 func (l *lease) record(id raft.ServerID, term uint64, sent time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -45,8 +45,8 @@ func (l *lease) record(id raft.ServerID, term uint64, sent time.Duration) {
 	}
 }
 
-// end gives up the lease for the rest of the term. It must precede a leadership transfer, in which
-// voters do not wait for the heartbeat timeout.
+// end gives up the lease for the rest of the term. Call it before a leadership transfer, because
+// voters then elect the successor without waiting for the heartbeat timeout.
 func (l *lease) end(term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -108,7 +108,8 @@ func restarts(t *testing.T, f fault.Set) error {
 	return errors.Join(errs...)
 }
 
-// A restarted replica does not vote until any lease that it supported has expired.
+// A restarted replica does not vote while a leader's lease may still rely on its earlier
+// acknowledgments.
 func TestLeaseRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if err := restarts(t, fault.Set{}); err != nil {
@@ -235,7 +236,7 @@ func TestTickets(t *testing.T) {
 	const ms = time.Millisecond
 	tests := []struct {
 		name   string
-		number uint64 // 0: the right one
+		number uint64 // 0 means the number of the issued ticket
 		term   uint64
 		leader raft.ServerID
 		now    time.Duration

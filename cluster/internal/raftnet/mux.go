@@ -120,7 +120,7 @@ func (m *Mux) Open(group wire.GroupID, number uint64) (*Transport, error) {
 	return p, nil
 }
 
-// receiver returns the addressed replica's receiver, or nil if it is not attached.
+// receiver returns the receiver of the addressed replica, or nil if that replica is not running.
 func (m *Mux) receiver(a wire.ReplicaRoute) *rpcReceiver {
 	p := m.transports[a.Group].Load()
 	if p == nil || p.me.Directory != a.Directory || p.me.Number != a.To || p.hooks.Load() == nil {
@@ -154,7 +154,7 @@ func (m *Mux) tickSoon() {
 	}
 }
 
-// run ticks every tenth of a heartbeat timeout while RPCs or snapshots are outstanding.
+// run calls tick ten times per heartbeat timeout, as long as RPCs or snapshots are outstanding.
 func (m *Mux) run() {
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
@@ -174,7 +174,7 @@ func (m *Mux) run() {
 	}
 }
 
-// tick ticks all links and reports whether another tick is needed.
+// tick does the periodic work of all links and reports whether another tick is needed.
 func (m *Mux) tick(now time.Time) bool {
 	m.mu.Lock()
 	peers := slices.Collect(maps.Values(m.peers))
@@ -184,7 +184,7 @@ func (m *Mux) tick(now time.Time) bool {
 		// Call tick on the left of ||, so that short-circuit evaluation skips no link.
 		again = p.control.tick(now) || again
 		again = p.appends.tick(now) || again
-		// Appends may wait for a slow disk, so only the control link can detect a dead peer.
+		// Only the control link can detect a dead peer. A slow append may just mean a slow disk.
 		if conn := p.control.dead(now); conn != nil {
 			m.log.Warn("peer unresponsive; closing its raft connections", "peer", p.control.node)
 			conn.close()
@@ -198,7 +198,6 @@ func (m *Mux) tick(now time.Time) bool {
 	return again
 }
 
-// dialPeer connects to a node and sends the hello frame.
 func (m *Mux) dialPeer(ctx context.Context, node string, kind wire.ConnKind) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*m.cfg.Timeout)
 	defer cancel()

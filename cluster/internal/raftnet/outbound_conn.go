@@ -32,11 +32,10 @@ type outboundConn struct {
 	lastID  uint64
 	oldest  time.Time // start of the current wait for a response; zero if there is none
 
-	// Owned by the sender.
+	// Used only by the sending goroutine.
 	beats []numberedRPC
 }
 
-// numberedRPC is an RPC with its ID on the connection.
 type numberedRPC struct {
 	id  uint64
 	rpc *outboundRPC
@@ -147,8 +146,8 @@ func (c *outboundConn) track(rpc *outboundRPC) uint64 {
 }
 
 // nextQueue returns the next queue to send from, or nil. The queue's partial field holds the
-// message to send. nextQueue skips stalled groups, and large messages that would exceed
-// wire.MaxOpenMessages.
+// message to send. nextQueue skips stalled groups. It also skips new multi-frame messages while
+// wire.MaxOpenMessages of them are already in progress.
 func (c *outboundConn) nextQueue() *rpcQueue {
 	l := c.link
 	l.mu.Lock()
@@ -256,8 +255,8 @@ func (c *outboundConn) receive() {
 	c.close()
 }
 
-// match pairs responses with pending RPCs and returns the completed ones. Appends that should be
-// retried stay on the link.
+// match pairs responses with pending RPCs and returns the completed RPCs. If an append should be
+// retried, match keeps it for the link's next tick instead.
 func (c *outboundConn) match(rpcs []*outboundRPC, responses []wire.NumberedResponse, now time.Time) []*outboundRPC {
 	l := c.link
 	l.mu.Lock()

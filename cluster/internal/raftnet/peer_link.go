@@ -11,7 +11,7 @@ import (
 )
 
 // peerLink queues and sends RPCs of one kind (control or appends) to one peer, for all groups. It
-// dials on demand. After a reconnect it resends unacknowledged RPCs until their deadlines.
+// dials on demand. After a reconnect it resends the unacknowledged RPCs that have not timed out.
 type peerLink struct {
 	// Immutable after newPeerLink.
 	mux  *Mux
@@ -35,7 +35,7 @@ type peerLink struct {
 type rpcQueue struct {
 	group     wire.GroupID
 	rpcs      []*outboundRPC
-	partial   *outgoingMessage // owned by run while it is not nil
+	partial   *outgoingMessage // the message being sent, or nil; used only by the run goroutine
 	scheduled bool
 }
 
@@ -84,7 +84,6 @@ func (l *peerLink) queue(group wire.GroupID) *rpcQueue {
 	return q
 }
 
-// schedule adds q to the round-robin list unless it is already there.
 func (l *peerLink) schedule(q *rpcQueue) {
 	if !q.scheduled {
 		q.scheduled = true
@@ -203,8 +202,8 @@ func (l *peerLink) requeuePending(conn *outboundConn) {
 	}
 }
 
-// tick releases held heartbeats, retries rejected appends and expires RPCs. It reports whether the
-// link needs another tick.
+// tick triggers sending of the waiting heartbeats, retries rejected appends and fails expired RPCs.
+// It reports whether the link needs another tick.
 func (l *peerLink) tick(now time.Time) bool {
 	l.mu.Lock()
 	var late []*outboundRPC
@@ -252,7 +251,7 @@ func (l *peerLink) connection() *outboundConn {
 	return l.conn
 }
 
-// close rejects new RPCs and closes the connection. run then fails the queued RPCs.
+// close rejects new RPCs and closes the connection. The run goroutine then fails the queued RPCs.
 func (l *peerLink) close() {
 	l.mu.Lock()
 	l.closed = true

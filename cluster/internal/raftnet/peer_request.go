@@ -16,9 +16,9 @@ import (
 // connection carries one request at a time.
 
 const (
-	// maxRequestBytes limits a request or response. It must fit a report that covers all shards.
+	// maxRequestBytes limits a request or response. A report on all shards must fit within it.
 	maxRequestBytes = 1 << 20
-	// RequestTimeout limits the duration of a request. It must allow for a membership change.
+	// RequestTimeout limits the duration of a request. A membership change must fit within it.
 	RequestTimeout = 10 * time.Second
 )
 
@@ -63,8 +63,8 @@ func (m *Mux) pollOver(ctx context.Context, conn net.Conn, node string, request 
 	return reply, nil
 }
 
-// RequestOver is like Request, but uses and closes a newly dialed connection. ctx must have a
-// deadline.
+// RequestOver is like Request, but uses a connection that the caller has just dialed, and closes it
+// afterwards. ctx must have a deadline.
 func (m *Mux) RequestOver(ctx context.Context, conn net.Conn, node string, request []byte) ([]byte, error) {
 	conn, err := m.sendHello(ctx, conn, node, wire.ConnRequests)
 	if err != nil {
@@ -123,8 +123,9 @@ func (m *Mux) serveRequests(conn net.Conn, r *bufio.Reader) error {
 	return nil //nolint:nilerr // a disconnect is not a protocol error
 }
 
-// idleTimeout is how long a connection is kept for the next poll. It is short because reusing a
-// half-open connection costs a full request timeout, and infrequent polls can afford a handshake.
+// idleTimeout is how long a connection is kept for the next poll. It is short because the peer may
+// vanish unnoticed, and a poll on the old connection then blocks for the whole request timeout. For
+// less frequent polls, the cost of a new handshake does not matter.
 const idleTimeout = time.Second
 
 // idleConnPool pools at most one connection per node. The zero value is ready to use.
@@ -136,10 +137,9 @@ type idleConnPool struct {
 
 type idleConn struct {
 	conn   net.Conn
-	expiry *time.Timer // closes conn; stopping the timer takes ownership of conn
+	expiry *time.Timer // closes conn when it fires; whoever stops the timer owns conn
 }
 
-// get removes and returns the connection to node, or nil.
 func (c *idleConnPool) get(node string) net.Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-// Polls share a connection and redial if the peer has closed it. Request always dials.
+// Calls to Poll share a connection and redial if the peer has closed it. Each call to Request dials
+// a new connection.
 func TestPollsShareAConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{Node: "b", Directory: replica.DirectoryID{1}, Timeout: time.Second, Log: slog.New(slog.DiscardHandler)}

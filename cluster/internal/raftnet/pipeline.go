@@ -81,8 +81,8 @@ func (p *appendPipeline) start(f *appendFuture) error {
 	return err
 }
 
-// finished delivers a response to Raft. An error appears as an unsuccessful response, which makes
-// Raft close the pipeline.
+// finished delivers a response to Raft. If the RPC failed, Raft sees a response with Success unset
+// and closes the pipeline.
 func (p *appendPipeline) finished(f *appendFuture, c *outboundRPC) {
 	f.err = c.err
 	if c.err == nil {
@@ -108,7 +108,6 @@ func (p *appendPipeline) Close() error {
 
 func (p *appendPipeline) close() { p.closer.Do(func() { close(p.closed) }) }
 
-// appendFuture implements raft.AppendFuture.
 type appendFuture struct {
 	start    time.Time
 	request  *raft.AppendEntriesRequest

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// Election intervals, as divisors of the heartbeat timeout.
+// Each election interval is the heartbeat timeout divided by one of these constants.
 const (
 	// A reservation must last long enough for the candidate to persist its term and request the
 	// vote.
@@ -22,11 +22,12 @@ const (
 // logPosition identifies the last entry of a log.
 type logPosition struct{ term, index uint64 }
 
-// preVoteReservation prevents split votes, after which Raft waits up to two heartbeat timeouts.
+// preVoteReservation prevents split votes, which delay an election by up to two heartbeat timeouts.
 //
-// A replica grants its pre-vote to one candidate at a time and does not campaign while that
-// reservation lasts. The candidate with the newer log wins; the precedes function breaks ties. A
-// reservation can only withhold pre-votes, so it cannot affect safety.
+// When a replica grants a pre-vote, it briefly reserves its vote for that candidate. Meanwhile it
+// denies pre-votes to other candidates and does not campaign itself. Of two candidates, the one
+// with the newer log wins; the precedes function breaks ties. A reservation only ever withholds
+// pre-votes, so it cannot affect safety.
 type preVoteReservation struct {
 	// Immutable after newVoteReservation.
 	group wire.GroupID
@@ -39,7 +40,7 @@ type preVoteReservation struct {
 	until  time.Time
 	asking int           // outstanding pre-vote requests of this replica
 	log    logPosition   // this replica's last entry, while it campaigns
-	ahead  time.Time     // when this replica started to claim precedence
+	ahead  time.Time     // when this replica began to deny rivals in favor of its own campaign
 	retry  chan struct{} // closed to retry the requests immediately
 	woken  time.Time     // when retry was last closed
 }
@@ -63,22 +64,22 @@ func (v *preVoteReservation) begin(log logPosition) (end func()) {
 	}
 }
 
-// mayCampaign reports whether this replica may campaign, and returns a channel that signals an
-// early retry.
+// mayCampaign reports whether this replica may campaign. It also returns a channel that is closed
+// when the caller should retry its pre-vote request at once.
 func (v *preVoteReservation) mayCampaign() (is bool, again <-chan struct{}) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.to == v.me || !time.Now().Before(v.until), v.retry
 }
 
-// mayGrant reports whether the candidate may be granted a pre-vote. If both logs are equal, this
-// replica may deny it in favor of its own campaign. It does so only briefly, because its own
-// requests may not be reaching the other voters.
+// mayGrant reports whether the candidate may be granted a pre-vote. If this replica is campaigning
+// too, has an equal log and wins the tie-break, it denies the pre-vote. It does so only briefly,
+// because its own requests may not be reaching the other voters.
 func (v *preVoteReservation) mayGrant(candidate raft.ServerID, log logPosition) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	now := time.Now()
-	if v.asking > 0 && now.Sub(v.woken) >= v.pause { // rate limit for two candidates that deny each other
+	if v.asking > 0 && now.Sub(v.woken) >= v.pause { // keeps two rival candidates from retrying in a tight loop
 		close(v.retry) // the candidate has lost its leader too, so it may now grant our request
 		v.retry, v.woken = make(chan struct{}), now
 	}
@@ -103,7 +104,7 @@ func (v *preVoteReservation) reserve(candidate raft.ServerID) {
 	}
 }
 
-// voted reserves the vote for the candidate that actually received it.
+// voted starts a new reservation for the candidate that this replica has just voted for.
 func (v *preVoteReservation) voted(candidate raft.ServerID) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -125,8 +126,8 @@ func electionOrder(group wire.GroupID, id raft.ServerID) uint64 {
 }
 
 // RequestPreVote implements raft.WithPreVote. It retries for up to two heartbeat timeouts, until
-// the pre-vote is granted, a newer term appears, or the campaign ends. Denials are often brief, and
-// Raft would wait one to two timeouts before retrying.
+// the pre-vote is granted, a newer term appears, or the campaign ends. A voter that denies a
+// pre-vote often grants it moments later, but Raft alone would wait one to two timeouts to retry.
 func (t *Transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse,
 ) error {
@@ -152,7 +153,6 @@ func (t *Transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args 
 	}
 }
 
-// tryPreVote sends one request if this replica may campaign.
 func (t *Transport) tryPreVote(id raft.ServerID, args *raft.RequestPreVoteRequest) (reply wire.Response, again <-chan struct{}, err error) {
 	free, again := t.reservation.mayCampaign()
 	if !free {

@@ -18,7 +18,7 @@ type rpcReceiver struct {
 	cfg         *Config
 	stalled     func() bool // see Config.Stalled
 	state       *atomic.Pointer[raftAccessors]
-	opened      time.Duration // lease clock reading
+	opened      time.Duration // when the receiver was created, on the lease clock
 	consumer    chan raft.RPC // unbuffered, so a completed send means that processing has begun
 	closed      chan struct{}
 	reservation *preVoteReservation
@@ -27,10 +27,10 @@ type rpcReceiver struct {
 	handler atomic.Pointer[func(raft.RPC)] // Raft's heartbeat fast path
 	tickets transferTicketIssuer
 
-	// changing is held while Raft processes a request that may change its term or leader. It
-	// disables the heartbeat fast path.
+	// changing is locked while Raft processes a request that may change its term or leader. During
+	// that time, heartbeats cannot take the fast path.
 	changing sync.RWMutex
-	// active is the request from the current leader that the main loop is processing, or nil.
+	// active is the request that Raft's main loop is processing, if the current leader sent it.
 	active atomic.Pointer[activeRequest]
 	// transferTerm is the only term in which this replica may set the leadership transfer flag.
 	transferTerm atomic.Uint64
@@ -57,7 +57,6 @@ func (r *rpcReceiver) close() {
 	r.inbox.close()
 }
 
-// process passes a request to Raft and waits for the response.
 func (r *rpcReceiver) process(in *inboundRequest) wire.Response {
 	switch in.message.Kind {
 	case wire.MessageVote, wire.MessagePreVote:
@@ -81,9 +80,10 @@ func (r *rpcReceiver) processAppend(in *inboundRequest) wire.Response {
 }
 
 // processVote rejects vote requests in three cases that Raft does not cover:
-//   - for one heartbeat timeout after startup, because a leader may still hold a lease from before;
-//   - without a configuration, because an empty replica would vote for any candidate;
-//   - while stalled, because the new leader would depend on a replica that cannot write.
+//   - The replica started less than a heartbeat timeout ago. A leader's lease may still rely on an
+//     append that the replica acknowledged before it restarted.
+//   - The replica has no configuration. Its log is empty, so it would vote for any candidate.
+//   - The replica is stalled. The new leader would depend on a replica that cannot write.
 func (r *rpcReceiver) processVote(in *inboundRequest) wire.Response {
 	cfg := r.cfg
 	if cfg.Clock()-r.opened < cfg.Timeout && !cfg.Faults.Has(fault.VoteAfterRestart) {
@@ -191,16 +191,16 @@ func (r *rpcReceiver) deliver(in *inboundRequest, late <-chan time.Time, allowFa
 // fastHeartbeat processes a heartbeat on the caller's goroutine, so that disk writes cannot delay
 // it. If it returns false, the caller must queue the heartbeat in the inbox.
 //
-// Raft does not synchronize this path with its main loop. A replica that is becoming a candidate or
-// voting could have its term set back, or extend a lease that it will not honor. The fast path
-// therefore requires that:
+// Raft does not synchronize this path with its main loop. If the main loop were starting an
+// election or voting at the same time, the heartbeat could reset the replica to an older term. It
+// could also extend a lease that the replica will not honor. The fast path therefore requires that:
 //   - the replica follows the sender in this term;
 //   - no request that could change the term or leader is being processed; and
 //   - the main loop cannot time out, because it heard from the leader within half a timeout or is
 //     busy with the leader's request.
 //
-// If these conditions do not hold throughout, the heartbeat is rejected so that no lease relies on
-// it.
+// If a condition stops holding while the heartbeat is being processed, the heartbeat is rejected,
+// so that it does not extend the leader's lease.
 func (r *rpcReceiver) fastHeartbeat(request *raft.AppendEntriesRequest, response chan raft.RPCResponse) (wire.Response, bool) {
 	hooks, handler := r.state.Load(), r.handler.Load()
 	if handler == nil || !r.changing.TryRLock() {
@@ -240,7 +240,7 @@ type activeRequest struct {
 	probe chan chan bool // asks the inbox worker whether the response is still outstanding
 	done  chan struct{}  // closed when the request is complete
 
-	stalledAt time.Time // zero for a snapshot, whose duration depends on its size
+	stalledAt time.Time // when an append starts to count as stalled; zero for a snapshot, which has no time limit
 }
 
 // running reports whether the main loop is still processing the request. Only the inbox worker can

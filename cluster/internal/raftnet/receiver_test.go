@@ -207,7 +207,7 @@ func TestMuxStuckGroup(t *testing.T) {
 				t.Errorf("RequestVote of a stuck group = %v", err)
 			}
 		}
-		// The worker holds one request.
+		// Besides the queued requests, one is being processed by the inbox worker.
 		if want := maxInboxRequests + 1; counts[false] != want {
 			t.Errorf("%d requests waited, want %d", counts[false], want)
 		}

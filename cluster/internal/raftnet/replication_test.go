@@ -45,7 +45,8 @@ func TestMuxCommits(t *testing.T) {
 	})
 }
 
-// A replica that is behind the truncated log receives a snapshot while other groups continue.
+// A replica that needs entries that the leader has already truncated receives a snapshot, while
+// other groups keep working.
 func TestMuxSnapshotInstall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 4
@@ -132,8 +133,8 @@ func TestMuxRecovers(t *testing.T) {
 	})
 }
 
-// Under random faults, leases never overlap and replicas never diverge. All groups recover within 3
-// s.
+// Under random faults, leases never overlap and replicas never diverge. Every group has a leader
+// three seconds after the faults end.
 func TestMuxFaults(t *testing.T) {
 	for seed := range seedCount(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

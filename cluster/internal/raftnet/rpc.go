@@ -32,13 +32,13 @@ var (
 	errMuxClosed   = errors.New("cluster: raft transport is closed")
 )
 
-// outboundRPC is a request to a remote replica. Only the goroutine that removes an RPC from its
-// peerLink may complete the RPC, which therefore completes exactly once.
+// outboundRPC is a request to a remote replica. It is completed exactly once, by the goroutine that
+// removes it from its peerLink.
 type outboundRPC struct {
 	// Immutable once queued.
 	transport *Transport
 	to        replica.ID
-	id        raft.ServerID // to, as a Raft server ID
+	id        raft.ServerID // the destination replica, as a Raft server ID
 	message   wire.Message
 	deadline  time.Time
 	canceled  <-chan struct{} // closed on cancellation; may be nil
@@ -46,7 +46,7 @@ type outboundRPC struct {
 
 	sent time.Duration // lease clock reading just before the write; owned by the link
 
-	// Set before finish.
+	// Set before the finish callback is called.
 	response wire.Response
 	err      error
 }
@@ -55,9 +55,9 @@ func (c *outboundRPC) address() wire.ReplicaRoute {
 	return wire.ReplicaRoute{Group: c.transport.group, Directory: c.to.Directory, To: c.to.Number, From: c.transport.me.Number}
 }
 
-// abandoned reports whether the RPC was canceled or the sender's Raft state has changed since.
-// Failing such RPCs lets shutdown proceed, because Raft waits for its RPCs before it closes the
-// transport.
+// abandoned reports whether the RPC was canceled, or its sender is no longer the candidate or
+// leader that it was when it sent the RPC. Such RPCs must fail promptly, because at shutdown Raft
+// waits for its RPCs before it closes the transport.
 func (c *outboundRPC) abandoned() bool {
 	select {
 	case <-c.transport.closed:
@@ -78,7 +78,8 @@ func (c *outboundRPC) abandoned() bool {
 	}
 }
 
-// repeatable reports whether the RPC may be resent after a reconnect. Tickets are single-use.
+// repeatable reports whether the RPC may be resent after a reconnect. RPCs that request or redeem a
+// transfer ticket may not, because a ticket is valid only once.
 func (c *outboundRPC) repeatable() bool {
 	return c.message.Kind != wire.MessageTicket && c.message.Kind != wire.MessageTimeoutNow
 }

@@ -27,8 +27,7 @@ const (
 	snapshotIOTimeout = 10 * time.Second
 	// snapshotKeepalive is the interval between keepalive frames during a restore.
 	snapshotKeepalive = time.Second
-	// snapshotBuffer is the size of writes.
-	snapshotBuffer = 64 << 10
+	snapshotBuffer    = 64 << 10
 )
 
 // errSnapshotRejected means that the follower has newer state or failed to restore the snapshot.
@@ -231,8 +230,8 @@ func (m *Mux) receiveSnapshot(conn net.Conn, r *bufio.Reader, h wire.Hello) erro
 	return nil
 }
 
-// respondToSnapshot sends keepalives until the response is ready. They start after the content has
-// been read, because the sender does not read before then.
+// respondToSnapshot sends keepalives until the response is ready. It sends none until the whole
+// snapshot has arrived, because the sender starts reading only after it has finished writing.
 func respondToSnapshot(conn net.Conn, body *snapshotBody, id uint64, done <-chan wire.Response) {
 	ticker := time.NewTicker(snapshotKeepalive)
 	defer ticker.Stop()
@@ -259,7 +258,7 @@ func respondToSnapshot(conn net.Conn, body *snapshotBody, id uint64, done <-chan
 type snapshotBody struct {
 	conn     net.Conn
 	r        *bufio.Reader
-	rest     int64       // owned by the reader
+	rest     int64       // bytes not yet read; used only by Read
 	complete atomic.Bool // everything has been read
 }
 

@@ -36,7 +36,7 @@ func (t SoloTransport) RequestVote(raft.ServerID, raft.ServerAddress, *raft.Requ
 	return errNoPeers
 }
 
-// RequestPreVote implements raft.WithPreVote, which keeps pre-votes enabled.
+// RequestPreVote implements raft.WithPreVote. Without this method, Raft would disable pre-votes.
 func (t SoloTransport) RequestPreVote(raft.ServerID, raft.ServerAddress, *raft.RequestPreVoteRequest, *raft.RequestPreVoteResponse) error {
 	return errNoPeers
 }

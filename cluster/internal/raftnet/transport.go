@@ -76,7 +76,6 @@ func (t *Transport) start(id raft.ServerID, m wire.Message, timeout time.Duratio
 	})
 }
 
-// roundTrip sends a message and waits for the response.
 func (t *Transport) roundTrip(id raft.ServerID, m wire.Message, timeout time.Duration) (wire.Response, error) {
 	done := make(chan *outboundRPC, 1)
 	err := t.start(id, m, timeout, nil, func(c *outboundRPC) { done <- c })
@@ -92,9 +91,9 @@ var errDeposed = errors.New("cluster: raft RPC: the replica is in a newer term")
 // AppendEntries implements raft.Transport. It truncates args.Entries to the size limit in place,
 // because Raft reads args afterwards to learn which entries were sent.
 //
-// A heartbeat response with a newer term becomes an error, so that Raft does not count it as
-// follower contact. A deposed leader would otherwise not step down until its next append, and would
-// deny votes in the meantime.
+// If the response to a heartbeat has a newer term, AppendEntries returns an error. Otherwise Raft
+// would count the response as contact with a follower. A deposed leader would then not step down
+// until its next append, and would deny votes in the meantime.
 func (t *Transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse,
 ) error {
@@ -116,7 +115,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *
 }
 
 // RequestVote implements raft.Transport. The leadership transfer flag makes voters ignore their
-// current leader, so it is sent only in the term that a ticket authorized.
+// current leader. It is therefore sent only if a valid transfer ticket started this election.
 func (t *Transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest,
 	resp *raft.RequestVoteResponse,
 ) error {
@@ -180,7 +179,7 @@ func (t *Transport) Close() error {
 type localReplica struct {
 	group wire.GroupID
 	me    replica.ID
-	id    raft.ServerID // me, as a Raft server ID
+	id    raft.ServerID // the same replica, as a Raft server ID
 }
 
 // LocalAddr implements raft.Transport.

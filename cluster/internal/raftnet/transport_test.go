@@ -20,7 +20,7 @@ func TestMuxRequests(t *testing.T) {
 		defer pair.close()
 		a := newFakeReplica(t, pair.a, wire.ShardGroup(7), 11, raft.Leader, 5)
 		b := newFakeReplica(t, pair.b, wire.ShardGroup(7), 12, raft.Follower, 5)
-		time.Sleep(time.Second) // until b votes
+		time.Sleep(time.Second) // a replica rejects vote requests just after it starts
 		from, to := a.me.ServerID(), b.me.ServerID()
 		header := raft.RPCHeader{ProtocolVersion: 3, ID: []byte(from), Addr: []byte(from)}
 		entries := []*raft.Log{

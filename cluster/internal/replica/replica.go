@@ -45,8 +45,8 @@ func (r ID) ServerID() raft.ServerID {
 }
 
 // Address returns the ID as a placeholder address; the transport resolves the real one at each
-// dial. Raft requires unique addresses, and a node that lost its disk appears twice in a
-// configuration until its old replica is removed.
+// dial. The node's address would not do, because Raft requires a unique address per replica. A node
+// that lost its disk appears twice in a configuration until its old replica is removed.
 func (r ID) Address() raft.ServerAddress { return raft.ServerAddress(r.ServerID()) }
 
 // Configuration returns a Raft configuration with r as the only voter.

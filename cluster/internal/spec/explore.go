@@ -60,7 +60,6 @@ func Explore[State comparable](first State, next func(State) []Transition[State]
 	return Result{States: len(states)}
 }
 
-// trace returns the events that lead to a state.
 func trace[State comparable](states []State, from []int32, to int, next func(State) []Transition[State]) []string {
 	if to == 0 {
 		return nil

@@ -30,7 +30,7 @@ type LeaseRules struct {
 	LeaseInHandover   bool // keep the lease during a leadership transfer
 }
 
-// replicaState is the state of one replica. Ages are in ticks and saturate at timeout.
+// replicaState is the state of one replica. Ages are in ticks and stop growing at the timeout.
 type replicaState struct {
 	term   int8
 	leader bool
@@ -125,7 +125,8 @@ func (r LeaseRules) Next(s LeaseState) (steps []Transition[LeaseState]) {
 	}
 	for i := range there {
 		one := s.replicas[i]
-		// By symmetry, let replica 0 be the first leader.
+		// The replicas are interchangeable, so only replica 0 needs to be tried as the first
+		// leader.
 		if r.mayVote(one) && i < voters && (i == 0 || one.term > 0) {
 			r.elect(s, i, false, add)
 		}
@@ -188,7 +189,7 @@ func (r LeaseRules) send(s LeaseState, m message) (LeaseState, bool) {
 	if r.Messages > 0 {
 		most = r.Messages
 	}
-	for k := maxMessages - most; k < maxMessages; k++ { // canonical sorts empty slots first
+	for k := maxMessages - most; k < maxMessages; k++ { // the canonical method sorts empty slots to the front
 		if s.messages[k].kind == none {
 			s.messages[k] = m
 			return s, true

@@ -39,7 +39,7 @@ func TestFence(t *testing.T) {
 		sound bool
 	}{
 		{"all rules", FenceRules{}, true},
-		{"owner keeps proposing after a rejection", FenceRules{KeepProposing: true}, true}, // useless, and harmless
+		{"owner keeps proposing after a rejection", FenceRules{KeepProposing: true}, true}, // safe because of the fence
 		{"sequence number ignored", FenceRules{IgnoreSequence: true}, false},
 		{"epoch ignored", FenceRules{IgnoreEpoch: true}, false},
 	}

@@ -32,7 +32,7 @@ type Dir struct {
 	number atomic.Uint64
 }
 
-// New returns a Dir for an existing directory. A nil space imposes no limit.
+// New returns a Dir for an existing directory. If the DiskSpace is nil, writes are not limited.
 func New(files vfs.FS, path string, space DiskSpace) *Dir {
 	return &Dir{files: files, path: path, space: space}
 }

@@ -14,8 +14,8 @@ import (
 )
 
 // Command is an entry of the control group's log. It is encoded as a version byte, a big-endian
-// CRC-32C of the payload, and a JSON payload. bbolt does not checksum data, and one flipped bit in
-// the ID secret would make every named object unreachable.
+// CRC-32C of the payload, and a JSON payload. The CRC is needed because bbolt does not checksum
+// data, and one flipped bit in the ID secret would make every named object unreachable.
 type Command struct {
 	Form     *FormCluster       `json:"form,omitempty"`
 	Join     *JoinNode          `json:"join,omitempty"`
@@ -169,7 +169,7 @@ type ShardPlacement struct {
 	Wanted []string          `json:"wanted"`
 }
 
-// AddReplica assigns a number to a new replica. It is rejected unless the shard is at Version.
+// AddReplica assigns a number to a new replica. It is rejected unless Version equals Shard.Version.
 type AddReplica struct {
 	Shard   placement.ShardID `json:"shard"`
 	Version uint64            `json:"version"`

@@ -44,7 +44,8 @@ func (c *RaiseFeatureLevel) apply(t *Table) (reason string) {
 	return ""
 }
 
-// setLevel also sets the table's version, so that builds without feature levels reject the table.
+// setLevel sets the feature level. Above the first level it also raises the table's format version,
+// so that builds that predate feature levels reject the table.
 func (t *Table) setLevel(level int) {
 	t.FeatureLevel = level
 	if t.Version = firstTableVersion; level > FirstFeatureLevel {

@@ -19,7 +19,8 @@ const (
 
 // Metadata is a small opaque value that is replicated to all nodes.
 type Metadata struct {
-	// Revision increases with every write, across all entries.
+	// Revision is the log index of the write that stored this value. A later write has a higher
+	// one.
 	Revision uint64 `json:"revision"`
 	Body     []byte `json:"body"`
 }

@@ -255,7 +255,7 @@ func (t *Table) NodeByControlReplica(number uint64) (node placement.NodeID, dire
 	return "", replica.DirectoryID{}, false
 }
 
-// HoldsNothing reports whether a node has no shard replica and is not wanted for any.
+// HoldsNothing reports whether a node has no shard replica and is in no shard's Wanted list.
 func (t *Table) HoldsNothing(name string) bool {
 	for _, shard := range t.Shards {
 		if slices.Contains(shard.Wanted, name) || slices.ContainsFunc(shard.Replicas, func(r Replica) bool { return r.Node == name }) {

@@ -9,8 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// CrashFS is an in-memory file system that captures, at random syncs, the disk image that a power
-// loss would leave.
+// CrashFS is an in-memory file system that simulates power losses. At randomly chosen syncs, it
+// saves a copy of the disk as a power loss would leave it.
 type CrashFS struct {
 	vfs.FS
 
@@ -53,7 +53,7 @@ func (c *CrashFS) CrashAt(every, limit int, before, after func() any) {
 	c.before, c.after = before, after
 }
 
-// MaybeCrash is a potential crash point. It is called before each sync.
+// MaybeCrash captures an image with the probability set by CrashAt. It is called before each sync.
 func (c *CrashFS) MaybeCrash() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,7 +74,6 @@ func (c *CrashFS) MaybeCrash() {
 	c.crashes = append(c.crashes, p)
 }
 
-// sameNames reports whether two file systems have the same files.
 func sameNames(a, b vfs.FS, dir string) bool {
 	names, err := a.List(dir)
 	if err != nil {

@@ -17,7 +17,7 @@ const muxVersion = 1
 
 // Protocol limits.
 const (
-	// MaxFrameBytes limits a frame. Larger messages are split, so that other groups can interleave.
+	// MaxFrameBytes limits a frame. Larger messages are split, so they do not delay other groups.
 	MaxFrameBytes = 256 << 10
 	// MaxMessageBytes limits a message of several frames.
 	MaxMessageBytes = 64 << 20
@@ -115,13 +115,13 @@ const (
 	frameResponses  FrameKind = 5 // count, then ID and response of each
 )
 
-// ReplicaRoute identifies a frame's source and destination replicas. The connection implies the
-// nodes.
+// ReplicaRoute identifies a frame's source and destination replicas. It omits the node names, which
+// are known from the connection's Hello.
 type ReplicaRoute struct {
 	Group     GroupID
-	Directory replica.DirectoryID // the receiver's
-	To        uint64              // the receiver's number
-	From      uint64              // the sender's number
+	Directory replica.DirectoryID // the receiver's data directory
+	To        uint64              // the receiver's replica number
+	From      uint64              // the sender's replica number
 }
 
 // Frame is a decoded frame of a message. IDs are unique on a connection.
@@ -212,8 +212,8 @@ func DecodeHeartbeats(dst []Heartbeat, data []byte) ([]Heartbeat, error) {
 	return dst, nil
 }
 
-// ReadFrame reads one frame of at most limit bytes into buf, or into a new
-// buffer where buf is too small.
+// ReadFrame reads one frame, and fails if the frame exceeds the size limit. It reuses buf if that
+// is large enough, and otherwise allocates a new buffer.
 func ReadFrame(r *bufio.Reader, buf []byte, limit int) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// MaxAppendBytes limits the size of an append with more than one entry. Raft limits only the entry
-// count.
+// MaxAppendBytes limits the size of an append, unless it consists of a single larger entry. Raft
+// itself limits only the number of entries.
 const MaxAppendBytes = 4 << 20
 
 // MessageKind is the type of a request. Its values are part of the protocol.
@@ -37,11 +37,11 @@ type Message struct {
 	Index   uint64 // previous log index for an append; otherwise the last index of the log or snapshot
 	LogTerm uint64 // term of the entry at Index
 
-	Commit  uint64      // append
-	Entries []*raft.Log // append
+	Commit  uint64      // MessageAppend only
+	Entries []*raft.Log // MessageAppend only
 
-	Transfer bool   // vote: the leader asked for this election
-	Ticket   uint64 // timeout-now
+	Transfer bool   // MessageVote only: the leader asked for this election
+	Ticket   uint64 // MessageTimeoutNow only
 
 	Snapshot SnapshotHeader
 }
@@ -113,7 +113,7 @@ func appendEntry(dst []byte, entry *raft.Log) []byte {
 	return append(dst, entry.Data...)
 }
 
-// DecodeMessage reads a message, whose byte slices alias data.
+// DecodeMessage decodes a message. The byte slices in the result share memory with the input.
 func DecodeMessage(data []byte) (*Message, error) {
 	r := codec.NewReader(data)
 	m := &Message{Kind: MessageKind(r.Byte()), Term: r.Uvarint(), Index: r.Uvarint(), LogTerm: r.Uvarint()}
@@ -226,7 +226,7 @@ func MessageOfAppend(r *raft.AppendEntriesRequest) Message {
 	}
 }
 
-// FirstEntries returns as many entries as fit into one append, at least one.
+// FirstEntries returns as many entries as fit into one append. The first is always included.
 func FirstEntries(entries []*raft.Log) []*raft.Log {
 	total := 0
 	for i, entry := range entries {

@@ -56,7 +56,7 @@ type Response struct {
 	OK             bool // success, or vote granted
 	NoRetryBackoff bool // appends only
 	Term           uint64
-	Number         uint64 // last log index of an append, or the ticket
+	Number         uint64 // for an append, the follower's last log index; for a ticket request, the ticket
 }
 
 // NumberedResponse is a response with the ID of its request.
