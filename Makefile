@@ -232,8 +232,8 @@ bench: ## measure throughput, latency, fan-out and memory on one node
 	$(GO) run ./cmd/holdfast-bench
 
 .PHONY: bench-cluster
-bench-cluster: ## compare three nodes with three etcd members (needs etcd)
-	$(GO) run ./cmd/holdfast-bench cluster
+bench-cluster: ## measure three nodes against their targets (needs etcd; ARGS='-rows etcd,overload')
+	$(GO) run ./cmd/holdfast-bench cluster $(ARGS)
 
 .PHONY: bench-idle
 bench-idle: ## measure the CPU and memory of an idle cluster

@@ -99,8 +99,12 @@ func (c *httpConn) post(path string) error {
 }
 
 func (c *httpConn) do(method, path string) error {
+	return c.send(method, path, "")
+}
+
+func (c *httpConn) send(method, path, body string) error {
 	c.request.Reset()
-	fmt.Fprintf(&c.request, "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\n\r\n", method, path, c.address)
+	fmt.Fprintf(&c.request, "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", method, path, c.address, len(body), body)
 	if _, err := c.Write(c.request.Bytes()); err != nil {
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	}

@@ -21,6 +21,7 @@ import (
 const formTimeout = 2 * time.Minute
 
 const (
+	metricShards  = "holdfast_shards"
 	metricOwned   = "holdfast_shards_owned"
 	metricWritten = "holdfast_log_written_bytes_total"
 )
@@ -28,6 +29,7 @@ const (
 type processCluster []*process
 
 // startNodes starts a cluster with new data directories under dir and waits until it has settled.
+// If shards is 0, the nodes use their default.
 func startNodes(ctx context.Context, o options, dir string, shards int, flags ...string) (processCluster, error) {
 	key := filepath.Join(dir, "cluster-key")
 	if err := os.WriteFile(key, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
@@ -38,6 +40,9 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 		return nil, err
 	}
 	internal, gossip := addresses[:members], addresses[members:]
+	if shards > 0 {
+		flags = append([]string{"--shards", strconv.Itoa(shards)}, flags...)
+	}
 	var (
 		group   sync.WaitGroup
 		started [members]*process
@@ -46,7 +51,7 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 	for i := range members {
 		group.Go(func() { // start the nodes concurrently, because none is ready until it has found its peers
 			started[i], errs[i] = startHoldfast(ctx, o, dir, append([]string{
-				"--name", "n" + strconv.Itoa(i+1), "--shards", strconv.Itoa(shards),
+				"--name", "n" + strconv.Itoa(i+1),
 				"--peer-addr", internal[i], "--gossip", gossip[i], "--join", strings.Join(gossip, ","),
 				"--bootstrap-expect", strconv.Itoa(members), "--cluster-key-file", key,
 			}, flags...)...)
@@ -57,7 +62,7 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, errors.Join(err, up.stop())
 	}
-	if err := up.waitSettled(ctx, shards, o.quiet); err != nil {
+	if err := up.waitSettled(ctx, o.quiet); err != nil {
 		return nil, errors.Join(err, up.stop())
 	}
 	return up, nil
@@ -65,18 +70,19 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 
 // waitSettled waits until every shard has an owner and every node owns a shard. Ownership and the
 // Raft logs must then stay unchanged for the quiet period.
-func (n processCluster) waitSettled(ctx context.Context, shards int, quiet time.Duration) error {
+func (n processCluster) waitSettled(ctx context.Context, quiet time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, formTimeout)
 	defer cancel()
 	var last string
 	var since time.Time
 	for {
-		owned, state, shared := 0, "", true
+		shards, owned, state, shared := 0, 0, "", true
 		for _, node := range n {
 			metrics, err := node.scrape(ctx)
 			if err != nil {
 				return err
 			}
+			shards = int(metrics[metricShards])
 			owned += int(metrics[metricOwned])
 			shared = shared && metrics[metricOwned] > 0
 			state += fmt.Sprintf("%v shards, %v bytes; ", metrics[metricOwned], metrics[metricWritten])

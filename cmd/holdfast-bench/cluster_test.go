@@ -107,26 +107,33 @@ func TestParsePuts(t *testing.T) {
 	}
 }
 
-// The reported ratio is the median of the per-round ratios. Within a round, noise affects both
-// systems equally.
-func TestAddSamples(t *testing.T) {
-	var table resultTable
-	addSamples(&table, "3 rounds", roundResults{{rate: 10, p50: 3}, {rate: 30, p50: 1}, {rate: 80, p50: 2}},
-		roundResults{{rate: 10, p50: 4}, {rate: 10, p50: 4}, {rate: 20, p50: 4}}, ">= 2")
-	got := table.rows[0]
-	want := resultRow{"durable writes/s, 3 rounds", "30", "10", "3.00", ">= 2"}
-	if got != want {
-		t.Errorf("the first row is %+v, want %+v", got, want)
+func TestSamples(t *testing.T) {
+	ours := samples{{rate: 10, p50: 3, errors: 1, cause: "a"}, {rate: 30, p50: 1}, {rate: 80, p50: 2, errors: 2, cause: "b"}}
+	if got, want := ours.summary(), (sample{rate: 30, p50: 2, errors: 3, cause: "a"}); got != want {
+		t.Errorf("summary = %+v, want %+v", got, want)
 	}
-	if got := table.rows[1].ratio; got != "0.50" {
-		t.Errorf("the ratio of 2 ns to 4 ns is %s, want 0.50", got)
+	if got := rateRatio(ours, samples{{rate: 5}, {rate: 30}, {rate: 20}}); got != 2 {
+		t.Errorf("rateRatio = %v, want 2, the median of the rounds' ratios", got)
 	}
 }
 
-func TestSpread(t *testing.T) {
-	nearest, least, most := spread([members]roundResults{{{p50: 5}}, {{p50: 2}, {p50: 3}, {p50: 9}}, {{p50: 7}}})
-	if nearest != 1 || least != 3 || most != 7 {
-		t.Errorf("spread = %d, %d, %d, want 1, 3, 7", nearest, least, most)
+// A small run of the socket workloads completes, and loses nothing.
+func TestClusterRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	var out strings.Builder
+	err := run(t.Context(), []string{
+		"cluster", "-dir", t.TempDir(), "-rows", "chat,storm", "-shards", "4", "-settle", "200ms", "-rounds", "1",
+		"-slice", "50ms", "-warm-up", "50ms", "-rooms", "4", "-sessions", "20",
+	}, &out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"CPU per stored chat message", "20 of 20 resumed", "0 lost"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the report lacks %q:\n%s", want, &out)
+		}
 	}
 }
 

@@ -1,7 +1,7 @@
 // Command holdfast-bench benchmarks Holdfast processes over the network.
 //
 //	holdfast-bench            one node against minimal baseline servers
-//	holdfast-bench cluster    three nodes against three etcd members
+//	holdfast-bench cluster    three nodes against their targets: etcd, overload, sockets and alarms
 //	holdfast-bench idle       CPU and memory of an idle cluster
 //	holdfast-bench sql        SQL storage against key-value storage, plain SQLite and workerd
 //	holdfast-bench sql-many   three nodes with 100,000 databases

@@ -27,6 +27,7 @@ type etcdCluster struct {
 	processCluster
 	tool      string // path of the load generator
 	endpoints []string
+	rates     map[int]float64 // most recent puts per second, by number of clients
 }
 
 // startEtcd starts the members and waits until they are healthy.
@@ -35,7 +36,10 @@ func startEtcd(ctx context.Context, o options, dir string) (*etcdCluster, error)
 	if err != nil {
 		return nil, fmt.Errorf("etcd: %w (on Debian: apt-get install etcd-server)", err)
 	}
-	e := &etcdCluster{tool: o.etcdTool}
+	if dir, err = os.MkdirTemp(dir, "etcd-"); err != nil {
+		return nil, err
+	}
+	e := &etcdCluster{tool: o.etcdTool, rates: map[int]float64{}}
 	if e.tool == "" {
 		if e.tool, err = buildEtcdTool(ctx, dir); err != nil {
 			return nil, err
@@ -52,10 +56,10 @@ func startEtcd(ctx context.Context, o options, dir string) (*etcdCluster, error)
 	e.endpoints = addresses[:members]
 	for i, client := range e.endpoints {
 		peer, name := addresses[members+i], fmt.Sprintf("e%d", i+1)
-		member, _, err := launch(ctx, nil, path, "--name", name, "--data-dir", filepath.Join(dir, "etcd-"+name),
+		member, _, err := launch(ctx, nil, path, "--name", name, "--data-dir", filepath.Join(dir, name),
 			"--listen-client-urls", "http://"+client, "--advertise-client-urls", "http://"+client,
 			"--listen-peer-urls", "http://"+peer, "--initial-advertise-peer-urls", "http://"+peer,
-			"--initial-cluster", strings.Join(initial, ","), "--log-level", "fatal")
+			"--initial-cluster", strings.Join(initial, ","), "--logger", "zap", "--log-level", "fatal")
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("etcd: %w", err), e.stop())
 		}

@@ -44,6 +44,25 @@ func idleUsage(ctx context.Context, o options, dir string, shards int) (cpu, res
 		return 0, 0, err
 	}
 	defer func() { err = errors.Join(err, n.stop()) }()
+	return n.idleUsage(ctx, o.idle)
+}
+
+// idleCPU is the row "idle" of the cluster benchmark.
+func (s *clusterSuite) idleCPU(ctx context.Context) error {
+	cpu, resident, err := s.nodes.idleUsage(ctx, s.idle)
+	if err != nil {
+		return err
+	}
+	shards, err := s.nodes.metric(ctx, metricShards)
+	if err != nil {
+		return err
+	}
+	s.report.target("idle CPU of the busiest node",
+		fmt.Sprintf("%.1f%% of a core; %.0f shards, %.0f MB resident", 100*cpu, shards[0], resident/1e6), "", "< 2%", cpu < 0.02)
+	return nil
+}
+
+func (n processCluster) idleUsage(ctx context.Context, wait time.Duration) (cpu, resident float64, err error) {
 	var before, after [members]resourceUsage
 	for i, pid := range n.pids() {
 		if before[i], err = usageOf(pid); err != nil {
@@ -51,7 +70,7 @@ func idleUsage(ctx context.Context, o options, dir string, shards int) (cpu, res
 		}
 	}
 	began := time.Now()
-	if !loadclient.Pause(ctx, o.idle) {
+	if !loadclient.Pause(ctx, wait) {
 		return 0, 0, ctx.Err()
 	}
 	length := time.Since(began)

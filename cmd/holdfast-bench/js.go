@@ -193,7 +193,7 @@ func ratioRow(what string, ours, other float64, goal string) resultRow {
 func measureJSFanOut(ctx context.Context, o options, t *resultTable, servers []serverUnderTest) error {
 	groups := map[string]*chatRoomClients{}
 	for _, s := range servers {
-		a, err := dialGroup(ctx, "ws://"+s.httpAddr+s.root+"ChatRoom/fanout", o.sockets)
+		a, err := dialGroup(ctx, []string{s.httpAddr}, s.root+"ChatRoom/fanout", o.sockets)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}

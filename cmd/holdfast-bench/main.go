@@ -33,6 +33,7 @@ type options struct {
 	etcd      string
 	etcdTool  string
 	etcdConns int
+	cluster   clusterOptions
 
 	workerd string
 
@@ -66,13 +67,13 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("holdfast-bench", flag.ContinueOnError)
 	flags.StringVar(&o.holdfast, "holdfast", "", "the binary to measure; built from this module if empty")
 	flags.StringVar(&o.dir, "dir", ".", "directory for data, on the disk to measure")
-	flags.IntVar(&o.rounds, "rounds", 5, "rounds per comparison; the median is reported")
 	flags.DurationVar(&o.slice, "slice", 2*time.Second, "time per system and round")
-	clients := 64
-	if name == "cluster" {
-		clients = 256
+	rounds := 3
+	if name != "cluster" {
+		rounds = 5
+		flags.IntVar(&o.clients, "clients", 64, "connections in the throughput benchmark")
 	}
-	flags.IntVar(&o.clients, "clients", clients, "connections in the throughput benchmark")
+	flags.IntVar(&o.rounds, "rounds", rounds, "rounds per comparison; the median is reported")
 	o.quiet = quietPeriod
 	var benchmarks []benchmark
 	switch name {
@@ -85,11 +86,17 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		flags.IntVar(&o.objects, "objects", 20_000, "objects in the memory benchmark")
 		benchmarks = []benchmark{measureThroughput, measureLatency, measureFanOut, measureMemory}
 	case "cluster":
-		flags.IntVar(&o.shards, "shards", 32, "number of shards")
+		o.cluster.register(flags)
+		flags.IntVar(&o.shards, "shards", 0, "number of shards; 0 selects the nodes' default")
+		flags.IntVar(&o.sockets, "sockets", 10_000, "sockets of the row room")
+		flags.DurationVar(&o.idle, "idle", 10*time.Second, "how long the row idle counts CPU time")
+		flags.DurationVar(&o.quiet, "settle", quietPeriod, "how long a new cluster must be unchanged before it is measured")
 		flags.StringVar(&o.etcd, "etcd", "etcd", "path of the etcd server")
 		flags.StringVar(&o.etcdTool, "etcd-tool", "", "etcd's load generator; built as "+etcdTool+" if empty")
 		flags.IntVar(&o.etcdConns, "etcd-conns", 16, "gRPC connections that etcd's clients share")
-		benchmarks = []benchmark{measureAgainstEtcd}
+		benchmarks = []benchmark{func(ctx context.Context, o options, dir string, _ *resultTable) error {
+			return measureCluster(ctx, o, dir, out)
+		}}
 	case "idle":
 		flags.DurationVar(&o.idle, "idle", 30*time.Second, "how long to count CPU time")
 		benchmarks = []benchmark{measureIdle}

@@ -92,7 +92,7 @@ func (n heapMeasuredNode) socketBytes(ctx context.Context, o options) (float64, 
 	}
 	for room := range (o.sockets + socketsPerRoom - 1) / socketsPerRoom {
 		size := min(socketsPerRoom, o.sockets-room*socketsPerRoom)
-		a, err := dialGroup(ctx, "ws://"+n.httpAddr+"/objects/ChatRoom/idle-"+strconv.Itoa(room), size)
+		a, err := dialGroup(ctx, []string{n.httpAddr}, "/objects/ChatRoom/idle-"+strconv.Itoa(room), size)
 		if err != nil {
 			return 0, err
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -105,7 +106,11 @@ func (p *process) stop() error {
 	return nil
 }
 
+// kill ends the process, unless it has been ended before.
 func (p *process) kill() error {
+	if p.cmd.ProcessState != nil {
+		return nil
+	}
 	if err := p.cmd.Process.Kill(); err != nil {
 		return fmt.Errorf("kill %s: %w", filepath.Base(p.cmd.Path), err)
 	}
@@ -115,32 +120,43 @@ func (p *process) kill() error {
 	return nil
 }
 
-// scrape returns the node's unlabeled metrics.
-func (p *process) scrape(ctx context.Context) (map[string]float64, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.adminAddr+"/metrics", nil)
+// get returns the body of a response from the admin listener.
+func (p *process) get(ctx context.Context, path string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.adminAddr+path, nil)
 	if err != nil {
 		return nil, err
 	}
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}}
 	response, err := client.Do(request)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("GET %s: %s", path, response.Status)
+	}
+	return io.ReadAll(response.Body)
+}
+
+// scrape returns the node's metrics. The series of a metric with labels are added up.
+func (p *process) scrape(ctx context.Context) (map[string]float64, error) {
+	text, err := p.get(ctx, "/metrics")
+	if err != nil {
+		return nil, err
+	}
 	metrics := map[string]float64{}
-	lines := bufio.NewScanner(response.Body)
-	for lines.Scan() {
-		name, text, ok := strings.Cut(lines.Text(), " ")
-		if !ok || strings.HasPrefix(name, "#") {
+	for line := range strings.Lines(string(text)) {
+		end := strings.IndexAny(line, "{ ")
+		if end < 0 || strings.HasPrefix(line, "#") {
 			continue
 		}
-		value, err := strconv.ParseFloat(text, 64)
+		value, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, ' ')+1:]), 64)
 		if err != nil {
-			return nil, fmt.Errorf("metric %q: %w", lines.Text(), err)
+			return nil, fmt.Errorf("metric %q: %w", line, err)
 		}
-		metrics[name] = value
+		metrics[line[:end]] += value
 	}
-	return metrics, lines.Err()
+	return metrics, nil
 }
 
 type resourceUsage struct {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -24,7 +25,20 @@ type resultTable struct {
 
 func (t *resultTable) add(r resultRow) { t.rows = append(t.rows, r) }
 
+func durations(what string, ours, theirs time.Duration, goal string) resultRow {
+	return resultRow{
+		name:     what,
+		holdfast: ours.Round(time.Microsecond).String(),
+		other:    theirs.Round(time.Microsecond).String(),
+		ratio:    fmt.Sprintf("%.2f", ours.Seconds()/theirs.Seconds()),
+		goal:     goal,
+	}
+}
+
 func (t *resultTable) write(out io.Writer) error {
+	if len(t.rows) == 0 {
+		return nil
+	}
 	var columns texttable.Table
 	for _, r := range append([]resultRow{{"benchmark", "holdfast", t.other, "ratio", "goal"}}, t.rows...) {
 		if t.other == "" { // nothing to compare with

@@ -4,9 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 )
 
 const manyObjects = 1000
+
+func oneIncrement(int, int) string { return "/objects/Counter/one/increment" }
+
+// manyIncrements spreads the requests of clients over manyObjects objects.
+func manyIncrements(clients int) func(client, request int) string {
+	return func(client, request int) string {
+		return "/objects/Counter/many-" + strconv.Itoa((client+request*clients)%manyObjects) + "/increment"
+	}
+}
 
 // measureThroughput compares the rate of durable increments with that of an empty net/http handler.
 // It measures both one object and many objects.
