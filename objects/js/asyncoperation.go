@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
@@ -89,12 +88,13 @@ func (ws *pendingOperations) end() (finish []func(error)) {
 	return finish
 }
 
-// begin implements turnOwner.
-func (o *object) begin(ctx context.Context, what string) (web.AsyncOp, error) {
-	if o.exclusives.inTransaction() {
-		return nil, engine.TypeError("A transaction may await only storage operations, not: %s.", what)
-	}
+// begin implements turnOwner. It first flushes the WebSocket messages sent so far, so that they
+// precede any output of the operation.
+func (o *object) begin(ctx context.Context) (web.AsyncOp, error) {
 	if err := o.vm.turn.scope.checkTransaction(); err != nil {
+		return nil, err
+	}
+	if err := o.sends.flush(o); err != nil {
 		return nil, err
 	}
 	pending, err := o.state.Pending(ctx)
@@ -111,11 +111,8 @@ func (w *asyncOperation) Context() context.Context { return w.object.operations.
 
 // AfterCommit implements web.AsyncOp. It is called in the turn that started the operation.
 func (w *asyncOperation) AfterCommit(f func(err error)) {
-	err := w.object.sends.flush(w.object)
-	if err == nil {
-		err = w.object.state.Storage().AfterCommit(w.ctx, f)
-	}
-	if err != nil {
+	o := w.object
+	if err := o.afterTransaction(func() error { return o.state.Storage().AfterCommit(w.ctx, f) }, f); err != nil {
 		f(err)
 	}
 }

@@ -23,7 +23,15 @@ type exclusiveRegionStack struct {
 	// another section is waiting, they are called only after it has begun. Otherwise the object
 	// would count as fully started in the gap between two critical sections of its constructor.
 	finished []func(error)
+	held     []heldOutput // in the order in which they were started
 	lastID   int64
+}
+
+// heldOutput is a call, fetch or sync() that waits for the end of the open transactions.
+type heldOutput struct {
+	scope *continuationScope // the scope of the code that started it
+	start func() error
+	fail  func(error)
 }
 
 // exclusiveRegion is an open transaction or critical section.
@@ -34,6 +42,7 @@ type exclusiveRegion struct {
 	tx        actor.Transaction // nil for a critical section
 	reject    engine.Value      // rejects the promise returned by transaction(); undefined for other regions
 	abandoned bool              // see abandonTransaction
+	heldFrom  int               // the number of outputs that were held when the transaction began
 
 	end func(error) // ends the critical section; nil for a transaction
 }
@@ -94,7 +103,7 @@ func beginTransaction(o *object, args arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	region := &exclusiveRegion{tx: tx, reject: args.at(0).Dup()}
+	region := &exclusiveRegion{tx: tx, reject: args.at(0).Dup(), heldFrom: len(o.exclusives.held)}
 	if t := o.vm.turn; !region.reject.IsUndefined() {
 		t.setScope(&continuationScope{turnOwner: o, invocation: o.state.Scope(t.ctx), transaction: region})
 	}
@@ -119,10 +128,48 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 	for e.innermostTransaction() >= i {
 		e.remove(e.innermostTransaction())
 	}
+	o.startHeld()
 	if commit && async && err == nil {
 		o.checkpoint()
 	}
 	return engine.Undefined(), err
+}
+
+// afterTransaction calls start, which passes an output to the output gate, and returns its error.
+// In a transaction it returns nil and calls start when the outermost transaction has committed or
+// rolled back. It calls fail if that later call fails, or if the transaction is abandoned.
+func (o *object) afterTransaction(start func() error, fail func(error)) error {
+	e := &o.exclusives
+	if !e.inTransaction() {
+		return start()
+	}
+	e.held = append(e.held, heldOutput{o.vm.turn.scope, start, fail})
+	return nil
+}
+
+// startHeld starts the held outputs unless a transaction is still open.
+func (o *object) startHeld() {
+	t, e := o.vm.turn, &o.exclusives
+	if len(e.held) == 0 || e.inTransaction() {
+		return
+	}
+	held := e.held
+	e.held = nil
+	defer t.enter(t.scope)
+	for _, output := range held {
+		t.enter(output.scope)
+		if err := output.start(); err != nil {
+			output.fail(err)
+		}
+	}
+}
+
+// dropHeld fails the held outputs from the given index on.
+func (e *exclusiveRegionStack) dropHeld(from int, cause error) {
+	for _, output := range e.held[from:] {
+		output.fail(cause)
+	}
+	e.held = e.held[:from]
 }
 
 // checkpoint ensures that the writes so far are kept if abort() is called before the next write. It
@@ -202,11 +249,13 @@ func (e *exclusiveRegionStack) drain(v *vm) error {
 
 const abandonedMessage = "The transaction was rolled back: its callback may await only storage operations."
 
-// abandonTransaction rolls back the innermost transaction, which cannot finish in this turn.
+// abandonTransaction rolls back the innermost transaction, which cannot finish in this turn. The
+// calls and fetches that it has started are never sent.
 func (e *exclusiveRegionStack) abandonTransaction(v *vm) error {
 	i := e.innermostTransaction()
 	e.open[i].tx.Rollback()
 	e.open[i].abandoned = true
+	e.dropHeld(e.open[i].heldFrom, &engine.Error{Name: "Error", Message: abandonedMessage})
 	reject := e.open[i].reject.Dup()
 	defer reject.Free()
 	e.remove(i)
@@ -225,4 +274,5 @@ func (e *exclusiveRegionStack) free() {
 		e.remove(len(e.open) - 1)
 	}
 	free(e.waiting)
+	e.dropHeld(0, errEnded)
 }

@@ -54,9 +54,6 @@ func (v *vm) hostFunctions() engine.Value {
 					return engine.Undefined(), err
 				}
 				value, err := f(o, args[1:])
-				if errors.Is(err, actor.ErrBatchTooLarge) && o.exclusives.inTransaction() {
-					return value, engine.RangeError("A transaction cannot write more than %d bytes.", actor.MaxBatchBytes)
-				}
 				return value, hostError(err)
 			}))
 		}
@@ -145,12 +142,12 @@ func hostError(err error) error {
 type webAPIHost struct{ vm *vm }
 
 // Begin implements web.Host.
-func (h webAPIHost) Begin(what string) (web.AsyncOp, error) {
+func (h webAPIHost) Begin() (web.AsyncOp, error) {
 	t := h.vm.turn
 	if t == nil || t.turnOwner == nil {
 		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	return t.turnOwner.begin(t.ctx, what)
+	return t.turnOwner.begin(t.ctx)
 }
 
 // AfterCommit implements web.Host. An object's stream chunks are collected and pass the output gate

@@ -76,9 +76,11 @@ func withRoom(t *testing.T, members string, test func(n *roomNode)) {
 	})
 }
 
-func (n *roomNode) RoundTrip(*http.Request) (*http.Response, error) {
+func (n *roomNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	n.fetches.Add(1)
-	return httptest.NewRecorder().Result(), nil
+	response := httptest.NewRecorder().Result()
+	response.Request = r
+	return response, nil
 }
 
 func (n *roomNode) start(object, path string) *actortest.Call {
@@ -242,20 +244,30 @@ func TestResetSparesUnrelatedMessages(t *testing.T) {
 
 func TestTurnIsAtomic(t *testing.T) {
 	for name, tt := range map[string]struct{ code, keys string }{
-		"call, then abort":      {`storage.put("debit", 1); this.other.increment(); this.ctx.abort()`, "0"},
-		"fetch, then abort":     {`storage.put("debit", 1); fetch("http://example.com/"); this.ctx.abort()`, "0"},
-		"sync, then abort":      {`storage.put("debit", 1); storage.sync(); this.ctx.abort()`, "0"},
-		"200 keys":              {`storage.put(Object.fromEntries(keys(200).map((key) => [key, 1])))`, "200"},
-		"200 keys deleted":      {`for (const key of keys(201)) storage.put(key, 1); storage.delete([...(await storage.get(keys(200))).keys()])`, "1"},
-		"20 MB":                 {`for (const key of keys(20)) storage.put(key, "x".repeat(1e6))`, "0"},
-		"20 MB, caught":         {`await Promise.allSettled(keys(20).map((key) => storage.put(key, "x".repeat(1e6))))`, "0"},
-		"20 MB in transaction":  {`await storage.transaction(async () => { for (const key of keys(20)) storage.put(key, "x".repeat(1e6)) })`, "0"},
-		"unhandled large value": {`storage.put("debit", 1); storage.put("credit", "x".repeat(3e6))`, "0"},
-		"handled large value":   {`storage.put("debit", 1); await storage.put("credit", "x".repeat(3e6)).catch(() => {})`, "1"},
-		"async transactionSync": {`await storage.transactionSync(async () => { storage.put("debit", 1); await 0; storage.put("credit", 1) })`, "2"},
+		"call, then abort":     {`storage.put("debit", 1); this.other.increment(); this.ctx.abort()`, "0"},
+		"fetch, then abort":    {`storage.put("debit", 1); fetch("http://example.com/"); this.ctx.abort()`, "0"},
+		"sync, then abort":     {`storage.put("debit", 1); storage.sync(); this.ctx.abort()`, "0"},
+		"200 keys":             {`storage.put(Object.fromEntries(keys(200).map((key) => [key, 1])))`, "200"},
+		"200 keys deleted":     {`for (const key of keys(201)) storage.put(key, 1); storage.delete([...(await storage.get(keys(200))).keys()])`, "1"},
+		"20 MB":                {`for (const key of keys(20)) storage.put(key, "x".repeat(1e6))`, "0"},
+		"20 MB, caught":        {`await Promise.allSettled(keys(20).map((key) => storage.put(key, "x".repeat(1e6))))`, "0"},
+		"20 MB in transaction": {`await storage.transaction(async () => { for (const key of keys(20)) storage.put(key, "x".repeat(1e6)) })`, "0"},
+		"20 MB of rows":        {`storage.put("debit", 1); for (const _ of keys(20)) (async () => insert("x".repeat(1e6)))()`, "0"},
+		"20 MB in many transactions": {`for (const key of keys(20))
+			(async () => storage.transactionSync(() => storage.kv.put(key, "x".repeat(1e6))))()`, "0"},
+		"20 MB in one transaction, ignored": {`storage.transactionSync(() =>
+			keys(20).forEach(async (key) => storage.kv.put(key, "x".repeat(1e6))))`, "0"},
+		"large value in waitUntil": {`storage.put("debit", 1); this.ctx.waitUntil(storage.put("credit", "x".repeat(3e6)))`, "0"},
+		"call in a transaction, then abort": {`storage.transactionSync(() => { storage.put("debit", 1); this.other.increment() });
+			this.ctx.abort()`, "0"},
+		"abort in a transaction with a call": {`storage.transactionSync(() => { this.other.increment(); this.ctx.abort() })`, "0"},
+		"unhandled large value":              {`storage.put("debit", 1); storage.put("credit", "x".repeat(3e6))`, "0"},
+		"handled large value":                {`storage.put("debit", 1); await storage.put("credit", "x".repeat(3e6)).catch(() => {})`, "1"},
+		"async transactionSync":              {`await storage.transactionSync(async () => { storage.put("debit", 1); await 0; storage.put("credit", 1) })`, "2"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withRoom(t, `async run() { const { storage } = this, keys = (length) => Array.from({ length }, (_, i) => "k" + i);`+tt.code+`}`,
+			withRoom(t, `async run() { const { storage } = this, keys = (length) => Array.from({ length }, (_, i) => "k" + i);
+				const insert = (value) => storage.sql.exec("CREATE TABLE IF NOT EXISTS t (a); INSERT INTO t VALUES (?)", value);`+tt.code+`}`,
 				func(n *roomNode) {
 					resp, _, err := n.start("a", "/run").Wait()
 					if ok := err == nil && resp.StatusCode == http.StatusOK; ok != (tt.keys != "0") {
@@ -268,6 +280,54 @@ func TestTurnIsAtomic(t *testing.T) {
 					}
 				})
 		})
+	}
+}
+
+// Each transaction starts an operation between a debit and a credit. As in workerd, the operation
+// runs whether the transaction commits or throws. It must not run if the transaction is abandoned.
+func TestTransactionStartsOperation(t *testing.T) {
+	transactions := map[string]struct {
+		code, stored string
+		runs         bool
+	}{
+		"transactionSync":       {`storage.transactionSync(() => { debit(); start(); credit() })`, "credit=1 debit=1", true},
+		"async transactionSync": {`storage.transactionSync(async () => { debit(); await start(); credit() })`, "credit=1 debit=1", true},
+		"transaction":           {`storage.transaction(async () => { await debit(); start(); await credit() })`, "credit=1 debit=1", true},
+		"nested":                {`storage.transaction(() => { debit(); storage.transactionSync(() => void start()); credit() })`, "credit=1 debit=1", true},
+		"rolled back":           {`(credit(), storage.transaction(() => { debit(); start(); throw 1 }).catch(failed))`, "credit=1 failed=1", true},
+		"abandoned":             {`storage.transaction(async () => { debit(); await start(); credit() }).catch(failed)`, "failed=1", false},
+		"outer abandoned": {`storage.transaction(async () => { debit(); await storage.transactionSync(start); credit() }).catch(failed)`,
+			"failed=1", false},
+		"inner abandoned": {`storage.transaction(async () => { debit(); start(); await storage.transaction(start).catch(failed) })`, "debit=1 failed=1", true},
+	}
+	for operation, start := range map[string]string{
+		"call": `this.other.increment()`, "fetch": `fetch("http://example.com/")`, "timer": `scheduler.wait(1)`, "sync": `storage.sync()`,
+	} {
+		for name, tt := range transactions {
+			t.Run(operation+"/"+name, func(t *testing.T) {
+				withRoom(t, `async run() {
+					const { storage } = this, start = () => `+start+`;
+					const [debit, credit, failed] = ["debit", "credit", "failed"].map((key) => () => this.increment(key));
+					await `+tt.code+`;
+				}`, func(n *roomNode) {
+					n.Committer.Hold()
+					call := n.start("a", "/run")
+					if n.fetches.Load() != 0 {
+						t.Error("a fetch left before the commit")
+					}
+					n.Committer.Release()
+					if resp, _, err := call.Wait(); err != nil || resp.StatusCode != http.StatusOK {
+						t.Errorf("response = %v, %v, want status 200", resp, err)
+					}
+					time.Sleep(time.Second)
+					n.expect("a", "/dump", tt.stored)
+					n.expect("other", "/dump", map[bool]string{true: "n=1"}[tt.runs && operation == "call"])
+					if got, want := n.fetches.Load(), map[bool]int32{true: 1}[tt.runs && operation == "fetch"]; got != want {
+						t.Errorf("%d fetches were sent, want %d", got, want)
+					}
+				})
+			})
+		}
 	}
 }
 

@@ -178,7 +178,7 @@ func TestTransactions(t *testing.T) {
 		`return storage.transaction(async () => { await new Promise(() => {}) }).catch((e) => e.message)`: `"The transaction was rolled back: its callback may await only storage operations."`,
 		`try { storage.transactionSync(() => { storage.put("k", 1); throw new Error("no") }) } catch {}
 			return [(await storage.list()).size, storage.transactionSync(() => 7)]`: `[0,7]`,
-		`return storage.transaction(() => new Promise((r) => setTimeout(r, 1))).catch((e) => e.name)`: `"TypeError"`,
+		`return storage.transaction(() => new Promise((r) => setTimeout(r, 1))).catch((e) => e.name)`: `"Error"`,
 	} {
 		expectResult(t, program, want)
 	}

@@ -333,8 +333,11 @@ func (v *vm) waitUntil(args arguments) (engine.Value, error) {
 		return engine.Undefined(), err
 	}
 	return engine.Undefined(), args.at(1).Watch(func(state engine.PromiseState, reason engine.Value) {
-		if state == engine.Rejected && v.turn.mayLog() {
-			v.script.report(p.origin(), "waitUntil", thrown(reason))
+		if state == engine.Rejected {
+			v.turn.ignored(reason)
+			if v.turn.mayLog() {
+				v.script.report(p.origin(), "waitUntil", thrown(reason))
+			}
 		}
 		release()
 	})
@@ -342,13 +345,15 @@ func (v *vm) waitUntil(args arguments) (engine.Value, error) {
 
 // synchronize returns a promise that is fulfilled when all earlier writes have committed.
 func synchronize(o *object, _ arguments) (engine.Value, error) {
-	work, err := o.begin(o.vm.turn.ctx, "sync()")
+	work, err := o.begin(o.vm.turn.ctx)
 	if err != nil {
 		return engine.Undefined(), err
 	}
 	promise, resolve, reject := o.vm.js.Promise()
 	reject.Free()
-	err = o.state.OnSync(o.vm.turn.ctx, func(error) { // the error can be ignored, because a failed commit ends the activation
+	// The error can be ignored: a failed commit ends the activation, and the code of an abandoned
+	// transaction can have no effect.
+	synced := func(error) {
 		work.Resume(func(ended error) {
 			if ended == nil {
 				done, _ := resolve.Call(engine.Undefined()) // cannot throw
@@ -356,8 +361,8 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 			}
 			resolve.Free()
 		})
-	})
-	if err != nil {
+	}
+	if err = o.afterTransaction(func() error { return o.state.OnSync(o.vm.turn.ctx, synced) }, synced); err != nil {
 		work.Cancel()
 		free([]engine.Value{promise, resolve})
 	}

@@ -122,7 +122,7 @@ func deleteMany(o *object, args arguments) (engine.Value, error) {
 // writeFailed records that a storage write's promise was rejected; see turn.checkWrites.
 func (v *vm) writeFailed(args arguments) (engine.Value, error) {
 	t := v.turn
-	t.failedWrites = append(t.failedWrites, failedWrite{args.at(0).Dup(), t.scope})
+	t.failedWrites = append(t.failedWrites, failedWrite{reason: args.at(0).Dup(), scope: t.scope})
 	return engine.Undefined(), nil
 }
 

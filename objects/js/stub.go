@@ -18,9 +18,6 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// workCall names object calls in error messages.
-const workCall = "object call"
-
 // fetchMethod is the RPC method name used for stub.fetch. It tells the object that the caller is a
 // stub, which may see exceptions. A URL scheme other than http is appended, as in "fetch:https".
 const fetchMethod = "fetch"
@@ -187,30 +184,35 @@ func (v *vm) fetchRequest(input, init engine.Value) (*http.Request, error) {
 // call implements turnOwner. The call is sent after the turn's writes commit. Calls on one stub
 // keep their order.
 func (o *object) call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error {
-	work, err := o.begin(ctx, workCall)
+	work, err := o.begin(ctx)
 	if err != nil {
 		return err
 	}
-	if err := o.sends.flush(o); err != nil {
-		work.Cancel()
-		return err
-	}
-	socket, call, err := startCall(ctx, target.(actor.Stub), r) //nolint:errcheck // objects resolve to nothing else
-	if err != nil {
-		work.Cancel()
-		return err
-	}
-	if signal := r.Context(); signal.Done() != nil {
-		context.AfterFunc(signal, call.Cancel)
-	}
-	call.Notify(func(response *http.Response, err error) {
-		a := readCallResult(work.Context(), r, response, err)
-		if socket != nil && err == nil {
-			a.socket = &outboundSocket{owner: o, live: socket, protocol: response.Header.Get(headerProtocol), state: stateOpen}
+	start := func() error {
+		socket, call, err := startCall(ctx, target.(actor.Stub), r) //nolint:errcheck // objects resolve to nothing else
+		if err != nil {
+			return err
 		}
-		work.Resume(a.completion(settle))
+		if signal := r.Context(); signal.Done() != nil {
+			context.AfterFunc(signal, call.Cancel)
+		}
+		call.Notify(func(response *http.Response, err error) {
+			a := readCallResult(work.Context(), r, response, err)
+			if socket != nil && err == nil {
+				a.socket = &outboundSocket{owner: o, live: socket, protocol: response.Header.Get(headerProtocol), state: stateOpen}
+			}
+			work.Resume(a.completion(settle))
+		})
+		return nil
+	}
+	err = o.afterTransaction(start, func(err error) {
+		_ = r.Body.Close()
+		work.Resume(callResult{err: err}.completion(settle))
 	})
-	return nil
+	if err != nil {
+		work.Cancel()
+	}
+	return err
 }
 
 // startCall starts a call. For a WebSocket upgrade it also returns the socket.

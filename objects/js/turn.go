@@ -63,8 +63,9 @@ type streamChunk struct {
 
 // failedWrite is a storage write whose promise was rejected.
 type failedWrite struct {
-	reason engine.Value
-	scope  *continuationScope
+	reason  engine.Value
+	scope   *continuationScope
+	ignored bool // only waitUntil has seen the rejection
 }
 
 // errLostWrite resets an object that would otherwise carry on as if a write had succeeded.
@@ -73,12 +74,22 @@ var errLostWrite = errors.New("a storage write failed and the error was not hand
 // checkWrites returns an error if the rejection of a write has gone unhandled.
 func (t *turn) checkWrites() error {
 	for _, w := range t.failedWrites {
-		if slices.ContainsFunc(t.unhandled, w.reason.Is) {
+		if w.ignored || slices.ContainsFunc(t.unhandled, w.reason.Is) {
 			t.enter(w.scope)
 			return fmt.Errorf("%w: %s", errLostWrite, thrown(w.reason).Error())
 		}
 	}
 	return nil
+}
+
+// ignored records that a rejection has reached waitUntil. If it is the rejection of a write, that
+// does not count as handling it.
+func (t *turn) ignored(reason engine.Value) {
+	for i := range t.failedWrites {
+		if w := &t.failedWrites[i]; w.reason.Is(reason) {
+			w.ignored = true
+		}
+	}
 }
 
 func (t *turn) free() {

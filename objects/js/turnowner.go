@@ -25,7 +25,7 @@ type turnOwner interface {
 	// another owner's turn. If it returns false, the continuation runs in the current turn instead.
 	postpone(s *continuationScope, job engine.PromiseJob) bool
 	// begin registers an asynchronous operation. ctx is the turn's context.
-	begin(ctx context.Context, what string) (web.AsyncOp, error)
+	begin(ctx context.Context) (web.AsyncOp, error)
 	// resolve looks up an object, like ObjectResolver.Object.
 	resolve(class, name, id string) (callee, error)
 	// call calls an object, and passes the result to settle in a later turn.

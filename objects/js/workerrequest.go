@@ -129,7 +129,7 @@ func (c *workerRequest) hold(context.Context) (release func(), err error) {
 }
 
 // begin implements turnOwner.
-func (c *workerRequest) begin(context.Context, string) (web.AsyncOp, error) {
+func (c *workerRequest) begin(context.Context) (web.AsyncOp, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open >= actor.MaxPending {
@@ -141,7 +141,7 @@ func (c *workerRequest) begin(context.Context, string) (web.AsyncOp, error) {
 
 // call implements turnOwner. The call starts in this turn, which keeps the calls of a stub in order.
 func (c *workerRequest) call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error {
-	work, err := c.begin(ctx, workCall)
+	work, err := c.begin(ctx)
 	if err != nil {
 		return err
 	}

@@ -43,8 +43,8 @@ func (s promiseResolver) drop() { free(s.resolve, s.reject) }
 type asyncFunc func(ctx context.Context) (result func() (engine.Value, error), err error)
 
 // runAsync runs work on a new goroutine and returns a promise for its result.
-func (a *API) runAsync(kind string, work asyncFunc) (engine.Value, error) {
-	pending, err := a.host.Begin(kind)
+func (a *API) runAsync(work asyncFunc) (engine.Value, error) {
+	pending, err := a.host.Begin()
 	if err != nil {
 		return engine.Undefined(), err
 	}

@@ -74,7 +74,7 @@ func (a *API) readStream(stream io.ReadCloser, op int64) (engine.Value, error) {
 	abandon := func() { _ = stream.Close() } // the rest is discarded, so errors do not matter
 	switch op {
 	case opText, opBytes:
-		return a.runAsync(OpBody, func(ctx context.Context) (func() (engine.Value, error), error) {
+		return a.runAsync(func(ctx context.Context) (func() (engine.Value, error), error) {
 			defer context.AfterFunc(ctx, abandon)()
 			data, err := a.readAll(stream)
 			if err != nil {
@@ -88,7 +88,7 @@ func (a *API) readStream(stream io.ReadCloser, op int64) (engine.Value, error) {
 			}, nil
 		})
 	case opChunk:
-		return a.runAsync(OpBody, func(ctx context.Context) (func() (engine.Value, error), error) {
+		return a.runAsync(func(ctx context.Context) (func() (engine.Value, error), error) {
 			defer context.AfterFunc(ctx, abandon)()
 			chunk, err := readChunk(stream)
 			if err != nil {

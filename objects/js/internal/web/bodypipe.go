@@ -117,7 +117,7 @@ func (p *bodyPipe) wait(ready func()) {
 // newBody returns a body handle, a write function, and a promise that resolves when the pipe ends.
 // The promise's value is a message if the reader closed the pipe early.
 func (a *API) newBody(engine.Value, []engine.Value) (engine.Value, error) {
-	work, err := a.host.Begin(OpResponse)
+	work, err := a.host.Begin()
 	if err != nil {
 		return engine.Undefined(), err
 	}
@@ -160,7 +160,7 @@ func (a *API) writeBody(p *bodyPipe, args []engine.Value) (engine.Value, error) 
 	if !full || len(data) == 0 {
 		return engine.Undefined(), nil
 	}
-	work, err := a.host.Begin(OpResponse)
+	work, err := a.host.Begin()
 	if err != nil {
 		return engine.Undefined(), err
 	}

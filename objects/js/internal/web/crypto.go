@@ -19,7 +19,7 @@ const maxInlineBytes = 64 << 10
 // cryptoAPI provides the host functions of crypto and crypto.subtle.
 type cryptoAPI struct {
 	vm       *engine.VM
-	runAsync func(kind string, work asyncFunc) (engine.Value, error) // API.runAsync
+	runAsync func(work asyncFunc) (engine.Value, error) // API.runAsync
 }
 
 func (a cryptoAPI) functions() map[string]engine.HostFunction {
@@ -90,7 +90,7 @@ func (a cryptoAPI) computeValue(slow bool, work func() (func() engine.Value, err
 		}
 		return result(), nil
 	}
-	return a.runAsync(OpCrypto, func(context.Context) (func() (engine.Value, error), error) {
+	return a.runAsync(func(context.Context) (func() (engine.Value, error), error) {
 		result, err := work()
 		if err != nil {
 			return nil, cryptoError(err)

@@ -32,7 +32,7 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	work, err := a.host.Begin(OpFetch)
+	work, err := a.host.Begin()
 	if err != nil {
 		return engine.Undefined(), err
 	}

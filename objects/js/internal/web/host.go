@@ -13,7 +13,7 @@ import (
 type Host interface {
 	// Begin registers an asynchronous operation of the current object. If Begin fails, its error is
 	// thrown in JavaScript.
-	Begin(kind string) (AsyncOp, error)
+	Begin() (AsyncOp, error)
 	// AfterCommit calls f once all writes up to the end of this turn are durable. If they fail to
 	// commit, f receives an error. f may run on any goroutine. If the activation ends in this turn,
 	// f may never run.
@@ -30,16 +30,6 @@ type Host interface {
 	// use and must block forbidden addresses.
 	Fetch() http.RoundTripper
 }
-
-// Kinds of operations, passed to Host.Begin for use in error messages.
-const (
-	OpFetch    = "fetch"
-	OpTimer    = "timer"
-	OpBody     = "body"     // reading an incoming body
-	OpResponse = "response" // streaming a body that JavaScript produces
-	OpCrypto   = "crypto"
-	OpSignal   = "signal" // waiting for a client to disconnect
-)
 
 // AsyncOp is an asynchronous operation that an object waits for. It must be ended by exactly one
 // call of Cancel or Resume.

@@ -45,7 +45,7 @@ func (a *API) NewRequest(r *Request) (engine.Value, error) {
 // abortOnCancel calls abort if ctx is canceled before the response is complete. It takes ownership
 // of abort.
 func (a *API) abortOnCancel(ctx context.Context, abort engine.Value) error {
-	work, err := a.host.Begin(OpSignal)
+	work, err := a.host.Begin()
 	if err != nil {
 		abort.Free()
 		return err

@@ -40,7 +40,7 @@ type timer struct {
 
 func (ts *timerScheduler) set(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	delay := time.Duration(max(0, arg(args, 0).Float()) * float64(time.Millisecond))
-	work, err := ts.host.Begin(OpTimer)
+	work, err := ts.host.Begin()
 	if err != nil {
 		return engine.Undefined(), err
 	}

@@ -75,7 +75,7 @@ func (w *testHost) inspect(v engine.Value) string {
 	return text.Text()
 }
 
-func (w *testHost) Begin(string) (AsyncOp, error) {
+func (w *testHost) Begin() (AsyncOp, error) {
 	w.pending++
 	return &testOp{w: w}, nil
 }
