@@ -25,6 +25,13 @@
 //
 // A seed determines the programs and faults, but not goroutine scheduling.
 //
+// # Sensitivity
+//
+// On commit 1ffee37, which predates invocations, about 30% of the programs fail. The failures
+// include repeated messages, messages dropped by a resume, repeated keyed requests behind a Worker,
+// batches split by a call, writes lost after a shared promise, partly stored oversized batches, and
+// sockets closed by a burst.
+//
 // # Failures
 //
 // A failing program is shrunk by removing handlers and steps for as long as it violates the same

@@ -221,8 +221,8 @@ func (in *interpreter) step(ctx context.Context, j job, t tag, w http.ResponseWr
 	case stepStream:
 		_, err := w.Write(in.output(t))
 		mustSucceed(errors.Join(err, http.NewResponseController(w).Flush()))
-	case stepCall, stepNotify:
-		return in.call(ctx, j.Peer, t, s == stepCall)
+	case stepCall, stepNotify, stepTxCall, stepTxNotify: // Go cannot start a call in a transaction
+		return in.call(ctx, j.Peer, t, s.yields())
 	case stepTick, stepTimer, stepShared, stepGlobal:
 		return in.sleep(ctx, in.delay(s))
 	case stepSync:

@@ -28,6 +28,9 @@ const (
 	stepCall   step = "call"   // call another object, awaited
 	stepNotify step = "notify" // call another object, not awaited
 
+	stepTxCall   step = "tx-call"   // like stepCall, in an async transactionSync() callback
+	stepTxNotify step = "tx-notify" // like stepNotify, in a transactionSync() callback
+
 	stepTick   step = "tick"   // await a 1 ms timer
 	stepTimer  step = "timer"  // await a 40 ms timer
 	stepSync   step = "sync"   // await storage.sync
@@ -66,12 +69,12 @@ func (s step) writes() int {
 // frames returns the number of frames that the step sends.
 func (s step) frames() int { return map[step]int{stepSend: 1, stepBurst: burstFrames}[s] }
 
-func (s step) calls() bool { return s.is(stepCall, stepNotify) }
+func (s step) calls() bool { return s.is(stepCall, stepNotify, stepTxCall, stepTxNotify) }
 
 // yields reports whether the step ends the current batch. Any write by the step goes into the next
 // batch.
 func (s step) yields() bool {
-	return s.is(stepCall, stepTick, stepTimer, stepSync, stepShared, stepGlobal, stepSection, stepTimeout)
+	return s.is(stepCall, stepTxCall, stepTick, stepTimer, stepSync, stepShared, stepGlobal, stepSection, stepTimeout)
 }
 
 // resets reports whether the step discards its batch and may end the activation.
@@ -171,7 +174,7 @@ func generate(seed uint64) program {
 func generateHandler(r *rand.Rand) handler {
 	h := handler{On: pick(r, onRequest, onRequest, onKeyed, onMessage, onMessage, onAlarm)}
 	writes := []step{stepPut, stepPut, stepPut, stepAwaitPut, stepSQL, stepTx, stepAwaitTx, stepAsyncTx, stepRollback, stepSection}
-	outputs := []step{stepSend, stepSend, stepCall, stepNotify}
+	outputs := []step{stepSend, stepSend, pick(r, stepCall, stepCall, stepTxCall), pick(r, stepNotify, stepNotify, stepTxNotify)}
 	waits := []step{stepTick, stepTimer, stepTimer, stepSync, stepShared, stepShared, stepGlobal}
 	if h.On != onAlarm {
 		writes = append(writes, stepAlarm)

@@ -151,6 +151,10 @@ export class Interpreter extends DurableObject {
         return this.call(job, tag);
       case "notify":
         return void this.call(job, tag);
+      case "tx-call":
+        return storage.transactionSync(() => this.call(job, tag));
+      case "tx-notify":
+        return void storage.transactionSync(() => this.call(job, tag));
 
       case "tick":
         return sleep(1);
