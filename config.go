@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -109,6 +110,10 @@ type ClusterConfig struct {
 	// AdvertiseHost is the host name or IP at which peers reach this node. Default: the IP of
 	// PeerAddr or, if PeerAddr is a wildcard address, the machine's first private IP.
 	AdvertiseHost string
+	// AdvertiseURL is the URL at which backends reach this node's public listener for direct
+	// routing, such as "https://node-1.example.com". Default: http with the IP and port of HTTPAddr,
+	// or with AdvertiseHost if HTTPAddr is a wildcard address.
+	AdvertiseURL string
 
 	// Zone is the node's failure domain. Replicas are spread across zones.
 	Zone string
@@ -128,6 +133,9 @@ type HTTPConfig struct {
 	// TrustedProxies lists the networks of reverse proxies, such as "10.0.0.0/8". For requests from
 	// these networks, the client IP is taken from the X-Forwarded-For or Forwarded header.
 	TrustedProxies []string
+	// TrustedBackends lists the networks of clients that may ask for an object's owner with the
+	// Holdfast-Direct header. Loopback addresses are always trusted.
+	TrustedBackends []string
 	// Middleware, if set, can intercept client requests. It returns the handler for r, or nil to
 	// route r to an object by its path. The handler reaches objects with [Object.Do] or
 	// [Object.Start]. Intercepted requests are not checked against Origins, so the handler must
@@ -326,6 +334,7 @@ func (c *ClusterConfig) validate() error {
 	errs := []error{
 		checkAddress("Cluster.PeerAddr", c.PeerAddr),
 		checkAddress("Cluster.GossipAddr", c.GossipAddr),
+		checkBaseURL("Cluster.AdvertiseURL", c.AdvertiseURL),
 		checkRange("Cluster.BootstrapExpect", c.BootstrapExpect, 0, 255),
 		checkRange("Cluster.GracePeriod", c.GracePeriod, time.Second, 30*24*time.Hour),
 	}
@@ -337,6 +346,14 @@ func (c *ClusterConfig) validate() error {
 			"is nil: peers need a key to authenticate each other; call NewKey with the same 32 random bytes on every node"))
 	}
 	return errors.Join(errs...)
+}
+
+func checkBaseURL(field, text string) error {
+	u, err := url.Parse(text)
+	if text != "" && (err != nil || u.Host == "" || text != "http://"+u.Host && text != "https://"+u.Host) {
+		return fieldError(field, "is %q: want a scheme and a host without a path, such as https://node-1.example.com", text)
+	}
+	return nil
 }
 
 func checkAddress(field, address string) error {
@@ -383,5 +400,7 @@ func (c Config) nodeConfig() *node.Config {
 }
 
 func (c HTTPConfig) serverConfig() transport.ServerConfig {
-	return transport.ServerConfig{TrustedProxies: c.TrustedProxies, Hosts: c.Hosts, Origins: c.Origins, Middleware: c.Middleware}
+	return transport.ServerConfig{
+		TrustedProxies: c.TrustedProxies, TrustedBackends: c.TrustedBackends, Hosts: c.Hosts, Origins: c.Origins, Middleware: c.Middleware,
+	}
 }

@@ -193,6 +193,8 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 		"origins allowed to send cross-origin (CORS) requests and open WebSockets, such as https://example.com or *")
 	flags.StringSliceVar(&cfg.node.HTTP.TrustedProxies, "trusted-proxies", cfg.node.HTTP.TrustedProxies,
 		"reverse proxy networks, such as 10.0.0.0/8, whose X-Forwarded-For or Forwarded header determines the client IP")
+	flags.StringSliceVar(&cfg.node.HTTP.TrustedBackends, "trusted-backends", cfg.node.HTTP.TrustedBackends,
+		"client networks, besides loopback, that may learn the URL of an object's owner for direct routing")
 	flags.DurationVar(&cfg.node.Limits.StopTimeout, "stop-timeout", cfg.node.Limits.StopTimeout,
 		"how long a graceful shutdown waits for requests in flight")
 	flags.DurationVar(&cfg.node.Limits.CloseSpread, "close-spread", cfg.node.Limits.CloseSpread,
@@ -212,6 +214,8 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringVar(&cfg.cluster.GossipAddr, "gossip", cfg.cluster.GossipAddr, "UDP and TCP address for membership gossip")
 	flags.StringVar(&cfg.cluster.AdvertiseHost, "advertise", cfg.cluster.AdvertiseHost,
 		"host or IP at which peers reach --peer-addr and --gossip (default: the listening IP, or the first private IP)")
+	flags.StringVar(&cfg.cluster.AdvertiseURL, "advertise-url", cfg.cluster.AdvertiseURL,
+		"URL at which backends reach --http for direct routing (default: http with the listening IP or --advertise)")
 	flags.StringVar(&cfg.cluster.Zone, "zone", cfg.cluster.Zone, "failure domain of this node; replicas are spread across zones")
 	flags.DurationVar(&cfg.cluster.GracePeriod, "grace-period", cfg.cluster.GracePeriod,
 		"how long a node may be down before its replicas are rebalanced to other nodes")
@@ -269,6 +273,7 @@ func flagsByField() map[string]string {
 		"Cluster.PeerAddr":        "peer-addr",
 		"Cluster.GossipAddr":      "gossip",
 		"Cluster.AdvertiseHost":   "advertise",
+		"Cluster.AdvertiseURL":    "advertise-url",
 		"Cluster.GracePeriod":     "grace-period",
 		"Cluster.Insecure":        "insecure-peers",
 	}

@@ -6,8 +6,10 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/admission"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
@@ -26,6 +28,9 @@ type ServerConfig struct {
 	// TrustedProxies lists the IP addresses and CIDR ranges of reverse proxies that report the
 	// client IP in X-Forwarded-For or Forwarded. By default these headers are ignored.
 	TrustedProxies []string
+	// TrustedBackends lists the IP addresses and CIDR ranges of clients that may use direct routing;
+	// see HeaderDirect. Loopback addresses are always trusted.
+	TrustedBackends []string
 
 	// HeaderTimeout limits the time to read the request headers. Default 10 s.
 	HeaderTimeout time.Duration
@@ -55,6 +60,10 @@ type ServerConfig struct {
 	Middleware func(r *http.Request) http.Handler
 	// Classes looks up on other nodes the classes that this node lacks. It is nil on a single node.
 	Classes ClassFinder
+	// OwnerURL returns the URL of an object's owner for direct routing, or "". It may be nil.
+	OwnerURL func(object actor.ID) string
+	// Admission decides when a request may run. If nil, all requests run at once.
+	Admission *admission.Queue
 
 	Events MetricHooks
 
@@ -74,9 +83,10 @@ func (c *ServerConfig) Validate() error {
 	c.Events = c.Events.withDefaults()
 	connlimit.DefaultBudget(&c.Budget)
 	_, proxies := parseTrustedProxies(c.TrustedProxies)
+	_, backends := parseNetworks("trusted backend", c.TrustedBackends)
 	_, policy := newBrowserPolicy(c)
 	return errors.Join(
-		proxies, policy,
+		proxies, backends, policy,
 		connlimit.Default(&c.HeaderBytes, 64<<10, "HeaderBytes"),
 		connlimit.Default(&c.BodyBytes, 1<<30, "BodyBytes"),
 		connlimit.Default(&c.Connections, 65536, "Connections"),

@@ -2,16 +2,22 @@ package transport
 
 import (
 	"bufio"
+	"encoding/json"
 	"io"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/admission"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
+	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
 // Excess requests are rejected immediately, and all admitted requests complete.
@@ -127,4 +133,35 @@ func TestFloodOfConnections(t *testing.T) {
 			t.Errorf("response on a connection that was there before = %d, want 200", status)
 		}
 	}
+}
+
+// A shed request reaches no object, and its client can retry on the same connection.
+func TestShedRequestKeepsItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		controller := admission.New(admission.Config{MinLimit: 1, SchedulingDelay: func() time.Duration { return time.Second }})
+		defer controller.Close()
+		var ran, connections atomic.Int32
+		x := newTestServer(t, &fakeDispatcher{call: func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+			ran.Add(1)
+			_, err := io.Copy(io.Discard, r.Body)
+			return err
+		}}, memory, ServerConfig{Admission: controller.Clients}, gateway.Config{}, MetricHooks{ConnOpened: func() { connections.Add(1) }})
+		slot, _ := controller.Clients.Acquire(t.Context(), netip.Addr{})
+		time.Sleep(100 * time.Millisecond) // the limit falls to one slot
+
+		resp, body := x.do(t, "POST", "/objects/Counter/x", strings.NewReader(strings.Repeat("b", 10_000)))
+		var got problem.Response
+		if err := json.Unmarshal([]byte(body), &got); err != nil {
+			t.Fatal(err)
+		}
+		want := problem.Of(admission.ErrShed)
+		if resp.StatusCode != want.Status || resp.Header.Get("Retry-After") != "1" || got.Error.Code != want.Code ||
+			got.Error.Message != want.Message || ran.Load() != 0 {
+			t.Errorf("response = %d %v %s after %d runs, want %+v with Retry-After", resp.StatusCode, resp.Header, body, ran.Load(), want)
+		}
+		slot.Release()
+		if resp, _ := x.do(t, "POST", "/objects/Counter/x", nil); resp.StatusCode != http.StatusOK || connections.Load() != 1 {
+			t.Errorf("retry = %d on connection %d, want 200 on the first", resp.StatusCode, connections.Load())
+		}
+	})
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"net/netip"
 	"sync"
+	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -31,6 +33,8 @@ type clientRequest struct {
 	class      string        // empty until the class is known to exist
 	problem    string        // the runtime's error code, if it responded with an error
 	middleware bool          // a middleware handles the request
+	direct     bool          // the response names the owner of object
+	object     actor.ID      // zero until the request is routed
 }
 
 func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *clientRequest {
@@ -58,8 +62,33 @@ func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
 	if !c.middleware {
 		c.server.policy.setHeaders(h, c.request)
 	}
+	if c.direct && c.object != (actor.ID{}) {
+		if owner := c.server.cfg.OwnerURL(c.object); owner != "" {
+			h[HeaderOwnerURL] = []string{owner}
+		}
+	}
 	return c.server.drainer.started()
 }
+
+// shedBodyBytes is the largest body that is read in order to keep the connection of a shed request.
+const shedBodyBytes = 64 << 10
+
+// shed rejects a request that was not admitted. An overloaded node does this more often than anything
+// else, so the response is constant and nothing is logged.
+func (c *clientRequest) shed(r *http.Request, from netip.Addr) {
+	// Otherwise the connection would have to be closed, and a reconnect costs more than a request.
+	if r.ContentLength > 0 && r.ContentLength <= shedBodyBytes && c.Body.AcquireSlot(c.server.limiter.bodies, from) == nil {
+		_ = c.SetReadDeadline(time.Now().Add(httpio.DiscardTimeout)) // cannot fail, because there is a body
+		_, _ = io.Copy(io.Discard, c.Body)                           // if this fails, the client gets no further response
+	}
+	c.problem = "overloaded"
+	h := c.Header()
+	h["Content-Type"], h["Retry-After"] = []string{"application/json"}, []string{"1"}
+	c.WriteHeader(http.StatusServiceUnavailable)
+	_, _ = io.WriteString(c, shedBody) // fails only if the client is gone
+}
+
+const shedBody = `{"error":{"code":"overloaded","message":"The node is overloaded. Nothing was done; try again."}}` + "\n"
 
 func (c *clientRequest) fail(r *http.Request, err error) problem.Problem {
 	p := writeError(&c.StatusWriter, r, c.server.log, c.server.rejections, err)
@@ -70,6 +99,7 @@ func (c *clientRequest) fail(r *http.Request, err error) problem.Problem {
 // serve routes and handles the request. If it returns an error, nothing has been written.
 func (c *clientRequest) serve(r *http.Request) error {
 	s := c.server
+	c.direct = s.wantsOwnerURL(r, c.request.RemoteAddr) // before the reserved headers are dropped
 	if err := s.policy.checkRequest(r); err != nil {
 		return err
 	}
@@ -145,6 +175,7 @@ func (c *clientRequest) serveObject(r *http.Request, rt parsedRoute, ids record.
 	if err != nil {
 		return err
 	}
+	c.object = target.ID
 	if r.ContentLength > s.cfg.BodyBytes {
 		return problem.ErrBodyLarge
 	}

@@ -28,6 +28,7 @@ type Server struct {
 	drainer    *connDrainer
 	cancel     context.CancelFunc // cancels all requests
 	proxies    trustedProxies
+	backends   networks
 	limiter    *requestLimiter
 }
 
@@ -40,6 +41,10 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 	if err != nil {
 		return nil, err
 	}
+	backends, err := parseNetworks("trusted backend", cfg.TrustedBackends)
+	if err != nil {
+		return nil, err
+	}
 	policy, err := newBrowserPolicy(&cfg)
 	if err != nil {
 		return nil, err
@@ -48,7 +53,8 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 	s := &Server{
 		cfg: cfg, dispatcher: dispatcher, gateway: gateway, log: log,
 		policy: policy, index: newIndexPage(cfg.Index), drainer: &connDrainer{wait: cfg.DrainWait}, cancel: cancel,
-		proxies: trusted, rejections: connlimit.NewRejectionLog(log, slog.LevelWarn, "request rejected or failed", nil),
+		proxies: trusted, backends: backends,
+		rejections: connlimit.NewRejectionLog(log, slog.LevelWarn, "request rejected or failed", nil),
 	}
 	s.limiter = newRequestLimiter(cfg.Requests, cfg.Budget, &s.cfg.Events)
 	s.http = &http.Server{
@@ -112,6 +118,15 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer func() { headers.requestDone(c.Upgraded) }()
 	r = s.proxies.withClientIP(r)
 	from := requestmeta.ClientIP(r.Context())
+	if s.cfg.Admission != nil {
+		slot, err := s.cfg.Admission.Acquire(r.Context(), from)
+		if err != nil {
+			c.shed(r, from)
+			s.cfg.Events.RequestDone("", c.Status, c.problem, 0)
+			return
+		}
+		defer slot.Release()
+	}
 	if err := s.limiter.acquire(from, c.Body); err != nil {
 		p := c.fail(r, err)
 		s.cfg.Events.RequestDone("", p.Status, p.Code, 0)

@@ -230,18 +230,17 @@ func (f *testCluster) newNode(name string, start uint64, cfg relay.Config, socke
 	cfg.Gateways = map[uint64]record.Gateway{start << 1: g, loop: dialled}
 	n.relay, err = relay.New(cfg, &testHost{GatewayAPI: n.host.Sockets(), cluster: f}, n, n.dialFor(link.ProtocolSockets), log)
 	must(err)
-	n.peers = forward.NewClient(n.dialFor(link.ProtocolHTTP))
+	n.peers = forward.NewClient(n.dialFor(link.ProtocolRequests), nil)
 	n.router = forward.NewRouter(forward.Config{Local: n.host, Resolver: n, Client: n.peers, Relay: n.relay})
-	n.inner = forward.NewServer(n.host, nil, log)
+	n.inner = forward.NewServer(forward.ServerConfig{Local: n.host, Log: log})
 	n.server, err = NewServer(ServerConfig{}, n.router, g, log)
 	must(err)
 	n.publicListener = &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	n.peerListener = &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	n.link = link.New(nil, n.peerListener.dialAddress, log)
-	n.link.Handle(link.ProtocolHTTP, n.inner.Accept)
+	n.link.Handle(link.ProtocolRequests, n.inner.Accept)
 	n.link.Handle(link.ProtocolSockets, n.relay.Accept)
 	n.serve(func() error { return n.link.Serve(n.peerListener) })
-	n.serve(n.inner.Serve)
 	n.serve(func() error { return n.server.Serve(n.publicListener) })
 	return n
 }

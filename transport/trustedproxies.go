@@ -12,26 +12,35 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
-// trustedProxies lists the reverse proxies that are trusted to report a client's IP address.
-type trustedProxies []netip.Prefix
+// networks is a set of IP addresses.
+type networks []netip.Prefix
 
-func parseTrustedProxies(networks []string) (p trustedProxies, _ error) {
+// parseNetworks parses IP addresses and CIDR ranges. setting names them in errors.
+func parseNetworks(setting string, texts []string) (p networks, _ error) {
 	var errs []error
-	for _, text := range networks {
+	for _, text := range texts {
 		network, err := netip.ParsePrefix(text)
 		if ip, bad := netip.ParseAddr(text); bad == nil {
 			network, err = netip.PrefixFrom(ip, ip.BitLen()), nil
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("transport: trusted proxy %q: want an IP address or a CIDR range such as 10.0.0.0/8", text))
+			errs = append(errs, fmt.Errorf("transport: %s %q: want an IP address or a CIDR range such as 10.0.0.0/8", setting, text))
 		}
 		p = append(p, network.Masked())
 	}
 	return p, errors.Join(errs...)
 }
 
-func (p trustedProxies) contains(ip netip.Addr) bool {
+func (p networks) contains(ip netip.Addr) bool {
 	return slices.ContainsFunc(p, func(network netip.Prefix) bool { return network.Contains(ip) })
+}
+
+// trustedProxies lists the reverse proxies that are trusted to report a client's IP address.
+type trustedProxies struct{ networks }
+
+func parseTrustedProxies(texts []string) (trustedProxies, error) {
+	p, err := parseNetworks("trusted proxy", texts)
+	return trustedProxies{p}, err
 }
 
 // clientIP returns the rightmost forwarded address that is not a trusted proxy, or the zero value.
@@ -73,7 +82,7 @@ func parseForwarded(hop string) netip.Addr {
 
 // withClientIP attributes a request from a trusted proxy to the original client.
 func (p trustedProxies) withClientIP(r *http.Request) *http.Request {
-	if len(p) == 0 || !p.contains(connlimit.ParseAddress(r.RemoteAddr)) {
+	if len(p.networks) == 0 || !p.contains(connlimit.ParseAddress(r.RemoteAddr)) {
 		return r
 	}
 	ip := p.clientIP(r.Header)

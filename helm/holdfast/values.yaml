@@ -54,6 +54,8 @@ config:
   # -- Networks of reverse proxies whose X-Forwarded-For header determines the client IP, such as
   # `10.0.0.0/8`
   trustedProxies: []
+  # -- Networks of backends that may learn the pod address of an object's owner for direct routing
+  trustedBackends: []
   # -- Log level: debug, info, warn or error
   logLevel: info
   # -- Log format: text or json

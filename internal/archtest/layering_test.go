@@ -57,7 +57,7 @@ var rules = []rule{
 	{packages: "actor/record", only: "actor$ actor/requestmeta"},
 	{packages: "actor/store actor/callorder actor/idempotency actor/internal/outbox", only: "actor$ actor/requestmeta actor/record"},
 	{packages: "cluster/internal", except: "cluster/internal/control", never: "cluster/group"},
-	{packages: "transport/problem", only: "actor"},
+	{packages: "transport/problem transport/admission", only: "actor"},
 	{packages: "transport/admin transport/link", only: "actor placement transport/problem transport/internal"},
 	{packages: "transport/gateway transport/relay", only: "actor transport/problem transport/internal transport/link"},
 	{packages: "objects/js", only: "actor"},

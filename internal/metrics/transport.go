@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/transport"
+	"github.com/holdfast-dev/holdfast/transport/admission"
 	"github.com/holdfast-dev/holdfast/transport/forward"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -38,6 +39,19 @@ func (m *Registry) ServerEvents() (e transport.MetricHooks) {
 			problems.of(code).Inc()
 		}
 	}
+	return e
+}
+
+// AdmissionEvents returns hooks that record admission control.
+func (m *Registry) AdmissionEvents() (e admission.MetricHooks) {
+	waited := m.histogram("admission_wait_seconds",
+		"Time that requests waited for admission. Requests that did not wait are not counted.", latencyBuckets())
+	shed := m.counter("requests_shed_total", "Requests rejected by admission control because the node was overloaded.")
+	limit := m.gauge("admission_limit", "Client requests that may run at the same time. It falls when the processors are saturated.")
+
+	e.Waited = func(duration time.Duration) { waited.Observe(duration.Seconds()) }
+	e.Shed = shed.Inc
+	e.Limit = func(slots int) { limit.Set(float64(slots)) }
 	return e
 }
 

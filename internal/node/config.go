@@ -53,6 +53,7 @@ type ClusterConfig struct {
 	PeerAddr        string
 	GossipAddr      string
 	AdvertiseHost   string
+	AdvertiseURL    string
 	Zone            string
 	GracePeriod     time.Duration
 }

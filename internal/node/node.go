@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/admission"
 	"github.com/holdfast-dev/holdfast/transport/forward"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/relay"
@@ -38,17 +39,18 @@ type Node struct {
 
 	// The components are listed in start order, and do not change after Start. If Start fails, the
 	// components that it did not create are nil.
-	servers *serverGroup
-	admin   *admin.Server
-	peers   *peerNetwork // nil on a standalone node
-	cluster *cluster.Node
-	store   *store.Store
-	host    *host.Host
-	gateway *gateway.Gateway
-	relay   *relay.Relay
-	router  *forward.Router
-	objects *objectclient.Client
-	server  *transport.Server
+	servers   *serverGroup
+	admin     *admin.Server
+	peers     *peerNetwork // nil on a standalone node
+	cluster   *cluster.Node
+	store     *store.Store
+	host      *host.Host
+	gateway   *gateway.Gateway
+	relay     *relay.Relay
+	router    *forward.Router
+	admission *admission.Controller
+	objects   *objectclient.Client
+	server    *transport.Server
 
 	closeOnce sync.Once
 	closeErr  error

@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
 	"net"
 	"strconv"
 
@@ -21,9 +19,9 @@ import (
 
 // peerNetwork holds the clients and servers through which a clustered node talks to its peers.
 type peerNetwork struct {
-	link    *link.Connector
-	gossip  memberlist.Transport             // nil if Platform.Gossip is set
-	address func(node string) (string, bool) // looks up a peer in gossip; set once the cluster is open
+	link   *link.Connector
+	gossip memberlist.Transport // nil if Platform.Gossip is set
+	dialer *link.Dialer         // set once the cluster is open
 
 	// Set by open.
 	forwardClient *forward.Client // sends requests to the owners of objects
@@ -33,12 +31,12 @@ type peerNetwork struct {
 }
 
 // open starts accepting forwarded requests and socket links.
-func (p *peerNetwork) open(host *host.Host, sockets *relay.Relay, owners ownerResolver, log *slog.Logger) {
+func (p *peerNetwork) open(host *host.Host, sockets *relay.Relay, owners ownerResolver, server forward.ServerConfig) {
 	p.link.Handle(link.ProtocolSockets, sockets.Accept)
-	p.forwardClient = forward.NewClient(p.dial(link.ProtocolHTTP))
-	p.forwardServer = forward.NewServer(host, owners, log)
-	p.link.Handle(link.ProtocolHTTP, p.forwardServer.Accept)
-	p.rpc = peers.NewRPC(p.dial(link.ProtocolAdmin), log)
+	p.forwardClient = forward.NewClient(p.dial(link.ProtocolRequests), server.Budget)
+	p.forwardServer = forward.NewServer(server)
+	p.link.Handle(link.ProtocolRequests, p.forwardServer.Accept)
+	p.rpc = peers.NewRPC(p.dial(link.ProtocolAdmin), server.Log)
 	p.objects = peers.NewObjectAdminRouter(p.rpc, host, owners)
 }
 
@@ -49,12 +47,39 @@ func (p *peerNetwork) dial(use link.Protocol) func(ctx context.Context, node str
 		if p == nil {
 			return nil, errors.New("the node is not part of a cluster")
 		}
-		address, ok := p.address(node)
-		if !ok {
-			return nil, fmt.Errorf("the address of node %s is unknown", node)
-		}
-		return p.link.Dial(ctx, address, use)
+		return p.dialer.Dial(ctx, node, use)
 	}
+}
+
+// peerDirectory implements link.PeerDirectory with gossip.
+type peerDirectory struct{ *cluster.Node }
+
+// Alive implements link.PeerDirectory.
+func (d peerDirectory) Alive() (names []string) {
+	for _, m := range d.Peers() {
+		names = append(names, string(m.Node))
+	}
+	return names
+}
+
+// publicURL returns the URL at which backends reach this node's public listener, or "" if there is
+// none.
+func publicURL(cfg *ClusterConfig, public net.Listener) string {
+	if cfg.AdvertiseURL != "" || public == nil {
+		return cfg.AdvertiseURL
+	}
+	tcp, ok := public.Addr().(*net.TCPAddr)
+	if !ok {
+		return ""
+	}
+	host := tcp.IP.String()
+	if tcp.IP.IsUnspecified() {
+		var err error
+		if host, err = advertisedHost(cfg.AdvertiseHost, tcp); err != nil {
+			return ""
+		}
+	}
+	return "http://" + net.JoinHostPort(host, strconv.Itoa(tcp.Port))
 }
 
 // finishRequests stops accepting requests from peers and waits for those in flight.
@@ -62,13 +87,16 @@ func (p *peerNetwork) finishRequests(ctx context.Context) error {
 	if p.forwardServer == nil {
 		return nil
 	}
-	p.link.Handle(link.ProtocolHTTP, nil)
+	p.link.Handle(link.ProtocolRequests, nil)
 	err := errors.Join(p.forwardServer.Shutdown(ctx), p.rpc.Shutdown(ctx))
 	p.forwardClient.Close()
 	return err
 }
 
 func (p *peerNetwork) close() error {
+	if p.dialer != nil {
+		p.dialer.Close()
+	}
 	var err error
 	if p.gossip != nil {
 		err = p.gossip.Shutdown() // needed if cluster.Open failed or never ran

@@ -84,6 +84,9 @@ func (n *Node) closeComponents(ctx context.Context) error {
 		}
 		errs = append(errs, n.peers.finishRequests(ctx))
 	}
+	if n.admission != nil {
+		n.admission.Close()
+	}
 	if n.cluster != nil {
 		errs = append(errs, n.cluster.Close())
 	}

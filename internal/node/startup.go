@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/admission"
 	"github.com/holdfast-dev/holdfast/transport/forward"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/inspect"
@@ -118,7 +119,7 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 		return err
 	}
 	if n.peers != nil {
-		n.peers.address = n.cluster.Address
+		n.peers.dialer = link.NewDialer(n.peers.link, peerDirectory{n.cluster})
 	}
 	if shards := n.cluster.Shards(); shards != cfg.Shards {
 		n.log.Warn("ignoring the configured shard count: it was fixed when the cluster was created", "wanted", cfg.Shards, "shards", shards)
@@ -200,6 +201,7 @@ func (n *nodeBuilder) openServer() (err error) {
 	sockets, public := cfg.gatewayConfig(), cfg.serverConfig()
 	sockets.Budget, public.Budget = n.budget, n.budget
 	sockets.Events, public.Events = m.GatewayEvents(), m.ServerEvents()
+	n.admission = admission.New(admission.Config{Events: m.AdmissionEvents()})
 	n.gateway, err = gateway.New(start, sockets, n.log)
 	if err != nil {
 		return err
@@ -218,7 +220,10 @@ func (n *nodeBuilder) openServer() (err error) {
 	router := forward.Config{Local: n.host, Resolver: owners, Relay: n.relay, Budget: n.budget, Events: m.ForwardEvents()}
 	var rpc *peers.AdminRPC
 	if n.peers != nil {
-		n.peers.open(n.host, n.relay, owners, n.log)
+		router.PublicURL = publicURL(cfg.Cluster, n.servers.listeners.public)
+		n.peers.open(n.host, n.relay, owners, forward.ServerConfig{
+			Local: n.host, Hints: owners, Admission: n.admission.Forwarded, PublicURL: router.PublicURL, Budget: n.budget, Log: n.log,
+		})
 		router.Client, router.Hints, rpc = n.peers.forwardClient, owners, n.peers.rpc
 	}
 	n.router = forward.NewRouter(router)
@@ -232,11 +237,11 @@ func (n *nodeBuilder) openServer() (err error) {
 		Host: n.host, Store: n.store, Shards: n.cluster.Shards(), Owners: owners, Peers: rpc, Log: n.log, Context: n.objects.Context,
 	})
 	if n.peers != nil { // all RPC handlers are registered by now
-		n.servers.run(n.peers.forwardServer.Serve)
 		n.servers.run(rpc.Serve)
 		n.peers.link.Handle(link.ProtocolAdmin, rpc.Accept)
 	}
 	public.Index, public.Classes = homePage(cfg, n.servers.listeners.admin), n.api.Classes
+	public.Admission, public.OwnerURL = n.admission.Clients, n.router.OwnerURL
 	n.server, err = transport.NewServer(public, n.router, n.gateway, n.log)
 	return err
 }

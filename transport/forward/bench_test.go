@@ -74,18 +74,17 @@ func newForwardBench(b *testing.B) func() {
 		_, err := io.WriteString(w, `{"value":42}`)
 		return err
 	}}
-	server, peerLink := NewServer(owner, nil, log), link.New(key, nil, log)
-	peerLink.Handle(link.ProtocolHTTP, server.Accept)
+	server, peerLink := NewServer(ServerConfig{Local: owner, Log: log}), link.New(key, nil, log)
+	peerLink.Handle(link.ProtocolRequests, server.Accept)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		b.Fatal(err)
 	}
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = peerLink.Serve(listener) })
-	wg.Go(func() { _ = server.Serve() })
 	peers := NewClient(func(ctx context.Context, _ string) (net.Conn, error) {
-		return peerLink.Dial(ctx, listener.Addr().String(), link.ProtocolHTTP)
-	})
+		return peerLink.Dial(ctx, listener.Addr().String(), link.ProtocolRequests)
+	}, nil)
 	b.Cleanup(func() {
 		peers.Close()
 		if err := server.Shutdown(context.Background()); err != nil {

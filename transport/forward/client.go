@@ -4,44 +4,170 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"net"
-	"net/http"
 	"sync"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-const copyBytes = 32 << 10
+// A frozen process keeps its connections, and its kernel keeps accepting data. Any request sent to
+// it has an unknown outcome. A peer that may be frozen is therefore probed before it gets a
+// request.
+const (
+	// probeWait is how long a peer may stay silent before it is probed. A peer that does not answer
+	// the probe within another probeWait counts as unresponsive.
+	probeWait = 100 * time.Millisecond
+	// probeTimeout is the time after which a probe is repeated on a new link.
+	probeTimeout = time.Second
+	// dialTimeout limits the time to establish a link.
+	dialTimeout = 3 * time.Second
+)
 
-// Client forwards requests to peers.
+var errUnresponsive = errors.New("transport: liveness probe timed out")
+
+// Client forwards requests to peers. It keeps one link to each peer that it has recently used.
 type Client struct {
-	pool    connPool
-	buffers sync.Pool       // *[]byte for encoding requests
-	senders sync.WaitGroup  // tracks the goroutines that send bodies and liveness probes
-	ctx     context.Context // for probes; canceled by Close
-	stop    context.CancelFunc
+	// Immutable.
+	dial   func(ctx context.Context, node string) (net.Conn, error)
+	budget *membudget.Budget
+	ctx    context.Context // canceled by Close
+	stop   context.CancelFunc
+	tasks  sync.WaitGroup // links, probes and request bodies
+
+	mu     sync.Mutex                // guards the following fields
+	links  map[string]*outboundLink  // by node: the link for new requests
+	probes map[string]*livenessProbe // by node: the probe that is running
 }
 
-// NewClient returns a client that dials nodes by name.
-func NewClient(dial func(ctx context.Context, node string) (net.Conn, error)) *Client {
+// livenessProbe runs until the peer responds or turns out to be unreachable. It dials if necessary.
+type livenessProbe struct {
+	started time.Time
+	done    chan struct{}
+
+	// Valid after done is closed.
+	link *outboundLink
+	err  error
+}
+
+// NewClient returns a client that dials nodes by name. It charges buffered responses to budget,
+// which may be nil.
+func NewClient(dial func(ctx context.Context, node string) (net.Conn, error), budget *membudget.Budget) *Client {
+	connlimit.DefaultBudget(&budget)
 	ctx, stop := context.WithCancel(context.Background())
 	return &Client{
-		pool:    connPool{dial: dial, idle: make(map[string][]*peerConn), liveness: make(map[string]*peerLiveness)},
-		buffers: sync.Pool{New: func() any { return new(make([]byte, 0, singleWriteBytes)) }},
-		ctx:     ctx, stop: stop,
+		dial: dial, budget: budget, ctx: ctx, stop: stop,
+		links: make(map[string]*outboundLink), probes: make(map[string]*livenessProbe),
 	}
 }
 
-// Close closes all connections. No request may be in flight.
-func (p *Client) Close() {
-	p.stop()
-	p.pool.close()
-	p.senders.Wait()
+// Close closes all links. No request may be in flight.
+func (c *Client) Close() {
+	c.mu.Lock()
+	c.stop() // holding the lock ensures that no probe starts after this
+	c.mu.Unlock()
+	c.tasks.Wait()
+}
+
+// connect returns a link to a responsive node. It probes the node if force is set, there is no link
+// yet, or the node has been silent for probeWait. It waits until the probe is probeWait old.
+func (c *Client) connect(ctx context.Context, node string, force bool) (*outboundLink, error) {
+	l, probe := c.linkOrProbe(node, force)
+	if probe == nil {
+		return l, nil
+	}
+	select {
+	case <-probe.done:
+		return probe.link, probe.err
+	case <-time.After(probeWait - time.Since(probe.started)):
+		return nil, errUnresponsive
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// unresponsive is the non-blocking form of connect. It starts a probe if needed, and reports whether
+// that probe has been running for probeWait.
+func (c *Client) unresponsive(node string, force bool) bool {
+	_, probe := c.linkOrProbe(node, force)
+	return probe != nil && time.Since(probe.started) >= probeWait
+}
+
+// linkOrProbe returns the node's link if it can be used at once, and otherwise a probe.
+func (c *Client) linkOrProbe(node string, force bool) (*outboundLink, *livenessProbe) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := c.links[node]
+	if l != nil && !force && !l.overdue() && !l.conn.Broken() {
+		return l, nil
+	}
+	if probe := c.probes[node]; probe != nil {
+		return nil, probe
+	}
+	probe := &livenessProbe{started: time.Now(), done: make(chan struct{})}
+	if c.ctx.Err() != nil {
+		probe.err = problem.ErrClosed
+		close(probe.done)
+		return nil, probe
+	}
+	c.probes[node] = probe
+	c.tasks.Go(func() {
+		defer close(probe.done)
+		probe.link, probe.err = c.probe(node, l)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.probes, node)
+		if probe.err == nil && probe.link.usable() {
+			c.links[node] = probe.link
+		}
+	})
+	return nil, probe
+}
+
+// probe pings the node on l, which may be nil. If that fails, it tries a new link, because the old
+// connection may be dead although the node is not.
+func (c *Client) probe(node string, l *outboundLink) (*outboundLink, error) {
+	if l != nil {
+		if l.ping(time.After(probeTimeout)) == nil {
+			return l, nil
+		}
+		l.retire()
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, dialTimeout)
+	defer cancel()
+	conn, err := c.dial(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	l = startOutboundLink(c, node, conn)
+	if err := l.ping(time.After(dialTimeout)); err != nil {
+		l.retire()
+		return nil, err
+	}
+	return l, nil
+}
+
+// forget stops offering l for new requests.
+func (c *Client) forget(l *outboundLink) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.links[l.node] == l {
+		delete(c.links, l.node)
+	}
+}
+
+// publicURL returns the URL of a node's public listener, or "" if there is no link to the node.
+func (c *Client) publicURL(node string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if l := c.links[node]; l != nil {
+		return *l.publicURL.Load()
+	}
+	return ""
 }
 
 // rejectedError means that a request certainly did not run and can be retried.
@@ -54,45 +180,6 @@ func (r *rejectedError) Error() string { return r.cause.Error() }
 
 func (r *rejectedError) Unwrap() error { return r.cause }
 
-// forward sends a request to node once and copies the response to w. Once any part of the request
-// has been sent, only an explicit rejection from the node proves that the request did not run.
-// forward calls responded when the object's response begins.
-func (p *Client) forward(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
-	node string, responded func(),
-) error {
-	ctx := r.Context()
-	out := newRequestEncoder(r, target, socket)
-	buf := p.buffers.Get().(*[]byte) //nolint:errcheck // the pool holds only this type
-	defer p.buffers.Put(buf)
-	call, whole, err := out.encode((*buf)[:0])
-	*buf = call
-	if err != nil {
-		return unlessCanceled(ctx, err)
-	}
-	conn, err := p.pool.get(ctx, node)
-	if err != nil {
-		return unreachableError(ctx, node, err)
-	}
-	e := &roundTrip{conn: conn, out: &out, senders: &p.senders}
-	e.unwatch = context.AfterFunc(ctx, conn.interrupt)
-	defer func() {
-		if e.finish() {
-			p.pool.put(conn)
-		} else {
-			conn.drop()
-		}
-	}()
-	resp, err := e.send(call, whole) //nolint:bodyclose // Close would wait for the rest; finish handles the connection
-	if err != nil {
-		return e.unknown(ctx, node, err)
-	}
-	if err := problem.FromHeader(resp.Header); err != nil {
-		return asRejection(fmt.Errorf("transport: node %s: %w", node, err), resp.Header)
-	}
-	responded()
-	return copyResponse(w, resp)
-}
-
 func unreachableError(ctx context.Context, node string, err error) error {
 	return unlessCanceled(ctx, &rejectedError{cause: fmt.Errorf("%w: node %s is unreachable: %w", actor.ErrNotOwner, node, err)})
 }
@@ -103,53 +190,4 @@ func unlessCanceled(ctx context.Context, err error) error {
 		return actor.ErrCallerLeft
 	}
 	return err
-}
-
-// asRejection wraps a peer's error in a rejectedError if another node may accept the request.
-func asRejection(err error, h http.Header) error {
-	if !errors.Is(err, actor.ErrNotOwner) && !errors.Is(err, actor.ErrClosing) {
-		return err
-	}
-	hint, _ := parseHint(h.Get(headerOwner))
-	return &rejectedError{cause: err, hint: hint}
-}
-
-// copyResponse streams the owner's response to w. A read error aborts the client's connection.
-func copyResponse(w http.ResponseWriter, resp *http.Response) error {
-	h := w.Header()
-	maps.Copy(h, resp.Header)
-	h.Del("Connection") // hop-by-hop
-	if h.Get(headerSwitch) != "" {
-		h.Del(headerSwitch)
-		w.WriteHeader(http.StatusSwitchingProtocols)
-		return nil
-	}
-	for key := range resp.Trailer {
-		h.Add("Trailer", key)
-	}
-	w.WriteHeader(resp.StatusCode)
-	flusher, _ := w.(http.Flusher)
-	buf := make([]byte, min(copyBytes, max(resp.ContentLength, 512)))
-	if resp.ContentLength < 0 {
-		buf = make([]byte, copyBytes)
-	}
-	for {
-		n, err := resp.Body.Read(buf)
-		if n > 0 {
-			if _, err := w.Write(buf[:n]); err != nil {
-				return nil //nolint:nilerr // the client is gone
-			}
-			if resp.ContentLength < 0 && flusher != nil {
-				flusher.Flush()
-			}
-		}
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			panic(http.ErrAbortHandler)
-		}
-	}
-	maps.Copy(h, resp.Trailer)
-	return nil
 }

@@ -1,11 +1,8 @@
 package forward
 
 import (
-	"bufio"
-	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -115,34 +112,20 @@ func TestResponseSurvivesHandover(t *testing.T) {
 func TestFrozenOwnerAbortsResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
-		var dialled atomic.Bool
-		peers := NewClient(func(ctx context.Context, _ string) (net.Conn, error) {
-			if dialled.Swap(true) {
-				<-ctx.Done()
-				return nil, context.Cause(ctx)
-			}
-			mine, theirs := net.Pipe()
-			go func() {
-				if _, err := http.ReadRequest(bufio.NewReader(theirs)); err != nil {
-					t.Error(err)
-				}
-				io.WriteString(theirs, "HTTP/1.1 200 OK\r\nContent-Length: 8\r\n\r\nhalf")
-			}()
-			return mine, nil
+		h.handle(func(w http.ResponseWriter, r *http.Request) {
+			io.WriteString(w, "half")
+			w.(http.Flusher).Flush()
+			time.Sleep(time.Millisecond)
+			h.freeze()
+			<-r.Context().Done()
 		})
-		defer peers.Close()
-		h.router = NewRouter(Config{Local: h.here, Resolver: h.owners, Client: peers})
 		h.router.useHints(h.owners)
-		replaced := 5 * time.Second
+		replaced := time.Second
 		time.AfterFunc(replaced, func() { h.owners.set(link.ShardOwner{Node: "c"}, true) })
 		began := time.Now()
-		defer func() {
-			cause, _ := recover().(error)
-			if took := time.Since(began); !errors.Is(cause, http.ErrAbortHandler) || took < replaced || took > replaced+2*ownerCheckInterval {
-				t.Errorf("the response ended after %v with %v, want it cut off at most %v after %v", took, cause, 2*ownerCheckInterval, replaced)
-			}
-		}()
 		_, err := h.call(httptest.NewRequest("GET", "/", nil))
-		t.Errorf("half a response was taken for a whole one: %v", err)
+		if took := time.Since(began); !errors.Is(err, http.ErrAbortHandler) || took < replaced || took > replaced+2*ownerCheckInterval {
+			t.Errorf("the response ended after %v with %v, want it cut off at most %v after %v", took, err, 2*ownerCheckInterval, replaced)
+		}
 	})
 }

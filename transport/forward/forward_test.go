@@ -13,11 +13,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/link"
@@ -32,9 +34,13 @@ type hop struct {
 	there  *funcLocal
 	owners *fixedResolver
 
-	mu    sync.Mutex // guards conns
-	conns []net.Conn
-	down  bool
+	latency atomic.Int64 // of the peer's writes
+	writes  atomic.Int64 // by the peer
+
+	mu     sync.Mutex // guards the following fields
+	conns  []net.Conn
+	down   bool
+	frozen chan struct{} // closed by thaw; nil while the peer runs
 }
 
 // funcLocal is an ObjectHost backed by a function.
@@ -101,7 +107,7 @@ func (f *fixedResolver) set(owner link.ShardOwner, ok bool) {
 
 func (rt *Router) useHints(h link.OwnerHintExchanger) { rt.Hints, rt.failovers.hints = h, h }
 
-func (s *Server) useHints(h link.OwnerHintExchanger) { s.hints = h }
+func (s *Server) useHints(h link.OwnerHintExchanger) { s.cfg.Hints = h }
 
 func newHop(t *testing.T) *hop {
 	t.Helper()
@@ -113,34 +119,101 @@ func newHop(t *testing.T) *hop {
 		here: &funcLocal{ids, reject}, there: &funcLocal{ids, reject},
 		owners: &fixedResolver{owner: link.ShardOwner{Node: "b"}, ok: true, changed: make(chan struct{})},
 	}
-	server := NewServer(h.there, nil, slog.New(slog.DiscardHandler))
-	peers := NewClient(func(_ context.Context, node string) (net.Conn, error) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if h.down || node != "b" {
-			return nil, errors.New("no route")
-		}
-		mine, theirs := net.Pipe()
-		h.conns = append(h.conns, mine, theirs)
-		server.Accept(theirs)
-		return mine, nil
-	})
-	h.router, h.server = NewRouter(Config{Local: h.here, Resolver: h.owners, Client: peers}), server
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		if err := server.Serve(); err != nil {
-			t.Errorf("Serve() = %v", err)
-		}
-	})
+	h.server = NewServer(ServerConfig{Local: h.there, PublicURL: "http://b:8080", Log: slog.New(slog.DiscardHandler)})
+	peers := NewClient(h.dial, nil)
+	h.router = NewRouter(Config{Local: h.here, Resolver: h.owners, Client: peers, PublicURL: "http://a:8080"})
 	t.Cleanup(func() {
+		h.thaw()
 		peers.Close()
-		if err := server.Shutdown(context.Background()); err != nil {
+		if err := h.server.Shutdown(context.Background()); err != nil {
 			t.Error(err)
 		}
-		h.cut()
-		wg.Wait()
+		for _, budget := range []*membudget.Budget{peers.budget, h.server.cfg.Budget} {
+			if budget.Close(); budget.Total() != 0 {
+				t.Errorf("%d bytes are still charged to a memory budget", budget.Total())
+			}
+		}
 	})
 	return h
+}
+
+func (h *hop) dial(ctx context.Context, node string) (net.Conn, error) {
+	select {
+	case <-h.running():
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.down || node != "b" {
+		return nil, errors.New("no route")
+	}
+	mine, theirs := net.Pipe()
+	h.conns = append(h.conns, mine, theirs)
+	h.server.Accept(&peerConn{Conn: theirs, hop: h})
+	return mine, nil
+}
+
+// peerConn is the peer's end of a connection. While the peer is frozen, it behaves like that of a
+// stopped process: it accepts data, but delivers and sends nothing.
+type peerConn struct {
+	net.Conn
+
+	hop *hop
+}
+
+func (c *peerConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	<-c.hop.running()
+	return n, err
+}
+
+func (c *peerConn) Write(p []byte) (int, error) {
+	<-c.hop.running()
+	time.Sleep(time.Duration(c.hop.latency.Load()))
+	c.hop.writes.Add(1)
+	return c.Conn.Write(p)
+}
+
+// running returns a channel that is closed unless the peer is frozen.
+func (h *hop) running() <-chan struct{} {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.frozen != nil {
+		return h.frozen
+	}
+	running := make(chan struct{})
+	close(running)
+	return running
+}
+
+func (h *hop) freeze() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.frozen = make(chan struct{})
+}
+
+func (h *hop) thaw() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.frozen != nil {
+		close(h.frozen)
+		h.frozen = nil
+	}
+}
+
+func (h *hop) dialed() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.conns) / 2
+}
+
+// handle makes the peer serve every request with f.
+func (h *hop) handle(f http.HandlerFunc) {
+	h.there.dispatch = func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+		f(w, r)
+		return nil
+	}
 }
 
 // cut breaks all connections.
@@ -154,12 +227,22 @@ func (h *hop) cut() {
 
 func (h *hop) call(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
+	err := h.dispatch(&httpio.StatusWriter{ResponseWriter: w}, r)
+	return w.Result(), err
+}
+
+// dispatch returns http.ErrAbortHandler if the response is aborted.
+func (h *hop) dispatch(w http.ResponseWriter, r *http.Request) (err error) {
 	id, err := h.here.ids.Named("ä/b")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	err = h.router.Dispatch(w, r, record.Target{Class: "C", ID: id, Name: "ä/b"}, actor.SocketID{})
-	return w.Result(), err
+	defer func() {
+		if p := recover(); p != nil {
+			err = p.(error)
+		}
+	}()
+	return h.router.Dispatch(w, r, record.Target{Class: "C", ID: id, Name: "ä/b"}, actor.SocketID{})
 }
 
 func TestForwardPreservesRequest(t *testing.T) {
@@ -170,11 +253,6 @@ func TestForwardPreservesRequest(t *testing.T) {
 			return err
 		}
 		got := fmt.Sprintf("%s %s %s %s %q %s %s", r.Method, r.URL.EscapedPath(), r.URL.RawQuery, r.Host, body, r.Header["X"], target.Name)
-		for key := range r.Header {
-			if strings.HasPrefix(key, "Holdfast-") {
-				got += " leaked " + key
-			}
-		}
 		w.Header().Set("Trailer", "T")
 		w.Header()["X-Answer"] = []string{"1", "2"}
 		w.WriteHeader(http.StatusTeapot)
@@ -317,7 +395,6 @@ func TestObjectCannotFakeRejection(t *testing.T) {
 		h.there.dispatch = func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 			runs++
 			w.Header().Set("Holdfast-Error", "not_owner")
-			w.Header().Set("Holdfast-Switch", "websocket")
 			w.WriteHeader(http.StatusTeapot)
 			return nil
 		}

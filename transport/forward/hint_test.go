@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -91,26 +90,6 @@ func TestNoOwnerReturns503(t *testing.T) {
 		_, err := h.call(httptest.NewRequest("GET", "/", nil))
 		if p := problem.Of(err); p.Status != http.StatusServiceUnavailable {
 			t.Errorf("without an owner: %d, want 503", p.Status)
-		}
-	})
-}
-
-func FuzzPeerHeaders(f *testing.F) {
-	f.Add(formatPlace(callorder.Position{Start: 1, Stub: 2, Number: 4, Base: 3}))
-	f.Add(formatHint(link.OwnerHint{Node: "node-1", Ownership: 9}))
-	f.Add("1 2 3 4 5")
-	f.Fuzz(func(t *testing.T, text string) {
-		if p, err := parsePlace(text); err == nil {
-			if again, err := parsePlace(formatPlace(p)); err != nil || again != p {
-				t.Errorf("parsePlace(formatPlace(%+v)) = %+v, %v", p, again, err)
-			}
-		} else if !errors.Is(err, actor.ErrRejected) {
-			t.Errorf("parsePlace(%q) = %v, want ErrRejected", text, err)
-		}
-		if h, ok := parseHint(text); ok {
-			if again, ok := parseHint(formatHint(h)); !ok || again != h {
-				t.Errorf("parseHint(formatHint(%+v)) = %+v, %t", h, again, ok)
-			}
 		}
 	})
 }

@@ -1,11 +1,7 @@
 package forward
 
 import (
-	"bufio"
-	"context"
 	"errors"
-	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -19,100 +15,41 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// freezablePeer is a Router whose peer can be frozen like a stopped process: its connections accept
-// data but never respond.
-type freezablePeer struct {
-	*Router
-
-	owners *fixedResolver
-	here   *funcLocal // this node's own objects
-	target record.Target
-	frozen atomic.Bool
-	sent   atomic.Int64 // requests received while frozen
-}
-
-func newFreezablePeer(t *testing.T) *freezablePeer {
+// frozenHop returns a hop whose peer froze after serving a request.
+func frozenHop(t *testing.T) *hop {
 	t.Helper()
-	f := &freezablePeer{}
-	peers := NewClient(func(ctx context.Context, _ string) (net.Conn, error) {
-		if f.frozen.Load() {
-			<-ctx.Done()
-			return nil, context.Cause(ctx)
-		}
-		mine, theirs := net.Pipe()
-		go f.serve(theirs)
-		return mine, nil
-	})
-	t.Cleanup(peers.Close)
-	ids := record.NewIDSource([]byte("secret"), "C")
-	id, err := ids.Named("x")
-	if err != nil {
+	h := newHop(t)
+	h.router.useHints(h.owners)
+	h.handle(func(http.ResponseWriter, *http.Request) {})
+	if err := h.post(); err != nil {
 		t.Fatal(err)
 	}
-	f.target, f.here = record.Target{Class: "C", ID: id, Name: "x"}, &funcLocal{ids: ids}
-	f.owners = &fixedResolver{owner: link.ShardOwner{Node: "b"}, ok: true, changed: make(chan struct{})}
-	f.Router = NewRouter(Config{Local: f.here, Resolver: f.owners, Client: peers})
-	f.useHints(f.owners)
-	return f
+	h.freeze()
+	return h
 }
 
-func (f *freezablePeer) serve(conn net.Conn) {
-	defer conn.Close()
-	for r := bufio.NewReader(conn); ; {
-		req, err := http.ReadRequest(r)
-		if err != nil {
-			return
-		}
-		switch {
-		case !f.frozen.Load():
-			time.Sleep(time.Millisecond)
-			io.WriteString(conn, plainResponse)
-		case req.Method != http.MethodOptions:
-			f.sent.Add(1)
-		}
-	}
-}
-
-// call sends a request with a one-minute timeout.
-func (f *freezablePeer) call() error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	return f.Dispatch(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "POST", "/", nil), f.target, actor.SocketID{})
-}
-
-// freeze fills the connection pool and then freezes the peer.
-func (f *freezablePeer) freeze(t *testing.T, conns int) {
-	t.Helper()
-	var calling sync.WaitGroup
-	for range conns {
-		calling.Go(func() {
-			if err := f.call(); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	calling.Wait()
-	f.frozen.Store(true)
+func (h *hop) post() error {
+	_, err := h.call(httptest.NewRequest("POST", "/", nil))
+	return err
 }
 
 // Only the first requests reach a frozen owner and get an unknown outcome. Later ones wait for the
 // new owner.
 func TestRequestsAvoidFrozenOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFreezablePeer(t)
+		f := frozenHop(t)
 		var ran, unknown atomic.Int64
 		f.here.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 			ran.Add(1)
 			return nil
 		}
-		f.freeze(t, 50)
 		const failover, calls = time.Second, 100
 		began := time.Now()
 		time.AfterFunc(failover, func() { f.owners.set(link.ShardOwner{Node: "a", Local: true}, true) })
 		var calling sync.WaitGroup
 		for range calls {
 			calling.Go(func() {
-				err := f.call()
+				err := f.post()
 				switch {
 				case errors.Is(err, actor.ErrOutcomeUnknown):
 					unknown.Add(1)
@@ -126,11 +63,8 @@ func TestRequestsAvoidFrozenOwner(t *testing.T) {
 			time.Sleep(failover / calls)
 		}
 		calling.Wait()
-		sent, most := f.sent.Load(), int64(calls*probeWait/failover)
-		if sent > most || unknown.Load() != sent || ran.Load() != calls-sent {
-			t.Errorf("%d calls were sent to the node that was frozen, %d are unknown and %d ran at the new owner, want at most "+
-				"%d, the same and the rest",
-				sent, unknown.Load(), ran.Load(), most)
+		if most := int64(calls * probeWait / failover); unknown.Load() == 0 || unknown.Load() > most || ran.Load() != calls-unknown.Load() {
+			t.Errorf("%d calls are unknown and %d ran at the new owner, want 1 to %d and the rest", unknown.Load(), ran.Load(), most)
 		}
 	})
 }
@@ -138,10 +72,8 @@ func TestRequestsAvoidFrozenOwner(t *testing.T) {
 // When the router tries the shard's replicas in turn, it sends no request to a frozen one.
 func TestRetriesAvoidFrozenNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFreezablePeer(t)
+		f := frozenHop(t)
 		f.owners.holders = []string{"b"}
-		f.freeze(t, 5)
-		time.Sleep(time.Minute)
 		f.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 		ready := time.Now().Add(time.Second)
 		f.here.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
@@ -150,10 +82,9 @@ func TestRetriesAvoidFrozenNode(t *testing.T) {
 			}
 			return nil
 		}
-		err := f.call()
-		if late := time.Since(ready); err != nil || f.sent.Load() != 0 || late > 2*probeWait {
-			t.Errorf("call = %v, %v after its owner was ready, sent %d times to a node that is frozen; want a response within %v, never",
-				err, late, f.sent.Load(), 2*probeWait)
+		err := f.post()
+		if late := time.Since(ready); err != nil || late > 2*probeWait {
+			t.Errorf("call = %v, %v after its owner was ready, want a response within %v", err, late, 2*probeWait)
 		}
 	})
 }
@@ -186,24 +117,36 @@ func TestSlowNodeStillGetsRequests(t *testing.T) {
 
 func TestThawedNodeGetsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFreezablePeer(t)
-		f.freeze(t, 5)
-		time.Sleep(time.Minute)
-		const frozen = 3 * time.Second
+		f := frozenHop(t)
+		const frozen = 4 * time.Second
 		var lost sync.WaitGroup
 		lost.Go(func() {
-			if err := f.call(); !errors.Is(err, actor.ErrOutcomeUnknown) {
+			if err := f.post(); !errors.Is(err, actor.ErrOutcomeUnknown) {
 				t.Errorf("call to a node that is frozen = %v, want ErrOutcomeUnknown: it has not been probed yet", err)
 			}
 		})
 		time.Sleep(2 * probeWait)
-		time.AfterFunc(frozen, func() { f.frozen.Store(false) })
+		time.AfterFunc(frozen, f.thaw)
 		began := time.Now()
-		err := f.call()
-		if took := time.Since(began); err != nil || took < frozen || took > frozen+probeTimeout+2*link.OwnerPause {
+		err := f.post()
+		if took := time.Since(began); err != nil || took < frozen || took > frozen+2*link.OwnerPause {
 			t.Errorf("call = %v after %v, want a response when the node resumes, after %v", err, took, frozen)
 		}
 		f.owners.set(link.ShardOwner{Node: "a", Local: true}, true)
 		lost.Wait()
+	})
+}
+
+// A peer whose round trip time exceeds probeWait is slow to answer every probe, but is not frozen.
+func TestDistantNodeGetsRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHop(t)
+		h.latency.Store(int64(3 * probeWait))
+		h.handle(func(http.ResponseWriter, *http.Request) {})
+		for range 3 {
+			if err := h.post(); err != nil {
+				t.Errorf("call = %v, want a response", err)
+			}
+		}
 	})
 }

@@ -99,12 +99,12 @@ func newMovingCluster(t *testing.T, seed uint64, broken bool) *movingCluster {
 		n := &movingNode{name: name}
 		network := new(actortest.Network)
 		n.Node = actortest.New(t, host.Config{Classes: classes, Start: uint64(i * 100), Network: network})
-		n.server = NewServer(n.Host, nil, slog.New(slog.DiscardHandler))
+		n.server = NewServer(ServerConfig{Local: n.Host, Log: slog.New(slog.DiscardHandler)})
 		n.peers = NewClient(func(_ context.Context, node string) (net.Conn, error) {
 			mine, theirs := net.Pipe()
 			m.nodes[node].server.Accept(&slowConn{theirs, m.delay})
 			return &slowConn{mine, m.delay}, nil
-		})
+		}, nil)
 		asker := n.Target("Asker", "a").ID
 		router := NewRouter(Config{Local: n.Host, Resolver: movingResolver{m, name, asker}, Client: n.peers})
 		network.Router = router
@@ -113,12 +113,9 @@ func newMovingCluster(t *testing.T, seed uint64, broken bool) *movingCluster {
 		}
 		n.Committer.SetOwned(func(id actor.ID) bool { return name == "a" && id == asker })
 		m.nodes[name] = n
-		var wg sync.WaitGroup
-		wg.Go(func() { _ = n.server.Serve() })
 		t.Cleanup(func() {
 			n.peers.Close()
 			_ = n.server.Shutdown(context.Background())
-			wg.Wait()
 		})
 	}
 	return m

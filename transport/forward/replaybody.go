@@ -22,6 +22,8 @@ type replayBody struct {
 	src     io.ReadCloser
 	reading chan struct{} // semaphore that lets one attempt at a time read src
 	account *membudget.Account
+	// announced is the request's trailer before the body was read.
+	announced http.Header
 
 	mu      sync.Mutex // guards the following fields
 	buffer  []byte
@@ -34,7 +36,7 @@ func newReplayBody(r *http.Request, l *membudget.Budget) *replayBody {
 	if r.Body == nil || r.Body == http.NoBody {
 		return nil
 	}
-	b := &replayBody{src: r.Body, reading: make(chan struct{}, 1)}
+	b := &replayBody{src: r.Body, reading: make(chan struct{}, 1), announced: r.Trailer.Clone()}
 	b.account = l.Open(membudget.Bodies, requestmeta.ClientIP(r.Context()), b.drop)
 	return b
 }

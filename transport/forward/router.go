@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -48,6 +49,9 @@ type Config struct {
 	Relay    *relay.Relay            // if nil, WebSockets reach only local objects
 	Budget   *membudget.Budget       // charged for buffered bodies; if nil, the router creates its own
 	Events   MetricHooks
+
+	// PublicURL is the URL of this node's public listener. See OwnerURL.
+	PublicURL string
 }
 
 // NewRouter returns a router.
@@ -75,17 +79,19 @@ func (rt *Router) Dispatch(w http.ResponseWriter, r *http.Request, target record
 func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	body := newReplayBody(r, rt.Budget)
 	defer body.close()
-	timeout := time.NewTimer(link.OwnerWait)
-	defer timeout.Stop()
-	var newest uint64 // epoch of the newest hint followed
+	deadline := time.Now().Add(link.OwnerWait)
+	var newest uint64     // epoch of the newest hint followed
+	var timedOut []string // nodes that did not answer a probe in time
 	retries := retryMetrics{events: &rt.Events}
 	defer retries.finish()
 	err := actor.ErrNotOwner
 	var missing error // the last ErrClassMissing; on timeout it is returned instead of later errors
 	for try := 0; ; try++ {
 		owner, ok, changed := rt.Resolver.Owner(target.ID)
-		if replicas := rt.Resolver.Replicas(target.ID); try >= ownerTries && try%2 == 0 && len(replicas) > 0 {
-			owner, ok = link.ShardOwner{Node: replicas[try/2%len(replicas)]}, true
+		if try >= ownerTries && try%2 == 0 {
+			if replicas := rt.Resolver.Replicas(target.ID); len(replicas) > 0 {
+				owner, ok = link.ShardOwner{Node: replicas[try/2%len(replicas)]}, true
+			}
 		}
 		for follow := ok; follow; {
 			again, whole := body.rewind(r)
@@ -93,8 +99,12 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 				return err
 			}
 			retries.send()
-			if err = rt.checkAlive(r.Context(), owner, retries.sends > 1); err == nil {
-				err = rt.send(w, again, target, socket, owner)
+			// A rejection suggests a failover, so a retry probes the node first. If an earlier probe
+			// timed out, its late answer is enough. Otherwise a distant node would never be reached.
+			probe := retries.sends > 1 && !slices.Contains(timedOut, owner.Node)
+			err = rt.send(w, again, target, socket, owner, probe)
+			if probe && errors.Is(err, errUnresponsive) {
+				timedOut = append(timedOut, owner.Node)
 			}
 			rejection, rejected := errors.AsType[*rejectedError](err)
 			if !rejected && !errors.Is(err, actor.ErrNotOwner) || !body.canRewind() {
@@ -106,7 +116,7 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 			owner, follow = rt.followHint(target.ID, owner, rejection, &newest)
 		}
 		retries.wait()
-		if !rt.pause(r.Context(), timeout, changed) {
+		if !pause(r.Context(), deadline, changed) {
 			if missing != nil {
 				return missing
 			}
@@ -115,43 +125,56 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 	}
 }
 
-// checkAlive returns an error if the owner appears frozen. It always probes the owner before a
-// retry, because the earlier rejection suggests that a failover is in progress.
-func (rt *Router) checkAlive(ctx context.Context, owner link.ShardOwner, rejected bool) error {
+// send makes one attempt. If probe is set, a remote owner must first answer a liveness probe.
+func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
+	owner link.ShardOwner, probe bool,
+) error {
 	if owner.Local {
-		return nil
-	}
-	if err := rt.Client.checkAlive(ctx, owner.Node, rejected); err != nil {
-		return unreachableError(ctx, owner.Node, err)
-	}
-	return nil
-}
-
-func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID, owner link.ShardOwner) error {
-	var responded func()
-	if !owner.Local {
-		ctx, started, done := rt.failovers.watch(r.Context(), target.ID, owner.Node)
-		defer done()
-		responded = started
-		r = r.WithContext(ctx)
-	}
-	if socket != (actor.SocketID{}) && rt.Relay != nil {
-		session, err := host.HasSession(r)
-		if err == nil {
-			err = rt.Relay.Prepare(r.Context(), target.ID, socket, session, owner)
-		}
-		if err != nil {
+		if err := rt.prepareSocket(r, target, socket, owner); err != nil {
 			return err
 		}
-	}
-	if owner.Local {
 		return rt.Local.Dispatch(w, r, target, socket)
 	}
+	peer, err := rt.Client.connect(r.Context(), owner.Node, probe)
+	if err != nil {
+		return unreachableError(r.Context(), owner.Node, err)
+	}
+	ctx, responded, done := rt.failovers.watch(r.Context(), target.ID, owner.Node)
+	defer done()
+	r = r.WithContext(ctx)
+	if err := rt.prepareSocket(r, target, socket, owner); err != nil {
+		return err
+	}
 	began := time.Now()
-	err := errResponseAborted // reported if forward panics
+	err = errResponseAborted // reported if forward panics
 	defer func() { rt.Events.Forwarded(outcomeOf(err), time.Since(began)) }()
-	err = rt.Client.forward(w, r, target, socket, owner.Node, responded)
+	err = peer.forward(w, r, target, socket, responded)
 	return err
+}
+
+// prepareSocket connects the relay to the owner if r is a WebSocket request.
+func (rt *Router) prepareSocket(r *http.Request, target record.Target, socket actor.SocketID, owner link.ShardOwner) error {
+	if socket == (actor.SocketID{}) || rt.Relay == nil {
+		return nil
+	}
+	session, err := host.HasSession(r)
+	if err != nil {
+		return err
+	}
+	return rt.Relay.Prepare(r.Context(), target.ID, socket, session, owner)
+}
+
+// OwnerURL returns the URL of the public listener of the object's presumed owner, or "" if it is
+// unknown. The URL of a peer is known once a request has been forwarded to that peer.
+func (rt *Router) OwnerURL(object actor.ID) string {
+	owner, ok, _ := rt.Resolver.Owner(object)
+	switch {
+	case !ok || rt.Client == nil:
+		return ""
+	case owner.Local:
+		return rt.PublicURL
+	}
+	return rt.Client.publicURL(owner.Node)
 }
 
 // followHint returns the node to try immediately, if the rejection names a newer owner.
@@ -164,20 +187,16 @@ func (rt *Router) followHint(object actor.ID, asked link.ShardOwner, r *rejected
 	return owner, ok && owner != asked
 }
 
-// pause waits for an owner change or the retry interval. It reports false on timeout or
+// pause waits for an owner change or the retry interval. It reports false at the deadline or on
 // cancellation.
-func (rt *Router) pause(ctx context.Context, timeout *time.Timer, changed <-chan struct{}) bool {
-	again := time.NewTimer(link.OwnerPause)
-	defer again.Stop()
+func pause(ctx context.Context, deadline time.Time, changed <-chan struct{}) bool {
 	select {
 	case <-changed:
-	case <-again.C:
-	case <-timeout.C:
-		return false
+	case <-time.After(min(link.OwnerPause, time.Until(deadline))):
 	case <-ctx.Done():
 		return false
 	}
-	return true
+	return time.Now().Before(deadline)
 }
 
 // Message implements gateway.Dispatcher.

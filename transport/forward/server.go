@@ -2,171 +2,205 @@ package forward
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
+	"sync"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/callorder"
-	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/transport/admission"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
-	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-const headerTimeout = 10 * time.Second
+const (
+	// maxLinkRequests limits the requests in flight on one link. It is four times the default limit
+	// of a public listener, because calls between objects also use the link.
+	maxLinkRequests = 1 << 16
+	// closeWait is how long Shutdown waits for peers to close their links after the last response.
+	closeWait = time.Second
+)
 
-// bodyStall limits each wait for body data. The forwarding node normally times out first.
-const bodyStall = time.Minute
+// ServerConfig configures a Server. Only Local and Log are required.
+type ServerConfig struct {
+	Local     ObjectHost
+	Hints     link.OwnerHintExchanger // lets rejections name the current owner
+	Admission *admission.Queue        // admits the requests of clients; calls between objects bypass it
+	PublicURL string                  // of this node; peers pass it on for direct routing
+	Budget    *membudget.Budget       // charged for buffered bodies
+	Log       *slog.Logger
+}
 
 // Server runs forwarded requests on local objects. If this node does not own the object, the
 // request is rejected instead of being forwarded a second time.
 type Server struct {
-	local    ObjectHost
-	log      *slog.Logger
-	http     *http.Server
-	incoming *link.Listener
-	hints    link.OwnerHintExchanger // optional
+	cfg      ServerConfig
+	requests sync.WaitGroup
+	serving  sync.WaitGroup // the links' goroutines
+
+	mu      sync.Mutex // guards the following fields, and orders Add before Wait
+	links   map[*inboundLink]struct{}
+	closing bool
 }
 
-// NewServer returns a server. If hints is not nil, rejections name the current owner.
-func NewServer(local ObjectHost, hints link.OwnerHintExchanger, log *slog.Logger) *Server {
-	s := &Server{local: local, hints: hints, log: log, incoming: link.NewListener()}
-	s.http = &http.Server{
-		Handler:           s,
-		ReadHeaderTimeout: headerTimeout,
-		IdleTimeout:       2 * idleTime, // longer than the client's idle time, so that a close does not race with a request
-		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
-	}
-	return s
+// NewServer returns a server.
+func NewServer(cfg ServerConfig) *Server {
+	connlimit.DefaultBudget(&cfg.Budget)
+	return &Server{cfg: cfg, links: make(map[*inboundLink]struct{})}
 }
 
-// Accept takes over a connection from a peer.
-func (s *Server) Accept(conn net.Conn) { s.incoming.Push(conn) }
-
-// Serve serves until Shutdown.
-func (s *Server) Serve() error {
-	if err := s.http.Serve(s.incoming); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("transport: serve peers: %w", err)
+// Accept takes over a connection from a peer. It does not block.
+func (s *Server) Accept(conn net.Conn) {
+	l := &inboundLink{
+		server: s, conn: wire.NewMultiplexedConn(conn, 0, heartbeat, s.cfg.Budget, nil), requests: make(map[uint64]*inboundRequest),
 	}
-	return nil
-}
-
-// Shutdown waits for the requests in flight, and aborts them when ctx is done.
-func (s *Server) Shutdown(ctx context.Context) error {
-	if err := s.http.Shutdown(ctx); err != nil {
-		return errors.Join(fmt.Errorf("transport: wait for forwarded requests to finish: %w", err), s.http.Close())
-	}
-	return nil
-}
-
-// ServeHTTP implements http.Handler.
-func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	rc := http.NewResponseController(w)
-	_ = rc.EnableFullDuplex() // always possible with HTTP/1.1
-	a := &peerResponseWriter{StatusWriter: httpio.StatusWriter{ResponseWriter: w}}
-	if r.Body != nil && r.Body != http.NoBody {
-		a.Body = httpio.NewBody(r.Body, rc, bodyStall, nil)
-		defer a.Body.Finish()
-		r = r.WithContext(r.Context()) // copy the request, because net/http needs the original Body to close gracefully
-		r.Body = a.Body
-	}
-	target, socket, err := s.decodeRequest(r)
-	if err != nil {
-		s.log.Warn("malformed request from peer", "error", err)
-		s.writeError(a, target.ID, err)
+	s.mu.Lock()
+	if s.closing {
+		s.mu.Unlock()
+		conn.Close() //nolint:errcheck // the connection is being discarded
 		return
 	}
-	if text := r.Header.Get(headerPlace); text != "" {
-		place, err := parsePlace(text)
-		if err != nil {
-			s.writeError(a, target.ID, err)
-			return
+	defer s.mu.Unlock()
+	s.links[l] = struct{}{}
+	s.serving.Go(func() { l.conn.ReceiveLoop(l.handle) })
+	s.serving.Go(func() {
+		l.conn.SendLoop()
+		l.cancelRequests() // not after ReceiveLoop, which may block in closing the connection
+		s.cfg.Log.Debug("inbound request link closed", "cause", l.conn.Cause)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.links, l)
+	})
+}
+
+// Shutdown rejects new requests and waits for those in flight. It aborts them when ctx is done.
+// Peers close their links once they have all responses, so no request gets an unknown outcome.
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.mu.Lock()
+	s.closing = true
+	for l := range s.links {
+		l.conn.Send(wire.StreamID{}, []byte{wire.KindGoAway})
+	}
+	s.mu.Unlock()
+	defer context.AfterFunc(ctx, s.abort)()
+	s.requests.Wait()
+	err := ctx.Err()
+	defer time.AfterFunc(closeWait, s.abort).Stop()
+	s.serving.Wait()
+	if err != nil {
+		return fmt.Errorf("transport: wait for forwarded requests to finish: %w", err)
+	}
+	return nil
+}
+
+func (s *Server) abort() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for l := range s.links {
+		l.conn.Abort(problem.ErrClosed)
+	}
+}
+
+// begin registers a request, unless the server is shutting down.
+func (s *Server) begin() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.closing {
+		s.requests.Add(1)
+	}
+	return !s.closing
+}
+
+// errorMessage encodes an error of the runtime.
+func (s *Server) errorMessage(object actor.ID, err error) []byte {
+	failure := wire.Error{Header: make(http.Header)}
+	problem.SetHeader(failure.Header, err)
+	if s.cfg.Hints != nil && (errors.Is(err, actor.ErrNotOwner) || errors.Is(err, actor.ErrClosing)) {
+		if hint, ok := s.cfg.Hints.Hint(object); ok {
+			failure.Hint = hint
 		}
-		r = r.WithContext(callorder.WithPosition(r.Context(), func() callorder.Position { return place }))
-		r.Header.Del(headerPlace)
-	} else if from := connlimit.ParseAddress(r.RemoteAddr); from.IsValid() {
-		r = r.WithContext(requestmeta.WithClientIP(r.Context(), connlimit.ClientAddress(from)))
 	}
-	err = s.local.Dispatch(a, r, target, socket)
-	if errors.Is(err, actor.ErrCallerLeft) {
-		panic(http.ErrAbortHandler)
+	return wire.AppendError(nil, failure)
+}
+
+// inboundLink is the owner's end of a request link.
+type inboundLink struct {
+	server *Server
+	conn   *wire.MultiplexedConn
+
+	mu       sync.Mutex                 // guards requests; taken before Server.mu
+	requests map[uint64]*inboundRequest // nil once the link is broken
+}
+
+// handle processes a message from the gateway. It does not block.
+func (l *inboundLink) handle(id wire.StreamID, message []byte) error {
+	switch message[0] {
+	case wire.KindPing:
+		if len(message) != 2 || message[1] != wire.RequestVersion {
+			return fmt.Errorf("%w: unsupported version of the request link", wire.ErrProtocol)
+		}
+		l.conn.Send(id, append([]byte{wire.KindPong}, l.server.cfg.PublicURL...))
+	case wire.KindRequest:
+		return l.open(id, message[1:])
+	case wire.KindSegment, wire.KindWindow, wire.KindCancel:
+		l.mu.Lock()
+		in := l.requests[id.Gateway]
+		l.mu.Unlock()
+		switch {
+		case in == nil: // the response is complete
+		case message[0] == wire.KindCancel:
+			in.abort(actor.ErrCallerLeft)
+		default:
+			return in.handle(message)
+		}
+	default:
+		return fmt.Errorf("%w: unknown message kind %d from gateway", wire.ErrProtocol, message[0])
 	}
+	return nil
+}
+
+// open starts a request on its own goroutine.
+func (l *inboundLink) open(id wire.StreamID, body []byte) error {
+	request, err := wire.DecodeRequest(body)
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	switch {
-	case err != nil:
-		s.writeError(a, target.ID, err)
-	case a.Status == 0:
-		a.WriteHeader(http.StatusOK)
+	case l.requests == nil:
+	case l.requests[id.Gateway] != nil || len(request.Body.Data) > smallBytes:
+		return fmt.Errorf("%w: duplicate request, or body data beyond its window", wire.ErrProtocol)
+	case len(l.requests) >= maxLinkRequests:
+		l.conn.Send(id, l.server.errorMessage(id.Object, actor.ErrOverloaded))
+	case !l.server.begin():
+		l.conn.Send(id, l.server.errorMessage(id.Object, actor.ErrClosing))
+	default:
+		in := newInboundRequest(l, id, &request)
+		l.requests[id.Gateway] = in
+		go in.serve()
 	}
+	return nil
 }
 
-func (s *Server) writeError(w *peerResponseWriter, object actor.ID, err error) {
-	if w.Body != nil {
-		w.Body.Finish() // a pending Read would block the response
-	}
-	clear(w.Header())
-	w.runtimeError = true
-	problem.SetHeader(w.Header(), err)
-	if s.hints != nil && (errors.Is(err, actor.ErrNotOwner) || errors.Is(err, actor.ErrClosing)) {
-		if hint, ok := s.hints.Hint(object); ok {
-			w.Header().Set(headerOwner, formatHint(hint))
-		}
-	}
-	w.WriteHeader(http.StatusServiceUnavailable)
+func (l *inboundLink) remove(in *inboundRequest) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.requests, in.id.Gateway)
+	l.server.requests.Done()
 }
 
-// decodeRequest extracts the forwarding headers and restores the client's request.
-func (s *Server) decodeRequest(r *http.Request) (target record.Target, socket actor.SocketID, err error) {
-	h := r.Header
-	target.Class = h.Get(link.HeaderClass)
-	if target.ID, err = s.local.IDsFrom(target.Class).Parse(h.Get(link.HeaderObject)); err != nil {
-		return target, socket, err
+func (l *inboundLink) cancelRequests() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, in := range l.requests {
+		in.abort(l.conn.Cause)
 	}
-	if target.Name, err = url.PathUnescape(h.Get(link.HeaderName)); err != nil {
-		return target, socket, actor.ErrBadName
-	}
-	if text := h.Get(headerSocket); text != "" {
-		id, err := hex.DecodeString(text)
-		if err != nil || len(id) != len(socket) {
-			return target, socket, fmt.Errorf("%w: socket %q", actor.ErrBadID, text)
-		}
-		socket = actor.SocketID(id)
-		h.Set("Connection", "Upgrade")
-		h.Set("Upgrade", h.Get(headerSwitch))
-	}
-	r.RemoteAddr = h.Get(headerClient)
-	for _, own := range []string{link.HeaderClass, link.HeaderObject, link.HeaderName, headerSocket, headerClient, headerSwitch} {
-		h.Del(own)
-	}
-	return target, socket, nil
-}
-
-// peerResponseWriter encodes status 101 as a 200 with a header, because the peer connection is not
-// upgraded.
-type peerResponseWriter struct {
-	httpio.StatusWriter
-
-	runtimeError bool // the response comes from the runtime, not the object
-}
-
-// WriteHeader implements http.ResponseWriter.
-func (a *peerResponseWriter) WriteHeader(status int) {
-	if !a.runtimeError {
-		// An object must not be able to fake a rejection, which would cause a retry.
-		for _, own := range []string{problem.HeaderError, problem.HeaderReason, headerOwner, headerSwitch} {
-			a.Header().Del(own)
-		}
-	}
-	if status == http.StatusSwitchingProtocols {
-		a.Header().Set(headerSwitch, "websocket")
-		status = http.StatusOK
-	}
-	a.StatusWriter.WriteHeader(status)
+	l.requests = nil
 }

@@ -17,13 +17,13 @@ import (
 // Protocol identifies what a peer connection carries. The dialer sends it in the preface.
 type Protocol byte
 
-// The protocols.
+// The protocols. Number 2 carried forwarded requests as HTTP/1.1 and must not be reused.
 const (
-	ProtocolRaft    Protocol = 1 // Raft messages
-	ProtocolHTTP    Protocol = 2 // forwarded requests
-	ProtocolSockets Protocol = 3 // socket links
-
-	ProtocolAdmin Protocol = 4 // admin RPCs
+	ProtocolRaft     Protocol = 1 // Raft messages
+	ProtocolSockets  Protocol = 3 // socket links
+	ProtocolAdmin    Protocol = 4 // admin RPCs
+	ProtocolRequests Protocol = 5 // request links
+	ProtocolTunnel   Protocol = 6 // another protocol, passed on to a third node
 )
 
 const (
@@ -221,7 +221,7 @@ func (l *Connector) serverHandshake(raw net.Conn) (_ net.Conn, serve func(net.Co
 }
 
 func (l *Connector) handler(protocol Protocol) (func(net.Conn), error) {
-	if protocol < ProtocolRaft || protocol > ProtocolAdmin {
+	if protocol < ProtocolRaft || protocol > ProtocolTunnel {
 		return nil, fmt.Errorf("%w: use %d", errPreface, protocol)
 	}
 	l.mu.Lock()
@@ -257,22 +257,28 @@ func (l *Connector) clientHandshake(ctx context.Context, raw net.Conn, protocol 
 		}
 		conn = secure
 	}
-	deadline, _ := ctx.Deadline()
-	if err := conn.SetDeadline(deadline); err != nil {
-		return nil, err
-	}
-	preface := append([]byte(magic), prefaceVersion, byte(protocol))
+	return conn, propose(ctx, conn, append([]byte(magic), prefaceVersion, byte(protocol)))
+}
+
+// propose sends a preface and waits until the peer has accepted it.
+func propose(ctx context.Context, conn net.Conn, preface []byte) (err error) {
+	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
+	defer func() {
+		if !stop() {
+			err = fmt.Errorf("peer did not accept the connection in time: %w", context.Cause(ctx))
+		}
+	}()
 	if _, err := conn.Write(preface); err != nil {
-		return nil, err
+		return err
 	}
-	var served [1]byte
-	if _, err := io.ReadFull(conn, served[:]); err != nil {
-		return nil, fmt.Errorf("peer rejected the connection: %w", err)
+	var reply [1]byte
+	if _, err := io.ReadFull(conn, reply[:]); err != nil {
+		return fmt.Errorf("peer rejected the connection: %w", err)
 	}
-	if served[0] != accepted {
-		return nil, errPreface
+	if reply[0] != accepted {
+		return errPreface
 	}
-	return conn, conn.SetDeadline(time.Time{})
+	return nil
 }
 
 // Close stops the listener and the file watchers, and waits for the connections' goroutines. It

@@ -48,6 +48,9 @@ func (l *outboundLink) run() {
 	rl.links.connected(l, c)
 	close(l.ready)
 	rl.tasks.spawnChild(c.SendLoop)
+	if direct := link.DirectRoute(conn); direct != nil {
+		rl.tasks.spawnChild(func() { c.AbortWhen(direct, errLinkIdle) }) // the streams reattach on a direct link
+	}
 	c.ReceiveLoop(l.handleMessage)
 	rl.log.Debug("outbound socket link closed", "node", l.node, "cause", c.Cause)
 	rl.cfg.Events.LinkClosed(closeCauseOf(c.Cause))

@@ -82,7 +82,7 @@
 
 {{/* Maps .Values.config to environment variables, omitting empty values. */}}
 {{- define "holdfast.configEnv" -}}
-{{- range $key, $value := omit .Values.config "maxMemoryBytes" "origins" "publicHosts" "trustedProxies" }}
+{{- range $key, $value := omit .Values.config "maxMemoryBytes" "origins" "publicHosts" "trustedProxies" "trustedBackends" }}
 {{- if $value }}
 HOLDFAST_{{ $key | snakecase | upper }}: {{ kindIs "float64" $value | ternary ($value | int64) $value | toString | quote }}
 {{- end }}
@@ -92,6 +92,9 @@ HOLDFAST_MAX_MEMORY_BYTES: {{ . | quote }}
 {{- end }}
 {{- with .Values.config.origins }}
 HOLDFAST_ORIGIN: {{ join "," . | quote }}
+{{- end }}
+{{- with .Values.config.trustedBackends }}
+HOLDFAST_TRUSTED_BACKENDS: {{ join "," . | quote }}
 {{- end }}
 {{- with .Values.config.trustedProxies }}
 HOLDFAST_TRUSTED_PROXIES: {{ join "," . | quote }}

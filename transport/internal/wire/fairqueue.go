@@ -13,6 +13,8 @@ const (
 	chunkBytes = 16 << 10
 	// writeBytes is the approximate size of one write.
 	writeBytes = 64 << 10
+	// congestedBytes is the queue size at which Congested asks senders to wait.
+	congestedBytes = 4 * writeBytes
 	// MinStreamWindow is the number of bytes that each stream may always have in flight. It keeps
 	// small messages from waiting behind the large messages of other streams.
 	MinStreamWindow = 64 << 10
@@ -22,9 +24,9 @@ const (
 	moreBit = 1 << 31
 )
 
-// StreamID identifies the ordered stream between one object and one gateway.
+// StreamID identifies an ordered stream of messages between one object and one gateway.
 type StreamID struct {
-	Gateway uint64 // start number
+	Gateway uint64 // the gateway's start number on a socket link; its number for the request on a request link
 	Object  actor.ID
 }
 
@@ -38,6 +40,7 @@ type fairQueue struct {
 	streams map[StreamID]*streamQueue
 	active  []*streamQueue // non-empty streams in round-robin order
 	bytes   int
+	drained chan struct{} // see Congested; nil without waiters
 	closed  bool
 }
 
@@ -129,6 +132,29 @@ func (q *fairQueue) close() {
 	q.streams = nil
 	q.active = nil
 	q.bytes = 0
+	q.wakeSendersLocked()
+}
+
+// Congested returns nil if the queue is short. Otherwise it returns a channel that is closed when
+// the queue has become short or was closed. Senders of bulk data wait for it, which limits the
+// queue's memory and the delay of small messages.
+func (q *fairQueue) Congested() <-chan struct{} {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.bytes < congestedBytes {
+		return nil
+	}
+	if q.drained == nil {
+		q.drained = make(chan struct{})
+	}
+	return q.drained
+}
+
+func (q *fairQueue) wakeSendersLocked() {
+	if q.drained != nil && q.bytes < congestedBytes/2 {
+		close(q.drained)
+		q.drained = nil
+	}
 }
 
 // dequeue appends about writeBytes of chunks to buf.
@@ -145,6 +171,7 @@ func (q *fairQueue) dequeue(buf []byte) []byte {
 			delete(q.streams, t.id)
 		}
 	}
+	q.wakeSendersLocked()
 	if len(q.active) > 0 {
 		select {
 		case q.ready <- struct{}{}:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"sync"
 	"time"
 
@@ -21,10 +22,10 @@ const (
 )
 
 // ErrProtocol means that the peer sent malformed or unsupported data.
-var ErrProtocol = errors.New("transport: socket link protocol error")
+var ErrProtocol = errors.New("transport: link protocol error")
 
-// MultiplexedConn is one end of a socket link. It multiplexes messages in chunks and sends heartbeats while
-// idle.
+// MultiplexedConn is one end of a socket link or request link. It multiplexes messages in chunks and
+// sends heartbeats while idle.
 type MultiplexedConn struct {
 	Conn      net.Conn
 	Queue     *fairQueue
@@ -69,6 +70,15 @@ func (c *MultiplexedConn) Abort(cause error) {
 	})
 }
 
+// AbortWhen calls Abort once signal is closed. It returns when the link is broken.
+func (c *MultiplexedConn) AbortWhen(signal <-chan struct{}, cause error) {
+	select {
+	case <-signal:
+		c.Abort(cause)
+	case <-c.done:
+	}
+}
+
 // Broken reports whether Abort has been called.
 func (c *MultiplexedConn) Broken() bool {
 	select {
@@ -88,6 +98,9 @@ func (c *MultiplexedConn) SendLoop() {
 		heartbeat := false
 		select {
 		case <-c.Queue.ready:
+			// A woken goroutine runs next, so without yielding, each write would carry one message.
+			// On an idle node this returns at once.
+			runtime.Gosched()
 		case <-tick.C:
 			heartbeat = true
 		case <-c.done:
@@ -105,7 +118,7 @@ func (c *MultiplexedConn) SendLoop() {
 			return
 		}
 		if _, err := c.Conn.Write(buf); err != nil {
-			c.Abort(fmt.Errorf("transport: write to a socket link: %w", err))
+			c.Abort(fmt.Errorf("transport: write to a link: %w", err))
 			return
 		}
 	}
@@ -132,7 +145,7 @@ func (c *MultiplexedConn) ReceiveLoop(handle func(id StreamID, message []byte) e
 			err = handle(id, message)
 		}
 		if err != nil {
-			c.Abort(fmt.Errorf("transport: read from a socket link: %w", err))
+			c.Abort(fmt.Errorf("transport: read from a link: %w", err))
 			return
 		}
 	}
@@ -143,6 +156,7 @@ type reassembler struct {
 	budget  *membudget.Budget
 	partial map[StreamID][]byte
 	bytes   int
+	header  [chunkHeaderBytes]byte // a local variable would escape to the heap
 }
 
 func newReassembler(l *membudget.Budget) *reassembler {
@@ -158,7 +172,7 @@ func (p *reassembler) close() { p.charge(-p.bytes) }
 
 // next reads one chunk. It returns a message if that chunk completed one.
 func (p *reassembler) next(r io.Reader) (id StreamID, message []byte, err error) {
-	var header [chunkHeaderBytes]byte
+	header := p.header[:]
 	if _, err := io.ReadFull(r, header[:4]); err != nil {
 		return id, nil, err
 	}

@@ -1,0 +1,249 @@
+package admission
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+const (
+	capacity = 1000                   // requests per second
+	cost     = time.Second / capacity // processor time of a request
+	passes   = 2                      // how often a request waits for the processor
+)
+
+// simulatedNode is a node with one processor that serves its run queue in order.
+type simulatedNode struct {
+	*Controller
+
+	processor chan struct{}
+	requests  sync.WaitGroup
+
+	mu        sync.Mutex // guards the following fields
+	latencies map[netip.Addr][]time.Duration
+	shed      map[netip.Addr]int
+	shedLate  int // requests that were rejected after waiting
+}
+
+func newSimulatedNode(t *testing.T) *simulatedNode {
+	t.Helper()
+	n := &simulatedNode{processor: make(chan struct{}, 1)}
+	n.reset()
+	n.Controller = New(Config{MinLimit: 8, SchedulingDelay: func() time.Duration { return n.compute(0) }})
+	t.Cleanup(func() {
+		n.requests.Wait()
+		n.Close()
+	})
+	return n
+}
+
+// compute uses the processor for d, and returns how long it had to wait for the processor.
+func (n *simulatedNode) compute(d time.Duration) time.Duration {
+	began := time.Now()
+	n.processor <- struct{}{}
+	defer func() { <-n.processor }()
+	waited := time.Since(began)
+	time.Sleep(d)
+	return waited
+}
+
+// request runs a request that first waits for idle without using the processor.
+func (n *simulatedNode) request(from netip.Addr, idle time.Duration) {
+	began := time.Now()
+	slot, err := n.Clients.Acquire(context.Background(), from)
+	if err == nil {
+		time.Sleep(idle)
+		for range passes {
+			n.compute(cost / passes)
+		}
+		slot.Release()
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if err == nil {
+		n.latencies[from] = append(n.latencies[from], time.Since(began)-idle)
+		return
+	}
+	n.shed[from]++
+	if time.Since(began) > 0 {
+		n.shedLate++
+	}
+}
+
+// offer starts requests at a fixed rate, regardless of responses.
+func (n *simulatedNode) offer(from netip.Addr, rate int, duration, idle time.Duration) {
+	for end := time.Now().Add(duration); time.Now().Before(end); time.Sleep(time.Second / time.Duration(rate)) {
+		n.requests.Go(func() { n.request(from, idle) })
+	}
+}
+
+func (n *simulatedNode) reset() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.latencies, n.shed, n.shedLate = make(map[netip.Addr][]time.Duration), make(map[netip.Addr]int), 0
+}
+
+// result returns the numbers of served and shed requests of a client, and its highest latency.
+func (n *simulatedNode) result(from netip.Addr) (served, shed int, slowest time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.latencies[from]), n.shed[from], slices.Max(append(n.latencies[from], 0))
+}
+
+var (
+	heavy = netip.MustParseAddr("192.0.2.1")
+	light = netip.MustParseAddr("192.0.2.2")
+)
+
+func TestOverloadIsShed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.offer(heavy, 3*capacity, 2*time.Second, 0)
+		if _, _, slowest := n.result(heavy); slowest > time.Second {
+			t.Errorf("at the onset of overload a request took %v, want at most 1 s", slowest)
+		}
+		n.reset()
+		var heartbeat time.Duration
+		const seconds = 4
+		for range seconds * 10 {
+			n.requests.Go(func() {
+				waited := n.compute(0)
+				n.mu.Lock()
+				defer n.mu.Unlock()
+				heartbeat = max(heartbeat, waited)
+			})
+			n.offer(heavy, 3*capacity, time.Second/10, 0)
+		}
+		served, shed, slowest := n.result(heavy)
+		if served < seconds*capacity*95/100 || slowest > MaxDelay {
+			t.Errorf("served %d requests in %d s, the slowest in %v; want the capacity, within %v", served, seconds, slowest, MaxDelay)
+		}
+		n.mu.Lock()
+		if n.shedLate > shed/100 || heartbeat > 2*targetSchedulingDelay {
+			t.Errorf("%d of %d rejections came late, and other work waited %v; want 1%% and %v at most",
+				n.shedLate, shed, heartbeat, 2*targetSchedulingDelay)
+		}
+		n.mu.Unlock()
+
+		n.offer(heavy, capacity/2, 2*time.Second, 0)
+		n.reset()
+		n.offer(heavy, capacity/2, time.Second, 0)
+		if _, shed, slowest := n.result(heavy); shed > 0 || slowest > 2*cost {
+			t.Errorf("2 s after the overload, %d requests were shed and one took %v", shed, slowest)
+		}
+	})
+}
+
+func TestOverloadSparesLightClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.requests.Go(func() { n.offer(heavy, 3*capacity, 3*time.Second, 0) })
+		n.offer(light, capacity/10, 3*time.Second, 0)
+		if _, shed, slowest := n.result(light); shed > 0 || slowest > TargetDelay/4 {
+			t.Errorf("the light client had %d requests shed, and one took %v", shed, slowest)
+		}
+	})
+}
+
+// Clients that wait for each response cannot overload a node, as long as the wait is tolerable.
+func TestManyConnectionsAreNotShed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		for range int(TargetDelay / cost) {
+			n.requests.Go(func() {
+				for range 10 {
+					n.request(heavy, 0)
+				}
+			})
+		}
+		n.requests.Wait()
+		if _, shed, _ := n.result(heavy); shed > 0 {
+			t.Errorf("%d requests were shed", shed)
+		}
+	})
+}
+
+func TestLongPollsAreNotShed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.offer(heavy, capacity/2, 5*time.Second, 3*time.Second)
+		n.requests.Wait()
+		if _, shed, slowest := n.result(heavy); shed > 0 || slowest > 5*sampleInterval {
+			t.Errorf("%d requests were shed, and one was delayed by %v", shed, slowest)
+		}
+	})
+}
+
+// congested returns a controller whose processors are always busy, with all client slots in use.
+func congested(t *testing.T) (*Controller, []Slot) {
+	t.Helper()
+	c := New(Config{MinLimit: 1, SchedulingDelay: func() time.Duration { return time.Second }})
+	t.Cleanup(c.Close)
+	slots := make([]Slot, initialLimitFactor)
+	for i := range slots {
+		slots[i], _ = c.Clients.Acquire(t.Context(), heavy)
+	}
+	return c, slots
+}
+
+func TestSlotsExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, slots := congested(t)
+		began := time.Now()
+		if _, err := c.Clients.Acquire(t.Context(), light); !errors.Is(err, actor.ErrOverloaded) || time.Since(began) != MaxDelay {
+			t.Errorf("Acquire = %v after %v, want ErrOverloaded after %v", err, time.Since(began), MaxDelay)
+		}
+		if _, err := c.Forwarded.Acquire(t.Context(), light); err != nil {
+			t.Errorf("Acquire on the other queue = %v", err)
+		}
+		time.Sleep(2 * generationTime)
+		if _, err := c.Clients.Acquire(t.Context(), light); err != nil {
+			t.Errorf("Acquire beside requests that never end = %v", err)
+		}
+		for _, slot := range slots {
+			slot.Release()
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if used := c.Clients.usedLocked(); used != 1 {
+			t.Errorf("%d slots are in use after expired ones were released, want 1", used)
+		}
+	})
+}
+
+func TestCanceledWaitersHoldNoSlots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, slots := congested(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		var wg sync.WaitGroup
+		var left atomic.Int64
+		for range 100 {
+			wg.Go(func() {
+				if slot, err := c.Clients.Acquire(ctx, light); err == nil {
+					slot.Release()
+				} else if errors.Is(err, actor.ErrCallerLeft) {
+					left.Add(1)
+				}
+			})
+		}
+		synctest.Wait()
+		cancel()
+		for _, slot := range slots { // races with the waiters' departure
+			slot.Release()
+		}
+		wg.Wait()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if q := c.Clients; left.Load() == 0 || q.usedLocked() != 0 || q.waiting != 0 || len(q.clients) != 0 {
+			t.Errorf("%d callers left, and %d slots, %d waiters and %d clients remain", left.Load(), q.usedLocked(), q.waiting, len(q.clients))
+		}
+	})
+}

@@ -1,0 +1,29 @@
+package transport
+
+import (
+	"net/http"
+
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+)
+
+// Headers of direct routing. A trusted backend sends HeaderDirect with any value. The response then
+// names the public listener of the object's owner, to which the backend can send its next requests
+// for that object. The URL is only a hint, because every node still serves every object.
+const (
+	HeaderDirect   = "Holdfast-Direct"
+	HeaderOwnerURL = "Holdfast-Owner-Url"
+)
+
+// wantsOwnerURL reports whether r asks for direct routing and may learn the addresses of nodes.
+// peer is the address of the connection, and r.RemoteAddr that of the client.
+func (s *Server) wantsOwnerURL(r *http.Request, peer string) bool {
+	if s.cfg.OwnerURL == nil || r.Header[HeaderDirect] == nil {
+		return false
+	}
+	// If a proxy is not trusted, or names no client, its own address says nothing about the client.
+	if proxied := r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil; proxied && r.RemoteAddr == peer {
+		return false
+	}
+	client := connlimit.ParseAddress(r.RemoteAddr)
+	return client.IsLoopback() || s.backends.contains(client)
+}

@@ -1,0 +1,50 @@
+package transport
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
+)
+
+func TestOnlyTrustedBackendsLearnTheOwner(t *testing.T) {
+	const owner = "http://10.0.0.2:8080"
+	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+		if r.Header[HeaderDirect] != nil {
+			t.Errorf("the object sees %s", HeaderDirect)
+		}
+		w.WriteHeader(http.StatusNoContent)
+		return nil
+	}}, memory, ServerConfig{
+		TrustedBackends: []string{"10.1.0.0/16"}, TrustedProxies: []string{"10.1.0.1"}, OwnerURL: func(actor.ID) string { return owner },
+	}, gateway.Config{}, MetricHooks{})
+	for _, tt := range []struct {
+		name, peer, forwardedFor string
+		asks, learns             bool
+	}{
+		{"loopback", "127.0.0.1:1", "", true, true},
+		{"listed network", "10.1.2.3:1", "", true, true},
+		{"listed network behind a trusted proxy", "10.1.0.1:1", "10.1.2.3", true, true},
+		{"no request header", "127.0.0.1:1", "", false, false},
+		{"other network", "192.0.2.1:1", "", true, false},
+		{"forged address", "192.0.2.1:1", "10.1.2.3", true, false},
+		{"other network behind a trusted proxy", "10.1.0.1:1", "192.0.2.1", true, false},
+		{"behind an unlisted proxy on loopback", "127.0.0.1:1", "192.0.2.1", true, false},
+	} {
+		r, w := httptest.NewRequest("POST", "/objects/Counter/x/increment", nil), httptest.NewRecorder()
+		r.RemoteAddr = tt.peer
+		if tt.asks {
+			r.Header.Set(HeaderDirect, "1")
+		}
+		if tt.forwardedFor != "" {
+			r.Header.Set("X-Forwarded-For", tt.forwardedFor)
+		}
+		x.server.ServeHTTP(w, r)
+		if got := w.Header().Get(HeaderOwnerURL); w.Code != http.StatusNoContent || (got == owner) != tt.learns {
+			t.Errorf("%s: status %d, owner %q; want 204, and the owner: %t", tt.name, w.Code, got, tt.learns)
+		}
+	}
+}
