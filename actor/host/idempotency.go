@@ -109,11 +109,30 @@ func (l idempotencyLookup) find() (*idempotency.Response, error) {
 	case err != nil:
 		return nil, act.fault("could not read an idempotency record", err.Error(), "")
 	case !ok:
+		if err := l.checkReplacedKey(); err != nil {
+			return nil, err
+		}
 		return nil, l.reserve()
 	case record.Expires <= time.Now().UnixMilli():
 		return nil, nil
 	}
 	return l.compare(record.Fingerprint, record.Response, actor.ErrPartiallyApplied)
+}
+
+// checkReplacedKey rejects a Worker's call if an earlier version may have run it under the client's own
+// key. The stored response is not replayed, because it is not bound to the client's request.
+func (l idempotencyLookup) checkReplacedKey() error {
+	if l.key.Replaced == "" {
+		return nil
+	}
+	record, ok, err := l.act.host.store.IdempotencyRecord(l.act.target.ID, l.key.Replaced)
+	switch {
+	case err != nil:
+		return l.act.fault("could not read an idempotency record", err.Error(), "")
+	case ok && record.Expires > time.Now().UnixMilli():
+		return actor.ErrPartiallyApplied
+	}
+	return nil
 }
 
 func (l idempotencyLookup) compare(fingerprint record.Fingerprint, response []byte, errNoResponse error) (*idempotency.Response, error) {

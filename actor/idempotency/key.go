@@ -27,6 +27,9 @@ type Key struct {
 	Fingerprint record.Fingerprint
 	Client      record.ClientID
 	Evicted     []record.IdempotencyChange // records deleted to make room for this one
+	// Replaced is the client's key, if the call carried it before Derive replaced it. Versions without
+	// derived keys stored the call's response under that key.
+	Replaced string
 }
 
 // HasKey reports whether r has an idempotency key that applies. Keys are ignored on WebSocket
@@ -51,13 +54,19 @@ const derivedPrefix = "derived:"
 //
 // The header also carries k's fingerprint, which becomes part of the call's fingerprint. Otherwise a
 // client could reuse the stored result of one call, such as a payment, for many different requests.
+// Its format is derived:HASH.FINGERPRINT[.REPLACED], with all fields in base64url.
 func (k *Key) Derive(call *http.Request, name string) {
-	if own, ok := parse(call.Header.Get(headerKey)); ok && own != k.Text {
+	own, hasKey := parse(call.Header.Get(headerKey))
+	if hasKey && own != k.Text {
 		return
 	}
 	sum := sha256.Sum256([]byte(k.Text + "\x00" + name))
 	encode := base64.RawURLEncoding.EncodeToString
-	call.Header.Set(headerKey, derivedPrefix+encode(sum[:])+"."+encode(k.Fingerprint[:]))
+	value := derivedPrefix + encode(sum[:]) + "." + encode(k.Fingerprint[:])
+	if hasKey {
+		value += "." + encode([]byte(own))
+	}
+	call.Header.Set(headerKey, value)
 }
 
 // KeyOf returns the key of r, or nil if it has none. It returns actor.ErrIdempotencyKey if the
@@ -70,15 +79,30 @@ func KeyOf(r *http.Request, socket actor.SocketID, body []byte) (*Key, error) {
 	if len(values) != 1 {
 		return nil, actor.ErrIdempotencyKey
 	}
-	text, ok := parse(values[0])
+	value, replaced := cutReplaced(values[0])
+	text, ok := parse(value)
 	if !ok {
 		return nil, actor.ErrIdempotencyKey
 	}
-	key := &Key{Text: text, Fingerprint: fingerprintOf(r, body)}
+	key := &Key{Text: text, Fingerprint: fingerprintOf(r, body), Replaced: replaced}
 	if own, parent, ok := strings.Cut(text, "."); ok && strings.HasPrefix(text, derivedPrefix) {
 		key.Text, key.Fingerprint = own, sha256.Sum256(append([]byte(parent), key.Fingerprint[:]...))
 	}
 	return key, nil
+}
+
+// cutReplaced removes the optional last field from a header value made by Derive, and decodes it. Any
+// other value is returned unchanged.
+func cutReplaced(value string) (rest, replaced string) {
+	if !strings.HasPrefix(value, derivedPrefix) || strings.Count(value, ".") != 2 {
+		return value, ""
+	}
+	dot := strings.LastIndexByte(value, '.')
+	text, err := base64.RawURLEncoding.DecodeString(value[dot+1:])
+	if err != nil || len(text) > maxKeyBytes {
+		return value, ""
+	}
+	return value[:dot], string(text)
 }
 
 // parse accepts an RFC 8941 quoted string, or visible ASCII without quotes, backslashes or commas.
