@@ -16,11 +16,11 @@ var (
 	ErrEnded = errors.New("actor: the activation has ended")
 	// ErrInTransaction rejects an operation, such as a yield point, during a transaction or
 	// migration.
-	ErrInTransaction = errors.New("actor: not possible in a transaction")
+	ErrInTransaction = errors.New("actor: the operation is not allowed in a transaction")
 	// ErrRolledBack means that the transaction was already committed or rolled back.
 	ErrRolledBack = errors.New("actor: the transaction has already ended")
 	// ErrKey rejects an invalid storage key.
-	ErrKey = fmt.Errorf("actor: a key is 1 to %d bytes of valid UTF-8", MaxKeyBytes)
+	ErrKey = fmt.Errorf("actor: a key must be 1 to %d bytes of valid UTF-8", MaxKeyBytes)
 	// ErrValueTooLarge rejects a value above MaxValueBytes.
 	ErrValueTooLarge = fmt.Errorf("actor: value larger than %d bytes", MaxValueBytes)
 	// ErrBatchTooLarge rejects a write that would exceed MaxBatchBytes.
@@ -30,9 +30,9 @@ var (
 	// ErrTooManyKeys rejects an operation on more than MaxKeysPerCall keys.
 	ErrTooManyKeys = fmt.Errorf("actor: more than %d keys in one call", MaxKeysPerCall)
 	// ErrListTooLarge means that the result of List would exceed MaxListBytes.
-	ErrListTooLarge = fmt.Errorf("actor: list of more than %d bytes; use Limit", MaxListBytes)
+	ErrListTooLarge = fmt.Errorf("actor: the list result exceeds %d bytes; set Limit", MaxListBytes)
 	// ErrListOptions rejects invalid ListOptions.
-	ErrListOptions = errors.New("actor: list takes Start or StartAfter, not both, and a Limit that is not negative")
+	ErrListOptions = errors.New("actor: invalid list options: Start and StartAfter are mutually exclusive, and Limit must not be negative")
 	// ErrEncoding means that a value was stored with a different Encoding than requested.
 	ErrEncoding = errors.New("actor: the stored value has another encoding")
 	// ErrNoAlarm rejects SetAlarm for an object that does not implement AlarmHandler.
@@ -49,13 +49,13 @@ var (
 	// ErrTooManySockets means that the object has reached Class.Sockets.
 	ErrTooManySockets = errors.New("actor: the object has reached its socket limit")
 	// ErrTags rejects invalid socket tags.
-	ErrTags = fmt.Errorf("actor: a socket has at most %d tags of 1 to %d bytes", MaxTags, MaxTagBytes)
+	ErrTags = fmt.Errorf("actor: a socket can have at most %d tags of 1 to %d bytes", MaxTags, MaxTagBytes)
 	// ErrProtocol rejects a subprotocol that is too long or that the client did not offer.
 	ErrProtocol = fmt.Errorf("actor: the subprotocol must be offered by the client and have at most %d bytes", MaxProtocolBytes)
 	// ErrAttachmentTooLarge rejects an attachment above MaxAttachmentBytes.
 	ErrAttachmentTooLarge = fmt.Errorf("actor: attachment larger than %d bytes", MaxAttachmentBytes)
 	// ErrAutoReply rejects an AutoReply that is too long or not valid UTF-8.
-	ErrAutoReply = fmt.Errorf("actor: request and reply of an automatic reply have at most %d bytes each", MaxAutoReplyBytes)
+	ErrAutoReply = fmt.Errorf("actor: the request and response of an auto-reply are limited to %d bytes each", MaxAutoReplyBytes)
 	// ErrSocketClosed means that the socket is closed.
 	ErrSocketClosed = errors.New("actor: the socket is closed")
 	// ErrCloseCode rejects an invalid close code or reason.
@@ -78,7 +78,7 @@ var (
 	// during a rolling upgrade.
 	ErrClassMissing = fmt.Errorf("%w: the owner cannot run the object's class", ErrNotOwner)
 	// ErrInternalOnly rejects a client's request to an internal class or method.
-	ErrInternalOnly = errors.New("actor: only other objects may call this")
+	ErrInternalOnly = errors.New("actor: the class or method is internal; only other objects may call it")
 	// ErrMailboxFull wraps ErrOverloaded. Too many events are queued for the object.
 	ErrMailboxFull = fmt.Errorf("%w: the object's mailbox is full", ErrOverloaded)
 	// ErrStuck wraps ErrOverloaded. A handler of the object has timed out and is still running.
@@ -95,7 +95,7 @@ var (
 	// ErrSession rejects a request with an invalid session key, or with several.
 	ErrSession = errors.New("actor: invalid or repeated session key")
 	// ErrIdempotencyKey rejects a malformed Idempotency-Key.
-	ErrIdempotencyKey = errors.New("actor: an Idempotency-Key is one string of 1 to 255 visible ASCII characters, optionally quoted")
+	ErrIdempotencyKey = errors.New("actor: an Idempotency-Key must be one string of 1 to 255 visible ASCII characters, optionally quoted")
 	// ErrKeyedBody rejects a request that has an idempotency key and a body too large to buffer.
 	// The whole body is needed to check that a retry matches the original request.
 	ErrKeyedBody = errors.New("actor: the body is too large for a request with an Idempotency-Key")
@@ -144,12 +144,12 @@ var (
 	ErrOutcomeUnknown = errors.New("actor: outcome unknown")
 	// ErrCallerLeft means that the caller stopped waiting for the response. A handler that has
 	// started continues.
-	ErrCallerLeft = errors.New("actor: the caller left")
+	ErrCallerLeft = errors.New("actor: the caller canceled the request or disconnected")
 )
 
 // Errors for invalid object names and IDs.
 var (
-	ErrBadName = fmt.Errorf("actor: a name is 1 to %d bytes of valid UTF-8", MaxNameBytes)
+	ErrBadName = fmt.Errorf("actor: a name must be 1 to %d bytes of valid UTF-8", MaxNameBytes)
 	ErrBadID   = errors.New("actor: invalid object ID: want 64 hex digits issued by this cluster for this class")
 )
 

@@ -62,7 +62,7 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 	var errs []error
 	for _, m := range methods {
 		if !methodName.MatchString(m.name) {
-			errs = append(errs, fmt.Errorf("method %q: a name is a letter and up to 63 letters, digits, '-' or '_' after it", m.name))
+			errs = append(errs, fmt.Errorf("method %q: the name must be a letter followed by up to 63 letters, digits, '-' or '_'", m.name))
 		}
 		if _, duplicate := table[m.name]; duplicate {
 			errs = append(errs, fmt.Errorf("method %q is declared twice", m.name))
@@ -266,7 +266,7 @@ func methodBody(r *http.Request) ([]byte, error) {
 		default:
 			return nil, &Error{
 				Status: http.StatusUnsupportedMediaType, Code: "unsupported_type",
-				Message: fmt.Sprintf("The argument of a method is JSON, not %q.", text),
+				Message: fmt.Sprintf("The argument of a method must be JSON, not %q.", text),
 			}
 		}
 	}
@@ -277,7 +277,7 @@ func methodBody(r *http.Request) ([]byte, error) {
 	case len(body) > maxArgumentBytes:
 		return nil, &Error{
 			Status: http.StatusRequestEntityTooLarge, Code: "body_too_large",
-			Message: fmt.Sprintf("The argument of a method has at most %d bytes.", maxArgumentBytes),
+			Message: fmt.Sprintf("The argument of a method must not exceed %d bytes.", maxArgumentBytes),
 		}
 	}
 	return body, nil

@@ -215,9 +215,9 @@ func (h *Host) Stats() events.Stats {
 // alarm and eviction loops to respond. ctx does not interrupt the wait for the lock.
 func (h *Host) CheckLiveness(ctx context.Context) error {
 	h.activations.count()
-	for name, pulse := range map[string]chan<- struct{}{"alarm scheduler": h.alarms.timer.Probe(), "sweeper": h.activations.probe} {
+	for name, probe := range map[string]chan<- struct{}{"alarm scheduler": h.alarms.timer.Probe(), "sweeper": h.activations.probe} {
 		select {
-		case pulse <- struct{}{}:
+		case probe <- struct{}{}:
 		case <-h.work.closing:
 		case <-ctx.Done():
 			return fmt.Errorf("actor: the %s is not responding: %w", name, context.Cause(ctx))

@@ -98,16 +98,16 @@ func TestLargeEventsDoNotStarve(t *testing.T) {
 			}}
 			inBubble(t, behavior{serve: serve.serve}.class(), func(b *testNode) {
 				b.Host.WrapCommitter(func(c host.Committer) host.Committer { return &slowCommitter{c, 200 * time.Millisecond} })
-				crowd := b.manyTargets(3)
+				targets := b.manyTargets(3)
 				var writers []*actortest.Call
-				for _, object := range crowd[1:] {
+				for _, object := range targets[1:] {
 					writers = append(writers, b.StartCall(object, http.MethodPost, "/fill", body))
 					time.Sleep(70 * time.Millisecond)
 				}
 				time.Sleep(5 * time.Second)
 				began := time.Now()
 				for range 10 {
-					b.MustCall(crowd[0], http.MethodPost, "/put?key=a", strings.Repeat("x", 300<<10))
+					b.MustCall(targets[0], http.MethodPost, "/put?key=a", strings.Repeat("x", 300<<10))
 				}
 				if took := time.Since(began); took > 25*time.Second {
 					t.Errorf("ten large calls took %v, want less than 25 s", took)

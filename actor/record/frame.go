@@ -155,7 +155,7 @@ func DecodeFrame(data []byte) (Frame, error) {
 		r.Fail()
 	}
 	if !r.Done() {
-		return Frame{}, fmt.Errorf("%w: %d bytes of kind %d", ErrBadFrame, len(data), f.Kind)
+		return Frame{}, fmt.Errorf("%w: kind %d, length %d", ErrBadFrame, f.Kind, len(data))
 	}
 	return f, nil
 }

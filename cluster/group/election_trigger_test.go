@@ -71,10 +71,10 @@ func TestElectionTriggerPing(t *testing.T) {
 	}
 	p := NewElectionTrigger(time.Second, func() []*Group { return nil })
 	if err := p.Ping(t.Context()); err != nil {
-		t.Errorf("Pulse = %v", err)
+		t.Errorf("Ping = %v", err)
 	}
 	p.Close()
 	if err := p.Ping(t.Context()); err != nil {
-		t.Errorf("Pulse after Close = %v", err)
+		t.Errorf("Ping after Close = %v", err)
 	}
 }

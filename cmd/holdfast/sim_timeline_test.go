@@ -97,8 +97,8 @@ func parseTimeline(log, node string, shard int) []timelineEvent {
 		for _, m := range lineMessage.FindAllStringSubmatch(line, -1) {
 			words = m[1] + m[2]
 		}
-		notified := slices.ContainsFunc(timelineMessages, func(s string) bool { return strings.HasPrefix(words, s) })
-		if !notified || !strings.Contains(line, mine) && strings.Contains(line, " shard=") || strings.Contains(line, "group=control") {
+		relevant := slices.ContainsFunc(timelineMessages, func(s string) bool { return strings.HasPrefix(words, s) })
+		if !relevant || !strings.Contains(line, mine) && strings.Contains(line, " shard=") || strings.Contains(line, "group=control") {
 			continue
 		}
 		at, err := time.Parse(time.RFC3339Nano, firstGroup(lineTime.FindStringSubmatch(line)))

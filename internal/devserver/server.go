@@ -137,7 +137,7 @@ func (s *Server) watch(ctx context.Context, t bundleRunner) {
 		case err != nil:
 			printf(s.Stdout, "\n%v\n\nwaiting for a change\n", err)
 		default:
-			printf(s.Stdout, "%s runs, after %d ms\n", built.Bundle.Script, time.Since(began).Milliseconds())
+			printf(s.Stdout, "%s runs the latest build (ready in %d ms)\n", built.Bundle.Script, time.Since(began).Milliseconds())
 		}
 		read.awaitChange(ctx)
 	}

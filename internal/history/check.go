@@ -69,11 +69,11 @@ func CheckCounter(ops []Op, value int64) Violations {
 	slices.SortStableFunc(writes, func(a, b Op) int { return cmp.Compare(a.Number, b.Number) })
 	for i, o := range writes {
 		if i > 0 && o.Number == writes[i-1].Number {
-			found.add(Duplicate, o, "%s: number %d was given twice", o.Object, o.Number)
+			found.add(Duplicate, o, "%s: number %d was returned twice", o.Object, o.Number)
 			found.against(writes[i-1])
 		}
 		if o.Number < 1 || o.Number > int64(sent) {
-			found.add(Invalid, o, "%s: number %d of %d increments", o.Object, o.Number, sent)
+			found.add(Invalid, o, "%s: number %d is impossible after %d increments", o.Object, o.Number, sent)
 		}
 		if o.Number > value {
 			found.add(Lost, o, "%s: number %d was acknowledged, the counter is at %d: a write was lost", o.Object, o.Number, value)
@@ -131,7 +131,7 @@ func CheckLog(ops []Op, log []LogEntry) Violations {
 		}
 		switch {
 		case seen[e.Token]:
-			found.add(Duplicate, o, "%s: %q is there twice", o.Object, e.Token)
+			found.add(Duplicate, o, "%s: %q appears twice", o.Object, e.Token)
 		case e.Number != 0 && e.Number != int64(i+1):
 			found.add(Invalid, o, "%s: entry %d has number %d", o.Object, i+1, e.Number)
 		case o.Number != 0 && o.Number != e.Number:
@@ -144,11 +144,11 @@ func CheckLog(ops []Op, log []LogEntry) Violations {
 	for _, o := range ops {
 		if !o.Read && o.Acknowledged() && !seen[o.Token] {
 			if o.Number < 1 || o.Number > int64(len(log)) {
-				found.add(Lost, o, "%s: %q was acknowledged and is lost: it is none of the %d entries", o.Object, o.Token, len(log))
+				found.add(Lost, o, "%s: %q was acknowledged and is lost: it is not among the %d entries", o.Object, o.Token, len(log))
 				continue
 			}
 			instead := log[o.Number-1].Token
-			found.add(Lost, o, "%s: %q was acknowledged and is lost: its number %d went to %q", o.Object, o.Token, o.Number, instead)
+			found.add(Lost, o, "%s: %q was acknowledged and is lost: its number %d was assigned to %q", o.Object, o.Token, o.Number, instead)
 			found.against(byToken[instead])
 		}
 	}
@@ -172,7 +172,7 @@ func checkOrder(done []Op) Violations {
 			case o.Read:
 				found.add(Stale, *o, "%s: a read saw %d when %d had been acknowledged before it began", o.Object, o.Number, earliestEnd.Number)
 			case earliestEnd.Read:
-				found.add(Invalid, *o, "%s: a read saw %d before it was asked for", o.Object, earliestEnd.Number)
+				found.add(Invalid, *o, "%s: a read saw %d before its write began", o.Object, earliestEnd.Number)
 			default:
 				found.add(Reordered, *o, "%s: %d %q took effect after %d %q, which began when it had been acknowledged",
 					o.Object, earliestEnd.Number, earliestEnd.Token, o.Number, o.Token)

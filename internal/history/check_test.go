@@ -100,7 +100,7 @@ func TestCheckCounterReads(t *testing.T) {
 		{"stale", []Op{first, second, read(7, 8, 1)}, "a read saw 1 when 2"},
 		{"back behind another read", []Op{first, second, read(5, 6, 2), read(7, 8, 1)}, "a read saw 1 when 2"},
 		{"back behind a read of an unknown write", []Op{first, {Object: "c", Started: at(3)}, read(4, 5, 2), read(6, 7, 1)}, "a read saw 1 when 2"},
-		{"too early", []Op{first, read(3, 4, 2), second}, "before it was asked for"},
+		{"too early", []Op{first, read(3, 4, 2), second}, "before its write began"},
 	}
 	for _, test := range tests {
 		sent := 0

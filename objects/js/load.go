@@ -33,7 +33,7 @@ func (v *vm) load() error {
 	}
 	v.exports, err = v.evaluate(v.script.modules[v.script.bundle.Main])
 	if err != nil {
-		return fmt.Errorf("js: %s failed while it was loaded: %s", v.script.bundle.Script, v.script.stacks.describe(err))
+		return fmt.Errorf("js: %s failed to load: %s", v.script.bundle.Script, v.script.stacks.describe(err))
 	}
 	return nil
 }
@@ -209,7 +209,7 @@ func (v *vm) inspect() error {
 			s.classes[name] = c
 		}
 		if len(missing) > 0 {
-			return fmt.Errorf("js: %s binds or migrates classes that %s does not export: %s. Export them, or take them out of the configuration",
+			return fmt.Errorf("js: %s binds or migrates classes that %s does not export: %s. Export them, or remove them from the configuration",
 				s.bundle.Script, s.bundle.Main, strings.Join(missing, ", "))
 		}
 		return nil

@@ -32,7 +32,7 @@ func (d *outboundSocket) listen(receive func(context.Context, actor.Message, err
 		return err
 	}
 	if d.taken {
-		return engine.TypeError("The WebSocket was accepted already.")
+		return engine.TypeError("The WebSocket has already been accepted.")
 	}
 	d.taken = true
 	return hostError(d.live.Listen(d.owner.vm.turn.ctx, receive))

@@ -91,7 +91,7 @@ func messageOf(text string, data []byte, binary bool) actor.Message {
 // Accept implements web.Socket.
 func (s *socket) Accept(self engine.Value) error {
 	if s.owner != nil {
-		return engine.TypeError("The WebSocket was accepted already.")
+		return engine.TypeError("The WebSocket has already been accepted.")
 	}
 	if s.vm.turn == nil || s.vm.turn.turnOwner == nil {
 		return &engine.Error{Name: "Error", Message: globalScopeMessage}

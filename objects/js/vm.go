@@ -231,7 +231,7 @@ func (s *Script) newVM(slot *atomic.Pointer[vm]) (*vm, error) {
 		Interrupt: v.interrupt, Import: s.find, Unhandled: v.unhandled, Schedule: v.schedule,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("js: make a VM for %s: %w", s.bundle.Script, err)
+		return nil, fmt.Errorf("js: create a VM for %s: %w", s.bundle.Script, err)
 	}
 	var evaluated error
 	err = v.do(context.Background(), nil, func() error {

@@ -77,16 +77,16 @@ func TestOutboxRecordsGatewayPositions(t *testing.T) {
 		t.Errorf("change without acks = %+v, want only the delivered part", got)
 	}
 	want := []record.GatewayAck{{Gateway: 7, Frame: 1}}
-	notified := o.TakeChange(true)
-	if notified.Delivered != nil || !slices.Equal(notified.Acknowledged, want) {
-		t.Errorf("change = %+v, want %v", notified, want)
+	change := o.TakeChange(true)
+	if change.Delivered != nil || !slices.Equal(change.Acknowledged, want) {
+		t.Errorf("change = %+v, want %v", change, want)
 	}
 	if again := o.TakeChange(true); again.Acknowledged != nil {
 		t.Errorf("second change = %+v, want none", again)
 	}
 
 	next := Outbox{Released: 5}
-	next.Load([]*BatchFrames{newPart(makeFrames(1, 10, 7, 8)), newPart(makeFrames(4, 10, 7, 8))}, notified.Acknowledged)
+	next.Load([]*BatchFrames{newPart(makeFrames(1, 10, 7, 8)), newPart(makeFrames(4, 10, 7, 8))}, change.Acknowledged)
 	if got := numbers(next.After(7, 0)); !slices.Equal(got, []uint64{4}) {
 		t.Errorf("the next owner sends %v to the gateway that is ahead, want 4", got)
 	}

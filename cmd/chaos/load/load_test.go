@@ -57,7 +57,7 @@ func TestVerdicts(t *testing.T) {
 		"breaks":               {report.Passed, `\d+ connection lost`},
 		"closes sockets":       {report.Passed, `\d+ closed with 1013`},
 		"forgets sessions":     {report.Violated, "could not resume"},
-		"forgets":              {report.Violated, "was given twice|was acknowledged"},
+		"forgets":              {report.Violated, "was returned twice|was acknowledged"},
 		"reads stale":          {report.Violated, "a read saw|a write was lost"},
 		"runs what it rejects": {report.Violated, "never appended|[0-9]+ increments"},
 		"leaves a member out":  {report.Violated, "one member received"},

@@ -70,7 +70,7 @@ func (documentWorkload) Check(recorded []workload.Op) (found []workload.Anomaly)
 			_ = json.Unmarshal([]byte(o.Body), &edit) // encoded by Run
 			switch n := strings.Count(text, edit.Content); {
 			case n > 1:
-				wrong(o, "the edit %s is in the text %d times", edit.Content, n)
+				wrong(o, "edit %s appears %d times in the text", edit.Content, n)
 			case n == 0 && o.OK():
 				wrong(o, "the edit %s was acknowledged and is lost", edit.Content)
 			}

@@ -69,7 +69,7 @@ func (interruptedHandlerWorkload) Check(recorded []workload.Op) (found []workloa
 			text := ""
 			switch {
 			case made.First > 1 || made.Second > 1:
-				text = fmt.Sprintf("%s under one key began %d times and ended %d times", call, made.First, made.Second)
+				text = fmt.Sprintf("request %s began %d times and ended %d times with the same idempotency key", call, made.First, made.Second)
 			case done[call] && made != handlerStepCounts{1, 1}:
 				text = fmt.Sprintf("%s was acknowledged, but made its first step %d times and its second %d times", call, made.First, made.Second)
 			case made.Second > made.First:

@@ -37,8 +37,8 @@ func (lockWorkload) Run(ctx context.Context, c *workload.Client) {
 		if err != nil {
 			return
 		}
-		ask := fmt.Sprintf(`{"key":"it","ownerId":"%d","ttl":%d,"fencing":true}`, c.Number(), lockTTL.Milliseconds())
-		o := c.Do(ctx, object, post, "/lock", ask)
+		body := fmt.Sprintf(`{"key":"it","ownerId":"%d","ttl":%d,"fencing":true}`, c.Number(), lockTTL.Milliseconds())
+		o := c.Do(ctx, object, post, "/lock", body)
 		if decode[lockResponse](o).Acquired {
 			c.Pace(ctx)
 			c.Do(ctx, object, http.MethodDelete, "/lock/it", fmt.Sprintf(`{"ownerId":"%d"}`, c.Number()))

@@ -211,7 +211,7 @@ func (c *Cluster) undo(ctx context.Context, p *activeFault) (err error) {
 			break
 		}
 	}
-	return fmt.Errorf("%s IS NOT UNDONE: %w; the next run tries again, and so does `holdfast-chaos undo --commands %s`", p, err, c.path)
+	return fmt.Errorf("%s IS NOT UNDONE: %w; retry with `holdfast-chaos undo --commands %s`, or start another run", p, err, c.path)
 }
 
 // Close retries any remaining undo commands.

@@ -142,13 +142,13 @@ func TestNextRunUndoes(t *testing.T) {
 		t.Errorf("undo that cannot run = %v, want an error with the cause", err)
 	}
 	c.lock.Close() // release the lock, as a crash would
-	var notified strings.Builder
-	c, err = Open(t.Context(), path, &notified)
+	var printed strings.Builder
+	c, err = Open(t.Context(), path, &printed)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := output(); !slices.Contains(got, "undo a") || !strings.Contains(notified.String(), "kill of a") {
-		t.Errorf("the next run has done %q and printed %q, want it to undo the kill of a", got, &notified)
+	if got := output(); !slices.Contains(got, "undo a") || !strings.Contains(printed.String(), "kill of a") {
+		t.Errorf("the next run has done %q and printed %q, want it to undo the kill of a", got, &printed)
 	}
 	if err := c.Close(); err != nil {
 		t.Error(err)

@@ -310,10 +310,10 @@ func (c replicaChecksByObject) anomalies(earlier replicaChecksByObject) (found [
 		for _, replica := range c[id] {
 			text := replica.Problem
 			if text == "" && replica.SHA256 != first.SHA256 && slices.Equal(c[id], earlier[id]) {
-				text = fmt.Sprintf("checksum %s, and another has %s", replica.SHA256, first.SHA256)
+				text = fmt.Sprintf("checksum %s differs from another replica's %s", replica.SHA256, first.SHA256)
 			}
 			if text != "" {
-				found = append(found, workload.Anomaly{Object: first.Class + "/" + first.Name, Text: "a replica of its SQL database: " + text})
+				found = append(found, workload.Anomaly{Object: first.Class + "/" + first.Name, Text: "SQL database replica: " + text})
 			}
 		}
 	}

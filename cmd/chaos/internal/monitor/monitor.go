@@ -31,15 +31,15 @@ type Monitor struct {
 // New returns a monitor. Before each query, it calls nodes to get clients for the running nodes.
 func New(nodes func() []*adminclient.Client) *Monitor { return &Monitor{nodes: nodes} }
 
-// tryEach calls ask with one node after another until a call succeeds.
-func (m *Monitor) tryEach(ctx context.Context, ask func(context.Context, *adminclient.Client) error) error {
+// tryEach calls query with one node after another until a call succeeds.
+func (m *Monitor) tryEach(ctx context.Context, query func(context.Context, *adminclient.Client) error) error {
 	nodes := m.nodes()
 	err := errors.New("no node is running")
 	var failures []error
 	for range nodes {
 		turn := m.preferred.Load()
-		asking, cancel := context.WithTimeout(ctx, requestTimeout)
-		failure := ask(asking, nodes[turn%uint64(len(nodes))])
+		attempt, cancel := context.WithTimeout(ctx, requestTimeout)
+		failure := query(attempt, nodes[turn%uint64(len(nodes))])
 		cancel()
 		if failure == nil {
 			return nil

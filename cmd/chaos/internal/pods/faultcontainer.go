@@ -122,7 +122,7 @@ func (b *faultContainer) awaitRestart(ctx context.Context) error {
 		starts++
 	}
 	waits := false
-	err := await(ctx, b.node+" is started again", func() (bool, error) {
+	err := await(ctx, b.node+" has restarted", func() (bool, error) {
 		now, err := b.getPod(ctx)
 		node := statusOf(now.Status.Containers, containerName)
 		waits = node.State.Waiting != nil && node.State.Waiting.Reason == "CrashLoopBackOff"

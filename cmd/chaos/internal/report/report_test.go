@@ -22,7 +22,7 @@ func brokenRun() (*Result, []workload.Op) {
 		Faults:    []Fault{{What: "kill owner 2s", Nodes: []string{"node-1"}, Serving: true, Start: 3 * time.Second, Undone: 5 * time.Second, Recovered: 9 * time.Second}},
 		Skipped:   []SkippedItem{{"clock", "not here"}},
 		Samples:   []ShardOwnersSample{{At: 0, Owners: []string{"node-1", "node-2"}}, {At: 4 * time.Second, Owners: []string{"", "node-2"}}},
-		Anomalies: []workload.Anomaly{{Workload: "counter", Object: history[1].Object, Text: "number 1 was given twice", Ops: []int{0, 1}}},
+		Anomalies: []workload.Anomaly{{Workload: "counter", Object: history[1].Object, Text: "number 1 was returned twice", Ops: []int{0, 1}}},
 	}
 	r.Decide()
 	return r, history
@@ -36,7 +36,7 @@ func TestPage(t *testing.T) {
 	if err := r.WriteHTML(&page, history); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"a guarantee was violated", "number 1 was given twice", "kill owner 2s", "node-1 owns 1 of 2 shards", "shard 1: unavailable for 7s", "not here"} {
+	for _, want := range []string{"a guarantee was violated", "number 1 was returned twice", "kill owner 2s", "node-1 owns 1 of 2 shards", "shard 1: unavailable for 7s", "not here"} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page does not contain %q", want)
 		}

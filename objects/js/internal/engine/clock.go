@@ -47,8 +47,8 @@ func (vm *VM) installClock() error {
 
 func nowValue() lib.TJSValue { return Number(float64(time.Now().UnixMilli())).js() }
 
-// codeOf returns the location of a built-in function's code pointer, which follows its realm
-// pointer.
+// codeOf returns the address of the field that points to a built-in function's native code. In
+// QuickJS's function object, that is the second pointer-sized field.
 func codeOf(function Value) *uintptr {
 	return (*uintptr)(pointer(contentOf(objectOf(function)) + unsafe.Sizeof(uintptr(0))))
 }
