@@ -72,12 +72,24 @@ func upstreamFailures() map[string][]string {
 		"nothing expires":                     {"UserSession/expiry", "UserSession/reading is activity", "CoordinationService/locks expire"},
 		"the history is limited to 2 MiB":     {"ChatRoom/huge messages", "ChatRoom/large messages"},
 		"disconnects are not broadcast":       {"ChatRoom/leaving", "ChatRoom/hibernation"},
-		"a reconnect changes the turn":        {"GameSession/a player leaves and another comes", "GameSession/X reconnects", "GameSession/restart", "GameSession/hibernation"},
+		"a reconnect changes the turn":        {"GameSession/a player leaves and another joins", "GameSession/X reconnects", "GameSession/restart", "GameSession/hibernation"},
 		"a finished game admits more players": {"GameSession/a finished game is full"},
 		"names are not percent-decoded":       {"CoordinationService/keys of locks", "CoordinationService/names of queues"},
 		"falsy items are rejected":            {"CoordinationService/items are preserved", "CoordinationService/long queue"},
 		"fencing is not implemented":          {"CoordinationService/fencing tokens"},
 		"fetch calls an undefined method":     {"DocumentEditor/"},
+	}
+}
+
+// CI does not have the upstream project, so nothing else notices if a listed case is renamed.
+func TestUpstreamFailuresExist(t *testing.T) {
+	cases := suite.Cases()
+	for _, prefixes := range upstreamFailures() {
+		for _, prefix := range prefixes {
+			if !slices.ContainsFunc(cases, func(c suite.Case) bool { return strings.HasPrefix(c.Name, prefix) }) {
+				t.Errorf("the suite has no case %q", prefix)
+			}
+		}
 	}
 }
 
