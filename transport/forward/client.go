@@ -22,6 +22,9 @@ const (
 	// probeWait is how long a peer may stay silent before it is probed. A peer that does not answer
 	// the probe within another probeWait counts as unresponsive.
 	probeWait = 100 * time.Millisecond
+	// ownerProbeWait is how long requests wait for the probe of their presumed owner before they try
+	// other nodes. The owner is more often busy than frozen, and no failover is this fast.
+	ownerProbeWait = 350 * time.Millisecond
 	// probeTimeout is the time after which a probe is repeated on a new link.
 	probeTimeout = time.Second
 	// dialTimeout limits the time to establish a link.
@@ -74,16 +77,24 @@ func (c *Client) Close() {
 }
 
 // connect returns a link to a responsive node. It probes the node if force is set, there is no link
-// yet, or the node has been silent for probeWait. It waits until the probe is probeWait old.
-func (c *Client) connect(ctx context.Context, node string, force bool) (*outboundLink, error) {
+// yet, or the node has been silent for probeWait. If changed is nil, it waits until the probe is
+// probeWait old. Otherwise the node is the presumed owner, and it waits until changed is closed or the
+// probe is ownerProbeWait old.
+func (c *Client) connect(ctx context.Context, node string, force bool, changed <-chan struct{}) (*outboundLink, error) {
 	l, probe := c.linkOrProbe(node, force)
 	if probe == nil {
 		return l, nil
 	}
+	wait := probeWait
+	if changed != nil {
+		wait = ownerProbeWait
+	}
 	select {
 	case <-probe.done:
 		return probe.link, probe.err
-	case <-time.After(probeWait - time.Since(probe.started)):
+	case <-changed:
+		return nil, errOwnerChanged
+	case <-time.After(wait - time.Since(probe.started)):
 		return nil, errUnresponsive
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)

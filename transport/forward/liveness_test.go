@@ -141,7 +141,7 @@ func TestThawedNodeGetsRequests(t *testing.T) {
 func TestDistantNodeGetsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
-		h.latency.Store(int64(3 * probeWait))
+		h.latency.Store(int64(2 * ownerProbeWait))
 		h.handle(func(http.ResponseWriter, *http.Request) {})
 		for range 3 {
 			if err := h.post(); err != nil {

@@ -88,9 +88,10 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 	var missing error // the last ErrClassMissing; on timeout it is returned instead of later errors
 	for try := 0; ; try++ {
 		owner, ok, changed := rt.Resolver.Owner(target.ID)
+		presumed := changed // nil once the request goes to another node than the resolver's
 		if try >= ownerTries && try%2 == 0 {
 			if replicas := rt.Resolver.Replicas(target.ID); len(replicas) > 0 {
-				owner, ok = link.ShardOwner{Node: replicas[try/2%len(replicas)]}, true
+				owner, ok, presumed = link.ShardOwner{Node: replicas[try/2%len(replicas)]}, true, nil
 			}
 		}
 		for follow := ok; follow; {
@@ -101,9 +102,11 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 			retries.send()
 			// A rejection suggests a failover, so a retry probes the node first. If an earlier probe
 			// timed out, its late answer is enough. Otherwise a distant node would never be reached.
-			probe := retries.sends > 1 && !slices.Contains(timedOut, owner.Node)
-			err = rt.send(w, again, target, socket, owner, probe)
-			if probe && errors.Is(err, errUnresponsive) {
+			slow := slices.Contains(timedOut, owner.Node)
+			var peer *outboundLink
+			if peer, err = rt.connect(r.Context(), owner, retries.sends > 1 && !slow, presumed); err == nil {
+				err = rt.send(w, again, target, socket, owner, peer)
+			} else if !slow && errors.Is(err, errUnresponsive) {
 				timedOut = append(timedOut, owner.Node)
 			}
 			rejection, rejected := errors.AsType[*rejectedError](err)
@@ -114,6 +117,7 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 				missing = err
 			}
 			owner, follow = rt.followHint(target.ID, owner, rejection, &newest)
+			presumed = nil
 		}
 		retries.wait()
 		if !pause(r.Context(), deadline, changed) {
@@ -125,19 +129,27 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 	}
 }
 
-// send makes one attempt. If probe is set, a remote owner must first answer a liveness probe.
+// connect returns the link to a responsive owner, or nil if the owner is local. See Client.connect.
+func (rt *Router) connect(ctx context.Context, owner link.ShardOwner, probe bool, changed <-chan struct{}) (*outboundLink, error) {
+	if owner.Local {
+		return nil, nil
+	}
+	peer, err := rt.Client.connect(ctx, owner.Node, probe, changed)
+	if err != nil {
+		return nil, unreachableError(ctx, owner.Node, err)
+	}
+	return peer, nil
+}
+
+// send makes one attempt.
 func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
-	owner link.ShardOwner, probe bool,
+	owner link.ShardOwner, peer *outboundLink,
 ) error {
 	if owner.Local {
 		if err := rt.prepareSocket(r, target, socket, owner); err != nil {
 			return err
 		}
 		return rt.Local.Dispatch(w, r, target, socket)
-	}
-	peer, err := rt.Client.connect(r.Context(), owner.Node, probe)
-	if err != nil {
-		return unreachableError(r.Context(), owner.Node, err)
 	}
 	ctx, responded, done := rt.failovers.watch(r.Context(), target.ID, owner.Node)
 	defer done()
@@ -146,7 +158,7 @@ func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Tar
 		return err
 	}
 	began := time.Now()
-	err = errResponseAborted // reported if forward panics
+	err := errResponseAborted // reported if forward panics
 	defer func() { rt.Events.Forwarded(outcomeOf(err), time.Since(began)) }()
 	err = peer.forward(w, r, target, socket, responded)
 	return err
