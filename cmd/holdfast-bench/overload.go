@@ -73,7 +73,9 @@ func (s *clusterSuite) openLoop(ctx context.Context) error {
 		fmt.Sprintf("%s/s; in total %s rejected, %s failed", count(during.Goodput), count(during.Rejected), count(during.Failed)),
 		fmt.Sprintf("%.2f", during.Goodput/peak), "≥ 0.8", during.Goodput >= 0.8*peak)
 	p99 := during.Quantile(0.99)
-	s.report.target("… p99 of accepted requests", duration(p99), "", "< 1 s", p99 > 0 && p99 < time.Second)
+	s.report.target("… p99 of accepted requests, from when they were due", duration(p99), "", "< 1 s", p99 > 0 && p99 < time.Second)
+	p99 = during.ResponseQuantile(0.99)
+	s.report.target("… p99 of accepted requests, from when they were sent", duration(p99), "", "< 1 s", p99 > 0 && p99 < time.Second)
 	s.report.target("… elections and quarantine strikes", count(elections)+" and "+count(strikes), "", "0", elections+strikes == 0)
 	lost, ratio := after.Rejected+after.Failed+after.Unsent, after.Quantile(0.99).Seconds()/before.Quantile(0.99).Seconds()
 	s.report.target("… p99 at half the peak rate, 2 s later against before",

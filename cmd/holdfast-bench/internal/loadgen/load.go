@@ -53,6 +53,8 @@ type Result struct {
 	Goodput float64
 	// Latencies has the latency of each request that got status 200, in ascending order.
 	Latencies []time.Duration
+	// ResponseTimes is like Latencies, but leaves out the wait for a connection in the generator.
+	ResponseTimes []time.Duration
 
 	Rejected int // status 503
 	Failed   int // any other status, a broken connection or a timeout
@@ -67,11 +69,16 @@ type Result struct {
 func (r Result) Sent() int { return len(r.Latencies) + r.Rejected + r.Failed }
 
 // Quantile returns a quantile of the latencies, or 0 if no request succeeded.
-func (r Result) Quantile(q float64) time.Duration {
-	if len(r.Latencies) == 0 {
+func (r Result) Quantile(q float64) time.Duration { return quantile(r.Latencies, q) }
+
+// ResponseQuantile is like Quantile, for the response times.
+func (r Result) ResponseQuantile(q float64) time.Duration { return quantile(r.ResponseTimes, q) }
+
+func quantile(sorted []time.Duration, q float64) time.Duration {
+	if len(sorted) == 0 {
 		return 0
 	}
-	return r.Latencies[min(len(r.Latencies)-1, int(q*float64(len(r.Latencies))))]
+	return sorted[min(len(sorted)-1, int(q*float64(len(sorted))))]
 }
 
 func (r *Result) add(other Result) {
@@ -80,6 +87,7 @@ func (r *Result) add(other Result) {
 	}
 	r.Goodput += other.Goodput
 	r.Latencies = append(r.Latencies, other.Latencies...)
+	r.ResponseTimes = append(r.ResponseTimes, other.ResponseTimes...)
 	r.Rejected += other.Rejected
 	r.Failed += other.Failed
 	r.Unsent += other.Unsent
@@ -111,6 +119,7 @@ func (l Load) Run(ctx context.Context, phases ...Phase) ([]Result, error) {
 			results[i].add(part[i])
 		}
 		slices.Sort(results[i].Latencies)
+		slices.Sort(results[i].ResponseTimes)
 	}
 	return results, nil
 }

@@ -192,6 +192,9 @@ func (l *loop) send(r request, turn int) error {
 	if owner := l.owners[r.path]; owner >= 0 {
 		server = owner
 		l.results[l.phase].Routed++
+	} else if len(l.idle[server]) == 0 && l.atConnectionLimit() {
+		// Any server will do. Replacing a connection for most requests would measure handshakes.
+		server = max(0, slices.IndexFunc(l.idle, func(idle []*conn) bool { return len(idle) > 0 }))
 	}
 	c, err := l.acquire(server)
 	if err != nil {
@@ -211,13 +214,17 @@ func (l *loop) send(r request, turn int) error {
 	return nil
 }
 
+func (l *loop) atConnectionLimit() bool {
+	return l.phases[l.phase].Rate > 0 && len(l.conns) >= l.connections/loops
+}
+
 // acquire returns an idle connection or starts to open one.
 func (l *loop) acquire(server int) (*conn, error) {
 	if idle := l.idle[server]; len(idle) > 0 {
 		l.idle[server] = idle[:len(idle)-1]
 		return idle[len(idle)-1], nil
 	}
-	if l.phases[l.phase].Rate > 0 && len(l.conns) >= l.connections/loops {
+	if l.atConnectionLimit() {
 		// Stay within the limit by giving up a connection to another server.
 		if i := slices.IndexFunc(l.idle, func(idle []*conn) bool { return len(idle) > 0 }); i >= 0 {
 			l.discardIdle(l.idle[i][0])
@@ -296,6 +303,7 @@ func (l *loop) complete(c *conn, r response) {
 	switch r.status {
 	case http.StatusOK:
 		result.Latencies = append(result.Latencies, l.now()-c.request.due)
+		result.ResponseTimes = append(result.ResponseTimes, l.now()-c.request.sent)
 		if l.running() {
 			l.results[l.phase].Goodput += 1 / l.phases[l.phase].Length.Seconds()
 		}
