@@ -73,14 +73,15 @@ func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
 // shedBodyBytes is the largest body that is read in order to keep the connection of a shed request.
 const shedBodyBytes = 64 << 10
 
-// shed rejects a request that was not admitted. An overloaded node does this more often than anything
-// else, so the response is constant and nothing is logged.
+// shed rejects a request that was not admitted. To keep that cheap, the response is constant and
+// nothing is logged.
 func (c *clientRequest) shed(r *http.Request, from netip.Addr) {
 	// Otherwise the connection would have to be closed, and a reconnect costs more than a request.
 	if r.ContentLength > 0 && r.ContentLength <= shedBodyBytes && c.Body.AcquireSlot(c.server.limiter.bodies, from) == nil {
 		_ = c.SetReadDeadline(time.Now().Add(httpio.DiscardTimeout)) // cannot fail, because there is a body
 		_, _ = io.Copy(io.Discard, c.Body)                           // if this fails, the client gets no further response
 	}
+	c.server.cfg.Admission.PaceRejection(r.Context())
 	c.problem = "overloaded"
 	h := c.Header()
 	h["Content-Type"], h["Retry-After"] = []string{"application/json"}, []string{"1"}

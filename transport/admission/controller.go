@@ -1,17 +1,24 @@
 package admission
 
 import (
+	"math"
 	"runtime"
 	"sync"
 	"time"
 )
 
 const (
-	// targetSchedulingDelay is small enough that a Raft heartbeat, which is scheduled about ten times
-	// on its way, stays well within its timeout of 500 ms.
-	targetSchedulingDelay = 20 * time.Millisecond
-	// idleSchedulingDelay is the delay below which processors have time to spare.
-	idleSchedulingDelay = time.Millisecond
+	// targetSchedulingDelay applies to the average. A request or a heartbeat is scheduled about ten
+	// times on its way, so it stays well within the heartbeat timeout of 500 ms.
+	targetSchedulingDelay = 25 * time.Millisecond
+	// serviceTime is how long an admitted request should take on a busy node. More concurrency fills
+	// log entries and network writes better, but adds latency that the queue cannot control.
+	serviceTime = 200 * time.Millisecond
+	// idleSchedulingDelay is the average below which processors have time to spare.
+	idleSchedulingDelay = 2 * time.Millisecond
+	// averagingTime is the time constant of the average. Load comes in waves, one for each commit, so a
+	// single measurement says little.
+	averagingTime = 100 * time.Millisecond
 	// sampleInterval is the pause between two measurements.
 	sampleInterval = 10 * time.Millisecond
 	// slotsPerProcessor gives the lowest limit. It keeps log entries and network writes well filled,
@@ -62,8 +69,9 @@ type Controller struct {
 	closing chan struct{}
 	sampler sync.WaitGroup
 
-	mu       sync.Mutex // guards the following fields and those of the queues
-	limit    int        // slots per queue
+	mu       sync.Mutex    // guards the following fields and those of the queues
+	limit    int           // slots per queue
+	delay    time.Duration // average scheduling delay
 	sampling bool
 	closed   bool
 }
@@ -123,7 +131,8 @@ func (c *Controller) sample() {
 		case <-c.closing:
 			return
 		}
-		delay := c.cfg.SchedulingDelay()
+		// The timer is late if the process itself had to wait for a processor.
+		delay := time.Since(last) - sampleInterval + c.cfg.SchedulingDelay()
 		now := time.Now()
 		if !c.update(delay, now, now.Sub(last)) {
 			return
@@ -138,22 +147,28 @@ func (c *Controller) update(delay time.Duration, now time.Time, elapsed time.Dur
 	defer c.mu.Unlock()
 	used := max(c.Clients.usedLocked(), c.Forwarded.usedLocked())
 	waiting := c.Clients.waiting+c.Forwarded.waiting > 0
+	c.delay = delay + time.Duration(float64(c.delay-delay)*decay(elapsed, averagingTime))
 	switch {
 	case !waiting && used < c.cfg.MinLimit:
-		c.sampling = false
-		c.Clients.overloaded, c.Forwarded.overloaded = 0, 0
+		c.sampling, c.delay = false, 0
+		c.Clients.load, c.Forwarded.load = queueLoad{}, queueLoad{}
 		c.setLimitLocked(initialLimitFactor * c.cfg.MinLimit)
 		return false
-	case delay > targetSchedulingDelay:
-		// Measurements are noisy, so one of them removes at most a quarter of the slots.
-		keep := (3 + float64(targetSchedulingDelay)/float64(delay)) / 4
+	case min(delay, c.delay) > targetSchedulingDelay:
+		keep := (7 + float64(targetSchedulingDelay)/float64(c.delay)) / 8
 		c.setLimitLocked(int(keep * float64(min(c.limit, used))))
-	case waiting && delay < idleSchedulingDelay:
-		c.setLimitLocked(c.limit + c.limit/4 + 1)
-	case waiting:
-		c.setLimitLocked(c.limit + c.limit/32 + 1)
+	case waiting && c.delay < idleSchedulingDelay:
+		c.setLimitLocked(c.limit + c.limit/8 + 1)
+	case waiting: // by Little's law
+		goal := int(max(c.Clients.load.drains(serviceTime), c.Forwarded.load.drains(serviceTime)))
+		c.setLimitLocked(c.limit + (goal-c.limit)/8)
 	}
 	c.Clients.updateLocked(now, elapsed)
 	c.Forwarded.updateLocked(now, elapsed)
 	return true
+}
+
+// decay returns the weight that an exponential average keeps of its past after elapsed.
+func decay(elapsed, timeConstant time.Duration) float64 {
+	return math.Exp(-float64(elapsed) / float64(timeConstant))
 }

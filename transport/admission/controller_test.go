@@ -123,13 +123,13 @@ func TestOverloadIsShed(t *testing.T) {
 			n.offer(heavy, 3*capacity, time.Second/10, 0)
 		}
 		served, shed, slowest := n.result(heavy)
-		if served < seconds*capacity*95/100 || slowest > MaxDelay {
-			t.Errorf("served %d requests in %d s, the slowest in %v; want the capacity, within %v", served, seconds, slowest, MaxDelay)
+		if served < seconds*capacity*95/100 || slowest > overloadedMaxDelay {
+			t.Errorf("served %d requests in %d s, the slowest in %v; want the capacity, within %v", served, seconds, slowest, overloadedMaxDelay)
 		}
 		n.mu.Lock()
-		if n.shedLate > shed/100 || heartbeat > 2*targetSchedulingDelay {
+		if n.shedLate > shed/100 || heartbeat > 3*targetSchedulingDelay {
 			t.Errorf("%d of %d rejections came late, and other work waited %v; want 1%% and %v at most",
-				n.shedLate, shed, heartbeat, 2*targetSchedulingDelay)
+				n.shedLate, shed, heartbeat, 3*targetSchedulingDelay)
 		}
 		n.mu.Unlock()
 
@@ -142,13 +142,67 @@ func TestOverloadIsShed(t *testing.T) {
 	})
 }
 
+func TestMildOverloadIsShed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.offer(heavy, capacity*5/4, 10*time.Second, 0)
+		if _, _, slowest := n.result(heavy); slowest > MaxDelay+TargetDelay/4 {
+			t.Errorf("a request took %v, want about %v at most", slowest, MaxDelay)
+		}
+		n.reset()
+		n.offer(heavy, capacity*5/4, 2*time.Second, 0)
+		if served, _, slowest := n.result(heavy); served < 2*capacity*95/100 || slowest > overloadedMaxDelay {
+			t.Errorf("served %d requests in 2 s, the slowest in %v; want the capacity, within %v", served, slowest, overloadedMaxDelay)
+		}
+	})
+}
+
 func TestOverloadSparesLightClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
 		n.requests.Go(func() { n.offer(heavy, 3*capacity, 3*time.Second, 0) })
 		n.offer(light, capacity/10, 3*time.Second, 0)
-		if _, shed, slowest := n.result(light); shed > 0 || slowest > TargetDelay/4 {
+		if _, shed, slowest := n.result(light); shed > 0 || slowest > serviceTime {
 			t.Errorf("the light client had %d requests shed, and one took %v", shed, slowest)
+		}
+	})
+}
+
+func TestRejectionsArePaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.requests.Go(func() { n.offer(heavy, 2*capacity, 10*time.Second, 0) })
+		time.Sleep(3 * time.Second)
+		for range capacity / admissionsPerRejection {
+			began := time.Now()
+			if n.Clients.PaceRejection(t.Context()); time.Since(began) > 0 {
+				t.Fatal("a short burst of rejections is delayed")
+			}
+		}
+		// These clients send again as soon as they are rejected.
+		const seconds = 5
+		ctx, cancel := context.WithTimeout(t.Context(), seconds*time.Second)
+		defer cancel()
+		var rejections atomic.Int64
+		var wg sync.WaitGroup
+		for range 100 {
+			wg.Go(func() {
+				for n.Clients.PaceRejection(ctx); ctx.Err() == nil && rejections.Add(1) < 100*capacity; {
+					n.Clients.PaceRejection(ctx)
+				}
+			})
+		}
+		wg.Wait()
+		if rate := rejections.Load() / seconds; rate < capacity/10 || rate > capacity/6 {
+			t.Errorf("%d rejections per second beside %d admissions, want about an eighth as many", rate, capacity)
+		}
+
+		began := time.Now()
+		for range 10 * capacity {
+			wg.Go(func() { n.Clients.PaceRejection(t.Context()) })
+		}
+		if wg.Wait(); time.Since(began) != MaxRejectionDelay {
+			t.Errorf("the last of many rejections waited %v, want %v", time.Since(began), MaxRejectionDelay)
 		}
 	})
 }
@@ -157,7 +211,7 @@ func TestOverloadSparesLightClients(t *testing.T) {
 func TestManyConnectionsAreNotShed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
-		for range int(TargetDelay / cost) {
+		for range int(time.Second / cost) {
 			n.requests.Go(func() {
 				for range 10 {
 					n.request(heavy, 0)
@@ -198,8 +252,8 @@ func TestSlotsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, slots := congested(t)
 		began := time.Now()
-		if _, err := c.Clients.Acquire(t.Context(), light); !errors.Is(err, actor.ErrOverloaded) || time.Since(began) != MaxDelay {
-			t.Errorf("Acquire = %v after %v, want ErrOverloaded after %v", err, time.Since(began), MaxDelay)
+		if _, err := c.Clients.Acquire(t.Context(), light); !errors.Is(err, actor.ErrOverloaded) || time.Since(began) != overloadedMaxDelay {
+			t.Errorf("Acquire = %v after %v, want ErrOverloaded after %v", err, time.Since(began), overloadedMaxDelay)
 		}
 		if _, err := c.Forwarded.Acquire(t.Context(), light); err != nil {
 			t.Errorf("Acquire on the other queue = %v", err)

@@ -7,18 +7,29 @@
 // # Concurrency limit
 //
 // A request needs a slot to run. While many slots are in use, the controller measures how long a
-// runnable goroutine waits for a processor. It lowers the number of slots if that scheduling delay
-// is above its target, and raises it if the delay is lower and requests are waiting. Requests that
-// are slow but use no CPU, such as long polls, therefore do not cause shedding. A request also loses
-// its slot after one to two seconds, and continues without one.
+// runnable goroutine waits for a processor. That scheduling delay determines the number of slots:
+//
+//   - If the delay is high, the number falls, which protects Raft.
+//   - If the processors have time to spare and requests are waiting, it rises. Requests that are slow
+//     but use no processor time, such as long polls, therefore do not cause shedding.
+//   - In between, it approaches the number of requests that the node finishes in 200 ms.
+//
+// A request loses its slot after one to two seconds, and continues without one.
 //
 // # Shedding
 //
 // A request that finds no free slot waits in a [Queue], which serves client IP addresses in turn. A
-// burst is absorbed. Once a request has waited for [TargetDelay], the queue is overloaded. It then
-// accepts only as many requests as it has recently admitted within TargetDelay, and rejects the rest
-// on arrival, except from addresses that have less than their share of the queue. No request waits
-// longer than [MaxDelay]. Sizing a queue by its drain rate follows PIE (RFC 8033).
+// burst is absorbed. A queue that would take longer than [MaxDelay] to drain is overloaded. It then
+// holds only as many requests as it can drain within [TargetDelay], and rejects the rest on arrival,
+// except from addresses that have less than their share of the queue. Estimating the delay from the
+// drain rate follows PIE (RFC 8033).
 //
 // A rejected request has had no effect.
+//
+// # Pacing of rejections
+//
+// A rejection is not free. If clients send three times as many cheap requests as a node can run,
+// answering the excess promptly takes all of its processor time. Beyond a rate that depends on the
+// admitted requests, [Queue.PaceRejection] therefore delays the response, which keeps the
+// connection from sending more.
 package admission

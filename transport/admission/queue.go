@@ -4,7 +4,6 @@ import (
 	"container/list"
 	"context"
 	"fmt"
-	"math"
 	"net/netip"
 	"time"
 
@@ -12,14 +11,30 @@ import (
 )
 
 const (
-	// TargetDelay is the wait that an overloaded queue settles at. It is long enough for a queue to
-	// absorb a leader election or a burst from thousands of connections.
-	TargetDelay = 500 * time.Millisecond
-	// MaxDelay is the wait after which a request is rejected. It leaves a quarter of a second for an
-	// admitted request to finish within one second.
-	MaxDelay = 750 * time.Millisecond
+	// MaxDelay is the longest wait. A queue that can drain within this time is not overloaded. It is
+	// long enough to absorb a leader election, or a burst from thousands of connections.
+	MaxDelay = 1500 * time.Millisecond
+	// TargetDelay is the wait that an overloaded queue settles at.
+	TargetDelay = 400 * time.Millisecond
+	// overloadedMaxDelay replaces MaxDelay in an overloaded queue. It leaves twice serviceTime
+	// for an admitted request to finish within one second.
+	overloadedMaxDelay = 600 * time.Millisecond
 	// generationTime is the length of a generation. Slots expire at the end of the next generation.
 	generationTime = time.Second
+)
+
+// Receiving and rejecting a request costs up to half as much as running the cheapest one. These
+// constants limit rejections to about a tenth of the processor time.
+const (
+	// admissionsPerRejection is how many admitted requests pay for one prompt rejection.
+	admissionsPerRejection = 8
+	// rejectionsPerSlot is the additional rate of prompt rejections, per second and slot of
+	// Config.MinLimit. It applies even if no request is admitted.
+	rejectionsPerSlot = 2
+	// rejectionBurst is how long unused allowance is kept.
+	rejectionBurst = time.Second
+	// MaxRejectionDelay limits the wait in PaceRejection.
+	MaxRejectionDelay = 5 * time.Second
 )
 
 // ErrShed is the error of a rejected request. It wraps actor.ErrOverloaded.
@@ -36,8 +51,29 @@ type Queue struct {
 	clients    map[netip.Addr]*clientQueue
 	turns      list.List // of *clientQueue, in the order in which they are served
 	waiting    int
-	drained    float64       // admissions, decaying exponentially with the time constant TargetDelay
-	overloaded time.Duration // for how much longer the queue is overloaded
+	load       queueLoad
+}
+
+// queueLoad is the recent history of a queue. It is forgotten when the node's load is low.
+type queueLoad struct {
+	// The drain rate is the quotient of these sums, which decay with the time constant TargetDelay.
+	drained    float64 // admissions of waiting requests
+	backlogged float64 // seconds in which requests were waiting
+
+	lastOverload  time.Time // when the queue was last too long or rejected a request
+	nextRejection time.Time // see PaceRejection
+}
+
+// overloaded reports whether the queue sheds load. The state outlasts its cause, and the delayed
+// rejections, whose clients will be back. Otherwise the queue would alternate between accepting too
+// much and letting requests expire.
+func (l *queueLoad) overloaded(now time.Time) bool {
+	return now.Sub(l.lastOverload) < MaxDelay || now.Before(l.nextRejection)
+}
+
+// drains returns how many waiting requests the queue admits within d, at its recent rate.
+func (l *queueLoad) drains(d time.Duration) float64 {
+	return d.Seconds() * l.drained / max(l.backlogged, sampleInterval.Seconds())
 }
 
 // clientQueue holds the waiting requests of one address. It is removed when it becomes empty.
@@ -92,8 +128,9 @@ func (q *Queue) enqueue(from netip.Addr) (Slot, *waiter) {
 	if q.waiting == 0 && q.hasRoomLocked() {
 		return q.takeLocked(), nil
 	}
-	if q.fullLocked(from) {
-		q.overloaded = TargetDelay
+	now := time.Now()
+	if q.load.overloaded(now) && q.fullLocked(from) {
+		q.load.lastOverload = now
 		return Slot{}, nil
 	}
 	client := q.clients[from]
@@ -102,16 +139,16 @@ func (q *Queue) enqueue(from netip.Addr) (Slot, *waiter) {
 		client.turn = q.turns.PushBack(client)
 		q.clients[from] = client
 	}
-	w := &waiter{since: time.Now(), client: client, done: make(chan struct{})}
+	w := &waiter{since: now, client: client, done: make(chan struct{})}
 	w.place = client.waiters.PushBack(w)
 	q.waiting++
 	q.c.startSamplingLocked()
 	return Slot{}, w
 }
 
-// fullLocked reports whether a new request from the address must be rejected at once.
+// fullLocked reports whether an overloaded queue has no room for a request from the address.
 func (q *Queue) fullLocked(from netip.Addr) bool {
-	if q.overloaded <= 0 || q.waiting == 0 || float64(q.waiting) < q.drained {
+	if q.waiting == 0 || float64(q.waiting) < q.load.drains(TargetDelay) {
 		return false
 	}
 	own := 1
@@ -119,6 +156,31 @@ func (q *Queue) fullLocked(from netip.Addr) bool {
 		own += client.waiters.Len()
 	}
 	return own >= q.waiting/len(q.clients)
+}
+
+// PaceRejection returns when a shed request may be answered, or when ctx is done. It returns at once
+// unless rejections would take a significant share of the processors. A client's connection carries
+// no further request meanwhile, so the wait is backpressure on clients that ignore Retry-After.
+func (q *Queue) PaceRejection(ctx context.Context) {
+	if wait := q.reserveRejection(); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (q *Queue) reserveRejection() (wait time.Duration) {
+	q.c.mu.Lock()
+	defer q.c.mu.Unlock()
+	now := time.Now()
+	if wait = q.load.nextRejection.Sub(now); wait >= MaxRejectionDelay {
+		return MaxRejectionDelay
+	}
+	wait = max(wait, -rejectionBurst)
+	perSecond := q.load.drains(time.Second)/admissionsPerRejection + float64(rejectionsPerSlot*q.c.cfg.MinLimit)
+	q.load.nextRejection = now.Add(wait + time.Duration(float64(time.Second)/perSecond))
+	return wait
 }
 
 func (q *Queue) abandon(w *waiter) {
@@ -164,7 +226,7 @@ func (q *Queue) admitLocked() {
 		q.turns.MoveToBack(client.turn)
 		w := client.oldest()
 		w.slot = q.takeLocked()
-		q.drained++
+		q.load.drained++
 		q.removeLocked(w)
 	}
 }
@@ -198,16 +260,24 @@ func (q *Queue) updateLocked(now time.Time, elapsed time.Duration) {
 		q.generation++
 		q.used[q.generation%2] = 0
 	}
-	q.drained *= math.Exp(-float64(elapsed) / float64(TargetDelay))
+	if q.waiting > 0 {
+		q.load.backlogged += elapsed.Seconds()
+	}
+	q.load.drained *= decay(elapsed, TargetDelay)
+	q.load.backlogged *= decay(elapsed, TargetDelay)
 	q.admitLocked()
-	// The state lasts while requests are rejected, even if the wait has become short. Otherwise the
-	// queue would alternate between accepting too much and letting requests expire.
-	q.overloaded = max(0, q.overloaded-elapsed)
+	tooLong := float64(q.waiting) >= q.load.drains(MaxDelay)
 	for _, client := range q.clients {
-		if now.Sub(client.oldest().since) >= TargetDelay {
-			q.overloaded = TargetDelay
+		// A queue that has just formed has no meaningful drain rate, so its age is checked too.
+		if tooLong && now.Sub(client.oldest().since) >= TargetDelay {
+			q.load.lastOverload = now
 		}
-		for w := client.oldest(); w != nil && now.Sub(w.since) >= MaxDelay; w = client.oldest() {
+		limit := MaxDelay
+		if q.load.overloaded(now) {
+			limit = overloadedMaxDelay
+		}
+		for w := client.oldest(); w != nil && now.Sub(w.since) >= limit; w = client.oldest() {
+			q.load.lastOverload = now
 			q.removeLocked(w)
 		}
 	}
