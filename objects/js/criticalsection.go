@@ -124,6 +124,9 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 			return engine.Undefined(), err
 		}
 	}
+	if err != nil { // the callback expected its writes to be stored
+		e.dropHeld(e.open[i].heldFrom, err)
+	}
 	e.open[i].tx.Rollback()
 	for e.innermostTransaction() >= i {
 		e.remove(e.innermostTransaction())
@@ -137,7 +140,8 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 
 // afterTransaction calls start, which passes an output to the output gate, and returns its error.
 // In a transaction it returns nil and calls start when the outermost transaction has committed or
-// rolled back. It calls fail if that later call fails, or if the transaction is abandoned.
+// rolled back. It calls fail if that later call fails, or if the transaction is abandoned or fails
+// to commit.
 func (o *object) afterTransaction(start func() error, fail func(error)) error {
 	e := &o.exclusives
 	if !e.inTransaction() {
