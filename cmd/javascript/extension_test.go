@@ -1,6 +1,7 @@
 package javascript
 
 import (
+	"errors"
 	"io"
 	"log/slog"
 	"path/filepath"
@@ -16,16 +17,9 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
 
-func TestNodeReloadsBundleFile(t *testing.T) {
-	dir := t.TempDir()
-	file := filepath.Join(dir, "clicks.bundle")
-	write := func(word string) {
-		writeProject(t, dir, counterSource(word))
-		if err := build(t.Context(), io.Discard, dir, file, project.Options{}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write("first ")
+// startWithBundleFile starts a node with --script, and returns the error of attaching the script.
+func startWithBundleFile(t *testing.T, dir, file string) (node *holdfast.Node, stop func(), err error) {
+	t.Helper()
 	e := Extend(cmd.Program{}, cmd.IOStreams{})
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	e.AddFlags(flags)
@@ -39,13 +33,63 @@ func TestNodeReloadsBundleFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer script.Close()
-	node, err := holdfast.Start(t.Context(), config)
-	if err != nil {
+	if node, err = holdfast.Start(t.Context(), config); err != nil {
+		script.Close()
 		t.Fatal(err)
 	}
-	defer node.Close()
-	if err := script.Attach(t.Context(), node); err != nil {
+	return node, func() { node.Close(); script.Close() }, script.Attach(t.Context(), node)
+}
+
+func TestRestartWithEditedMigrationIsRejected(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts a node")
+	}
+	t.Parallel()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "clicks.bundle")
+	const applied = "[[migrations]]\ntag = 'v1'\nnew_classes = ['Counter']\n"
+	for _, step := range []struct {
+		class, migrations, count string
+		want                     error
+	}{
+		{"Counter", applied, "1", nil},
+		{"Tally", strings.ReplaceAll(applied, "Counter", "Tally"), "", deployments.ErrOrphanedObjects},
+		{"Tally", applied + "[[migrations]]\ntag = 'v2'\nrenamed_classes = [{ from = 'Counter', to = 'Tally' }]\n", "2", nil},
+		{"Counter", applied, "3", nil}, // a rollback
+	} {
+		writeProject(t, dir, strings.ReplaceAll(counterSource(""), "Counter", step.class))
+		writeTestFile(t, filepath.Join(dir, "wrangler.toml"), strings.ReplaceAll(wranglerFile, "Counter", step.class)+step.migrations)
+		if err := build(t.Context(), io.Discard, dir, file, project.Options{}); err != nil {
+			t.Fatal(err)
+		}
+		node, stop, err := startWithBundleFile(t, dir, file)
+		if !errors.Is(err, step.want) {
+			t.Errorf("start with %q = %v, want %v", step.migrations, err, step.want)
+		} else if err == nil {
+			if got := get(t, "http://"+node.HTTPAddr().String()+"/?id=a"); got != step.count {
+				t.Errorf("count with %q = %q, want %s", step.migrations, got, step.count)
+			}
+			for metadata, changed := node.Metadata(); len(metadata) == 0; metadata, changed = node.Metadata() {
+				<-changed // the node records its migrations in the background
+			}
+		}
+		stop()
+	}
+}
+
+func TestNodeReloadsBundleFile(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "clicks.bundle")
+	write := func(word string) {
+		writeProject(t, dir, counterSource(word))
+		if err := build(t.Context(), io.Discard, dir, file, project.Options{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("first ")
+	node, stop, err := startWithBundleFile(t, dir, file)
+	defer stop()
+	if err != nil {
 		t.Fatal(err)
 	}
 	address := "http://" + node.HTTPAddr().String()

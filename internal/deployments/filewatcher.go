@@ -2,6 +2,7 @@ package deployments
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -53,9 +54,13 @@ func (f *FileWatcher) read() (*bundle.Bundle, error) {
 	return b, nil
 }
 
-// Attach runs the bundle on the node and starts to watch the file.
+// Attach runs the bundle on the node and starts to watch the file. It returns an error that wraps
+// [ErrOrphanedObjects] if the bundle edits a migration that the cluster has applied.
 func (f *FileWatcher) Attach(ctx context.Context, node *holdfast.Node) error {
 	f.host.Attach(node)
+	if _, err := checkAppliedMigrations(node, f.first); err != nil {
+		return fmt.Errorf("--script %s: %w", f.file, err)
+	}
 	if err := f.host.Run(ctx, f.first); err != nil {
 		return err
 	}
@@ -73,7 +78,9 @@ const filePollInterval = 200 * time.Millisecond
 func (f *FileWatcher) watch(ctx context.Context) {
 	tick := time.NewTicker(filePollInterval)
 	defer tick.Stop()
+	running, recorded := f.first, false
 	for {
+		recorded = recorded || f.record(ctx, running)
 		select {
 		case <-ctx.Done():
 			return
@@ -84,15 +91,30 @@ func (f *FileWatcher) watch(ctx context.Context) {
 		}
 		b, err := f.read()
 		if err == nil {
-			err = CheckRollback((*f.host.active.Load())[0].release.bundle, b)
+			err = CheckRollback(running, b)
 		}
 		if err == nil {
 			err = f.host.Run(ctx, b)
 		}
 		if err != nil {
 			f.host.log.Error("could not load the changed bundle; the previous version keeps running", "file", f.file, "error", err)
+			continue
 		}
+		running, recorded = b, false
 	}
+}
+
+// record stores the migrations of the running bundle in the cluster metadata. It reports false if
+// it should be called again.
+func (f *FileWatcher) record(ctx context.Context, b *bundle.Bundle) (done bool) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // reloads wait for this call
+	defer cancel()
+	err := recordAppliedMigrations(ctx, f.host.node, b)
+	if errors.Is(err, ErrOrphanedObjects) || errors.Is(err, holdfast.ErrMetadataRejected) {
+		f.host.log.Warn("could not record the bundle's migrations", "file", f.file, "error", err)
+		return true
+	}
+	return err == nil
 }
 
 // Close stops the watcher. The node must have stopped.

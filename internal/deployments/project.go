@@ -6,12 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
 // Limits of a project.
@@ -195,50 +192,4 @@ func (p *Project) validate() error {
 func validVersionID(id string) bool {
 	digest, err := hex.DecodeString(id)
 	return err == nil && len(digest) == 32 && strings.ToLower(id) == id
-}
-
-// ErrOrphanedObjects rejects a version that would not find the existing objects of a class.
-var ErrOrphanedObjects = errors.New("existing objects would become unreachable")
-
-// CheckMigrations verifies that existing objects stay reachable when the next bundle replaces the
-// current one. Each class must keep its object IDs, even if it is renamed, unless a new migration
-// deletes the class. A migration is new only if its tag is new. Editing an applied migration
-// therefore cannot rename or delete a class.
-func CheckMigrations(current, next *bundle.Bundle) error {
-	added := slices.DeleteFunc(slices.Clone(next.Migrations), func(m bundle.Migration) bool {
-		return slices.ContainsFunc(current.Migrations, func(applied bundle.Migration) bool { return applied.Tag == m.Tag })
-	})
-	before, after := current.IDNames(), next.IDNames()
-	for _, class := range current.Classes() {
-		if name, kept := migratedName(class, added); kept && after[name] != before[class] {
-			return fmt.Errorf("class %s: %w. Keep applied migrations unchanged, and add one with a new tag and "+
-				"renamed_classes or deleted_classes. To return to an earlier version, use 'holdfast rollback'", class, ErrOrphanedObjects)
-		}
-	}
-	return nil
-}
-
-// migratedName returns a class's name after the migrations. kept is false if they delete the class.
-func migratedName(class string, migrations []bundle.Migration) (name string, kept bool) {
-	for _, m := range migrations {
-		for _, rename := range m.Renamed {
-			if rename.From == class {
-				class = rename.To
-			}
-		}
-		if slices.Contains(m.Deleted, class) {
-			return "", false
-		}
-	}
-	return class, true
-}
-
-// CheckRollback is like [CheckMigrations], but also accepts a bundle whose migrations are a prefix
-// of the current bundle's migrations.
-func CheckRollback(current, next *bundle.Bundle) error {
-	n := len(next.Migrations)
-	if n == 0 || n <= len(current.Migrations) && reflect.DeepEqual(current.Migrations[:n], next.Migrations) {
-		return nil
-	}
-	return CheckMigrations(current, next)
 }
