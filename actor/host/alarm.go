@@ -138,10 +138,16 @@ func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err err
 	act.emitLocked(gatedOutput{ev: ev, send: done})
 }
 
+// alarmIndex is the part of the state store that the scheduler reads.
+type alarmIndex interface {
+	Alarm(object actor.ID) (record.Alarm, bool, error)
+	DueAlarms(shard uint32, until int64, limit int) (due []store.DueAlarm, next int64, err error)
+}
+
 // alarmScheduler fires the alarms of the shards that this node owns.
 type alarmScheduler struct {
 	// Immutable.
-	store   *store.Store
+	store   alarmIndex
 	shardOf func(actor.ID) uint32
 	log     *slog.Logger
 	timer   *schedule.ShardTimer
@@ -150,6 +156,10 @@ type alarmScheduler struct {
 	// deferred is called when a run fails for a reason outside the object's code.
 	deferred func()
 
+	// waiting holds the rest of each shard's last scan, for which there was no free slot. It is owned
+	// by the timer's goroutine.
+	waiting map[uint32][]store.DueAlarm
+
 	mu      sync.Mutex             // guards the following fields
 	running map[actor.ID]struct{}  // at most maxAlarmRuns
 	backoff map[actor.ID]time.Time // earliest next attempt after an error
@@ -157,6 +167,7 @@ type alarmScheduler struct {
 }
 
 func (c *alarmScheduler) start() {
+	c.waiting = make(map[uint32][]store.DueAlarm)
 	c.running = make(map[actor.ID]struct{})
 	c.backoff = make(map[actor.ID]time.Time)
 	c.starved = make(map[uint32]struct{})
@@ -209,15 +220,27 @@ func (c *alarmScheduler) expireBackoffs(now time.Time) (busy int) {
 	return len(c.running) + len(c.backoff)
 }
 
+// fire starts a shard's due alarms while there are free slots. It scans the index only when the
+// result of the previous scan is used up. A scan has to skip the deleted entries of all recent
+// alarms, so one scan per free slot would take quadratic time when many alarms are due at once.
 func (c *alarmScheduler) fire(shard uint32, ms int64, limit int) {
-	due, next, err := c.store.DueAlarms(shard, ms, limit)
-	if err != nil {
-		c.log.Error("could not read due alarms", "shard", shard, "error", err)
-		next = ms + transientRetryDelay.Milliseconds()
+	due, stale := c.waiting[shard]
+	delete(c.waiting, shard)
+	next := ms // scan again after the waiting alarms
+	if !stale {
+		var err error
+		if due, next, err = c.store.DueAlarms(shard, ms, limit); err != nil {
+			c.log.Error("could not read due alarms", "shard", shard, "error", err)
+			next = ms + transientRetryDelay.Milliseconds()
+		}
 	}
-	for _, alarm := range due {
+	for i, alarm := range due {
+		if stale && !c.stillDue(alarm.Object, ms) {
+			continue
+		}
 		start, room := c.reserve(shard, alarm.Object)
 		if !room {
+			c.waiting[shard] = due[i:]
 			return
 		}
 		if start {
@@ -229,8 +252,15 @@ func (c *alarmScheduler) fire(shard uint32, ms int64, limit int) {
 	}
 }
 
+// stillDue avoids activating an object whose alarm has changed since the scan. After a read error,
+// the alarm is left to the next scan.
+func (c *alarmScheduler) stillDue(object actor.ID, ms int64) bool {
+	alarm, ok, err := c.store.Alarm(object)
+	return err == nil && ok && alarm.Due <= ms
+}
+
 // reserve claims a slot for an alarm run, unless the object's alarm is already running or waiting
-// for a retry. If there is no room, the shard is scanned again when any run ends.
+// for a retry. If there is no room, the shard is due again when any run ends.
 func (c *alarmScheduler) reserve(shard uint32, object actor.ID) (start, room bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

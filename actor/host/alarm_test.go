@@ -510,6 +510,60 @@ func TestManyAlarmsAtOnce(t *testing.T) {
 	})
 }
 
+// While alarms wait for a slot, the scheduler does not scan the index again for each free slot. It
+// also does not activate an object whose alarm was moved while it waited.
+func TestAlarmBacklog(t *testing.T) {
+	const objects, maxRunning = 600, 256
+	var started, activated atomic.Int64
+	var release chan struct{}
+	class := behavior{
+		serve: routes{"/set": setAlarm}.serve,
+		alarm: func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
+			started.Add(1)
+			return s.Outside(ctx, func(context.Context) error { <-release; return nil })
+		},
+	}.class()
+	construct := class.New
+	class.New = func(ctx context.Context, s actor.State) (http.Handler, error) {
+		activated.Add(1)
+		return construct(ctx, s)
+	}
+	inBubble(t, class, func(b *testNode) {
+		release = make(chan struct{})
+		defer close(release)
+		synctest.Wait()
+		scanned := b.Host.CountScannedAlarms()
+		set := func(from, to int, in string) {
+			for i := from; i < to; i++ {
+				b.MustCall(b.Target("Thing", fmt.Sprint(i)), "GET", "/set?in="+in, "")
+			}
+		}
+		set(0, maxRunning, "1s")
+		set(maxRunning, objects, "2s")
+		advance(2 * time.Second)
+		const moved = 50
+		set(objects-moved, objects, "24h")
+		advance(5 * time.Minute) // the waiting objects are evicted
+		activated.Store(0)
+		scanned.Store(0)
+		finish := func(n int) {
+			for range n {
+				release <- struct{}{}
+				synctest.Wait()
+			}
+		}
+		const first = 40
+		finish(first)
+		want(t, "alarms started", started.Load(), maxRunning+first)
+		if got := scanned.Load(); got > objects {
+			t.Errorf("%d alarms were read from the index to start %d, want at most %d", got, first, objects)
+		}
+		finish(objects - moved - first)
+		want(t, "alarms started in total", started.Load(), objects-moved)
+		want(t, "objects activated", activated.Load(), objects-moved-maxRunning)
+	})
+}
+
 func TestAlarmsThatCannotRunDoNotStarveOthers(t *testing.T) {
 	const gone = 1100 // above the concurrency limit in each shard
 	var d traceLog

@@ -1,8 +1,11 @@
 package host
 
 import (
+	"sync/atomic"
+
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
 // InjectBug enables an injected bug. The host must be idle.
@@ -15,6 +18,24 @@ func (h *Host) InjectBug(f fault.Fault) {
 // WrapCommitter wraps the committer. The host must be idle.
 func (h *Host) WrapCommitter(wrap func(Committer) Committer) {
 	h.committer.Committer = wrap(h.committer.Committer)
+}
+
+type countingAlarmIndex struct {
+	alarmIndex
+	scanned *atomic.Int64
+}
+
+func (c countingAlarmIndex) DueAlarms(shard uint32, until int64, limit int) ([]store.DueAlarm, int64, error) {
+	due, next, err := c.alarmIndex.DueAlarms(shard, until, limit)
+	c.scanned.Add(int64(len(due)))
+	return due, next, err
+}
+
+// CountScannedAlarms counts the alarms that the scheduler reads from the index. The host must be idle.
+func (h *Host) CountScannedAlarms() *atomic.Int64 {
+	scanned := new(atomic.Int64)
+	h.alarms.store = countingAlarmIndex{h.alarms.store, scanned}
+	return scanned
 }
 
 // State returns the state of an active object.
