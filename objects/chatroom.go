@@ -21,6 +21,11 @@ const (
 	// carry the history are replicated and retained until the gateway has received them.
 	maxPageBytes = 1 << 20
 	maxJoinBytes = 64 << 10
+
+	// A room with more than smallRoom sockets sends user_count at most once per countInterval.
+	// Otherwise filling a room of 10,000 would take 50 million frames.
+	smallRoom     = 100
+	countInterval = time.Second
 )
 
 // chatRoom is a WebSocket chat room. It keeps its last 1,000 messages for up to 7 days.
@@ -32,7 +37,8 @@ const (
 // preceding page.
 //
 // A client sends messages of type chat, typing and ping. It receives history (the last 10 messages,
-// up to 64 KiB), user_count, chat, typing and pong.
+// up to 64 KiB), user_count, chat, typing and pong. In a room of more than 100 sockets, user_count
+// is sent up to a second after a change, and then covers all changes so far.
 //
 // Storage: "message/<sequence number, 16 digits>" holds one message. The numbers have no gaps.
 type chatRoom struct {
@@ -40,6 +46,8 @@ type chatRoom struct {
 	storage actor.Storage
 	first   int64 // sequence number of the oldest message
 	next    int64 // sequence number of the next message
+
+	countScheduled bool // a timer will broadcast the user count
 }
 
 // chatMessage is a message in the format used for both storage and broadcasts.
@@ -193,18 +201,41 @@ func (c *chatRoom) join(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	return c.broadcastUserCount(ctx)
+	return c.userCountChanged(ctx)
 }
 
-func (c *chatRoom) broadcastUserCount(ctx context.Context) error {
+func (c *chatRoom) userCountChanged(ctx context.Context) error {
+	if c.countScheduled {
+		return nil
+	}
 	sockets, err := c.state.Sockets(ctx, "")
 	if err != nil {
 		return err
 	}
+	if len(sockets) <= smallRoom {
+		return c.broadcastUserCount(ctx, len(sockets))
+	}
+	timer, err := c.state.Pending(ctx)
+	if err != nil {
+		return err
+	}
+	c.countScheduled = true
+	time.AfterFunc(countInterval, func() {
+		timer.Resume(func(ctx context.Context) {
+			c.countScheduled = false
+			if sockets, err := c.state.Sockets(ctx, ""); err == nil {
+				_ = c.broadcastUserCount(ctx, len(sockets)) // the next change corrects a count that is not sent
+			}
+		})
+	})
+	return nil
+}
+
+func (c *chatRoom) broadcastUserCount(ctx context.Context, count int) error {
 	return broadcast(ctx, c.state, struct {
 		Type  string `json:"type"`
 		Count int    `json:"count"`
-	}{"user_count", len(sockets)})
+	}{"user_count", count})
 }
 
 // SocketMessage implements actor.SocketMessageHandler.
@@ -238,7 +269,7 @@ func (c *chatRoom) handle(ctx context.Context, socket actor.Socket, message acto
 
 // SocketClose implements actor.SocketCloseHandler.
 func (c *chatRoom) SocketClose(ctx context.Context, _ actor.Socket, _ actor.CloseInfo) error {
-	return c.broadcastUserCount(ctx)
+	return c.userCountChanged(ctx)
 }
 
 // Alarm deletes expired messages. A room with messages always has an alarm that fires by the time
