@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -62,6 +64,34 @@ func TestGatewayForgetsSockets(t *testing.T) {
 			t.Errorf("register after Close = %v, want %v", err, problem.ErrClosed)
 		}
 	})
+}
+
+// closingDispatcher responds with 101, but the socket is closed before FrameOpen arrives.
+type closingDispatcher struct {
+	closeRecorder
+	gateway *Gateway
+}
+
+func (d *closingDispatcher) Dispatch(w http.ResponseWriter, _ *http.Request, target record.Target, socket actor.SocketID) error {
+	d.gateway.Deliver(target.ID, record.SupersedeFrame(socket))
+	w.WriteHeader(http.StatusSwitchingProtocols)
+	return nil
+}
+
+func TestCloseDuringHandshakeIsNotAnInternalError(t *testing.T) {
+	g, err := New(7, Config{}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+	g.SetDispatcher(&closingDispatcher{gateway: g})
+	r := httptest.NewRequest(http.MethodGet, "/", nil)
+	r.Header.Set("Sec-Websocket-Version", "13")
+	r.Header.Set("Sec-Websocket-Key", "AAAAAAAAAAAAAAAAAAAAAA==")
+	err = g.Serve(&httpio.StatusWriter{ResponseWriter: httptest.NewRecorder()}, r, record.Target{}, "ChatRoom")
+	if !errors.Is(err, actor.ErrOutcomeUnknown) {
+		t.Errorf("Serve = %v, want %v", err, actor.ErrOutcomeUnknown)
+	}
 }
 
 // slowConn is a connection whose Close blocks on the client, as a TLS connection's Close can.

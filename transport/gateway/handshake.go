@@ -56,7 +56,7 @@ func (g *Gateway) Serve(a *httpio.StatusWriter, r *http.Request, target record.T
 	case err != nil || !a.Upgraded:
 		return err
 	case !s.accepted():
-		return problem.ErrNotOpened
+		return s.notOpened()
 	}
 	connected, err = g.upgrade(a, r, s)
 	return err
@@ -218,8 +218,10 @@ func (g *Gateway) ServeMiddleware(a *httpio.StatusWriter, r *http.Request, middl
 	switch {
 	case !a.Upgraded:
 		return nil
-	case s == nil || !s.accepted():
+	case s == nil:
 		return problem.ErrNotOpened
+	case !s.accepted():
+		return s.notOpened()
 	}
 	var err error
 	connected, err = g.upgrade(a, r, s)

@@ -80,6 +80,15 @@ func (s *socket) accepted() bool {
 	return s.member != nil
 }
 
+// notOpened returns the error for a 101 response without FrameOpen. If the socket was closed first,
+// for example because its session was resumed elsewhere, the class is not at fault.
+func (s *socket) notOpened() error {
+	if _, closed := s.closeState(); closed {
+		return fmt.Errorf("%w: the socket was closed during its handshake", actor.ErrOutcomeUnknown)
+	}
+	return problem.ErrNotOpened
+}
+
 // connect gives a pending socket its connection and starts its reader.
 func (s *socket) connect(ws *websocket.Conn, conn net.Conn) {
 	s.mu.Lock()
