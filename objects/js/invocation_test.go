@@ -296,11 +296,14 @@ func TestTransactionStartsOperation(t *testing.T) {
 		"nested":                {`storage.transaction(() => { debit(); storage.transactionSync(() => void start()); credit() })`, "credit=1 debit=1", true},
 		"rolled back":           {`(credit(), storage.transaction(() => { debit(); start(); throw 1 }).catch(failed))`, "credit=1 failed=1", true},
 		"abandoned":             {`storage.transaction(async () => { debit(); await start(); credit() }).catch(failed)`, "failed=1", false},
-		"failed commit": {`(async () => storage.transactionSync(() => { debit(); start().catch(() => {}); storage.sql.exec(
+		"failed commit": {
+			`(async () => storage.transactionSync(() => { debit(); start().catch(() => {}); storage.sql.exec(
 			"CREATE TABLE t (id PRIMARY KEY, p REFERENCES t DEFERRABLE INITIALLY DEFERRED); INSERT INTO t VALUES (1, 2)") }))().catch(failed)`,
-			"failed=1", false},
-		"outer abandoned": {`storage.transaction(async () => { debit(); await storage.transactionSync(start); credit() }).catch(failed)`,
-			"failed=1", false},
+			"failed=1", false,
+		},
+		"outer abandoned": {
+			`storage.transaction(async () => { debit(); await storage.transactionSync(start); credit() }).catch(failed)`, "failed=1", false,
+		},
 		"inner abandoned": {`storage.transaction(async () => { debit(); start(); await storage.transaction(start).catch(failed) })`, "debit=1 failed=1", true},
 	}
 	for operation, start := range map[string]string{
