@@ -126,6 +126,7 @@ func (n *Node) newSharedResources() *group.SharedResources {
 		Budget: group.NewInflightBudget(n.cfg.Limits.InFlightBytes), Timeout: time.Duration(n.table.HeartbeatMS) * time.Millisecond,
 		Events: n.cfg.Events.Events, Log: n.cfg.Log, Faults: n.cfg.faults, SnapshotEntries: n.cfg.snapshotEntries,
 	}
+	h.Rounds = group.NewRoundScheduler()
 	h.Snapshots = group.NewSnapshotter(len(n.table.Shards))
 	h.Elections = group.NewElectionTrigger(h.Timeout, n.replicas.all)
 	return h
@@ -332,6 +333,7 @@ func (n *Node) Close() error {
 		n.host.Elections.Close()
 		n.host.Snapshots.Close()
 		n.replicas.close()
+		n.host.Rounds.Close()
 	}
 	if n.control != nil {
 		errs = append(errs, n.control.Close())

@@ -80,7 +80,7 @@ func (tr *leaselessShard) open(id replica.ID, all raft.Configuration, f fault.Se
 	state := batchlist.Open(tr.t, fs, "state")
 	host := &SharedResources{
 		DB: db, Spool: spool.New(fs, "/", nil), State: state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
-		Timeout: raftlib.DefaultHeartbeatTimeout, Log: log, Faults: f,
+		Rounds: newTestRounds(tr.t), Timeout: raftlib.DefaultHeartbeatTimeout, Log: log, Faults: f,
 	}
 	g, err := host.Open(Config{Me: id, Transport: tr.transports[len(tr.groups)], Bootstrap: all})
 	if err != nil {

@@ -49,6 +49,7 @@ type SharedResources struct {
 	State     StateMachine
 	Space     DiskSpace
 	Budget    *InflightBudget
+	Rounds    *RoundScheduler
 	Snapshots *Snapshotter     // nil disables snapshots
 	Elections *ElectionTrigger // nil leaves election timing to Raft
 	Timeout   time.Duration    // heartbeat timeout
@@ -84,7 +85,7 @@ func (h *SharedResources) Open(cfg Config) (*Group, error) {
 		shard: cfg.Shard, me: cfg.Me, events: &events, log: h.Log.With("shard", cfg.Shard),
 		health: newReplicaHealth(), members: newMembership(cfg.Me.ServerID(), h.Elections.Wake),
 	}
-	g.proposals = newProposalPipeline(h.Budget, h.Space, func() bool { return g.members.current().Alone },
+	g.proposals = newProposalPipeline(h.Budget, h.Space, h.Rounds, func() bool { return g.members.current().Alone },
 		func(batches, batchBytes int, latency time.Duration, err error) {
 			events.EntryResolved(cfg.Shard, batches, batchBytes, latency, err)
 		})

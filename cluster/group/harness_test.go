@@ -48,6 +48,7 @@ type testNode struct {
 	state     *batchlist.State
 	group     atomic.Pointer[Group] // from the latest start; closed while the node is stopped
 
+	rounds    *RoundScheduler
 	snapshots *Snapshotter
 	elections *ElectionTrigger
 	running   atomic.Bool
@@ -123,6 +124,7 @@ func (q *testShard) tryRun(i int, first raft.Configuration) (err error) {
 		Clock: q.clock, Stalled: n.stalled, Log: log, Faults: q.faults,
 	})
 	n.group.Store(nil)
+	n.rounds = NewRoundScheduler()
 	n.snapshots = NewSnapshotter(1)
 	n.elections = NewElectionTrigger(raftlib.DefaultHeartbeatTimeout, n.groups)
 	n.opened = true
@@ -142,7 +144,7 @@ func (n *testNode) open(q *testShard, first raft.Configuration) (err error) {
 	host := &SharedResources{
 		DB: n.db, Spool: spool.New(n.fs, "snapshots", nil), State: n.state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
 		Snapshots: n.snapshots, Elections: n.elections, Timeout: raftlib.DefaultHeartbeatTimeout, SnapshotEntries: q.snapshotEntries,
-		Log: slog.New(slog.DiscardHandler), Faults: q.faults,
+		Rounds: n.rounds, Log: slog.New(slog.DiscardHandler), Faults: q.faults,
 	}
 	_, err = host.Open(Config{Me: n.id, Transport: n.transport, Bootstrap: first, Opened: n.group.Store, wrap: q.wrap})
 	return err
@@ -179,6 +181,7 @@ func (q *testShard) stop(i int) {
 	if g := n.group.Load(); g != nil {
 		g.Close()
 	}
+	n.rounds.Close()
 	if err := errors.Join(append(errs, n.db.Close())...); err != nil {
 		q.t.Error(err)
 	}

@@ -45,6 +45,7 @@ type inflightEntry struct {
 	bytes     int // total size of the batches
 	future    raft.ApplyFuture
 	start     time.Time
+	round     uint64 // see RoundScheduler.add
 }
 
 // proposalQueue holds the waiting proposals and in-flight entries of one epoch, oldest first. It is
@@ -64,11 +65,14 @@ func (q *proposalQueue) ready(alone bool) bool {
 	case len(q.waiting) == 0 || n >= maxInflight:
 		return false
 	case alone:
-		return n == 0 || q.waitingBytes >= maxEntryBytes
+		return n == 0 || q.full()
 	default:
 		return true
 	}
 }
+
+// full reports whether the waiting proposals fill an entry.
+func (q *proposalQueue) full() bool { return q.waitingBytes >= maxEntryBytes }
 
 func (q *proposalQueue) bytes() int { return q.waitingBytes + q.inflightBytes }
 

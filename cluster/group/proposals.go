@@ -31,6 +31,7 @@ type proposalPipeline struct {
 	raft       proposer
 	budget     *InflightBudget
 	space      DiskSpace
+	rounds     *RoundScheduler
 	alone      func() bool // reports whether this replica is the only voter
 	onResolved func(batches, batchBytes int, latency time.Duration, err error)
 	broken     chan struct{} // capacity 1; signaled when an entry fails or the replica stops
@@ -40,13 +41,14 @@ type proposalPipeline struct {
 	own      ownershipState
 	queue    proposalQueue
 	watching bool // the watch timer is running
+	deferred bool // waiting for the next round
 }
 
-func newProposalPipeline(budget *InflightBudget, space DiskSpace, alone func() bool,
+func newProposalPipeline(budget *InflightBudget, space DiskSpace, rounds *RoundScheduler, alone func() bool,
 	onResolved func(int, int, time.Duration, error),
 ) *proposalPipeline {
 	p := &proposalPipeline{
-		budget: budget, space: space, alone: alone, onResolved: onResolved,
+		budget: budget, space: space, rounds: rounds, alone: alone, onResolved: onResolved,
 		broken: make(chan struct{}, 1), watch: time.NewTimer(time.Hour),
 	}
 	p.watch.Stop()
@@ -110,28 +112,51 @@ func (p *proposalPipeline) enqueue(epoch uint64, next proposal) error {
 	return nil
 }
 
-// submitLocked passes waiting proposals to Raft. It runs on the goroutine that proposes or applies,
-// because a dedicated goroutine would add two context switches to every write. raft.Apply does not
-// block, since its channel holds far more than maxInflight entries.
+// submitLocked passes waiting proposals to Raft, or leaves them for the next round. A full entry
+// gains nothing by waiting, and an epoch that is ending must not wait.
 func (p *proposalPipeline) submitLocked() {
 	for p.queue.ready(p.alone()) {
-		gathered, bytes := p.queue.gather()
-		data := make([]byte, 0, entryOverhead+len(gathered)*batchOverhead+bytes)
-		batches := countBatches(gathered)
-		data = appendBatchesHeader(data, p.own.term, p.own.epoch, p.own.nextSeq, batches)
-		for _, next := range gathered {
-			if !next.isProof {
-				data = codec.AppendBytes(data, next.batch)
-			}
+		if !p.queue.full() && !p.own.closing && (p.deferred || !p.rounds.join(p)) {
+			p.deferred = true
+			return
 		}
-		f := &inflightEntry{seq: p.own.nextSeq, proposals: gathered, batches: batches, bytes: bytes, start: time.Now()}
-		f.future = p.raft.Apply(data, 0)
-		p.own.nextSeq++
-		p.queue.addInflight(f)
-		if !p.watching {
-			p.watching = true
-			p.watch.Reset(watchPeriod)
+		p.submitEntryLocked()
+	}
+}
+
+// submitInRound implements roundMember.
+func (p *proposalPipeline) submitInRound() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.deferred = false
+	if !p.own.lost && p.queue.ready(p.alone()) {
+		p.submitEntryLocked()
+		p.submitLocked()
+	}
+}
+
+// submitEntryLocked passes one entry to Raft. raft.Apply does not block, since its channel holds
+// far more than maxInflight entries.
+func (p *proposalPipeline) submitEntryLocked() {
+	gathered, bytes := p.queue.gather()
+	data := make([]byte, 0, entryOverhead+len(gathered)*batchOverhead+bytes)
+	batches := countBatches(gathered)
+	data = appendBatchesHeader(data, p.own.term, p.own.epoch, p.own.nextSeq, batches)
+	for _, next := range gathered {
+		if !next.isProof {
+			data = codec.AppendBytes(data, next.batch)
 		}
+	}
+	f := &inflightEntry{
+		seq: p.own.nextSeq, proposals: gathered, batches: batches, bytes: bytes, start: time.Now(),
+		round: p.rounds.add(len(gathered)),
+	}
+	f.future = p.raft.Apply(data, 0)
+	p.own.nextSeq++
+	p.queue.addInflight(f)
+	if !p.watching {
+		p.watching = true
+		p.watch.Reset(watchPeriod)
 	}
 }
 
@@ -165,6 +190,7 @@ func (p *proposalPipeline) applied(e entry, o applyResult) {
 // resolve completes the proposals of an entry that has been removed from the queue.
 func (p *proposalPipeline) resolve(f *inflightEntry, err error) {
 	p.budget.release(f.bytes)
+	p.rounds.resolved(f.round, len(f.proposals))
 	p.onResolved(f.batches, f.bytes, time.Since(f.start), err)
 	for _, next := range f.proposals {
 		next.done(err)
@@ -212,6 +238,9 @@ func (p *proposalPipeline) end(drain bool, failure func() error) (epoch uint64) 
 	if drain {
 		p.mu.Lock()
 		p.own.closing = true
+		if !p.own.lost {
+			p.submitLocked()
+		}
 		p.mu.Unlock()
 		p.drain(failure)
 	}

@@ -37,8 +37,9 @@ func (f fakeFuture) Response() any { return resultApplied }
 func (f fakeFuture) Index() uint64 { return f.index }
 
 // newTestPipeline returns a pipeline with an open epoch, and its fakeProposer.
-func newTestPipeline(alone bool) (*proposalPipeline, *fakeProposer) {
-	p := newProposalPipeline(NewInflightBudget(1<<30), unlimitedSpace{}, func() bool { return alone }, func(int, int, time.Duration, error) {})
+func newTestPipeline(rounds *RoundScheduler, alone bool) (*proposalPipeline, *fakeProposer) {
+	p := newProposalPipeline(NewInflightBudget(1<<30), unlimitedSpace{}, rounds, func() bool { return alone },
+		func(int, int, time.Duration, error) {})
 	log := &fakeProposer{}
 	p.raft = log
 	p.open(3)
@@ -50,7 +51,7 @@ func noFailure() error { return nil }
 // Entries carry the epoch and are numbered from 1. A sole voter accumulates batches while an entry
 // is in flight. Each batch is resolved once.
 func TestProposalsInOrder(t *testing.T) {
-	p, log := newTestPipeline(true)
+	p, log := newTestPipeline(newTestRounds(t), true)
 	epoch, err := p.ownership()
 	if err != nil || epoch != 1 {
 		t.Fatalf("ownership = %d, %v, want that of the Open entry", epoch, err)
@@ -82,7 +83,7 @@ func TestProposalsInOrder(t *testing.T) {
 // After an entry is rejected, the pipeline accepts no more proposals in that epoch and wakes the
 // leader loop.
 func TestProposalsAfterALoss(t *testing.T) {
-	p, log := newTestPipeline(true)
+	p, log := newTestPipeline(newTestRounds(t), true)
 	results := make(chan error, 2)
 	done := func(err error) { results <- err }
 	for range 2 {
@@ -125,7 +126,7 @@ func TestProposalsResolvedAtEpochEnd(t *testing.T) {
 		{nil, nil, errStopped},
 		{nil, broken, broken},
 	} {
-		p, log := newTestPipeline(false)
+		p, log := newTestPipeline(newTestRounds(t), false)
 		log.err = tt.future
 		results := make(chan error, 1)
 		if err := p.enqueue(1, proposal{batch: []byte("x"), done: func(err error) { results <- err }}); err != nil {

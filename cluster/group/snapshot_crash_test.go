@@ -191,7 +191,7 @@ func (r *installRun) verifyRecovery(t *testing.T, fs vfs.FS, done bool) error {
 	defer n.close(t)
 	host := &SharedResources{
 		DB: n.db, Spool: n.snapshots.spool, State: n.state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
-		Timeout: raftlib.DefaultHeartbeatTimeout, Log: slog.New(slog.DiscardHandler),
+		Rounds: newTestRounds(t), Timeout: raftlib.DefaultHeartbeatTimeout, Log: slog.New(slog.DiscardHandler),
 	}
 	g, err := host.Open(Config{Me: installMe(), Transport: raftnet.SoloTransport{Address: "b"}})
 	if err != nil {

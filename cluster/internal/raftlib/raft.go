@@ -137,8 +137,9 @@ const (
 	// commitTimeout only affects how soon an idle follower learns the commit index. Raft's default
 	// doubles the CPU usage of idle groups.
 	commitTimeout = time.Second
-	// maxAppendEntries limits both the entries per append and Raft's proposal queue.
-	maxAppendEntries = 256
+	// maxAppendEntries limits both the entries per append and Raft's proposal queue. Raft
+	// allocates a slice of this capacity for every append and every commit.
+	maxAppendEntries = 64
 )
 
 // Keys under which Raft stores a vote.

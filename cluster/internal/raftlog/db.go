@@ -47,6 +47,7 @@ type DB struct {
 	fatal  func(error)
 	faults fault.Set
 
+	entries groupCommitter
 	writes  stallDetector
 	closing sync.RWMutex // read-locked by callers that may race with Close
 	closed  bool         // guarded by closing

@@ -9,7 +9,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -17,7 +16,7 @@ import (
 var errLogClosed = errors.New("cluster: the log database is closed")
 
 // Log is one replica's raft.LogStore and raft.StableStore. Entries, terms and votes are durable
-// when the write returns. Concurrent writes of different groups share a sync.
+// when the write returns. Concurrent writes of different groups share a write and a sync.
 type Log struct {
 	stableStore // terms and votes
 
@@ -152,25 +151,11 @@ func (g *Log) StoreLogs(logs []*raft.Log) error {
 	}
 	start := time.Now()
 	bytes := 0
-	batch := g.db.db.NewBatch()
 	for _, l := range logs {
-		if err := g.addRecord(batch, l); err != nil {
-			return g.db.check(errors.Join(err, batch.Close()))
-		}
 		bytes += len(l.Data)
 	}
-	durable := pebble.Sync
-	if g.db.faults.Has(fault.AckBeforeSync) {
-		durable = pebble.NoSync
-	}
-	write := g.db.writes.begin()
-	err := batch.Commit(durable)
-	g.db.writes.end(write)
-	if err := g.db.check(err); err != nil {
-		return errors.Join(err, batch.Close())
-	}
-	if err := batch.Close(); err != nil {
-		return fmt.Errorf("cluster: store log entries: %w", err)
+	if err := g.db.entries.store(g.db, logPart{keys: g.keys, logs: logs}, bytes); err != nil {
+		return err
 	}
 	g.mu.Lock()
 	g.cache.stored(logs)
@@ -193,16 +178,6 @@ func (g *Log) checkNext(logs []*raft.Log) error {
 		}
 	}
 	return nil
-}
-
-// addRecord writes a record straight into the batch's buffer.
-func (g *Log) addRecord(batch *pebble.Batch, l *raft.Log) error {
-	var head [recordOverhead]byte
-	record := appendRecord(head[:0], &raft.Log{Type: l.Type, Term: l.Term, AppendedAt: l.AppendedAt, Extensions: l.Extensions})
-	op := batch.SetDeferred(g.keys.entryBytes(), len(record)+len(l.Data))
-	g.keys.putEntry(op.Key, l.Index)
-	copy(op.Value[copy(op.Value, record):], l.Data)
-	return op.Finish()
 }
 
 // DeleteRange implements raft.LogStore. The inclusive range must be a prefix or suffix of the log.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -263,6 +264,9 @@ func (a *inboundConn) end() {
 func (a *inboundConn) write() {
 	var buf []byte
 	for range a.wake {
+		if a.hello.Kind == wire.ConnAppends {
+			runtime.Gosched() // let the other groups that shared the sync queue their responses
+		}
 		a.mu.Lock()
 		buf, a.unwritten = a.unwritten, buf[:0]
 		ended := a.ended

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -71,6 +72,9 @@ func (c *outboundConn) send(ctx context.Context) {
 		if len(buf) == 0 {
 			select {
 			case <-c.link.wake:
+				if c.link.kind == wire.ConnAppends {
+					runtime.Gosched() // let the other groups of the round queue their appends
+				}
 			case <-c.gone:
 				return
 			case <-ctx.Done():
