@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 	"github.com/holdfast-dev/holdfast/cluster/internal/disk"
 	"github.com/holdfast-dev/holdfast/cluster/internal/gossip"
+	"github.com/holdfast-dev/holdfast/cluster/internal/overload"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
@@ -39,6 +40,7 @@ type Node struct {
 	owners   *OwnerLocator
 	peers    *peerNetwork // nil on a standalone node
 	rpc      *rpcHandler
+	load     *overload.Monitor
 
 	controllers atomic.Pointer[reconcileLoops] // nil before Start and on a standalone node
 
@@ -68,7 +70,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, dir: dir}
+	n := &Node{cfg: cfg, dir: dir, load: new(overload.Monitor)}
 	n.rpc = &rpcHandler{level: cfg.FeatureLevel, view: n.localView}
 	n.owners = newOwners(n.Name(), n.rpc.clusterSize)
 	changed := cfg.Events.OwnershipChanged
@@ -93,8 +95,8 @@ func (n *Node) open(ctx context.Context) (err error) {
 		return err
 	}
 	n.db, err = raftlog.Open(raftlog.Config{
-		Files: n.cfg.Limits.LogFiles,
-		FS:    n.cfg.FS, Path: n.dir.Join(datadir.LogDir), Directory: n.dir.ID(), Create: isNew,
+		Files: n.cfg.Limits.LogFiles, Load: n.load,
+		FS: n.cfg.FS, Path: n.dir.Join(datadir.LogDir), Directory: n.dir.ID(), Create: isNew,
 		Log: n.cfg.Log, Stored: n.cfg.Events.LogStored, Fatal: n.cfg.Fatal, Faults: n.cfg.faults,
 	})
 	if err != nil {
@@ -124,7 +126,7 @@ func (n *Node) newSharedResources() *group.SharedResources {
 	h := &group.SharedResources{
 		DB: n.db, Spool: spool.New(n.cfg.FS, n.dir.Join(datadir.SnapshotDir), n.space), Space: n.space,
 		Budget: group.NewInflightBudget(n.cfg.Limits.InFlightBytes), Timeout: time.Duration(n.table.HeartbeatMS) * time.Millisecond,
-		Events: n.cfg.Events.Events, Log: n.cfg.Log, Faults: n.cfg.faults, SnapshotEntries: n.cfg.snapshotEntries,
+		Events: n.cfg.Events.Events, Log: n.cfg.Log, Faults: n.cfg.faults, SnapshotEntries: n.cfg.snapshotEntries, Load: n.load,
 	}
 	h.Rounds = group.NewRoundScheduler()
 	h.Snapshots = group.NewSnapshotter(len(n.table.Shards))
@@ -370,7 +372,7 @@ func (n *Node) openControl(ctx context.Context) error {
 		var err error
 		n.peers, err = openPeers(peersConfig{
 			network: n.cfg.Network, dir: n.dir, start: n.start, hints: n.owners.hints, timeout: timeout, clock: n.cfg.Clock,
-			changed: n.onMembersChanged, stalled: n.isStalled, rpc: n.rpc, events: &n.cfg.Events,
+			changed: n.onMembersChanged, stalled: n.isStalled, load: n.load, rpc: n.rpc, events: &n.cfg.Events,
 			log: n.cfg.Log, faults: n.cfg.faults,
 		})
 		if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 	"github.com/holdfast-dev/holdfast/cluster/internal/gossip"
+	"github.com/holdfast-dev/holdfast/cluster/internal/overload"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
@@ -52,6 +53,7 @@ type peersConfig struct {
 	clock   func() time.Duration
 	changed func() // called when membership changes; must not block
 	stalled func(wire.GroupID) bool
+	load    *overload.Monitor
 	rpc     *rpcHandler
 	events  *Events
 	log     *slog.Logger
@@ -172,7 +174,7 @@ func (p *peerNetwork) saveAddressesLoop(ctx context.Context) {
 func (p *peerNetwork) newMux(timeout time.Duration) *raftnet.Mux {
 	return raftnet.New(raftnet.Config{
 		Node: p.cfg.dir.Name(), Directory: p.cfg.dir.ID(), Timeout: timeout, Dial: p.dial, Clock: p.cfg.clock,
-		Stalled: p.cfg.stalled, Declines: p.cfg.rpc.draining.Load, Handler: serveRPC(p.handle),
+		Stalled: p.cfg.stalled, Load: p.cfg.load, Declines: p.cfg.rpc.draining.Load, Handler: serveRPC(p.handle),
 		SnapshotSent: p.cfg.events.SnapshotSent, Log: p.cfg.log, Faults: p.cfg.faults,
 	})
 }

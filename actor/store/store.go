@@ -124,10 +124,9 @@ func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
 	if cfg.Files > 0 {
 		opts.MaxOpenFiles = cfg.Files
 	}
-	if cfg.FS != vfs.Default {
-		// The default scheduler ticks ten times a second, which slows tests in virtual time.
-		opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
-	}
+	// The default scheduler ticks ten times a second, which keeps an idle node busy. This one checks
+	// the concurrency limit after every flush and compaction, which is when the limit can change.
+	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)
 	}

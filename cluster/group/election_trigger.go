@@ -17,7 +17,7 @@ const (
 	// maxChecksPerTimeout limits how often the trigger's timer fires per heartbeat timeout.
 	maxChecksPerTimeout = 50
 	// rechecksPerTimeout is the number of checks per heartbeat timeout for a replica that has no
-	// deadline to wait for: a leader, a candidate, or a follower whose deadline has passed.
+	// deadline to wait for: a candidate, or a follower whose deadline has passed.
 	rechecksPerTimeout = 10
 )
 
@@ -130,7 +130,9 @@ func (e *electionTimer) check(now time.Time) (next time.Time, again bool) {
 	if !e.members.current().Peers || e.health.failed() != nil || e.disabled {
 		return time.Time{}, false
 	}
-	if e.raft.State() != raft.Follower {
+	if state := e.raft.State(); state == raft.Leader {
+		return now.Add(e.timeout), true // a leader that steps down waits a full timeout too
+	} else if state != raft.Follower {
 		return now.Add(e.timeout / rechecksPerTimeout), true
 	}
 	// A replica that has just started waits a full timeout to hear from a leader.

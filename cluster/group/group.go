@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/overload"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
@@ -30,6 +31,7 @@ type Group struct {
 	lead   *leaseAndFollowerView
 	fsm    *shardFSM
 	events *Events
+	load   *overload.Monitor
 	log    *slog.Logger
 
 	health    *replicaHealth
@@ -50,9 +52,10 @@ type SharedResources struct {
 	Space     DiskSpace
 	Budget    *InflightBudget
 	Rounds    *RoundScheduler
-	Snapshots *Snapshotter     // nil disables snapshots
-	Elections *ElectionTrigger // nil leaves election timing to Raft
-	Timeout   time.Duration    // heartbeat timeout
+	Snapshots *Snapshotter      // nil disables snapshots
+	Elections *ElectionTrigger  // nil leaves election timing to Raft
+	Load      *overload.Monitor // nil ignores CPU overload when detecting stalls
+	Timeout   time.Duration     // heartbeat timeout
 	Events    Events
 	Log       *slog.Logger
 	Faults    fault.Set
@@ -82,7 +85,7 @@ func (h *SharedResources) Open(cfg Config) (*Group, error) {
 	}
 	events := h.Events.WithDefaults()
 	g := &Group{
-		shard: cfg.Shard, me: cfg.Me, events: &events, log: h.Log.With("shard", cfg.Shard),
+		shard: cfg.Shard, me: cfg.Me, events: &events, load: h.Load, log: h.Log.With("shard", cfg.Shard),
 		health: newReplicaHealth(), members: newMembership(cfg.Me.ServerID(), h.Elections.Wake),
 	}
 	g.proposals = newProposalPipeline(h.Budget, h.Space, h.Rounds, func() bool { return g.members.current().Alone },
@@ -328,7 +331,7 @@ func (g *Group) Status() Status {
 	s := Status{
 		Shard: g.shard, Term: g.raft.CurrentTerm(), State: g.raft.State().String(), LastIndex: g.raft.LastIndex(),
 		AppliedIndex: g.fsm.position.Load(), SnapshotIndex: g.compactor.newest.Load(), Stopped: g.health.failed(),
-		Stalled: g.fsm.busy.exceeds(applyStall), InFlightBytes: g.proposals.bytes(),
+		Stalled: g.applyStalled(), InFlightBytes: g.proposals.bytes(),
 		DispatchedIndex: g.raft.AppliedIndex(), CommitIndex: g.raft.CommitIndex(),
 	}
 	s.FirstIndex, _ = g.compactor.snapshots.log.Bounds()
@@ -345,7 +348,11 @@ func (g *Group) Failed() error { return g.health.failed() }
 // Stalled reports whether the state machine is stuck or has failed. Raft keeps sending heartbeats
 // in both cases, so the transport must suppress the heartbeats to let another replica take over.
 // Stalled takes no lock.
-func (g *Group) Stalled() bool { return g.health.failed() != nil || g.fsm.busy.exceeds(applyStall) }
+func (g *Group) Stalled() bool { return g.health.failed() != nil || g.applyStalled() }
+
+func (g *Group) applyStalled() bool {
+	return g.fsm.busy.exceeds(applyStall) && g.fsm.busy.exceeds(applyStall+g.load.Grace())
+}
 
 // Leader returns the node that leads the group, as far as this replica knows, or "".
 func (g *Group) Leader() string {

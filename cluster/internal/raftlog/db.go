@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/overload"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -46,6 +47,7 @@ type DB struct {
 	stored func(entries, bytes int, latency time.Duration)
 	fatal  func(error)
 	faults fault.Set
+	load   *overload.Monitor
 
 	entries groupCommitter
 	writes  stallDetector
@@ -71,7 +73,8 @@ type Config struct {
 	Stored func(entries, bytes int, latency time.Duration)
 	Fatal  func(error) // does not return
 	Faults fault.Set
-	Files  int // approximate limit on open files; 0 selects the default
+	Load   *overload.Monitor // extends StallLimit under CPU overload; may be nil
+	Files  int               // approximate limit on open files; 0 selects the default
 }
 
 // Open opens the database. It fails if the database is corrupt, has another format version, or
@@ -92,11 +95,9 @@ func Open(cfg Config) (*DB, error) {
 	if cfg.Files > 0 {
 		opts.MaxOpenFiles = cfg.Files
 	}
-	if cfg.FS != vfs.Default {
-		// The default scheduler ticks ten times per second to notice a changed concurrency limit,
-		// which slows tests in virtual time. The limit never changes here.
-		opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
-	}
+	// The default scheduler ticks ten times per second to notice a changed concurrency limit, which
+	// keeps an idle node busy. The limit never changes here.
+	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	db, err := pebble.Open(cfg.Path, opts)
 	if errors.Is(err, pebble.ErrDBDoesNotExist) {
@@ -109,7 +110,7 @@ func Open(cfg Config) (*DB, error) {
 	if cfg.Stored == nil {
 		cfg.Stored = func(int, int, time.Duration) {}
 	}
-	d := &DB{db: db, path: cfg.Path, stored: cfg.Stored, fatal: cfg.Fatal, faults: cfg.Faults}
+	d := &DB{db: db, path: cfg.Path, stored: cfg.Stored, fatal: cfg.Fatal, faults: cfg.Faults, load: cfg.Load}
 	if err := d.checkMeta(cfg.Directory, cfg.Create); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
@@ -198,9 +199,11 @@ func (d *DB) DiskBytes() uint64 {
 // StallLimit is how long a write may take before the database counts as stalled.
 const StallLimit = 500 * time.Millisecond
 
-// Stalled reports whether a write has been in progress for longer than StallLimit. It takes no
-// lock.
-func (d *DB) Stalled() bool { return d.writes.stalled(StallLimit) }
+// Stalled reports whether a write has been in progress for longer than StallLimit, not counting
+// the time that it may have waited for a processor. It takes no lock.
+func (d *DB) Stalled() bool {
+	return d.writes.stalled(StallLimit) && d.writes.stalled(StallLimit+d.load.Grace())
+}
 
 // SimulateStall registers a write that stays in progress until end is called. It is for tests.
 func (d *DB) SimulateStall() (end func()) {

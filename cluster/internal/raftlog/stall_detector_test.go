@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/cluster/internal/overload"
 )
 
 // The detector measures the age of the oldest unfinished write, even if writes finish out of order.
@@ -33,5 +35,21 @@ func TestStallDetector(t *testing.T) {
 		check("all are over", false)
 		time.Sleep(time.Hour)
 		check("an hour later", false)
+	})
+}
+
+func TestOverloadExtendsStallLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &DB{load: new(overload.Monitor)}
+		db.load.Probe(func(func()) {}) // a run queue that does not move
+		defer db.SimulateStall()()
+		time.Sleep(StallLimit + overload.MaxGrace)
+		if db.Stalled() {
+			t.Error("Stalled() = true while overload explains the delay")
+		}
+		time.Sleep(time.Nanosecond)
+		if !db.Stalled() {
+			t.Error("Stalled() = false after the grace period")
+		}
 	})
 }

@@ -66,7 +66,16 @@ func TestHeartbeatFastPath(t *testing.T) {
 		if err := heartbeat(); !errors.Is(err, errRPCRejected) {
 			t.Errorf("heartbeat whose processing was held up = %v, want a rejection", err)
 		}
+		for repeated := true; repeated; { // answer the heartbeats that were sent in the meantime
+			select {
+			case rpc := <-b.consumer:
+				rpc.Respond(&raft.AppendEntriesResponse{Term: 5, Success: true}, nil)
+			case <-time.After(time.Second):
+				repeated = false
+			}
+		}
 		b.onHeartbeat = nil
+		b.recordContact()
 
 		// Keep the follower busy with an append from the same leader for many heartbeat timeouts.
 		done := make(chan error, 1)

@@ -63,6 +63,9 @@ func (m *Mux) receive(conn net.Conn) error {
 		mux: m, conn: conn, hello: h, wake: make(chan struct{}, 1),
 		partials: make(map[uint64]*partialMessage), senders: make(map[uint64][]byte),
 	}
+	if h.Kind == wire.ConnControl {
+		defer m.accepted.addControl(a)()
+	}
 	return a.run(r)
 }
 
@@ -139,6 +142,8 @@ func (a *inboundConn) handleHeartbeats(data []byte, response chan raft.RPCRespon
 	if err != nil {
 		return err
 	}
+	a.mux.heard.Store(time.Now().UnixNano())
+	a.mux.tickSoon()
 	responses := a.responses[:0]
 	for _, h := range beats {
 		target := a.mux.receiver(h.Address)
@@ -293,10 +298,11 @@ const maxInbound = 1024
 type inboundConnSet struct {
 	running sync.WaitGroup
 
-	mu     sync.Mutex // guards the following fields
-	conns  map[net.Conn]struct{}
-	newest map[inboundLinkKey]net.Conn // the peer's newest connection for control or appends
-	closed bool
+	mu       sync.Mutex // guards the following fields
+	conns    map[net.Conn]struct{}
+	newest   map[inboundLinkKey]net.Conn // the peer's newest connection for control or appends
+	controls []*inboundConn              // the connections that carry heartbeats
+	closed   bool
 }
 
 // inboundLinkKey identifies a link, which has at most one live connection.
@@ -345,6 +351,24 @@ func (a *inboundConnSet) replace(key inboundLinkKey, conn net.Conn) {
 	if earlier != nil {
 		earlier.Close() //nolint:errcheck // the peer has replaced it
 	}
+}
+
+// addControl lists a connection in controlConns until remove is called.
+func (a *inboundConnSet) addControl(conn *inboundConn) (remove func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.controls = append(a.controls, conn)
+	return func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.controls = slices.DeleteFunc(a.controls, func(c *inboundConn) bool { return c == conn })
+	}
+}
+
+func (a *inboundConnSet) controlConns() []*inboundConn {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Clone(a.controls)
 }
 
 // close closes all connections and rejects new ones.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/cluster/internal/overload"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 	"github.com/holdfast-dev/holdfast/placement"
@@ -22,6 +23,8 @@ const (
 	// Range of the backoff between dials.
 	minDialPause = 10 * time.Millisecond
 	maxDialPause = 500 * time.Millisecond
+
+	ticksPerTimeout = 10
 )
 
 // Mux multiplexes the Raft traffic of all groups of a node. It dials two connections to each peer,
@@ -35,6 +38,7 @@ type Mux struct {
 
 	transports [wire.GroupCount]atomic.Pointer[Transport] // nil for groups without a local replica
 	ticking    atomic.Bool                                // a tick is scheduled
+	heard      atomic.Int64                               // Unix nanoseconds of the last heartbeat frame from any peer
 	busy       chan struct{}                              // capacity 1; schedules a tick
 	accepted   *inboundConnSet
 	idle       idleConnPool
@@ -59,6 +63,9 @@ type Config struct {
 	// Stalled, if set, reports whether a group must stop sending heartbeats and appends and stop
 	// voting. It is called with locks held and must not block.
 	Stalled func(wire.GroupID) bool
+	// Load measures the CPU overload of this process. The Mux runs its probes. The default is a
+	// monitor of the Mux's own.
+	Load *overload.Monitor
 	// Declines, if set, reports whether this node declines leadership transfers.
 	Declines func() bool
 	// Handler, if set, serves node-to-node requests. An error closes the connection without a
@@ -84,6 +91,9 @@ func New(cfg Config) *Mux {
 	}
 	if cfg.Stalled == nil {
 		cfg.Stalled = func(wire.GroupID) bool { return false }
+	}
+	if cfg.Load == nil {
+		cfg.Load = new(overload.Monitor)
 	}
 	if cfg.Declines == nil {
 		cfg.Declines = func() bool { return false }
@@ -154,7 +164,8 @@ func (m *Mux) tickSoon() {
 	}
 }
 
-// run calls tick ten times per heartbeat timeout, as long as RPCs or snapshots are outstanding.
+// run calls tick ten times per heartbeat timeout, as long as RPCs or snapshots are outstanding or
+// heartbeats arrive.
 func (m *Mux) run() {
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
@@ -162,10 +173,10 @@ func (m *Mux) run() {
 	for {
 		select {
 		case <-m.busy:
-			timer.Reset(m.cfg.Timeout / 10)
-		case now := <-timer.C:
+			timer.Reset(m.cfg.Timeout / ticksPerTimeout)
+		case <-timer.C:
 			m.ticking.Store(false)
-			if m.tick(now) {
+			if m.tick(time.Now()) {
 				m.tickSoon()
 			}
 		case <-m.ctx.Done():
@@ -179,8 +190,12 @@ func (m *Mux) tick(now time.Time) bool {
 	m.mu.Lock()
 	peers := slices.Collect(maps.Values(m.peers))
 	m.mu.Unlock()
+	m.cfg.Load.Probe(m.running.Go)
+	m.announceOverload()
 	again := m.snapshots.tick()
+	again = now.Sub(time.Unix(0, m.heard.Load())) < m.cfg.Timeout+m.cfg.Load.Grace() || again
 	for _, p := range peers {
+		p.control.excuseSilence(now)
 		// Call tick on the left of ||, so that short-circuit evaluation skips no link.
 		again = p.control.tick(now) || again
 		again = p.appends.tick(now) || again

@@ -29,9 +29,11 @@ type outboundConn struct {
 	received atomic.Int64 // Unix nanoseconds of the last frame; 0 before the first
 
 	// Guarded by link.mu.
-	pending map[uint64]*outboundRPC // sent and awaiting a response
-	lastID  uint64
-	oldest  time.Time // start of the current wait for a response; zero if there is none
+	pending   map[uint64]*outboundRPC // sent and awaiting a response
+	lastID    uint64
+	oldest    time.Time     // start of the current wait for a response; zero if there is none
+	noticed   time.Time     // arrival of the peer's latest overload notice
+	peerGrace time.Duration // the time announced in that notice
 
 	// Used only by the sending goroutine.
 	beats []numberedRPC
@@ -115,15 +117,13 @@ func (c *outboundConn) appendBeats(buf []byte) []byte {
 	beats := c.beats[:0]
 	if l.due && l.conn == c {
 		l.due = false
-		sent := l.mux.cfg.Clock()
-		l.held = slices.DeleteFunc(l.held, func(h *outboundRPC) bool {
-			if l.mux.cfg.Stalled(h.transport.group) || len(beats) == wire.MaxHeartbeats {
-				return false
+		now, sent := time.Now(), l.mux.cfg.Clock()
+		for _, h := range l.held {
+			if !l.mux.cfg.Stalled(h.call.transport.group) {
+				beat := l.nextHeartbeatLocked(h, now, sent)
+				beats = append(beats, numberedRPC{id: c.track(beat), rpc: beat})
 			}
-			h.sent = sent
-			beats = append(beats, numberedRPC{id: c.track(h), rpc: h})
-			return true
-		})
+		}
 	}
 	l.mu.Unlock()
 	if len(beats) > 0 {
@@ -266,6 +266,10 @@ func (c *outboundConn) match(rpcs []*outboundRPC, responses []wire.NumberedRespo
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range responses {
+		if grace, ok := a.Overload(); ok {
+			c.noticed, c.peerGrace = now, grace
+			continue
+		}
 		rpc := c.pending[a.ID]
 		if rpc == nil {
 			continue // expired
@@ -299,5 +303,5 @@ func (c *outboundConn) removeExpired(late []*outboundRPC, now time.Time) []*outb
 // isDead reports whether the peer has sent nothing for two heartbeat timeouts while a response was
 // due. A live peer responds to every heartbeat frame immediately, even if its groups are stuck.
 func (c *outboundConn) isDead(now time.Time) bool {
-	return !c.oldest.IsZero() && now.Sub(c.oldest) > 2*c.link.mux.cfg.Timeout
+	return !c.oldest.IsZero() && now.Sub(c.oldest) > 2*c.link.mux.cfg.Timeout+c.link.mux.cfg.Load.Grace()
 }

@@ -21,13 +21,13 @@ type peerLink struct {
 
 	mu       sync.Mutex // guards the following fields
 	queues   map[wire.GroupID]*rpcQueue
-	ready    []*rpcQueue    // non-empty queues in round-robin order
-	open     int            // number of partly sent messages
-	held     []*outboundRPC // heartbeats waiting for the next tick
-	due      bool           // the heartbeats should be sent now
-	rejected []*outboundRPC // rejected appends, resent at the next tick
-	conn     *outboundConn  // nil: not connected
-	running  bool           // run has been started
+	ready    []*rpcQueue      // non-empty queues in round-robin order
+	open     int              // number of partly sent messages
+	held     []*heldHeartbeat // at most one per group and follower
+	due      bool             // the heartbeats should be sent now
+	rejected []*outboundRPC   // rejected appends, resent at the next tick
+	conn     *outboundConn    // nil: not connected
+	running  bool             // run has been started
 	closed   bool
 }
 
@@ -57,7 +57,7 @@ func (l *peerLink) enqueue(c *outboundRPC) error {
 		if len(l.held) >= wire.MaxHeartbeats {
 			return errQueueFull
 		}
-		l.held = append(l.held, c)
+		l.held = append(l.held, &heldHeartbeat{call: c, since: time.Now()})
 	} else {
 		q := l.queue(c.transport.group)
 		if len(q.rpcs) >= maxQueuedRPCs {
@@ -65,7 +65,9 @@ func (l *peerLink) enqueue(c *outboundRPC) error {
 		}
 		q.rpcs = append(q.rpcs, c)
 		l.schedule(q)
-		l.signal()
+		if !c.lazy {
+			l.signal()
+		}
 	}
 	if !l.running {
 		l.running = true
@@ -181,8 +183,7 @@ func (l *peerLink) requeuePending(conn *outboundConn) {
 		switch {
 		case !c.repeatable():
 			lost = append(lost, c)
-		case c.message.Kind == wire.MessageHeartbeat:
-			l.held = append(l.held, c)
+		case c.message.Kind == wire.MessageHeartbeat: // its call is still held
 		default:
 			q := l.queue(c.transport.group)
 			q.rpcs = slices.Insert(q.rpcs, 0, c)
@@ -202,12 +203,18 @@ func (l *peerLink) requeuePending(conn *outboundConn) {
 	}
 }
 
-// tick triggers sending of the waiting heartbeats, retries rejected appends and fails expired RPCs.
+// tick triggers sending of the due heartbeats, retries rejected appends and fails expired RPCs.
 // It reports whether the link needs another tick.
 func (l *peerLink) tick(now time.Time) bool {
 	l.mu.Lock()
 	var late []*outboundRPC
-	l.held, late = removeExpired(l.held, late, now)
+	l.held = slices.DeleteFunc(l.held, func(h *heldHeartbeat) bool {
+		expired := h.call.expired(now)
+		if expired {
+			late = append(late, h.call)
+		}
+		return expired
+	})
 	l.rejected, late = removeExpired(l.rejected, late, now)
 	for _, q := range l.queues {
 		q.rpcs, late = removeExpired(q.rpcs, late, now)
@@ -223,11 +230,11 @@ func (l *peerLink) tick(now time.Time) bool {
 		l.schedule(q)
 	}
 	l.rejected = nil
-	l.due = len(l.held) > 0
+	l.due = l.heartbeatsDueLocked(now)
 	if l.due || len(l.ready) > 0 {
 		l.signal() // also resumes groups that were stalled
 	}
-	left := owed || l.due || len(l.ready) > 0
+	left := owed || len(l.held) > 0 || len(l.ready) > 0
 	l.mu.Unlock()
 	for _, c := range late {
 		c.finish(c)
@@ -265,7 +272,10 @@ func (l *peerLink) close() {
 func (l *peerLink) failAll() {
 	l.mu.Lock()
 	l.closed = true
-	rpcs := append(l.held, l.rejected...)
+	rpcs := l.rejected
+	for _, h := range l.held {
+		rpcs = append(rpcs, h.call)
+	}
 	for _, q := range l.queues {
 		rpcs = append(rpcs, q.rpcs...)
 		q.rpcs = nil

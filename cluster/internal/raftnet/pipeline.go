@@ -74,7 +74,12 @@ func (p *appendPipeline) start(f *appendFuture) error {
 	}
 	m := wire.MessageOfAppend(f.request)
 	m.Kind = wire.MessageAppend // keep an empty append in order instead of sending it as a heartbeat
-	err := p.transport.start(p.id, m, appendTimeout, p.closed, func(c *outboundRPC) { p.finished(f, c) })
+	err := p.transport.start(&outboundRPC{
+		id: p.id, message: m, canceled: p.closed, finish: func(c *outboundRPC) { p.finished(f, c) },
+		// An empty append only carries the commit index. It may wait as long as it leaves a slot
+		// for the next append, which then takes it along.
+		lazy: len(m.Entries) == 0 && len(p.slots) < maxInFlight,
+	}, appendTimeout)
 	if err != nil {
 		<-p.slots
 	}
@@ -103,10 +108,57 @@ func (p *appendPipeline) Consumer() <-chan raft.AppendFuture { return p.done }
 // Close implements raft.AppendPipeline. Appends that were sent may still arrive.
 func (p *appendPipeline) Close() error {
 	p.close()
+	p.transport.pipelines.remove(p)
 	return nil
 }
 
 func (p *appendPipeline) close() { p.closer.Do(func() { close(p.closed) }) }
+
+// pipelineSet holds a leader's open pipelines, at most one per follower.
+type pipelineSet struct {
+	mu   sync.Mutex // guards the following field
+	open map[raft.ServerID]*appendPipeline
+}
+
+func (s *pipelineSet) add(p *appendPipeline) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open == nil {
+		s.open = make(map[raft.ServerID]*appendPipeline)
+	}
+	s.open[p.id] = p
+}
+
+func (s *pipelineSet) remove(p *appendPipeline) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open[p.id] == p {
+		delete(s.open, p.id)
+	}
+}
+
+// reportContact gives Raft a successful response to an append without entries. Raft records the
+// contact with the follower and leaves its match index unchanged. reportContact returns false if
+// the follower has no pipeline, or if Raft is not consuming its responses.
+func (s *pipelineSet) reportContact(id raft.ServerID, term uint64) bool {
+	s.mu.Lock()
+	p := s.open[id]
+	s.mu.Unlock()
+	if p == nil || len(p.done) > 0 {
+		return false
+	}
+	f := &appendFuture{
+		start: time.Now(), request: &raft.AppendEntriesRequest{Term: term},
+		response: &raft.AppendEntriesResponse{Term: term, Success: true}, done: make(chan struct{}),
+	}
+	close(f.done)
+	select {
+	case p.done <- f:
+		return true
+	default:
+		return false
+	}
+}
 
 type appendFuture struct {
 	start    time.Time

@@ -40,11 +40,13 @@ type outboundRPC struct {
 	to        replica.ID
 	id        raft.ServerID // the destination replica, as a Raft server ID
 	message   wire.Message
-	deadline  time.Time
 	canceled  <-chan struct{} // closed on cancellation; may be nil
+	lazy      bool            // may wait for the next tick or the next write
 	finish    func(*outboundRPC)
 
-	sent time.Duration // lease clock reading just before the write; owned by the link
+	// Owned by the link.
+	deadline time.Time
+	sent     time.Duration // lease clock reading just before the write
 
 	// Set before the finish callback is called.
 	response wire.Response

@@ -19,11 +19,12 @@ type Transport struct {
 	*rpcReceiver
 	*leaderState
 
-	mux    *Mux
-	closer sync.Once
-	ids    replicaIDCache
-	hooks  atomic.Pointer[raftAccessors]
-	ticket atomic.Pointer[transferTicket] // for the next TimeoutNow; may be nil
+	mux       *Mux
+	closer    sync.Once
+	ids       replicaIDCache
+	pipelines pipelineSet
+	hooks     atomic.Pointer[raftAccessors]
+	ticket    atomic.Pointer[transferTicket] // for the next TimeoutNow; may be nil
 }
 
 // raftAccessors read the replica's Raft state. They may be called with locks held and must not
@@ -57,28 +58,25 @@ func (t *Transport) Attach(r *raft.Raft) {
 	})
 }
 
-// start queues a message. If it returns nil, finish is called exactly once.
-func (t *Transport) start(id raft.ServerID, m wire.Message, timeout time.Duration, gone <-chan struct{}, finish func(*outboundRPC)) error {
-	to, err := t.ids.parse(id)
+// start addresses and queues an RPC. If it returns nil, c.finish is called exactly once.
+func (t *Transport) start(c *outboundRPC, timeout time.Duration) (err error) {
+	c.transport, c.deadline = t, time.Now().Add(timeout)
+	if c.to, err = t.ids.parse(c.id); err != nil {
+		return err
+	}
+	peer, err := t.mux.peer(c.to.Node)
 	if err != nil {
 		return err
 	}
-	peer, err := t.mux.peer(to.Node)
-	if err != nil {
-		return err
+	if c.message.Kind == wire.MessageAppend {
+		return peer.appends.enqueue(c)
 	}
-	l := peer.control
-	if m.Kind == wire.MessageAppend {
-		l = peer.appends
-	}
-	return l.enqueue(&outboundRPC{
-		transport: t, to: to, id: id, message: m, deadline: time.Now().Add(timeout), canceled: gone, finish: finish,
-	})
+	return peer.control.enqueue(c)
 }
 
 func (t *Transport) roundTrip(id raft.ServerID, m wire.Message, timeout time.Duration) (wire.Response, error) {
 	done := make(chan *outboundRPC, 1)
-	err := t.start(id, m, timeout, nil, func(c *outboundRPC) { done <- c })
+	err := t.start(&outboundRPC{id: id, message: m, finish: func(c *outboundRPC) { done <- c }}, timeout)
 	if err != nil {
 		return wire.Response{}, err
 	}
@@ -90,6 +88,8 @@ var errDeposed = errors.New("cluster: raft RPC: the replica is in a newer term")
 
 // AppendEntries implements raft.Transport. It truncates args.Entries to the size limit in place,
 // because Raft reads args afterwards to learn which entries were sent.
+//
+// A heartbeat call may stand for many heartbeats; see heldHeartbeat.
 //
 // If the response to a heartbeat has a newer term, AppendEntries returns an error. Otherwise Raft
 // would count the response as contact with a follower. A deposed leader would then not step down
@@ -139,7 +139,9 @@ var errStalled = errors.New("cluster: raft RPC: this replica is stalled")
 
 // AppendEntriesPipeline implements raft.Transport.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
-	return newAppendPipeline(t, id), nil
+	p := newAppendPipeline(t, id)
+	t.pipelines.add(p)
+	return p, nil
 }
 
 // InstallSnapshot implements raft.Transport.

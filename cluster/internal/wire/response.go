@@ -3,6 +3,8 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -63,6 +65,17 @@ type Response struct {
 type NumberedResponse struct {
 	ID       uint64
 	Response Response
+}
+
+// OverloadNotice returns the unsolicited response with which a node announces that its responses
+// may be late by the given time. Its ID is 0, which no request has, so older nodes ignore it.
+func OverloadNotice(grace time.Duration) NumberedResponse {
+	return NumberedResponse{Response: Response{Number: uint64(grace.Milliseconds())}}
+}
+
+// Overload returns the time that an OverloadNotice announces, or false for any other response.
+func (r NumberedResponse) Overload() (grace time.Duration, ok bool) {
+	return time.Duration(min(r.Response.Number, math.MaxInt32)) * time.Millisecond, r.ID == 0
 }
 
 const (
