@@ -98,7 +98,11 @@ func (h *SharedResources) Open(cfg Config) (*Group, error) {
 		return nil, err
 	}
 	conf := raftlib.Config(cfg.Me.ServerID(), h.Timeout, 0, g.log)
-	g.raft, err = raftlib.Start(conf, g.fsm, store, store, snapshots, cfg.Transport)
+	var logs raft.LogStore = store
+	if transport, ok := cfg.Transport.(*raftnet.Transport); ok {
+		logs = earlySendingLog{Log: store, transport: transport}
+	}
+	g.raft, err = raftlib.Start(conf, g.fsm, logs, store, snapshots, cfg.Transport)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: start shard %d: %w", cfg.Shard, err)
 	}
@@ -106,6 +110,19 @@ func (h *SharedResources) Open(cfg Config) (*Group, error) {
 		return nil, err
 	}
 	return g, nil
+}
+
+// earlySendingLog lets a leader's followers store its entries while it stores them itself.
+type earlySendingLog struct {
+	*raftlog.Log
+
+	transport *raftnet.Transport
+}
+
+// StoreLogs implements raft.LogStore.
+func (l earlySendingLog) StoreLogs(logs []*raft.Log) error {
+	l.transport.SendEarly(logs)
+	return l.Log.StoreLogs(logs)
 }
 
 // prepare creates the state machine, finishes an interrupted snapshot install, checks that log and

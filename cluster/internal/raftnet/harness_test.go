@@ -336,6 +336,7 @@ func newFakeReplica(t *testing.T, m *Mux, group wire.GroupID, number uint64, sta
 	target.hooks.Store(&raftAccessors{
 		state:       func() raft.RaftState { return raft.RaftState(p.is.Load()) },
 		term:        p.inTerm.Load,
+		commitIndex: func() uint64 { return 0 },
 		leader:      func() raft.ServerID { return *p.led.Load() },
 		lastContact: func() time.Time { return *p.contact.Load() },
 		configuration: func() raft.Configuration {

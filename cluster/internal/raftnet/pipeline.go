@@ -2,6 +2,7 @@ package raftnet
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,6 +27,7 @@ type appendPipeline struct {
 	done      chan raft.AppendFuture
 	closed    chan struct{}
 	closer    sync.Once
+	early     earlyState
 }
 
 func newAppendPipeline(p *Transport, id raft.ServerID) *appendPipeline {
@@ -36,18 +38,23 @@ func newAppendPipeline(p *Transport, id raft.ServerID) *appendPipeline {
 }
 
 // AppendEntries implements raft.AppendPipeline. It blocks while maxInFlight appends are
-// unacknowledged. It splits an oversized append and returns the future of the last part.
+// unacknowledged. It leaves out the entries that were sent early, splits an oversized append, and
+// returns the future of the last part.
 func (p *appendPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	rest := args
-	for {
-		part := *rest
-		part.Entries = wire.FirstEntries(rest.Entries)
-		future := &appendFuture{start: time.Now(), request: &part, response: resp, done: make(chan struct{})}
-		if err := p.start(future); err != nil {
-			return nil, err
+	future := p.claimEarly(args)
+	for ; ; future = nil {
+		if future == nil {
+			part := *rest
+			part.Entries = wire.FirstEntries(rest.Entries)
+			future = newAppendFuture(&part, resp)
+			if err := p.start(future); err != nil {
+				return nil, err
+			}
 		}
-		n := len(part.Entries)
+		n := len(future.request.Entries)
 		if n == len(rest.Entries) {
+			p.early.sent(args)
 			return future, nil
 		}
 		next := *rest
@@ -72,6 +79,11 @@ func (p *appendPipeline) start(f *appendFuture) error {
 	case <-p.transport.closed:
 		return raft.ErrPipelineShutdown
 	}
+	return p.send(f)
+}
+
+// send queues an append for which the caller has acquired a slot.
+func (p *appendPipeline) send(f *appendFuture) error {
 	m := wire.MessageOfAppend(f.request)
 	m.Kind = wire.MessageAppend // keep an empty append in order instead of sending it as a heartbeat
 	err := p.transport.start(&outboundRPC{
@@ -95,6 +107,12 @@ func (p *appendPipeline) finished(f *appendFuture, c *outboundRPC) {
 	}
 	close(f.done)
 	<-p.slots
+	if !p.early.withhold(f) && !f.discarded.Load() {
+		p.deliver(f)
+	}
+}
+
+func (p *appendPipeline) deliver(f *appendFuture) {
 	select {
 	case p.done <- f:
 	default: // Raft is far behind; force it to start a new pipeline
@@ -137,6 +155,15 @@ func (s *pipelineSet) remove(p *appendPipeline) {
 	}
 }
 
+func (s *pipelineSet) appendAll(dst []*appendPipeline) []*appendPipeline {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range s.open {
+		dst = append(dst, p)
+	}
+	return dst
+}
+
 // reportContact gives Raft a successful response to an append without entries. Raft records the
 // contact with the follower and leaves its match index unchanged. reportContact returns false if
 // the follower has no pipeline, or if Raft is not consuming its responses.
@@ -147,10 +174,7 @@ func (s *pipelineSet) reportContact(id raft.ServerID, term uint64) bool {
 	if p == nil || len(p.done) > 0 {
 		return false
 	}
-	f := &appendFuture{
-		start: time.Now(), request: &raft.AppendEntriesRequest{Term: term},
-		response: &raft.AppendEntriesResponse{Term: term, Success: true}, done: make(chan struct{}),
-	}
+	f := newAppendFuture(&raft.AppendEntriesRequest{Term: term}, &raft.AppendEntriesResponse{Term: term, Success: true})
 	close(f.done)
 	select {
 	case p.done <- f:
@@ -166,6 +190,12 @@ type appendFuture struct {
 	response *raft.AppendEntriesResponse
 	done     chan struct{}
 	err      error // written before done is closed
+
+	discarded atomic.Bool // an early append whose response Raft must not see
+}
+
+func newAppendFuture(request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) *appendFuture {
+	return &appendFuture{start: time.Now(), request: request, response: response, done: make(chan struct{})}
 }
 
 // Error waits for the response.

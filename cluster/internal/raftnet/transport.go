@@ -32,6 +32,7 @@ type Transport struct {
 type raftAccessors struct {
 	state         func() raft.RaftState
 	term          func() uint64
+	commitIndex   func() uint64
 	leader        func() raft.ServerID
 	lastContact   func() time.Time
 	configuration func() raft.Configuration
@@ -53,6 +54,7 @@ func (t *Transport) Attach(r *raft.Raft) {
 			_, id := r.LeaderWithID()
 			return id
 		},
+		commitIndex:   r.CommitIndex,
 		lastContact:   r.LastContact,
 		configuration: func() raft.Configuration { return r.GetConfiguration().Configuration() },
 	})
