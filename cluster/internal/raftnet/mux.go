@@ -164,19 +164,25 @@ func (m *Mux) tickSoon() {
 	}
 }
 
-// run calls tick ten times per heartbeat timeout, as long as RPCs or snapshots are outstanding or
-// heartbeats arrive.
+// run calls tick as long as RPCs or snapshots are outstanding or heartbeats arrive: ten times per
+// heartbeat timeout, or once per heartbeat while the node sends heartbeats.
 func (m *Mux) run() {
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
 	defer timer.Stop()
-	for {
+	usual := m.cfg.Timeout / ticksPerTimeout
+	for pause := usual; ; {
 		select {
 		case <-m.busy:
-			timer.Reset(m.cfg.Timeout / ticksPerTimeout)
+			timer.Reset(pause)
+			pause = usual
 		case <-timer.C:
 			m.ticking.Store(false)
-			if m.tick(time.Now()) {
+			again, heartbeats := m.tick(time.Now())
+			if heartbeats {
+				pause = m.cfg.Timeout / heartbeatsPerTimeout
+			}
+			if again {
 				m.tickSoon()
 			}
 		case <-m.ctx.Done():
@@ -185,20 +191,22 @@ func (m *Mux) run() {
 	}
 }
 
-// tick does the periodic work of all links and reports whether another tick is needed.
-func (m *Mux) tick(now time.Time) bool {
+// tick does the periodic work of all links. It reports whether another tick is needed, and whether
+// heartbeats were due.
+func (m *Mux) tick(now time.Time) (again, heartbeats bool) {
 	m.mu.Lock()
 	peers := slices.Collect(maps.Values(m.peers))
 	m.mu.Unlock()
 	m.cfg.Load.Probe(m.running.Go)
 	m.announceOverload()
-	again := m.snapshots.tick()
+	again = m.snapshots.tick()
 	again = now.Sub(time.Unix(0, m.heard.Load())) < m.cfg.Timeout+m.cfg.Load.Grace() || again
 	for _, p := range peers {
 		p.control.excuseSilence(now)
-		// Call tick on the left of ||, so that short-circuit evaluation skips no link.
-		again = p.control.tick(now) || again
-		again = p.appends.tick(now) || again
+		for _, l := range []*peerLink{p.control, p.appends} {
+			left, due := l.tick(now)
+			again, heartbeats = again || left, heartbeats || due
+		}
 		// Only the control link can detect a dead peer. A slow append may just mean a slow disk.
 		if conn := p.control.dead(now); conn != nil {
 			m.log.Warn("peer unresponsive; closing its raft connections", "peer", p.control.node)
@@ -210,7 +218,7 @@ func (m *Mux) tick(now time.Time) bool {
 			}
 		}
 	}
-	return again
+	return again, heartbeats
 }
 
 func (m *Mux) dialPeer(ctx context.Context, node string, kind wire.ConnKind) (net.Conn, error) {

@@ -204,8 +204,8 @@ func (l *peerLink) requeuePending(conn *outboundConn) {
 }
 
 // tick triggers sending of the due heartbeats, retries rejected appends and fails expired RPCs.
-// It reports whether the link needs another tick.
-func (l *peerLink) tick(now time.Time) bool {
+// It reports whether the link needs another tick, and whether heartbeats are due.
+func (l *peerLink) tick(now time.Time) (left, due bool) {
 	l.mu.Lock()
 	var late []*outboundRPC
 	l.held = slices.DeleteFunc(l.held, func(h *heldHeartbeat) bool {
@@ -234,12 +234,12 @@ func (l *peerLink) tick(now time.Time) bool {
 	if l.due || len(l.ready) > 0 {
 		l.signal() // also resumes groups that were stalled
 	}
-	left := owed || len(l.held) > 0 || len(l.ready) > 0
+	left, due = owed || len(l.held) > 0 || len(l.ready) > 0, l.due
 	l.mu.Unlock()
 	for _, c := range late {
 		c.finish(c)
 	}
-	return left
+	return left, due
 }
 
 // dead returns the connection if the peer is unresponsive, or nil.
