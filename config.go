@@ -63,7 +63,9 @@ type Config struct {
 	Limits Limits
 
 	// Shards is the number of shards, a power of two. It cannot be changed after the cluster is
-	// created. Default: 32.
+	// created, and no more nodes than that can own objects. Default: four for each node in
+	// Cluster.BootstrapExpect, rounded up to a power of two from 16 to 256; 32 for a node that starts
+	// alone.
 	Shards int
 	// FeatureLevel is the highest data format version that the cluster may write. To keep a downgrade
 	// possible during an upgrade, set it to the previous level on one node. Default: the newest.
@@ -207,10 +209,9 @@ const (
 )
 
 // WithDefaults returns a copy of c with the defaults filled in, except for those that depend on the
-// machine.
+// machine and the number of shards, which an existing cluster has fixed already.
 func (c Config) WithDefaults() Config {
 	c.Dir = cmp.Or(c.Dir, defaultDir)
-	c.Shards = cmp.Or(c.Shards, placement.DefaultShards)
 	c.FeatureLevel = cmp.Or(c.FeatureLevel, cluster.NewestFeatureLevel)
 	if c.Build == (BuildInfo{}) {
 		c.Build = ReadBuildInfo()
@@ -312,7 +313,7 @@ func (c Config) Validate() error {
 	if c.HTTPAddr != "" && c.HTTPAddr == c.AdminAddr && !strings.HasSuffix(c.HTTPAddr, ":0") {
 		errs = append(errs, fieldError("AdminAddr", "is %q, the address of the public listener: want a different one", c.AdminAddr))
 	}
-	if err := placement.ValidateShards(c.Shards); err != nil {
+	if err := placement.ValidateShards(c.Shards); c.Shards != 0 && err != nil {
 		errs = append(errs, fieldError("Shards", "is %d: %w", c.Shards, err))
 	}
 	if c.AdminToken != "" {

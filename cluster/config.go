@@ -80,7 +80,7 @@ type Config struct {
 
 // BootstrapConfig holds the settings that are fixed when a cluster is formed.
 type BootstrapConfig struct {
-	// Shards is the number of shards. The default is placement.DefaultShards.
+	// Shards is the number of shards. The default is placement.ShardsFor(Network.BootstrapExpect).
 	Shards int
 	// HeartbeatTimeout defaults to DefaultHeartbeatTimeout. Tests in virtual time raise it so that
 	// idle groups wake up less often.
@@ -111,7 +111,11 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Name != "" {
 		errs = append(errs, replica.ValidateName(c.Name))
 	}
-	c.Bootstrap.Shards = cmp.Or(c.Bootstrap.Shards, placement.DefaultShards)
+	expected := 1
+	if c.Network != nil {
+		expected = c.Network.BootstrapExpect
+	}
+	c.Bootstrap.Shards = cmp.Or(c.Bootstrap.Shards, placement.ShardsFor(expected))
 	errs = append(errs, placement.ValidateShards(c.Bootstrap.Shards))
 	c.Bootstrap.HeartbeatTimeout = cmp.Or(c.Bootstrap.HeartbeatTimeout, raftlib.DefaultHeartbeatTimeout)
 	if !table.ValidHeartbeat(c.Bootstrap.HeartbeatTimeout.Milliseconds()) {

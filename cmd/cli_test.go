@@ -43,7 +43,7 @@ func TestUsageErrors(t *testing.T) {
 		{"argument of version", nil, []string{"version", "now"}, []string{"now"}},
 		{"not a number", nil, []string{"--shards", "many"}, []string{"--shards", "many"}},
 		{"shards", nil, []string{"--shards", "33"}, []string{"--shards", "power of two"}},
-		{"in serve", nil, []string{"serve", "--shards", "0"}, []string{"--shards is 0"}},
+		{"in serve", nil, []string{"serve", "--max-objects", "0"}, []string{"--max-objects is 0"}},
 		{
 			"all at once", nil,
 			[]string{

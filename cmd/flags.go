@@ -81,7 +81,7 @@ func (c *serveConfig) validate() error {
 	l := c.node.Limits
 	errs := []error{ // reject explicit zeros, which holdfast.Config would silently replace with defaults
 		notZero("http", c.node.HTTPAddr), notZero("admin", c.node.AdminAddr), notZero("data", c.node.Dir),
-		notZero("shards", c.node.Shards), notZero("feature-level", c.node.FeatureLevel), notZero("max-objects", l.Objects),
+		notZero("feature-level", c.node.FeatureLevel), notZero("max-objects", l.Objects),
 		notZero("max-body-bytes", l.BodyBytes), notZero("max-message-bytes", l.MessageBytes),
 		notZero("idle-timeout", l.IdleTimeout), notZero("idempotency-ttl", l.IdempotencyTTL),
 		notZero("peer-addr", c.cluster.PeerAddr), notZero("gossip", c.cluster.GossipAddr), notZero("grace-period", c.cluster.GracePeriod),
@@ -170,7 +170,8 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringVar(&cfg.node.Dir, "data", cfg.node.Dir,
 		"data directory, created if necessary")
 	flags.IntVar(&cfg.node.Shards, "shards", cfg.node.Shards,
-		"number of shards, a power of two; cannot be changed after the cluster is created")
+		"number of shards, a power of two; cannot be changed after the cluster is created "+
+			"(default: 4 per node of --bootstrap-expect and at least 16, or 32 for a node that starts alone)")
 	flags.IntVar(&cfg.node.FeatureLevel, "feature-level", cfg.node.FeatureLevel,
 		"highest data format version; pin one node to the previous version to allow a downgrade")
 

@@ -14,6 +14,26 @@ const (
 	DefaultShards = 32
 )
 
+// Shards per expected node. Four keep the owners balanced and leave room for fourfold growth. More
+// make log entries smaller, which costs CPU time on every write.
+const (
+	shardsPerNode    = 4
+	minDerivedShards = 16
+)
+
+// ShardsFor returns the default shard count of a cluster that is formed by the given number of
+// nodes. A node that starts alone gives no indication of the eventual size, and gets DefaultShards.
+func ShardsFor(nodes int) int {
+	if nodes <= 1 {
+		return DefaultShards
+	}
+	shards := minDerivedShards
+	for shards < MaxShards && shards/shardsPerNode < nodes {
+		shards *= 2
+	}
+	return shards
+}
+
 // ShardID identifies a fixed partition of the object ID space, counting from 0. Each shard has one
 // Raft group.
 type ShardID uint32

@@ -75,8 +75,8 @@ func TestAdminCommands(t *testing.T) {
 		return nil
 	})
 	code, stdout, stderr := command(t, environment, "shards")
-	if lines := strings.Count(stdout, " node-1,node-2,node-3 "); code != 0 || lines != 32 {
-		t.Errorf("shards = %d, %q, %d shards on three nodes, want 32:\n%s", code, stderr, lines, stdout)
+	if lines := strings.Count(stdout, " node-1,node-2,node-3 "); code != 0 || lines != 16 {
+		t.Errorf("shards = %d, %q, %d shards on three nodes, want 16:\n%s", code, stderr, lines, stdout)
 	}
 	if code, _, stderr := command(t, nil, "status", "--admin",
 		admin(0)); code != exitFailure || !strings.Contains(stderr, "--admin-token-file") {

@@ -125,8 +125,6 @@ spec:
               value: "info"
             - name: HOLDFAST_MAX_MEMORY_BYTES
               value: "1073741824"
-            - name: HOLDFAST_SHARDS
-              value: "32"
           ports:
             - name: http
               containerPort: 8080

@@ -38,7 +38,6 @@ func nodeCases() []valuesCase {
 				node + "env HOLDFAST_JOIN value = holdfast-headless.apps.svc:7946",
 				node + "env HOLDFAST_HTTP value = ':8080'",
 				node + "env HOLDFAST_ADMIN value = ':8081'",
-				node + "env HOLDFAST_SHARDS value = '32'",
 				node + "env HOLDFAST_MAX_MEMORY_BYTES value = '1073741824'",
 				node + "startupProbe httpGet = {path: /startupz, port: admin}",
 				node + "readinessProbe httpGet = {path: /readyz, port: admin}",

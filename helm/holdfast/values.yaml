@@ -26,9 +26,9 @@ commonLabels: {}
 
 # Each value sets a flag of `holdfast serve`. An empty or null value selects the flag's default.
 config:
-  # -- Number of shards: a power of two up to 256, about 8 per planned node. Fixed when the cluster
-  # is created
-  shards: 32
+  # -- Number of shards: a power of two up to 256, about 4 per planned node. Fixed when the cluster
+  # is created. Derived from `replicas` if empty: 16 for three nodes
+  shards: null
   # -- How long a node may be down before its replicas are rebuilt elsewhere. Needs more than three
   # nodes
   gracePeriod: 10m

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/internal/node"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // The sum of all memory limits must fit in the container. Memory allocated by class code cannot be
@@ -46,7 +47,7 @@ func TestDefaultLimitsFitChartMemory(t *testing.T) {
 			"memory budget":               budget,
 			"an empty process":            process,
 			"the state database":          store.CacheBytes,
-			"the logs":                    cluster.LogMemoryBytes(cfg.Shards),
+			"the logs":                    cluster.LogMemoryBytes(placement.DefaultShards),
 			"entries with batches":        inFlight,     // in addition to the batches themselves
 			"entries of two other owners": 2 * inFlight, // until they are written to disk
 			"idle objects":                int64(cfg.Limits.Objects) * objectBytes,

@@ -121,7 +121,7 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	if n.peers != nil {
 		n.peers.dialer = link.NewDialer(n.peers.link, peerDirectory{n.cluster})
 	}
-	if shards := n.cluster.Shards(); shards != cfg.Shards {
+	if shards := n.cluster.Shards(); cfg.Shards != 0 && shards != cfg.Shards {
 		n.log.Warn("ignoring the configured shard count: it was fixed when the cluster was created", "wanted", cfg.Shards, "shards", shards)
 	}
 	return nil
