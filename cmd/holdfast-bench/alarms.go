@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"strconv"
 	"time"
 
@@ -22,15 +23,21 @@ const (
 // that deletes its lock.
 func (s *clusterSuite) dueAlarms(ctx context.Context) error {
 	// The due time must be chosen before the first alarm is set, so a trial estimates the setup time.
-	const trialShare = 20
-	total, began := s.cluster.alarms, time.Now()
+	// The estimate has a margin, because writes slow down once the state store compacts.
+	const trialShare, margin = 10, 1.75
+	total := s.cluster.alarms
+	if err := s.setLocks(ctx, "warm-", min(total, 2*alarmWriters), time.Now().Add(time.Hour)); err != nil {
+		return err
+	}
+	began := time.Now()
 	if err := s.setLocks(ctx, "trial-", total/trialShare, began.Add(time.Hour)); err != nil {
 		return err
 	}
-	due := time.Now().Add(time.Since(began)*trialShare*5/4 + time.Second)
+	due := time.Now().Add(time.Duration(float64(time.Since(began))*trialShare*margin) + time.Second)
 	if err := s.setLocks(ctx, "due-", total, due); err != nil {
 		return err
 	}
+	fmt.Fprintf(os.Stderr, "the alarms are set, and due in %v\n", time.Until(due).Round(time.Second))
 	if !loadclient.Pause(ctx, time.Until(due)) {
 		return ctx.Err()
 	}

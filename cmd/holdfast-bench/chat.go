@@ -95,7 +95,7 @@ func (s *clusterSuite) smallRooms(ctx context.Context) (err error) {
 	}
 	three, one, ratio := results[0].summary(), results[1].summary(), median(ratios)
 	s.report.target("CPU per stored chat message against one node", duration(three.serverCPU)+" against "+duration(one.serverCPU),
-		fmt.Sprintf("%.2f", ratio), "≤ 2", ratio <= 2)
+		roundedUp(ratio), "≤ 2", ratio <= 2)
 	s.report.chat = three
 	s.report.workload(fmt.Sprintf("%s rooms of %d", count(s.cluster.rooms), smallRoomSize),
 		"%s messages/s, delivered to all members in %s (p50) and %s (p99); on one node %s messages/s",

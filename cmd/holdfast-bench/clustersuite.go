@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -37,7 +38,7 @@ func (o *clusterOptions) register(flags *flag.FlagSet) {
 	flags.IntVar(&o.sessions, "sessions", 10_000, "sessions of the row storm")
 	flags.IntVar(&o.alarms, "alarms", 50_000, "alarms that are due at once")
 	flags.StringVar(&o.profiles, "profiles", "", "directory for CPU profiles of one node; profiling lowers the figures")
-	flags.StringVar(&o.update, "update", "", "Markdown file whose tables and plots to rewrite; needs all rows")
+	flags.StringVar(&o.update, "update", "", "Markdown file whose tables and plots to replace with those of this run")
 }
 
 // clusterRow is a measurement that -rows can select.
@@ -56,6 +57,7 @@ func clusterRows() []clusterRow {
 		{"latency", (*clusterSuite).singleClient, false},
 		{"etcd", (*clusterSuite).againstEtcd, false},
 		{"connections", (*clusterSuite).manyConnections, false},
+		{"wrk", (*clusterSuite).crossCheck, false},
 		{"curve", (*clusterSuite).latencyCurve, false},
 		{"overload", (*clusterSuite).openLoop, false},
 		{"chat", (*clusterSuite).smallRooms, true},
@@ -82,9 +84,7 @@ func measureCluster(ctx context.Context, o options, dir string, out io.Writer) e
 	if err != nil {
 		return err
 	}
-	if o.cluster.update != "" && len(rows) < len(clusterRows()) {
-		return errors.New("-update needs all rows: omit -rows")
-	}
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the clients should leave the CPUs to the nodes
 	s := &clusterSuite{options: o, data: dir}
 	if s.report.conditions, err = describeConditions(o); err != nil {
 		return err

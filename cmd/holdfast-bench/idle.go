@@ -58,7 +58,7 @@ func (s *clusterSuite) idleCPU(ctx context.Context) error {
 		return err
 	}
 	s.report.target("idle CPU of the busiest node",
-		fmt.Sprintf("%.1f%% of a core; %.0f shards, %.0f MB resident", 100*cpu, shards[0], resident/1e6), "", "< 2%", cpu < 0.02)
+		fmt.Sprintf("%.2f%% of a core; %.0f shards, %.0f MB resident", 100*cpu, shards[0], resident/1e6), "", "< 2%", cpu < 0.02)
 	return nil
 }
 

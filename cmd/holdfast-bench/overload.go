@@ -71,7 +71,7 @@ func (s *clusterSuite) openLoop(ctx context.Context) error {
 		count(offered)+" against "+count(peak), fmt.Sprintf("%.2f", offered/peak), "3", offered >= 0.99*overload.Rate)
 	s.report.target("… goodput against the peak rate",
 		fmt.Sprintf("%s/s; in total %s rejected, %s failed", count(during.Goodput), count(during.Rejected), count(during.Failed)),
-		fmt.Sprintf("%.2f", during.Goodput/peak), "≥ 0.8", during.Goodput >= 0.8*peak)
+		roundedDown(during.Goodput/peak), "≥ 0.8", during.Goodput >= 0.8*peak)
 	p99 := during.Quantile(0.99)
 	s.report.target("… p99 of accepted requests, from when they were due", duration(p99), "", "< 1 s", p99 > 0 && p99 < time.Second)
 	p99 = during.ResponseQuantile(0.99)
@@ -80,7 +80,7 @@ func (s *clusterSuite) openLoop(ctx context.Context) error {
 	lost, ratio := after.Rejected+after.Failed+after.Unsent, after.Quantile(0.99).Seconds()/before.Quantile(0.99).Seconds()
 	s.report.target("… p99 at half the peak rate, 2 s later against before",
 		fmt.Sprintf("%s against %s; %s errors", duration(after.Quantile(0.99)), duration(before.Quantile(0.99)), count(lost)),
-		fmt.Sprintf("%.2f", ratio), "≤ 2, no errors", ratio <= 2 && lost == 0)
+		roundedUp(ratio), "≤ 2, no errors", ratio <= 2 && lost == 0)
 
 	s.report.note("In the open loop, the load generator used %s of CPU time per request.", duration(clientCPU))
 	if during.Unsent > 0 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"html"
 	"math"
@@ -42,11 +43,14 @@ text{fill:#e6edf3}.page{fill:#0d1117}.grid{stroke:#30363d}
 </style>`
 
 // plotLatency returns an SVG image of up to three curves, with a linear axis for the rate and a
-// logarithmic one for the latency. Each point is labeled with its number of clients.
+// logarithmic one for the latency. Points with the same number of clients are usually close to each
+// other, so only the leftmost one is labeled.
 func plotLatency(quantile string, curves []curve) string {
-	maxRate, low, high := 1.0, -3.0, -2.0 // low and high are powers of ten, in seconds
+	maxRate, low, high := 1.0, -2.0, -1.0 // low and high are powers of ten, in seconds
+	leftmost := map[int]float64{}         // rate, by number of clients
 	for _, c := range curves {
 		for _, p := range c.points {
+			leftmost[p.clients] = min(p.rate, cmp.Or(leftmost[p.clients], p.rate))
 			exponent := math.Log10(p.latency.Seconds())
 			maxRate, low, high = max(maxRate, p.rate), min(low, math.Floor(exponent)), max(high, math.Ceil(exponent))
 		}
@@ -88,7 +92,9 @@ func plotLatency(quantile string, curves []curve) string {
 			px, py := x(p.rate), y(math.Log10(p.latency.Seconds()))
 			path = append(path, fmt.Sprintf("%.0f %.0f", px, py))
 			element(`<circle class="fill%d" cx="%.0f" cy="%.0f" r="4"/>`, i, px, py)
-			text(px+7, py+13, "start", fmt.Sprintf("small fill%d", i), count(p.clients))
+			if p.rate == leftmost[p.clients] {
+				text(px-6, py-8, "end", "small", count(p.clients))
+			}
 		}
 		if len(path) > 1 {
 			line(strings.Join(path, "L"))

@@ -39,8 +39,12 @@ func describeConditions(o options) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("Measured on %s with %s on %d cores, in %d rounds of %v. The load average at the start was %.1f.",
-		time.Now().UTC().Format(time.DateOnly), runtime.Version(), runtime.NumCPU(), o.rounds, o.slice, load.Load1), nil
+	rounds := strconv.Itoa(o.rounds) + " rounds"
+	if o.rounds == 1 {
+		rounds = "one round"
+	}
+	return fmt.Sprintf("Measured on %s with %s on %d cores, in %s of %v. The load average at the start was %.1f.",
+		time.Now().UTC().Format(time.DateOnly), runtime.Version(), runtime.NumCPU(), rounds, o.slice, load.Load1), nil
 }
 
 func (r *clusterReport) target(measure, result, ratio, goal string, met bool) {
@@ -50,6 +54,11 @@ func (r *clusterReport) target(measure, result, ratio, goal string, met bool) {
 	}
 	r.targets = append(r.targets, []string{measure, result, ratio, goal, verdict})
 }
+
+// roundedDown and roundedUp format a ratio with a lower and an upper limit. A result that misses
+// its target must not appear to reach it.
+func roundedDown(ratio float64) string { return fmt.Sprintf("%.2f", math.Floor(100*ratio)/100) }
+func roundedUp(ratio float64) string   { return fmt.Sprintf("%.2f", math.Ceil(100*ratio)/100) }
 
 func (r *clusterReport) workload(name, format string, args ...any) {
 	r.workloads = append(r.workloads, []string{name, fmt.Sprintf(format, args...)})
@@ -152,7 +161,8 @@ func (r *clusterReport) write(out io.Writer) error {
 	return nil
 }
 
-// update rewrites the generated sections of a Markdown file, and the plots beside it.
+// update rewrites the generated sections of a Markdown file, and the plots beside it. It leaves
+// those for which the report has no results.
 func (r *clusterReport) update(path string) error {
 	old, err := os.ReadFile(path)
 	if err != nil {
@@ -166,14 +176,18 @@ func (r *clusterReport) update(path string) error {
 		if !ok {
 			return fmt.Errorf("update %s: want the lines %q and %q", path, begin, end)
 		}
-		text = before + begin + "\n" + section.text + "\n" + end + after
+		if section.text != "" {
+			text = before + begin + "\n" + section.text + "\n" + end + after
+		}
 	}
 	files := map[string]string{path: text}
 	for name, latency := range map[string]func(sample) time.Duration{
 		"p50": func(s sample) time.Duration { return s.p50 },
 		"p99": func(s sample) time.Duration { return s.p99 },
 	} {
-		files[filepath.Join(filepath.Dir(path), "latency-"+name+".svg")] = plotLatency(name, r.curves(latency))
+		if len(r.writes) > 0 {
+			files[filepath.Join(filepath.Dir(path), "latency-"+name+".svg")] = plotLatency(name, r.curves(latency))
+		}
 	}
 	for name, content := range files {
 		err = errors.Join(err, os.WriteFile(name, []byte(content), 0o644))
@@ -182,7 +196,7 @@ func (r *clusterReport) update(path string) error {
 }
 
 func (r *clusterReport) curves(latency func(sample) time.Duration) (all []curve) {
-	for _, sys := range systems() {
+	for _, sys := range plottedSystems() {
 		c := curve{name: string(sys)}
 		for _, clients := range curveClients() {
 			if s := r.writes[setting{sys, clients}]; latency(s) > 0 {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const (
@@ -49,9 +52,23 @@ func dialSocket(ctx context.Context, address, path string) (*websocket.Conn, htt
 	defer response.Body.Close()
 	if err != nil {
 		body, _ := io.ReadAll(response.Body) // the body only adds detail
-		return nil, nil, fmt.Errorf("open a socket: %s: %s", response.Status, bytes.TrimSpace(body))
+		err = fmt.Errorf("open a socket: %s: %s", response.Status, bytes.TrimSpace(body))
+		if response.StatusCode == http.StatusServiceUnavailable || response.StatusCode == http.StatusGatewayTimeout {
+			err = fmt.Errorf("%w: %w", errUnavailable, err)
+		}
+		return nil, nil, err
 	}
 	return socket, response.Header, nil
+}
+
+// setUpSocket is like dialSocket, but repeats a handshake that gets 503 or 504.
+func setUpSocket(ctx context.Context, address, path string) (socket *websocket.Conn, err error) {
+	for range maxAttempts {
+		if socket, _, err = dialSocket(ctx, address, path); !errors.Is(err, errUnavailable) || !loadclient.Pause(ctx, firstBackoff) {
+			break
+		}
+	}
+	return socket, err
 }
 
 // chatRoomClients is a set of sockets in one room. The sockets take turns to send a message, and all
@@ -73,7 +90,7 @@ type chatRoomClients struct {
 func dialGroup(ctx context.Context, addresses []string, path string, size int) (*chatRoomClients, error) {
 	a := &chatRoomClients{sockets: make([]*websocket.Conn, size), arrived: make(chan struct{}, 1), failed: make(chan error, 1)}
 	err := forEach(ctx, size, func(i int) (err error) {
-		if a.sockets[i], _, err = dialSocket(ctx, addresses[i%len(addresses)], path); err == nil {
+		if a.sockets[i], err = setUpSocket(ctx, addresses[i%len(addresses)], path); err == nil {
 			a.readers.Go(func() { a.read(a.sockets[i]) })
 		}
 		return err

@@ -60,7 +60,7 @@ func (s *clusterSuite) reconnectStorm(ctx context.Context) error {
 
 	rooms := make([]stormRoom, s.cluster.rooms)
 	err := forEach(ctx, len(rooms), func(i int) error {
-		socket, _, err := dialSocket(ctx, survivors[i%len(survivors)].httpAddr, roomPath(i))
+		socket, err := setUpSocket(ctx, survivors[i%len(survivors)].httpAddr, roomPath(i))
 		if err == nil {
 			rooms[i].publisher = socket
 			clients.Go(func() { readUntilClosed(clientsCtx, socket, func([]byte) {}) })
@@ -75,7 +75,7 @@ func (s *clusterSuite) reconnectStorm(ctx context.Context) error {
 	err = forEach(ctx, len(sessions), func(i int) error {
 		c := &sessions[i]
 		c.room, c.path = &rooms[i%len(rooms)], roomPath(i%len(rooms))+"?"+actor.SessionParameter+"="+cryptorand.Text()
-		socket, _, err := dialSocket(ctx, victim.httpAddr, c.path)
+		socket, err := setUpSocket(ctx, victim.httpAddr, c.path)
 		if err == nil {
 			clients.Go(func() { c.run(clientsCtx, socket, survivors.addresses(), &reconnected) })
 		}

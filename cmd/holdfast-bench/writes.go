@@ -17,10 +17,12 @@ type system string
 const (
 	anyNode    system = "Holdfast"
 	ownerNode  system = "Holdfast, direct"
+	viaWrk     system = "Holdfast, wrk"
 	etcdSystem system = "etcd"
 )
 
-func systems() []system { return []system{anyNode, ownerNode, etcdSystem} }
+// plottedSystems returns the systems that have a curve in the plots.
+func plottedSystems() []system { return []system{anyNode, ownerNode, etcdSystem} }
 
 // setting is a closed loop of writes to manyObjects objects or keys.
 type setting struct {
@@ -83,9 +85,12 @@ func (s *clusterSuite) alternate(ctx context.Context, rounds int, settings ...se
 	for range rounds {
 		for i, set := range settings {
 			var one sample
-			if set.system == etcdSystem {
+			switch set.system {
+			case etcdSystem:
 				one, err = s.puts(ctx, etcdLoad{conns: min(s.etcdConns, set.clients), clients: set.clients, keys: manyObjects}, s.slice)
-			} else {
+			case viaWrk:
+				one, err = s.wrk(ctx, set.clients)
+			default:
 				load := loadgen.Load{Addresses: s.nodes.addresses(), Paths: manyPaths(), Direct: set.system == ownerNode}
 				one, err = s.increments(ctx, load, set.clients, s.cluster.warmUp, s.slice)
 			}
@@ -173,7 +178,7 @@ func (s *clusterSuite) manyConnections(ctx context.Context) error {
 	failed := few.errors + many.errors
 	s.report.target("writes/s, 4,095 connections against 255",
 		fmt.Sprintf("%s against %s; %s errors", count(many.rate), count(few.rate), count(failed)),
-		fmt.Sprintf("%.2f", ratio), "≥ 1.2, no errors", ratio >= 1.2 && failed == 0)
+		roundedDown(ratio), "≥ 1.2, no errors", ratio >= 1.2 && failed == 0)
 	return nil
 }
 
@@ -190,7 +195,7 @@ func (s *clusterSuite) againstEtcd(ctx context.Context) error {
 		}{{fmt.Sprintf("writes/s against etcd, %s clients", count(clients)), 1}, {"… with direct routing", 1.5}} {
 			ratio := rateRatio(results[i], results[2])
 			s.report.target(row.what, count(results[i].summary().rate)+" against "+count(results[2].summary().rate),
-				fmt.Sprintf("%.2f", ratio), fmt.Sprintf("≥ %.1f", row.goal), ratio >= row.goal)
+				roundedDown(ratio), fmt.Sprintf("≥ %.1f", row.goal), ratio >= row.goal)
 		}
 	}
 	return nil
@@ -202,7 +207,7 @@ func curveClients() []int { return []int{16, 64, 256, 1024, 4095} }
 func (s *clusterSuite) latencyCurve(ctx context.Context) error {
 	var settings []setting
 	for _, clients := range curveClients() {
-		for _, sys := range systems() {
+		for _, sys := range plottedSystems() {
 			if _, ok := s.report.writes[setting{sys, clients}]; !ok {
 				settings = append(settings, setting{sys, clients})
 			}
@@ -240,7 +245,7 @@ func (s *clusterSuite) singleClient(ctx context.Context) error {
 	for i, what := range []string{"p50 of a single client against etcd, at the owner or leader", "… at another node"} {
 		a, b := our[i*(members-1)], their[i*(members-1)]
 		ratio := a.Seconds() / b.Seconds()
-		s.report.target(what, duration(a)+" against "+duration(b), fmt.Sprintf("%.2f", ratio), "≤ 0.85", ratio <= 0.85)
+		s.report.target(what, duration(a)+" against "+duration(b), roundedUp(ratio), "≤ 0.85", ratio <= 0.85)
 	}
 	return nil
 }
