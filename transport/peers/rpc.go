@@ -84,6 +84,7 @@ func (l *AdminRPC) Handle(pattern string, h http.Handler) { l.mux.Handle(pattern
 func (l *AdminRPC) Forward(r *http.Request, node, path string, target record.Target) (*http.Response, error) {
 	out := &http.Request{
 		Method: r.Method, Header: targetHeader(target), ContentLength: r.ContentLength,
+		ProtoMajor: 1, ProtoMinor: 1, // net/http honors the Expect header only from this version on
 		URL: &url.URL{Scheme: "http", Host: net.JoinHostPort(node, "0"), Path: path, RawQuery: r.URL.RawQuery},
 	}
 	if r.ContentLength != 0 {
