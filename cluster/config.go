@@ -85,6 +85,8 @@ type BootstrapConfig struct {
 	// HeartbeatTimeout defaults to DefaultHeartbeatTimeout. Tests in virtual time raise it so that
 	// idle groups wake up less often.
 	HeartbeatTimeout time.Duration
+	// Seed, if set, provides the initial data of the cluster.
+	Seed SeedFunc
 }
 
 // Limits are a node's resource limits.

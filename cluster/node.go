@@ -393,6 +393,10 @@ func (n *Node) openControl(ctx context.Context) error {
 			}
 		}
 	}
+	seed, err := n.loadSeed(ctx, bootstraps)
+	if err != nil {
+		return err
+	}
 	me := table.ControlReplica(n.dir)
 	transport, err := n.peers.transport(wire.ControlGroup, me)
 	if err != nil {
@@ -402,6 +406,7 @@ func (n *Node) openControl(ctx context.Context) error {
 	cfg := control.Config{
 		Dir: n.dir, FS: n.cfg.FS, Store: n.cfg.Control, Me: me, Transport: transport, Timeout: timeout, Bootstrap: bootstraps,
 		Shards: n.cfg.Bootstrap.Shards, FeatureLevel: n.cfg.FeatureLevel, Changed: n.onTableChanged,
+		IDSecret: seed.IDSecret, MetadataRevision: seed.Metadata.Revision,
 		Log: n.cfg.Log, Fatal: n.cfg.Fatal,
 	}
 	if n.peers != nil {
@@ -415,6 +420,9 @@ func (n *Node) openControl(ctx context.Context) error {
 	}
 	if err == nil && n.peers == nil {
 		err = n.control.RaiseLevelStandalone(n.Name(), n.cfg.FeatureLevel)
+	}
+	if err == nil && n.dir.Identity().Seeding {
+		err = n.installSeed(seed)
 	}
 	return err
 }

@@ -28,6 +28,8 @@ type peerRequest struct {
 	Report *group.RebalanceRound   `json:"owned,omitempty"`
 	Change *group.MembershipChange `json:"change,omitempty"`
 	Write  *table.WriteMetadata    `json:"write,omitempty"`
+	// Revision requests the control leader's metadata revision.
+	Revision *struct{} `json:"revision,omitempty"`
 	// View requests the node's contribution to an Overview.
 	View *struct{} `json:"view,omitempty"`
 }
@@ -139,6 +141,8 @@ func (h *rpcHandler) handle(ctx context.Context, req peerRequest, isAlive func(r
 		return peerResponse{Response: m.control.Decommission(*req.Decommission)}
 	case req.Write != nil:
 		return peerResponse{Response: m.control.WriteMetadata(*req.Write)}
+	case req.Revision != nil:
+		return peerResponse{Response: m.control.MetadataRevision()}
 	case req.Membership != nil:
 		return peerResponse{Response: m.control.CheckMembership(*req.Membership)}
 	case req.Report != nil:

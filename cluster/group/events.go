@@ -30,6 +30,9 @@ type Events struct {
 	// EntryResolved reports the outcome of an entry: nil, ErrRejected or ErrUnknown. latency is
 	// measured from its submission to Raft.
 	EntryResolved func(shard placement.ShardID, batches, batchBytes int, latency time.Duration, err error)
+	// EntryApplied reports each entry that a replica has applied, in log order and before the entry is
+	// acknowledged. The entry's batches are valid only during the call.
+	EntryApplied func(shard placement.ShardID, e AppliedEntry)
 	// SnapshotTaken reports an attempt to sync a shard's state up to index and truncate its log.
 	SnapshotTaken func(shard placement.ShardID, index uint64, latency time.Duration, err error)
 	// SnapshotInstalled reports an attempt to restore a received snapshot. The latency does not
@@ -38,6 +41,17 @@ type Events struct {
 	// ReplicaStopped reports that a replica stopped because it could not apply an entry or a
 	// snapshot.
 	ReplicaStopped func(shard placement.ShardID, err error)
+}
+
+// AppliedEntry is a committed log entry. All replicas report the same Index, Time and Batches.
+type AppliedEntry struct {
+	Index uint64
+	// Previous is the index of the entry that the state contained before. Indexes are not
+	// consecutive. After a restart, the last entry that the state already contains is reported again,
+	// without batches and with Previous set to 0.
+	Previous uint64
+	Time     time.Time // when the leader appended the entry, by the leader's clock
+	Batches  [][]byte  // empty if the entry changes no data
 }
 
 // OwnershipEndCause is the reason why an ownership ended.
@@ -62,7 +76,7 @@ func EndCauses() []OwnershipEndCause {
 	return []OwnershipEndCause{EndHandedOver, EndLostLeadership, EndNotApplied, EndStopped, EndClosed}
 }
 
-// WithDefaults returns e with every nil callback replaced by a no-op.
+// WithDefaults returns e with every nil callback except EntryApplied replaced by a no-op.
 func (e Events) WithDefaults() Events {
 	if e.OwnershipChanged == nil {
 		e.OwnershipChanged = func(placement.ShardID, uint64) {}

@@ -29,6 +29,7 @@ const (
 // fsmHooks are the callbacks from a shardFSM to its Group.
 type fsmHooks struct {
 	applied    func(e entry, o applyResult)     // after each entryBatches is applied or rejected
+	report     func(AppliedEntry)               // see Events.EntryApplied; may be nil
 	logged     func(entries, logBytes int)      // after entries are applied or skipped
 	configured func(raft.Configuration, uint64) // for each committed configuration
 	install    func(content io.Reader) error    // restores a received snapshot
@@ -126,6 +127,7 @@ func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 		f.stop(last, err)
 		return f.resultForAll(logs, resultStopped)
 	}
+	f.report(logs, position)
 	for i, e := range f.buffer.entries {
 		if e.kind == entryBatches {
 			f.hooks.applied(e, f.buffer.results[i].(applyResult)) //nolint:errcheck,forcetypeassert // add stores no other type
@@ -139,6 +141,26 @@ func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 		}
 	}
 	return f.buffer.results
+}
+
+// report passes the buffered entries to hooks.report. position is the state's index before them.
+func (f *shardFSM) report(logs []*raft.Log, position uint64) {
+	if f.hooks.report == nil {
+		return
+	}
+	for i, e := range f.buffer.entries {
+		applied := AppliedEntry{Index: logs[i].Index, Time: logs[i].AppendedAt}
+		if applied.Index < position {
+			continue
+		}
+		if applied.Index > position {
+			applied.Previous, position = position, applied.Index
+		}
+		if f.buffer.results[i] == resultApplied {
+			applied.Batches = e.batches
+		}
+		f.hooks.report(applied)
+	}
 }
 
 func (f *shardFSM) decide(now fence, l *raft.Log) (entry, fence, applyResult, error) {

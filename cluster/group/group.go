@@ -146,6 +146,9 @@ func (g *Group) prepare(h *SharedResources, snapshots *snapshotStore, bootstrap 
 		applied: g.proposals.applied, logged: g.compactor.due.add, configured: g.members.update,
 		install: g.compactor.install, stopped: g.stopped,
 	}
+	if report := h.Events.EntryApplied; report != nil {
+		g.fsm.hooks.report = func(e AppliedEntry) { report(g.shard, e) }
+	}
 	snapshots.fsm = g.fsm
 	if err := snapshots.recoverInstall(); err != nil {
 		return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)

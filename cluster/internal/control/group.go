@@ -72,6 +72,9 @@ type Config struct {
 	Bootstrap bool
 	Shards    int
 	Zone      string
+	// IDSecret and MetadataRevision are set only to form a cluster from a backup.
+	IDSecret         []byte
+	MetadataRevision uint64
 
 	FeatureLevel int                       // highest level that this node supports
 	Changed      func()                    // called when the table has changed; must not block
@@ -262,6 +265,9 @@ func (g *Group) form(cfg Config) error {
 			return fmt.Errorf("cluster: form cluster: %w", err)
 		}
 	}
+	if cfg.IDSecret != nil {
+		secret = cfg.IDSecret
+	}
 	form := &table.FormCluster{
 		FeatureLevel: cfg.FeatureLevel,
 		ClusterID:    table.NewClusterID(clusterID),
@@ -271,6 +277,9 @@ func (g *Group) form(cfg Config) error {
 		Node:         cfg.Dir.Name(),
 		DirectoryID:  cfg.Dir.Identity().DirectoryID,
 		Zone:         cfg.Zone,
+
+		Control:          cfg.Dir.Identity().Control,
+		MetadataRevision: cfg.MetadataRevision,
 	}
 	if err := g.propose(table.Command{Form: form}); err != nil {
 		return fmt.Errorf("cluster: form cluster: %w", err)

@@ -20,6 +20,9 @@ type Response struct {
 	// Leader redirects the request to another node.
 	Leader string `json:"leader,omitempty"`
 
+	// MetadataRevision is the revision of the last metadata write.
+	MetadataRevision uint64 `json:"metadata_revision,omitempty"`
+
 	Joined     *JoinResponse       `json:"join,omitempty"`
 	Membership *MembershipResponse `json:"known,omitempty"`
 	// FeatureLevel is the highest level that the responder supports; 0 means level 1. If a join was
@@ -170,4 +173,12 @@ func (g *Group) WriteMetadata(req table.WriteMetadata) Response {
 		return Response{Rejected: err.Error(), Conflict: conflict, Retryable: !conflict}
 	}
 	return Response{}
+}
+
+// MetadataRevision responds with a revision that covers every metadata write acknowledged so far.
+func (g *Group) MetadataRevision() Response {
+	if resp, ok := g.requireLeader(); !ok {
+		return resp
+	}
+	return Response{MetadataRevision: g.Table().Metadata.Revision}
 }

@@ -56,11 +56,14 @@ type Identity struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	// HeartbeatMS is the cluster's heartbeat timeout. It is set with ClusterID.
 	HeartbeatMS int64 `json:"heartbeat_ms,omitempty"`
-	// Control is the node's replica number in the control group, or 0 if it formed the cluster.
+	// Control is the node's replica number in the control group, or 0 if it formed an empty cluster.
 	Control uint64 `json:"control,omitempty"`
 	// Joining is the ID of the cluster that accepted this node. It is cleared once ClusterID is
 	// set. It prevents a node with partially replicated data from joining a different cluster.
 	Joining string `json:"joining,omitempty"`
+	// Seeding is set while the node forms a cluster from existing data, and StateDir may therefore be
+	// incomplete. It is cleared once ClusterID is set.
+	Seeding bool `json:"seeding,omitempty"`
 }
 
 // Dir is an open, locked data directory.
@@ -163,7 +166,24 @@ func (d *Dir) SetClusterID(id string, heartbeatMS int64) error {
 	next.ClusterID = id
 	next.HeartbeatMS = heartbeatMS
 	next.Joining = ""
+	next.Seeding = false
 	return d.store(next)
+}
+
+// SetSeeding durably records Identity.Seeding and the node's replica number in the control group.
+func (d *Dir) SetSeeding(seeding bool, control uint64) error {
+	next := d.Identity()
+	next.Seeding = seeding
+	next.Control = control
+	return d.store(next)
+}
+
+// ClearState durably empties StateDir.
+func (d *Dir) ClearState() error {
+	if err := d.fs.RemoveAll(d.Join(StateDir)); err != nil {
+		return fmt.Errorf("cluster: empty %s: %w", d.Join(StateDir), err)
+	}
+	return d.makeSubdirs()
 }
 
 // SetJoining durably records that a cluster has accepted the node.

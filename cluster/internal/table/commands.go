@@ -40,6 +40,10 @@ type FormCluster struct {
 	Node         string `json:"node"`
 	DirectoryID  string `json:"directory_id"`
 	Zone         string `json:"zone,omitempty"`
+	// A restored cluster continues two counters of the original, whose values its objects store.
+	// Control is the first replica number; 0 means 1. Revisions of metadata exceed MetadataRevision.
+	Control          uint64 `json:"control,omitempty"`
+	MetadataRevision uint64 `json:"metadata_revision,omitempty"`
 }
 
 // Apply executes an encoded command. A non-empty reason means that the command was rejected. An
@@ -120,8 +124,10 @@ func (c *FormCluster) apply(t *Table) (reason string) {
 	t.ClusterID = c.ClusterID
 	t.IDSecret = c.IDSecret
 	t.HeartbeatMS = c.HeartbeatMS
-	t.Nodes = map[string]Node{c.Node: {DirectoryID: c.DirectoryID, Control: firstControlReplica, Zone: c.Zone}}
-	t.NextReplica = firstControlReplica + 1
+	control := max(c.Control, firstControlReplica)
+	t.Nodes = map[string]Node{c.Node: {DirectoryID: c.DirectoryID, Control: control, Zone: c.Zone}}
+	t.NextReplica = control + 1
+	t.Metadata.Revision = c.MetadataRevision
 	t.Shards = make([]Shard, c.Shards)
 	for i := range t.Shards {
 		t.Shards[i] = Shard{

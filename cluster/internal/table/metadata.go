@@ -19,8 +19,8 @@ const (
 
 // Metadata is a small opaque value that is replicated to all nodes.
 type Metadata struct {
-	// Revision is the log index of the write that stored this value. A later write has a higher
-	// one.
+	// Revision identifies the write that stored this value. A later write has a higher one. It is
+	// the write's log index, except in a restored cluster.
 	Revision uint64 `json:"revision"`
 	Body     []byte `json:"body"`
 }
@@ -71,11 +71,11 @@ func (c *WriteMetadata) apply(t *Table) (reason string) {
 	case now.Revision != c.Revision:
 		return fmt.Sprintf("metadata %q has changed", c.Name)
 	}
-	next := MetadataSet{Revision: t.Index, ByName: maps.Clone(t.Metadata.ByName)}
+	next := MetadataSet{Revision: max(t.Index, t.Metadata.Revision+1), ByName: maps.Clone(t.Metadata.ByName)}
 	if next.ByName == nil {
 		next.ByName = make(map[string]Metadata)
 	}
-	next.ByName[c.Name] = Metadata{Revision: t.Index, Body: c.Body}
+	next.ByName[c.Name] = Metadata{Revision: next.Revision, Body: c.Body}
 	if len(c.Body) == 0 {
 		delete(next.ByName, c.Name)
 	}
