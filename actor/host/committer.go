@@ -40,6 +40,7 @@ const (
 	levelVersions = 3 // class versions
 	levelPages    = 4 // SQL pages
 	levelAdmin    = 6 // page checksums and administrative operations
+	levelStaged   = 7 // staged writes
 )
 
 var errAdminLevel = errors.New("actor: this operation needs feature level 6; upgrade all nodes and remove --feature-level")

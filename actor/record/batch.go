@@ -41,8 +41,13 @@ const (
 	AdminNone    AdminOp = 0
 	AdminRepair  AdminOp = 1 // remove the damage mark
 	AdminStage   AdminOp = 2 // record that the inactive bank holds pages of an import
-	AdminDiscard AdminOp = 3 // delete the inactive bank
-	AdminSwap    AdminOp = 4 // activate the inactive bank, delete the other one, and remove the damage mark
+	AdminDiscard AdminOp = 3 // delete the inactive bank and the staged writes
+	// AdminSwap activates the inactive bank, deletes the other one, applies the staged writes and
+	// removes the damage mark.
+	AdminSwap AdminOp = 4
+	// AdminStageWrites is AdminStage, but also keeps the batch's Writes aside until the next
+	// AdminSwap or AdminDiscard. It needs feature level 7.
+	AdminStageWrites AdminOp = 5
 )
 
 // Write puts or deletes one key.

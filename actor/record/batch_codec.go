@@ -273,7 +273,7 @@ func (b *Batch) decodeSection(r *FieldReader, s batchSectionID) {
 	case sectionChecksums:
 		b.Checksums = true
 	case sectionAdmin:
-		if b.Admin = AdminOp(r.Byte()); b.Admin > AdminSwap {
+		if b.Admin = AdminOp(r.Byte()); b.Admin > AdminStageWrites {
 			r.Fail()
 		}
 	default:
@@ -281,15 +281,16 @@ func (b *Batch) decodeSection(r *FieldReader, s batchSectionID) {
 	}
 }
 
-// HasDeleteIfEmpty reports whether an encoded batch sets DeleteIfEmpty, without fully decoding it.
-func HasDeleteIfEmpty(data []byte) bool {
+// ScansObject reports whether an encoded batch sets DeleteIfEmpty or Admin, whose effects depend on a
+// scan of the object's keys. It does not fully decode the batch.
+func ScansObject(data []byte) bool {
 	r := FieldReader{data: data}
 	if r.Byte() == BatchVersion1 {
 		return r.Byte()&flagDeleteIfEmpty != 0
 	}
 	r.Fixed(len(actor.ID{}))
 	for range r.Byte() {
-		if s, _ := nextSection(&r); s == sectionDeleteIfEmpty {
+		if s, _ := nextSection(&r); s == sectionDeleteIfEmpty || s == sectionAdmin {
 			return true
 		}
 	}

@@ -284,8 +284,8 @@ func FuzzDecodeBatch(f *testing.F) {
 			}
 			return
 		}
-		if HasDeleteIfEmpty(data) != b.DeleteIfEmpty {
-			t.Errorf("HasDeleteIfEmpty = %v, want %v", HasDeleteIfEmpty(data), b.DeleteIfEmpty)
+		if want := b.DeleteIfEmpty || b.Admin != AdminNone; ScansObject(data) != want {
+			t.Errorf("ScansObject = %v, want %v", !want, want)
 		}
 		if again, known := b.AppendAs(nil, data[0]), withoutSkipped(data); !bytes.Equal(again, known) {
 			t.Errorf("a batch with two encodings:\n%x\n%x", known, again)

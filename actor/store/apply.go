@@ -126,13 +126,13 @@ func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 }
 
 // begin discards the previous edits and creates the Pebble batch. That batch is indexed only if a
-// DeleteIfEmpty must read keys written in the same Apply.
+// batch must scan keys written in the same Apply.
 func (a *applier) begin(batches [][]byte) {
 	if len(a.edits) > maxReusedEdits {
 		a.edits, a.list = make(map[actor.ID]*objectEdit), nil
 	}
 	clear(a.edits)
-	if slices.ContainsFunc(batches, record.HasDeleteIfEmpty) {
+	if slices.ContainsFunc(batches, record.ScansObject) {
 		a.out = a.store.db.NewIndexedBatch()
 	} else {
 		a.out = a.store.db.NewBatch()
@@ -189,7 +189,11 @@ func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) err
 			return err
 		}
 	}
-	if err := a.write(e, b.Writes); err != nil {
+	write := a.write
+	if b.Admin == record.AdminStageWrites {
+		write = a.stage
+	}
+	if err := write(e, b.Writes); err != nil {
 		return err
 	}
 	e.setPages(b, pages)

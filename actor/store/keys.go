@@ -26,6 +26,7 @@ import (
 //	'q' object (32)                               gateway positions in the outbox
 //	'q' object (32) number (8)                    outbox part
 //	's' object (32) socket (16) part (1)          socket
+//	't' object (32) key                           staged write
 //	'x' object (32)                               quarantine state
 //	'z' object (32)                               damage mark
 const (
@@ -40,6 +41,7 @@ const (
 	kindOutbox      byte = 'q'
 	kindPage        byte = 'b'
 	kindSocket      byte = 's'
+	kindStaged      byte = 't'
 	kindQuarantine  byte = 'x'
 	kindChecksum    byte = 'h'
 	kindDamage      byte = 'z'

@@ -88,8 +88,11 @@ func (e *objectEdit) applyAdmin(a *applier, op record.AdminOp) error {
 		return err
 	}
 	e.exists, e.dirty = true, true
-	if e.record.Staged = op == record.AdminStage; e.record.Staged {
+	if e.record.Staged = op == record.AdminStage || op == record.AdminStageWrites; e.record.Staged {
 		return nil
+	}
+	if err := a.unstage(e.id, op == record.AdminSwap); err != nil {
+		return err
 	}
 	if op == record.AdminSwap {
 		e.record.Bank = e.record.Bank.Other()
@@ -144,7 +147,7 @@ func (e *objectEdit) deleteIfEmpty(a *applier) error {
 	if err := e.flushPages(a); err != nil {
 		return err
 	}
-	for _, kind := range []byte{kindKey, kindPage} {
+	for _, kind := range []byte{kindKey, kindPage, kindStaged} {
 		first := appendObjectKey(nil, a.shard, kind, e.id)
 		it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: prefixEnd(first)})
 		if err != nil {

@@ -16,7 +16,7 @@ type ObjectRecord struct {
 	Frame   uint64 // sequence number of the last retained frame
 	Auto    *actor.AutoReply
 	Bank    record.PageBank // active bank
-	Staged  bool            // the other bank has pages of an unfinished import
+	Staged  bool            // an unfinished import has left staged writes, or pages in the other bank
 }
 
 // Socket is the stored state of an open socket.

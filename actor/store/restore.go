@@ -151,7 +151,7 @@ func objectOfKey(key []byte) (actor.ID, error) {
 	switch kind {
 	case kindObject, kindAlarm, kindQuarantine, kindDamage:
 		wrong = len(key) != objectKeyBytes
-	case kindKey, kindIdempotency:
+	case kindKey, kindIdempotency, kindStaged:
 		wrong = len(key) < objectKeyBytes
 	case kindOutbox:
 		wrong = len(key) != outboxKeyBytes && len(key) != objectKeyBytes

@@ -1,0 +1,123 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// An object stream is a snapshot stream with the storage of one object: its alarm, its active pages
+// renumbered to bank 0, its keys, and a record with its class, name and class version. It has no
+// sockets and no idempotency records.
+
+// ErrNoObject means that an object has no stored data.
+var ErrNoObject = errors.New("actor: the object has no stored data")
+
+// ExportObject writes an object stream from a consistent view of the store. If the object has no
+// record, it returns ErrNoObject and writes nothing.
+func (s *Store) ExportObject(id actor.ID, out io.Writer) (err error) {
+	if err := s.acquire(); err != nil {
+		return err
+	}
+	defer s.refs.Done()
+	at, shard := s.db.NewSnapshot(), s.shardOf(id)
+	defer func() { err = errors.Join(err, at.Close()) }()
+	recordKey := appendObjectKey(nil, shard, kindObject, id)
+	data, ok, err := getCopy(at, recordKey)
+	if err != nil {
+		return s.wrapError("export an object", err)
+	}
+	if !ok {
+		return ErrNoObject
+	}
+	stored, err := decodeObject(data)
+	if err != nil {
+		return err
+	}
+	w, err := newStreamWriter(out)
+	for _, kind := range []byte{kindAlarm, kindPage, kindKey} {
+		if err == nil {
+			err = exportKind(at, appendObjectKey(nil, shard, kind, id), stored.Bank, w)
+		}
+	}
+	if err != nil {
+		return s.wrapError("export an object", err)
+	}
+	exported := objectRecord{ObjectRecord: ObjectRecord{Class: stored.Class, Name: stored.Name, Version: stored.Version}}
+	if err := w.record(recordKey[shardKeyBytes:], appendObject(nil, &exported)); err != nil {
+		return err
+	}
+	return w.end(1) // the format requires a log index
+}
+
+// exportKind writes the records that start with prefix, except for pages outside the active bank.
+func exportKind(from pebble.Reader, prefix []byte, active record.PageBank, w *streamWriter) error {
+	it, err := from.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)})
+	if err != nil {
+		return err
+	}
+	var key, value []byte
+	for ok := it.First(); ok && err == nil; ok = it.Next() {
+		key = append(key[:0], it.Key()...)
+		if key[shardKeyBytes] == kindPage && len(key) == pageKeyBytes {
+			number := binary.BigEndian.Uint32(key[objectKeyBytes:])
+			if record.BankOf(number) != active {
+				continue
+			}
+			binary.BigEndian.PutUint32(key[objectKeyBytes:], number&record.MaxPageNumber)
+		}
+		if value, err = it.ValueAndErr(); err == nil {
+			err = w.record(key[shardKeyBytes:], value)
+		}
+	}
+	return errors.Join(err, it.Error(), it.Close())
+}
+
+// ExportedObject is the part of an object stream that is not a page or a key.
+type ExportedObject struct {
+	ID     actor.ID
+	Record ObjectRecord
+	Alarm  *record.Alarm // nil if there is none
+}
+
+// ReadObject reads an object stream. It visits all pages and then all keys, each in ascending order.
+// The slices are valid only during the call. After an error, the caller must discard what it has seen.
+func ReadObject(content io.Reader, page func(number uint32, data []byte) error, key func(key string, value []byte) error,
+) (o ExportedObject, err error) {
+	first := true
+	summary, err := readSnapshot(content, func(id actor.ID, stored, value []byte) error {
+		if !first && id != o.ID {
+			return fmt.Errorf("%w: more than one object", errStream)
+		}
+		o.ID, first = id, false
+		switch rest := stored[objectKeyBytes:]; stored[shardKeyBytes] {
+		case kindAlarm:
+			alarm, err := decodeAlarm(value)
+			o.Alarm = &alarm
+			return err
+		case kindPage:
+			if number := binary.BigEndian.Uint32(rest); record.BankOf(number) == 0 && len(value) > 0 && len(value) <= record.MaxPageBytes {
+				return page(number, value)
+			}
+		case kindKey:
+			if len(rest) <= record.MaxTextBytes && len(value) <= record.MaxBlobBytes {
+				return key(string(rest), value)
+			}
+		case kindObject:
+			object, err := decodeObject(value)
+			o.Record = object.ObjectRecord
+			return err
+		}
+		return fmt.Errorf("%w: unexpected record of kind %q in an object", errStream, stored[shardKeyBytes])
+	})
+	if err == nil && summary.Objects != 1 {
+		err = fmt.Errorf("%w: no object record", errStream)
+	}
+	return o, err
+}
