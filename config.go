@@ -21,6 +21,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/backup"
+	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport"
@@ -61,6 +63,11 @@ type Config struct {
 	HTTP HTTPConfig
 	// Limits sets resource limits and timeouts.
 	Limits Limits
+	// Backup enables scheduled and continuous backups. All nodes should have the same settings.
+	Backup *BackupConfig
+	// Restore makes a new cluster start with the data of a backup. It has an effect only on the node
+	// that forms the cluster, and none once the cluster exists.
+	Restore *RestoreConfig
 
 	// Shards is the number of shards, a power of two. It cannot be changed after the cluster is
 	// created, and no more nodes than that can own objects. Default: four for each node in
@@ -122,6 +129,38 @@ type ClusterConfig struct {
 	// GracePeriod is how long a node may be down before its replicas are rebuilt elsewhere.
 	// Default: 10 minutes.
 	GracePeriod time.Duration
+}
+
+// BackupConfig configures scheduled and continuous backups; see docs/operations/backup.md.
+type BackupConfig struct {
+	// Location is "s3://BUCKET/PREFIX", optionally with the parameters endpoint and region, or an
+	// existing directory that all nodes share. Credentials come from the AWS environment variables,
+	// the AWS credentials file or the machine's IAM role.
+	Location string
+	// Recipients are age public keys. If there are any, backups are encrypted for each of them.
+	Recipients []string
+	// Interval is the time between full backups. Default: 24 hours.
+	Interval time.Duration
+	// Retention is how far back the cluster can be restored. Default: 7 days.
+	Retention time.Duration
+	// RPO is the recovery point objective: an acknowledged write is backed up within this time, as
+	// long as Location is reachable. A negative value disables continuous backup. Default: 10 s.
+	RPO time.Duration
+}
+
+// RestoreConfig selects a backup. By default it selects the newest data at Location.
+type RestoreConfig struct {
+	// Location is as in [BackupConfig].
+	Location string
+	// Identities is the content of an age identity file. It is needed for an encrypted backup.
+	Identities string
+	// Cluster is the ID of the cluster to restore, or its start. It is needed if Location has backups
+	// of several clusters.
+	Cluster string
+	// Backup is the ID of a full backup to restore without the writes that followed it.
+	Backup string
+	// At is the time of the state to restore. It needs a continuous backup.
+	At time.Time
 }
 
 // HTTPConfig configures how client requests are accepted and routed.
@@ -234,6 +273,13 @@ func (c Config) WithDefaults() Config {
 		own.GracePeriod = cmp.Or(own.GracePeriod, cluster.DefaultGracePeriod)
 		c.Cluster = &own
 	}
+	if c.Backup != nil {
+		own := *c.Backup
+		own.Interval = cmp.Or(own.Interval, 24*time.Hour)
+		own.Retention = cmp.Or(own.Retention, 7*24*time.Hour)
+		own.RPO = cmp.Or(own.RPO, 10*time.Second)
+		c.Backup = &own
+	}
 	return c
 }
 
@@ -302,6 +348,8 @@ func (c Config) Validate() error {
 		checkRange("Limits.MessageBytes", l.MessageBytes, 1, link.MaxMessageBytes),
 		checkRange("FeatureLevel", c.FeatureLevel, 1, cluster.NewestFeatureLevel),
 		c.Cluster.validate(),
+		c.Backup.validate(),
+		c.Restore.validate(),
 	}
 	if c.Classes == nil {
 		errs = append(errs, fieldError("Classes",
@@ -357,6 +405,40 @@ func checkBaseURL(field, text string) error {
 	return nil
 }
 
+func (c *BackupConfig) validate() error {
+	if c == nil {
+		return nil
+	}
+	errs := []error{
+		checkArchive("Backup.Location", archive.Config{Location: c.Location}),
+		checkArchive("Backup.Recipients", archive.Config{Location: ".", Recipients: c.Recipients}),
+		checkRange("Backup.Interval", c.Interval, time.Second, 366*24*time.Hour),
+		checkRange("Backup.Retention", c.Retention, time.Minute, 10*366*24*time.Hour),
+	}
+	if c.RPO > 0 {
+		errs = append(errs, checkRange("Backup.RPO", c.RPO, time.Second, time.Hour))
+	}
+	return errors.Join(errs...)
+}
+
+func (c *RestoreConfig) validate() error {
+	if c == nil {
+		return nil
+	}
+	return errors.Join(
+		checkArchive("Restore.Location", archive.Config{Location: c.Location}),
+		checkArchive("Restore.Identities", archive.Config{Location: ".", Identities: c.Identities}))
+}
+
+func checkArchive(field string, cfg archive.Config) error {
+	a, err := archive.Open(cfg)
+	if err != nil {
+		return fieldError(field, "cannot be used: %w", err)
+	}
+	a.Close()
+	return nil
+}
+
 func checkAddress(field, address string) error {
 	if address == "" {
 		return nil
@@ -396,6 +478,7 @@ func (c Config) nodeConfig() *node.Config {
 		Dir: c.Dir, Name: c.Name, DefaultName: hostNodeName(), Classes: c.Classes, Shards: c.Shards, FeatureLevel: c.FeatureLevel,
 		HTTPAddr: c.HTTPAddr, HTTP: c.HTTP.serverConfig(), AdminAddr: c.AdminAddr, AdminToken: c.AdminToken, AdminHandlers: c.AdminHandlers,
 		Cluster: (*node.ClusterConfig)(c.Cluster), Limits: node.Limits(c.Limits), Platform: node.Platform(c.Platform),
+		Backup: (*backup.Schedule)(c.Backup), Restore: (*node.RestoreConfig)(c.Restore),
 		Version: c.Build.Version, Revision: c.Build.Revision, GoVersion: c.Build.Go, Log: c.Log, Metrics: c.Metrics,
 	}
 }

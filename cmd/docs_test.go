@@ -53,7 +53,7 @@ func TestCommandsInPages(t *testing.T) {
 		for _, match := range line.FindAllStringSubmatch(string(text), -1) {
 			seen++
 			root := cmd.NewRootCommand(silent(), cmd.Program{Name: "holdfast", Extend: javascript.Extend})
-			own, _, _ := strings.Cut(match[1], " < ") // drop shell redirection
+			own, _, _ := strings.Cut(strings.TrimSuffix(match[1], " &"), " < ") // drop shell syntax
 			command, args, err := root.Find(strings.Fields(strings.ReplaceAll(own, "\\\n", "")))
 			if err == nil {
 				err = command.ParseFlags(args)

@@ -17,6 +17,10 @@ import (
 type serveConfig struct {
 	node    holdfast.Config
 	cluster holdfast.ClusterConfig // becomes node.Cluster unless the node is standalone
+	backup  holdfast.BackupConfig  // becomes node.Backup if it has a location
+
+	restoreFrom string
+	restore     pointFlags
 
 	adminTokenFile string
 	logLevel       string // debug, info, warn or error
@@ -31,9 +35,13 @@ type serveConfig struct {
 }
 
 func defaultConfig() *serveConfig {
-	node := holdfast.Config{HTTPAddr: "127.0.0.1:8080", AdminAddr: defaultAdminAddr, Cluster: &holdfast.ClusterConfig{}}.WithDefaults()
-	c := &serveConfig{node: node, cluster: *node.Cluster, logLevel: "info", logFormat: "text"}
-	c.node.Dir, c.node.Cluster = "./"+node.Dir, nil
+	node := holdfast.Config{
+		HTTPAddr: "127.0.0.1:8080", AdminAddr: defaultAdminAddr, Cluster: &holdfast.ClusterConfig{}, Backup: &holdfast.BackupConfig{},
+	}.WithDefaults()
+	c := &serveConfig{
+		node: node, cluster: *node.Cluster, backup: *node.Backup, restore: pointFlags{prefix: "restore-"}, logLevel: "info", logFormat: "text",
+	}
+	c.node.Dir, c.node.Cluster, c.node.Backup = "./"+node.Dir, nil, nil
 	return c
 }
 
@@ -60,6 +68,17 @@ func (c *serveConfig) nodeConfig() (holdfast.Config, error) {
 		cluster.Insecure = true // lets Validate pass before the keys are loaded; readSecrets resets it
 		node.Cluster = &cluster
 	}
+	if backup := c.backup; backup.Location != "" {
+		if backup.RPO == 0 {
+			backup.RPO = -1
+		}
+		node.Backup = &backup
+	}
+	if c.restoreFrom != "" {
+		var err error
+		node.Restore, err = c.restore.config(c.restoreFrom)
+		errs = append(errs, err)
+	}
 	if err := errors.Join(append(errs, withFlagNames(node.Validate()))...); err != nil {
 		return node, command.Usage(err)
 	}
@@ -85,6 +104,16 @@ func (c *serveConfig) validate() error {
 		notZero("max-body-bytes", l.BodyBytes), notZero("max-message-bytes", l.MessageBytes),
 		notZero("idle-timeout", l.IdleTimeout), notZero("idempotency-ttl", l.IdempotencyTTL),
 		notZero("peer-addr", c.cluster.PeerAddr), notZero("gossip", c.cluster.GossipAddr), notZero("grace-period", c.cluster.GracePeriod),
+		notZero("backup-interval", c.backup.Interval), notZero("backup-retention", c.backup.Retention),
+	}
+	if c.backup.RPO < 0 {
+		errs = append(errs, fmt.Errorf("--backup-rpo is %v: want 1s to 1h, or 0 to disable continuous backup", c.backup.RPO))
+	}
+	if c.backup.Location == "" && len(c.backup.Recipients) > 0 {
+		errs = append(errs, errors.New("--backup-recipient requires --backup-to"))
+	}
+	if c.restoreFrom == "" && c.restore != (pointFlags{prefix: c.restore.prefix}) {
+		errs = append(errs, errors.New("--restore-at, --restore-backup, --restore-cluster and --restore-identity-file require --restore-from"))
 	}
 	if _, err := parseLevel(c.logLevel); err != nil {
 		errs = append(errs, err)
@@ -201,6 +230,18 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.DurationVar(&cfg.node.Limits.CloseSpread, "close-spread", cfg.node.Limits.CloseSpread,
 		"period over which a graceful shutdown closes WebSockets, so that clients do not all reconnect at once")
 
+	flags.StringVar(&cfg.backup.Location, "backup-to", cfg.backup.Location,
+		"location of scheduled and continuous backups: s3://BUCKET/PREFIX, or an existing directory that all nodes share")
+	flags.StringSliceVar(&cfg.backup.Recipients, "backup-recipient", cfg.backup.Recipients,
+		"age public keys for which backups are encrypted; create one with 'backup keygen'")
+	flags.DurationVar(&cfg.backup.Interval, "backup-interval", cfg.backup.Interval, "time between scheduled full backups")
+	flags.DurationVar(&cfg.backup.Retention, "backup-retention", cfg.backup.Retention, "how far back scheduled backups can be restored")
+	flags.DurationVar(&cfg.backup.RPO, "backup-rpo", cfg.backup.RPO,
+		"recovery point objective: how soon an acknowledged write is backed up; 0 disables continuous backup")
+	flags.StringVar(&cfg.restoreFrom, "restore-from", cfg.restoreFrom,
+		"location of a backup with which a new cluster starts; ignored once the cluster exists")
+	cfg.restore.add(flags)
+
 	flags.StringVar(&cfg.logLevel, "log-level", cfg.logLevel, "debug, info, warn or error")
 	flags.StringVar(&cfg.logFormat, "log-format", cfg.logFormat, "text or json")
 
@@ -276,6 +317,13 @@ func flagsByField() map[string]string {
 		"Cluster.AdvertiseHost":   "advertise",
 		"Cluster.AdvertiseURL":    "advertise-url",
 		"Cluster.GracePeriod":     "grace-period",
+		"Backup.Location":         "backup-to",
+		"Backup.Recipients":       "backup-recipient",
+		"Backup.Interval":         "backup-interval",
+		"Backup.Retention":        "backup-retention",
+		"Backup.RPO":              "backup-rpo",
+		"Restore.Location":        "restore-from",
+		"Restore.Identities":      "restore-identity-file",
 		"Cluster.Insecure":        "insecure-peers",
 	}
 }

@@ -126,6 +126,7 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newDrainCommand(s),
 		newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s),
 		newUnquarantineCommand(s), newClearKeysCommand(s), newClassesCommand(s), newCheckCommand(s), newSQLCommand(s),
+		newBackupCommand(s), newRestoreCommand(s),
 	)
 	if p.Extend != nil {
 		root.AddCommand(p.Extend(p, s).Commands()...)

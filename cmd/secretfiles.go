@@ -58,6 +58,7 @@ func checkSecretPermissions(c *serveConfig, log *slog.Logger) error {
 	}
 	for _, file := range []struct{ flag, path string }{
 		{"cluster-key-file", c.clusterKeyFile}, {"admin-token-file", c.adminTokenFile}, {"peer-key", c.peerKey},
+		{"restore-identity-file", c.restore.identityFile},
 	} {
 		if file.path == "" {
 			continue

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -28,6 +29,7 @@ type API struct {
 	Owners  OwnerForwarder
 	Classes *peers.ClassDirectory
 	SQL     *inspect.Service
+	Backup  *backup.Service
 }
 
 // Handlers returns the built-in handlers together with those in extra, keyed by [http.ServeMux]
@@ -45,12 +47,17 @@ func (a *API) Handlers(extra map[string]admin.OperationFunc) map[string]admin.Op
 		"GET /classes":                         func(r *http.Request) (any, error) { return a.Classes.List(r.Context()) },
 		"POST /classes/{class}/delete":         func(r *http.Request) (any, error) { return a.Classes.Delete(r) },
 		"POST /sql/check":                      func(*http.Request) (any, error) { return a.SQL.Check(), nil },
-		"GET /objects/{class}/{name}/location": func(r *http.Request) (any, error) { return a.Location(r.Context(), a.object(r)) },
+		"GET /objects/{class}/{name}/location": a.handleLocation,
+		"GET /ids/{class}/{id}/location":       a.handleLocation,
+
+		"POST " + backup.ClusterPath:           func(r *http.Request) (any, error) { return a.Backup.Cluster(r.Context()) },
+		"POST " + backup.ShardPath + "{shard}": func(r *http.Request) (any, error) { return a.Backup.ServeShard(r) },
 	}
 	for action, handler := range map[string]admin.OperationFunc{
 		"clear-quarantine":       func(r *http.Request) (any, error) { return a.ClearQuarantine(r.Context(), a.object(r)) },
 		"clear-idempotency-keys": func(r *http.Request) (any, error) { return a.ClearIdempotencyKeys(r.Context(), a.object(r)) },
-		"sql/{operation}":        a.handleSQL,
+		"sql/{operation}":        func(r *http.Request) (any, error) { return a.inspect(r, r.PathValue("operation")) },
+		"restore":                func(r *http.Request) (any, error) { return a.inspect(r, inspect.RestoreOperation) },
 	} {
 		handlers["POST /objects/{class}/{name}/"+action] = handler
 		handlers["POST /ids/{class}/{id}/"+action] = handler

@@ -85,12 +85,17 @@ func (a *API) ClearIdempotencyKeys(ctx context.Context, o *objectclient.Object) 
 	return objectRef(o), nil
 }
 
-func (a *API) handleSQL(r *http.Request) (any, error) {
+func (a *API) handleLocation(r *http.Request) (any, error) {
+	return a.Location(r.Context(), a.object(r))
+}
+
+// inspect runs an operation of package inspect on the request's object.
+func (a *API) inspect(r *http.Request, operation string) (any, error) {
 	o := a.object(r)
 	if o.Err != nil {
 		return nil, invalidObject(o)
 	}
-	return a.SQL.Object(o.Target, r.PathValue("operation")), nil
+	return a.SQL.Object(o.Target, operation), nil
 }
 
 func objectRef(o *objectclient.Object) admin.ObjectRef {

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/link"
@@ -35,6 +36,8 @@ type Config struct {
 	Cluster       *ClusterConfig
 	HTTP          transport.ServerConfig
 	Limits        Limits
+	Backup        *backup.Schedule
+	Restore       *RestoreConfig
 	Log           *slog.Logger
 	Metrics       prometheus.Registerer
 	Platform      Platform

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/adminapi"
+	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/metrics"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
@@ -42,6 +43,7 @@ type Node struct {
 	servers   *serverGroup
 	admin     *admin.Server
 	peers     *peerNetwork // nil on a standalone node
+	backup    *backup.Service
 	cluster   *cluster.Node
 	store     *store.Store
 	host      *host.Host

@@ -78,6 +78,9 @@ func (n *Node) closeComponents(ctx context.Context) error {
 	if n.host != nil {
 		errs = append(errs, n.host.Close(ctx))
 	}
+	if n.backup != nil {
+		n.backup.Close(ctx)
+	}
 	if n.peers != nil {
 		if n.health.Startup() == nil {
 			n.linger(ctx)

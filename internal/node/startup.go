@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/metrics"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
@@ -35,7 +36,7 @@ type nodeBuilder struct {
 	cfg *Config
 }
 
-func (n *nodeBuilder) run(ctx context.Context) error {
+func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	cfg, m := n.cfg, n.metrics
 	// The admin listener starts first, because waiting for peers can take a long time.
 	n.admin = admin.New(admin.Config{
@@ -48,6 +49,10 @@ func (n *nodeBuilder) run(ctx context.Context) error {
 		Rejected: func() { m.CountUnauthenticated("admin") },
 	}, n.log)
 	n.servers.serve(n.servers.listeners.admin, n.admin.Serve)
+	if n.backup, err = backup.New(cfg.Backup, cfg.resources.inFlight, n.log); err != nil {
+		return err
+	}
+	m.RegisterBackup(n.backup.Stats)
 	if err := n.openCluster(ctx); err != nil {
 		return err
 	}
@@ -75,6 +80,7 @@ func (n *nodeBuilder) run(ctx context.Context) error {
 			return err
 		}
 	}
+	n.backup.Start()
 	n.health.Started(cfg.Limits.ProcessBytes, n.memoryUsage)
 	n.log.Info("client limits", "connections", cfg.resources.connections, "requests", cfg.resources.requests, "memory_mib",
 		cfg.Limits.MemoryBytes>>20)
@@ -94,6 +100,7 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	events.DrainShard = func(ctx context.Context, shard placement.ShardID) { n.host.Shards().Leave(ctx, uint32(shard)) }
 	events.HandoverDone = func(shard placement.ShardID) { n.host.Shards().Stay(uint32(shard)) }
 	events.BeforeHandover = func(shard placement.ShardID) { n.host.Shards().Yield(uint32(shard)) }
+	n.backup.Observe(&events.Events)
 	network, err := n.openLink()
 	if err != nil {
 		return err
@@ -103,7 +110,7 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 		Dir:          cfg.Dir,
 		Name:         cfg.Name,
 		DefaultName:  cfg.DefaultName,
-		Bootstrap:    cluster.BootstrapConfig{Shards: cfg.Shards},
+		Bootstrap:    cluster.BootstrapConfig{Shards: cfg.Shards, Seed: cfg.seed()},
 		FeatureLevel: cfg.FeatureLevel,
 		Network:      network,
 		Clock:        platform.Clock,
@@ -236,6 +243,8 @@ func (n *nodeBuilder) openServer() (err error) {
 	n.api.SQL = inspect.New(inspect.Config{
 		Host: n.host, Store: n.store, Shards: n.cluster.Shards(), Owners: owners, Peers: rpc, Log: n.log, Context: n.objects.Context,
 	})
+	n.backup.Attach(n.cluster, n.store, rpc)
+	n.api.Backup = n.backup
 	if n.peers != nil { // all RPC handlers are registered by now
 		n.servers.run(rpc.Serve)
 		n.peers.link.Handle(link.ProtocolAdmin, rpc.Accept)

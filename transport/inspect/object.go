@@ -43,6 +43,8 @@ func (s *Service) local(target record.Target, operation string) admin.StreamingR
 			return s.read(w, r, target, export)
 		case "import":
 			return s.importFile(w, r, target)
+		case RestoreOperation:
+			return s.restore(w, r, target)
 		default:
 			return errorResponse(http.StatusNotFound, "not_found", "Unknown operation %q. Use tables, query, export or import.", operation)
 		}
@@ -103,6 +105,26 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 			"The import was interrupted: %v. The object has either its old database or all of the new one; check before you retry.", err)
 	case err != nil:
 		return errorResponse(http.StatusServiceUnavailable, "not_imported", "The import failed: %v. The object's database is unchanged.", err)
+	}
+	return writeJSON(w, ImportResult{Bytes: r.ContentLength})
+}
+
+// RestoreOperation replaces an object's storage with the object stream in the request's body; see
+// [host.Host.RestoreObject].
+const RestoreOperation = "restore"
+
+func (s *Service) restore(w http.ResponseWriter, r *http.Request, target record.Target) error {
+	switch err := s.cfg.Host.RestoreObject(r.Context(), target, r.URL.Query().Get("replace") == "true", r.Body); {
+	case errors.Is(err, host.ErrHasData):
+		return errorResponse(http.StatusConflict, "exists", "The object has data. To overwrite it, add --replace.")
+	case errors.Is(err, host.ErrRestoreTooLarge):
+		return errorResponse(http.StatusRequestEntityTooLarge, "too_large",
+			"%v. The object is unchanged. Restore the backup into a new cluster instead.", err)
+	case errors.Is(err, actor.ErrOutcomeUnknown):
+		return errorResponse(http.StatusServiceUnavailable, "not_restored",
+			"The restore was interrupted: %v. The object has either its old data or all of the restored data; check before you retry.", err)
+	case err != nil:
+		return errorResponse(http.StatusServiceUnavailable, "not_restored", "The restore failed: %v. The object is unchanged.", err)
 	}
 	return writeJSON(w, ImportResult{Bytes: r.ContentLength})
 }

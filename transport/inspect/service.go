@@ -62,7 +62,8 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// Object runs an operation on the object's owner: "tables", "query", "export" or "import".
+// Object runs an operation on the object's owner: "tables", "query", "export", "import" or
+// [RestoreOperation].
 func (s *Service) Object(target record.Target, operation string) admin.StreamingResult {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		owner, err := s.owner(r.Context(), target.ID)

@@ -1,0 +1,253 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/cluster"
+)
+
+// segmentVersion is the first byte of a log segment. The generation's name and the index after which
+// the segment starts follow, and then the entries. An entry is its index, its time, the number of its
+// batches, and the batches. Numbers are varints, and names and batches are prefixed with their length.
+const segmentVersion = 1
+
+// Mark identifies a log entry. The time tells apart entries that have the same index in different
+// histories of a shard, which arise when a cluster is recovered or its disks are rolled back.
+type Mark struct {
+	Index uint64
+	Time  int64 // Unix nanoseconds by the leader's clock; 0 for the entry that bootstraps a shard
+}
+
+// AppendEntry encodes a log entry for PutSegment.
+func AppendEntry(dst []byte, mark Mark, batches [][]byte) []byte {
+	dst = binary.AppendVarint(binary.AppendUvarint(dst, mark.Index), mark.Time)
+	dst = binary.AppendUvarint(dst, uint64(len(batches)))
+	for _, batch := range batches {
+		dst = append(binary.AppendUvarint(dst, uint64(len(batch))), batch...)
+	}
+	return dst
+}
+
+// Entry is a decoded log entry. Its batches share memory with the encoded entry.
+type Entry struct {
+	Mark
+
+	Batches [][]byte
+	Rest    []byte // the encoded entries that follow
+}
+
+var errSegment = errors.New("the log segment is malformed")
+
+// Entries decodes the results of AppendEntry. It ends after an error.
+func Entries(data []byte) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		for len(data) > 0 {
+			e, ok := decodeEntry(data)
+			if !ok {
+				yield(Entry{}, errSegment)
+				return
+			}
+			if data = e.Rest; !yield(e, nil) {
+				return
+			}
+		}
+	}
+}
+
+func decodeEntry(data []byte) (e Entry, ok bool) {
+	r := record.NewReader(data)
+	e.Index, e.Time = r.Uvarint(), r.Varint()
+	for range r.Count(1) {
+		e.Batches = append(e.Batches, r.Bytes(record.MaxBlobBytes))
+	}
+	e.Rest = r.Rest(len(data))
+	return e, r.Done()
+}
+
+// Log identifies one generation of a shard's log: an unbroken sequence of entries from one history.
+type Log struct {
+	Cluster    string
+	Shard      int
+	Generation string // from NewID
+}
+
+func generationsDir(cluster string, shard int) string {
+	return fmt.Sprintf("%s/log/%03d/", cluster, shard)
+}
+
+func (l Log) dir() string { return generationsDir(l.Cluster, l.Shard) + l.Generation + "/" }
+
+// segment is a file with the entries of a generation that follow after, up to and including last.
+// Segments can overlap.
+type segment struct {
+	File
+
+	after uint64
+	last  Mark
+}
+
+func segmentHeader(generation string, after uint64) []byte {
+	return binary.AppendUvarint(record.AppendText([]byte{segmentVersion}, generation), after)
+}
+
+// PutSegment stores the encoded entries that follow the index after and end with last. A generation
+// begins with a segment that has no entries.
+func (a *Archive) PutSegment(ctx context.Context, l Log, after uint64, last Mark, entries [][]byte) error {
+	data := segmentHeader(l.Generation, after)
+	for _, encoded := range entries {
+		data = append(data, encoded...)
+	}
+	_, _, err := a.putNamed(ctx, fmt.Sprintf("%s%016x-%016x-%016x", l.dir(), last.Index, after, uint64(last.Time)), data)
+	return err
+}
+
+// segments returns the segments whose last index is at least from, in the order of that index.
+func (a *Archive) segments(ctx context.Context, l Log, from uint64) (all []segment, err error) {
+	names, err := a.store.List(ctx, l.dir(), fmt.Sprintf("%016x", from))
+	for _, name := range names {
+		if s, ok := parseSegment(l.dir(), name); ok {
+			all = append(all, s)
+		}
+	}
+	return all, err
+}
+
+func parseSegment(dir, name string) (s segment, ok bool) {
+	fields, file := splitName(dir, name)
+	var numbers [3]uint64
+	if len(fields) != len(numbers) {
+		return s, false
+	}
+	for i, field := range fields {
+		var err error
+		if numbers[i], err = strconv.ParseUint(field, 16, 64); err != nil {
+			return s, false
+		}
+	}
+	return segment{File: file, after: numbers[1], last: Mark{Index: numbers[0], Time: int64(numbers[2])}}, true
+}
+
+// End returns the last entry of a generation, or false if the generation ends before the index from.
+func (a *Archive) End(ctx context.Context, l Log, from uint64) (Mark, bool, error) {
+	all, err := a.segments(ctx, l, from)
+	if err != nil || len(all) == 0 {
+		return Mark{}, false, err
+	}
+	return all[len(all)-1].last, true, nil
+}
+
+// Position states that a generation has a shard's entries up to Index, which include every write that
+// was acknowledged before Time. It is what shows that the log of an idle shard is complete.
+type Position struct {
+	Shard      int       `json:"shard"`
+	Generation string    `json:"generation"`
+	Index      uint64    `json:"index"`
+	Time       time.Time `json:"time"`
+}
+
+func positionsDir(cluster string) string { return cluster + "/positions/" }
+
+// PutPositions replaces the positions that a node has recorded.
+func (a *Archive) PutPositions(ctx context.Context, cluster, node string, positions []Position) error {
+	return a.putDocument(ctx, positionsDir(cluster)+node+".json", positions)
+}
+
+// NodePositions holds the positions that each node has recorded, by node name.
+type NodePositions map[string][]Position
+
+// Newest returns the newest position of a shard, or the zero value.
+func (n NodePositions) Newest(shard int) (newest Position) {
+	for _, positions := range n {
+		for _, p := range positions {
+			if p.Shard == shard && p.Time.After(newest.Time) {
+				newest = p
+			}
+		}
+	}
+	return newest
+}
+
+// Positions returns the positions that the nodes of a cluster have recorded.
+func (a *Archive) Positions(ctx context.Context, cluster string) (NodePositions, error) {
+	return readDocuments[[]Position](ctx, a, positionsDir(cluster))
+}
+
+// readDocuments returns the documents in dir by their names without the extension.
+func readDocuments[T any](ctx context.Context, a *Archive, dir string) (map[string]T, error) {
+	names, err := a.store.List(ctx, dir, "")
+	if err != nil {
+		return nil, err
+	}
+	all := make(map[string]T)
+	for _, name := range names {
+		base, ok := strings.CutSuffix(name, ".json")
+		if !ok {
+			continue
+		}
+		var content T
+		switch err := a.getDocument(ctx, dir+name, &content); {
+		case err == nil:
+			all[base] = content
+		case errors.Is(err, errDocument):
+			return nil, fmt.Errorf("%w; delete it to proceed without its information", err)
+		case !errors.Is(err, fs.ErrNotExist): // it may have just been pruned
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// Gap records that a generation ended at a position. The shard's later states cannot be restored until
+// the next full backup has finished. Its JSON encoding is stable.
+type Gap struct {
+	Position
+
+	Cluster  string    `json:"cluster"`
+	Detected time.Time `json:"detected"`
+}
+
+func gapsDir(cluster string) string { return cluster + "/gaps/" }
+
+// PutGap records a gap. It replaces an earlier record for the same generation.
+func (a *Archive) PutGap(ctx context.Context, gap Gap) error {
+	return a.putDocument(ctx, gapsDir(gap.Cluster)+gap.Generation+".json", gap)
+}
+
+func (a *Archive) gaps(ctx context.Context, cluster string) ([]Gap, error) {
+	byName, err := readDocuments[Gap](ctx, a, gapsDir(cluster))
+	return slices.SortedFunc(maps.Values(byName), func(a, b Gap) int { return cmp.Or(a.Time.Compare(b.Time), a.Shard-b.Shard) }), err
+}
+
+func seedsDir(cluster string) string { return cluster + "/seeds/" }
+
+// PutSeed records that the cluster had a seed at the given time.
+func (a *Archive) PutSeed(ctx context.Context, clusterID string, at time.Time, seed cluster.Seed) error {
+	data, err := json.Marshal(seed)
+	if err == nil {
+		_, _, err = a.putNamed(ctx, fmt.Sprintf("%s%016x-%016x", seedsDir(clusterID), at.UnixNano(), seed.Metadata.Revision), data)
+	}
+	return err
+}
+
+func parseSeedName(dir, name string) (f File, at time.Time, revision uint64, ok bool) {
+	fields, f := splitName(dir, name)
+	if len(fields) != 2 {
+		return f, at, 0, false
+	}
+	nanoseconds, timeErr := strconv.ParseInt(fields[0], 16, 64)
+	revision, err := strconv.ParseUint(fields[1], 16, 64)
+	return f, time.Unix(0, nanoseconds), revision, timeErr == nil && err == nil
+}

@@ -1,0 +1,2 @@
+// Package blob stores immutable files in a directory or in S3-compatible object storage.
+package blob
