@@ -166,3 +166,15 @@ export class Ticker {
 		t.Errorf("the deleted class still has objects:\n%s", out)
 	}
 }
+
+// A restored cluster runs the deployed project with its secret and its objects' data.
+func TestRestoreKeepsDeployments(t *testing.T) {
+	c := startCluster(t, 1)
+	c.deployWithSecret()
+	awaitPrefix(t, c.url(0)+"/?id=other", "hunter2 ")
+	get(t, c.url(0)+"/?id=a")
+	location := t.TempDir()
+	c.must("backup", "create", location)
+	c.args[0] = append(c.args[0], "--data", t.TempDir(), "--shards", "2", "--restore-from", location)
+	c.restartAndExpect("hunter2 2")
+}

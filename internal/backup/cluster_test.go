@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"slices"
@@ -14,6 +15,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -430,5 +433,53 @@ func TestInterruptedRestore(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.expect(want)
+	})
+}
+
+// A restored cluster treats the old cluster's nodes as gone, even those with its own names and addresses:
+// their sockets are closed, and they cannot join.
+func TestOldNodesAreRefused(t *testing.T) {
+	simulate(t, func(t *testing.T, location string) {
+		logFile, err := os.Create(location + "/log")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer logFile.Close()
+		var from *holdfast.RestoreConfig
+		c := startCluster(t, "abc", 2, func(cfg *holdfast.Config) {
+			if cfg.Restore = from; cfg.Name == "b" {
+				cfg.Log = slog.New(slog.NewTextHandler(logFile, nil))
+			}
+		})
+		defer c.Close()
+		dialer := websocket.Dialer{NetDialContext: c.Dial}
+		socket, response, err := dialer.DialContext(t.Context(), "ws://a:80/objects/Journal/0/?socket", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		defer socket.Close()
+		if _, err := openArchive(t, location).Create(t.Context(), adminSource{c: c, url: c.Node("a").AdminURL()}, false, nil); err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range c.Names() {
+			c.Node(name).Kill()
+		}
+		from = &holdfast.RestoreConfig{Location: location}
+		c.Remove("a")
+		c.Add("a", 1, "a").Start()
+		c.call(http.MethodGet, 0, "")
+		time.Sleep(time.Minute)
+		if closes := c.call(http.MethodGet, 0, ""); closes != 1 {
+			t.Errorf("the object got %d close events for its socket in the old cluster, want 1", closes)
+		}
+		c.Node("b").StartAsync()
+		time.Sleep(time.Minute)
+		if nodes := c.Node("a").Running().Overview(t.Context()).Nodes; len(nodes) != 1 {
+			t.Errorf("the restored cluster has the nodes %+v, want only its own", nodes)
+		}
+		if log, _ := os.ReadFile(logFile.Name()); !bytes.Contains(log, []byte("restored from a backup")) {
+			t.Errorf("the old node's log does not say why it is refused:\n%s", log)
+		}
 	})
 }

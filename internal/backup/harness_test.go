@@ -34,16 +34,23 @@ func TestMain(m *testing.M) {
 
 // journal is a class whose state shows exactly which writes it has. Each write adds a key and
 // increments a counter.
-type journal struct{ storage actor.Storage }
+type journal struct {
+	state   actor.State
+	storage actor.Storage
+}
 
 func newJournal(_ context.Context, s actor.State) (http.Handler, error) {
-	return journal{s.Storage()}, nil
+	return journal{s, s.Storage()}, nil
 }
 
 func (j journal) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, query := r.Context(), r.URL.Query()
 	count, _, err := actor.Get[int](ctx, j.storage, "count")
 	switch {
+	case query.Has("socket"):
+		if _, err = j.state.AcceptSocket(w, r, actor.SocketOptions{}); err == nil {
+			return
+		}
 	case query.Has("fill"):
 		size, _ := strconv.Atoi(query.Get("fill"))
 		err = j.storage.Put(ctx, "fill", make([]byte, size))
@@ -64,6 +71,11 @@ func (j journal) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	fmt.Fprint(w, count)
+}
+
+// SocketClose is a write.
+func (j journal) SocketClose(ctx context.Context, _ actor.Socket, _ actor.CloseInfo) error {
+	return j.Alarm(ctx, actor.AlarmInfo{})
 }
 
 // Alarm is a write.

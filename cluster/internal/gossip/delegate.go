@@ -74,7 +74,8 @@ func (f *foreignClusterFilter) admit(n *memberlist.Node) error {
 	mine := f.meta.Cluster
 	f.mu.Unlock()
 	if mine != "" && member.Cluster != "" && mine != member.Cluster {
-		return fmt.Errorf("cluster: member %s belongs to cluster %s, this one to %s", n.Name, member.Cluster, mine)
+		return fmt.Errorf("cluster: member %s belongs to cluster %s, this one to %s; a cluster that was restored from a backup "+
+			"accepts the old cluster's nodes only with empty data directories", n.Name, member.Cluster, mine)
 	}
 	return nil
 }
