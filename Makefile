@@ -174,6 +174,14 @@ chaos-js: ## run chaos with JavaScript classes
 	bin/scriptnode build cmd/holdfast-chaos/scriptnode/project --output bin/chaos.bundle
 	bin/holdfast-chaos --binary bin/scriptnode --node-flag=--script=bin/chaos.bundle --duration 0 --output bin/chaos-js-report $(CHAOS)
 
+RESTORES ?= '--restore-nodes 5 --restore-shards 32' '--restore-nodes 1 --restore-shards 2'
+
+.PHONY: chaos-restore
+chaos-restore: ## kill nodes during backups, restore into other clusters, and check the guarantees there
+	for restore in $(RESTORES); do \
+		$(MAKE) chaos chaos-js CHAOS="--faults kill --duration 15s $$restore $(CHAOS)" || exit; \
+	done
+
 .PHONY: soak
 soak: ## run chaos with twenty seeds for ten minutes each
 	for seed in $$(seq 20); do $(MAKE) chaos CHAOS="--seed $$seed --duration 10m --output bin/soak/$$seed $(CHAOS)" || exit; done
@@ -198,6 +206,13 @@ sockets: ## kill and freeze the owner of objects with 1,000 relayed WebSockets
 .PHONY: maintenance
 maintenance: ## rolling restart, resize and key rotation under load, with no failed request
 	$(GO) test -count=1 -timeout=30m -run='TestRollingRestart|TestGrowAndShrink|TestClusterKeyRotation' ./cmd/holdfast -maintenance -v
+
+WEED ?= $(CURDIR)/bin/seaweedfs/bin/weed
+
+.PHONY: backup-s3
+backup-s3: ## test backups against SeaweedFS, including an outage (installs it with micromamba, or WEED=path)
+	test -x $(WEED) || micromamba create --yes --quiet --prefix bin/seaweedfs --override-channels --channel conda-forge seaweedfs=4.18
+	$(GO) test -count=1 -run=TestBackupToS3 ./cmd/holdfast -weed=$(WEED) -v
 
 .PHONY: deploys
 deploys: ## deploy under load and check that none of SOCKETS WebSockets closes
@@ -247,6 +262,11 @@ bench-js: ## compare JavaScript classes with Go and workerd (WORKERD=path)
 bench-sql: ## compare SQL with key-value storage, plain SQLite and workerd (WORKERD=path)
 	$(GO) run ./cmd/holdfast-bench sql -workerd "$(or $(WORKERD),workerd)"
 
+.PHONY: bench-backup
+bench-backup: ## compare backup and restore with tar and zstd, and measure continuous backup (needs zstd)
+	$(GO) run ./cmd/holdfast-bench backup -rounds 3
+	$(GO) run ./cmd/holdfast-bench backup-continuous -slice 5s
+
 .PHONY: sql-many
 sql-many: ## measure memory, latency and restart time with 100,000 databases
 	$(GO) run ./cmd/holdfast-bench sql-many
@@ -275,6 +295,10 @@ manifests: ## regenerate deploy/kubernetes from the chart
 .PHONY: k8s-test
 k8s-test: ## test the chart under load in the current kubectl context
 	deploy/k8s-test
+
+.PHONY: k8s-backup
+k8s-backup: ## back up a release, delete it with its volumes, and reinstall it from the backup
+	deploy/k8s-backup
 
 .PHONY: k8s-chaos
 k8s-chaos: ## run chaos against a release in the current kubectl context

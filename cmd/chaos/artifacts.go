@@ -29,6 +29,9 @@ func writeArtifacts(output, dir string, r *report.Result, workloads []workload.W
 	var schedule strings.Builder
 	for _, f := range r.Faults {
 		words := strings.Fields(f.What)
+		if words[0] == restoreFault {
+			continue // a replay repeats it because of the flags
+		}
 		if len(f.Nodes) == 1 {
 			words[1] = f.Nodes[0] // name the node, so that a replay hits it even if the shard owners differ
 		}

@@ -56,6 +56,8 @@ type clusterOptions struct {
 	shards    int
 	flags     []string
 	env       []string
+
+	restoreNodes, restoreShards int
 }
 
 func defaultOptions() *options {
@@ -95,9 +97,12 @@ func (o *options) add(cmd *cobra.Command) {
 	flags.IntVar(&c.nodes, "nodes", c.nodes, "number of nodes")
 	flags.IntVar(&c.shards, "shards", c.shards, "number of shards, a power of two")
 	flags.StringArrayVar(&c.flags, "node-flag", c.flags, "flag for every node, such as --node-flag=--idle-timeout=5s; may be repeated")
+	flags.IntVar(&c.restoreNodes, "restore-nodes", c.restoreNodes,
+		"back up during the run, then destroy the cluster, and check one with this many nodes that starts from the backup")
+	flags.IntVar(&c.restoreShards, "restore-shards", c.restoreShards, "number of shards of the restored cluster (default --shards)")
 	c.external.add(flags)
 	for _, running := range []string{"commands", "kubernetes"} {
-		for _, started := range []string{"binary", "upgrade-to", "nodes", "shards", "node-flag"} {
+		for _, started := range []string{"binary", "upgrade-to", "nodes", "shards", "node-flag", "restore-nodes"} {
 			cmd.MarkFlagsMutuallyExclusive(running, started)
 		}
 	}
@@ -157,6 +162,9 @@ func (o *options) validate(p Program) error {
 	const mostNodes = 50 // more would overload one machine
 	if o.cluster.nodes < 1 || o.cluster.nodes > mostNodes {
 		errs = append(errs, fmt.Errorf("--nodes is %d: want 1 to %d", o.cluster.nodes, mostNodes))
+	}
+	if o.cluster.restoreNodes < 0 || o.cluster.restoreNodes > mostNodes || o.cluster.restoreNodes == 0 && o.cluster.restoreShards != 0 {
+		errs = append(errs, fmt.Errorf("--restore-nodes is %d: want 1 to %d", o.cluster.restoreNodes, mostNodes))
 	}
 	if !slices.Contains([]string{viewAuto, viewFull, viewLine}, o.view) {
 		errs = append(errs, fmt.Errorf("--view is %q: want %s, %s or %s", o.view, viewAuto, viewFull, viewLine))

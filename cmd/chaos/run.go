@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -28,6 +29,9 @@ const (
 	faultInterval = time.Second / 2  // pause before each fault
 	sampleEvery   = 500 * time.Millisecond
 )
+
+// restoreFault is the first word of the report's entry for --restore-nodes.
+const restoreFault = "restore"
 
 type runner struct {
 	options   *options
@@ -141,7 +145,30 @@ func (r *runner) execute(ctx context.Context) {
 	loadclient.Pause(ctx, faultInterval)
 	stop()
 	users.Wait()
+	r.restore(ctx)
 	r.conclude(context.WithoutCancel(ctx))
+}
+
+// restore replaces a local cluster with one that starts from its backup, if --restore-nodes is set. The
+// final reads then show whether the backup has every acknowledged write. It is reported as a fault.
+func (r *runner) restore(ctx context.Context) {
+	o := r.options.cluster
+	started, ok := r.target.(*local.Cluster)
+	if !ok || o.restoreNodes == 0 {
+		return
+	}
+	r.setPhase("restore")
+	record, shards := report.Fault{Start: r.load.Now()}, cmp.Or(o.restoreShards, o.shards)
+	base, err := started.Restore(ctx, o.restoreNodes, shards)
+	record.What = fmt.Sprintf("%s into %d nodes and %d shards, from backup %s, which took %v", restoreFault, o.restoreNodes, shards,
+		base.ID, base.Finished.Sub(base.Started).Round(time.Millisecond))
+	if record.Undone = r.load.Now(); err == nil {
+		record.Recovered = record.Undone
+	} else {
+		record.Error = err.Error()
+		r.result.Exceeded = append(r.result.Exceeded, "the restore failed: "+err.Error())
+	}
+	r.result.Faults = append(r.result.Faults, record)
 }
 
 // waitHealthy waits until the cluster is healthy or the timeout expires. If ctx is canceled, it

@@ -71,6 +71,13 @@ func startLocal(o *options, dir string) (*local.Cluster, error) {
 	if o.cluster.upgradeTo != "" {
 		cfg.Upgrade = []string{o.cluster.upgradeTo}
 	}
+	if o.cluster.restoreNodes > 0 {
+		flags, err := local.BackupFlags(dir)
+		if err != nil {
+			return nil, err
+		}
+		cfg.Flags = append(flags, cfg.Flags...)
+	}
 	if netfault.Isolated() {
 		cfg.Network = netfault.NewNetwork()
 	}

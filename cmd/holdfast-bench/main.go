@@ -22,6 +22,7 @@ type options struct {
 	holdfast string
 	program  string // package to build; the default is cmd/holdfast
 	dir      string
+	keep     string
 	rounds   int
 	slice    time.Duration
 	clients  int
@@ -108,6 +109,12 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		o.program, benchmarks = sqlNode, []benchmark{measureManyDatabases}
 	case "sql-large":
 		o.program, benchmarks = sqlNode, []benchmark{measureLargeDatabase}
+	case "backup":
+		flags.IntVar(&o.objects, "objects", 1_000_000, "objects to back up")
+		flags.StringVar(&o.keep, "keep", "", "directory in which the filled data directories are kept for later runs")
+		o.program, benchmarks = sqlNode, []benchmark{measureBackupOfObjects, measureBackupOfDatabase}
+	case "backup-continuous":
+		o.program, benchmarks = sqlNode, []benchmark{measureContinuousBackup}
 	case "js":
 		flags.StringVar(&o.workerd, "workerd", "workerd", "path of workerd, Cloudflare's runtime")
 		flags.IntVar(&o.sockets, "sockets", 500, "sockets in the broadcast benchmark")
@@ -116,7 +123,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	case "hogs":
 		benchmarks = []benchmark{measureHogs}
 	default:
-		return fmt.Errorf("unknown benchmark %q: use cluster, idle, sql, sql-many, sql-large, js or hogs, or omit the name", name)
+		return fmt.Errorf("unknown benchmark %q: use cluster, idle, sql, sql-many, sql-large, backup, backup-continuous, js or hogs, "+
+			"or omit the name", name)
 	}
 	if err := flags.Parse(args); err != nil {
 		return err

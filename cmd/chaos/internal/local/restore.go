@@ -1,0 +1,82 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+)
+
+const (
+	backupsDir = "backups"
+	// backupPoll is how often Restore checks whether the continuous backup has caught up.
+	backupPoll = 250 * time.Millisecond
+)
+
+// BackupFlags creates a location for backups in the directory of a cluster, and returns the flags with
+// which its nodes use it. Full backups follow each other closely, so that faults interrupt them.
+func BackupFlags(dir string) ([]string, error) {
+	location := filepath.Join(dir, backupsDir)
+	return []string{"--backup-to", location, "--backup-interval", "1s", "--backup-rpo", "2s"}, os.Mkdir(location, 0o700)
+}
+
+// Restore kills all nodes, and replaces them with a new cluster that starts from the state at the time of
+// the call. The nodes must have BackupFlags. Of the full backups that lead to that state, Restore uses
+// and returns the one that took longest, which faults have disturbed most.
+func (c *Cluster) Restore(ctx context.Context, nodes, shards int) (archive.Backup, error) {
+	location, at := filepath.Join(c.cfg.Dir, backupsDir), time.Now().UTC()
+	base, err := awaitBackup(ctx, location, at)
+	if err != nil {
+		return base, err
+	}
+	if err := plan.Parallel(c.all(), func(n *node) error { return errors.Join(n.kill(), n.remove()) }); err != nil {
+		return base, err
+	}
+	c.updateNodes(func([]*node) []*node { return nil })
+	c.cfg.Nodes, c.cfg.Shards = nodes, shards
+	c.cfg.Flags = slices.Concat(c.cfg.Flags, []string{
+		"--backup-to=", "--restore-from", location, "--restore-backup", base.ID, "--restore-at", at.Format(time.RFC3339Nano),
+	})
+	for range nodes {
+		if _, err := c.add(); err != nil {
+			return base, err
+		}
+	}
+	if err := plan.Parallel(c.all(), func(n *node) error { return n.start() }); err != nil {
+		return base, err
+	}
+	return base, c.settle(ctx)
+}
+
+// awaitBackup waits until the state at a time can be restored, and returns the slowest backup for it.
+func awaitBackup(ctx context.Context, location string, at time.Time) (slowest archive.Backup, err error) {
+	from, err := archive.Open(archive.Config{Location: location})
+	if err != nil {
+		return slowest, err
+	}
+	defer from.Close()
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	for slowest.ID == "" {
+		if !loadclient.Pause(ctx, backupPoll) {
+			return slowest, fmt.Errorf("no backup covers the end of the run: %w", context.Cause(ctx))
+		}
+		catalog, err := from.List(ctx, "")
+		if err != nil {
+			return slowest, err
+		}
+		for _, b := range catalog.Backups {
+			if !b.Finished.After(at) && !b.Until.Before(at) && b.Finished.Sub(b.Started) > slowest.Finished.Sub(slowest.Started) {
+				slowest = b
+			}
+		}
+	}
+	return slowest, nil
+}
