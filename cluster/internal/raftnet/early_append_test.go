@@ -17,7 +17,7 @@ type earlyPair struct {
 	pipeline         raft.AppendPipeline
 }
 
-func runEarlyPair(t *testing.T, test func(*testing.T, *earlyPair)) {
+func runEarlyPair(t *testing.T, test func(*earlyPair)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
@@ -34,7 +34,7 @@ func runEarlyPair(t *testing.T, test func(*testing.T, *earlyPair)) {
 		p.append(2, 2)
 		p.accept(2, 2)
 		p.wantResponses(2)
-		test(t, p)
+		test(p)
 	})
 }
 
@@ -82,7 +82,7 @@ func (p *earlyPair) wantResponses(want ...uint64) {
 }
 
 func TestEarlyResponseWaitsForLeaderSync(t *testing.T) {
-	runEarlyPair(t, func(t *testing.T, p *earlyPair) {
+	runEarlyPair(t, func(p *earlyPair) {
 		p.leader.SendEarly(commands(3, 4, 5))
 		p.accept(3, 4)
 		p.wantResponses()
@@ -91,12 +91,12 @@ func TestEarlyResponseWaitsForLeaderSync(t *testing.T) {
 		p.wantResponses(2)
 		p.append(3, 4)
 		p.wantResponses(4)
-		p.follower.none(t, "entries that were sent early")
+		p.follower.none(p.t, "entries that were sent early")
 	})
 }
 
 func TestEarlyAppendFollowedByMoreEntries(t *testing.T) {
-	runEarlyPair(t, func(_ *testing.T, p *earlyPair) {
+	runEarlyPair(t, func(p *earlyPair) {
 		p.leader.SendEarly(commands(3, 3, 5))
 		p.leader.SendEarly(commands(4, 5, 5))
 		p.append(3, 5)
@@ -109,7 +109,7 @@ func TestEarlyAppendFollowedByMoreEntries(t *testing.T) {
 }
 
 func TestEarlyAppendLongerThanRaftsIsDiscarded(t *testing.T) {
-	runEarlyPair(t, func(_ *testing.T, p *earlyPair) {
+	runEarlyPair(t, func(p *earlyPair) {
 		p.leader.SendEarly(commands(3, 5, 5))
 		p.append(3, 4)
 		p.accept(3, 5)
@@ -119,15 +119,15 @@ func TestEarlyAppendLongerThanRaftsIsDiscarded(t *testing.T) {
 }
 
 func TestEarlyAppendIsNotSent(t *testing.T) {
-	runEarlyPair(t, func(t *testing.T, p *earlyPair) {
+	runEarlyPair(t, func(p *earlyPair) {
 		p.leader.SendEarly(commands(4, 4, 5))
-		p.follower.none(t, "entries after a gap")
+		p.follower.none(p.t, "entries after a gap")
 		p.leader.SendEarly(commands(3, 3, 6))
-		p.follower.none(t, "entries of another term")
+		p.follower.none(p.t, "entries of another term")
 		p.leader.SendEarly([]*raft.Log{{Index: 3, Term: 5, Type: raft.LogConfiguration}})
-		p.follower.none(t, "a configuration")
+		p.follower.none(p.t, "a configuration")
 		p.leader.is.Store(int64(raft.Follower))
 		p.leader.SendEarly(commands(3, 3, 5))
-		p.follower.none(t, "entries that a follower stores")
+		p.follower.none(p.t, "entries that a follower stores")
 	})
 }

@@ -63,9 +63,6 @@ func (m *Mux) receive(conn net.Conn) error {
 		mux: m, conn: conn, hello: h, wake: make(chan struct{}, 1),
 		partials: make(map[uint64]*partialMessage), senders: make(map[uint64][]byte),
 	}
-	if h.Kind == wire.ConnControl {
-		defer m.accepted.addControl(a)()
-	}
 	return a.run(r)
 }
 
@@ -96,6 +93,9 @@ type partialMessage struct {
 }
 
 func (a *inboundConn) run(r *bufio.Reader) error {
+	if a.hello.Kind == wire.ConnControl {
+		defer a.mux.accepted.addControl(a)()
+	}
 	var writing sync.WaitGroup
 	writing.Go(a.write)
 	defer func() {
