@@ -236,6 +236,47 @@ func TestLongPollsAreNotShed(t *testing.T) {
 	})
 }
 
+// On a busy node, one client's slow requests do not take the slots that another client needs.
+func TestSlowRequestsSpareOtherClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.cfg.SchedulingDelay = func() time.Duration { return 2 * targetSchedulingDelay }
+		n.requests.Go(func() { n.offer(heavy, 50, 6*time.Second, 3*time.Second) })
+		time.Sleep(time.Second)
+		for range 20 {
+			n.offer(light, capacity/4, time.Second/10, 0)
+			for range 10 { // more than its share
+				n.requests.Go(func() { n.request(light, 0) })
+			}
+			time.Sleep(time.Second / 10)
+		}
+		if _, shed, slowest := n.result(light); shed > 0 || slowest > 40*cost {
+			t.Errorf("the light client had %d requests shed, and one took %v", shed, slowest)
+		}
+	})
+}
+
+// The shares of many addresses do not add up to more than the limit.
+func TestSharesAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, slots := congested(t)
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		var admitted atomic.Int64
+		for i := range byte(100) {
+			wg.Go(func() {
+				if _, err := c.Clients.Acquire(t.Context(), netip.AddrFrom4([4]byte{10, 0, 0, i})); err == nil {
+					admitted.Add(1)
+				}
+			})
+		}
+		synctest.Wait()
+		if got, want := admitted.Load(), int64(len(slots)-1); got != want {
+			t.Errorf("%d new addresses got a slot beyond the limit of %d, want %d", got, len(slots), want)
+		}
+	})
+}
+
 // congested returns a controller whose processors are always busy, with all client slots in use.
 func congested(t *testing.T) (*Controller, []Slot) {
 	t.Helper()
@@ -252,7 +293,7 @@ func TestSlotsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, slots := congested(t)
 		began := time.Now()
-		if _, err := c.Clients.Acquire(t.Context(), light); !errors.Is(err, actor.ErrOverloaded) || time.Since(began) != overloadedMaxDelay {
+		if _, err := c.Clients.Acquire(t.Context(), heavy); !errors.Is(err, actor.ErrOverloaded) || time.Since(began) != overloadedMaxDelay {
 			t.Errorf("Acquire = %v after %v, want ErrOverloaded after %v", err, time.Since(began), overloadedMaxDelay)
 		}
 		if _, err := c.Forwarded.Acquire(t.Context(), light); err != nil {
@@ -281,7 +322,7 @@ func TestCanceledWaitersHoldNoSlots(t *testing.T) {
 		var left atomic.Int64
 		for range 100 {
 			wg.Go(func() {
-				if slot, err := c.Clients.Acquire(ctx, light); err == nil {
+				if slot, err := c.Clients.Acquire(ctx, heavy); err == nil {
 					slot.Release()
 				} else if errors.Is(err, actor.ErrCallerLeft) {
 					left.Add(1)
@@ -296,7 +337,7 @@ func TestCanceledWaitersHoldNoSlots(t *testing.T) {
 		wg.Wait()
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if q := c.Clients; left.Load() == 0 || q.usedLocked() != 0 || q.waiting != 0 || len(q.clients) != 0 {
+		if q := c.Clients; left.Load() == 0 || q.usedLocked() != 0 || len(q.holders) != 0 || q.waiting != 0 || len(q.clients) != 0 {
 			t.Errorf("%d callers left, and %d slots, %d waiters and %d clients remain", left.Load(), q.usedLocked(), q.waiting, len(q.clients))
 		}
 	})

@@ -47,17 +47,23 @@ type Queue struct {
 	// Guarded by Controller.mu.
 	generation uint64
 	age        time.Duration // of the generation
-	used       [2]int        // slots in use, indexed by the parity of their generation
+	used       slotCount
+	holders    map[netip.Addr]slotCount // has no zero entries
 	clients    map[netip.Addr]*clientQueue
 	turns      list.List // of *clientQueue, in the order in which they are served
 	waiting    int
 	load       queueLoad
 }
 
+// slotCount counts slots in use, indexed by the parity of their generation.
+type slotCount [2]int
+
+func (n slotCount) total() int { return n[0] + n[1] }
+
 // queueLoad is the recent history of a queue. It is forgotten when the node's load is low.
 type queueLoad struct {
 	// The drain rate is the quotient of these sums, which decay with the time constant TargetDelay.
-	drained    float64 // admissions of waiting requests
+	drained    float64 // admissions while requests were waiting
 	backlogged float64 // seconds in which requests were waiting
 
 	lastOverload  time.Time // when the queue was last too long or rejected a request
@@ -94,10 +100,13 @@ type waiter struct {
 // Slot is the permission to run a request.
 type Slot struct {
 	q          *Queue
+	from       netip.Addr
 	generation uint64
 }
 
-func newQueue(c *Controller) *Queue { return &Queue{c: c, clients: make(map[netip.Addr]*clientQueue)} }
+func newQueue(c *Controller) *Queue {
+	return &Queue{c: c, holders: make(map[netip.Addr]slotCount), clients: make(map[netip.Addr]*clientQueue)}
+}
 
 // Acquire waits for a slot for a request of the client with the given address. It returns ErrShed if
 // the node is overloaded, and actor.ErrCallerLeft if ctx is done. On success, the caller must release
@@ -126,7 +135,13 @@ func (q *Queue) enqueue(from netip.Addr) (Slot, *waiter) {
 	q.c.mu.Lock()
 	defer q.c.mu.Unlock()
 	if q.waiting == 0 && q.hasRoomLocked() {
-		return q.takeLocked(), nil
+		return q.takeLocked(from), nil
+	}
+	if q.clients[from] == nil && q.belowShareLocked(from) {
+		if q.waiting > 0 {
+			q.load.drained++
+		}
+		return q.takeLocked(from), nil
 	}
 	now := time.Now()
 	if q.load.overloaded(now) && q.fullLocked(from) {
@@ -202,33 +217,66 @@ func (s Slot) Release() {
 
 func (q *Queue) releaseLocked(s Slot) {
 	if q.generation-s.generation < uint64(len(q.used)) {
-		q.used[s.generation%2]--
+		q.countLocked(s.from, s.generation, -1)
+		q.admitShareLocked(s.from)
 		q.admitLocked()
 	}
 }
 
-func (q *Queue) usedLocked() int { return q.used[0] + q.used[1] }
+// countLocked changes the number of slots that an address holds in a generation.
+func (q *Queue) countLocked(from netip.Addr, generation uint64, change int) {
+	q.used[generation%2] += change
+	held := q.holders[from]
+	if held[generation%2] += change; held.total() == 0 {
+		delete(q.holders, from)
+	} else {
+		q.holders[from] = held
+	}
+}
+
+func (q *Queue) usedLocked() int { return q.used.total() }
 
 func (q *Queue) hasRoomLocked() bool { return q.usedLocked() < q.c.limit || q.c.closed }
 
-func (q *Queue) takeLocked() Slot {
-	q.used[q.generation%2]++
+// belowShareLocked reports whether the address holds less than an equal share of the limit. It may
+// then take a slot even if others hold all of them.
+func (q *Queue) belowShareLocked(from netip.Addr) bool {
+	held, addresses := q.holders[from].total(), len(q.holders)
+	if held == 0 {
+		addresses++
+	}
+	return held < q.c.limit/addresses
+}
+
+func (q *Queue) takeLocked(from netip.Addr) Slot {
+	q.countLocked(from, q.generation, 1)
 	if q.usedLocked() >= q.c.cfg.MinLimit {
 		q.c.startSamplingLocked()
 	}
-	return Slot{q: q, generation: q.generation}
+	return Slot{q: q, from: from, generation: q.generation}
 }
 
 // admitLocked gives the free slots to waiting requests.
 func (q *Queue) admitLocked() {
 	for q.waiting > 0 && q.hasRoomLocked() {
 		client := q.turns.Front().Value.(*clientQueue) //nolint:errcheck // the list holds only this type
-		q.turns.MoveToBack(client.turn)
-		w := client.oldest()
-		w.slot = q.takeLocked()
-		q.load.drained++
-		q.removeLocked(w)
+		q.admitOldestLocked(client)
 	}
+}
+
+// admitShareLocked admits waiting requests of the address until it holds its share of the slots.
+func (q *Queue) admitShareLocked(from netip.Addr) {
+	for q.clients[from] != nil && q.belowShareLocked(from) {
+		q.admitOldestLocked(q.clients[from])
+	}
+}
+
+func (q *Queue) admitOldestLocked(client *clientQueue) {
+	q.turns.MoveToBack(client.turn)
+	w := client.oldest()
+	w.slot = q.takeLocked(client.from)
+	q.load.drained++
+	q.removeLocked(w)
 }
 
 // removeLocked takes a waiter out of the queue and wakes it.
@@ -258,7 +306,9 @@ func (q *Queue) updateLocked(now time.Time, elapsed time.Duration) {
 	if q.age += elapsed; q.age >= generationTime {
 		q.age = 0
 		q.generation++
-		q.used[q.generation%2] = 0
+		for from, held := range q.holders {
+			q.countLocked(from, q.generation, -held[q.generation%2])
+		}
 	}
 	if q.waiting > 0 {
 		q.load.backlogged += elapsed.Seconds()
@@ -266,6 +316,9 @@ func (q *Queue) updateLocked(now time.Time, elapsed time.Duration) {
 	q.load.drained *= decay(elapsed, TargetDelay)
 	q.load.backlogged *= decay(elapsed, TargetDelay)
 	q.admitLocked()
+	for from := range q.clients {
+		q.admitShareLocked(from)
+	}
 	tooLong := float64(q.waiting) >= q.load.drains(MaxDelay)
 	for _, client := range q.clients {
 		// A queue that has just formed has no meaningful drain rate, so its age is checked too.
