@@ -21,9 +21,19 @@ func (s *Server) wantsOwnerURL(r *http.Request, peer string) bool {
 		return false
 	}
 	// If a proxy is not trusted, or names no client, its own address says nothing about the client.
-	if proxied := r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil; proxied && r.RemoteAddr == peer {
+	if r.RemoteAddr == peer && proxied(r.Header) {
 		return false
 	}
 	client := connlimit.ParseAddress(r.RemoteAddr)
 	return client.IsLoopback() || s.backends.contains(client)
+}
+
+// proxied reports whether a request has one of the headers that proxies add.
+func proxied(h http.Header) bool {
+	for _, name := range [...]string{"X-Forwarded-For", "Forwarded", "X-Real-Ip", "X-Forwarded-Proto", "X-Forwarded-Host", "Via"} {
+		if h[name] != nil {
+			return true
+		}
+	}
+	return false
 }

@@ -3,6 +3,7 @@ package transport
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -22,25 +23,27 @@ func TestOnlyTrustedBackendsLearnTheOwner(t *testing.T) {
 		TrustedBackends: []string{"10.1.0.0/16"}, TrustedProxies: []string{"10.1.0.1"}, OwnerURL: func(actor.ID) string { return owner },
 	}, gateway.Config{}, MetricHooks{})
 	for _, tt := range []struct {
-		name, peer, forwardedFor string
-		asks, learns             bool
+		name, peer, header string
+		asks, learns       bool
 	}{
 		{"loopback", "127.0.0.1:1", "", true, true},
 		{"listed network", "10.1.2.3:1", "", true, true},
-		{"listed network behind a trusted proxy", "10.1.0.1:1", "10.1.2.3", true, true},
+		{"listed network behind a trusted proxy", "10.1.0.1:1", "X-Forwarded-For: 10.1.2.3", true, true},
 		{"no request header", "127.0.0.1:1", "", false, false},
 		{"other network", "192.0.2.1:1", "", true, false},
-		{"forged address", "192.0.2.1:1", "10.1.2.3", true, false},
-		{"other network behind a trusted proxy", "10.1.0.1:1", "192.0.2.1", true, false},
-		{"behind an unlisted proxy on loopback", "127.0.0.1:1", "192.0.2.1", true, false},
+		{"forged address", "192.0.2.1:1", "X-Forwarded-For: 10.1.2.3", true, false},
+		{"other network behind a trusted proxy", "10.1.0.1:1", "X-Forwarded-For: 192.0.2.1", true, false},
+		{"behind an unlisted proxy on loopback", "127.0.0.1:1", "X-Forwarded-For: 192.0.2.1", true, false},
+		{"behind a proxy that sets another header", "127.0.0.1:1", "X-Real-IP: 192.0.2.1", true, false},
+		{"behind a trusted proxy that names no client", "10.1.0.1:1", "X-Forwarded-Proto: https", true, false},
 	} {
 		r, w := httptest.NewRequest("POST", "/objects/Counter/x/increment", nil), httptest.NewRecorder()
 		r.RemoteAddr = tt.peer
 		if tt.asks {
 			r.Header.Set(HeaderDirect, "1")
 		}
-		if tt.forwardedFor != "" {
-			r.Header.Set("X-Forwarded-For", tt.forwardedFor)
+		if name, value, ok := strings.Cut(tt.header, ": "); ok {
+			r.Header.Set(name, value)
 		}
 		x.server.ServeHTTP(w, r)
 		if got := w.Header().Get(HeaderOwnerURL); w.Code != http.StatusNoContent || (got == owner) != tt.learns {
