@@ -62,6 +62,15 @@ func BufferKeyedBody(budget *membudget.Budget, w http.ResponseWriter, r *http.Re
 	return whole.release, err
 }
 
+// ReadBody reads a small body of known length. It enforces the same upload rate, and returns the same
+// errors, as a request to a local object. The returned bytes are not charged to the budget.
+func ReadBody(budget *membudget.Budget, w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	whole := newBufferedBody(budget, w, r)
+	defer whole.release()
+	err := whole.read(r.Context(), r.Body, r.ContentLength)
+	return whole.bytes(), err
+}
+
 func newBufferedBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *bufferedBody {
 	return &bufferedBody{budget: l, client: requestmeta.ClientIP(r.Context()), conn: http.NewResponseController(w)}
 }

@@ -129,3 +129,25 @@ func TestFrozenOwnerAbortsResponse(t *testing.T) {
 		}
 	})
 }
+
+// A request whose owner is deposed while its small body arrives was not sent, so it is retried.
+func TestFailoverWhileBodyArrives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHop(t)
+		h.router.useHints(h.owners)
+		h.handle(func(http.ResponseWriter, *http.Request) { t.Error("the former owner got the request") })
+		h.here.dispatch = func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+			_, err := io.Copy(w, r.Body)
+			return err
+		}
+		body, feed := io.Pipe()
+		time.AfterFunc(time.Second, func() { h.owners.set(link.ShardOwner{Node: "a", Local: true}, true) })
+		time.AfterFunc(2*time.Second, func() { io.WriteString(feed, "body"); feed.Close() })
+		r := httptest.NewRequest("POST", "/", body)
+		r.ContentLength = 4
+		resp, err := h.call(r)
+		if got, _ := io.ReadAll(resp.Body); err != nil || string(got) != "body" {
+			t.Errorf("call = %q, %v, want the body back", got, err)
+		}
+	})
+}

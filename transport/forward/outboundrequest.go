@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
@@ -43,9 +44,12 @@ func (l *outboundLink) forward(w http.ResponseWriter, r *http.Request, target re
 	responded func(),
 ) error {
 	ctx := r.Context()
-	message, whole, err := encodeRequest(r, target, socket)
+	message, whole, err := l.encodeRequest(w, r, target, socket)
 	if err != nil {
-		return unlessCanceled(ctx, err)
+		return err // a failed read also cancels ctx, but the client may still be waiting for a response
+	}
+	if ctx.Err() != nil { // the owner may have changed while the body arrived
+		return unreachableError(ctx, l.node, context.Cause(ctx))
 	}
 	out := &outboundRequest{link: l, stream: stream{
 		id: wire.StreamID{Object: target.ID}, readable: make(chan struct{}, 1), receiveWindow: windowBytes,
@@ -77,7 +81,8 @@ func (l *outboundLink) forward(w http.ResponseWriter, r *http.Request, target re
 
 // encodeRequest returns the message that opens the stream. It includes a small body, and whole
 // reports whether it does.
-func encodeRequest(r *http.Request, target record.Target, socket actor.SocketID) (message []byte, whole bool, err error) {
+func (l *outboundLink) encodeRequest(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
+) (message []byte, whole bool, err error) {
 	request := wire.Request{
 		Class: target.Class, Name: target.Name, Socket: socket,
 		Method: cmp.Or(r.Method, http.MethodGet), Host: r.Host, RemoteAddr: r.RemoteAddr,
@@ -89,9 +94,11 @@ func encodeRequest(r *http.Request, target record.Target, socket actor.SocketID)
 		request.ContentLength = max(r.ContentLength, -1)
 	}
 	if whole = request.ContentLength >= 0 && request.ContentLength <= smallBytes; whole {
-		request.Body = wire.Segment{State: wire.BodyComplete, Data: make([]byte, request.ContentLength)}
-		if _, err := io.ReadFull(r.Body, request.Body.Data); err != nil {
-			return nil, false, fmt.Errorf("%w: %w", actor.ErrBody, err)
+		request.Body.State = wire.BodyComplete
+	}
+	if whole && request.ContentLength > 0 {
+		if request.Body.Data, err = host.ReadBody(l.client.budget, w, r); err != nil {
+			return nil, false, err
 		}
 	}
 	message = wire.AppendRequest(make([]byte, 0, typicalHeadBytes+len(request.Body.Data)), &request)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -213,6 +214,50 @@ func TestBodyReadError(t *testing.T) {
 			})
 		})
 	}
+}
+
+// uploader is a client whose connection carries the request body.
+type uploader struct {
+	*httptest.ResponseRecorder
+
+	conn   net.Conn
+	cancel context.CancelFunc
+}
+
+// Read cancels the request if it fails, as net/http does.
+func (u uploader) Read(p []byte) (int, error) {
+	n, err := u.conn.Read(p)
+	if err != nil {
+		u.cancel()
+	}
+	return n, err
+}
+
+func (u uploader) SetReadDeadline(t time.Time) error { return u.conn.SetReadDeadline(t) }
+
+// The gateway reads a small body before it forwards the request, so it must enforce the upload rate.
+func TestSlowSmallBodyTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		body, feed := net.Pipe()
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer body.Close()
+		wg.Go(func() {
+			for err := error(nil); err == nil; time.Sleep(time.Second) {
+				_, err = io.WriteString(feed, "b")
+			}
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		client := uploader{httptest.NewRecorder(), body, cancel}
+		r := httptest.NewRequestWithContext(ctx, "POST", "/", client)
+		r.ContentLength = smallBytes
+		began := time.Now()
+		err := newHop(t).dispatch(client, r)
+		if problem.Of(err).Status != http.StatusRequestTimeout || time.Since(began) > 6*time.Second {
+			t.Errorf("call = %v after %v, want status 408 after about 5 s", err, time.Since(began))
+		}
+	})
 }
 
 func TestShortBodyIsNotComplete(t *testing.T) {
