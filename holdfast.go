@@ -55,7 +55,8 @@ func (n *Node) Shutdown(ctx context.Context) error { return n.node.Shutdown(ctx)
 func (n *Node) Close() error { return n.Shutdown(context.Background()) }
 
 // Failed returns a channel that receives an error if one of the node's listeners stops
-// unexpectedly. The caller should then close the node.
+// unexpectedly, or if the node can no longer take part in its cluster. The caller should then close
+// the node.
 func (n *Node) Failed() <-chan error { return n.node.Failed() }
 
 // Name returns the node name recorded in the data directory.

@@ -127,7 +127,7 @@ func (b *bootstrapper) checkName(ctx context.Context) error {
 func (b *bootstrapper) join(ctx context.Context, via string) (result bootstrapResult, waitingFor string, err error) {
 	req := peerRequest{Join: &table.JoinNode{
 		Node: b.dir.Name(), DirectoryID: b.dir.Identity().DirectoryID,
-		Zone: b.network.Zone, FeatureLevel: b.level,
+		Zone: b.network.Zone, FeatureLevel: b.level, Replaces: b.dir.Identity().Replaces,
 	}}
 	resp, err := b.call(ctx, via, req)
 	if err == nil && resp.Leader != "" {

@@ -224,8 +224,9 @@ func (n *Network) formsAlone() bool {
 }
 
 // ControlStore holds the control group's log, votes and snapshots. It combines raft.LogStore,
-// raft.StableStore and raft.SnapshotStore. Writes must be durable when they return.
-type ControlStore = control.Store
+// raft.StableStore and raft.SnapshotStore with a method Erase, which deletes everything. Writes
+// must be durable when they return.
+type ControlStore = control.ErasableStore
 
 // NewMemoryControlStore returns an in-memory ControlStore for tests.
 func NewMemoryControlStore() ControlStore { return control.NewMemoryStore() }
@@ -259,6 +260,9 @@ type Events struct {
 	ShardStepped func(shard placement.ShardID, step placement.StepKind, err error)
 	// StorageFull reports that the node started or stopped rejecting writes for lack of disk space.
 	StorageFull func(full bool, freeBytes uint64)
+	// Failed reports, at most once, that a started node has stopped its replicas because it must not
+	// take part in the cluster as it is. The caller should close the node.
+	Failed func(err error)
 }
 
 func (e Events) withDefaults() Events {
@@ -274,6 +278,9 @@ func (e Events) withDefaults() Events {
 	}
 	if e.StorageFull == nil {
 		e.StorageFull = func(bool, uint64) {}
+	}
+	if e.Failed == nil {
+		e.Failed = func(error) {}
 	}
 	return e
 }

@@ -36,7 +36,7 @@ type testNode struct {
 	state *batchlist.State
 }
 
-func testConfig(fs vfs.FS, control control.Store) Config {
+func testConfig(fs vfs.FS, control ControlStore) Config {
 	return Config{Dir: testDir, Name: "a", Bootstrap: BootstrapConfig{Shards: 4}, FS: fs, Control: control, Log: slog.New(slog.DiscardHandler)}
 }
 

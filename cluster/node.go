@@ -41,11 +41,15 @@ type Node struct {
 	peers    *peerNetwork // nil on a standalone node
 	rpc      *rpcHandler
 	load     *overload.Monitor
+	// failed is canceled, with the reason, when the node must stop taking part in the cluster.
+	failed context.Context //nolint:containedctx // canceled by fail
+	fail   context.CancelCauseFunc
 
 	controllers atomic.Pointer[reconcileLoops] // nil before Start and on a standalone node
 
-	mu    sync.Mutex // guards the following field
-	phase lifecyclePhase
+	mu      sync.Mutex // guards the following fields
+	phase   lifecyclePhase
+	unwatch func() bool // keeps stopServing from being called; nil before Start
 }
 
 type lifecyclePhase uint8
@@ -71,6 +75,10 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, dir: dir, load: new(overload.Monitor)}
+	n.failed, n.fail = context.WithCancelCause(context.Background())
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(n.failed, func() { cancel(context.Cause(n.failed)) })()
 	n.rpc = &rpcHandler{level: cfg.FeatureLevel, view: n.localView}
 	n.owners = newOwners(n.Name(), n.rpc.clusterSize)
 	changed := cfg.Events.OwnershipChanged
@@ -78,7 +86,8 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		n.owners.onOwnershipChanged(shard, ownership)
 		changed(shard, ownership)
 	}
-	if err := n.open(ctx); err != nil {
+	err = n.open(ctx)
+	if err = cmp.Or(context.Cause(n.failed), err); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
@@ -127,6 +136,7 @@ func (n *Node) newSharedResources() *group.SharedResources {
 		DB: n.db, Spool: spool.New(n.cfg.FS, n.dir.Join(datadir.SnapshotDir), n.space), Space: n.space,
 		Budget: group.NewInflightBudget(n.cfg.Limits.InFlightBytes), Timeout: time.Duration(n.table.HeartbeatMS) * time.Millisecond,
 		Events: n.cfg.Events.Events, Log: n.cfg.Log, Faults: n.cfg.faults, SnapshotEntries: n.cfg.snapshotEntries, Load: n.load,
+		ComparesHistories: func() bool { return n.FeatureLevel() >= table.RecoveryLevel },
 	}
 	h.Rounds = group.NewRoundScheduler()
 	h.Snapshots = group.NewSnapshotter(len(n.table.Shards))
@@ -146,7 +156,7 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	n.host.State = sm
 	h := &replicaManager{
 		dir: n.dir, host: n.host, replicas: n.replicas, transport: n.peers.transport,
-		beforeDrop: n.owners.learnFromReplica, table: n.control.Table,
+		beforeDrop: n.owners.learnFromReplica, table: n.control.Table, setAside: n.setAsideDir(),
 		log: n.cfg.Log, wake: make(chan struct{}, 1),
 	}
 	t := n.control.Table()
@@ -169,6 +179,8 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 			return fmt.Errorf("cluster: start node in %s: %w", n.cfg.Dir, err)
 		}
 	}
+	h.countSetAside()
+	n.unwatch = context.AfterFunc(n.failed, n.stopServing)
 	if n.peers != nil {
 		n.controllers.Store(n.startControllers(h))
 		n.onTableChanged() // handle table changes that happened before the loops were running
@@ -326,6 +338,9 @@ func (n *Node) Close() error {
 		return ErrClosed
 	}
 	n.phase = phaseClosed
+	if n.unwatch != nil {
+		n.unwatch()
+	}
 	defer time.AfterFunc(group.CloseTimeout, n.abortReplicas).Stop()
 	if d := n.controllers.Load(); d != nil {
 		d.close()
@@ -393,6 +408,19 @@ func (n *Node) openControl(ctx context.Context) error {
 			}
 		}
 	}
+	err := n.startControl(ctx, timeout, bootstraps)
+	if errors.Is(err, ErrDiverged) {
+		if err = n.leaveControlGroup(err.Error()); err == nil {
+			err = n.startControl(ctx, timeout, false)
+		}
+	}
+	return err
+}
+
+func (n *Node) startControl(ctx context.Context, timeout time.Duration, bootstraps bool) error {
+	if err := n.rejoin(ctx); err != nil {
+		return err
+	}
 	seed, err := n.loadSeed(ctx, bootstraps)
 	if err != nil {
 		return err
@@ -408,6 +436,7 @@ func (n *Node) openControl(ctx context.Context) error {
 		Shards: n.cfg.Bootstrap.Shards, FeatureLevel: n.cfg.FeatureLevel, Changed: n.onTableChanged,
 		IDSecret: seed.IDSecret, MetadataRevision: seed.Metadata.Revision,
 		Log: n.cfg.Log, Fatal: n.cfg.Fatal,
+		Diverged: func(err error) { n.fail(fmt.Errorf("cluster: control group: %w; restart the node to repair it", err)) },
 	}
 	if n.peers != nil {
 		cfg.Zone = n.cfg.Network.Zone

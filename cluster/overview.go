@@ -87,6 +87,8 @@ type NodeOverview struct {
 	StorageFull  *bool `json:"storage_full"`
 	LogStalled   *bool `json:"log_stalled"` // a log write is stuck
 	LeadsControl *bool `json:"leads_control"`
+	// SetAside counts the copies of diverged or superseded replicas in the data directory.
+	SetAside *int `json:"set_aside"`
 }
 
 // ShardOverview describes a shard.
@@ -145,6 +147,7 @@ type overviewReport struct {
 	StorageFull  bool                     `json:"storage_full"`
 	LogStalled   bool                     `json:"log_stalled"`
 	LeadsControl bool                     `json:"leads_control"`
+	SetAside     int                      `json:"set_aside,omitempty"`
 	Steps        []control.ShardStep      `json:"steps,omitempty"` // control leader only
 	Owned        []group.MembershipReport `json:"owned,omitempty"` // owned and leaderless shards
 	Replicas     []openReplicaReport      `json:"replicas,omitempty"`
@@ -229,7 +232,7 @@ func (n *Node) localView(ctx context.Context) overviewReport {
 	defer cancel()
 	v := overviewReport{
 		Draining: n.rpc.draining.Load(), StorageFull: n.space.Full(), LogStalled: n.db.Stalled(),
-		Owned: n.replicas.reports(ctx, group.RebalanceRound{}),
+		Owned: n.replicas.reports(ctx, group.RebalanceRound{}), SetAside: int(n.replicas.setAside.Load()),
 	}
 	_, v.LeadsControl = n.control.Leader()
 	if d := n.controllers.Load(); d != nil && v.LeadsControl {
@@ -286,6 +289,7 @@ func (n *Node) nodeOverviews(views map[string]*overviewReport) []NodeOverview {
 			node.StorageFull = &view.StorageFull
 			node.LeadsControl = &view.LeadsControl
 			node.LogStalled = &view.LogStalled
+			node.SetAside = &view.SetAside
 		}
 		nodes = append(nodes, node)
 	}

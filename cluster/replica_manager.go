@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/setaside"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 	"github.com/holdfast-dev/holdfast/placement"
@@ -32,6 +33,7 @@ type replicaManager struct {
 	transport  func(wire.GroupID, replica.ID) (raft.Transport, error)
 	beforeDrop func(placement.ShardID, *group.Group) // called before a dropped replica is closed
 	table      func() *table.Table                   // returns the latest table
+	setAside   *setaside.Dir
 	log        *slog.Logger
 
 	wake    chan struct{} // capacity 1; signaled when the table may have changed
@@ -91,6 +93,9 @@ func (m *replicaManager) run(ctx context.Context) {
 				again.Reset(reconcileRetryInterval)
 			}
 		}
+		if m.countSetAside() > 0 {
+			again.Reset(max(reconcileRetryInterval, m.host.Timeout)) // notice when an operator deletes the copies
+		}
 		pause.Reset(minReconcileInterval)
 		select {
 		case <-pause.C:
@@ -117,7 +122,16 @@ func (m *replicaManager) applyTable(t *table.Table) ([]error, error) {
 		}
 		m.savedIndex = t.Index
 	}
-	return m.reconcile(t), nil
+	errs := m.reconcile(t)
+	if m.dir.Identity().Replaces != 0 && !slices.ContainsFunc(errs, isTemporary) {
+		return errs, m.dir.EndRejoin()
+	}
+	return errs, nil
+}
+
+// isTemporary reports whether err is a failure to reconcile a shard that a retry may overcome.
+func isTemporary(err error) bool {
+	return err != nil && !errors.Is(err, codec.ErrDataLoss) && !errors.Is(err, codec.ErrCorrupt) && !errors.Is(err, codec.ErrUnknownVersion)
 }
 
 func (m *replicaManager) assigned(shard table.Shard) (table.Replica, bool) {
@@ -134,23 +148,26 @@ func (m *replicaManager) reconcile(t *table.Table) []error {
 	for i, shard := range t.Shards {
 		id := placement.ShardID(i)
 		want, wanted := m.assigned(shard)
-		g := m.replicas.get(id)
+		g, failed := m.replicas.get(id), m.replicas.failure(id)
 		switch {
+		case failed.needsCopy():
+			wg.Go(func() { errs[i] = m.setAsideDiverged(t, id, failed) })
+			continue
 		case wanted && g != nil && g.ID().Number == want.Number,
-			wanted && m.replicas.failure(id).number == want.Number,
+			wanted && failed.number == want.Number,
 			!wanted && g == nil && m.isEmpty(id):
 			continue
 		}
 		m.empty[id] = false
 		wg.Go(func() {
 			errs[i] = codec.RecoverCorrupt(m.dir.Join(datadir.LogDir), func() error {
-				return m.reconcileShard(id, g, want, wanted, want.Number == shard.Founder)
+				return m.reconcileShard(t, id, g)
 			})
 		})
 	}
 	wg.Wait()
 	for i, err := range errs {
-		if errors.Is(err, codec.ErrDataLoss) || errors.Is(err, codec.ErrCorrupt) || errors.Is(err, codec.ErrUnknownVersion) { // permanent
+		if err != nil && !isTemporary(err) && !m.replicas.failure(placement.ShardID(i)).needsCopy() {
 			want, _ := m.assigned(t.Shards[i])
 			m.replicas.markFailed(placement.ShardID(i), want.Number, err)
 		}
@@ -169,20 +186,28 @@ func (m *replicaManager) isEmpty(shard placement.ShardID) bool {
 }
 
 // reconcileShard closes g, deletes the data of unwanted replicas, and opens the wanted replica.
-func (m *replicaManager) reconcileShard(shard placement.ShardID, g *group.Group, want table.Replica, wanted, bootstraps bool) error {
+func (m *replicaManager) reconcileShard(t *table.Table, shard placement.ShardID, g *group.Group) error {
+	want, wanted := m.assigned(t.Shards[shard])
 	if g != nil {
 		m.beforeDrop(shard, g)
 		m.replicas.groups[shard].Store(nil)
 		g.Close()
 		m.log.Debug("replica closed, deleting its data", "shard", shard, "replica", g.ID().ServerID())
 	}
-	if err := m.deleteStale(shard, want.Number); err != nil {
+	if err := m.deleteStale(t, shard, want.Number); err != nil {
 		return err
 	}
+	m.replicas.forgetFailure(shard, want.Number)
 	if !wanted {
 		return nil
 	}
-	return m.open(shard, want, bootstraps)
+	// Numbers only grow, so a replica is older than the node's control replica only after a rejoin.
+	// If its data is gone, the node deleted it in the history that it has discarded. An empty
+	// replica in its place would break the promises of the old one, or bootstrap the shard again.
+	if want.Number < table.ControlReplica(m.dir).Number && m.isEmpty(shard) {
+		return fmt.Errorf("%w: shard %d: the node deleted replica %d before it rejoined", codec.ErrDataLoss, shard, want.Number)
+	}
+	return m.open(shard, want, want.Number == t.Shards[shard].Founder)
 }
 
 // deleteStale deletes the data of the shard's local replicas, except the one with the given number.
@@ -194,12 +219,17 @@ func (m *replicaManager) reconcileShard(shard placement.ShardID, g *group.Group,
 // acknowledged writes. It is kept until the replica has failed to open in this process and the
 // rebalancer has dropped it from the table. The rebalancer does that only if the shard's other
 // replicas form an intact quorum.
-func (m *replicaManager) deleteStale(shard placement.ShardID, keep uint64) error {
+func (m *replicaManager) deleteStale(t *table.Table, shard placement.ShardID, keep uint64) error {
 	numbers, err := m.host.DB.Replicas(shard)
 	if err != nil {
 		return err
 	}
 	if !slices.Contains(numbers, keep) {
+		if len(numbers) > 0 {
+			if err := m.keepIfUnique(t, shard, slices.Max(numbers)); err != nil {
+				return err
+			}
+		}
 		if err := m.clearState(shard, keep, len(numbers) > 0); err != nil {
 			return err
 		}
@@ -246,6 +276,10 @@ func (m *replicaManager) open(shard placement.ShardID, want table.Replica, boots
 		return err
 	}
 	cfg := group.Config{Shard: shard, Me: me, Transport: transport, Opened: m.replicas.groups[shard].Store}
+	cfg.Diverged = func(err error) {
+		m.replicas.markFailed(shard, want.Number, err)
+		m.notify()
+	}
 	if bootstraps {
 		cfg.Bootstrap = me.Configuration()
 	}

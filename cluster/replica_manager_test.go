@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/setaside"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
@@ -85,6 +86,7 @@ func TestReconcileCoalescesChanges(t *testing.T) {
 		rounds := 0
 		h := &replicaManager{
 			dir: dir, log: slog.New(slog.DiscardHandler), wake: make(chan struct{}, 1),
+			replicas: newReplicaSet(0), setAside: setaside.New(vfs.NewMem(), setaside.Name, nil),
 			table: func() *table.Table {
 				rounds++
 				return &table.Table{Index: newest.Load()}

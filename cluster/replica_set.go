@@ -15,15 +15,22 @@ import (
 type localReplicaSet struct {
 	groups []atomic.Pointer[group.Group] // by shard; nil if not open. The length is fixed.
 
+	setAside atomic.Int64 // copies in the set-aside directory
+
 	mu     sync.Mutex // guards the following field
 	failed map[placement.ShardID]failedReplica
 }
 
-// failedReplica is a replica that could not be opened. It is not retried until the next restart.
+// failedReplica is a replica that could not be opened or has diverged. It is not retried until the
+// next restart.
 type failedReplica struct {
-	number uint64
-	err    error // ErrDataLoss if acknowledged writes are missing
+	number   uint64
+	err      error // ErrDataLoss if acknowledged writes are missing
+	setAside bool  // the replica has diverged, and its data has been copied
 }
+
+// needsCopy reports whether the replica has diverged and must be set aside.
+func (f failedReplica) needsCopy() bool { return errors.Is(f.err, ErrDiverged) && !f.setAside }
 
 func newReplicaSet(shards int) *localReplicaSet {
 	return &localReplicaSet{groups: make([]atomic.Pointer[group.Group], shards), failed: make(map[placement.ShardID]failedReplica)}
@@ -52,6 +59,23 @@ func (r *localReplicaSet) markFailed(shard placement.ShardID, number uint64, err
 	r.failed[shard] = failedReplica{number: number, err: err}
 }
 
+func (r *localReplicaSet) markSetAside(shard placement.ShardID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f := r.failed[shard]
+	f.setAside = true
+	r.failed[shard] = f
+}
+
+// forgetFailure drops the record of a failed replica, unless it has the given number.
+func (r *localReplicaSet) forgetFailure(shard placement.ShardID, except uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.failed[shard].number != except {
+		delete(r.failed, shard)
+	}
+}
+
 // failure returns the shard's failed replica, or the zero value.
 func (r *localReplicaSet) failure(shard placement.ShardID) failedReplica {
 	r.mu.Lock()
@@ -59,14 +83,14 @@ func (r *localReplicaSet) failure(shard placement.ShardID) failedReplica {
 	return r.failed[shard]
 }
 
-// lost returns the numbers of the replicas that lost acknowledged writes. The rebalancer replaces
-// them.
+// lost returns the numbers of the replicas that lost acknowledged writes or were set aside. The
+// rebalancer replaces them.
 func (r *localReplicaSet) lost() []uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var numbers []uint64
 	for _, f := range r.failed {
-		if errors.Is(f.err, codec.ErrDataLoss) {
+		if f.setAside || errors.Is(f.err, codec.ErrDataLoss) {
 			numbers = append(numbers, f.number)
 		}
 	}

@@ -23,6 +23,8 @@ type Status struct {
 	LogStalled bool
 	// InFlightBytes is the total size of pending proposals.
 	InFlightBytes int64
+	// SetAside is the number of replicas whose copies are in the set-aside directory.
+	SetAside int
 	// Total is the number of shards in the cluster. Shards describes the local replicas.
 	Total  int
 	Shards []group.Status
@@ -55,7 +57,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		Name: n.Name(), ClusterID: n.ClusterID(), StartNumber: n.start,
 		StorageFull: n.space.Full(), LogStalled: n.db.Stalled(), InFlightBytes: n.host.Budget.Used(),
-		Total: n.Shards(),
+		Total: n.Shards(), SetAside: int(n.replicas.setAside.Load()),
 	}
 	s.ControlLeader, s.LeadsControl = n.control.Leader()
 	t := n.control.Table()

@@ -102,6 +102,10 @@ func nodeProblems(n cluster.NodeOverview) (problems []string) {
 	if n.LogStalled != nil && *n.LogStalled {
 		add("node %s has an unresponsive disk; its shards fail over", n.Name)
 	}
+	if n.SetAside != nil && *n.SetAside > 0 {
+		add("node %s has set aside %d replicas, which may hold acknowledged writes that the cluster lacks; "+
+			"see docs/operations/disaster-recovery.md", n.Name, *n.SetAside)
+	}
 	return problems
 }
 

@@ -36,6 +36,16 @@ func (c *controlStore) clone() *controlStore {
 	}
 }
 
+func (c *controlStore) Erase() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clear(c.logs)
+	clear(c.values)
+	clear(c.numbers)
+	c.first, c.last, c.snapshots = 0, 0, nil
+	return nil
+}
+
 func (c *controlStore) FirstIndex() (uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

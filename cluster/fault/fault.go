@@ -33,6 +33,8 @@ const (
 	AcceptStaleRound
 	// IgnoreSequence applies entries of the current epoch regardless of sequence number.
 	IgnoreSequence
+	// IgnoreHistory follows a leader without comparing term histories.
+	IgnoreHistory
 )
 
 // Adverse conditions that a correct node must tolerate.

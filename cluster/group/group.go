@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
+	"github.com/holdfast-dev/holdfast/cluster/internal/termhistory"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -60,6 +61,9 @@ type SharedResources struct {
 	Log       *slog.Logger
 	Faults    fault.Set
 
+	// ComparesHistories reports whether all nodes understand term histories. Nil means false.
+	ComparesHistories func() bool
+
 	SnapshotEntries int64 // log entries between snapshots; 0 selects the default
 }
 
@@ -73,6 +77,9 @@ type Config struct {
 	Bootstrap raft.Configuration
 	// Opened is called before the replica can own the shard. It may be nil.
 	Opened func(*Group)
+	// Diverged is called if the replica's log turns out to conflict with that of the shard's owner.
+	// The replica then follows no leader and should be closed. It may be nil and must not block.
+	Diverged func(error)
 
 	wrap func(proposer) proposer // set only by tests
 }
@@ -97,15 +104,25 @@ func (h *SharedResources) Open(cfg Config) (*Group, error) {
 	if err := g.prepare(h, snapshots, cfg.Bootstrap); err != nil {
 		return nil, err
 	}
-	conf := raftlib.Config(cfg.Me.ServerID(), h.Timeout, 0, g.log)
 	var logs raft.LogStore = store
 	if transport, ok := cfg.Transport.(*raftnet.Transport); ok {
 		logs = earlySendingLog{Log: store, transport: transport}
 	}
-	g.raft, err = raftlib.Start(conf, g.fsm, logs, store, snapshots, cfg.Transport)
+	history, err := termhistory.Open(logs, store, termhistory.Config{
+		Committed: g.fsm.position.Load(), Enabled: h.ComparesHistories, Diverged: cfg.Diverged,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: start shard %d: %w", cfg.Shard, err)
 	}
+	if transport, ok := cfg.Transport.(*raftnet.Transport); ok {
+		transport.CheckHistory(history)
+	}
+	conf := raftlib.Config(cfg.Me.ServerID(), h.Timeout, 0, g.log)
+	g.raft, err = raftlib.Start(conf, g.fsm, history, store, snapshots, cfg.Transport)
+	if err != nil {
+		return nil, fmt.Errorf("cluster: start shard %d: %w", cfg.Shard, err)
+	}
+	history.Attach(g.raft.Raft)
 	if err := g.start(h, cfg); err != nil {
 		return nil, err
 	}

@@ -186,8 +186,10 @@ func (c *nodeCollector) addReplicas() {
 		func(s group.Status) bool { return s.Healthy < s.Wanted })
 	count("replicas", "Shard replicas on this node.", func(group.Status) bool { return true })
 	count("replicas_stopped",
-		"Replicas that stopped because they could not be opened or could not apply a log entry.",
+		"Replicas that stopped because they could not be opened, could not apply a log entry, or have diverged.",
 		func(s group.Status) bool { return s.Stopped != nil })
+	c.gauge("replicas_set_aside", "Copies of diverged or superseded replicas in the data directory. They stay until an operator deletes them.",
+		func(p *NodeSample) float64 { return float64(p.Cluster.SetAside) })
 	count("replicas_stalled", "Replicas that are not applying their committed entries.",
 		func(s group.Status) bool { return s.Stalled })
 	c.gauge("replica_lag_entries",

@@ -70,13 +70,13 @@ type serverGroup struct {
 	listeners listeners
 
 	running sync.WaitGroup
-	failed  chan error // buffered, one slot per server
+	failed  chan error // buffered, one slot per server and one for the cluster
 }
 
 const maxServers = 5
 
 func newServerGroup(open listeners) *serverGroup {
-	return &serverGroup{listeners: open, failed: make(chan error, maxServers)}
+	return &serverGroup{listeners: open, failed: make(chan error, maxServers+1)}
 }
 
 // serve runs a server on l, unless l is nil.

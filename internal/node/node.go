@@ -112,7 +112,8 @@ func (n *Node) Budget() *membudget.Budget { return n.budget }
 // Handler returns the handler of the public listener.
 func (n *Node) Handler() http.Handler { return n.server }
 
-// Failed returns a channel that receives the errors of servers that stop unexpectedly.
+// Failed returns a channel that receives the errors of servers that stop unexpectedly, and the
+// reason why the node can no longer take part in its cluster.
 func (n *Node) Failed() <-chan error { return n.servers.failed }
 
 // HTTPAddr returns the address of the public listener, or nil.

@@ -101,6 +101,7 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	events.HandoverDone = func(shard placement.ShardID) { n.host.Shards().Stay(uint32(shard)) }
 	events.BeforeHandover = func(shard placement.ShardID) { n.host.Shards().Yield(uint32(shard)) }
 	n.backup.Observe(&events.Events)
+	events.Failed = func(err error) { n.servers.failed <- err }
 	network, err := n.openLink()
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
+	"github.com/holdfast-dev/holdfast/cluster/internal/termhistory"
 )
 
 const leaderPollInterval = 10 * time.Millisecond
@@ -56,7 +57,8 @@ type Group struct {
 	port  *raftnet.Transport // nil on a standalone node
 	close func() error       // closes the store if Open created it
 
-	atMaxLevel atomic.Bool // the cluster has reached this node's feature level
+	atMaxLevel atomic.Bool           // the cluster has reached this node's feature level
+	diverged   atomic.Pointer[error] // how the replica has diverged from its group, or nil
 }
 
 // Config configures the local replica of the control group.
@@ -82,6 +84,9 @@ type Config struct {
 	DescribeWait func(*table.Table) string // tells the log what the node is waiting for; may be nil
 	Log          *slog.Logger
 	Fatal        func(error) // see cluster.Config
+	// Diverged is called if the replica turns out to have diverged from its group after Open has
+	// returned. It must not block. Before that, Open fails with termhistory.ErrDiverged instead.
+	Diverged func(error)
 }
 
 // Open starts the replica and returns once the table is known. A directory that already belongs to
@@ -109,7 +114,7 @@ func Open(ctx context.Context, cfg Config) (*Group, error) {
 			return err
 		}
 		var err error
-		if g.saved, err = loadTable(dir); err != nil {
+		if g.saved, err = LoadTable(dir); err != nil {
 			return err
 		}
 		return g.start(cfg, store, log)
@@ -134,7 +139,7 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
 	}
-	if empty && cfg.Dir.Identity().ClusterID != "" {
+	if empty && cfg.Dir.Identity().ClusterID != "" && cfg.Dir.Identity().Replaces == 0 {
 		return fmt.Errorf("%w: the directory belongs to cluster %s but has no control group: restore it from a backup",
 			codec.ErrDataLoss, cfg.Dir.Identity().ClusterID)
 	}
@@ -143,10 +148,15 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 			return fmt.Errorf("cluster: form control group: %w", err)
 		}
 	}
-	g.raft, err = raftlib.Start(conf, g.fsm, store, store, store, cfg.Transport)
+	history, err := g.openHistory(cfg, store)
+	if err != nil {
+		return err
+	}
+	g.raft, err = raftlib.Start(conf, g.fsm, history, store, store, cfg.Transport)
 	if err != nil {
 		return fmt.Errorf("cluster: start control group: %w", err)
 	}
+	history.Attach(g.raft.Raft)
 	configuration := g.raft.GetConfiguration().Configuration()
 	if port, ok := cfg.Transport.(*raftnet.Transport); ok {
 		g.port = port
@@ -162,6 +172,22 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 		}
 	}
 	return nil
+}
+
+func (g *Group) openHistory(cfg Config, store Store) (*termhistory.Log, error) {
+	history, err := termhistory.Open(store, store, termhistory.Config{
+		Committed: g.Table().Index,
+		Enabled:   func() bool { return g.FeatureLevel() >= table.RecoveryLevel },
+		Diverged: func(err error) {
+			if g.diverged.Store(&err); g.fsm.opened.Load() {
+				cfg.Diverged(err)
+			}
+		},
+	})
+	if port, ok := cfg.Transport.(*raftnet.Transport); ok && err == nil {
+		port.CheckHistory(history)
+	}
+	return history, err
 }
 
 // initTable waits for a usable table, forms the cluster if necessary, and checks the table against
@@ -196,6 +222,9 @@ func (g *Group) initTable(ctx context.Context, cfg Config) error {
 			dir.Identity().DirectoryID, codec.ErrCorrupt)
 	}
 	g.fsm.opened.Store(true)
+	if err := g.diverged.Load(); err != nil {
+		return *err
+	}
 	// The data directory has no cluster ID yet if the node is new, or if it crashed just after
 	// committing FormCluster. There is then nothing to compare with the table.
 	if dir.Identity().ClusterID == "" {
@@ -224,6 +253,9 @@ func (g *Group) awaitLeader(ctx context.Context, cfg Config) (leaderless bool, e
 		if err == nil || g.isReadyFollower(dir) {
 			return false, nil
 		}
+		if err := g.diverged.Load(); err != nil {
+			return false, *err
+		}
 		if !met && cfg.HasLivePeer != nil && cfg.HasLivePeer() {
 			deadline, met = time.Now().Add(usual), true
 		}
@@ -248,13 +280,14 @@ func (g *Group) awaitLeader(ctx context.Context, cfg Config) (leaderless bool, e
 }
 
 // isReadyFollower reports whether this replica has heard from a leader and has a table that lists
-// this node. The table may be slightly stale.
+// this node with this replica. The table may be slightly stale, but it is no older than the node's
+// latest join.
 func (g *Group) isReadyFollower(dir *datadir.Dir) bool {
 	if _, leader := g.raft.LeaderWithID(); leader == "" || g.raft.CommitIndex() == 0 {
 		return false
 	}
 	node, ok := g.Table().Nodes[dir.Name()]
-	return ok && node.DirectoryID == dir.Identity().DirectoryID
+	return ok && node.DirectoryID == dir.Identity().DirectoryID && node.Control == g.me.Number
 }
 
 func (g *Group) form(cfg Config) error {

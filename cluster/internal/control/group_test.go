@@ -90,7 +90,7 @@ func TestTableNeverRegresses(t *testing.T) {
 	if err := SaveTable(g.dir, &newer); err != nil {
 		t.Fatal(err)
 	}
-	saved, err := loadTable(g.dir)
+	saved, err := LoadTable(g.dir)
 	if err != nil || saved.Index != newer.Index || saved.Shards[2].Founder != 77 {
 		t.Fatalf("recall = %+v, %v", saved, err)
 	}
@@ -107,8 +107,8 @@ func TestTableNeverRegresses(t *testing.T) {
 	if err := datadir.WriteFile(fs, g.dir.Join(savedTablePath), []byte("{")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := loadTable(g.dir); !errors.Is(err, codec.ErrCorrupt) {
-		t.Errorf("loadTable of a damaged file = %v, want ErrCorrupt", err)
+	if _, err := LoadTable(g.dir); !errors.Is(err, codec.ErrCorrupt) {
+		t.Errorf("LoadTable of a damaged file = %v, want ErrCorrupt", err)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestLoadLargestMetadata(t *testing.T) {
 	if err := errors.Join(SaveMetadata(g.dir, want), SaveTable(g.dir, g.Table())); err != nil {
 		t.Fatal(err)
 	}
-	got, err := loadTable(g.dir)
+	got, err := LoadTable(g.dir)
 	if err != nil {
 		t.Fatal(err)
 	}

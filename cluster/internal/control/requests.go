@@ -73,7 +73,7 @@ func (g *Group) Join(req *table.JoinNode, isAlive func(replica.DirectoryID) bool
 			return Response{Rejected: fmt.Sprintf("a live node named %q is already in the cluster, with directory %s", req.Node, known.DirectoryID)}
 		}
 	}
-	if !ok || known.DirectoryID != req.DirectoryID || known.Zone != req.Zone || known.State != table.In {
+	if !ok || known.DirectoryID != req.DirectoryID || known.Zone != req.Zone || known.State != table.In || known.Control == req.Replaces {
 		if err := g.propose(table.Command{Join: req}); err != nil {
 			return Response{Rejected: err.Error()}
 		}

@@ -24,7 +24,8 @@ const savedTablePath = datadir.ControlDir + "/table.json"
 // separate file avoids rewriting it with the table, which can change hundreds of times per second.
 const savedMetadataPath = datadir.ControlDir + "/documents.json"
 
-func loadTable(d *datadir.Dir) (*table.Table, error) {
+// LoadTable returns the saved table with its metadata, or nil if there is none.
+func LoadTable(d *datadir.Dir) (*table.Table, error) {
 	data, err := d.Read(savedTablePath)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil //nolint:nilnil // there is none

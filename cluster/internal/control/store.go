@@ -25,6 +25,27 @@ type Store interface {
 	raft.SnapshotStore
 }
 
+// ErasableStore is a Store that the caller supplies in place of the files in the data directory.
+type ErasableStore interface {
+	Store
+	// Erase durably deletes all content. The store stays usable.
+	Erase() error
+}
+
+// Erase deletes the local replica of the control group and the saved table. The replica must be
+// closed. store may be nil.
+func Erase(dir *datadir.Dir, fsys vfs.FS, store ErasableStore) error {
+	path := dir.Join(datadir.ControlDir)
+	err := errors.Join(fsys.RemoveAll(path), fsys.MkdirAll(path, 0o700), datadir.Sync(fsys, dir.Path()))
+	if err == nil && store != nil {
+		err = store.Erase()
+	}
+	if err != nil {
+		return fmt.Errorf("cluster: erase control group in %s: %w", path, err)
+	}
+	return nil
+}
+
 const retainedSnapshots = 2
 
 // boltLockTimeout limits the wait for bbolt's file lock. Only an external tool can hold it, since
@@ -91,6 +112,12 @@ type MemoryStore struct {
 // NewMemoryStore returns an empty store.
 func NewMemoryStore() *MemoryStore {
 	return &MemoryStore{InmemStore: raft.NewInmemStore(), InmemSnapshotStore: raft.NewInmemSnapshotStore()}
+}
+
+// Erase implements ErasableStore. It is not safe for concurrent use.
+func (s *MemoryStore) Erase() error {
+	*s = *NewMemoryStore()
+	return nil
 }
 
 // verifyLog decodes the whole log, so that corruption surfaces here instead of as a panic on one of

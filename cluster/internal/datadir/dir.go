@@ -64,6 +64,9 @@ type Identity struct {
 	// Seeding is set while the node forms a cluster from existing data, and StateDir may therefore be
 	// incomplete. It is cleared once ClusterID is set.
 	Seeding bool `json:"seeding,omitempty"`
+	// Replaces is the number of a control replica that the node has discarded. It is cleared once
+	// the node has a new one and has matched its shard replicas to the new table.
+	Replaces uint64 `json:"replaces,omitempty"`
 }
 
 // Dir is an open, locked data directory.
@@ -191,6 +194,23 @@ func (d *Dir) SetJoining(id string, control uint64) error {
 	next := d.Identity()
 	next.Joining = id
 	next.Control = control
+	return d.store(next)
+}
+
+// BeginRejoin durably records that the node discards the control replica with the given number and
+// must join its cluster again.
+func (d *Dir) BeginRejoin(control uint64) error {
+	next := d.Identity()
+	next.Joining = next.ClusterID
+	next.Replaces = control
+	return d.store(next)
+}
+
+// EndRejoin undoes BeginRejoin.
+func (d *Dir) EndRejoin() error {
+	next := d.Identity()
+	next.Joining = ""
+	next.Replaces = 0
 	return d.store(next)
 }
 

@@ -57,9 +57,17 @@ func (l *lease) end(term uint64) {
 func (l *lease) holds(term uint64, voters []raft.ServerID, me raft.ServerID, now time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if term <= l.ended || len(voters) == 0 {
-		return false
-	}
+	return term > l.ended && l.acknowledgedLocked(term, voters, me, now)
+}
+
+// acknowledged is like holds, but ignores whether the lease was given up.
+func (l *lease) acknowledged(term uint64, voters []raft.ServerID, me raft.ServerID, now time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.acknowledgedLocked(term, voters, me, now)
+}
+
+func (l *lease) acknowledgedLocked(term uint64, voters []raft.ServerID, me raft.ServerID, now time.Duration) bool {
 	var space [16]time.Duration
 	sent := space[:0]
 	for _, id := range voters {

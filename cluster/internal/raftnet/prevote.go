@@ -162,7 +162,7 @@ func (t *Transport) tryPreVote(id raft.ServerID, args *raft.RequestPreVoteReques
 		return wire.Response{}, again, errStalled
 	}
 	request := wire.Message{Kind: wire.MessagePreVote, Term: args.Term, Index: args.LastLogIndex, LogTerm: args.LastLogTerm}
-	reply, err = t.roundTrip(id, request, t.mux.cfg.Timeout)
+	reply, err = t.roundTrip(id, t.withHistory(request), t.mux.cfg.Timeout)
 	if free, _ := t.reservation.mayCampaign(); !free {
 		reply.OK = false // reserved for another candidate in the meantime
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/cluster/internal/termhistory"
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
@@ -22,6 +23,7 @@ type rpcReceiver struct {
 	consumer    chan raft.RPC // unbuffered, so a completed send means that processing has begun
 	closed      chan struct{}
 	reservation *preVoteReservation
+	history     *termhistory.Log // set before Raft starts; nil disables the checks
 
 	inbox   inbox
 	handler atomic.Pointer[func(raft.RPC)] // Raft's heartbeat fast path
@@ -75,15 +77,22 @@ func (r *rpcReceiver) processAppend(in *inboundRequest) wire.Response {
 	if !same {
 		r.changing.Lock()
 		defer r.changing.Unlock()
+		if rejected := r.admitLeader(in); rejected != wire.NotRejected {
+			return wire.Response{Rejected: rejected}
+		}
+	}
+	if in.message.Kind == wire.MessageSnapshot && r.history != nil {
+		return r.deliverSnapshot(in, same)
 	}
 	return r.deliver(in, nil, same)
 }
 
-// processVote rejects vote requests in three cases that Raft does not cover:
+// processVote rejects vote requests in four cases that Raft does not cover:
 //   - The replica started less than a heartbeat timeout ago. A leader's lease may still rely on an
 //     append that the replica acknowledged before it restarted.
 //   - The replica has no configuration. Its log is empty, so it would vote for any candidate.
 //   - The replica is stalled. The new leader would depend on a replica that cannot write.
+//   - The candidate's term history conflicts with the replica's.
 func (r *rpcReceiver) processVote(in *inboundRequest) wire.Response {
 	cfg := r.cfg
 	if cfg.Clock()-r.opened < cfg.Timeout && !cfg.Faults.Has(fault.VoteAfterRestart) {
@@ -95,6 +104,9 @@ func (r *rpcReceiver) processVote(in *inboundRequest) wire.Response {
 	}
 	if r.stalled() {
 		return wire.Response{Rejected: wire.RejectStalled}
+	}
+	if !r.admitCandidate(in) {
+		return wire.Response{Rejected: wire.RejectDiverged}
 	}
 	r.changing.Lock()
 	defer r.changing.Unlock()

@@ -86,9 +86,11 @@ func (c *outboundRPC) repeatable() bool {
 	return c.message.Kind != wire.MessageTicket && c.message.Kind != wire.MessageTimeoutNow
 }
 
-// shouldRetry reports whether the RPC is an append rejected by a replica that is starting or busy.
+// shouldRetry reports whether the RPC is an append rejected by a replica that is starting or busy,
+// or that asks for the term history.
 func (c *outboundRPC) shouldRetry() bool {
-	return c.message.Kind == wire.MessageAppend && (c.response.Rejected == wire.RejectNoReplica || c.response.Rejected == wire.RejectBusy)
+	return c.message.Kind == wire.MessageAppend &&
+		(c.response.Rejected == wire.RejectNoReplica || c.response.Rejected == wire.RejectBusy || c.addRequestedHistory())
 }
 
 // complete delivers the response. For a successful append, it first extends the leader's lease.

@@ -101,11 +101,16 @@ func (t *Transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *
 ) error {
 	timeout := t.mux.cfg.Timeout
 	beat := wire.IsHeartbeat(args)
+	m := wire.MessageOfAppend(args)
 	if !beat {
 		timeout = appendTimeout
 		args.Entries = wire.FirstEntries(args.Entries)
+		m = t.withHistory(wire.MessageOfAppend(args))
 	}
-	reply, err := t.roundTrip(id, wire.MessageOfAppend(args), timeout)
+	reply, err := t.roundTrip(id, m, timeout)
+	if beat && reply.Rejected == wire.RejectNeedHistory { // a heartbeat frame has no room for it
+		reply, err = t.roundTrip(id, wire.Message{Kind: wire.MessageAppend, Term: args.Term, History: t.encodeHistory(args.Term)}, timeout)
+	}
 	if err == nil && beat && reply.Term > args.Term {
 		err = errDeposed
 	}
@@ -125,10 +130,10 @@ func (t *Transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *ra
 		return errStalled
 	}
 	t.reservation.voted(t.id)
-	reply, err := t.roundTrip(id, wire.Message{
+	reply, err := t.roundTrip(id, t.withHistory(wire.Message{
 		Kind: wire.MessageVote, Term: args.Term, Index: args.LastLogIndex, LogTerm: args.LastLogTerm,
 		Transfer: args.LeadershipTransfer && args.Term == t.transferTerm.Load(),
-	}, t.mux.cfg.Timeout)
+	}), t.mux.cfg.Timeout)
 	if err != nil {
 		return err
 	}
@@ -151,13 +156,13 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, args
 	resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
 	start := time.Now()
-	reply, err := t.sendSnapshot(id, wire.Message{
+	reply, err := t.sendSnapshot(id, t.withHistory(wire.Message{
 		Kind: wire.MessageSnapshot, Term: args.Term, Index: args.LastLogIndex, LogTerm: args.LastLogTerm,
 		Snapshot: wire.SnapshotHeader{
 			Version: args.SnapshotVersion, Configuration: args.Configuration,
 			ConfigurationIndex: args.ConfigurationIndex, Size: args.Size,
 		},
-	}, data)
+	}), data)
 	if shard, ok := t.group.Shard(); ok {
 		reported := err
 		if err == nil && !reply.OK {

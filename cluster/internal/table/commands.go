@@ -148,6 +148,9 @@ type JoinNode struct {
 	Zone        string `json:"zone,omitempty"`
 	// FeatureLevel is the highest level that the node supports; 0 means FirstFeatureLevel.
 	FeatureLevel int `json:"feature_level,omitempty"`
+	// Replaces is the number of a control replica that the node has discarded. The node keeps its
+	// shard replicas and gets a new control replica.
+	Replaces uint64 `json:"replaces,omitempty"`
 }
 
 // SetNodeState changes a node's state. The directory ID prevents a delayed command from affecting a
@@ -208,6 +211,10 @@ func (c *JoinNode) apply(t *Table) (reason string) {
 		node.Zone = c.Zone
 		if node.State == Gone {
 			node.State = In
+		}
+		if node.Control == c.Replaces {
+			node.Control = t.NextReplica
+			t.NextReplica++
 		}
 	} else {
 		t.NextReplica++

@@ -18,7 +18,8 @@ var ErrTooOld = errors.New("cluster: the program is too old for the cluster")
 //	4  SQL database pages in batches
 //	5  metadata in the cluster table
 //	6  stored page checksums, staged imports and repairs of damaged objects
-//	7  staged writes, and clusters that are restored from a backup
+//	7  staged writes, and clusters that are restored from a backup; term histories in Raft
+//	   messages, and recovery from the loss of a quorum
 //
 // A cluster starts at the level of the node that forms it. The control leader raises the level once
 // all members support a higher one. It never decreases.
@@ -26,6 +27,9 @@ const NewestFeatureLevel = 7
 
 // SeedLevel is the feature level that introduced FormCluster.Control and MetadataRevision.
 const SeedLevel = 7
+
+// RecoveryLevel is the feature level that detecting divergence and recovering a shard require.
+const RecoveryLevel = 7
 
 // FirstFeatureLevel is assumed for nodes that report no level.
 const FirstFeatureLevel = 1

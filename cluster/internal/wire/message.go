@@ -28,6 +28,9 @@ const (
 	MessageSnapshot   MessageKind = 6
 )
 
+// flagHistory is set in the kind byte of a message that carries a term history.
+const flagHistory = 0x80
+
 // Message is a request from one replica to another. Kind determines which fields are used. Raft's
 // RPC header is not sent. The receiver derives it from the hello and the frame address, so a
 // message cannot claim to come from another node.
@@ -36,6 +39,9 @@ type Message struct {
 	Term    uint64
 	Index   uint64 // previous log index for an append; otherwise the last index of the log or snapshot
 	LogTerm uint64 // term of the entry at Index
+
+	// History is the sender's encoded term history, or nil. It needs feature level 7.
+	History []byte
 
 	Commit  uint64      // MessageAppend only
 	Entries []*raft.Log // MessageAppend only
@@ -56,7 +62,7 @@ type SnapshotHeader struct {
 
 // Size returns an upper bound on the encoded size.
 func (m *Message) Size() int {
-	n := 2 + 8*binary.MaxVarintLen64 + len(m.Snapshot.Configuration)
+	n := 2 + 9*binary.MaxVarintLen64 + len(m.Snapshot.Configuration) + len(m.History)
 	for _, entry := range m.Entries {
 		n += entrySize(entry)
 	}
@@ -69,7 +75,11 @@ func entrySize(entry *raft.Log) int {
 
 // AppendMessage adds a message to dst.
 func AppendMessage(dst []byte, m *Message) []byte {
-	dst = append(dst, byte(m.Kind))
+	if m.History != nil {
+		dst = codec.AppendBytes(append(dst, byte(m.Kind)|flagHistory), m.History)
+	} else {
+		dst = append(dst, byte(m.Kind))
+	}
 	dst = binary.AppendUvarint(dst, m.Term)
 	dst = binary.AppendUvarint(dst, m.Index)
 	dst = binary.AppendUvarint(dst, m.LogTerm)
@@ -116,7 +126,14 @@ func appendEntry(dst []byte, entry *raft.Log) []byte {
 // DecodeMessage decodes a message. The byte slices in the result share memory with the input.
 func DecodeMessage(data []byte) (*Message, error) {
 	r := codec.NewReader(data)
-	m := &Message{Kind: MessageKind(r.Byte()), Term: r.Uvarint(), Index: r.Uvarint(), LogTerm: r.Uvarint()}
+	kind := r.Byte()
+	m := &Message{Kind: MessageKind(kind &^ flagHistory)}
+	if kind&flagHistory != 0 {
+		if m.History = r.Bytes(); len(m.History) == 0 {
+			r.Fail()
+		}
+	}
+	m.Term, m.Index, m.LogTerm = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	switch m.Kind {
 	case MessageAppend:
 		m.Commit = r.Uvarint()

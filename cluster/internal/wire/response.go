@@ -27,7 +27,9 @@ const (
 	RejectStalled
 	RejectTicket
 	rejectFailed
-	rejectEnd // first invalid value
+	RejectNeedHistory // since feature level 7
+	RejectDiverged    // only in response to a term history
+	rejectEnd         // first invalid value
 )
 
 // String implements fmt.Stringer.
@@ -45,6 +47,10 @@ func (r RejectReason) String() string {
 		return "the replica is stalled"
 	case RejectTicket:
 		return "no valid transfer ticket"
+	case RejectNeedHistory:
+		return "the request has no term history"
+	case RejectDiverged:
+		return "the replica has a conflicting term history"
 	case rejectFailed:
 		return "the replica returned an error; see its node's log"
 	default:

@@ -18,6 +18,7 @@ import (
 
 func someMessages() []Message {
 	return []Message{
+		{Kind: MessagePreVote, Term: 3, Index: 2, LogTerm: 1, History: []byte("history")},
 		{Kind: MessageAppend, Term: 1 << 60, Index: 7, LogTerm: 3, Commit: 6, Entries: []*raft.Log{
 			{Index: 8, Term: 4, Type: raft.LogCommand, Data: []byte("data"), AppendedAt: time.Unix(5, 6)},
 			{Index: 9, Term: 4, Type: raft.LogConfiguration, Extensions: []byte("ext")},

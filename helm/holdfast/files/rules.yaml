@@ -167,6 +167,15 @@ groups:
           summary: '{{ $value }} replicas on {{ $labels.instance }} have stopped.'
           description: The replicas could not be opened or could not apply a log entry, for example because of disk corruption. Their shards are under-replicated.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastreplicastopped
+      - alert: HoldfastReplicaSetAside
+        expr: holdfast_replicas_set_aside > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has set aside {{ $value }} replicas.'
+          description: The replicas differed from the rest of their shards. Their copies may hold acknowledged writes that the cluster lacks.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastreplicasetaside
       - alert: HoldfastReplicaStalled
         expr: holdfast_replicas_stalled > 0
         for: 2m
