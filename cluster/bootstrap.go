@@ -259,6 +259,6 @@ func (n *Node) announceCluster() error {
 	if n.peers == nil {
 		return nil
 	}
-	n.peers.members.SetCluster(n.table.ClusterID)
+	n.peers.members.SetCluster(n.table.ClusterID, n.table.Epoch)
 	return nil
 }

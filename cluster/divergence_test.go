@@ -32,7 +32,7 @@ func (n *clusterNode) copyDisk() (restore func()) {
 		entry := &raft.Log{}
 		err = errors.Join(err, n.control.GetLog(index, entry), store.StoreLog(entry))
 	}
-	for _, key := range [][]byte{[]byte("CurrentTerm"), []byte(raftlib.VoteTerm)} {
+	for _, key := range [][]byte{[]byte(raftlib.CurrentTerm), []byte(raftlib.VoteTerm)} {
 		value, _ := n.control.GetUint64(key)
 		err = errors.Join(err, store.SetUint64(key, value))
 	}

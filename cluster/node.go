@@ -95,6 +95,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 
 // open opens the node's components. After an error the caller must call Close.
 func (n *Node) open(ctx context.Context) (err error) {
+	if n.dir.Identity().Recovery == datadir.RecoveryBegun {
+		return fmt.Errorf("cluster: a recovery of %s was interrupted: run 'holdfast recover' again", n.cfg.Dir)
+	}
 	isNew := n.dir.Identity().ClusterID == ""
 	n.space, err = disk.Open(n.cfg.FS, n.cfg.Dir, n.cfg.Limits.MinFreeBytes, n.cfg.Log, n.cfg.Events.StorageFull)
 	if err != nil {
@@ -123,9 +126,12 @@ func (n *Node) open(ctx context.Context) (err error) {
 	n.owners.attach(n.replicas, n.control.Table, n.Address)
 	n.host = n.newSharedResources()
 	if isNew {
-		if err := n.dir.SetClusterID(n.table.ClusterID, n.table.HeartbeatMS); err != nil {
+		if err := n.dir.SetClusterID(n.table.ClusterID, n.table.HeartbeatMS, n.table.Epoch); err != nil {
 			return err
 		}
+	}
+	if err := n.dir.EndRecovery(); err != nil {
+		return err
 	}
 	n.rpc.setJoined(n.control, n.replicas)
 	return n.announceCluster()
@@ -165,8 +171,8 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 		return fmt.Errorf("cluster: start node in %s: %w", n.cfg.Dir, err)
 	}
 	for i, err := range errs {
-		// Data loss does not prevent startup if the shard has other replicas.
-		if err != nil && errors.Is(err, codec.ErrDataLoss) && len(t.Shards[i].Replicas) > 1 {
+		// Data loss does not prevent startup if the shard has other replicas, or can be recovered again.
+		if err != nil && errors.Is(err, codec.ErrDataLoss) && (len(t.Shards[i].Replicas) > 1 || t.Shards[i].Recoveries > 0) {
 			n.cfg.Log.Error("replica lost data and must be replaced", "shard", i, "error", err)
 			errs[i] = nil
 		}
@@ -388,7 +394,7 @@ func (n *Node) openControl(ctx context.Context) error {
 		n.peers, err = openPeers(peersConfig{
 			network: n.cfg.Network, dir: n.dir, start: n.start, hints: n.owners.hints, timeout: timeout, clock: n.cfg.Clock,
 			changed: n.onMembersChanged, stalled: n.isStalled, load: n.load, rpc: n.rpc, events: &n.cfg.Events,
-			log: n.cfg.Log, faults: n.cfg.faults,
+			newerEpoch: n.onNewerEpoch, log: n.cfg.Log, faults: n.cfg.faults,
 		})
 		if err != nil {
 			return err

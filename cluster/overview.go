@@ -32,6 +32,11 @@ type Overview struct {
 	State     Condition        `json:"state"`
 	Nodes     []NodeOverview   `json:"nodes"`  // sorted by name
 	Shards    []ShardOverview  `json:"shards"` // indexed by shard
+	// Epoch counts the recoveries of the cluster.
+	Epoch uint32 `json:"epoch"`
+	// Control is the health of the control group: ConditionOK if it has a leader, and otherwise
+	// ConditionNoOwner, ConditionNoQuorum or ConditionLost. It does not affect State.
+	Control Condition `json:"control"`
 }
 
 // Condition is the health of a shard. A cluster has the condition of its worst shard.
@@ -51,11 +56,13 @@ const (
 	ConditionNoOwner Condition = "no_owner"
 	// ConditionNoQuorum means that the shard has no owner and too few replicas to elect one.
 	ConditionNoQuorum Condition = "no_quorum"
+	// ConditionLost means that too few replicas still have their data to ever elect an owner.
+	ConditionLost Condition = "lost"
 )
 
 // Conditions returns all conditions from best to worst.
 func Conditions() []Condition {
-	return []Condition{ConditionOK, ConditionMoving, ConditionReduced, ConditionUnknown, ConditionNoOwner, ConditionNoQuorum}
+	return []Condition{ConditionOK, ConditionMoving, ConditionReduced, ConditionUnknown, ConditionNoOwner, ConditionNoQuorum, ConditionLost}
 }
 
 func (c Condition) severity() int { return slices.Index(Conditions(), c) }
@@ -73,6 +80,8 @@ type NodeOverview struct {
 	// Alive reports whether gossip sees the node. Responded reports whether it answered the query.
 	Alive     bool `json:"alive"`
 	Responded bool `json:"responded"`
+	// Emptied reports that a node of this name is running, but without the member's data directory.
+	Emptied bool `json:"emptied"`
 	// Start is the node's start number and Address its peer address. Both are zero if gossip does
 	// not know the node.
 	Start   uint64 `json:"start"`
@@ -126,6 +135,8 @@ type ReplicaOverview struct {
 	Stopped string `json:"stopped"`
 	// Stalled reports that the replica is not applying committed entries because its disk hangs.
 	Stalled bool `json:"stalled"`
+	// Last is the end of the replica's log. It is reported only while the replica knows no leader.
+	Last *group.LastEntry `json:"last_entry"`
 }
 
 // Values of ReplicaOverview.Role.
@@ -162,6 +173,7 @@ type openReplicaReport struct {
 	Committed uint64            `json:"committed"`
 	Stopped   string            `json:"stopped,omitempty"`
 	Stalled   bool              `json:"stalled,omitempty"`
+	Last      *group.LastEntry  `json:"last,omitempty"`
 }
 
 // failedReplicaReport describes a replica that could not be opened.
@@ -169,6 +181,7 @@ type failedReplicaReport struct {
 	Shard  placement.ShardID `json:"shard"`
 	Number uint64            `json:"number"`
 	Reason string            `json:"reason"`
+	Lost   bool              `json:"lost,omitempty"` // the replica has lost its data
 }
 
 // Overview queries all live nodes and merges their reports. A node that does not respond within one
@@ -178,9 +191,14 @@ func (n *Node) Overview(ctx context.Context) Overview {
 	defer cancel()
 	t := n.control.Table()
 	views := n.fetchViews(ctx, t)
-	nodes := n.nodeOverviews(views)
+	members := n.nodeStatus()
+	nodes := n.nodeOverviews(members, views)
 	o := Overview{ClusterID: n.ClusterID(), SeenBy: placement.NodeID(n.Name()), State: ConditionOK, Nodes: nodes}
 	c := newOverviewBuilder(t, nodes, views)
+	o.Epoch, o.Control = t.Epoch.Number, ConditionOK
+	if leader, _ := n.control.Leader(); leader == "" {
+		o.Control = c.loss.controlCondition(members)
+	}
 	for i := range t.Shards {
 		shard := c.shard(placement.ShardID(i))
 		if shard.State.severity() > o.State.severity() {
@@ -243,7 +261,7 @@ func (n *Node) localView(ctx context.Context) overviewReport {
 		if g := n.replicas.get(id); g != nil {
 			v.Replicas = append(v.Replicas, newReplicaView(g))
 		} else if f := n.replicas.failure(id); f.err != nil {
-			v.Failed = append(v.Failed, failedReplicaReport{Shard: id, Number: f.number, Reason: f.err.Error()})
+			v.Failed = append(v.Failed, failedReplicaReport{Shard: id, Number: f.number, Reason: f.err.Error(), Lost: f.lost()})
 		}
 	}
 	return v
@@ -258,10 +276,15 @@ func newReplicaView(g *group.Group) openReplicaReport {
 	if s.Stopped != nil {
 		h.Stopped = s.Stopped.Error()
 	}
+	if g.Leader() == "" {
+		if last, err := g.LastEntry(); err == nil {
+			h.Last = &last
+		}
+	}
 	return h
 }
 
-func (n *Node) nodeOverviews(views map[string]*overviewReport) []NodeOverview {
+func (n *Node) nodeOverviews(members []NodeStatus, views map[string]*overviewReport) []NodeOverview {
 	at := make(map[placement.NodeID]gossip.Member)
 	if n.peers != nil {
 		for _, member := range n.peers.members.All() {
@@ -269,9 +292,9 @@ func (n *Node) nodeOverviews(views map[string]*overviewReport) []NodeOverview {
 		}
 	}
 	nodes := []NodeOverview{}
-	for _, s := range n.nodeStatus() {
+	for _, s := range members {
 		node := NodeOverview{
-			Name: s.Node, Zone: s.Zone, State: cmp.Or(s.State, "in"), Alive: s.Alive,
+			Name: s.Node, Zone: s.Zone, State: cmp.Or(s.State, "in"), Alive: s.Alive, Emptied: s.Emptied,
 			Start: at[s.Node].Start, Address: at[s.Node].PeerAddr, Preferred: s.Preferred, Replicas: s.Replicas,
 		}
 		if s.Node == placement.NodeID(n.Name()) {

@@ -22,16 +22,19 @@ type overviewBuilder struct {
 	views       map[raft.ServerID]openReplicaReport
 	failed      map[uint64]string // by replica number: why the replica could not be opened
 	steps       map[placement.ShardID]control.ShardStep
+	loss        lossDetector
+	damaged     []uint64 // numbers of the replicas that have lost their data
 }
 
 func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*overviewReport) *overviewBuilder {
 	c := &overviewBuilder{
 		table: t, wanted: t.Wanted(), unreachable: make(map[string]bool), reports: make(map[placement.ShardID]control.ShardReport),
 		views: make(map[raft.ServerID]openReplicaReport), failed: make(map[uint64]string),
-		steps: make(map[placement.ShardID]control.ShardStep),
+		steps: make(map[placement.ShardID]control.ShardStep), loss: newLossDetector(t, nil),
 	}
 	for _, node := range nodes {
 		c.unreachable[string(node.Name)] = node.Alive && !node.Responded
+		c.loss.emptied[string(node.Name)] = node.Emptied
 	}
 	for name, view := range views {
 		for _, r := range view.Owned {
@@ -45,6 +48,9 @@ func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*
 		}
 		for _, f := range view.Failed {
 			c.failed[f.Number] = f.Reason
+			if f.Lost {
+				c.damaged = append(c.damaged, f.Number)
+			}
 		}
 		for _, m := range view.Steps {
 			c.steps[m.Shard] = m
@@ -61,10 +67,13 @@ func (b *overviewBuilder) shard(id placement.ShardID) ShardOverview {
 	if m, ok := b.steps[id]; ok {
 		s.Step = &RebalanceStepOverview{Step: m.Step.String(), Node: m.Node}
 	}
-	if s.Owner == "" {
-		s.State = b.ownerlessCondition(s.Replicas)
-	} else {
+	switch {
+	case s.Owner != "":
 		s.State = ownedCondition(s)
+	case b.loss.shardLost(id, b.reports[id].Report.Replicas, b.damaged):
+		s.State = ConditionLost
+	default:
+		s.State = b.ownerlessCondition(s.Replicas)
 	}
 	return s
 }
@@ -118,6 +127,7 @@ func (b *overviewBuilder) replica(id raft.ServerID, owner group.MembershipReport
 	view.Applied = &h.Applied
 	view.Stopped = h.Stopped
 	view.Stalled = h.Stalled
+	view.Last = h.Last
 	if leader, ok := b.views[owner.Leader]; ok && owner.Ownership > 0 {
 		lag := max(leader.Committed, h.Applied) - h.Applied
 		view.Lag = &lag
@@ -150,23 +160,21 @@ func (b *overviewBuilder) ownerlessCondition(replicas []ReplicaOverview) Conditi
 		if b.unreachable[string(r.Node)] {
 			unreachable++
 		}
-		if r.Role != RoleVoter {
+		if r.Role != RoleVoter && r.Role != "" { // without a configuration, any replica may be a voter
 			continue
 		}
-		configured = true
+		configured = configured || r.Role == RoleVoter
 		voters++
 		if r.Applied != nil && r.Stopped == "" {
 			available++
 		}
 	}
 	switch {
-	case available > voters/2:
+	case available > voters/2 && (configured || unreachable == 0):
 		return ConditionNoOwner
 	case unreachable > 0:
 		return ConditionUnknown
-	case configured:
-		return ConditionNoQuorum
 	default:
-		return ConditionNoOwner
+		return ConditionNoQuorum
 	}
 }

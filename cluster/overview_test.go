@@ -130,6 +130,7 @@ func newShardFixture() *shardFixture {
 	report := group.MembershipReport{Ownership: 40, Configuration: 9, Leader: fixtureReplica("a", 1).ServerID()}
 	for i, name := range []string{"a", "b", "c"} {
 		r := fixtureReplica(name, uint64(i+1))
+		s.table.Nodes[name] = table.Node{DirectoryID: r.Directory.String()}
 		s.table.Shards[0].Wanted = append(s.table.Shards[0].Wanted, name)
 		s.table.Shards[0].Replicas = append(s.table.Shards[0].Replicas,
 			table.Replica{Node: name, DirectoryID: r.Directory.String(), Number: r.Number})
@@ -209,6 +210,20 @@ func TestShardConditions(t *testing.T) {
 			s.kill("a")
 			s.views["c"].Replicas[0].Stopped = "entry of version 9"
 		}, ConditionNoQuorum},
+		{"all died", func(s *shardFixture) { s.kill("a"); s.kill("b"); s.kill("c") }, ConditionNoQuorum},
+		{"one lost its disk and one died", func(s *shardFixture) {
+			s.orphan("b")
+			s.kill("a")
+			s.kill("c")
+			s.nodes[0].Emptied = true
+		}, ConditionNoQuorum},
+		{"two lost their disks", func(s *shardFixture) {
+			s.orphan("b")
+			s.kill("a")
+			s.kill("c")
+			s.nodes[0].Emptied = true
+			s.table.Nodes["c"] = table.Node{DirectoryID: "rejoined"}
+		}, ConditionLost},
 	} {
 		s := newShardFixture()
 		tc.change(s)

@@ -58,6 +58,8 @@ type peersConfig struct {
 	events  *Events
 	log     *slog.Logger
 	faults  fault.Set
+
+	newerEpoch func(gossip.Member) // see gossip.Config.OnNewerEpoch
 }
 
 // openPeers starts gossip and peer discovery and accepts peer connections.
@@ -86,9 +88,11 @@ func (p *peerNetwork) startGossip() (err error) {
 	identity, network := p.cfg.dir.Identity(), p.cfg.network
 	p.members, err = gossip.New(gossip.Config{
 		Node: placement.NodeID(identity.Name), Start: p.cfg.start,
-		Meta: gossip.Meta{Cluster: identity.ClusterID, Directory: p.cfg.dir.ID(), Zone: network.Zone, PeerAddr: network.PeerAddr},
+		Meta: gossip.Meta{
+			Cluster: identity.ClusterID, Epoch: identity.Epoch, Directory: p.cfg.dir.ID(), Zone: network.Zone, PeerAddr: network.PeerAddr,
+		},
 		Bind: network.GossipBind, Advertise: network.GossipAdvertise, Keys: network.GossipKeys, Transport: network.GossipTransport,
-		Changed: p.onMembersChanged, OnUnverified: p.onUnverified, Hints: p.cfg.hints, Log: p.cfg.log,
+		Changed: p.onMembersChanged, OnUnverified: p.onUnverified, OnNewerEpoch: p.cfg.newerEpoch, Hints: p.cfg.hints, Log: p.cfg.log,
 		Slowdown: int(p.cfg.timeout / DefaultHeartbeatTimeout),
 	})
 	return err

@@ -194,6 +194,11 @@ func (m *replicaManager) reconcileShard(t *table.Table, shard placement.ShardID,
 		g.Close()
 		m.log.Debug("replica closed, deleting its data", "shard", shard, "replica", g.ID().ServerID())
 	}
+	if s := t.Shards[shard]; want.Number == s.Founder && s.Recoveries > 0 {
+		if err := m.recoverShard(t, shard, want); err != nil {
+			return err
+		}
+	}
 	if err := m.deleteStale(t, shard, want.Number); err != nil {
 		return err
 	}
@@ -201,7 +206,8 @@ func (m *replicaManager) reconcileShard(t *table.Table, shard placement.ShardID,
 	if !wanted {
 		return nil
 	}
-	// Numbers only grow, so a replica is older than the node's control replica only after a rejoin.
+	// Numbers only grow, so a replica is older than the node's control replica only after a rejoin
+	// or a recovery.
 	// If its data is gone, the node deleted it in the history that it has discarded. An empty
 	// replica in its place would break the promises of the old one, or bootstrap the shard again.
 	if want.Number < table.ControlReplica(m.dir).Number && m.isEmpty(shard) {

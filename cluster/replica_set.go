@@ -29,6 +29,9 @@ type failedReplica struct {
 	setAside bool  // the replica has diverged, and its data has been copied
 }
 
+// lost reports whether the replica's data is unusable, so that the replica must be replaced.
+func (f failedReplica) lost() bool { return f.setAside || errors.Is(f.err, codec.ErrDataLoss) }
+
 // needsCopy reports whether the replica has diverged and must be set aside.
 func (f failedReplica) needsCopy() bool { return errors.Is(f.err, ErrDiverged) && !f.setAside }
 
@@ -90,7 +93,7 @@ func (r *localReplicaSet) lost() []uint64 {
 	defer r.mu.Unlock()
 	var numbers []uint64
 	for _, f := range r.failed {
-		if f.setAside || errors.Is(f.err, codec.ErrDataLoss) {
+		if f.lost() {
 			numbers = append(numbers, f.number)
 		}
 	}

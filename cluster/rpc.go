@@ -29,7 +29,8 @@ type peerRequest struct {
 	Change *group.MembershipChange `json:"change,omitempty"`
 	Write  *table.WriteMetadata    `json:"write,omitempty"`
 	// Revision requests the control leader's metadata revision.
-	Revision *struct{} `json:"revision,omitempty"`
+	Revision *struct{}           `json:"revision,omitempty"`
+	Recover  *table.RecoverShard `json:"recover,omitempty"`
 	// View requests the node's contribution to an Overview.
 	View *struct{} `json:"view,omitempty"`
 }
@@ -143,6 +144,8 @@ func (h *rpcHandler) handle(ctx context.Context, req peerRequest, isAlive func(r
 		return peerResponse{Response: m.control.WriteMetadata(*req.Write)}
 	case req.Revision != nil:
 		return peerResponse{Response: m.control.MetadataRevision()}
+	case req.Recover != nil:
+		return peerResponse{Response: m.control.RecoverShard(*req.Recover)}
 	case req.Membership != nil:
 		return peerResponse{Response: m.control.CheckMembership(*req.Membership)}
 	case req.Report != nil:

@@ -34,6 +34,10 @@ type Status struct {
 	// it is this node.
 	ControlLeader string
 	LeadsControl  bool
+	// ControlLost reports that the control group has lost its quorum for good. LostShards counts the
+	// shards that this node knows to have lost theirs.
+	ControlLost bool
+	LostShards  int
 	// Rebalance is the rebalancer's progress. It is zero unless this node is the control leader.
 	Rebalance control.RebalanceProgress
 }
@@ -46,6 +50,9 @@ type NodeStatus struct {
 	State string
 	// Alive reports whether gossip sees the node.
 	Alive bool
+	// Emptied reports that the node is down, and a node of the same name runs with another data
+	// directory.
+	Emptied bool
 	// Preferred counts the shards whose preferred owner is this node. Replicas counts the replicas
 	// assigned to this node.
 	Preferred int
@@ -77,6 +84,9 @@ func (n *Node) Status() Status {
 	if d := n.controllers.Load(); d != nil {
 		s.Rebalance = d.rebalancer.Progress()
 	}
+	loss := newLossDetector(t, s.Nodes)
+	s.ControlLost = s.ControlLeader == "" && loss.controlCondition(s.Nodes) == ConditionLost
+	s.LostShards = n.lostShards(loss, s.Rebalance.Steps)
 	return s
 }
 
@@ -85,6 +95,12 @@ func (n *Node) LogDiskBytes() uint64 { return n.db.DiskBytes() }
 
 func (n *Node) nodeStatus() []NodeStatus {
 	t := n.control.Table()
+	otherDirectory := make(map[placement.NodeID]bool)
+	if n.peers != nil {
+		for _, m := range n.peers.members.All() {
+			otherDirectory[m.Node] = m.Alive && m.Directory.String() != t.Nodes[string(m.Node)].DirectoryID
+		}
+	}
 	var nodes []NodeStatus
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {
 		node := t.Nodes[name]
@@ -92,6 +108,7 @@ func (n *Node) nodeStatus() []NodeStatus {
 		if directory, err := replica.ParseDirectoryID(node.DirectoryID); err == nil && n.peers != nil {
 			s.Alive = s.Alive || n.peers.members.IsAlive(directory)
 		}
+		s.Emptied = !s.Alive && otherDirectory[s.Node]
 		for _, shard := range t.Shards {
 			if len(shard.Wanted) > 0 && shard.Wanted[0] == name {
 				s.Preferred++

@@ -31,6 +31,8 @@ type clusterSummary struct {
 	NodesUp   int                       `json:"nodes_up"` // alive and responding
 	Shards    int                       `json:"shards"`
 	ByState   map[cluster.Condition]int `json:"shards_by_state"`
+	Epoch     uint32                    `json:"epoch"`
+	Control   cluster.Condition         `json:"control"`
 	Problems  []string                  `json:"problems"`
 }
 
@@ -63,7 +65,10 @@ cluster degraded while every shard has a quorum and an owner.`,
 func summarize(o cluster.Overview) clusterSummary {
 	s := clusterSummary{
 		ClusterID: o.ClusterID, SeenBy: o.SeenBy, State: o.State, Nodes: len(o.Nodes), Shards: len(o.Shards),
-		ByState: make(map[cluster.Condition]int), Problems: []string{},
+		ByState: make(map[cluster.Condition]int), Problems: []string{}, Epoch: o.Epoch, Control: o.Control,
+	}
+	if o.Control.Degraded() {
+		s.Problems = append(s.Problems, controlProblem(o.Control))
 	}
 	up := make(map[placement.NodeID]bool)
 	for _, node := range o.Nodes {
@@ -77,12 +82,46 @@ func summarize(o cluster.Overview) clusterSummary {
 		s.ByState[shard.State]++
 		s.Problems = append(s.Problems, shardProblems(shard, up)...)
 	}
+	s.Problems = append(s.Problems, quorumProblems(o)...)
 	return s
+}
+
+// controlProblem describes a control group without a leader.
+func controlProblem(c cluster.Condition) string {
+	switch c {
+	case cluster.ConditionLost:
+		return "control group: a majority of its voters lost their data; stop all nodes and run 'holdfast recover cluster'"
+	case cluster.ConditionNoQuorum:
+		return "control group: no quorum; start the nodes that are down, or run 'holdfast recover cluster' if their data is lost"
+	default:
+		return "control group: no leader (quorum available, election pending)"
+	}
+}
+
+// quorumProblems describes the shards that have no quorum.
+func quorumProblems(o cluster.Overview) (problems []string) {
+	recovery := "'holdfast recover shards'"
+	if o.Control == cluster.ConditionLost || o.Control == cluster.ConditionNoQuorum {
+		recovery = "'holdfast recover cluster'"
+	}
+	for _, s := range o.Shards {
+		switch s.State {
+		case cluster.ConditionLost:
+			problems = append(problems, fmt.Sprintf("shard %d: a majority of its replicas lost their data; run %s", s.Shard, recovery))
+		case cluster.ConditionNoQuorum:
+			problems = append(problems, fmt.Sprintf("shard %d: no quorum; start the nodes that are down, or run %s if their data is lost",
+				s.Shard, recovery))
+		default:
+		}
+	}
+	return problems
 }
 
 func nodeProblems(n cluster.NodeOverview) (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	switch {
+	case n.Emptied:
+		add("node %s is running without its data directory, and has not rejoined", n.Name)
 	case n.State == "gone":
 		add("node %s has been down for longer than the grace period; its replicas are being rebalanced", n.Name)
 	case !n.Alive && n.State != "left":
@@ -113,8 +152,6 @@ func shardProblems(s cluster.ShardOverview, up map[placement.NodeID]bool) (probl
 	switch s.State {
 	case cluster.ConditionNoOwner:
 		problems = append(problems, fmt.Sprintf("shard %d: no leader (quorum available, election pending)", s.Shard))
-	case cluster.ConditionNoQuorum:
-		problems = append(problems, fmt.Sprintf("shard %d: no quorum; start the nodes that are down", s.Shard))
 	case cluster.ConditionUnknown:
 		var unreachable []placement.NodeID
 		for _, r := range s.Replicas {
@@ -137,9 +174,6 @@ func shardProblems(s cluster.ShardOverview, up map[placement.NodeID]bool) (probl
 			problems = append(problems, fmt.Sprintf("shard %d: the replica on %s has stopped: %s", s.Shard, r.Node, r.Stopped))
 		}
 	}
-	if s.Step != nil && s.Step.Step == placement.StepLost.String() {
-		problems = append(problems, fmt.Sprintf("shard %d: a majority of its replicas lost their data", s.Shard))
-	}
 	return problems
 }
 
@@ -152,6 +186,9 @@ func (s clusterSummary) write(w io.Writer) error {
 	}
 	var t texttable.Table
 	t.Add("cluster", s.ClusterID)
+	if s.Epoch > 0 {
+		t.Add("epoch", s.Epoch)
+	}
 	t.Add("seen by", s.SeenBy)
 	t.Add("state", s.State)
 	t.Add("nodes", fmt.Sprintf("%d of %d up", s.NodesUp, s.Nodes))
@@ -174,6 +211,7 @@ func newMembersCommand(s IOStreams) *cobra.Command {
 
   up           responding
   down         reported dead by gossip
+  emptied      running without its data directory
   unreachable  alive in gossip, but did not respond within a second
   draining     handing its shards over, or drained
   leaving      being decommissioned
@@ -203,6 +241,8 @@ func memberState(n cluster.NodeOverview) string {
 	switch {
 	case n.State == "left" || n.State == "gone":
 		return n.State
+	case n.Emptied:
+		return "emptied"
 	case !n.Alive:
 		return "down"
 	case !n.Responded:
@@ -229,8 +269,8 @@ func newShardsCommand(s IOStreams) *cobra.Command {
 		Short: "List shards with their owners, replicas and rebalance steps",
 		Long: `List the shards with their owners, replicas and rebalance steps, as seen from one node.
 
-STATE is ok, moving, reduced (available, but a replica is missing), unknown, no_owner or
-no_quorum. PREFERRED is the preferred owner. LAG is the number of committed
+STATE is ok, moving, reduced (available, but a replica is missing), unknown, no_owner,
+no_quorum or lost. PREFERRED is the preferred owner. LAG is the number of committed
 log entries that the slowest replica has not applied. Unknown values are shown as ?.
 
 Replicas are voters unless marked:

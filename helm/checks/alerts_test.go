@@ -80,6 +80,7 @@ func alertCases() map[string]alertCase {
 			lines(series("holdfast_control_has_leader", nodeA, "0x90"), series("holdfast_control_has_leader", nodeB, "0x90")),
 			lines(series("holdfast_control_has_leader", nodeA, "0x90"), series("holdfast_control_has_leader", nodeB, "1x90")), 0,
 		},
+		"HoldfastControlQuorumLost":     gauge("holdfast_control_quorum_lost", "1x90", "0x90", 1),
 		"HoldfastShardsLost":            gauge("holdfast_shards_lost", "1x90", "0x90", 1),
 		"HoldfastShardsUnderReplicated": gauge("holdfast_shards_under_replicated", "5x90", "0x90", 5),
 		"HoldfastReplicaStopped":        gauge("holdfast_replicas_stopped", "1x90", "0x90", 1),

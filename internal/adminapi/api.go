@@ -39,6 +39,7 @@ func (a *API) Handlers(extra map[string]admin.OperationFunc) map[string]admin.Op
 		"GET /cluster":                    func(r *http.Request) (any, error) { return a.Cluster.Overview(r.Context()), nil },
 		"POST /nodes/{name}/decommission": a.handleDecommission,
 		"POST /nodes/{name}/recommission": func(r *http.Request) (any, error) { return a.Recommission(r.Context(), r.PathValue("name")) },
+		"POST /shards/{shard}/recover":    a.handleRecoverShard,
 		"POST /drain": func(r *http.Request) (any, error) {
 			// The drain continues if the client disconnects.
 			return admin.DrainStatus{Draining: true}, a.Drain(context.WithoutCancel(r.Context()))

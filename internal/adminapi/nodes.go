@@ -91,14 +91,18 @@ func (a *API) changeMembership(node placement.NodeID, change func() error) (admi
 		}
 	}
 	if err != nil {
-		return admin.DecommissionStatus{}, &admin.Error{
-			Status: http.StatusServiceUnavailable, Code: "no_control_leader",
-			Message: "The control leader did not respond in time. Check that the control group has quorum. " +
-				"The change may have been applied; it is safe to retry.", Err: err,
-		}
+		return admin.DecommissionStatus{}, noControlLeader(err)
 	}
 	status, _ := a.decommissionStatus(node)
 	return status, nil
+}
+
+func noControlLeader(err error) error {
+	return &admin.Error{
+		Status: http.StatusServiceUnavailable, Code: "no_control_leader",
+		Message: "The control leader did not respond in time. Check that the control group has quorum. " +
+			"The change may have been applied; it is safe to retry.", Err: err,
+	}
 }
 
 func (a *API) decommissionStatus(node placement.NodeID) (status admin.DecommissionStatus, known bool) {

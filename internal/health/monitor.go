@@ -107,8 +107,12 @@ func (m *Monitor) Ready() error {
 	if err := m.Startup(); err != nil {
 		return err
 	}
+	status := m.member.Status()
+	if status.LostShards > 0 && status.LostShards == status.Total {
+		return errors.New("every shard has lost its quorum: run 'holdfast status'")
+	}
 	// A decommissioned node no longer receives table updates, so it may see itself as "leaving" forever.
-	for _, node := range m.member.Status().Nodes {
+	for _, node := range status.Nodes {
 		if string(node.Node) == m.member.Name() && (node.State == "left" || node.State == "leaving" && node.Replicas == 0) {
 			return errors.New("decommissioned: the node may be stopped")
 		}

@@ -248,8 +248,10 @@ func (c *nodeCollector) addCluster() {
 	c.gauge("shards_moving",
 		"Shards with a rebalance step pending. Reported by the control leader; 0 on other nodes.",
 		func(p *NodeSample) float64 { return float64(len(p.Cluster.Rebalance.Steps) - p.lost()) })
-	c.gauge("shards_lost", "Shards for which a majority of replicas lost their data. Reported by the control leader; 0 on other nodes.",
-		func(p *NodeSample) float64 { return float64(p.lost()) })
+	c.gauge("shards_lost", "Shards for which a majority of replicas lost their data, as far as this node knows.",
+		func(p *NodeSample) float64 { return float64(p.Cluster.LostShards) })
+	c.gauge("control_quorum_lost", "1 if a majority of the control group's voters lost their data.",
+		func(p *NodeSample) float64 { return boolValue(p.Cluster.ControlLost) })
 	state := func(state string) func(p *NodeSample) float64 {
 		return func(p *NodeSample) float64 {
 			return float64(p.nodes(func(n cluster.NodeStatus) bool { return n.State == state }))

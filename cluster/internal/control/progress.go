@@ -68,7 +68,7 @@ func (l *progressLogger) logLostShards(steps []placement.Step) {
 		}
 		lost[id] = true
 		if !l.lost[id] {
-			l.log.Error("shard lost: a quorum of its replicas lost their data; operator action required", "shard", id)
+			l.log.Error("shard lost: a quorum of its replicas lost their data; see 'holdfast recover shards'", "shard", id)
 		}
 	}
 	l.lost = lost

@@ -329,6 +329,9 @@ func (rb *Rebalancer) stepShards(ctx context.Context) (RebalanceProgress, error)
 	for i := range t.Shards {
 		id := placement.ShardID(i)
 		o, ok := rb.state.owned[id]
+		if leader, err := replica.Parse(o.Report.Leader); err == nil && leader.Number < t.Shards[i].Founder {
+			o, ok = ShardReport{}, false // the shard has been recovered since this replica became its leader
+		}
 		if o.Report.Ownership == 0 {
 			ownerless++
 		}

@@ -67,7 +67,21 @@ type Identity struct {
 	// Replaces is the number of a control replica that the node has discarded. It is cleared once
 	// the node has a new one and has matched its shard replicas to the new table.
 	Replaces uint64 `json:"replaces,omitempty"`
+	// Epoch is the cluster epoch that the node belongs to. It is set with ClusterID.
+	Epoch    replica.Epoch `json:"epoch,omitzero"`
+	Recovery RecoveryPhase `json:"recovery,omitempty"`
 }
+
+// RecoveryPhase is the progress of a recovery of the directory. It is empty once the node has
+// started again.
+type RecoveryPhase string
+
+const (
+	// RecoveryBegun means that the control group may be incomplete, so the node must not start.
+	RecoveryBegun RecoveryPhase = "begun"
+	// RecoveryDone means that Identity.Epoch is the epoch that the recovery has started.
+	RecoveryDone RecoveryPhase = "done"
+)
 
 // Dir is an open, locked data directory.
 type Dir struct {
@@ -164,8 +178,9 @@ func (d *Dir) makeSubdirs() error {
 }
 
 // SetClusterID durably records the node's cluster.
-func (d *Dir) SetClusterID(id string, heartbeatMS int64) error {
+func (d *Dir) SetClusterID(id string, heartbeatMS int64, epoch replica.Epoch) error {
 	next := d.Identity()
+	next.Epoch = epoch
 	next.ClusterID = id
 	next.HeartbeatMS = heartbeatMS
 	next.Joining = ""
@@ -211,6 +226,32 @@ func (d *Dir) EndRejoin() error {
 	next := d.Identity()
 	next.Joining = ""
 	next.Replaces = 0
+	return d.store(next)
+}
+
+// BeginRecovery durably records that the directory is being changed for the given epoch.
+func (d *Dir) BeginRecovery(epoch replica.Epoch) error {
+	next := d.Identity()
+	next.Recovery = RecoveryBegun
+	next.Epoch.Number = epoch.Number - 1
+	next.Joining = ""
+	next.Replaces = 0
+	return d.store(next)
+}
+
+// SetRecovered durably records the result of a recovery.
+func (d *Dir) SetRecovered(epoch replica.Epoch, control uint64) error {
+	next := d.Identity()
+	next.Recovery = RecoveryDone
+	next.Epoch = epoch
+	next.Control = control
+	return d.store(next)
+}
+
+// EndRecovery durably records that the node has started in its epoch.
+func (d *Dir) EndRecovery() error {
+	next := d.Identity()
+	next.Recovery = ""
 	return d.store(next)
 }
 

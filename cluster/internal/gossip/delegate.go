@@ -16,7 +16,7 @@ func decodeMember(n *memberlist.Node) (Member, error) {
 		return Member{}, err
 	}
 	return Member{
-		Node: node, Start: start, Zone: meta.Zone, PeerAddr: meta.PeerAddr, Cluster: meta.Cluster,
+		Node: node, Start: start, Zone: meta.Zone, PeerAddr: meta.PeerAddr, Cluster: meta.Cluster, Epoch: meta.Epoch,
 		Directory: meta.Directory, gossipAddr: n.Address(),
 	}, nil
 }
@@ -51,12 +51,19 @@ func (e *eventDelegate) NotifyConflict(existing, other *memberlist.Node) {
 type foreignClusterFilter MemberTracker
 
 // NotifyAlive implements memberlist.AliveDelegate.
-func (f *foreignClusterFilter) NotifyAlive(n *memberlist.Node) error { return f.admit(n) }
+func (f *foreignClusterFilter) NotifyAlive(n *memberlist.Node) error {
+	member, err := f.admit(n)
+	if err != nil {
+		return err
+	}
+	return f.admitEpoch(member)
+}
 
-// NotifyMerge implements memberlist.MergeDelegate.
+// NotifyMerge implements memberlist.MergeDelegate. It leaves epochs to NotifyAlive, because a new
+// node may remember members from before a recovery.
 func (f *foreignClusterFilter) NotifyMerge(peers []*memberlist.Node) error {
 	for _, n := range peers {
-		if err := f.admit(n); err != nil {
+		if _, err := f.admit(n); err != nil {
 			return err
 		}
 	}
@@ -65,19 +72,19 @@ func (f *foreignClusterFilter) NotifyMerge(peers []*memberlist.Node) error {
 
 // admit rejects members of another cluster. An empty cluster ID matches any, so that new nodes can
 // discover a cluster.
-func (f *foreignClusterFilter) admit(n *memberlist.Node) error {
+func (f *foreignClusterFilter) admit(n *memberlist.Node) (Member, error) {
 	member, err := decodeMember(n)
 	if err != nil {
-		return err
+		return member, err
 	}
 	f.mu.Lock()
 	mine := f.meta.Cluster
 	f.mu.Unlock()
 	if mine != "" && member.Cluster != "" && mine != member.Cluster {
-		return fmt.Errorf("cluster: member %s belongs to cluster %s, this one to %s; a cluster that was restored from a backup "+
+		return member, fmt.Errorf("cluster: member %s belongs to cluster %s, this one to %s; a cluster that was restored from a backup "+
 			"accepts the old cluster's nodes only with empty data directories", n.Name, member.Cluster, mine)
 	}
-	return nil
+	return member, nil
 }
 
 // metaAndHintDelegate supplies this node's metadata to memberlist and exchanges owner hints.

@@ -26,6 +26,7 @@ type Member struct {
 	PeerAddr string // address of the peer listener
 	Alive    bool
 	Cluster  string // empty until the node has joined a cluster
+	Epoch    replica.Epoch
 	// Directory identifies the data directory. Start counts from 1 again in a new directory.
 	Directory replica.DirectoryID
 
@@ -57,8 +58,9 @@ type Config struct {
 	Advertise    string // host or host:port; defaults to Bind
 	Keys         *Keys  // nil disables encryption
 	Transport    memberlist.Transport
-	Changed      func() // called when a member changes; must not block
-	OnUnverified func() // called when a member becomes unverified; must not block; nil disables verification
+	Changed      func()       // called when a member changes; must not block
+	OnUnverified func()       // called when a member becomes unverified; must not block; nil disables verification
+	OnNewerEpoch func(Member) // called for a member of a later epoch of this cluster; must not block; may be nil
 	Hints        *OwnerHintCache
 	Log          *slog.Logger
 	// Slowdown multiplies the gossip intervals, for tests that cover days of virtual time.
@@ -77,8 +79,9 @@ type MemberTracker struct {
 
 	mu        sync.Mutex // guards the following fields
 	meta      Meta
-	known     map[string]Member // by gossip name; dead members stay until their node restarts
-	duplicate Member            // another node with this node's gossip name, if any
+	known     map[string]Member           // by gossip name; dead members stay until their node restarts
+	duplicate Member                      // another node with this node's gossip name, if any
+	refused   map[placement.NodeID]uint64 // start number of the last member of another epoch that was logged
 }
 
 // broadcastTimeout limits the wait for a leave or update message to spread.
@@ -90,6 +93,7 @@ const maxBroadcastSlowdown = 50
 // New starts gossip. Use SeedDiscovery to find other members.
 func New(cfg Config) (*MemberTracker, error) {
 	m := &MemberTracker{cfg: cfg, timeout: broadcastTimeout, meta: cfg.Meta, started: time.Now(), known: make(map[string]Member)}
+	m.refused = make(map[placement.NodeID]uint64)
 	conf := memberlist.DefaultLANConfig()
 	conf.Name = gossipName(cfg.Node, cfg.Start)
 	conf.Transport = cfg.Transport
@@ -172,10 +176,10 @@ func (m *MemberTracker) join(addresses []string) (int, error) {
 	return 0, err
 }
 
-// SetCluster announces this node's cluster ID and waits briefly for the update to spread.
-func (m *MemberTracker) SetCluster(id string) {
+// SetCluster announces this node's cluster and waits briefly for the update to spread.
+func (m *MemberTracker) SetCluster(id string, epoch replica.Epoch) {
 	m.mu.Lock()
-	m.meta.Cluster = id
+	m.meta.Cluster, m.meta.Epoch = id, epoch
 	m.mu.Unlock()
 	// The only possible error is a timeout, which is common when many nodes join at once. The
 	// broadcast continues regardless.

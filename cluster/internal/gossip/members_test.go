@@ -135,7 +135,7 @@ func TestMembersOfTwoClustersDoNotMix(t *testing.T) {
 		if _, alive := a.sees("x"); alive {
 			t.Error("a sees a member of another cluster")
 		}
-		newcomer.SetCluster(oneCluster)
+		newcomer.SetCluster(oneCluster, replica.Epoch{})
 		time.Sleep(5 * time.Second)
 		for _, m := range a.All() {
 			if m.Node == "n" && m.Cluster != oneCluster {

@@ -23,6 +23,7 @@ const clusterIDBytes = 32
 // Meta is the metadata that a member publishes about itself.
 type Meta struct {
 	Cluster   string // hex; empty until the node has joined a cluster
+	Epoch     replica.Epoch
 	Directory replica.DirectoryID
 	Zone      string
 	PeerAddr  string // address of the peer listener
@@ -30,7 +31,7 @@ type Meta struct {
 
 // Validate checks that m fits memberlist's size limit once it includes a cluster ID.
 func (m Meta) Validate() error {
-	m.Cluster = strings.Repeat("0", clusterIDBytes)
+	m.Cluster = strings.Repeat("0", clusterIDBytes+epochBytes)
 	if size := len(m.append(nil)); size > maxMemberMetaBytes {
 		return fmt.Errorf("cluster: configuration: zone and peer address are %d bytes too long", size-maxMemberMetaBytes)
 	}
@@ -40,7 +41,7 @@ func (m Meta) Validate() error {
 // append encodes a version byte followed by the length-prefixed fields.
 func (m Meta) append(dst []byte) []byte {
 	dst = append(dst, memberMetaVersion)
-	for _, field := range []string{m.Cluster, m.Directory.String(), m.Zone, m.PeerAddr} {
+	for _, field := range []string{joinEpoch(m.Cluster, m.Epoch), m.Directory.String(), m.Zone, m.PeerAddr} {
 		dst = codec.AppendBytes(dst, []byte(field))
 	}
 	return dst
@@ -62,6 +63,7 @@ func decodeMemberMeta(data []byte) (Meta, error) {
 	if _, err := hex.DecodeString(m.Cluster); err != nil {
 		return Meta{}, errMemberMeta
 	}
+	m.Cluster, m.Epoch = splitEpoch(m.Cluster)
 	var err error
 	if m.Directory, err = replica.ParseDirectoryID(directory); err != nil {
 		return Meta{}, errMemberMeta

@@ -142,8 +142,9 @@ const (
 	maxAppendEntries = 64
 )
 
-// Keys under which Raft stores a vote.
+// Keys under which Raft stores its term and its vote.
 const (
+	CurrentTerm   = "CurrentTerm"
 	VoteTerm      = "LastVoteTerm"
 	VoteCandidate = "LastVoteCand"
 )

@@ -26,6 +26,7 @@ type Command struct {
 	Drop     *DropReplica       `json:"drop,omitempty"`
 	Raise    *RaiseFeatureLevel `json:"raise,omitempty"`
 	Write    *WriteMetadata     `json:"write,omitempty"`
+	Recover  *RecoverShard      `json:"recover,omitempty"`
 }
 
 const commandHeaderBytes = 5
@@ -72,6 +73,8 @@ func (t *Table) Apply(data []byte) (reason string, err error) {
 		return c.Raise.apply(t), nil
 	case c.Write != nil:
 		return c.Write.apply(t), nil
+	case c.Recover != nil:
+		return c.Recover.apply(t), nil
 	default:
 		return c.Drop.apply(t), nil
 	}

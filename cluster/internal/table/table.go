@@ -38,6 +38,8 @@ type Table struct {
 	FeatureLevel int    `json:"feature_level"`
 	ClusterID    string `json:"cluster_id"`
 	IDSecret     []byte `json:"id_secret"`
+	// Epoch changes when the cluster is recovered from the loss of the control group's quorum.
+	Epoch replica.Epoch `json:"epoch,omitzero"`
 	// HeartbeatMS is the heartbeat timeout of all Raft groups, in milliseconds.
 	HeartbeatMS int64 `json:"heartbeat_ms"`
 	// Nodes by name.
@@ -96,6 +98,10 @@ type Shard struct {
 	Replicas []Replica `json:"replicas"`
 	// Founder is the number of the only replica that may bootstrap the Raft group.
 	Founder uint64 `json:"founder"`
+	// Recoveries counts how often the shard has been restarted with a new founder. Source is the
+	// replica whose data the latest founder took over, or 0.
+	Recoveries uint64 `json:"recoveries,omitempty"`
+	Source     uint64 `json:"source,omitempty"`
 }
 
 // Replica is one copy of a shard.

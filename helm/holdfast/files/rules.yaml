@@ -140,6 +140,15 @@ groups:
           summary: The control group of {{ $labels.job }} has no leader.
           description: The control group has lost quorum. Shards with their own quorum remain available, but repair, rebalancing, joins and decommissions are blocked.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastnocontrolleader
+      - alert: HoldfastControlQuorumLost
+        expr: max by (namespace, job) (holdfast_control_quorum_lost) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Most voters of the control group of {{ $labels.job }} lost their data.
+          description: The cluster cannot repair itself. Stop all nodes and run 'holdfast recover cluster' on the survivors.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastcontrolquorumlost
       - alert: HoldfastShardsLost
         expr: max by (namespace, job) (holdfast_shards_lost) > 0
         for: 1m
@@ -147,7 +156,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $value }} shards of {{ $labels.job }} lost the data of a majority of their replicas.'
-          description: Acknowledged writes in {{ $value }} shards may be lost. Recovery requires an operator.
+          description: Acknowledged writes in {{ $value }} shards may be lost. The shards stay unavailable until an operator runs 'holdfast recover'.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastshardslost
       - alert: HoldfastShardsUnderReplicated
         expr: sum by (namespace, job) (holdfast_shards_under_replicated) > 0

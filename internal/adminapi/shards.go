@@ -1,0 +1,43 @@
+package adminapi
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+
+	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport/admin"
+)
+
+func (a *API) shard(r *http.Request) (placement.ShardID, error) {
+	shard, err := strconv.ParseUint(r.PathValue("shard"), 10, 16)
+	if err != nil || int(shard) >= a.Cluster.Shards() {
+		return 0, &admin.Error{
+			Status: http.StatusNotFound, Code: "unknown_shard", Message: "No such shard. Run 'holdfast shards' to list the shards.",
+		}
+	}
+	return placement.ShardID(shard), nil
+}
+
+func (a *API) handleRecoverShard(r *http.Request) (any, error) {
+	shard, err := a.shard(r)
+	if err != nil {
+		return nil, err
+	}
+	source, err := strconv.ParseUint(r.URL.Query().Get("source"), 10, 64)
+	if err != nil {
+		return nil, &admin.Error{
+			Status: http.StatusBadRequest, Code: "bad_source",
+			Message: "source must be the number of the replica to restart from, or 0 to restart the shard empty.",
+		}
+	}
+	err = a.Cluster.RecoverShard(r.Context(), shard, source)
+	if rejected, ok := errors.AsType[*cluster.RecoveryError](err); ok {
+		return nil, &admin.Error{Status: http.StatusConflict, Code: "rejected", Message: "Rejected: " + rejected.Reason + ".", Err: err}
+	}
+	if err != nil {
+		return nil, noControlLeader(err)
+	}
+	return struct{}{}, nil
+}
