@@ -129,6 +129,9 @@ type ClusterConfig struct {
 	// GracePeriod is how long a node may be down before its replicas are rebuilt elsewhere.
 	// Default: 10 minutes.
 	GracePeriod time.Duration
+	// VerifyInterval is how often the replicas of each shard are compared by a hash of their data. A
+	// negative value disables the comparison. Default: 24 hours.
+	VerifyInterval time.Duration
 }
 
 // BackupConfig configures scheduled and continuous backups; see docs/operations/backup.md.
@@ -271,6 +274,7 @@ func (c Config) WithDefaults() Config {
 		own.PeerAddr = cmp.Or(own.PeerAddr, defaultInternal)
 		own.GossipAddr = cmp.Or(own.GossipAddr, defaultGossip)
 		own.GracePeriod = cmp.Or(own.GracePeriod, cluster.DefaultGracePeriod)
+		own.VerifyInterval = cmp.Or(own.VerifyInterval, cluster.DefaultVerifyInterval)
 		c.Cluster = &own
 	}
 	if c.Backup != nil {
@@ -386,6 +390,9 @@ func (c *ClusterConfig) validate() error {
 		checkBaseURL("Cluster.AdvertiseURL", c.AdvertiseURL),
 		checkRange("Cluster.BootstrapExpect", c.BootstrapExpect, 0, 255),
 		checkRange("Cluster.GracePeriod", c.GracePeriod, time.Second, 30*24*time.Hour),
+	}
+	if c.VerifyInterval > 0 {
+		errs = append(errs, checkRange("Cluster.VerifyInterval", c.VerifyInterval, time.Second, 365*24*time.Hour))
 	}
 	switch keys := c.Key != nil || c.Certificates != nil; {
 	case keys && c.Insecure:

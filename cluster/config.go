@@ -177,6 +177,9 @@ type Network struct {
 	// GracePeriod is how long a node must be down before its replicas move to other nodes. Only the
 	// value configured on the current control leader is used. The default is DefaultGracePeriod.
 	GracePeriod time.Duration
+	// VerifyInterval is how often the node compares the replicas of each shard that it owns. The
+	// default is DefaultVerifyInterval. A negative value disables the comparison.
+	VerifyInterval time.Duration
 
 	// PeerAddr is the advertised address of the peer listener.
 	PeerAddr string
@@ -210,6 +213,10 @@ func (n Network) withDefaults() (*Network, error) {
 	n.GracePeriod = cmp.Or(n.GracePeriod, DefaultGracePeriod)
 	if n.GracePeriod < minGracePeriod {
 		errs = append(errs, fmt.Errorf("cluster: configuration: grace period %v: want at least %v", n.GracePeriod, minGracePeriod))
+	}
+	n.VerifyInterval = cmp.Or(n.VerifyInterval, DefaultVerifyInterval)
+	if n.VerifyInterval > 0 && n.VerifyInterval < time.Second {
+		errs = append(errs, fmt.Errorf("cluster: configuration: verify interval %v: want at least 1s", n.VerifyInterval))
 	}
 	errs = append(errs, gossip.Meta{Zone: n.Zone, PeerAddr: n.PeerAddr}.Validate())
 	if n.resolver == nil {
@@ -260,6 +267,8 @@ type Events struct {
 	ShardStepped func(shard placement.ShardID, step placement.StepKind, err error)
 	// StorageFull reports that the node started or stopped rejecting writes for lack of disk space.
 	StorageFull func(full bool, freeBytes uint64)
+	// ShardVerified reports the result of each Node.Verify, including those in the background.
+	ShardVerified func(Verification)
 	// Failed reports, at most once, that a started node has stopped its replicas because it must not
 	// take part in the cluster as it is. The caller should close the node.
 	Failed func(err error)
@@ -278,6 +287,9 @@ func (e Events) withDefaults() Events {
 	}
 	if e.StorageFull == nil {
 		e.StorageFull = func(bool, uint64) {}
+	}
+	if e.ShardVerified == nil {
+		e.ShardVerified = func(Verification) {}
 	}
 	if e.Failed == nil {
 		e.Failed = func(error) {}

@@ -18,10 +18,23 @@ import (
 // ErrDiverged means that a replica's data differs from that of the rest of its group.
 var ErrDiverged = termhistory.ErrDiverged
 
+// markDiverged schedules an open replica for setAsideDiverged. err must wrap ErrDiverged. It does not
+// block.
+func (m *replicaManager) markDiverged(shard placement.ShardID, number uint64, err error) {
+	m.replicas.markFailed(shard, number, err)
+	m.notify()
+}
+
 // setAsideDiverged closes a diverged replica and copies its data. Only then is the replica reported
 // as lost, which lets the rebalancer replace it.
 func (m *replicaManager) setAsideDiverged(t *table.Table, shard placement.ShardID, f failedReplica) error {
-	if g := m.replicas.groups[shard].Swap(nil); g != nil {
+	g := m.replicas.get(shard)
+	if g != nil && g.ID().Number != f.number { // the replica was replaced just as it was marked
+		m.replicas.forgetFailure(shard, 0)
+		return nil
+	}
+	if g != nil {
+		m.replicas.groups[shard].Store(nil)
 		g.Close()
 	}
 	if err := m.keepCopy(t, shard, f.number, f.err.Error()); err != nil {

@@ -123,6 +123,7 @@ type testCluster struct {
 	load   *writeLoad // stopped by close if a test has not
 	// Settings for nodes started from now on.
 	grace           time.Duration
+	verifyInterval  time.Duration
 	shards          int
 	snapshotEntries int64
 	faults          fault.Set
@@ -164,6 +165,7 @@ func (m *testCluster) startAsync(name string, network Network) *clusterNode {
 	n.network = network
 	n.endpoint = m.gossip.Open()
 	network.GracePeriod, network.GossipTransport, network.PeerAddr = m.grace, n.endpoint, name
+	network.VerifyInterval = m.verifyInterval
 	network.Dial = m.links.DialFrom(name)
 	network.Handle = func(take func(net.Conn)) {
 		m.links.Handle(name, take)

@@ -79,7 +79,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(n.failed, func() { cancel(context.Cause(n.failed)) })()
-	n.rpc = &rpcHandler{level: cfg.FeatureLevel, view: n.localView}
+	n.rpc = &rpcHandler{level: cfg.FeatureLevel, view: n.localView, verify: n.serveVerify}
 	n.owners = newOwners(n.Name(), n.rpc.clusterSize)
 	changed := cfg.Events.OwnershipChanged
 	n.cfg.Events.OwnershipChanged = func(shard placement.ShardID, ownership uint64) {
@@ -198,17 +198,28 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 type reconcileLoops struct {
 	replicas   *replicaManager
 	rebalancer *control.Rebalancer
+
+	stopVerifying context.CancelFunc
+	verifying     sync.WaitGroup
 }
 
 func (n *Node) startControllers(h *replicaManager) *reconcileLoops {
 	h.start()
-	return &reconcileLoops{replicas: h, rebalancer: control.StartRebalancer(control.RebalancerConfig{
+	c := &reconcileLoops{replicas: h, rebalancer: control.StartRebalancer(control.RebalancerConfig{
 		Group: n.control, Nodes: rebalancerClient{self: n.Name(), rpc: n.rpc, peers: n.peers}, Node: n.Name(),
 		GracePeriod: n.cfg.Network.GracePeriod, Stepped: n.cfg.Events.ShardStepped, Log: n.cfg.Log, Faults: n.cfg.faults,
 	})}
+	ctx, cancel := context.WithCancel(context.Background())
+	c.stopVerifying = cancel
+	if interval := n.cfg.Network.VerifyInterval; interval > 0 {
+		c.verifying.Go(func() { n.verifyLoop(ctx, interval) })
+	}
+	return c
 }
 
 func (c *reconcileLoops) close() {
+	c.stopVerifying()
+	c.verifying.Wait()
 	c.rebalancer.Close()
 	c.replicas.close()
 }

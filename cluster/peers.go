@@ -216,7 +216,8 @@ func (p *peerNetwork) transport(group wire.GroupID, me replica.ID) (raft.Transpo
 
 func (p *peerNetwork) call(ctx context.Context, node string, req peerRequest) (peerResponse, error) {
 	ask := p.mux.Load().Request
-	if req.View != nil || req.Report != nil { // these requests are frequent and idempotent, so they reuse a connection
+	// These requests are frequent and idempotent, so they reuse a connection.
+	if req.View != nil || req.Report != nil || req.Verify != nil && req.Verify.Replica != 0 && !req.Verify.Differs {
 		ask = p.mux.Load().Poll
 	}
 	return roundTrip(node, req, func(request []byte) ([]byte, error) { return ask(ctx, node, request) })

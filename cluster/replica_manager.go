@@ -282,10 +282,7 @@ func (m *replicaManager) open(shard placement.ShardID, want table.Replica, boots
 		return err
 	}
 	cfg := group.Config{Shard: shard, Me: me, Transport: transport, Opened: m.replicas.groups[shard].Store}
-	cfg.Diverged = func(err error) {
-		m.replicas.markFailed(shard, want.Number, err)
-		m.notify()
-	}
+	cfg.Diverged = func(err error) { m.markDiverged(shard, want.Number, err) }
 	if bootstraps {
 		cfg.Bootstrap = me.Configuration()
 	}

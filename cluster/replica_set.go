@@ -15,7 +15,8 @@ import (
 type localReplicaSet struct {
 	groups []atomic.Pointer[group.Group] // by shard; nil if not open. The length is fixed.
 
-	setAside atomic.Int64 // copies in the set-aside directory
+	setAside  atomic.Int64  // copies in the set-aside directory
+	differing []atomic.Bool // by shard: the last Verify of this node ended with VerifyDifferent
 
 	mu     sync.Mutex // guards the following field
 	failed map[placement.ShardID]failedReplica
@@ -36,7 +37,10 @@ func (f failedReplica) lost() bool { return f.setAside || errors.Is(f.err, codec
 func (f failedReplica) needsCopy() bool { return errors.Is(f.err, ErrDiverged) && !f.setAside }
 
 func newReplicaSet(shards int) *localReplicaSet {
-	return &localReplicaSet{groups: make([]atomic.Pointer[group.Group], shards), failed: make(map[placement.ShardID]failedReplica)}
+	return &localReplicaSet{
+		groups: make([]atomic.Pointer[group.Group], shards), differing: make([]atomic.Bool, shards),
+		failed: make(map[placement.ShardID]failedReplica),
+	}
 }
 
 func (r *localReplicaSet) get(shard placement.ShardID) *group.Group {

@@ -31,6 +31,7 @@ type peerRequest struct {
 	// Revision requests the control leader's metadata revision.
 	Revision *struct{}           `json:"revision,omitempty"`
 	Recover  *table.RecoverShard `json:"recover,omitempty"`
+	Verify   *verifyRequest      `json:"verify,omitempty"`
 	// View requests the node's contribution to an Overview.
 	View *struct{} `json:"view,omitempty"`
 }
@@ -45,7 +46,8 @@ type peerResponse struct {
 	Lost    []uint64 `json:"lost,omitempty"`
 	Stopped []uint64 `json:"stopped,omitempty"`
 
-	View *overviewReport `json:"view,omitempty"`
+	View   *overviewReport `json:"view,omitempty"`
+	Verify *verifyResponse `json:"verify,omitempty"`
 }
 
 func reject(reason string) peerResponse {
@@ -109,8 +111,9 @@ func serveRPC(handle func(context.Context, peerRequest) peerResponse) func(conte
 // of the node is open.
 type rpcHandler struct {
 	// Immutable.
-	level int // highest feature level that this node supports
-	view  func(context.Context) overviewReport
+	level  int // highest feature level that this node supports
+	view   func(context.Context) overviewReport
+	verify func(context.Context, verifyRequest) (verifyResponse, error)
 
 	bootstrap atomic.Pointer[bootstrapper]     // nil unless the node had to bootstrap
 	joined    atomic.Pointer[joinedComponents] // nil until the node has joined its cluster
@@ -159,6 +162,12 @@ func (h *rpcHandler) handle(ctx context.Context, req peerRequest, isAlive func(r
 			return reject(err.Error())
 		}
 		return peerResponse{}
+	case req.Verify != nil:
+		resp, err := h.verify(ctx, *req.Verify)
+		if err != nil {
+			return reject(err.Error())
+		}
+		return peerResponse{Verify: &resp}
 	case req.View != nil:
 		view := h.view(ctx)
 		return peerResponse{View: &view}

@@ -25,6 +25,8 @@ type Status struct {
 	InFlightBytes int64
 	// SetAside is the number of replicas whose copies are in the set-aside directory.
 	SetAside int
+	// DifferingShards counts the shards whose last Verify on this node ended with VerifyDifferent.
+	DifferingShards int
 	// Total is the number of shards in the cluster. Shards describes the local replicas.
 	Total  int
 	Shards []group.Status
@@ -70,6 +72,9 @@ func (n *Node) Status() Status {
 	t := n.control.Table()
 	for i := range t.Shards {
 		id := placement.ShardID(i)
+		if n.replicas.differing[id].Load() {
+			s.DifferingShards++
+		}
 		if g := n.replicas.get(id); g != nil {
 			shard := g.Status()
 			if shard.Ownership != 0 {

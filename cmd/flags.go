@@ -105,6 +105,7 @@ func (c *serveConfig) validate() error {
 		notZero("idle-timeout", l.IdleTimeout), notZero("idempotency-ttl", l.IdempotencyTTL),
 		notZero("peer-addr", c.cluster.PeerAddr), notZero("gossip", c.cluster.GossipAddr), notZero("grace-period", c.cluster.GracePeriod),
 		notZero("backup-interval", c.backup.Interval), notZero("backup-retention", c.backup.Retention),
+		notZero("verify-interval", c.cluster.VerifyInterval),
 	}
 	if c.backup.RPO < 0 {
 		errs = append(errs, fmt.Errorf("--backup-rpo is %v: want 1s to 1h, or 0 to disable continuous backup", c.backup.RPO))
@@ -259,6 +260,8 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringVar(&cfg.cluster.AdvertiseURL, "advertise-url", cfg.cluster.AdvertiseURL,
 		"URL at which backends reach --http for direct routing (default: http with the listening IP or --advertise)")
 	flags.StringVar(&cfg.cluster.Zone, "zone", cfg.cluster.Zone, "failure domain of this node; replicas are spread across zones")
+	flags.DurationVar(&cfg.cluster.VerifyInterval, "verify-interval", cfg.cluster.VerifyInterval,
+		"how often the replicas of each shard are compared by a hash of their data; a negative value disables the comparison")
 	flags.DurationVar(&cfg.cluster.GracePeriod, "grace-period", cfg.cluster.GracePeriod,
 		"how long a node may be down before its replicas are rebalanced to other nodes")
 
@@ -324,6 +327,7 @@ func flagsByField() map[string]string {
 		"Backup.RPO":              "backup-rpo",
 		"Restore.Location":        "restore-from",
 		"Restore.Identities":      "restore-identity-file",
+		"Cluster.VerifyInterval":  "verify-interval",
 		"Cluster.Insecure":        "insecure-peers",
 	}
 }

@@ -124,7 +124,7 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	root.AddCommand(newServeCommand(s, p), newMakeSecretCommand(s), newNewCommand(s, p), newVersionCommand(s, p))
 	root.AddCommand(
 		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newDrainCommand(s),
-		newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s), newRecoverCommand(s),
+		newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s), newRecoverCommand(s), newVerifyCommand(s),
 		newUnquarantineCommand(s), newClearKeysCommand(s), newClassesCommand(s), newCheckCommand(s), newSQLCommand(s),
 		newBackupCommand(s), newRestoreCommand(s),
 	)

@@ -204,10 +204,10 @@ func planShardRecovery(o cluster.Overview, only []uint) ([]shardRecovery, error)
 	if o.Control.Degraded() {
 		return nil, errors.New(controlProblem(o.Control))
 	}
+	if err := checkShardFlag(o, only); err != nil {
+		return nil, err
+	}
 	for _, shard := range only {
-		if shard >= uint(len(o.Shards)) {
-			return nil, command.Usage(fmt.Errorf("--shard is %d: want 0 to %d", shard, len(o.Shards)-1))
-		}
 		if !o.Shards[shard].Recoverable() {
 			return nil, fmt.Errorf("shard %d is %s: only a shard that is lost or has no quorum can be recovered", shard, o.Shards[shard].State)
 		}

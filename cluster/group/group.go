@@ -43,6 +43,7 @@ type Group struct {
 	compactor *logCompactor
 	election  *electionTimer
 	loop      *leaderLoop
+	digests   *digestingFSM // wraps fsm
 }
 
 // SharedResources holds the resources shared by all groups of a node.
@@ -118,7 +119,8 @@ func (h *SharedResources) Open(cfg Config) (*Group, error) {
 		transport.CheckHistory(history)
 	}
 	conf := raftlib.Config(cfg.Me.ServerID(), h.Timeout, 0, g.log)
-	g.raft, err = raftlib.Start(conf, g.fsm, history, store, snapshots, cfg.Transport)
+	g.digests = &digestingFSM{shardFSM: g.fsm}
+	g.raft, err = raftlib.Start(conf, g.digests, history, store, snapshots, cfg.Transport)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: start shard %d: %w", cfg.Shard, err)
 	}
@@ -268,6 +270,7 @@ func (g *Group) Close() {
 	g.loop.close()
 	g.proposals.watch.Stop()
 	g.raft.Close()
+	g.digests.close()
 }
 
 // Abort interrupts every call that is waiting for the replica. Close must still be called.

@@ -224,6 +224,7 @@ func (d *recoveryDrill) loseShards() {
 	d.startNodes(1, 2)
 	d.follow("epoch    1")
 	d.read(d.url(2), 2)
+	d.follow("holdfast verify")
 }
 
 func TestDisasterRecoveryGuide(t *testing.T) {

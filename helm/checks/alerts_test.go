@@ -85,6 +85,7 @@ func alertCases() map[string]alertCase {
 		"HoldfastShardsUnderReplicated": gauge("holdfast_shards_under_replicated", "5x90", "0x90", 5),
 		"HoldfastReplicaStopped":        gauge("holdfast_replicas_stopped", "1x90", "0x90", 1),
 		"HoldfastReplicaSetAside":       gauge("holdfast_replicas_set_aside", "1x90", "0x90", 1),
+		"HoldfastReplicasDiffer":        gauge("holdfast_shards_differing", "1x90", "0x90", 1),
 		"HoldfastReplicaStalled":        gauge("holdfast_replicas_stalled", "1x90", "0x90", 1),
 		"HoldfastReplicaLag":            gauge("holdfast_replica_lag_entries", "20000x90", "2000x90", 20000),
 		"HoldfastRebalanceStalled": {

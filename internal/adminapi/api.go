@@ -40,6 +40,7 @@ func (a *API) Handlers(extra map[string]admin.OperationFunc) map[string]admin.Op
 		"POST /nodes/{name}/decommission": a.handleDecommission,
 		"POST /nodes/{name}/recommission": func(r *http.Request) (any, error) { return a.Recommission(r.Context(), r.PathValue("name")) },
 		"POST /shards/{shard}/recover":    a.handleRecoverShard,
+		"POST /shards/{shard}/verify":     a.handleVerifyShard,
 		"POST /drain": func(r *http.Request) (any, error) {
 			// The drain continues if the client disconnects.
 			return admin.DrainStatus{Draining: true}, a.Drain(context.WithoutCancel(r.Context()))

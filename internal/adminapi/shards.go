@@ -1,6 +1,7 @@
 package adminapi
 
 import (
+	"encoding/json"
 	"errors"
 	"net/http"
 	"strconv"
@@ -40,4 +41,23 @@ func (a *API) handleRecoverShard(r *http.Request) (any, error) {
 		return nil, noControlLeader(err)
 	}
 	return struct{}{}, nil
+}
+
+func (a *API) handleVerifyShard(r *http.Request) (any, error) {
+	shard, err := a.shard(r)
+	if err != nil {
+		return nil, err
+	}
+	// The result is streamed only because a large shard takes longer than the server's timeout.
+	return admin.StreamingResult(func(w http.ResponseWriter, r *http.Request) error {
+		v, err := a.Cluster.Verify(r.Context(), shard)
+		if err != nil {
+			return &admin.Error{
+				Status: http.StatusServiceUnavailable, Code: "not_verified",
+				Message: "The shard's owner did not start the comparison. It may be changing, or run an older release. Retry.", Err: err,
+			}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		return json.NewEncoder(w).Encode(v)
+	}), nil
 }

@@ -17,6 +17,9 @@ func (m *Registry) ClusterEvents() cluster.Events {
 	m.addOwnership(&e)
 	m.addLog(&e)
 	m.addSnapshots(&e)
+	verified := m.counters("shard_verifications_total", "Comparisons of a shard's replicas that this node ran, by outcome.", "outcome",
+		labelValues(cluster.VerifyOutcomes()))
+	e.ShardVerified = func(v cluster.Verification) { verified.of(v.Outcome.String()).Inc() }
 	return e
 }
 

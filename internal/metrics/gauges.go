@@ -190,6 +190,8 @@ func (c *nodeCollector) addReplicas() {
 		func(s group.Status) bool { return s.Stopped != nil })
 	c.gauge("replicas_set_aside", "Copies of diverged or superseded replicas in the data directory. They stay until an operator deletes them.",
 		func(p *NodeSample) float64 { return float64(p.Cluster.SetAside) })
+	c.gauge("shards_differing", "Shards whose replicas differed and could not be repaired when this node last compared them.",
+		func(p *NodeSample) float64 { return float64(p.Cluster.DifferingShards) })
 	count("replicas_stalled", "Replicas that are not applying their committed entries.",
 		func(s group.Status) bool { return s.Stalled })
 	c.gauge("replica_lag_entries",

@@ -59,6 +59,7 @@ type ClusterConfig struct {
 	AdvertiseURL    string
 	Zone            string
 	GracePeriod     time.Duration
+	VerifyInterval  time.Duration
 }
 
 // certificate returns the key that authenticates the node to its peers, or nil.

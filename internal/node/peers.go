@@ -123,6 +123,7 @@ func clusterNetwork(cfg *ClusterConfig, peerLink *link.Connector, address net.Ad
 		WaitForName:     cfg.WaitForName,
 		Zone:            cfg.Zone,
 		GracePeriod:     cfg.GracePeriod,
+		VerifyInterval:  cfg.VerifyInterval,
 		PeerAddr:        internal,
 		GossipBind:      cfg.GossipAddr,
 		GossipAdvertise: gossip,

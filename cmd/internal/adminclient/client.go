@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/inspect"
 )
 
@@ -109,6 +110,19 @@ func (c *Client) Send(ctx context.Context, method, path string, sent []byte, int
 		return fmt.Errorf("the server at %s is not a compatible Holdfast node: %w", c.Address, err)
 	}
 	return nil
+}
+
+// Verify compares the replicas of a shard. It has no timeout other than that of ctx.
+func (c *Client) Verify(ctx context.Context, shard placement.ShardID) (v cluster.Verification, err error) {
+	body, err := c.Stream(ctx, fmt.Sprintf("/shards/%d/verify", shard), nil, 0)
+	if err != nil {
+		return v, err
+	}
+	defer body.Close() //nolint:errcheck // read-only
+	if err := json.NewDecoder(io.LimitReader(body, maxResponseBytes)).Decode(&v); err != nil {
+		return v, fmt.Errorf("read response from %s: %w", c.Address, err)
+	}
+	return v, nil
 }
 
 // CheckDatabases runs an integrity check on the node's SQL databases and calls visit with each

@@ -185,6 +185,15 @@ groups:
           summary: '{{ $labels.instance }} has set aside {{ $value }} replicas.'
           description: The replicas differed from the rest of their shards. Their copies may hold acknowledged writes that the cluster lacks.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastreplicasetaside
+      - alert: HoldfastReplicasDiffer
+        expr: max by (namespace, job) (holdfast_shards_differing) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The replicas of {{ $value }} shards of {{ $labels.job }} differ.
+          description: No version of the data has a majority, so none was replaced. Reads can depend on the owner. Run 'holdfast verify'.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastreplicasdiffer
       - alert: HoldfastReplicaStalled
         expr: holdfast_replicas_stalled > 0
         for: 2m
