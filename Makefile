@@ -167,6 +167,10 @@ chaos: ## inject every available fault under load and check the guarantees
 	$(GO) build -o bin/holdfast-chaos ./cmd/holdfast-chaos
 	bin/holdfast-chaos --duration 0 --output bin/chaos-report $(CHAOS)
 
+.PHONY: chaos-disasters
+chaos-disasters: ## lose a quorum of disks and restore older copies under load
+	$(MAKE) chaos CHAOS="--faults quorum-lost,rollback $(CHAOS)"
+
 .PHONY: chaos-js
 chaos-js: ## run chaos with JavaScript classes
 	$(GO) build -o bin/holdfast-chaos ./cmd/holdfast-chaos

@@ -223,6 +223,10 @@ func (r *runner) faults(ctx context.Context) (next func(n int, late bool) (plan.
 		if len(r.options.faults) > 0 && !slices.Contains(r.options.faults, kind.Name) {
 			continue
 		}
+		if len(r.options.faults) == 0 && kind.Disaster() {
+			r.result.Skipped = append(r.result.Skipped, report.SkippedItem{What: kind.Name, Why: "runs only if --faults names it"})
+			continue
+		}
 		if err := r.target.Supports(ctx, kind); err != nil {
 			if len(r.options.faults) > 0 {
 				return nil, fmt.Errorf("--faults: cannot inject %s: %w", kind.Name, err)

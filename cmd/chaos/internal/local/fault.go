@@ -42,6 +42,8 @@ func injectors() map[string]faultInjector {
 		"grow":          grow,
 		"rotate-key":    rotateKey,
 		"upgrade":       upgrade,
+		"quorum-lost":   loseQuorum,
+		"rollback":      rollback,
 		"partition":     impair(cut, both, toAll),
 		"partition-out": impair(cut, out, toAll),
 		"partition-one": impair(cut, both, toOne),
@@ -62,6 +64,8 @@ func (c *Cluster) Supports(_ context.Context, kind plan.Kind) error {
 		return errors.New("not supported with --binary or --upgrade-to")
 	case kind.Name == "upgrade" && c.cfg.Upgrade == nil:
 		return errors.New("needs --upgrade-to")
+	case kind.Disaster() && (len(c.all()) != disasterNodes || c.cfg.Upgrade != nil):
+		return errors.New("needs exactly three nodes, without --upgrade-to")
 	case len(c.all()) < 3 && !slices.Contains(kind.Victims, plan.All):
 		return errors.New("needs at least three nodes")
 	}

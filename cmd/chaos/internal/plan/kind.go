@@ -67,6 +67,10 @@ type Kind struct {
 	Network     bool             // needs network fault injection
 }
 
+// Disaster reports whether the fault takes the whole cluster down and destroys data. Such a fault
+// is injected only if it is asked for by name.
+func (k Kind) Disaster() bool { return k.Name == "quorum-lost" || k.Name == "rollback" }
+
 // Kinds returns all kinds of faults.
 func Kinds() []Kind {
 	const short, long = 2 * time.Second, 5 * time.Second
@@ -92,6 +96,8 @@ func Kinds() []Kind {
 		{"grow", "add a node, then decommission it", []VictimSelector{ClusterWide}, short, false},
 		{"rotate-key", "cluster key rotation", []VictimSelector{ClusterWide}, 0, false},
 		{"upgrade", "rolling upgrade to the binary of --upgrade-to", []VictimSelector{ClusterWide}, 0, false},
+		{"quorum-lost", "all nodes but one lose their disks; then holdfast recover", []VictimSelector{Majority}, short, false},
+		{"rollback", "all nodes but one restart from older copies of their disks", []VictimSelector{Majority}, short, false},
 		{"partition", "partition from all peers; clients can still connect", append(one, Majority), long, true},
 		{"partition-out", "drop packets to peers, but not from them", one, long, true},
 		{"partition-one", "partition from one peer", one, long, true},
