@@ -168,6 +168,27 @@ func alertCases() map[string]alertCase {
 			0.06,
 		},
 		"HoldfastStorageFull": gauge("holdfast_storage_full", "1x90", "0x90", 1),
+		"HoldfastBackupBehind": {
+			lines(series("holdfast_backup_lag_seconds", nodeA, "100x90"), series("holdfast_backup_rpo_seconds", nodeA, "10x90")),
+			lines(series("holdfast_backup_lag_seconds", nodeA, "100x90"), series("holdfast_backup_rpo_seconds", nodeA, "300x90")),
+			100,
+		},
+		// A gap that a crash causes is counted before the restarted node is first scraped.
+		"HoldfastBackupGap": gauge("holdfast_backup_gaps_total", "_x80 2x10", "2x90", 2),
+		"HoldfastBackupFails": {
+			series("holdfast_backup_failures_total", nodeA+`,operation="full"`, "0+1x90"),
+			series("holdfast_backup_failures_total", nodeA+`,operation="log"`, "0+1x90"),
+			15,
+		},
+		"HoldfastBackupOverdue": {
+			lines(series("holdfast_backup_last_success_timestamp_seconds", nodeA, "400x90"),
+				series("holdfast_backup_interval_seconds", nodeA, "1000x90")),
+			lines(series("holdfast_backup_last_success_timestamp_seconds", nodeA, "4000x90"),
+				series("holdfast_backup_interval_seconds", nodeA, "1000x90"),
+				series("holdfast_backup_last_success_timestamp_seconds", nodeB, "0x90"),
+				series("holdfast_backup_interval_seconds", nodeB, "1000x90")),
+			90*60 - 400,
+		},
 	}
 }
 

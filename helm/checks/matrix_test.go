@@ -23,7 +23,7 @@ type valuesCase struct {
 func valuesCases() []valuesCase {
 	return slices.Concat(
 		[]valuesCase{{name: "defaults", want: nil}},
-		nodeCases(), lifecycleCases(), secretCases(), networkCases(), schedulingCases(), monitoringCases(), chaosCases(),
+		nodeCases(), lifecycleCases(), secretCases(), networkCases(), schedulingCases(), monitoringCases(), chaosCases(), backupCases(),
 	)
 }
 

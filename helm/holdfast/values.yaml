@@ -71,6 +71,36 @@ script:
   # -- Path of the bundle in the image or in one of `extraVolumes`. Ignored if `configMap` is set
   path: ""
 
+# Scheduled and continuous backups; see [Backups](#backups).
+backup:
+  # -- `s3://BUCKET/PREFIX`, or a directory in a shared volume from `extraVolumes`. Empty disables
+  # backups
+  location: ""
+  # -- Existing Secret whose keys become environment variables, such as `AWS_ACCESS_KEY_ID` and
+  # `AWS_SECRET_ACCESS_KEY`. It also applies to `restore`. Leave it empty to use an IAM role
+  credentialsSecret: ""
+  # -- Public keys from `holdfast backup keygen` for which backups are encrypted
+  recipients: []
+  # -- Time between full backups
+  interval: 24h
+  # -- How far back the cluster can be restored
+  retention: 168h
+  # -- Recovery point objective: how soon a write is backed up. `0s` disables continuous backup
+  rpo: 10s
+
+# The backup with which a new cluster starts. Ignored once the cluster exists.
+restore:
+  # -- Location of the backup. Empty starts an empty cluster
+  location: ""
+  # -- Time of the state to restore, such as `"2026-03-01T14:30:00Z"`. Empty selects the newest data
+  at: ""
+  # -- ID of a full backup to restore without the writes that followed it
+  backup: ""
+  # -- Start of the ID of the cluster to restore, if the location has backups of several
+  cluster: ""
+  # -- Existing Secret with the private key of an encrypted backup, under the key `identity`
+  identitySecret: ""
+
 # -- Pod label that holds the zone; see [Zones](#zones)
 zoneLabel: topology.kubernetes.io/zone
 

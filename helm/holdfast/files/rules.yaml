@@ -408,3 +408,49 @@ groups:
           summary: Node {{ $labels.instance }} rejects writes because its disk is full.
           description: Requests that write to objects in its shards get 507. Reads still work.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfaststoragefull
+
+  - name: holdfast.backups
+    rules:
+      - alert: HoldfastBackupBehind
+        expr: holdfast_backup_lag_seconds > holdfast_backup_rpo_seconds + 60
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Continuous backup on {{ $labels.instance }} is behind.
+          description: Writes of the last {{ $value | humanizeDuration }} may not be backed up. Clients are not affected.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastbackupbehind
+      - alert: HoldfastBackupGap
+        expr: |
+          holdfast_backup_gaps_total > 0
+          unless
+          holdfast_backup_gaps_total == holdfast_backup_gaps_total offset 1h
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Continuous backup on {{ $labels.instance }} recorded a gap.
+          description: Some recent times cannot be restored. A full backup is taken to end the gap.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastbackupgap
+      - alert: HoldfastBackupFails
+        expr: |
+          increase(holdfast_backup_failures_total{operation="full"}[15m]) > 1
+          or
+          increase(holdfast_backup_failures_total{operation="prune"}[3d]) > 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Scheduled backups on {{ $labels.instance }} are failing.
+          description: The operation {{ $labels.operation }} has failed repeatedly.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastbackupfails
+      - alert: HoldfastBackupOverdue
+        expr: |
+          time() - (holdfast_backup_last_success_timestamp_seconds > 0) > 2 * holdfast_backup_interval_seconds
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: No scheduled backup has finished for two intervals.
+          description: The newest scheduled backup is {{ $value | humanizeDuration }} old.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastbackupoverdue

@@ -29,6 +29,12 @@
 - name: {{ $name }}
   value: {{ $value | quote }}
 {{- end }}
+{{- range $name, $value := include "holdfast.backupEnv" . | fromYaml }}
+{{- if $value }}
+- name: {{ $name }}
+  value: {{ $value | quote }}
+{{- end }}
+{{- end }}
 {{- if or .Values.script.configMap .Values.script.path }}
 - name: HOLDFAST_SCRIPT
   value: {{ .Values.script.configMap | empty | ternary .Values.script.path "/etc/holdfast/script/script.bundle" }}
@@ -98,5 +104,31 @@ HOLDFAST_TRUSTED_BACKENDS: {{ join "," . | quote }}
 {{- end }}
 {{- with .Values.config.trustedProxies }}
 HOLDFAST_TRUSTED_PROXIES: {{ join "," . | quote }}
+{{- end }}
+{{- end -}}
+
+{{/* Maps .Values.backup and .Values.restore to environment variables, some of which may be empty. */}}
+{{- define "holdfast.backupEnv" -}}
+{{- with .Values.backup }}
+{{- if .location }}
+HOLDFAST_BACKUP_TO: {{ .location | quote }}
+HOLDFAST_BACKUP_RECIPIENT: {{ join "," .recipients | quote }}
+HOLDFAST_BACKUP_INTERVAL: {{ .interval | quote }}
+HOLDFAST_BACKUP_RETENTION: {{ .retention | quote }}
+HOLDFAST_BACKUP_RPO: {{ .rpo | quote }}
+{{- end }}
+{{- end }}
+{{- with .Values.restore }}
+{{- if .location }}
+HOLDFAST_RESTORE_FROM: {{ .location | quote }}
+HOLDFAST_RESTORE_AT: {{ .at | quote }}
+HOLDFAST_RESTORE_BACKUP: {{ .backup | quote }}
+HOLDFAST_RESTORE_CLUSTER: {{ .cluster | quote }}
+{{- if .identitySecret }}
+HOLDFAST_RESTORE_IDENTITY_FILE: /etc/holdfast/restore/identity
+{{- end }}
+{{- else if or .at .backup .cluster .identitySecret }}
+{{- fail "restore.location is empty, so the cluster would start without data: set it, or remove the other values of restore" }}
+{{- end }}
 {{- end }}
 {{- end -}}

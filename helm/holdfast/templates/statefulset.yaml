@@ -63,6 +63,11 @@ spec:
             {{- end }}
           env:
             {{- include "holdfast.nodeEnv" . | nindent 12 }}
+          {{- with .Values.backup.credentialsSecret }}
+          envFrom:
+            - secretRef:
+                name: {{ . }}
+          {{- end }}
           ports:
             - name: http
               containerPort: 8080
@@ -117,6 +122,11 @@ spec:
               mountPath: /etc/holdfast/script
               readOnly: true
             {{- end }}
+            {{- if .Values.restore.identitySecret }}
+            - name: restore
+              mountPath: /etc/holdfast/restore
+              readOnly: true
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -135,6 +145,15 @@ spec:
             items:
               - key: {{ .Values.script.key }}
                 path: script.bundle
+        {{- end }}
+        {{- with .Values.restore.identitySecret }}
+        - name: restore
+          secret:
+            secretName: {{ . }}
+            defaultMode: 0440
+            items:
+              - key: identity
+                path: identity
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
