@@ -170,6 +170,9 @@ func (p *simDriver) delayedResponses() error {
 		p.setLinks(loc.owner, cutOff, unchanged)
 		time.Sleep(late - time.Millisecond)
 		p.setLinks(loc.owner, cutOff, cutOff)
+		// Wait for the successor, or the writes would be forwarded to the old owner and hang. A lease
+		// that counts from the last response lasts for at least another 350 ms.
+		time.Sleep(p.between(100*time.Millisecond, 250*time.Millisecond))
 		p.logf("%s is cut off; writes go to the others", loc.owner)
 		p.load.setGateways(loc.others...)
 		time.Sleep(p.between(time.Second, 1200*time.Millisecond))
