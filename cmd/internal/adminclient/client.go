@@ -118,7 +118,7 @@ func (c *Client) Verify(ctx context.Context, shard placement.ShardID) (v cluster
 	if err != nil {
 		return v, err
 	}
-	defer body.Close() //nolint:errcheck // read-only
+	defer body.Close()
 	if err := json.NewDecoder(io.LimitReader(body, maxResponseBytes)).Decode(&v); err != nil {
 		return v, fmt.Errorf("read response from %s: %w", c.Address, err)
 	}
