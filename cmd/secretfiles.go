@@ -57,7 +57,9 @@ func checkSecretPermissions(c *serveConfig, log *slog.Logger) error {
 		return nil
 	}
 	for _, file := range []struct{ flag, path string }{
-		{"cluster-key-file", c.clusterKeyFile}, {"admin-token-file", c.adminTokenFile}, {"peer-key", c.peerKey},
+		{"cluster-key-file", c.clusterKeyFile},
+		{"admin-token-file", c.adminTokenFile},
+		{"peer-key", c.peerKey},
 		{"restore-identity-file", c.restore.identityFile},
 	} {
 		if file.path == "" {

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -27,7 +28,7 @@ func TestBackupGuide(t *testing.T) {
 	environment := append(os.Environ(), "PATH="+filepath.Dir(path)+":"+os.Getenv("PATH"))
 	shell := func(line string, variables ...string) *exec.Cmd {
 		cmd := exec.Command("sh", "-c", line)
-		cmd.Dir, cmd.Env = dir, append(environment[:len(environment):len(environment)], variables...)
+		cmd.Dir, cmd.Env = dir, slices.Concat(environment, variables)
 		return cmd
 	}
 	varying := regexp.MustCompile(`\d{8}T\d{6}Z-\w+|\d{4}-\d\d-\d\dT[\d:]+Z|[\d.]+ KiB`)

@@ -169,9 +169,9 @@ func (t logTail) after(mark archive.Mark) ([]chunk, bool) {
 	if i < 0 {
 		return nil, false
 	}
-	for e := range archive.Entries(t.chunks[i].data) {
+	for e, err := range archive.Entries(t.chunks[i].data) {
 		switch {
-		case e.Mark != mark:
+		case err != nil || e.Mark != mark:
 		case len(e.Rest) == 0:
 			return t.chunks[i+1:], true
 		default:

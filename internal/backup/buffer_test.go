@@ -12,7 +12,8 @@ import (
 func markOf(index uint64) archive.Mark { return archive.Mark{Index: index, Time: int64(index)} }
 
 func appendTo(b *logBuffer, shard int, previous, index uint64, size int) {
-	b.append(shard, group.AppliedEntry{Index: index, Previous: previous, Time: time.Unix(0, int64(index)), Batches: [][]byte{make([]byte, size)}})
+	batches := [][]byte{make([]byte, size)}
+	b.append(shard, group.AppliedEntry{Index: index, Previous: previous, Time: time.Unix(0, int64(index)), Batches: batches})
 }
 
 // Whatever the buffer has dropped, it returns either all entries after a mark or none.

@@ -45,7 +45,7 @@ func (s *pausedStream) Read(p []byte) (int, error) {
 // A backup survives the loss of a node that is streaming a shard. Clusters of other sizes and shard
 // counts start from it, with its metadata, alarms and idempotency records.
 func TestFullBackup(t *testing.T) {
-	simulate(t, func(t *testing.T, location string) {
+	inBubble(t, func(t *testing.T, location string) {
 		c := startCluster(t, "abc", clustertest.Shards, func(*holdfast.Config) {})
 		defer c.Close()
 		const keyed, alarmed, large = objects, objects + 1, objects + 2
@@ -114,7 +114,7 @@ func TestFullBackup(t *testing.T) {
 
 // A deposed owner that does not know it yet serves no snapshot, because that could lack writes.
 func TestIsolatedOwnerServesNoSnapshot(t *testing.T) {
-	simulate(t, func(t *testing.T, _ string) {
+	inBubble(t, func(t *testing.T, _ string) {
 		c := startCluster(t, "abc", 1, func(*holdfast.Config) {})
 		defer c.Close()
 		owner, id := c.Node(c.OwnerOf(0)), c.Any().ClusterID()
@@ -131,7 +131,7 @@ func TestIsolatedOwnerServesNoSnapshot(t *testing.T) {
 // The log has no gap after a crash, a rolling restart and a restart of the whole cluster. A restore by
 // time has exactly the writes and the metadata from before that time.
 func TestContinuousBackup(t *testing.T) {
-	simulate(t, func(t *testing.T, location string) {
+	inBubble(t, func(t *testing.T, location string) {
 		c := startCluster(t, "abc", clustertest.Shards, continuously(location))
 		defer c.Close()
 		time.Sleep(2 * rpo)
@@ -199,7 +199,7 @@ func TestContinuousBackup(t *testing.T) {
 // An outage never affects writes. A short one leaves no trace. If the buffer overflows, the gap is
 // recorded, times in it are refused, and a full backup ends it.
 func TestOutage(t *testing.T) {
-	simulate(t, func(t *testing.T, location string) {
+	inBubble(t, func(t *testing.T, location string) {
 		c := startCluster(t, "a", 2, continuously(location))
 		defer c.Close()
 		outage := func(during func()) (counts [objects]int, at time.Time) {
@@ -253,7 +253,7 @@ func TestOutage(t *testing.T) {
 
 // A cluster whose disks were rolled back reuses log indexes. Its entries must not continue the old log.
 func TestRolledBackClusterStartsNewGeneration(t *testing.T) {
-	simulate(t, func(t *testing.T, location string) {
+	inBubble(t, func(t *testing.T, location string) {
 		c := startCluster(t, "a", 1, continuously(location))
 		defer c.Close()
 		time.Sleep(2 * rpo)
@@ -287,7 +287,7 @@ func TestRolledBackClusterStartsNewGeneration(t *testing.T) {
 
 // Every time within the retention can be restored, and older files are deleted except for manual backups.
 func TestRetention(t *testing.T) {
-	simulate(t, func(t *testing.T, location string) {
+	inBubble(t, func(t *testing.T, location string) {
 		const interval, retention = time.Minute, 150 * time.Second
 		c := startCluster(t, "a", 2, func(cfg *holdfast.Config) {
 			cfg.Backup = &holdfast.BackupConfig{Location: location, Interval: interval, Retention: retention}
@@ -322,7 +322,7 @@ func TestRetention(t *testing.T) {
 
 // A bad write is undone for one object, while the others keep serving and keep their newer writes.
 func TestRestoreObject(t *testing.T) {
-	simulate(t, func(t *testing.T, location string) {
+	inBubble(t, func(t *testing.T, location string) {
 		c := startCluster(t, "abc", 2, continuously(location))
 		defer c.Close()
 		time.Sleep(2 * rpo)
@@ -396,7 +396,7 @@ func TestRestoreObject(t *testing.T) {
 
 // A node that was stopped during a restore does not serve the partial data, and repeats the restore.
 func TestInterruptedRestore(t *testing.T) {
-	simulate(t, func(t *testing.T, location string) {
+	inBubble(t, func(t *testing.T, location string) {
 		c := startCluster(t, "a", 2, continuously(location))
 		want := c.writeAll()
 		time.Sleep(rpo)
@@ -439,7 +439,7 @@ func TestInterruptedRestore(t *testing.T) {
 // A restored cluster treats the old cluster's nodes as gone, even those with its own names and addresses:
 // their sockets are closed, and they cannot join.
 func TestOldNodesAreRefused(t *testing.T) {
-	simulate(t, func(t *testing.T, location string) {
+	inBubble(t, func(t *testing.T, location string) {
 		logFile, err := os.Create(location + "/log")
 		if err != nil {
 			t.Fatal(err)

@@ -24,12 +24,12 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if err := clustertest.FindLeaks(); code == 0 && err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		code = 1
+	if m.Run() != 0 {
+		return
 	}
-	os.Exit(code)
+	if err := clustertest.FindLeaks(); err != nil {
+		panic(err)
+	}
 }
 
 // journal is a class whose state shows exactly which writes it has. Each write adds a key and
@@ -285,8 +285,8 @@ func restored(t *testing.T, from holdfast.RestoreConfig) [objects]int {
 	return c.all(http.MethodGet)
 }
 
-// simulate runs a test in virtual time, with an empty directory for backups.
-func simulate(t *testing.T, test func(t *testing.T, location string)) {
+// inBubble runs a test in virtual time, with an empty directory for backups.
+func inBubble(t *testing.T, test func(t *testing.T, location string)) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("simulates several clusters")

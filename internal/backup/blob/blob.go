@@ -41,7 +41,11 @@ func Open(location string) (Store, error) {
 	case IsDirectory(location):
 		return directory(location), nil
 	}
-	return openBucket(location)
+	b, err := openBucket(location)
+	if err != nil {
+		return nil, err
+	}
+	return b, nil
 }
 
 func readAll(r io.Reader, size int64) ([]byte, error) {

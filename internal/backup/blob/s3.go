@@ -35,7 +35,7 @@ type bucket struct {
 
 // openBucket takes credentials from the AWS environment variables, the AWS credentials file or the
 // machine's IAM role, in that order. Its errors never quote the location, which may hold a password.
-func openBucket(location string) (Store, error) {
+func openBucket(location string) (*bucket, error) {
 	u, err := url.Parse(location)
 	if err != nil || u.Scheme != "s3" || u.Host == "" {
 		return nil, errors.New("the location is not a directory or a URL of the form s3://BUCKET/PREFIX")
