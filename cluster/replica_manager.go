@@ -261,7 +261,8 @@ func (m *replicaManager) clearState(shard placement.ShardID, keep uint64, hasLog
 		return nil
 	}
 	if failed := m.replicas.failure(shard).number; !hasLog && (failed == 0 || failed == keep) {
-		return fmt.Errorf("%w: shard %d: the state ends at entry %d and there is no log: restore the whole data directory from one backup",
+		return fmt.Errorf("%w: shard %d: the state ends at entry %d and there is no log: "+
+			"keep the directory, and see docs/operations/disaster-recovery.md",
 			codec.ErrDataLoss, shard, position)
 	}
 	if err := m.host.State.Clear(uint32(shard)); err != nil {

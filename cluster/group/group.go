@@ -238,7 +238,7 @@ func (g *Group) start(h *SharedResources, cfg Config) error {
 // they are applied, and truncated only after the state is synced. A failed check therefore cannot
 // result from a crash; it means that a file was lost or replaced.
 func checkConsistency(position, snap, first, last uint64) error {
-	const advice = "restore the whole data directory from one backup"
+	const advice = "keep the directory, and see docs/operations/disaster-recovery.md"
 	if position < snap {
 		return fmt.Errorf("%w: the state ends at entry %d, its snapshot at %d: %s", codec.ErrDataLoss, position, snap, advice)
 	}

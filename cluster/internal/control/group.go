@@ -140,7 +140,8 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 		return fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
 	}
 	if empty && cfg.Dir.Identity().ClusterID != "" && cfg.Dir.Identity().Replaces == 0 {
-		return fmt.Errorf("%w: the directory belongs to cluster %s but has no control group: restore it from a backup",
+		return fmt.Errorf("%w: the directory belongs to cluster %s but has no control group: "+
+			"keep it, and see docs/operations/disaster-recovery.md",
 			codec.ErrDataLoss, cfg.Dir.Identity().ClusterID)
 	}
 	if cfg.Bootstrap {

@@ -101,8 +101,8 @@ func Open(cfg Config) (*DB, error) {
 	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	db, err := pebble.Open(cfg.Path, opts)
 	if errors.Is(err, pebble.ErrDBDoesNotExist) {
-		return nil, fmt.Errorf("cluster: open log database %s: it is missing, so acknowledged writes may be lost; restore the "+
-			"directory from a backup: %w", cfg.Path, codec.ErrDataLoss)
+		return nil, fmt.Errorf("cluster: open log database %s: it is missing, so acknowledged writes may be lost; keep the "+
+			"directory, and see docs/operations/disaster-recovery.md: %w", cfg.Path, codec.ErrDataLoss)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cluster: open log database %s: %w: %w", cfg.Path, codec.ErrCorrupt, err)
