@@ -27,12 +27,12 @@ func BackupFlags(dir string) ([]string, error) {
 	return []string{"--backup-to", location, "--backup-interval", "1s", "--backup-rpo", "2s"}, os.Mkdir(location, 0o700)
 }
 
-// Restore kills all nodes, and replaces them with a new cluster that starts from the state at the time of
-// the call. The nodes must have BackupFlags. Of the full backups that lead to that state, Restore uses
-// and returns the one that took longest, which faults have disturbed most.
+// Restore kills all nodes, and replaces them with a new cluster that has every write acknowledged before
+// the call. The nodes must have BackupFlags. Of the full backups whose logs have those writes, Restore
+// uses and returns the one that took longest, which faults have disturbed most.
 func (c *Cluster) Restore(ctx context.Context, nodes, shards int) (archive.Backup, error) {
-	location, at := filepath.Join(c.cfg.Dir, backupsDir), time.Now().UTC()
-	base, err := awaitBackup(ctx, location, at)
+	location := filepath.Join(c.cfg.Dir, backupsDir)
+	base, err := awaitBackup(ctx, location, time.Now())
 	if err != nil {
 		return base, err
 	}
@@ -42,7 +42,7 @@ func (c *Cluster) Restore(ctx context.Context, nodes, shards int) (archive.Backu
 	c.updateNodes(func([]*node) []*node { return nil })
 	c.cfg.Nodes, c.cfg.Shards = nodes, shards
 	c.cfg.Flags = slices.Concat(c.cfg.Flags, []string{
-		"--backup-to=", "--restore-from", location, "--restore-backup", base.ID, "--restore-at", at.Format(time.RFC3339Nano),
+		"--backup-to=", "--restore-from", location, "--restore-backup", base.ID, "--restore-at", base.Until.Format(time.RFC3339Nano),
 	})
 	for range nodes {
 		if _, err := c.add(); err != nil {
@@ -55,7 +55,8 @@ func (c *Cluster) Restore(ctx context.Context, nodes, shards int) (archive.Backu
 	return base, c.settle(ctx)
 }
 
-// awaitBackup waits until the state at a time can be restored, and returns the slowest backup for it.
+// awaitBackup waits until some backups reach a time, and returns the slowest. If a crash of all nodes has
+// just caused a gap, these backups finish only after that time.
 func awaitBackup(ctx context.Context, location string, at time.Time) (slowest archive.Backup, err error) {
 	from, err := archive.Open(archive.Config{Location: location})
 	if err != nil {
@@ -73,7 +74,7 @@ func awaitBackup(ctx context.Context, location string, at time.Time) (slowest ar
 			return slowest, err
 		}
 		for _, b := range catalog.Backups {
-			if !b.Finished.After(at) && !b.Until.Before(at) && b.Finished.Sub(b.Started) > slowest.Finished.Sub(slowest.Started) {
+			if !b.Until.Before(at) && b.Finished.Sub(b.Started) > slowest.Finished.Sub(slowest.Started) {
 				slowest = b
 			}
 		}
