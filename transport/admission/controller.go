@@ -15,7 +15,7 @@ const (
 	// log entries and network writes better, but adds latency that the queue cannot control.
 	serviceTime = 200 * time.Millisecond
 	// idleSchedulingDelay is the average below which processors have time to spare.
-	idleSchedulingDelay = 2 * time.Millisecond
+	idleSchedulingDelay = 4 * time.Millisecond
 	// averagingTime is the time constant of the average. Load comes in waves, one for each commit, so a
 	// single measurement says little.
 	averagingTime = 100 * time.Millisecond

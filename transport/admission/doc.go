@@ -14,7 +14,7 @@
 //     but use no processor time, such as long polls, therefore do not cause shedding.
 //   - In between, it approaches the number of requests that the node finishes in 200 ms.
 //
-// A request loses its slot after one to two seconds, and continues without one. Until then, a client
+// A request loses its slot after half a second to a second, and continues without one. Until then, a client
 // that withholds its request bodies could occupy every slot at no cost. Each client IP address may
 // therefore always hold an equal share of the limit, even if other addresses hold more than theirs.
 //

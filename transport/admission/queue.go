@@ -15,12 +15,14 @@ const (
 	// long enough to absorb a leader election, or a burst from thousands of connections.
 	MaxDelay = 1500 * time.Millisecond
 	// TargetDelay is the wait that an overloaded queue settles at.
-	TargetDelay = 400 * time.Millisecond
-	// overloadedMaxDelay replaces MaxDelay in an overloaded queue. It leaves twice serviceTime
+	TargetDelay = 250 * time.Millisecond
+	// overloadedMaxDelay replaces MaxDelay in an overloaded queue. It leaves over twice serviceTime
 	// for an admitted request to finish within one second.
-	overloadedMaxDelay = 600 * time.Millisecond
+	overloadedMaxDelay = 450 * time.Millisecond
+	// historyTime is the time constant of the drain rate. The rate of a younger queue says little.
+	historyTime = 400 * time.Millisecond
 	// generationTime is the length of a generation. Slots expire at the end of the next generation.
-	generationTime = time.Second
+	generationTime = 500 * time.Millisecond
 )
 
 // Receiving and rejecting a request costs up to half as much as running the cheapest one. These
@@ -62,7 +64,7 @@ func (n slotCount) total() int { return n[0] + n[1] }
 
 // queueLoad is the recent history of a queue. It is forgotten when the node's load is low.
 type queueLoad struct {
-	// The drain rate is the quotient of these sums, which decay with the time constant TargetDelay.
+	// The drain rate is the quotient of these sums, which decay with the time constant historyTime.
 	drained    float64 // admissions while requests were waiting
 	backlogged float64 // seconds in which requests were waiting
 
@@ -313,16 +315,15 @@ func (q *Queue) updateLocked(now time.Time, elapsed time.Duration) {
 	if q.waiting > 0 {
 		q.load.backlogged += elapsed.Seconds()
 	}
-	q.load.drained *= decay(elapsed, TargetDelay)
-	q.load.backlogged *= decay(elapsed, TargetDelay)
+	q.load.drained *= decay(elapsed, historyTime)
+	q.load.backlogged *= decay(elapsed, historyTime)
 	q.admitLocked()
 	for from := range q.clients {
 		q.admitShareLocked(from)
 	}
 	tooLong := float64(q.waiting) >= q.load.drains(MaxDelay)
 	for _, client := range q.clients {
-		// A queue that has just formed has no meaningful drain rate, so its age is checked too.
-		if tooLong && now.Sub(client.oldest().since) >= TargetDelay {
+		if tooLong && now.Sub(client.oldest().since) >= historyTime {
 			q.load.lastOverload = now
 		}
 		limit := MaxDelay
