@@ -80,6 +80,7 @@ type MemberTracker struct {
 	mu        sync.Mutex // guards the following fields
 	meta      Meta
 	known     map[string]Member           // by gossip name; dead members stay until their node restarts
+	current   map[placement.NodeID]Member // see currentLocked; nil after known has changed
 	duplicate Member                      // another node with this node's gossip name, if any
 	refused   map[placement.NodeID]uint64 // start number of the last member of another epoch that was logged
 }
@@ -191,26 +192,32 @@ func (m *MemberTracker) SetCluster(id string, epoch replica.Epoch) {
 func (m *MemberTracker) All() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	newest := make(map[placement.NodeID]Member, len(m.known))
-	for _, member := range m.known {
-		// Comparing start numbers is not enough, because they begin again at 1 after a disk loss.
-		if now, ok := newest[member.Node]; !ok || member.outranks(now) {
-			newest[member.Node] = member
-		}
-	}
-	all := slices.Collect(maps.Values(newest))
+	all := slices.Collect(maps.Values(m.currentLocked()))
 	slices.SortFunc(all, func(a, b Member) int { return strings.Compare(string(a.Node), string(b.Node)) })
 	return all
 }
 
 // Address returns the peer address of a node's newest process.
 func (m *MemberTracker) Address(node placement.NodeID) (string, bool) {
-	for _, member := range m.All() {
-		if member.Node == node {
-			return member.PeerAddr, true
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	member, ok := m.currentLocked()[node]
+	return member.PeerAddr, ok
+}
+
+// currentLocked returns the member that represents each node. The result is cached, because every
+// forwarded request looks up an address.
+func (m *MemberTracker) currentLocked() map[placement.NodeID]Member {
+	if m.current == nil {
+		m.current = make(map[placement.NodeID]Member, len(m.known))
+		for _, member := range m.known {
+			// Comparing start numbers is not enough, because they begin again at 1 after a disk loss.
+			if now, ok := m.current[member.Node]; !ok || member.outranks(now) {
+				m.current[member.Node] = member
+			}
 		}
 	}
-	return "", false
+	return m.current
 }
 
 // GossipAddrs returns the sorted gossip addresses of up to maxCachedAddrs other live members.
@@ -275,7 +282,7 @@ func (m *MemberTracker) update(n *memberlist.Node, alive bool) {
 	if !met || before.Alive != member.Alive {
 		member.since = time.Now()
 	}
-	m.known[n.Name] = member
+	m.known[n.Name], m.current = member, nil
 	for name, other := range m.known {
 		if other.Node == member.Node && other.Start < member.Start && !other.Alive {
 			delete(m.known, name)
@@ -344,7 +351,7 @@ func (m *MemberTracker) MarkVerified(member Member) {
 	now.unverified = false
 	now.Alive = true
 	now.since = time.Now()
-	m.known[name] = now
+	m.known[name], m.current = now, nil
 	m.mu.Unlock()
 	m.notify(false, now)
 }
