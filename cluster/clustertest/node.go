@@ -191,8 +191,12 @@ func (n *Node) stopProcess(timeout time.Duration) error {
 	return node.Shutdown(ctx)
 }
 
-// Kill simulates SIGKILL: unsynced writes survive and peers see their connections reset.
-func (n *Node) Kill() { n.Crash(false) }
+// Kill simulates SIGKILL: unsynced writes survive and peers see their connections reset. It returns
+// once they have, so a later request is not sent to the dead node and gets no unknown outcome.
+func (n *Node) Kill() {
+	n.Crash(false)
+	time.Sleep(time.Nanosecond) // virtual time advances only when all goroutines are blocked
+}
 
 // PowerOff simulates a power loss: unsynced writes are lost and peers are not notified.
 func (n *Node) PowerOff() { n.Crash(true) }
