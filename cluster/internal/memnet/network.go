@@ -169,6 +169,10 @@ func (n *Network) Boot(name string) *Host {
 	if n.hosts[name] != nil {
 		panic("memnet: host is up: " + name)
 	}
+	return n.bootLocked(name)
+}
+
+func (n *Network) bootLocked(name string) *Host {
 	if n.ips[name] == nil {
 		n.ips[name] = net.IPv4(10, 0, 0, byte(len(n.ips)+1))
 	}
@@ -212,12 +216,11 @@ func (n *Network) GossipAddress(host string) string {
 // Up returns the named host, booting it if necessary.
 func (n *Network) Up(name string) *Host {
 	n.mu.Lock()
-	h := n.hosts[name]
-	n.mu.Unlock()
-	if h != nil {
+	defer n.mu.Unlock()
+	if h := n.hosts[name]; h != nil {
 		return h
 	}
-	return n.Boot(name)
+	return n.bootLocked(name)
 }
 
 // Listen listens on address, booting its host if necessary.
