@@ -258,6 +258,25 @@ func TestSeveralClustersNeedASelection(t *testing.T) {
 	}
 }
 
+// Nodes prune, so files that someone else has put into the location must not harm them.
+func TestPruneWithCraftedFiles(t *testing.T) {
+	ctx, location, victim := t.Context(), t.TempDir(), filepath.Join(t.TempDir(), "holdfast")
+	a := open(t, Config{Location: location})
+	start := fill(t, a)
+	wider := Manifest{Cluster: testCluster, Scheduled: true, Started: start.Add(-time.Hour), Finished: start, Shards: make([]ShardSnapshot, 2)}
+	wider.ID = NewID(wider.Started)
+	gap := Gap{Position: Position{Generation: must(filepath.Rel(filepath.Join(location, gapsDir(testCluster)), victim))}}
+	err := errors.Join(os.WriteFile(victim+".json", nil, 0o600), a.putDocument(ctx, gapsDir(testCluster)+"crafted.json", gap),
+		a.putDocument(ctx, backupDir(testCluster, wider.ID)+manifestName, wider), a.PutSegment(ctx, Log{testCluster, 1, "g"}, 0, Mark{}, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pruneErr := a.Prune(ctx, testCluster, start, time.Hour)
+	if _, err := os.Stat(victim + ".json"); err != nil || pruneErr == nil {
+		t.Errorf("Prune = %v, and the file outside the location: %v", pruneErr, err)
+	}
+}
+
 func TestErrorsDoNotQuoteSecrets(t *testing.T) {
 	for _, cfg := range []Config{
 		{Location: ".", Recipients: []string{"AGE-SECRET-KEY-HUNTER2"}},

@@ -66,7 +66,7 @@ func (a *Archive) pruneLog(ctx context.Context, kept []*Manifest, shard int) err
 	for _, generation := range generations {
 		l, needed := Log{cluster, shard, generation}, []uint64(nil)
 		for _, m := range kept {
-			if m.Shards[shard].Generation == generation {
+			if shard < len(m.Shards) && m.Shards[shard].Generation == generation {
 				needed = append(needed, m.Shards[shard].Index)
 			}
 		}

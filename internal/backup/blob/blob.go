@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -12,6 +13,8 @@ import (
 const MaxBytes = 128 << 20
 
 // Store holds files by name. Names are relative and separated by slashes. It is safe for concurrent use.
+//
+// Names may come from stored files, which are not trusted. A name with the element ".." is an error.
 type Store interface {
 	// Put atomically and durably creates or replaces a file.
 	Put(ctx context.Context, name string, data []byte) error
@@ -46,6 +49,13 @@ func Open(location string) (Store, error) {
 		return nil, err
 	}
 	return b, nil
+}
+
+func checkName(name string) error {
+	if slices.Contains(strings.Split(name, "/"), "..") {
+		return fmt.Errorf("the backup location refers to %q, which leaves its directory", name)
+	}
+	return nil
 }
 
 func readAll(r io.Reader, size int64) ([]byte, error) {

@@ -2,6 +2,7 @@ package blob
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,7 +14,7 @@ import (
 )
 
 // directory is a Store in a file system. It never creates its root, so that it does not fill the local
-// disk while a network file system is not mounted.
+// disk while a network file system is not mounted. It follows no symbolic link that leaves the root.
 type directory string
 
 // tempPrefix marks files that are being written. List ignores them.
@@ -25,36 +26,48 @@ func (d directory) Describe(name string) string {
 
 func (d directory) Close() {}
 
-func (d directory) Put(ctx context.Context, name string, data []byte) error {
-	err := ctx.Err()
-	if err == nil {
-		err = d.makeDirectory(path.Dir(name))
+// within calls do with the root, in which do may access name. The root is opened for each operation,
+// because a file system may be mounted on it at any time.
+func (d directory) within(ctx context.Context, op, name string, do func(*os.Root) error) error {
+	if err := errors.Join(ctx.Err(), checkName(name)); err != nil {
+		return err
 	}
+	root, err := os.OpenRoot(string(d))
 	if err == nil {
-		err = writeFile(d.Describe(name), data)
+		err = errors.Join(do(root), root.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", d.Describe(name), err)
+		return fmt.Errorf("%s %s: %w", op, d.Describe(name), err)
 	}
 	return nil
 }
 
-// makeDirectory durably creates a directory and its parents below the root.
-func (d directory) makeDirectory(dir string) error {
-	if _, err := os.Stat(d.Describe(dir)); !errors.Is(err, fs.ErrNotExist) || dir == "." {
-		return err
-	}
-	if err := d.makeDirectory(path.Dir(dir)); err != nil {
-		return err
-	}
-	if err := os.Mkdir(d.Describe(dir), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return syncDirectory(d.Describe(path.Dir(dir)))
+func (d directory) Put(ctx context.Context, name string, data []byte) error {
+	return d.within(ctx, "write", name, func(root *os.Root) error {
+		if err := makeDirectory(root, path.Dir(name)); err != nil {
+			return err
+		}
+		return writeFile(root, name, data)
+	})
 }
 
-func writeFile(name string, data []byte) error {
-	file, err := os.CreateTemp(filepath.Dir(name), tempPrefix)
+// makeDirectory durably creates a directory and its parents.
+func makeDirectory(root *os.Root, dir string) error {
+	if _, err := root.Stat(dir); !errors.Is(err, fs.ErrNotExist) || dir == path.Dir(dir) {
+		return err
+	}
+	if err := makeDirectory(root, path.Dir(dir)); err != nil {
+		return err
+	}
+	if err := root.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return syncDirectory(root, path.Dir(dir))
+}
+
+func writeFile(root *os.Root, name string, data []byte) error {
+	temp := path.Join(path.Dir(name), tempPrefix+rand.Text())
+	file, err := root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
@@ -62,74 +75,77 @@ func writeFile(name string, data []byte) error {
 		err = file.Sync()
 	}
 	if err = errors.Join(err, file.Close()); err == nil {
-		err = os.Rename(file.Name(), name)
+		err = root.Rename(temp, name)
 	}
 	if err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
+		return errors.Join(err, root.Remove(temp))
 	}
-	return syncDirectory(filepath.Dir(name))
+	return syncDirectory(root, path.Dir(name))
 }
 
-func syncDirectory(name string) error {
-	dir, err := os.Open(name)
+func syncDirectory(root *os.Root, name string) error {
+	dir, err := root.Open(name)
 	if err != nil {
 		return err
 	}
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-func (d directory) Get(ctx context.Context, name string) ([]byte, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	file, err := os.Open(d.Describe(name))
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close() //nolint:errcheck // only read
-	info, err := file.Stat()
-	if err != nil {
-		return nil, err
-	}
-	data, err := readAll(file, info.Size())
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", file.Name(), err)
-	}
-	return data, nil
+func (d directory) Get(ctx context.Context, name string) (data []byte, err error) {
+	err = d.within(ctx, "read", name, func(root *os.Root) error {
+		file, err := root.Open(name)
+		if err != nil {
+			return err
+		}
+		defer file.Close() //nolint:errcheck // only read
+		info, err := file.Stat()
+		if err == nil {
+			data, err = readAll(file, info.Size())
+		}
+		return err
+	})
+	return data, err
 }
 
-func (d directory) List(ctx context.Context, dir, after string) ([]string, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	entries, err := os.ReadDir(d.Describe(dir))
-	if errors.Is(err, fs.ErrNotExist) {
-		_, err = os.Stat(string(d))
-	}
-	var names []string
-	for _, entry := range entries {
-		name := entry.Name()
-		if entry.IsDir() {
-			name += "/"
+func (d directory) List(ctx context.Context, dir, after string) (names []string, err error) {
+	err = d.within(ctx, "list", dir, func(root *os.Root) error {
+		file, err := root.Open(path.Clean(dir))
+		if err != nil {
+			return ignoreMissing(err)
 		}
-		if name > after && !strings.HasPrefix(name, tempPrefix) {
-			names = append(names, name)
+		defer file.Close() //nolint:errcheck // only read
+		entries, err := file.ReadDir(-1)
+		for _, entry := range entries {
+			name := entry.Name()
+			if entry.IsDir() {
+				name += "/"
+			}
+			if name > after && !strings.HasPrefix(name, tempPrefix) {
+				names = append(names, name)
+			}
 		}
-	}
+		return ignoreMissing(err) // the directory may have just been deleted
+	})
 	slices.Sort(names)
 	return names, err
 }
 
 // Delete also removes the file's directory once it is empty, as object storage does.
 func (d directory) Delete(ctx context.Context, name string) error {
-	if err := ctx.Err(); err != nil {
-		return err
+	return d.within(ctx, "delete", name, func(root *os.Root) error {
+		if err := ignoreMissing(root.Remove(name)); err != nil {
+			return err
+		}
+		if dir := path.Dir(name); dir != "." {
+			_ = root.Remove(dir) // fails if the directory has other files
+		}
+		return nil
+	})
+}
+
+func ignoreMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	if err := os.Remove(d.Describe(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if dir := path.Dir(name); dir != "." {
-		_ = os.Remove(d.Describe(dir)) // fails if the directory has other files
-	}
-	return nil
+	return err
 }

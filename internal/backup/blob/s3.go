@@ -85,6 +85,9 @@ func (b *bucket) wrap(op, name string, err error) error {
 }
 
 func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	// A single request leaves no parts behind if it fails. The server checks the MD5 sum.
@@ -94,6 +97,9 @@ func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 }
 
 func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
+	if err := checkName(name); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	body, info, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
@@ -106,6 +112,9 @@ func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
 }
 
 func (b *bucket) List(ctx context.Context, dir, after string) ([]string, error) {
+	if err := checkName(dir); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	options := minio.ListObjectsOptions{Prefix: b.prefix + dir}
@@ -126,6 +135,9 @@ func (b *bucket) List(ctx context.Context, dir, after string) ([]string, error) 
 }
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return b.wrap("delete", name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
