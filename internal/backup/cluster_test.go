@@ -285,6 +285,32 @@ func TestRolledBackClusterStartsNewGeneration(t *testing.T) {
 	})
 }
 
+// The disk is rolled back to the last regular round of shipping, and a full backup has later writes.
+// The new history must not be replayed on top of that backup.
+func TestRollbackBehindFullBackup(t *testing.T) {
+	inBubble(t, func(t *testing.T, location string) {
+		c := startCluster(t, "a", 1, func(cfg *holdfast.Config) {
+			cfg.Backup = &holdfast.BackupConfig{Location: location, Interval: 10 * time.Minute, RPO: time.Hour}
+		})
+		defer c.Close()
+		time.Sleep(time.Minute)
+		node := c.Node("a")
+		copied := node.Disk.Crash(false, c.Random)
+		c.writeAll()
+		time.Sleep(10 * time.Minute)
+		node.Kill()
+		node.Disk = copied
+		node.Start()
+		c.call(http.MethodPost, 1, "")
+		time.Sleep(time.Minute)
+		want := c.all(http.MethodGet)
+		node.Stop()
+		if got := restored(t, holdfast.RestoreConfig{Location: location}); got != want {
+			t.Errorf("the restored journals have %v, want %v", got, want)
+		}
+	})
+}
+
 // Every time within the retention can be restored, and older files are deleted except for manual backups.
 func TestRetention(t *testing.T) {
 	inBubble(t, func(t *testing.T, location string) {

@@ -27,6 +27,9 @@ const (
 	retryInterval = 2 * time.Second
 	// predecessorWait is how long a new owner waits for the previous one to ship its last entries.
 	predecessorWait = 3 * time.Second
+	// flushTimeout is how long a snapshot waits for its log. Together with the wait for a generation,
+	// it is shorter than the time after which a backup abandons a silent node.
+	flushTimeout = 15 * time.Second
 	// coordinatorShard is the shard whose owner ships the metadata and takes the scheduled backups.
 	coordinatorShard = 0
 )
@@ -302,13 +305,7 @@ func (s *shipper) generation(ctx context.Context, shard int, epoch uint64) (stri
 	ctx, cancel := context.WithTimeout(ctx, 4*predecessorWait)
 	defer cancel()
 	for {
-		s.mu.Lock()
-		var l shardLog
-		if shard < len(s.published) {
-			l = s.published[shard]
-		}
-		roundDone := s.roundDone
-		s.mu.Unlock()
+		l, roundDone := s.lastRound(shard)
 		if l.epoch == epoch && l.generation != "" {
 			return l.generation, nil
 		}
@@ -318,6 +315,35 @@ func (s *shipper) generation(ctx context.Context, shard int, epoch uint64) (stri
 			return "", fmt.Errorf("the owner is not shipping the shard's log: %w", context.Cause(ctx))
 		}
 	}
+}
+
+// flush ships a generation up to an index without waiting for the next regular round. It returns
+// false if the generation has ended before, or after flushTimeout.
+func (s *shipper) flush(ctx context.Context, shard int, generation string, index uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	for {
+		l, roundDone := s.lastRound(shard)
+		if l.generation != generation || l.cursor.Index >= index {
+			return l.generation == generation
+		}
+		s.notify()
+		select {
+		case <-roundDone:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// lastRound returns a shard's state after the last round, and a channel that the next round closes.
+func (s *shipper) lastRound(shard int) (l shardLog, roundDone <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if shard < len(s.published) {
+		l = s.published[shard]
+	}
+	return l, s.roundDone
 }
 
 // lag returns the age of the oldest acknowledged write that may not be in the archive.

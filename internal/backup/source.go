@@ -139,6 +139,9 @@ func (s *Service) openLocal(ctx context.Context, req shardRequest) (_ io.ReadClo
 		<-s.snapshots
 		return nil, "", err
 	}
+	if generation != "" && !s.shipApplied(ctx, req.shard, generation) {
+		generation = "" // the snapshot is valid by itself, and the scheduler takes another
+	}
 	r, w := io.Pipe()
 	stream := &localStream{PipeReader: r, done: make(chan struct{})}
 	go func() {
@@ -149,6 +152,14 @@ func (s *Service) openLocal(ctx context.Context, req shardRequest) (_ io.ReadClo
 		w.CloseWithError(errors.Join(err, snapshot.Close()))
 	}()
 	return stream, generation, nil
+}
+
+// shipApplied reports whether a generation has received every entry that was applied before the call.
+// Only then may it continue a snapshot: after a rollback of the disks, a generation that ends before
+// the snapshot could be continued with another history.
+func (s *Service) shipApplied(ctx context.Context, shard int, generation string) bool {
+	applied, _, err := s.store.Position(uint32(shard))
+	return err == nil && s.shipper.flush(ctx, shard, generation, applied)
 }
 
 // localStream reads a snapshot that a goroutine writes.
