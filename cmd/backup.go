@@ -201,7 +201,13 @@ func (f *pointFlags) config(location string) (*holdfast.RestoreConfig, error) {
 }
 
 // open returns the archive at a location, which the caller must close, and the selection.
-func (f *pointFlags) open(location string) (*archive.Archive, archive.Selection, error) {
+func (f *pointFlags) open(flags *pflag.FlagSet, location string) (*archive.Archive, archive.Selection, error) {
+	// An empty value usually comes from an unset shell variable, and would select the newest data.
+	for _, name := range []string{"at", "backup", "cluster"} {
+		if flag := flags.Lookup(f.prefix + name); flag.Changed && flag.Value.String() == "" {
+			return nil, archive.Selection{}, command.Usage(fmt.Errorf("--%s is empty: give it a value or leave it out", flag.Name))
+		}
+	}
 	cfg, err := f.config(location)
 	if err != nil {
 		return nil, archive.Selection{}, err
@@ -233,7 +239,7 @@ and have the right checksums.
 		if err := output.Validate(); err != nil {
 			return command.Usage(err)
 		}
-		from, selection, err := flags.open(args[0])
+		from, selection, err := flags.open(cmd.Flags(), args[0])
 		if err != nil {
 			return err
 		}

@@ -74,7 +74,7 @@ so nodes of the old cluster cannot join it. Secrets of JavaScript projects need 
 		if err := errors.Join(withFlagNames(valid), output.Validate()); err != nil {
 			return command.Usage(err)
 		}
-		from, selection, err := flags.open(args[0])
+		from, selection, err := flags.open(cmd.Flags(), args[0])
 		if err != nil {
 			return err
 		}
@@ -143,7 +143,7 @@ The object is first rebuilt in the temporary directory (TMPDIR), which needs roo
 		return command.Usage(errors.New("restore object requires LOCATION, CLASS and either NAME or --id"))
 	}
 	return AdminCommand(s, cmd, func(ctx context.Context, client *AdminClient, args []string) error {
-		from, selection, err := flags.open(args[0])
+		from, selection, err := flags.open(cmd.Flags(), args[0])
 		if err != nil {
 			return err
 		}

@@ -87,6 +87,7 @@ func TestBackupGuide(t *testing.T) {
 		"holdfast backup verify manual":                                                         damaged,
 		"holdfast restore object backups Counter clicks --identity-file backup.key":             "add --replace",
 		"holdfast restore object backups Counter typo --identity-file backup.key":               "has no data in backup",
+		"holdfast restore object backups Counter clicks --at '' --replace":                      "--at is empty",
 		"holdfast restore object backups Counter clicks --at 2001-01-01T00:00:00Z":              "it covers the time from",
 		"holdfast backup keygen backup.key":                                                     "exists",
 		"holdfast backup list backups | grep scheduled,encrypted && holdfast backup list x":     "no such file",
