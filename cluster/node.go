@@ -3,6 +3,8 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -252,6 +254,18 @@ func (n *Node) Name() string { return n.dir.Name() }
 
 // ClusterID returns the cluster's permanent ID.
 func (n *Node) ClusterID() string { return n.table.ClusterID }
+
+// HistoryID identifies the cluster's data since its last recovery. It has the format of ClusterID, and
+// equals it until the first recovery. Unlike ClusterID, it distinguishes a recovered cluster from the
+// original, which may still be running.
+func (n *Node) HistoryID() string {
+	epoch := n.table.Epoch
+	if epoch.Number == 0 {
+		return n.table.ClusterID
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s", n.table.ClusterID, epoch.Number, epoch.Directory))
+	return hex.EncodeToString(sum[:])[:len(n.table.ClusterID)]
+}
 
 // IDSecret returns the secret from which object IDs are derived. The caller must not modify it.
 func (n *Node) IDSecret() []byte { return n.table.IDSecret }

@@ -91,7 +91,7 @@ func TestRecoverFromOneOfThree(t *testing.T) {
 		if err := b.WriteMetadata(t.Context(), "deployment", 0, []byte("v1")); err != nil {
 			t.Fatal(err)
 		}
-		want := m.putAll("acknowledged", 3)
+		want, original := m.putAll("acknowledged", 3), a.HistoryID()
 		// The followers have logged the last write, but do not know that it is committed.
 		b.halt()
 		c.halt()
@@ -128,6 +128,9 @@ func TestRecoverFromOneOfThree(t *testing.T) {
 		}
 		want = append(want, m.putAll("afterwards", 1)...)
 		m.eventually("three replicas", time.Minute, func() error { return m.allHold(want, "a", "b", "c") })
+		if id := c.HistoryID(); original != c.ClusterID() || id == original || len(id) != len(original) || id != a.HistoryID() {
+			t.Errorf("history ID %s before the recovery, and %s and %s after it; want a new one on both nodes", original, id, a.HistoryID())
+		}
 		if entries, _ := c.Metadata(); string(entries["deployment"].Body) != "v1" || c.Overview(t.Context()).Epoch != 1 {
 			t.Errorf("c has metadata %v in epoch %d", entries, c.Overview(t.Context()).Epoch)
 		}

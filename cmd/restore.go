@@ -186,12 +186,12 @@ func resolveForCluster(ctx context.Context, client *AdminClient, from *archive.A
 		if err := client.Call(ctx, http.MethodGet, "/node", &status); err != nil {
 			return nil, err
 		}
-		own, err := from.List(ctx, status.ClusterID)
+		own, err := from.List(ctx, status.HistoryID)
 		if err != nil {
 			return nil, err
 		}
 		if len(own.Backups) > 0 {
-			s.Cluster = status.ClusterID
+			s.Cluster = status.HistoryID
 		}
 	}
 	return from.Resolve(ctx, s)

@@ -23,7 +23,7 @@ func (a *API) Status(ctx context.Context) admin.NodeStatus {
 	}
 	s := a.Cluster.Status()
 	v.Name = s.Name
-	v.ClusterID = s.ClusterID
+	v.ClusterID, v.HistoryID = s.ClusterID, a.Cluster.HistoryID()
 	v.Start = s.StartNumber
 	v.Draining = a.Cluster.Draining()
 	v.SelfDrainReason = a.Health.SelfDrainReason()

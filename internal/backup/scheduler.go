@@ -86,7 +86,7 @@ func (s *scheduler) step(ctx context.Context) error {
 		return err
 	}
 	s.log.Info("backup complete", "id", b.ID, "reason", reason, "objects", b.Objects, "bytes", b.Bytes, "took", b.Finished.Sub(b.Started))
-	if err := s.archive.Prune(ctx, s.node.ClusterID(), time.Now(), s.cfg.Retention); err != nil && ctx.Err() == nil {
+	if err := s.archive.Prune(ctx, s.node.HistoryID(), time.Now(), s.cfg.Retention); err != nil && ctx.Err() == nil {
 		s.pruneFailures.Add(1)
 		s.log.Warn("could not delete expired backups; the next backup retries", "error", err)
 	}
@@ -94,7 +94,7 @@ func (s *scheduler) step(ctx context.Context) error {
 }
 
 func (s *scheduler) readNewest(ctx context.Context) error {
-	newest, err := s.archive.NewestScheduled(ctx, s.node.ClusterID())
+	newest, err := s.archive.NewestScheduled(ctx, s.node.HistoryID())
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (s *scheduler) due(ctx context.Context) (reason string, err error) {
 	case s.cfg.RPO <= 0:
 		return "", nil
 	}
-	positions, err := s.archive.Positions(ctx, s.node.ClusterID())
+	positions, err := s.archive.Positions(ctx, s.node.HistoryID())
 	for shard, snapshot := range s.newest.Shards {
 		if p := positions.Newest(shard); p.Generation != snapshot.Generation && p.Time.After(s.newest.Finished) {
 			return "gap", nil

@@ -153,7 +153,7 @@ func (s *shipper) round(ctx context.Context) (err error) {
 		return err
 	}
 	positions := slices.SortedFunc(maps.Values(s.positions), func(a, b archive.Position) int { return a.Shard - b.Shard })
-	if putErr := s.archive.PutPositions(ctx, s.node.ClusterID(), s.node.Name(), positions); putErr != nil {
+	if putErr := s.archive.PutPositions(ctx, s.node.HistoryID(), s.node.Name(), positions); putErr != nil {
 		return putErr
 	}
 	return err
@@ -162,7 +162,7 @@ func (s *shipper) round(ctx context.Context) (err error) {
 // readPositions reads the positions of all nodes. The first call adopts those that this node recorded
 // before its restart, because they may be the only record of a shard's generation.
 func (s *shipper) readPositions(ctx context.Context) (archive.NodePositions, error) {
-	all, err := s.archive.Positions(ctx, s.node.ClusterID())
+	all, err := s.archive.Positions(ctx, s.node.HistoryID())
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +181,7 @@ func (s *shipper) shipSeed(ctx context.Context, now time.Time, seed cluster.Seed
 	if epoch == 0 || epoch == s.seedEpoch && seed.Metadata.Revision == s.seed {
 		return nil
 	}
-	if err := s.archive.PutSeed(ctx, s.node.ClusterID(), now, seed); err != nil {
+	if err := s.archive.PutSeed(ctx, s.node.HistoryID(), now, seed); err != nil {
 		return err
 	}
 	s.seedEpoch, s.seed = epoch, seed.Metadata.Revision
@@ -243,7 +243,7 @@ func (s *shipper) shipEntries(ctx context.Context, shard int) (continued bool, e
 }
 
 func (s *shipper) logOf(shard int, generation string) archive.Log {
-	return archive.Log{Cluster: s.node.ClusterID(), Shard: shard, Generation: generation}
+	return archive.Log{Cluster: s.node.HistoryID(), Shard: shard, Generation: generation}
 }
 
 // attach continues the shard's newest generation if that ends with an entry in the buffer. Otherwise it
@@ -274,7 +274,7 @@ func (s *shipper) attach(ctx context.Context, shard int, recorded func() (archiv
 		if now.Sub(l.since) < predecessorWait {
 			return errWaiting
 		}
-		if err := s.archive.PutGap(ctx, archive.Gap{Position: previous, Cluster: s.node.ClusterID(), Detected: now}); err != nil {
+		if err := s.archive.PutGap(ctx, archive.Gap{Position: previous, Cluster: s.node.HistoryID(), Detected: now}); err != nil {
 			return err
 		}
 	}

@@ -52,7 +52,7 @@ func (s *Service) Cluster(ctx context.Context) (archive.ClusterInfo, error) {
 	if err != nil {
 		return archive.ClusterInfo{}, unavailable(err)
 	}
-	return archive.ClusterInfo{ID: s.node.ClusterID(), Shards: s.node.Shards(), Seed: seed}, nil
+	return archive.ClusterInfo{ID: s.node.HistoryID(), Shards: s.node.Shards(), Seed: seed}, nil
 }
 
 // ServeShard responds with the snapshot stream of a shard, which it gets from the shard's owner.
@@ -114,8 +114,8 @@ func (s *Service) open(ctx context.Context, req shardRequest) (io.ReadCloser, st
 // openLocal takes a snapshot and then proves the ownership, so the snapshot has every write that was
 // acknowledged before the call. The snapshot is released when the stream is closed or ctx is done.
 func (s *Service) openLocal(ctx context.Context, req shardRequest) (_ io.ReadCloser, generation string, err error) {
-	if req.cluster != s.node.ClusterID() {
-		return nil, "", fmt.Errorf("the node belongs to cluster %s, not to %q", s.node.ClusterID(), req.cluster)
+	if req.cluster != s.node.HistoryID() {
+		return nil, "", fmt.Errorf("the node belongs to cluster %s, not to %q", s.node.HistoryID(), req.cluster)
 	}
 	epoch, err := s.node.Ownership(placement.ShardID(req.shard))
 	if err == nil && req.generation && s.shipper != nil {

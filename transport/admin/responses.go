@@ -10,6 +10,7 @@ import (
 type NodeStatus struct {
 	Name            string          `json:"name"` // empty until the data directory is open
 	ClusterID       string          `json:"cluster_id"`
+	HistoryID       string          `json:"history_id"` // names the cluster's backups; changes with each recovery
 	Version         string          `json:"version"`
 	Start           uint64          `json:"start"` // number of times that the node has started
 	Ready           string          `json:"ready"` // "ok", or the reason for the failure
