@@ -9,8 +9,11 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/transport/admission"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
@@ -119,7 +122,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = s.proxies.withClientIP(r)
 	from := requestmeta.ClientIP(r.Context())
 	if s.cfg.Admission != nil {
-		slot, err := s.cfg.Admission.Acquire(r.Context(), from)
+		acquire := (*admission.Queue).Acquire
+		if websocket.IsWebSocketUpgrade(r) {
+			acquire = (*admission.Queue).AcquirePatiently
+		}
+		slot, err := acquire(s.cfg.Admission, r.Context(), from)
 		if err != nil {
 			c.shed(r, from)
 			s.cfg.Events.RequestDone("", c.Status, c.problem, 0)

@@ -225,6 +225,39 @@ func TestManyConnectionsAreNotShed(t *testing.T) {
 	})
 }
 
+// A burst that takes seconds to drain is shed, unless its requests are patient.
+func TestPatientBurstIsAbsorbed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		burst := func(size int, acquire func(context.Context, netip.Addr) (Slot, error)) int64 {
+			var shed atomic.Int64
+			for range size {
+				n.requests.Go(func() {
+					slot, err := acquire(t.Context(), heavy)
+					if err != nil {
+						shed.Add(1)
+						return
+					}
+					n.compute(cost)
+					slot.Release()
+				})
+			}
+			n.requests.Wait()
+			return shed.Load()
+		}
+		if shed := burst(2*capacity, n.Clients.AcquirePatiently); shed > 0 {
+			t.Errorf("%d patient requests were shed", shed)
+		}
+		if burst(2*capacity, n.Clients.Acquire) == 0 {
+			t.Error("no other request was shed")
+		}
+		began := time.Now()
+		if shed := burst(10*capacity, n.Clients.AcquirePatiently); shed == 0 || time.Since(began) > MaxRejectionDelay+MaxDelay {
+			t.Errorf("%d requests of a huge burst were shed within %v", shed, time.Since(began))
+		}
+	})
+}
+
 func TestLongPollsAreNotShed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)

@@ -3,7 +3,9 @@ package admission
 import (
 	"container/list"
 	"context"
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"time"
 
@@ -114,6 +116,37 @@ func newQueue(c *Controller) *Queue {
 // the node is overloaded, and actor.ErrCallerLeft if ctx is done. On success, the caller must release
 // the slot once.
 func (q *Queue) Acquire(ctx context.Context, from netip.Addr) (Slot, error) {
+	slot, err := q.acquire(ctx, from)
+	return slot, q.count(err)
+}
+
+// AcquirePatiently is like Acquire, but keeps trying for up to MaxRejectionDelay. It is for WebSocket
+// handshakes. They come in bursts that end, and a rejected client needs a new connection and backs off
+// for longer than the burst lasts.
+func (q *Queue) AcquirePatiently(ctx context.Context, from netip.Addr) (Slot, error) {
+	for deadline := time.Now().Add(MaxRejectionDelay); ; {
+		slot, err := q.acquire(ctx, from)
+		pause := TargetDelay + rand.N(2*TargetDelay)
+		if !errors.Is(err, ErrShed) || time.Until(deadline) < pause {
+			return slot, q.count(err)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return Slot{}, actor.ErrCallerLeft
+		}
+	}
+}
+
+// count reports a rejection to the metrics, and returns err.
+func (q *Queue) count(err error) error {
+	if errors.Is(err, ErrShed) {
+		q.c.cfg.Events.Shed()
+	}
+	return err
+}
+
+func (q *Queue) acquire(ctx context.Context, from netip.Addr) (Slot, error) {
 	slot, w := q.enqueue(from)
 	if w != nil {
 		select {
@@ -126,7 +159,6 @@ func (q *Queue) Acquire(ctx context.Context, from netip.Addr) (Slot, error) {
 		slot = w.slot
 	}
 	if slot.q == nil {
-		q.c.cfg.Events.Shed()
 		return Slot{}, ErrShed
 	}
 	return slot, nil
@@ -165,7 +197,8 @@ func (q *Queue) enqueue(from netip.Addr) (Slot, *waiter) {
 
 // fullLocked reports whether an overloaded queue has no room for a request from the address.
 func (q *Queue) fullLocked(from netip.Addr) bool {
-	if q.waiting == 0 || float64(q.waiting) < q.load.drains(TargetDelay) {
+	// A queue that has just formed has no drain rate yet, but one set of slots can empty it.
+	if q.waiting < q.c.limit || float64(q.waiting) < q.load.drains(TargetDelay) {
 		return false
 	}
 	own := 1
