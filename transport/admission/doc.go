@@ -26,7 +26,7 @@
 // except from addresses that have less than their share of the queue. Estimating the delay from the
 // drain rate follows PIE (RFC 8033).
 //
-// A rejected request has had no effect.
+// A rejected request has had no effect. WebSocket handshakes use [Queue.AcquirePatiently].
 //
 // # Pacing of rejections
 //
