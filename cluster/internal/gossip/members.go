@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -168,13 +170,21 @@ func splitPort(address string) (host string, port int, err error) {
 	return host, port, err
 }
 
-// join exchanges state with the given addresses. It succeeds if at least one responds.
-func (m *MemberTracker) join(addresses []string) (int, error) {
-	n, err := m.list.Join(addresses)
-	if n > 0 {
-		return n, nil
+// join exchanges state with the given addresses. It succeeds if at least one responds. memberlist
+// cannot cancel an exchange, and waits 10 s for an unreachable address, so ctx is checked between them.
+func (m *MemberTracker) join(ctx context.Context, addresses []string) (reached int, _ error) {
+	var errs []error
+	for _, address := range addresses {
+		if ctx.Err() != nil {
+			return 0, ctx.Err()
+		}
+		n, err := m.list.Join([]string{address})
+		reached, errs = reached+n, append(errs, err)
 	}
-	return 0, err
+	if reached > 0 {
+		return reached, nil
+	}
+	return 0, errors.Join(errs...)
 }
 
 // SetCluster announces this node's cluster and waits briefly for the update to spread.

@@ -85,7 +85,7 @@ func TestJoinFailureAndRestart(t *testing.T) {
 		key := bytes.Repeat([]byte{1}, 32)
 		a, b, c := startMember(t, n, "a", 1, oneCluster, key), startMember(t, n, "b", 1, oneCluster, key), startMember(t, n, "c", 1, oneCluster, key)
 		for _, g := range []*testMember{b, c} {
-			if _, err := g.join([]string{a.end.Address.String()}); err != nil {
+			if _, err := g.join(t.Context(), []string{a.end.Address.String()}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -110,7 +110,7 @@ func TestJoinFailureAndRestart(t *testing.T) {
 		}
 
 		again := startMember(t, n, "b", 2, oneCluster, key) // at another address
-		if _, err := again.join([]string{c.end.Address.String()}); err != nil {
+		if _, err := again.join(t.Context(), []string{c.end.Address.String()}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
@@ -125,10 +125,10 @@ func TestMembersOfTwoClustersDoNotMix(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
 		a, x, newcomer := startMember(t, n, "a", 1, oneCluster, nil), startMember(t, n, "x", 1, anotherCluster, nil), startMember(t, n, "n", 1, "", nil)
-		if _, err := x.join([]string{a.end.Address.String()}); err == nil {
+		if _, err := x.join(t.Context(), []string{a.end.Address.String()}); err == nil {
 			t.Error("join of another cluster = nil, want an error")
 		}
-		if _, err := newcomer.join([]string{a.end.Address.String()}); err != nil {
+		if _, err := newcomer.join(t.Context(), []string{a.end.Address.String()}); err != nil {
 			t.Errorf("join of a node without a cluster = %v, want nil", err)
 		}
 		time.Sleep(5 * time.Second)
@@ -150,7 +150,7 @@ func TestWrongKeyIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
 		a, b := startMember(t, n, "a", 1, oneCluster, bytes.Repeat([]byte{1}, 32)), startMember(t, n, "b", 1, oneCluster, bytes.Repeat([]byte{2}, 32))
-		if _, err := b.join([]string{a.end.Address.String()}); err == nil {
+		if _, err := b.join(t.Context(), []string{a.end.Address.String()}); err == nil {
 			t.Error("join under another key = nil, want an error")
 		}
 		stopAll(t, a, b)
@@ -161,7 +161,7 @@ func TestNewestHintWins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
 		a, b := startMember(t, n, "a", 1, oneCluster, nil), startMember(t, n, "b", 1, oneCluster, nil)
-		if _, err := b.join([]string{a.end.Address.String()}); err != nil {
+		if _, err := b.join(t.Context(), []string{a.end.Address.String()}); err != nil {
 			t.Fatal(err)
 		}
 		a.hints.Announce(OwnerHint{Shard: 7, Node: "a", Ownership: 12})
@@ -243,6 +243,20 @@ func TestJoinRetriesUntilDNSResolves(t *testing.T) {
 		}
 		cancel()
 		wg.Wait()
+		stopAll(t, a, b)
+	})
+}
+
+// A stopping node must not wait for each join address in turn.
+func TestJoinStopsWhenCanceled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := memnet.NewGossip()
+		a, b := startMember(t, n, "a", 1, oneCluster, nil), startMember(t, n, "b", 1, oneCluster, nil)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if reached, err := b.join(ctx, []string{a.end.Address.String()}); reached != 0 || err == nil {
+			t.Errorf("join after cancellation = %d, %v, want an error", reached, err)
+		}
 		stopAll(t, a, b)
 	})
 }

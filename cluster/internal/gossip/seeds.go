@@ -54,6 +54,13 @@ func (s *SeedDiscovery) LastError() string {
 const decryptErrorText = "no installed keys could decrypt the message"
 
 func formatJoinError(err error) string {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		var texts []string
+		for _, err := range joined.Unwrap() {
+			texts = append(texts, formatJoinError(err))
+		}
+		return strings.Join(texts, "; ")
+	}
 	all := []error{err}
 	if several, ok := errors.AsType[interface {
 		error
@@ -124,7 +131,7 @@ func (s *SeedDiscovery) joinOnce(ctx context.Context, m *MemberTracker) (reached
 	if len(addresses) == 0 {
 		return 0, err
 	}
-	return m.join(addresses)
+	return m.join(ctx, addresses)
 }
 
 // resolve returns all addresses of a target. A target without a port is first looked up as an SRV
