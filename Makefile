@@ -86,6 +86,17 @@ fuzz: ## run each fuzz target for FUZZTIME
 examples: ## vet and test the example module in deploy/examples
 	cd deploy/examples/quiz && $(GO) vet ./... && $(GO) test ./...
 
+BROWSER_TESTS ?= *.test.js
+
+.PHONY: browser
+browser: build browser-tools ## run the browser tests on real nodes, with screenshots in bin/screenshots (needs npm; installs Chromium)
+	cd cmd/holdfast/browser && node --test --test-concurrency=1 --test-reporter=spec $(BROWSER_TESTS)
+
+.PHONY: browser-tools
+browser-tools:
+	test -n "$$CHROMIUM" || .ci/need chromium
+	cd cmd/holdfast/browser && npm ci --no-audit --no-fund
+
 .PHONY: external-module
 external-module: ## test a generated module that depends on the last commit by version
 	$(GO) test -count=1 -timeout=20m -run=TestExternalModule ./cmd/holdfast -external-module -v
