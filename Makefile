@@ -144,6 +144,10 @@ endif
 sim-efficiency: ## count the simulation runs needed to detect BUGS, with and without coverage guidance
 	$(SIM) -test.run='TestExplorerEfficiency/($(BUGS))' -efficiency-runs=$(RUNS)
 
+.PHONY: sim-detection
+sim-detection: ## measure the share of ten simulation runs that detect each injected bug
+	$(SIM) -test.run='TestDetectionRates' -bug-seeds=10
+
 .PHONY: scale
 scale: ## simulate zone loss and resizing with NODES, SHARDS and OBJECTS
 	$(SIM) -test.run='TestLargeCluster$$' -nodes=$(NODES) -shards=$(SHARDS) -objects=$(OBJECTS)

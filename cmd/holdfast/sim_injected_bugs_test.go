@@ -78,7 +78,7 @@ func bugCases() []bugCase {
 	return []bugCase{
 		{"an ownership begins before its Open entry is applied", clusterBug(clusterfault.OwnBeforeOpen), "owner isolated", 1},
 		{"acknowledged before the commit", injectedBugs{commit: ackBeforeCommit}, "", 1},
-		{"lease measured from the response", clusterBug(clusterfault.LeaseFromResponse), "delayed responses", 6},
+		{"lease measured from the response", clusterBug(clusterfault.LeaseFromResponse), "delayed responses", 1},
 		{"a replica votes right after its start", clusterBug(clusterfault.VoteAfterRestart), "voter restart", 3},
 		{"an empty replica votes", clusterBug(clusterfault.VoteEmpty), "voter wiped", 1},
 		{"no fence", clusterBug(clusterfault.NoFence), "rejected proposals", 1},
@@ -142,6 +142,29 @@ func TestClusterCatchesBugs(t *testing.T) {
 				}
 			}
 			t.Errorf("the checkers found nothing in %d seeds, want an error", most)
+		})
+	}
+}
+
+var bugSeeds = flag.Uint64("bug-seeds", 0, "run each injected bug with this many seeds in TestDetectionRates")
+
+// A seed fixes the faults but not the scheduling of goroutines, so detection is a matter of chance.
+// TestClusterCatchesBugs is reliable only while each scenario exposes its bug in a large share of
+// the runs. Measure the shares after changing a scenario or the timing of the cluster.
+func TestDetectionRates(t *testing.T) {
+	if *bugSeeds == 0 {
+		t.Skip("needs -bug-seeds")
+	}
+	for _, bug := range bugCases() {
+		t.Run(bug.name, func(t *testing.T) {
+			bug.bugs.requireBuildTag(t)
+			var caught []uint64
+			for seed := range *bugSeeds {
+				if bug.run(t, seed+1) != nil {
+					caught = append(caught, seed+1)
+				}
+			}
+			fmt.Printf("%s: caught in %d of %d runs, seeds %v\n", bug.name, len(caught), *bugSeeds, caught)
 		})
 	}
 }

@@ -165,14 +165,18 @@ func (p *simDriver) delayedResponses() error {
 			return err
 		}
 		p.logf("%s owns %s", loc.owner, loc.object)
-		end := p.degradeLinks("has inbound latency", loc.owner, unchanged, func(w *clustertest.LinkConfig) { w.Delay = late })
-		time.Sleep(p.between(time.Second, 1500*time.Millisecond))
+		// The latency rises in two steps. A single step would leave a gap between two responses that
+		// exceeds the heartbeat timeout, and the owner would step down before it is isolated.
+		end := p.degradeLinks("has inbound latency", loc.owner, unchanged, func(w *clustertest.LinkConfig) { w.Delay = late / 2 })
+		time.Sleep(late)
+		p.setLinks(loc.owner, unchanged, func(w *clustertest.LinkConfig) { w.Delay = late })
+		time.Sleep(p.between(600*time.Millisecond, time.Second))
 		p.setLinks(loc.owner, cutOff, unchanged)
 		time.Sleep(late - time.Millisecond)
 		p.setLinks(loc.owner, cutOff, cutOff)
 		// Wait for the successor, or the writes would be forwarded to the old owner and hang. A lease
 		// that counts from the last response lasts for at least another 350 ms.
-		time.Sleep(p.between(100*time.Millisecond, 250*time.Millisecond))
+		time.Sleep(p.between(100*time.Millisecond, 200*time.Millisecond))
 		p.logf("%s is cut off; writes go to the others", loc.owner)
 		p.load.setGateways(loc.others...)
 		time.Sleep(p.between(time.Second, 1200*time.Millisecond))
