@@ -24,7 +24,7 @@ func TestBufferReturnsUnbrokenSequences(t *testing.T) {
 	found := 0
 	for range 3000 {
 		shard := random.IntN(len(last))
-		appendTo(b, shard, last[shard], last[shard]+1, random.IntN(20<<10))
+		appendTo(b, shard, last[shard], last[shard]+1, 64+random.IntN(20<<10))
 		last[shard]++
 		from := last[shard] - min(last[shard], random.Uint64N(60))
 		if random.IntN(50) == 0 {

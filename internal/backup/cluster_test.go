@@ -251,6 +251,83 @@ func TestOutage(t *testing.T) {
 	})
 }
 
+// Changes of the metadata during an outage keep their times, even if the coordinator fails meanwhile.
+func TestMetadataChangesDuringOutage(t *testing.T) {
+	inBubble(t, func(t *testing.T, location string) {
+		c := startCluster(t, "abc", 1, continuously(location))
+		defer c.Close()
+		time.Sleep(2 * rpo)
+		if err := os.Rename(location, location+".away"); err != nil {
+			t.Fatal(err)
+		}
+		versions := map[string]time.Time{"": time.Now()}
+		for _, version := range []string{"v1", "v2"} {
+			time.Sleep(time.Second)
+			metadata, _ := c.Any().Metadata()
+			if err := c.Any().PutMetadata(t.Context(), "project/shop", metadata["project/shop"].Revision, []byte(version)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+			versions[version] = time.Now()
+		}
+		c.Node(c.OwnerOf(0)).Kill()
+		time.Sleep(rpo)
+		if err := os.Rename(location+".away", location); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(rpo)
+		c.Close()
+		for want, at := range versions {
+			r := startCluster(t, "z", 1, restoring(holdfast.RestoreConfig{Location: location, At: at}))
+			if metadata, _ := r.Any().Metadata(); string(metadata["project/shop"].Body) != want {
+				t.Errorf("at %v the metadata is %q, want %q", at, metadata["project/shop"].Body, want)
+			}
+			r.Close()
+		}
+	})
+}
+
+// After a recovery from quorum loss, backups continue under a new ID, and the earlier ones stay intact.
+func TestBackupAcrossRecovery(t *testing.T) {
+	inBubble(t, func(t *testing.T, location string) {
+		var survivor cluster.Config
+		c := startCluster(t, "abc", 2, func(cfg *holdfast.Config) {
+			if continuously(location)(cfg); cfg.Name == "a" {
+				survivor = cluster.Config{Dir: cfg.Dir, FS: cfg.Platform.FS, Control: cfg.Platform.Control, Log: cfg.Log}
+			}
+		})
+		defer c.Close()
+		time.Sleep(2 * rpo)
+		before, oldID := c.writeAll(), c.Any().ClusterID()
+		time.Sleep(rpo)
+		c.Node("b").PowerOff()
+		c.Node("c").PowerOff()
+		c.Node("a").Stop()
+		recovery, err := cluster.PlanRecovery(survivor, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(recovery.Apply(), recovery.Close()); err != nil {
+			t.Fatal(err)
+		}
+		c.Node("a").Start()
+		time.Sleep(2 * rpo)
+		after := c.writeAll() // only in the log
+		time.Sleep(rpo)
+		c.Node("a").PowerOff()
+		backups := list(t, location).Backups
+		newID := backups[len(backups)-1].Cluster
+		if newID == oldID {
+			t.Fatalf("the archive has the backups %+v, want one under a new ID", backups)
+		}
+		for id, want := range map[string][objects]int{oldID: before, newID: after} {
+			if got := restored(t, holdfast.RestoreConfig{Location: location, Cluster: id}); got != want {
+				t.Errorf("in the backup of %s the journals have %v, want %v", id, got, want)
+			}
+		}
+	})
+}
+
 // A cluster whose disks were rolled back reuses log indexes. Its entries must not continue the old log.
 func TestRolledBackClusterStartsNewGeneration(t *testing.T) {
 	inBubble(t, func(t *testing.T, location string) {

@@ -113,6 +113,7 @@ func (s *Service) Start() {
 		s.shipper.node, s.shipper.shards = s.node, make([]shardLog, s.node.Shards())
 		s.shipper.publish(time.Now(), true)
 		s.running.Go(func() { s.shipper.run(s.ctx) })
+		s.running.Go(func() { s.shipper.history.watch(s.ctx, s.node, s.shipper.notify) })
 	}
 }
 

@@ -48,11 +48,14 @@ type shipper struct {
 	interval time.Duration
 	wake     chan struct{} // capacity 1
 
+	history seedHistory
+
 	// Owned by the current round. Each element of shards is used by one of its goroutines.
 	shards    []shardLog
 	positions map[int]archive.Position // this node's, by shard; nil until read from the archive
 	seedEpoch uint64                   // ownership epoch of coordinatorShard in which the last seed was stored
 	seed      uint64                   // metadata revision of that seed
+	seedsTime time.Time                // changes of the metadata up to this time are in the archive
 	failing   bool
 
 	failures, gaps atomic.Uint64
@@ -82,7 +85,6 @@ func (s *shipper) run(ctx context.Context) {
 	timer := time.NewTimer(s.interval)
 	defer timer.Stop()
 	for {
-		_, metadataChanged := s.node.Metadata()
 		began, pause := time.Now(), s.interval
 		err := s.round(ctx)
 		if ctx.Err() != nil {
@@ -99,7 +101,6 @@ func (s *shipper) run(ctx context.Context) {
 		select {
 		case <-timer.C:
 		case <-wake:
-		case <-metadataChanged:
 		case <-ctx.Done():
 			return
 		}
@@ -176,9 +177,20 @@ func (s *shipper) readPositions(ctx context.Context) (archive.NodePositions, err
 	return all, nil
 }
 
+// shipSeed stores the changes of the metadata if this node owns coordinatorShard. seed is from before now.
 func (s *shipper) shipSeed(ctx context.Context, now time.Time, seed cluster.Seed) error {
 	epoch := s.shards[coordinatorShard].epoch
-	if epoch == 0 || epoch == s.seedEpoch && seed.Metadata.Revision == s.seed {
+	if epoch == 0 {
+		return nil
+	}
+	for _, change := range s.history.after(s.seedsTime) {
+		if err := s.archive.PutSeed(ctx, s.node.HistoryID(), change.at, change.Seed); err != nil {
+			return err
+		}
+		s.seedsTime, s.seed = change.at, change.Metadata.Revision
+	}
+	// The history lacks the seed with which the node started, and a change that watch has yet to see.
+	if epoch == s.seedEpoch && seed.Metadata.Revision <= s.seed {
 		return nil
 	}
 	if err := s.archive.PutSeed(ctx, s.node.HistoryID(), now, seed); err != nil {
@@ -255,6 +267,9 @@ func (s *shipper) attach(ctx context.Context, shard int, recorded func() (archiv
 		return err
 	}
 	previous, end, found := all.Newest(shard), archive.Mark{}, false
+	if shard == coordinatorShard && previous.Time.After(s.seedsTime) {
+		s.seedsTime = previous.Time // a position of this shard follows the seeds
+	}
 	if previous.Generation != "" {
 		if end, found, err = s.archive.End(ctx, s.logOf(shard, previous.Generation), s.buffer.tail(shard).start.Index); err != nil {
 			return err

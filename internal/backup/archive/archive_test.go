@@ -292,6 +292,15 @@ func TestErrorsDoNotQuoteSecrets(t *testing.T) {
 	}
 }
 
+// A segment of empty batches would take 24 times its size in memory.
+func TestSegmentOfTinyBatchesIsMalformed(t *testing.T) {
+	for _, err := range Entries(AppendEntry(nil, Mark{2, 3}, make([][]byte, 1000))) {
+		if !errors.Is(err, errSegment) {
+			t.Errorf("Entries yields the error %v, want %v", err, errSegment)
+		}
+	}
+}
+
 func FuzzSegment(f *testing.F) {
 	f.Add(AppendEntry(nil, Mark{2, 3}, write([]byte("v"))), "0000000000000002-0000000000000001-0000000000000003-0123456789abcdef.zst")
 	f.Add(binary.AppendUvarint([]byte{2, 6}, math.MaxUint64), "-.zst")

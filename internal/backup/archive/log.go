@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/cluster"
 )
@@ -70,7 +71,7 @@ func Entries(data []byte) iter.Seq2[Entry, error] {
 func decodeEntry(data []byte) (e Entry, ok bool) {
 	r := record.NewReader(data)
 	e.Index, e.Time = r.Uvarint(), r.Varint()
-	for range r.Count(1) {
+	for range r.Count(len(actor.ID{})) { // a batch names its object
 		e.Batches = append(e.Batches, r.Bytes(record.MaxBlobBytes))
 	}
 	e.Rest = r.Rest(len(data))
