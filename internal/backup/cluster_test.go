@@ -118,9 +118,14 @@ func TestIsolatedOwnerServesNoSnapshot(t *testing.T) {
 		c := startCluster(t, "abc", 1, func(*holdfast.Config) {})
 		defer c.Close()
 		owner, id := c.Node(c.OwnerOf(0)), c.Any().ClusterID()
+		node := owner.Internals().Cluster
+		epoch, _ := node.Ownership(0)
 		c.Partition(owner.Name())
-		for leaseEnded := false; !leaseEnded; time.Sleep(time.Millisecond) {
-			leaseEnded = c.OwnerOf(0) != owner.Name()
+		for node.Confirm(0, epoch) == nil {
+			time.Sleep(time.Millisecond)
+		}
+		if _, err := node.Ownership(0); err != nil {
+			t.Fatalf("the owner stepped down as soon as its lease ended: %v", err)
 		}
 		if _, err := c.try(http.MethodPost, owner.AdminURL()+backup.ShardPath+"0?cluster="+id, nil); err == nil {
 			t.Error("an owner without a lease or a quorum served a snapshot")
