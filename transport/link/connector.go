@@ -92,7 +92,7 @@ func New(key *Credentials, dial func(ctx context.Context, address string) (net.C
 
 // Watch reloads key from its files until Close. The key passed to New is watched automatically.
 func (l *Connector) Watch(key *Credentials) {
-	if key != nil && key.files != (CredentialFiles{}) {
+	if key != nil && key.source != nil {
 		l.wg.Go(func() { newReloader(key, l.log).run(l.stop) })
 	}
 }

@@ -6,14 +6,12 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
 	"strings"
 	"time"
-)
 
-const maxFileBytes = 1 << 20
+	"github.com/holdfast-dev/holdfast/transport/reload"
+)
 
 // CredentialFiles locates a node's peer credentials: either a cluster key, or PEM certificates and a key.
 type CredentialFiles struct {
@@ -29,64 +27,30 @@ type CredentialFiles struct {
 // fails if peers would reject the certificate. The certificate must match its key, chain to a CA,
 // name files.Host, allow both server and client use, and be valid now.
 func LoadCredentials(files CredentialFiles) (*Credentials, error) {
-	credentials, err := files.read().parse(files.Host)
+	k := &Credentials{files: files}
+	var err error
+	k.source, err = reload.Load("peer credentials", func(contents []string) (*keyMaterial, error) {
+		credentials, err := credentialContents{contents[0], contents[1], contents[2], contents[3]}.parse(files.Host)
+		if err != nil {
+			return nil, err
+		}
+		return credentials, k.install(credentials)
+	}, files.ClusterKey, files.Certificate, files.Key, files.Authorities)
 	if err != nil {
 		return nil, err
 	}
-	k := &Credentials{files: files}
-	k.current.Store(credentials)
 	return k, nil
 }
 
-// credentialSnapshot holds the contents of the credential files. It can be compared with ==.
-type credentialSnapshot struct {
-	clusterKey                    string
-	certificate, key, authorities string
-	unreadable                    string // the read error, if any
-}
-
-func (f CredentialFiles) read() (c credentialSnapshot) {
-	for _, part := range []struct {
-		path string
-		text *string
-	}{{f.ClusterKey, &c.clusterKey}, {f.Certificate, &c.certificate}, {f.Key, &c.key}, {f.Authorities, &c.authorities}} {
-		if part.path == "" {
-			continue
-		}
-		var err error
-		if *part.text, err = readFile(part.path); err != nil {
-			return credentialSnapshot{unreadable: err.Error()}
-		}
-	}
-	return c
-}
-
-func readFile(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
-	if err = errors.Join(err, f.Close()); err != nil {
-		return "", err
-	}
-	if len(text) > maxFileBytes {
-		return "", fmt.Errorf("%s has more than %d bytes", path, maxFileBytes)
-	}
-	return string(text), nil
+// credentialContents holds the contents of the credential files.
+type credentialContents struct {
+	clusterKey, certificate, key, authorities string
 }
 
 // parse validates the content and builds the TLS configurations.
-func (c credentialSnapshot) parse(host string) (*keyMaterial, error) {
-	if c.unreadable != "" {
-		return nil, fmt.Errorf("transport: load peer credentials: %s", c.unreadable)
-	}
+func (c credentialContents) parse(host string) (*keyMaterial, error) {
 	if c.certificate == "" && c.key == "" && c.authorities == "" {
-		credentials, err := deriveKeyMaterial([]byte(c.clusterKey))
-		if err == nil {
-			credentials.content = c
-		}
-		return credentials, err
+		return deriveKeyMaterial([]byte(c.clusterKey))
 	}
 	certificate, err := tls.X509KeyPair([]byte(c.certificate), []byte(c.key))
 	if err != nil {
@@ -99,9 +63,7 @@ func (c credentialSnapshot) parse(host string) (*keyMaterial, error) {
 	if err := verifyOwn(certificate, pool, host); err != nil {
 		return nil, fmt.Errorf("transport: peers would not accept the certificate: %w", err)
 	}
-	credentials := newKeyMaterial(certificate, pool, host)
-	credentials.content = c
-	return credentials, nil
+	return newKeyMaterial(certificate, pool, host), nil
 }
 
 // parseAuthorities parses CA certificates. Unlike AppendCertsFromPEM, it rejects a truncated block.
@@ -153,20 +115,10 @@ func verifyOwn(certificate tls.Certificate, pool *x509.CertPool, host string) er
 	return nil
 }
 
-const pollInterval = 2 * time.Second
-
-// credentialReloader polls credential files for changes.
-//
-// It compares contents, because timestamps and inodes miss some kinds of replacement, such as the
-// symlink swap of a Kubernetes volume. New content must be seen twice in a row, in case the first
-// poll caught a partial update.
+// credentialReloader polls credential files for changes, and finishes each step of a key rotation.
 type credentialReloader struct {
 	credentials *Credentials
 	log         *slog.Logger
-
-	// Owned by run.
-	seen   credentialSnapshot // the content read by the previous poll
-	logged credentialSnapshot // invalid content that has been logged
 
 	rotating bool // new cluster keys are in use, but the reload has not been logged yet
 }
@@ -176,47 +128,25 @@ func newReloader(key *Credentials, log *slog.Logger) *credentialReloader {
 }
 
 func (r *credentialReloader) run(stop <-chan struct{}) {
-	ticker := time.NewTicker(pollInterval)
+	poll := r.credentials.source.Poller()
+	ticker := time.NewTicker(reload.Interval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			r.poll()
 		case <-stop:
 			return
 		}
+		switch reloaded, err := poll(); {
+		case err != nil:
+			r.reportFailure(err)
+		case reloaded && r.credentials.files.ClusterKey != "":
+			r.rotating = true
+		case reloaded:
+			r.log.Info("peer certificate reloaded", "file", r.credentials.files.Certificate, "expires", r.credentials.Expires())
+		}
+		r.finishRotation()
 	}
-}
-
-func (r *credentialReloader) poll() {
-	defer r.finishRotation()
-	content := r.credentials.files.read()
-	settled := content == r.seen
-	r.seen = content
-	if content == r.credentials.current.Load().content {
-		r.logged = credentialSnapshot{}
-		r.credentials.reloadFailed.Store(false)
-		return
-	}
-	if !settled {
-		return
-	}
-	// Invalid content is retried, because a certificate may become valid later.
-	credentials, err := content.parse(r.credentials.files.Host)
-	if err == nil {
-		err = r.credentials.install(credentials)
-	}
-	if err != nil {
-		r.reportFailure(content, err)
-		return
-	}
-	r.logged = credentialSnapshot{}
-	r.credentials.reloadFailed.Store(false)
-	if r.credentials.files.ClusterKey != "" {
-		r.rotating = true
-		return
-	}
-	r.log.Info("peer certificate reloaded", "file", r.credentials.files.Certificate, "expires", credentials.expires)
 }
 
 // finishRotation re-encrypts stored data with the new cluster keys, and then logs the reload.
@@ -235,13 +165,7 @@ func (r *credentialReloader) finishRotation() {
 	r.log.Info("cluster keys reloaded", "file", r.credentials.files.ClusterKey, "accepted", fingerprints, "used", fingerprints[0])
 }
 
-// reportFailure records a failed reload. It does not log again until the files change.
-func (r *credentialReloader) reportFailure(content credentialSnapshot, err error) {
-	r.credentials.reloadFailed.Store(true)
-	if content == r.logged {
-		return
-	}
-	r.logged = content
+func (r *credentialReloader) reportFailure(err error) {
 	if r.credentials.files.ClusterKey != "" {
 		r.log.Error("invalid cluster key file; keeping the previous keys",
 			"error", err, "file", r.credentials.files.ClusterKey)

@@ -14,6 +14,8 @@ import (
 	"math/big"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 // MinClusterKeyBytes is the minimum length of a cluster key. Derived keys have this length too.
@@ -25,17 +27,16 @@ const certificateHost = "node.holdfast.internal"
 
 // Credentials authenticate a node to its peers.
 type Credentials struct {
-	files     CredentialFiles           // zero if the credentials never change
-	changed   func(keys [][]byte) error // optional; see OnGossipKeys
-	reencrypt func() error              // see OnRotation; may be nil
+	files     CredentialFiles            // zero if the credentials never change
+	source    *reload.Files[keyMaterial] // nil if the credentials never change
+	changed   func(keys [][]byte) error  // optional; see OnGossipKeys
+	reencrypt func() error               // see OnRotation; may be nil
 
-	current      atomic.Pointer[keyMaterial]
-	reloadFailed atomic.Bool // the files currently have invalid content
+	current atomic.Pointer[keyMaterial]
 }
 
 // keyMaterial is an immutable version of the credentials.
 type keyMaterial struct {
-	content         credentialSnapshot
 	server          *tls.Config
 	client          *tls.Config
 	gossip          [][]byte // one 32-byte key per cluster key; the first is used for encryption
@@ -200,7 +201,7 @@ func (k *Credentials) Issued() time.Time { return k.current.Load().issued }
 
 // ReloadFailed reports whether the files are invalid, so that the previous credentials remain in
 // use.
-func (k *Credentials) ReloadFailed() bool { return k.reloadFailed.Load() }
+func (k *Credentials) ReloadFailed() bool { return k.source != nil && k.source.Invalid() }
 
 // makeCertificate creates a leaf certificate, or a CA certificate if authority is nil.
 func makeCertificate(authority *x509.Certificate, key, signer ed25519.PrivateKey) (*x509.Certificate, error) {

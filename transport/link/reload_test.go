@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 // reloadingLink is a link on an in-memory network that watches its credential files.
@@ -99,7 +101,7 @@ func ping(conn net.Conn) error {
 }
 
 // reloadWait is the longest time until a change takes effect.
-const reloadWait = 2*pollInterval + time.Second
+const reloadWait = 2*reload.Interval + time.Second
 
 func TestCertificateReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -246,7 +248,7 @@ func TestInvalidFilesAreIgnored(t *testing.T) {
 		}, "tls.key"},
 		{"a file without an end", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, nil)
-			s.volume.replace(s.t, certificate, key, strings.Repeat(s.own.pem, maxFileBytes/len(s.own.pem)+1))
+			s.volume.replace(s.t, certificate, key, strings.Repeat(s.own.pem, reload.MaxFileBytes/len(s.own.pem)+1))
 		}, "more than"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -348,12 +350,12 @@ func TestPartialWriteIsIgnored(t *testing.T) {
 		certificate, key := first.issue(t, 1, nil)
 		l := newReloadingLink(t, newSecretVolume(t, certificate, key, first.pem), nil)
 		expires := l.key.Expires()
-		time.Sleep(pollInterval / 2) // write between polls
+		time.Sleep(reload.Interval / 2) // write between polls
 		bundle := first.pem + second.pem
 		newer, newerKey := first.issue(t, 2, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(48 * time.Hour) })
 		for _, part := range []string{"", bundle[:100], first.pem, bundle[:len(first.pem)+100]} {
 			l.volume.replace(t, newer, newerKey, part)
-			time.Sleep(pollInterval)
+			time.Sleep(reload.Interval)
 			if l.key.Expires() != expires || l.key.ReloadFailed() || l.log.String() != "" {
 				t.Fatalf("with %d bytes of %d: Expires() = %v, ReloadFailed() = %v, log %q, want nothing", len(part), len(bundle),
 					l.key.Expires(), l.key.ReloadFailed(), l.log.String())
