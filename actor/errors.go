@@ -39,6 +39,8 @@ var (
 	ErrNoAlarm = errors.New("actor: the class has no Alarm method")
 	// ErrTooMuchPending wraps ErrOverloaded. The object has MaxPending operations in progress.
 	ErrTooMuchPending = fmt.Errorf("%w: more than %d pending operations in one object", ErrOverloaded, MaxPending)
+	// ErrInterval rejects a ticker whose interval is below MinInterval.
+	ErrInterval = fmt.Errorf("actor: the interval of a ticker must be at least %v", MinInterval)
 	// ErrTooManyBlocks rejects a critical section nested deeper than MaxBlocks.
 	ErrTooManyBlocks = fmt.Errorf("actor: critical sections nested more than %d deep", MaxBlocks)
 	// ErrAlarmTime rejects an alarm at or before the Unix epoch.

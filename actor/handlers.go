@@ -41,6 +41,30 @@ type SocketErrorHandler interface {
 	SocketError(ctx context.Context, socket Socket, err error) error
 }
 
+// BeforeDeactivateHandler is implemented by objects that keep state in memory and want to save it
+// before a planned deactivation. BeforeDeactivate is the last event of the activation: no handler or
+// timer runs after it. It may use storage and sockets, and the next activation, on any node, reads
+// its writes. If it writes, the messages handled before it are not redelivered.
+//
+// It is limited to [DeactivateTimeout]. Calls to other objects may not finish in that time, because
+// those objects may be moving too, so write first. A returned error is logged and keeps the writes.
+// It is not called after a crash, a failover, a panic or Abort, and its writes can be lost like any
+// others if the node fails before they commit.
+type BeforeDeactivateHandler interface {
+	BeforeDeactivate(ctx context.Context, reason DeactivationReason) error
+}
+
+// DeactivationReason says why an activation is about to end.
+type DeactivationReason string
+
+// Reasons for a planned deactivation.
+const (
+	ReasonIdle     DeactivationReason = "idle"     // the object is evicted from memory
+	ReasonMove     DeactivationReason = "move"     // a drain or rebalance hands its shard to another node
+	ReasonReload   DeactivationReason = "reload"   // it restarts on this node, as in a deployment
+	ReasonShutdown DeactivationReason = "shutdown" // the node stops and no other node has taken the shard
+)
+
 // DeactivationHandler is implemented by objects that hold external resources. Deactivate is called once,
 // when the activation has ended and all its handlers have returned; cause is nil if the object was
 // idle. It cannot use storage, and the next activation may already be running. It is not called if

@@ -29,6 +29,12 @@ const (
 	DefaultAlarmTimeout   = 15 * time.Minute // for a whole alarm handler
 )
 
+// DeactivateTimeout limits [BeforeDeactivateHandler.BeforeDeactivate], including its yield points.
+const DeactivateTimeout = 2 * time.Second
+
+// MinInterval is the shortest interval of a ticker.
+const MinInterval = time.Millisecond
+
 // Default sizes of a [Class].
 const (
 	DefaultMailbox     = 1024    // queued events per object

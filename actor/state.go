@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"log/slog"
 	"net/http"
+	"time"
 )
 
 // ID identifies an object. The first 16 bytes are either random or derived from the object's name.
@@ -62,6 +63,20 @@ type State interface {
 	// event. The operation keeps the object in memory for up to 15 minutes. If MaxPending
 	// operations are already in progress, Pending returns ErrTooMuchPending.
 	Pending(ctx context.Context) (PendingOperation, error)
+
+	// AfterFunc runs f as an event once d has passed. An error from f is only logged. The timer is a
+	// pending operation: it keeps the object in memory for up to 15 minutes, and is lost when the
+	// activation ends. Use an alarm for work that must happen.
+	AfterFunc(ctx context.Context, d time.Duration, f func(ctx context.Context) error) (Timer, error)
+	// Every starts a ticker, which runs f as an event at each multiple of interval from now. It does
+	// not drift, and ticks never overlap, even at yield points. A tick that is due while the object
+	// is busy runs late, in order with other events. If several are due by then, only the last one
+	// runs; see [Tick.Skipped]. An error from f is only logged. The interval is at least MinInterval.
+	//
+	// A ticker keeps the object in memory until it is stopped, and ends with the activation. After a
+	// failover, move or reload, an object that had a ticker and has open sockets is constructed again
+	// without waiting for an event, so that the constructor can start a new ticker.
+	Every(ctx context.Context, interval time.Duration, f func(ctx context.Context, tick Tick) error) (Timer, error)
 
 	// BlockConcurrencyWhile runs f as a critical section: no other event runs, even at yield points.
 	// If f fails, panics or takes more than 30 s, the activation ends. Calls may be nested.

@@ -99,6 +99,28 @@ func (g *Gateway) Dial(target record.Target, path string) *Socket {
 	return s
 }
 
+// attach reconnects the open sockets of an object after its ownership epoch has changed.
+func (g *Gateway) attach(object actor.ID) error {
+	var open []actor.SocketID
+	var last uint64
+	g.mu.Lock()
+	for id, s := range g.sockets {
+		if s.object == object && s.open {
+			open = append(open, id)
+		}
+	}
+	for _, f := range g.frames {
+		if f.Kind != record.FrameAck {
+			last = max(last, f.Number)
+		}
+	}
+	g.mu.Unlock()
+	if len(open) == 0 {
+		return nil
+	}
+	return g.node.Host.Sockets().Attach(object, g.id, open, last)
+}
+
 // Deliver implements record.Gateway.
 func (g *Gateway) Deliver(object actor.ID, f record.Frame) {
 	g.mu.Lock()

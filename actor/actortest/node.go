@@ -30,6 +30,7 @@ type Node struct {
 
 	tb      testing.TB
 	cfg     host.Config
+	dynamic map[string]actor.Class // classes that can be replaced while the node runs
 	fs      vfs.FS
 	store   *store.Store
 	running bool
@@ -44,7 +45,12 @@ func shardOf(id actor.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8])
 // Store, Committer, Secret, ShardOf and Log fields.
 func New(tb testing.TB, cfg host.Config) *Node {
 	tb.Helper()
-	n := &Node{tb: tb, cfg: cfg, fs: vfs.NewMem(), Log: &LogBuffer{}}
+	return newNode(tb, cfg, nil)
+}
+
+func newNode(tb testing.TB, cfg host.Config, dynamic map[string]actor.Class) *Node {
+	tb.Helper()
+	n := &Node{tb: tb, cfg: cfg, dynamic: dynamic, fs: vfs.NewMem(), Log: &LogBuffer{}}
 	n.cfg.Secret = bytes.Repeat([]byte{7}, record.IDSecretBytes)
 	n.cfg.ShardOf = shardOf
 	n.start()
@@ -80,6 +86,10 @@ func (n *Node) start() {
 		n.tb.Fatal(err)
 	}
 	n.Host, n.running = h, true
+	if err := h.Classes().Set(n.dynamic); err != nil {
+		n.Stop()
+		n.tb.Fatal(err)
+	}
 	if network, ok := n.cfg.Network.(*Network); ok {
 		network.host.Store(h)
 	}

@@ -2,7 +2,6 @@ package actortest
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -17,8 +16,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Object is a durable object under test, running on its own in-memory node. To fire its alarm, run
-// the test in a [testing/synctest] bubble and sleep until the alarm is due.
+// Object is a durable object under test, running on its own in-memory node. To fire its alarm or
+// timers, run the test in a [testing/synctest] bubble and sleep until they are due.
 type Object struct {
 	node    *Node
 	target  record.Target
@@ -37,9 +36,7 @@ const callerStart = 1 << 40
 // The map others holds any further classes that the object calls, and may be nil.
 func NewObject(tb testing.TB, class actor.Class, others map[string]actor.Class) *Object {
 	tb.Helper()
-	classes := map[string]actor.Class{objectClass: class}
-	maps.Copy(classes, others)
-	n := New(tb, host.Config{Classes: classes})
+	n := newNode(tb, host.Config{Classes: others}, map[string]actor.Class{objectClass: class})
 	return &Object{node: n, target: n.Target(objectClass, "a")}
 }
 
@@ -68,8 +65,8 @@ func (o *Object) CallAsObject(method, path, body string) (status int, response s
 	return o.call(httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body)))
 }
 
-// Dial opens a socket. It fails the test if the object does not accept. The socket does not survive
-// Evict, Crash or Upgrade.
+// Dial opens a socket. It fails the test if the object does not accept. The socket survives Move,
+// Failover and Reload, but not Evict, Crash or Upgrade.
 func (o *Object) Dial(path string) *Socket {
 	o.node.tb.Helper()
 	if o.gateway == nil || o.gateway.id != record.ClientGateway(o.node.cfg.Start) {
@@ -95,8 +92,45 @@ func (o *Object) Crash() {
 // migrations.
 func (o *Object) Upgrade(class actor.Class) {
 	o.node.tb.Helper()
-	o.node.cfg.Classes[objectClass] = class
+	o.node.dynamic[objectClass] = class
 	o.node.Restart()
+}
+
+// Move simulates a drain or rebalance. BeforeDeactivate runs, and the object is constructed again if
+// it has open sockets.
+func (o *Object) Move() {
+	o.node.tb.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	o.node.Host.Shards().Leave(ctx, shardOf(o.target.ID))
+	o.Failover()
+}
+
+// Failover simulates the loss of the owner while the gateway survives. It is like Move, but
+// BeforeDeactivate does not run.
+func (o *Object) Failover() {
+	o.node.tb.Helper()
+	o.node.advanceEpoch()
+	if o.gateway == nil || o.gateway.id != record.ClientGateway(o.node.cfg.Start) {
+		return
+	}
+	if err := o.gateway.attach(o.target.ID); err != nil {
+		o.node.tb.Fatal(err)
+	}
+}
+
+// Reload simulates a deployment: it replaces the object's class while the node keeps running.
+func (o *Object) Reload(class actor.Class) {
+	o.node.tb.Helper()
+	o.node.dynamic[objectClass] = class
+	if err := o.node.Host.Classes().Set(o.node.dynamic); err != nil {
+		o.node.tb.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	if err := o.node.Host.Reload(ctx, objectClass, func(actor.ID) bool { return true }); err != nil {
+		o.node.tb.Fatal(err)
+	}
 }
 
 // LoseNextBatch drops the object's next batch of writes, as a failover might. The request that made

@@ -20,16 +20,17 @@ const (
 	Task
 	ClearQuarantine // an operator clears the object's quarantine
 	Import          // starts an object so that it is migrated before an import
+	Deactivate      // BeforeDeactivate
 )
 
 // String returns the metric label value.
 func (k Kind) String() string {
-	return [...]string{"start", "request", "message", "close", "alarm", "task", "clear_quarantine", "import"}[k]
+	return [...]string{"start", "request", "message", "close", "alarm", "task", "clear_quarantine", "import", "deactivate"}[k]
 }
 
 // Kinds returns all event kinds.
 func Kinds() []Kind {
-	return []Kind{Start, Request, Message, Close, Alarm, Task, ClearQuarantine, Import}
+	return []Kind{Start, Request, Message, Close, Alarm, Task, ClearQuarantine, Import, Deactivate}
 }
 
 // AlarmOutcome is the result of running an alarm handler.
@@ -98,6 +99,10 @@ type Hooks struct {
 	Resumed       func(class string)                   // a client resumed its session
 	PageRead      func()                               // an SQL page was read from the state store
 	PageSealed    func(patchBytes int)                 // a changed page was added to a batch
+	// TimerRun is called when a timer of a Go class starts to run. skipped counts the ticks dropped before it.
+	TimerRun func(late time.Duration, skipped int)
+	// HookRun reports the result of BeforeDeactivate, including the commit of its writes.
+	HookRun func(class string, err error)
 	// Migrated reports the result of a class migration.
 	Migrated func(class string, took time.Duration, err error)
 }
@@ -124,6 +129,8 @@ func (h Hooks) WithDefaults() Hooks {
 		Resumed:       func(string) {},
 		PageRead:      func() {},
 		PageSealed:    func(int) {},
+		TimerRun:      func(time.Duration, int) {},
+		HookRun:       func(string, error) {},
 		Migrated:      func(string, time.Duration, error) {},
 	})
 	hooks := reflect.ValueOf(&h).Elem()

@@ -33,6 +33,10 @@ const (
 	EarlyHandover
 	// EarlyAlarm runs every alarm a second before it is due.
 	EarlyAlarm
+	// TickAfterHook lets a ticker keep running after BeforeDeactivate.
+	TickAfterHook
+	// UnrecordedInput does not mark messages as handled when BeforeDeactivate saves their effects.
+	UnrecordedInput
 )
 
 // Bugs injected into the socket relay.

@@ -197,9 +197,11 @@ type activationLifecycle struct {
 	done    chan struct{} // closed when the activation ends
 	settled chan struct{} // closed when it is settled
 
-	ended   bool
-	removed bool  // it was removed from the activation table
-	holds   int32 // unreleased calls to hold, such as one per batch in flight
+	ended     bool
+	removed   bool  // it was removed from the activation table
+	hasHook   bool  // the object implements actor.BeforeDeactivateHandler
+	hadTimers bool  // a timer was waiting or running when a planned deactivation began
+	holds     int32 // unreleased calls to hold, such as one per batch in flight
 
 	deactivate func()   // the scheduled Deactivate, or nil
 	successors []*event // unstarted events for the next activation

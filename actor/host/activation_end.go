@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
@@ -53,7 +54,12 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 		act.mu.Unlock()
 		return
 	}
+	restart := act.restartLocked(cause, b)
+	evicted := errors.Is(cause, errEvicted)
 	queued, dialled := act.closeLocked()
+	if evicted {
+		act.finishEvictionLocked()
+	}
 	act.lifecycle.hold() // the next activation must not read state until all callers are notified
 	didNotStart := act.object == nil && !errors.Is(cause, errInterrupted) &&
 		!errors.Is(cause, actor.ErrNotOwner) && !errors.Is(cause, actor.ErrClosing) && !errors.Is(cause, errCleared) &&
@@ -73,12 +79,16 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 	tell := act.gate.failures(cause, b, act.outputs.lost)
 	commit := act.recordFailuresLocked(cause, b, failed)
 	cut := act.closeTransientLocked(cause)
-	act.scheduleDeactivateLocked(cause)
+	if !evicted {
+		act.scheduleDeactivateLocked(cause)
+	}
 	act.mu.Unlock()
 
 	commit()
 	cut()
-	act.host.events.Ended(act.class.name, cause)
+	if !evicted {
+		act.host.events.Ended(act.class.name, cause)
+	}
 	for _, fail := range tell {
 		fail()
 	}
@@ -90,7 +100,47 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 		act.host.work.drop(ev, cause)
 	}
 	act.host.startSuccessor(act)
+	restart()
 	act.releaseHold()
+}
+
+// restartLocked returns a function that starts the next activation without an event, if the object
+// has timers and stored sockets. Its clients may be waiting for the next tick and send nothing.
+//
+// If ownership has changed, the gateways activate the object when they attach to its new owner. An
+// object that has failed by its own fault is not restarted, because it could fail forever.
+func (act *activation) restartLocked(cause error, b failureBlame) func() {
+	stored := func(s *Socket) bool { return !s.transient }
+	if act.object == nil || errors.Is(cause, actor.ErrNotOwner) || errors.Is(cause, actor.ErrClosing) || errors.Is(cause, errEvicted) ||
+		!act.lifecycle.hadTimers && !act.gate.hasTimers() || !slices.ContainsFunc(act.sockets.list, stored) {
+		return func() {}
+	}
+	planned := errors.Is(cause, errReloaded)
+	if !planned && !act.lifecycle.hadTimers && b != (failureBlame{}) { // a failed hook does not prevent the restart
+		return func() {}
+	}
+	h := act.host
+	done := func() bool { // any other error means that this node can no longer run the object
+		_, _, err := h.activation(act.target, nil)
+		return !errors.Is(err, actor.ErrOverloaded)
+	}
+	return func() {
+		if planned && done() {
+			return
+		}
+		h.work.spawn(func() { // safe, because the activation has not settled
+			for range maxRestartAttempts {
+				select {
+				case <-time.After(transientRetryDelay):
+				case <-h.work.closing:
+					return
+				}
+				if done() {
+					return
+				}
+			}
+		})
+	}
 }
 
 // recordFailuresLocked returns a function that durably records the failure of the events that ended
@@ -146,13 +196,17 @@ func (act *activation) closeLocked() (queued []*event, dialled []*ClientSocket) 
 	act.writes.Frames.Close()
 	act.lifecycle.end()
 	act.freeConnLocked()
+	if shards := act.host.shards; act.lifecycle.hasHook {
+		shards.hooks.remove(shards.shardOf(act.target.ID), act)
+	}
 	return act.gate.close(), act.sockets.takeDialled()
 }
 
 // endsWith reports whether a queued event is dropped instead of moving to the next activation. The
 // close event of a lost socket is dropped because the next activation recreates it.
 func (ev *event) endsWith(cause error) bool {
-	return ev.kind == events.Task || ev.source.socket != nil || ev.kind == events.ClearQuarantine && errors.Is(cause, errCleared)
+	return ev.kind == events.Task || ev.kind == events.Deactivate || ev.source.socket != nil ||
+		ev.kind == events.ClearQuarantine && errors.Is(cause, errCleared)
 }
 
 // fence ends the activation after a failed commit or a loss of ownership. It drops the outputs that

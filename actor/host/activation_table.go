@@ -180,7 +180,7 @@ func (a *activationTable) close() []*activation {
 
 // evictionResult is the result of activation.evict. It is zero if the activation was busy.
 type evictionResult struct {
-	done    bool // the activation has ended
+	done    bool // the activation has ended, or will once its hook has run
 	sockets bool // the object hibernates with open sockets
 	settled bool // no final batch is in flight
 }
@@ -295,8 +295,8 @@ func (act *activation) hasEnded() (ended, stuck bool) {
 	return act.lifecycle.ended, act.gate.stuck != nil
 }
 
-// evict ends the activation if it is idle. It may commit a final batch, which deletes acknowledged
-// frames or the record of an empty object. The caller holds activationTable.mu.
+// evict ends the activation if it is idle. If the object has a hook, the activation ends once the
+// hook has run, and stays in the table until then. The caller holds activationTable.mu.
 func (act *activation) evict(now time.Time) evictionResult {
 	act.mu.Lock()
 	defer act.mu.Unlock()
@@ -307,6 +307,14 @@ func (act *activation) evict(now time.Time) evictionResult {
 		act.class.KeepInMemory && hasSockets, act.sockets.anyTransient(), act.sockets.draining():
 		return evictionResult{}
 	}
+	if act.lifecycle.hasHook {
+		run, _ := act.claimHookLocked(actor.ReasonIdle) // an idle gate has no earlier claim
+		h.work.spawn(func() {
+			act.runHook(context.Background(), run)
+			act.end(errEvicted, nil)
+		})
+		return evictionResult{done: true, sockets: hasSockets}
+	}
 	if _, dialled := act.closeLocked(); len(dialled) > 0 {
 		h.work.spawn(func() {
 			for _, client := range dialled {
@@ -314,11 +322,22 @@ func (act *activation) evict(now time.Time) evictionResult {
 			}
 		})
 	}
+	act.finishEvictionLocked()
+	return evictionResult{done: true, sockets: hasSockets, settled: act.lifecycle.settle(true) && act.lifecycle.remove()}
+}
+
+// finishEvictionLocked follows closeLocked when an idle activation ends. It may commit a final
+// batch, which deletes acknowledged frames or the record of an empty object.
+func (act *activation) finishEvictionLocked() {
+	h, hasSockets := act.host, act.sockets.len() > 0
 	act.scheduleDeactivateLocked(nil)
 	h.events.Evicted(act.class.name, hasSockets)
+	if act.lifecycle.hasHook && (act.lifecycle.holds > 0 || act.writes.Unsealed()) {
+		return // the hook has timed out, so the store may not match the write buffer
+	}
 	last := act.writes.FinalBatch(hasSockets, h.committer.hasGatewayAcks())
 	if last == nil {
-		return evictionResult{done: true, sockets: hasSockets, settled: act.lifecycle.settle(true) && act.lifecycle.remove()}
+		return
 	}
 	act.lifecycle.hold()
 	h.work.spawn(func() {
@@ -330,7 +349,6 @@ func (act *activation) evict(now time.Time) evictionResult {
 		}
 		act.commitUnbuffered(last, func(error) {})
 	})
-	return evictionResult{done: true, sockets: hasSockets}
 }
 
 // lruEntry is a node of a circular LRU list. The least recently used entry follows the sentinel.

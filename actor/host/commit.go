@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -15,7 +16,11 @@ import (
 // room for message sequence numbers and for the response to an idempotent request.
 func (act *activation) hasRoomLocked(growth int) bool {
 	ev := act.gate.holder
-	numbers := len(ev.effects.writers) * record.SocketChangeBytes(&record.SocketChange{})
+	messages := len(ev.effects.writers)
+	if ev.trigger == events.Deactivate && !ev.applied {
+		messages += len(act.sockets.byConn) // see recordHandledLocked
+	}
+	numbers := messages * record.SocketChangeBytes(&record.SocketChange{})
 	return act.writes.Size()+growth+numbers+ev.responseReserve() <= actor.MaxBatchBytes
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
 // A criticalSection is opened by State.Block. While it is open, only its own events may take the
@@ -41,7 +42,8 @@ func (s *criticalSection) depth() (depth int) {
 type criticalSectionRoot struct {
 	inner  int // number of open top-level sections
 	held   queue[*event]
-	drains bool         // a reload holds back all new events
+	stage  drainStage   // which events are held back because the activation is about to end
+	hook   *hookRun     // nil until the hook is about to run
 	object http.Handler // the constructed object, until the constructor's sections end
 }
 
@@ -53,7 +55,28 @@ func (s *criticalSectionRoot) allows(ev *event) bool {
 	case of != nil:
 		return of.inner == 0
 	default:
-		return s.inner == 0 && !(s.drains && ev.progress.began.IsZero())
+		return s.inner == 0 && s.stage.allows(ev)
+	}
+}
+
+// drainStage is how far a planned deactivation has progressed. Each stage holds back more events.
+type drainStage uint8
+
+const (
+	drainNone  drainStage = iota
+	drainNew              // events that have not started
+	drainLoops            // also the next tick of each loop
+	drainAll              // everything but the hook
+)
+
+func (d drainStage) allows(ev *event) bool {
+	switch p := &ev.progress; {
+	case d == drainNone, ev.trigger == events.Deactivate && (ev.isFirst() || !ev.completed):
+		return true
+	case d == drainAll, p.began.IsZero():
+		return false
+	default:
+		return d == drainNew || !p.parked || p.timer.role != loopTimer
 	}
 }
 
@@ -85,19 +108,26 @@ func (m *mailbox) endSection(s *criticalSection) (started http.Handler) {
 	return started
 }
 
-// drain keeps any further event from starting. Events that have already started may finish.
-func (m *mailbox) drain() {
+func (m *mailbox) hookRun() *hookRun {
+	if m.sections == nil {
+		return nil
+	}
+	return m.sections.hook
+}
+
+// drain advances to the given stage. There is no way back: the activation must end.
+func (m *mailbox) drain(stage drainStage) {
 	if m.sections == nil {
 		m.sections = new(criticalSectionRoot)
 	}
-	m.sections.drains = true
+	m.sections.stage = max(m.sections.stage, stage)
 	m.requeue()
 }
 
 // requeue reevaluates which events are held back, preserving their order.
 func (m *mailbox) requeue() {
 	all := append(m.sections.held.takeAll(), m.waiting.takeAll()...)
-	if m.sections.inner == 0 && !m.sections.drains {
+	if m.sections.inner == 0 && m.sections.stage == drainNone {
 		m.sections = nil
 	}
 	for _, ev := range all {
@@ -110,6 +140,14 @@ type criticalSectionKey struct{}
 func sectionOf(ctx context.Context) *criticalSection {
 	s, _ := ctx.Value(criticalSectionKey{}).(*criticalSection)
 	return s
+}
+
+// withSection lets a continuation inherit the critical section s, which may be nil.
+func withSection(ctx context.Context, s *criticalSection) context.Context {
+	if s == nil {
+		return ctx
+	}
+	return context.WithValue(ctx, criticalSectionKey{}, s)
 }
 
 // Block implements actor.State.
@@ -162,6 +200,7 @@ func (act *activation) startedLocked(object http.Handler) {
 		open.object = object
 	default:
 		act.object = object
+		act.registerHookLocked()
 		act.host.events.Activated(act.class.name)
 	}
 }

@@ -43,11 +43,12 @@ type eventProgress struct {
 	began      time.Time        // zero until the event first holds the gate
 	resume     chan struct{}    // capacity 1; signals that the gate was reacquired
 	section    *criticalSection // the critical section at the last yield point, or nil
-	blockDepth int32            // nesting depth of BlockConcurrencyWhile
-	yielded    bool             // at a yield point
-	parked     bool             // waiting without a goroutine; see PendingOperation
-	awaiting   bool             // in PendingOperation.Await; the effects of other events count as its own
-	reported   bool             // the watchdog has logged its stack
+	timer      timerState
+	blockDepth int32 // nesting depth of BlockConcurrencyWhile
+	yielded    bool  // at a yield point
+	parked     bool  // waiting without a goroutine; see PendingOperation
+	awaiting   bool  // in PendingOperation.Await; the effects of other events count as its own
+	reported   bool  // the watchdog has logged its stack
 	finished   bool
 	postponed  bool // it waits for a shard handover, and its handler has not started
 	throttled  bool // counted by largeEventThrottle
@@ -118,7 +119,7 @@ func eventOf(ctx context.Context) *event {
 }
 
 // countsAgainstMailbox reports whether the mailbox limit applies to k. Other kinds need no limit:
-// there is at most one close event per socket, one alarm event and one start event.
+// there is at most one close event per socket, and one each of the other kinds.
 func countsAgainstMailbox(k events.Kind) bool {
 	return k == events.Request || k == events.Message || k == events.Task
 }

@@ -177,15 +177,21 @@ func (h *Host) Shards() *ShardOwnership { return h.shards }
 func (h *Host) Sockets() *GatewayAPI { return h.sockets }
 
 // Close rejects new requests and messages with ErrClosing, waits for accepted events until ctx
-// ends, and then ends all activations. Sealed batches still commit. It returns an error if a
-// handler is still running when ctx ends.
+// ends, calls BeforeDeactivate, and then ends all activations. Sealed batches still commit. It
+// returns an error if a handler is still running when ctx ends.
 func (h *Host) Close(ctx context.Context) error {
 	if !h.work.close() {
 		return nil
 	}
 	h.alarms.timer.Close()
 	h.keys.timer.Close()
-	h.work.awaitIdle(ctx)
+	finishing, cancel := ctx, context.CancelFunc(func() {})
+	if len(h.shards.hooks.all()) > 0 {
+		finishing, cancel = reserveForHooks(ctx)
+	}
+	defer cancel()
+	h.work.awaitIdle(finishing)
+	runHooks(ctx, h.shards.hooks.all(), actor.ReasonShutdown)
 	h.work.end()
 	for _, act := range h.activations.close() {
 		act.end(actor.ErrClosing, nil)

@@ -192,6 +192,9 @@ func (g *inputGate) close() []*event {
 		if ev.progress.parked {
 			g.open.remove(ev)
 		}
+		if wakeup := ev.progress.timer.wakeup; wakeup != nil {
+			wakeup.Stop()
+		}
 	}
 	return g.mailbox.takeAll()
 }
@@ -272,7 +275,15 @@ func (g *inputGate) shareEffect(batch uint64) {
 	}
 }
 
-// quiescent reports whether no event is open or ready to run, and no critical section is open.
+// onlyLoops reports whether all work in progress belongs to loops or is expendable. Events that have
+// not started do not count if they can move to the next activation.
+func (g *inputGate) onlyLoops() bool {
+	return (g.mailbox.sections == nil || g.mailbox.sections.inner == 0) &&
+		!g.open.any(func(ev *event) bool { return !ev.progress.timer.ofLoop() && !ev.expendable() }) &&
+		!slices.ContainsFunc(g.mailbox.waiting.all(), func(ev *event) bool { return !ev.isFirst() && ev.progress.began.IsZero() })
+}
+
+// quiescent is like onlyLoops, but also requires that no tick is in progress.
 func (g *inputGate) quiescent() bool {
-	return g.holder == nil && g.open.empty() && g.mailbox.waiting.len() == 0 && (g.mailbox.sections == nil || g.mailbox.sections.inner == 0)
+	return g.onlyLoops() && !g.open.any(func(ev *event) bool { return !ev.expendable() })
 }

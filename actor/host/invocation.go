@@ -164,6 +164,8 @@ func (act *activation) markAppliedLocked(inv *invocation) {
 	}
 	inv.applied = true
 	switch socket, number := inv.source.socket, inv.source.number; {
+	case inv.trigger == events.Deactivate:
+		act.recordHandledLocked()
 	case socket == nil:
 	case inv.trigger == events.Close:
 		socket.recordCloseLocked()

@@ -21,6 +21,9 @@ const (
 	maxAlarmRuns        = 256       // concurrent alarms per node
 )
 
+// maxRestartAttempts limits the attempts to restart an object with timers; see restartLocked.
+const maxRestartAttempts = 30
+
 // Retry delays after failures that the object's code did not cause.
 const (
 	transientRetryDelay  = time.Second // transient failures

@@ -10,7 +10,7 @@ import (
 // against its limits. It is guarded by activation.mu.
 type mailbox struct {
 	waiting  queue[*event]
-	sections *criticalSectionRoot // nil unless a critical section or a reload holds events back
+	sections *criticalSectionRoot // nil unless a critical section or a drain holds events back
 	lanes    socketEventQueues
 	events   int               // number of unstarted events
 	bytes    int64             // their total size

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -11,7 +12,7 @@ import (
 
 const (
 	reloadInterval = 10 * time.Millisecond
-	// reloadsPerRound limits the rate to 1,000 activations per second.
+	// reloadsPerRound limits the rate of each queue to 1,000 activations per second.
 	reloadsPerRound = 10
 	// reloadGrace is how long running handlers may continue once a reload is forced.
 	reloadGrace = 10 * time.Second
@@ -20,31 +21,50 @@ const (
 var errReloaded = errors.New("actor: the activation ended for a reload")
 
 // Reload ends the activations of a class, so that their next events run the latest code. It affects
-// only objects for which match returns true, at a rate of up to 1,000 per second. It returns when
-// all those activations have ended. If the host stops first, it returns ErrClosing.
+// only objects for which match returns true, up to 1,000 per second with timers and as many without.
+// It returns when all those activations have ended, or with ErrClosing if the host stops first.
 //
-// Until ctx ends, Reload waits for each object to become idle. After that, it holds back new events
+// Until ctx ends, Reload waits for each object to become idle. A ticker does not count as work, so an
+// object with a ticker is reloaded between two ticks. After ctx has ended, Reload holds back new events
 // and gives running handlers 10 s to finish. Slower handlers are interrupted as in a failover. Queued
 // events move to the next activation in order. Only NoHibernate sockets are closed, with code 1012.
+//
+// BeforeDeactivate runs last. An object that has timers and stored sockets starts again at once.
 func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
-	var waiting queue[*pendingReload]
-	for _, act := range h.activations.all() {
-		if act.class.name == class && match(act.target.ID) {
-			waiting.push(&pendingReload{act: act})
+	// Objects with timers have a queue of their own, so that they do not wait behind many idle objects.
+	var timed, others queue[*pendingReload]
+	matches := slices.DeleteFunc(h.activations.all(), func(act *activation) bool { return act.class.name != class || !match(act.target.ID) })
+	for _, act := range matches {
+		act.mu.Lock()
+		if act.gate.hasTimers() {
+			timed.push(&pendingReload{act: act})
+		} else {
+			others.push(&pendingReload{act: act})
 		}
+		act.mu.Unlock()
 	}
+	stopped := fmt.Errorf("actor: reload objects of class %q: %w", class, actor.ErrClosing)
 	pause := time.NewTicker(reloadInterval)
 	defer pause.Stop()
-	for waiting.len() > 0 {
-		for range min(reloadsPerRound, waiting.len()) {
-			if r := waiting.pop(); !r.tryEnd(ctx.Err() != nil) {
-				waiting.push(r)
+	for timed.len()+others.len() > 0 {
+		for _, waiting := range [...]*queue[*pendingReload]{&timed, &others} {
+			for range min(reloadsPerRound, waiting.len()) {
+				if r := waiting.pop(); !r.tryEnd(ctx.Err() != nil) {
+					waiting.push(r)
+				}
 			}
 		}
 		select {
 		case <-pause.C:
 		case <-h.work.closing:
-			return fmt.Errorf("actor: reload objects of class %q: %w", class, actor.ErrClosing)
+			return stopped
+		}
+	}
+	for _, act := range matches {
+		select {
+		case <-act.lifecycle.done:
+		case <-h.work.closing:
+			return stopped
 		}
 	}
 	return nil
@@ -72,21 +92,37 @@ type pendingReload struct {
 	since time.Time // when the mailbox began to hold back new events, or zero
 }
 
-// tryEnd ends the activation if it is idle, and reports whether it has ended. If force is set, a
-// busy activation gets reloadGrace to finish and is then ended by a later call.
+// tryEnd ends the activation if it is idle. It reports whether the activation has ended, or will
+// once its hook has run. If force is set or only a tick is in progress, the activation gets
+// reloadGrace to finish and is then ended by a later call.
 func (r *pendingReload) tryEnd(force bool) bool {
 	act := r.act
 	act.mu.Lock()
-	ready := act.gate.quiescent() && act.object != nil
-	if !act.lifecycle.ended && (ready || force) && r.since.IsZero() {
+	if act.lifecycle.ended || act.gate.mailbox.hookRun() != nil {
+		act.mu.Unlock()
+		return true
+	}
+	onlyLoops := act.object != nil && act.gate.onlyLoops()
+	if (onlyLoops || force) && r.since.IsZero() {
 		r.since = time.Now()
-		act.gate.mailbox.drain()
+		act.gate.mailbox.drain(drainNew)
 	}
-	ended := act.lifecycle.ended
+	if onlyLoops { // not earlier, because a handler may be waiting for a tick
+		act.pauseLoopsLocked()
+	}
+	switch ready := onlyLoops && act.gate.quiescent(); {
+	case !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace):
+		act.mu.Unlock()
+		return false
+	case !act.lifecycle.hasHook:
+		act.endAndUnlock(errReloaded, failureBlame{})
+		return true
+	}
+	run, _ := act.claimHookLocked(actor.ReasonReload)
 	act.mu.Unlock()
-	if ended || !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace) {
-		return ended
-	}
-	act.end(errReloaded, nil)
+	_ = act.host.work.trySpawn(func() { // fails only if the node is stopping, which ends the activation anyway
+		act.runHook(context.Background(), run)
+		act.end(errReloaded, nil)
+	})
 	return true
 }

@@ -26,6 +26,7 @@ type ShardOwnership struct {
 	fault       fault.Set // empty except in tests
 
 	barriers handoverBarriers
+	hooks    hookTable
 }
 
 // SetOwnership sets the ownership epoch of a shard; 0 means not owned. Activations that started
@@ -37,7 +38,7 @@ func (s *ShardOwnership) SetOwnership(shard uint32, ownership uint64) {
 		}
 	}
 	s.activations.forgetHibernated(shard) // after fencing, so that no eviction adds to the set
-	s.barriers.open(shard)
+	s.Stay(shard)
 	s.alarms.SetOwned(shard, ownership != 0)
 	s.keys.SetOwned(shard, ownership != 0)
 	of := func(object actor.ID) bool { return s.shardOf(object) == shard }
@@ -80,10 +81,24 @@ const (
 // have finished and their outputs are sent, or when ctx ends. Leave waits up to 500 ms for alarms,
 // and up to 400 ms for a handler's background work. New requests then wait until Stay or
 // SetOwnership, and are rejected if the shard has moved.
+//
+// Finally Leave calls BeforeDeactivate on the objects that have it, and waits for their writes to
+// commit. Those objects run nothing afterwards.
 func (s *ShardOwnership) Leave(ctx context.Context, shard uint32) {
 	if s.fault.Has(fault.EarlyHandover) {
 		return
 	}
+	draining, cancel := ctx, context.CancelFunc(func() {})
+	if s.hooks.has(shard) {
+		draining, cancel = reserveForHooks(ctx)
+	}
+	defer cancel()
+	s.drain(draining, shard)
+	runHooks(ctx, s.hooks.setLeaving(shard, true), actor.ReasonMove)
+}
+
+// drain returns with the barrier closed, once the shard is idle or ctx has ended.
+func (s *ShardOwnership) drain(ctx context.Context, shard uint32) {
 	attempts, cancel := ctx, context.CancelFunc(func() {})
 	if end, ok := ctx.Deadline(); ok { // reserve time for a last attempt
 		attempts, cancel = context.WithDeadline(ctx, end.Add(-barrierTimeout))
@@ -145,8 +160,19 @@ func (s *ShardOwnership) await(ctx context.Context, shard uint32, every time.Dur
 	return true
 }
 
-// Stay opens the barrier after a completed or cancelled handover.
-func (s *ShardOwnership) Stay(shard uint32) { s.barriers.open(shard) }
+// Stay opens the barrier after a completed or cancelled handover. Objects whose BeforeDeactivate has
+// run for a cancelled handover restart on this node.
+func (s *ShardOwnership) Stay(shard uint32) {
+	for _, act := range s.hooks.setLeaving(shard, false) {
+		act.mu.Lock()
+		if run := act.gate.mailbox.hookRun(); run != nil && run.reason == actor.ReasonMove {
+			act.endAndUnlock(errReloaded, failureBlame{})
+		} else {
+			act.mu.Unlock()
+		}
+	}
+	s.barriers.open(shard)
+}
 
 func (s *ShardOwnership) blocked(object actor.ID, client bool) (changed <-chan struct{}) {
 	if s.barriers.allOpen() {
@@ -235,7 +261,7 @@ func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 // delays the handover only if it began shortly before the barrier closed.
 func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
 	background := func(ev *event) bool {
-		return !ev.isFirst() && max(time.Since(ev.finishedAt), time.Since(shut)) < backgroundGrace
+		return !ev.isFirst() && !ev.expendable() && max(time.Since(ev.finishedAt), time.Since(shut)) < backgroundGrace
 	}
 	counts := func(ev *event) bool {
 		began := ev.progress.began

@@ -198,6 +198,16 @@ func (s *State) Pending(ctx context.Context) (actor.PendingOperation, error) {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
+	ev, err := act.parkLocked(ctx, timerState.ofOperation)
+	if err != nil {
+		return nil, err
+	}
+	return &PendingOperation{ev: ev}, nil
+}
+
+// parkLocked registers a continuation of the running invocation. The function timer derives its
+// timerState from that of the running event.
+func (act *activation) parkLocked(ctx context.Context, timer func(by timerState) timerState) (*event, error) {
 	by, err := act.holderLocked(ctx)
 	if err != nil {
 		return nil, err
@@ -207,7 +217,8 @@ func (s *State) Pending(ctx context.Context) (actor.PendingOperation, error) {
 	}
 	ev := by.running().continuation(act)
 	act.gate.park(ev, sectionOf(ctx).live())
-	return &PendingOperation{ev: ev}, nil
+	ev.progress.timer = timer(by.progress.timer)
+	return ev, nil
 }
 
 // Resume implements actor.PendingOperation.
@@ -226,12 +237,7 @@ func (p *PendingOperation) Resume(f func(ctx context.Context)) {
 		act.mu.Unlock()
 		return
 	}
-	p.ev.body = func(ctx context.Context, ev *event) {
-		if of := ev.progress.section; of != nil { // the continuation inherits the critical section
-			ctx = context.WithValue(ctx, criticalSectionKey{}, of)
-		}
-		f(ctx)
-	}
+	p.ev.body = func(ctx context.Context, ev *event) { f(withSection(ctx, ev.progress.section)) }
 	act.gate.mailbox.wait(p.ev)
 	act.grantUntrackedAndUnlock()
 }

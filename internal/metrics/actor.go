@@ -34,6 +34,10 @@ func (m *Registry) addActivations(e *events.Hooks) {
 		"Migrations of an object's storage to the current class version, by outcome.", "class", m.classes, "outcome", outcomes())
 	migration := m.histogram("migration_duration_seconds", "Duration of Class.Migrate.", latencyBuckets())
 
+	hooks := m.counters2("before_deactivate_total", "Calls of BeforeDeactivate, by outcome. After an error, unsaved state may be lost.",
+		"class", m.classes, "outcome", outcomes())
+
+	e.HookRun = func(class string, err error) { hooks.of(class).of(okOrError(err)).Inc() }
 	e.Migrated = func(class string, took time.Duration, err error) {
 		migrations.of(class).of(okOrError(err)).Inc()
 		migration.Observe(took.Seconds())
@@ -54,6 +58,15 @@ func (m *Registry) addEvents(e *events.Hooks) {
 	commit := m.histograms("commit_duration_seconds", "Time from sealing a write batch to learning its outcome.", latencyBuckets(),
 		"outcome", commitOutcomes())
 
+	timerDelay := m.histogram("timer_delay_seconds", "How late the timers and tickers of Go classes ran.", latencyBuckets())
+	skipped := m.counter("ticks_skipped_total", "Ticks of Go classes that were dropped because the object was busy.")
+
+	e.TimerRun = func(late time.Duration, ticks int) {
+		timerDelay.Observe(late.Seconds())
+		if ticks > 0 {
+			skipped.Add(float64(ticks))
+		}
+	}
 	e.EventDone = func(kind events.Kind, inQueue, running time.Duration) {
 		waited.of(kind.String()).Observe(inQueue.Seconds())
 		ran.of(kind.String()).Observe(running.Seconds())

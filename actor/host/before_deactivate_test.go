@@ -1,0 +1,318 @@
+package host_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// game counts its ticks and messages in memory, and saves them only in BeforeDeactivate. It ticks
+// while it has sockets, and broadcasts the number of each tick.
+type game struct {
+	gameOptions
+	state actor.State
+	saved struct{ Ticks, Inputs int }
+}
+
+type gameOptions struct {
+	trace     *traceLog                                // records the reasons of the hook; may be nil
+	inTick    func(context.Context, actor.State) error // runs between counting and broadcasting; may be nil
+	afterSave func(context.Context, actor.State) error // may be nil
+}
+
+func (o gameOptions) class() actor.Class {
+	return actor.Class{New: func(ctx context.Context, s actor.State) (http.Handler, error) {
+		g := &game{gameOptions: o, state: s}
+		saved, _, err := actor.Get[struct{ Ticks, Inputs int }](ctx, s.Storage(), "game")
+		if err != nil {
+			return nil, err
+		}
+		g.saved = saved
+		sockets, err := s.Sockets(ctx, "")
+		if len(sockets) > 0 {
+			_, err = s.Every(ctx, tickInterval, g.tick)
+		}
+		return g, err
+	}}
+}
+
+func (g *game) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	routes{
+		"/socket": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
+			_, err := s.Every(r.Context(), tickInterval, g.tick)
+			return errors.Join(err, accept(s, w, r))
+		},
+		"/input": func(actor.State, http.ResponseWriter, *http.Request) error { g.saved.Inputs++; return nil },
+		"/inputs": func(actor.State, http.ResponseWriter, *http.Request) error {
+			_, err := fmt.Fprint(w, g.saved.Inputs)
+			return err
+		},
+		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			return s.Yield(r.Context(), func() { <-r.Context().Done() })
+		},
+	}.serve(g.state, w, r)
+}
+
+func (g *game) SocketMessage(context.Context, actor.Socket, actor.Message) error {
+	g.saved.Inputs++
+	return nil
+}
+
+func (g *game) tick(ctx context.Context, _ actor.Tick) error {
+	g.saved.Ticks++
+	if g.inTick != nil {
+		if err := g.inTick(ctx, g.state); err != nil {
+			return err
+		}
+	}
+	return g.state.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: fmt.Append(nil, g.saved.Ticks)}, actor.BroadcastOptions{})
+}
+
+func (g *game) BeforeDeactivate(ctx context.Context, reason actor.DeactivationReason) error {
+	if g.trace != nil {
+		g.trace.add("%s", reason)
+	}
+	if err := actor.Put(ctx, g.state.Storage(), "game", g.saved); err != nil || g.afterSave == nil {
+		return err
+	}
+	return g.afterSave(ctx, g.state)
+}
+
+// checkTicks reports whether a socket has received the ticks from 1 to at least n, each once.
+func checkTicks(s *actortest.Socket, n int) error {
+	got := s.Received()
+	for i, tick := range got {
+		if tick != strconv.Itoa(i+1) {
+			return fmt.Errorf("%w: message %d is tick %s", errVariant, i+1, tick)
+		}
+	}
+	if len(got) < n {
+		return fmt.Errorf("%w: %d ticks, want at least %d", errVariant, len(got), n)
+	}
+	return nil
+}
+
+// failover starts a new ownership epoch, and attaches the socket as its gateway would.
+func (b *testNode) failover(s *actortest.Socket) {
+	b.t.Helper()
+	b.Committer.NextOwnership()
+	epoch, err := b.Committer.Ownership(b.thing.ID)
+	wantErr(b.t, "Ownership", err, nil)
+	b.Host.Shards().SetOwnership(b.Host.Shard(b.thing.ID), epoch)
+	wantErr(b.t, "Attach", b.Host.Sockets().Attach(b.thing.ID, s.ID().Gateway(), []actor.SocketID{s.ID()}, 0), nil)
+	synctest.Wait()
+}
+
+// A planned move rewinds no tick, and applies no message twice.
+func TestMoveLosesNothing(t *testing.T) {
+	for name, bug := range map[string]*fault.Fault{
+		"sound": nil, "ticks after the hook": new(fault.TickAfterHook), "messages are not recorded": new(fault.UnrecordedInput),
+	} {
+		t.Run(name, func(t *testing.T) {
+			if bug != nil {
+				needsFaults(t)
+			}
+			inBubble(t, gameOptions{}.class(), func(b *testNode) {
+				if bug != nil {
+					b.Host.InjectBug(*bug)
+				}
+				s := b.NewGateway().Dial(b.thing, "/socket")
+				b.send(s, "input")
+				advance(time.Second + time.Millisecond)
+				b.leave(b.t.Context())
+				advance(200 * time.Millisecond) // the leadership transfer
+				b.failover(s)
+				wantErr(t, "redelivery", s.SendNumber(1, actor.Message{Kind: actor.Text}), nil)
+				advance(time.Second)
+				err := checkTicks(s, 40)
+				if inputs := b.get("/inputs"); inputs != "1" {
+					err = fmt.Errorf("%w: one message counted %s times", errVariant, inputs)
+				}
+				wantVariant(t, err, bug != nil)
+			})
+		})
+	}
+}
+
+// The client sends nothing, so only the runtime can restart the loop.
+func TestLoopRestartsWithoutAnEvent(t *testing.T) {
+	for _, tt := range []struct {
+		name, hook string
+		do         func(b *testNode)
+	}{
+		{"reload", "reload", func(b *testNode) { b.reload() }},
+		{"reload of one object", "reload", func(b *testNode) { host.StateOf(b.state()).Reload() }},
+		{"cancelled handover", "move", func(b *testNode) {
+			b.leave(b.t.Context())
+			b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
+		}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var d traceLog
+			inBubble(t, gameOptions{trace: &d}.class(), func(b *testNode) {
+				s := b.NewGateway().Dial(b.thing, "/socket")
+				advance(time.Second + time.Millisecond)
+				tt.do(b)
+				advance(time.Second)
+				d.want(t, tt.hook)
+				wantErr(t, "ticks", checkTicks(s, 40), nil)
+			})
+		})
+	}
+}
+
+func TestLoopRestartsOnlyIfBlameless(t *testing.T) {
+	for name, restarts := range map[string]bool{"interrupted": true, "reset": false} {
+		t.Run(name, func(t *testing.T) {
+			var d traceLog
+			inBubble(t, gameOptions{trace: &d}.class(), func(b *testNode) {
+				s := b.NewGateway().Dial(b.thing, "/socket")
+				if restarts {
+					host.StateOf(b.state()).Interrupt(errors.New("on purpose"))
+				} else {
+					b.state().Reset(errors.New("on purpose"))
+				}
+				advance(2 * time.Second)
+				want(t, "the loop runs", len(s.Received()) > 0, restarts)
+				d.want(t, "")
+			})
+		})
+	}
+}
+
+func TestHookRunsBetweenTicks(t *testing.T) {
+	yields := func(ctx context.Context, s actor.State) error {
+		return s.Yield(ctx, func() { sleep(30 * time.Millisecond) })
+	}
+	inBubble(t, gameOptions{inTick: yields}.class(), func(b *testNode) {
+		s := b.NewGateway().Dial(b.thing, "/socket")
+		advance(time.Second + 10*time.Millisecond)
+		b.leave(b.t.Context())
+		b.failover(s)
+		advance(time.Second + 40*time.Millisecond)
+		wantErr(t, "ticks", checkTicks(s, 40), nil)
+	})
+}
+
+func TestHookOnEvictionAndShutdown(t *testing.T) {
+	var d traceLog
+	slow := func(ctx context.Context, s actor.State) error { return s.Yield(ctx, func() { sleep(time.Second) }) }
+	inBubbleOf(t, gameOptions{trace: &d, afterSave: slow}.class(), host.Config{MaxActivations: 1}, func(b *testNode) {
+		b.get("/input")
+		advance(host.DefaultIdleTimeout + time.Millisecond)
+		d.want(t, "idle")
+		b.get("/input") // waits for the hook, and runs in the next activation
+		advance(0)
+		b.MustCall(b.Target("Thing", "b"), "GET", "/inputs", "") // needs the memory of the first object
+		d.want(t, "idle")
+		advance(2 * host.DefaultIdleTimeout)
+		d.want(t, "idle")
+		want(t, "activations", b.Host.Stats().Activations, 0)
+		b.get("/input")
+		b.Restart()
+		d.want(t, "shutdown")
+		want(t, "inputs", b.get("/inputs"), "3")
+		b.Crash(nil)
+		d.want(t, "")
+	})
+}
+
+// A hook that fails cannot prevent a move or a reload, or stop the loop.
+func TestFailingHook(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		hook  func(context.Context, actor.State) error
+		took  time.Duration
+		saves bool
+	}{
+		{"error", func(context.Context, actor.State) error { return errors.New("on purpose") }, 0, true},
+		{"panic", func(context.Context, actor.State) error { panic("on purpose") }, 0, false},
+		{"holds the gate", func(ctx context.Context, _ actor.State) error { <-ctx.Done(); return nil }, actor.DeactivateTimeout, false},
+		{"yields", func(ctx context.Context, s actor.State) error {
+			return s.Yield(ctx, func() { <-ctx.Done() })
+		}, actor.DeactivateTimeout, true},
+	} {
+		for _, moves := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s, move %t", tt.name, moves), func(t *testing.T) {
+				inBubble(t, gameOptions{afterSave: tt.hook}.class(), func(b *testNode) {
+					s := b.NewGateway().Dial(b.thing, "/socket")
+					advance(time.Second + time.Millisecond)
+					var took time.Duration
+					if moves {
+						took = b.leave(b.t.Context())
+						advance(0)
+						b.failover(s)
+					} else {
+						took = b.reload()
+					}
+					want(t, "time taken", took.Round(100*time.Millisecond), tt.took)
+					want(t, "the writes have committed", b.stored("game") != "-", tt.saves)
+					want(t, "the failure is logged", strings.Contains(b.Log.String(), "BeforeDeactivate failed"), true)
+					advance(3 * time.Second)
+					want(t, "the loop runs again", len(s.Received()) >= 40, true)
+				})
+			})
+		}
+	}
+}
+
+func TestHookRunsAlthoughARequestNeverEnds(t *testing.T) {
+	inBubble(t, gameOptions{}.class(), func(b *testNode) {
+		b.get("/input")
+		b.begin("/wait", "")
+		ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Second)
+		defer cancel()
+		b.leave(ctx)
+		want(t, "saved", b.stored("game"), `{"Ticks":0,"Inputs":1}`)
+		b.Host.Disown(b.thing.ID)
+	})
+}
+
+// An object that starts after the hooks of its shard have run must not tick on this node.
+func TestObjectStartedDuringHandoverDoesNotTick(t *testing.T) {
+	inBubble(t, gameOptions{}.class(), func(b *testNode) {
+		s := b.NewGateway().Dial(b.thing, "/socket")
+		b.Host.Disown(b.thing.ID)
+		b.leave(b.t.Context())
+		wantErr(t, "Attach", b.Host.Sockets().Attach(b.thing.ID, s.ID().Gateway(), []actor.SocketID{s.ID()}, 0), nil)
+		advance(time.Second)
+		want(t, "ticks", len(s.Received()), 0)
+		b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
+		advance(time.Second)
+		wantErr(t, "ticks after Stay", checkTicks(s, 20), nil)
+	})
+}
+
+func TestHandoverRunsAllHooksOfItsShard(t *testing.T) {
+	var d traceLog
+	inBubble(t, gameOptions{trace: &d}.class(), func(b *testNode) {
+		var moving []record.Target
+		for i := range 800 {
+			target := b.Target("Thing", strconv.Itoa(i))
+			b.MustCall(target, "GET", "/input", "")
+			if b.Host.Shard(target.ID) == b.Host.Shard(b.thing.ID) {
+				moving = append(moving, target)
+			}
+		}
+		b.Committer.Hold()
+		left := make(chan struct{})
+		go func() { b.leave(b.t.Context()); close(left) }()
+		advance(time.Second)
+		want(t, "batches in flight", b.Committer.Pending(), 128)
+		b.Committer.Release()
+		<-left
+		want(t, "hooks", strings.Count(d.take(), "move"), len(moving))
+	})
+}

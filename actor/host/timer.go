@@ -1,0 +1,183 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// timerRole tells a reload or handover whether it is worth waiting for a continuation.
+type timerRole uint8
+
+const (
+	notTimer  timerRole = iota
+	oneShot             // a timer that runs once
+	loopTimer           // a ticker, or a long chain of timers that each set the next; it may never end
+	tickWork            // an operation, such as a fetch, that a loopTimer has started
+)
+
+// loopChain is the length at which a chain of timers counts as a loop.
+const loopChain = 5
+
+// timerState is the part of an event's progress that concerns timers.
+type timerState struct {
+	role   timerRole
+	chain  uint8       // one-shot timers in the chain that ends with this one, up to loopChain
+	wakeup *time.Timer // stopped if the activation ends first; nil unless the event belongs to a Timer
+}
+
+// ofTimer returns the state of a timer that is set by an event in state s.
+func (s timerState) ofTimer(repeats bool) timerState {
+	switch {
+	case repeats:
+		return timerState{role: loopTimer}
+	case s.chain+1 >= loopChain:
+		return timerState{role: loopTimer, chain: loopChain}
+	}
+	return timerState{role: oneShot, chain: s.chain + 1}
+}
+
+// ofOperation returns the state of any other operation that is started by an event in state s.
+func (s timerState) ofOperation() timerState {
+	if s.ofLoop() {
+		return timerState{role: tickWork}
+	}
+	return timerState{}
+}
+
+func (s timerState) ofLoop() bool { return s.role == loopTimer || s.role == tickWork }
+
+// expendable reports whether the event is a waiting timer that a planned deactivation drops instead
+// of waiting for it. A loop would never finish, and an object with BeforeDeactivate saves its state
+// there. The caller holds activation.mu.
+func (ev *event) expendable() bool {
+	role := ev.progress.timer.role
+	return ev.progress.parked && (role == loopTimer || role == oneShot && ev.act.lifecycle.hasHook)
+}
+
+// hasTimers reports whether any timer is waiting or running.
+func (g *inputGate) hasTimers() bool {
+	return g.open.any(func(ev *event) bool { return ev.progress.timer.role != notTimer })
+}
+
+// PendingTimer is Pending for an interpreter that schedules its own timers. If repeats is set, the
+// operation is the next run of a ticker. Reloads and handovers treat it like a [Timer].
+func (s *State) PendingTimer(ctx context.Context, repeats bool) (actor.PendingOperation, error) {
+	act := s.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	ev, err := act.parkLocked(ctx, func(by timerState) timerState { return by.ofTimer(repeats) })
+	if err != nil {
+		return nil, err
+	}
+	return &PendingOperation{ev: ev}, nil
+}
+
+// Timer implements actor.Timer. Each run is a continuation of the invocation that set the timer. A
+// ticker schedules its next run when the previous one returns, so runs never overlap or pile up.
+type Timer struct {
+	// Immutable.
+	act      *activation
+	interval time.Duration // 0 if the timer runs once
+	f        func(ctx context.Context, tick actor.Tick) error
+
+	// Guarded by act.mu.
+	next    *event // the waiting or running event
+	due     time.Time
+	wakeup  *time.Timer
+	stopped bool
+}
+
+// AfterFunc implements actor.State.
+func (s *State) AfterFunc(ctx context.Context, d time.Duration, f func(ctx context.Context) error) (actor.Timer, error) {
+	t := &Timer{act: s.act, f: func(ctx context.Context, _ actor.Tick) error { return f(ctx) }}
+	return t.start(ctx, max(d, 0))
+}
+
+// Every implements actor.State.
+func (s *State) Every(ctx context.Context, interval time.Duration, f func(context.Context, actor.Tick) error) (actor.Timer, error) {
+	if interval < actor.MinInterval {
+		return nil, actor.ErrInterval
+	}
+	t := &Timer{act: s.act, interval: interval, f: f}
+	return t.start(ctx, interval)
+}
+
+func (t *Timer) start(ctx context.Context, delay time.Duration) (actor.Timer, error) {
+	act := t.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	ev, err := act.parkLocked(ctx, func(by timerState) timerState { return by.ofTimer(t.interval > 0) })
+	if err != nil {
+		return nil, err
+	}
+	t.next, t.due = ev, time.Now().Add(delay)
+	t.wakeup = time.AfterFunc(delay, t.fire)
+	ev.progress.timer.wakeup = t.wakeup
+	return t, nil
+}
+
+// Stop implements actor.Timer.
+func (t *Timer) Stop() {
+	act := t.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	t.stopped = true
+	t.wakeup.Stop()
+	if t.next.progress.parked && t.next.body == nil && !act.lifecycle.ended {
+		act.gate.unpark(t.next)
+	}
+}
+
+// fire queues the timer's event.
+func (t *Timer) fire() {
+	act := t.act
+	act.mu.Lock()
+	if t.stopped || act.lifecycle.ended {
+		act.mu.Unlock()
+		return
+	}
+	t.next.body = t.run
+	act.gate.mailbox.wait(t.next)
+	act.grantUntrackedAndUnlock()
+}
+
+// run is the body of the timer's event.
+func (t *Timer) run(ctx context.Context, ev *event) {
+	act := t.act
+	act.mu.Lock()
+	tick, stopped := actor.Tick{Time: t.due}, t.stopped || act.lifecycle.ended
+	ctx = withSection(ctx, ev.progress.section)
+	act.mu.Unlock()
+	if stopped {
+		return
+	}
+	late := time.Since(tick.Time)
+	if t.interval > 0 {
+		tick.Skipped = int(late / t.interval)
+		tick.Time = tick.Time.Add(time.Duration(tick.Skipped) * t.interval)
+	}
+	act.host.events.TimerRun(late, tick.Skipped)
+	if err := t.f(ctx, tick); err != nil && !errors.Is(err, actor.ErrEnded) {
+		act.log().Warn("timer function failed", "error", err)
+	}
+	if t.interval > 0 {
+		t.repeat(ev, tick.Time.Add(t.interval))
+	}
+}
+
+// repeat schedules the run that follows ev. It reuses the room that was reserved for ev.
+func (t *Timer) repeat(ev *event, due time.Time) {
+	act := t.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if t.stopped || act.lifecycle.ended {
+		return
+	}
+	t.next, t.due = ev.continuation(act), due
+	act.gate.park(t.next, ev.progress.section.live())
+	t.next.progress.timer = ev.progress.timer
+	t.wakeup.Reset(time.Until(due))
+}
