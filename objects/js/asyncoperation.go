@@ -88,16 +88,21 @@ func (ws *pendingOperations) end() (finish []func(error)) {
 	return finish
 }
 
-// begin implements turnOwner. It first flushes the WebSocket messages sent so far, so that they
-// precede any output of the operation.
+// begin implements turnOwner.
 func (o *object) begin(ctx context.Context) (web.AsyncOp, error) {
+	return o.beginWith(ctx, o.state.Pending)
+}
+
+// beginWith starts an operation, which it registers with the host by calling register. It first
+// flushes the WebSocket messages sent so far, so that they precede any output of the operation.
+func (o *object) beginWith(ctx context.Context, register func(context.Context) (actor.PendingOperation, error)) (web.AsyncOp, error) {
 	if err := o.vm.turn.scope.checkTransaction(); err != nil {
 		return nil, err
 	}
 	if err := o.sends.flush(o); err != nil {
 		return nil, err
 	}
-	pending, err := o.state.Pending(ctx)
+	pending, err := register(ctx)
 	if err != nil {
 		return nil, hostError(err)
 	}

@@ -2,6 +2,7 @@ package js
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -148,6 +149,16 @@ func (h webAPIHost) Begin() (web.AsyncOp, error) {
 		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
 	return t.turnOwner.begin(t.ctx)
+}
+
+// BeginTimer implements web.Host.
+func (h webAPIHost) BeginTimer(repeats bool) (web.AsyncOp, error) {
+	if t := h.vm.turn; t != nil {
+		if o, ok := t.turnOwner.(*object); ok {
+			return o.beginWith(t.ctx, func(ctx context.Context) (actor.PendingOperation, error) { return o.state.PendingTimer(ctx, repeats) })
+		}
+	}
+	return h.Begin()
 }
 
 // AfterCommit implements web.Host. An object's stream chunks are collected and pass the output gate

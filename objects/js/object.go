@@ -217,6 +217,18 @@ func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	})
 }
 
+// hookMethod is the JavaScript counterpart of actor.BeforeDeactivateHandler.
+const hookMethod = "beforeDeactivate"
+
+// objectWithHook is an object that has a hookMethod. It is a separate type so that other objects do
+// not implement actor.BeforeDeactivateHandler, which would add an event to their deactivation.
+type objectWithHook struct{ *object }
+
+// BeforeDeactivate implements actor.BeforeDeactivateHandler.
+func (o objectWithHook) BeforeDeactivate(ctx context.Context, reason actor.DeactivationReason) error {
+	return o.deliver(ctx, hookMethod, func() ([]engine.Value, error) { return []engine.Value{o.vm.js.String(string(reason))}, nil })
+}
+
 var _ interface {
 	actor.AlarmHandler
 	actor.SocketMessageHandler
@@ -245,13 +257,13 @@ type class struct {
 func (c *class) actorClass(idName string) actor.Class {
 	return actor.Class{
 		IDName: idName, HandlerTimeout: c.script.cpu() + handlerGrace, MemoryBytes: objectBytes, PrivateTables: c.privateTables,
-		New: func(ctx context.Context, state actor.State) (http.Handler, error) { return c.start(ctx, state) },
+		New: c.start,
 	}
 }
 
 // start runs the constructor. Critical sections that the constructor opens finish before the first
 // event.
-func (c *class) start(ctx context.Context, state actor.State) (*object, error) {
+func (c *class) start(ctx context.Context, state actor.State) (http.Handler, error) {
 	o := &object{class: c, state: host.StateOf(state), operations: newOperationSet()}
 	if heaps := &c.script.runtime.heaps; heaps.full() {
 		if err := o.state.PauseTimeout(ctx, func() { heaps.awaitRoom(ctx) }); err != nil {
@@ -268,17 +280,28 @@ func (c *class) start(ctx context.Context, state actor.State) (*object, error) {
 		}
 	}()
 	const event = "constructor"
+	var handler http.Handler = o
 	err := o.run(ctx, func() (err error) {
 		o.usage = resourceUsage{turnOwnerID: o.vm.nextTurnOwnerID(), event: event}
-		o.this, err = o.construct()
-		return err
+		if o.this, err = o.construct(); err != nil {
+			return err
+		}
+		hook, err := o.this.Get(hookMethod)
+		if err != nil {
+			return err
+		}
+		defer hook.Free()
+		if hook.Type() == engine.TypeFunction {
+			handler = objectWithHook{o}
+		}
+		return nil
 	})
 	if err != nil {
 		state.Reset(o.class.script.reset(o.origin(), event, err)) // Reset passes the message to callers; returning err would not
 		return nil, errEnded
 	}
 	started = true
-	return o, nil
+	return handler, nil
 }
 
 func (o *object) construct() (engine.Value, error) {

@@ -6,7 +6,9 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 	const { apply } = Reflect;
 	const { parse, stringify } = JSON;
 	const { freeze, hasOwn, prototype: objectPrototype } = Object;
-	const reserved = new Set(["constructor", "fetch", "connect", "alarm", "webSocketMessage", "webSocketClose", "webSocketError"]);
+	const reserved = new Set([
+		"constructor", "fetch", "connect", "alarm", "webSocketMessage", "webSocketClose", "webSocketError", "beforeDeactivate",
+	]);
 
 	class DurableObjectState {
 		#object;

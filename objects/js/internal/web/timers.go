@@ -17,6 +17,7 @@ type timerScheduler struct {
 
 	waiting map[int64]*timer // by ID; used only on the VM's goroutine
 	last    int64
+	lastDue time.Time // the deadline of the timer that ran last; used only on the VM's goroutine
 
 	mu     sync.Mutex
 	queue  timerQueue
@@ -38,9 +39,10 @@ type timer struct {
 	index int // position in the queue, or -1 once removed
 }
 
+// set takes a delay, a callback and, for an interval, two more arguments: its ID (0 at first) and true.
 func (ts *timerScheduler) set(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	delay := time.Duration(max(0, arg(args, 0).Float()) * float64(time.Millisecond))
-	work, err := ts.host.Begin()
+	work, err := ts.host.BeginTimer(arg(args, 3).Truthy())
 	if err != nil {
 		return engine.Undefined(), err
 	}
@@ -48,6 +50,10 @@ func (ts *timerScheduler) set(_ engine.Value, args []engine.Value) (engine.Value
 	if t.id == 0 {
 		ts.last++
 		t.id = ts.last
+	} else if delay > 0 {
+		// An interval is rescheduled at the start of its own callback. It keeps its phase, so that it
+		// does not drift, and skips the runs that it has missed.
+		t.at = ts.lastDue.Add((time.Since(ts.lastDue)/delay + 1) * delay)
 	}
 	if ts.waiting == nil {
 		ts.waiting = map[int64]*timer{}
@@ -88,6 +94,7 @@ func (ts *timerScheduler) dispatch(t *timer) {
 		if ended != nil || cleared {
 			return
 		}
+		ts.lastDue = t.at
 		previous := ts.vm.SwapFrame(t.frame.Dup())
 		result, _ := t.callback.Call(engine.Undefined()) // the prelude reports exceptions
 		free(result, ts.vm.SwapFrame(previous))

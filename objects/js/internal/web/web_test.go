@@ -80,6 +80,8 @@ func (w *testHost) Begin() (AsyncOp, error) {
 	return &testOp{w: w}, nil
 }
 
+func (w *testHost) BeginTimer(bool) (AsyncOp, error) { return w.Begin() }
+
 func (w *testHost) Log(level slog.Level, text string) {
 	w.logged = append(w.logged, level.String()+" "+text)
 }

@@ -12,7 +12,7 @@ function startTimer(name, callback, delay, args, repeat) {
 		} catch (error) {
 			reportError(error);
 		}
-	}, old);
+	}, old, repeat);
 	const id = start(0);
 	return id;
 }

@@ -1,0 +1,104 @@
+package js
+
+import (
+	"context"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// An interval keeps its phase when a run is late, and does not make up for the runs that it missed.
+func TestIntervalDoesNotDrift(t *testing.T) {
+	withRoom(t, `times = [];
+		run() { const start = Date.now(); setInterval(() => this.times.push(Date.now() - start), 50) }
+		block() { return this.ctx.blockConcurrencyWhile(() => scheduler.wait(170)) }
+		report() { return this.times.join(" ") }`, func(n *roomNode) {
+		n.expect("a", "/run", "")
+		time.Sleep(60 * time.Millisecond)
+		n.expect("a", "/block", "")
+		time.Sleep(80 * time.Millisecond)
+		n.expect("a", "/report", "50 230 250 300")
+	})
+}
+
+// loopMembers is a room that counts ticks in memory. Each test adds a method start.
+const loopMembers = `n = this.storage.kv.get("n") ?? 0;
+	started = this.ctx.getWebSockets().length > 0 && this.start();
+	tick() { this.n++; for (const ws of this.ctx.getWebSockets()) ws.send(String(this.n)) }
+	async beforeDeactivate(reason) { await scheduler.wait(60); await this.storage.put({ n: this.n, reason }) }
+	reason() { return this.storage.get("reason") }
+	`
+
+func TestLoopSurvivesPlannedOperations(t *testing.T) {
+	loops := map[string]string{
+		"setInterval":    `start() { setInterval(() => this.tick(), 50) }`,
+		"setTimeout":     `start() { setTimeout(() => { this.tick(); this.start() }, 50) }`,
+		"scheduler.wait": `start() { (async () => { for (;;) { await scheduler.wait(50); this.tick() } })() }`,
+	}
+	operations := map[string]func(n *roomNode, socket actor.SocketID) error{
+		"reload": func(n *roomNode, _ actor.SocketID) error {
+			return n.Host.Reload(n.t.Context(), "Room", func(actor.ID) bool { return true })
+		},
+		"move": func(n *roomNode, socket actor.SocketID) error {
+			for shard := range uint32(4) {
+				n.Host.Shards().Leave(n.t.Context(), shard)
+			}
+			time.Sleep(100 * time.Millisecond)
+			n.failover()
+			return n.Host.Sockets().Attach(n.Target("Room", "a").ID, socket.Gateway(), []actor.SocketID{socket}, 0)
+		},
+	}
+	for loop, start := range loops {
+		for reason, operate := range operations {
+			t.Run(loop+" "+reason, func(t *testing.T) {
+				withRoom(t, loopMembers+start, func(n *roomNode) {
+					socket := n.dial()
+					n.expect("a", "/start", "")
+					time.Sleep(1010 * time.Millisecond)
+					began := time.Now()
+					if err := operate(n, socket.ID()); err != nil || time.Since(began) > 200*time.Millisecond {
+						t.Errorf("%s = %v after %v", reason, err, time.Since(began))
+					}
+					time.Sleep(1010 * time.Millisecond)
+					synctest.Wait()
+					ticks := socket.Received()
+					for i, tick := range ticks {
+						if tick != strconv.Itoa(i+1) {
+							t.Fatalf("message %d is tick %s", i+1, tick)
+						}
+					}
+					if len(ticks) != 40 {
+						t.Errorf("%d ticks, want 40", len(ticks))
+					}
+					n.expect("a", "/reason", reason)
+				})
+			})
+		}
+	}
+}
+
+// Without a hook, a reload still does not wait for an interval, but does wait for a debounced write.
+func TestReloadWaitsForTimeoutButNotInterval(t *testing.T) {
+	withRoom(t, `run() { setInterval(() => {}, 50); setTimeout(() => this.increment(), 2000) }`, func(n *roomNode) {
+		n.expect("a", "/run", "")
+		ctx, cancel := context.WithTimeout(n.t.Context(), 30*time.Second)
+		defer cancel()
+		began := time.Now()
+		if err := n.Host.Reload(ctx, "Room", func(actor.ID) bool { return true }); err != nil || time.Since(began) > 2100*time.Millisecond {
+			t.Errorf("Reload = %v after %v", err, time.Since(began))
+		}
+		n.expect("a", "/dump", "n=1")
+	})
+}
+
+func TestHookRunsOnEvictionAndIsNotAnRPCMethod(t *testing.T) {
+	withRoom(t, `beforeDeactivate(reason) { this.increment(reason) }
+		remote() { return this.other.beforeDeactivate("rpc").catch((error) => error.message) }`, func(n *roomNode) {
+		n.expect("a", "/remote", "'beforeDeactivate' is a reserved method and cannot be called over RPC.")
+		time.Sleep(2 * time.Hour)
+		n.expect("a", "/dump", "idle=1")
+	})
+}
