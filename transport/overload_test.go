@@ -138,7 +138,11 @@ func TestFloodOfConnections(t *testing.T) {
 // A shed request reaches no object, and its client can retry on the same connection.
 func TestShedRequestKeepsItsConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		controller := admission.New(admission.Config{MinLimit: 1, SchedulingDelay: func() time.Duration { return time.Second }})
+		controller := admission.New(admission.Config{
+			MinLimit:        1,
+			SchedulingDelay: func() time.Duration { return time.Second },
+			ProcessorTime:   func() time.Duration { return 0 },
+		})
 		defer controller.Close()
 		var ran, connections atomic.Int32
 		x := newTestServer(t, &fakeDispatcher{call: func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/holdfast-bench/internal/loadgen"
@@ -21,9 +23,9 @@ const (
 	metricStrikes   = "holdfast_strikes_total"
 )
 
-// openLoop offers three times the capacity, between two periods of normal load. The capacity is the
-// highest closed-loop rate without direct routing.
-func (s *clusterSuite) openLoop(ctx context.Context) error {
+// cheapOverload overloads the nodes with increments. The capacity is the highest closed-loop rate
+// without direct routing.
+func (s *clusterSuite) cheapOverload(ctx context.Context) error {
 	var missing []setting
 	for _, set := range []setting{{anyNode, 1024}, {anyNode, 4095}} {
 		if _, ok := s.report.writes[set]; !ok {
@@ -35,7 +37,45 @@ func (s *clusterSuite) openLoop(ctx context.Context) error {
 			return err
 		}
 	}
-	peak := s.report.peak(anyNode).rate
+	return s.openLoop(ctx, "open loop", manyPaths(), s.report.peak(anyNode).rate)
+}
+
+// costlyOverload overloads new nodes with writes that need milliseconds of processor time. The generator
+// is then cheap in comparison, so it can send the full rate even if it shares the processors.
+func (s *clusterSuite) costlyOverload(ctx context.Context) (err error) {
+	if err := s.stop(); err != nil {
+		return err
+	}
+	dir, o := filepath.Join(s.data, "costly"), s.options
+	if err := os.Mkdir(dir, 0o750); err != nil {
+		return err
+	}
+	if o.holdfast, err = buildHoldfast(ctx, dir, sqlNode); err != nil {
+		return err
+	}
+	if s.nodes, err = startNodes(ctx, o, dir, s.shards, "--log-level=error"); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.stop()) }()
+	load := loadgen.Load{Addresses: s.nodes.addresses(), Paths: make([]string, manyObjects)}
+	for i := range load.Paths {
+		load.Paths[i] = fmt.Sprintf("/objects/GoRowStore/%d/hash", i)
+	}
+	var peak sample
+	for _, clients := range []int{256, 512} {
+		one, err := s.increments(ctx, load, clients, 2*s.cluster.warmUp, 2*s.slice)
+		if err != nil {
+			return err
+		}
+		if one.rate > peak.rate {
+			peak = one
+		}
+	}
+	return s.openLoop(ctx, fmt.Sprintf("open loop with writes of %s CPU time", duration(peak.serverCPU)), load.Paths, peak.rate)
+}
+
+// openLoop offers three times the peak rate, between two periods of normal load.
+func (s *clusterSuite) openLoop(ctx context.Context, name string, paths []string, peak float64) error {
 	elections, strikes, err := s.disruptions(ctx)
 	if err != nil {
 		return err
@@ -45,7 +85,7 @@ func (s *clusterSuite) openLoop(ctx context.Context) error {
 	}
 	overload := loadgen.Phase{Length: s.cluster.overload, Rate: overloadFactor * peak}
 	profiled := s.profile(ctx, s.nodes[0], "overload", s.cluster.warmUp+s.slice+overload.Length)
-	load := loadgen.Load{Addresses: s.nodes.addresses(), Paths: manyPaths(), Connections: overloadConnections}
+	load := loadgen.Load{Addresses: s.nodes.addresses(), Paths: paths, Connections: overloadConnections}
 	meter := startMeter(s.nodes)
 	results, err := load.Run(ctx, normal(s.cluster.warmUp), normal(s.slice), overload, normal(recoveryTime), normal(s.slice))
 	if err := errors.Join(err, profiled()); err != nil {
@@ -67,7 +107,7 @@ func (s *clusterSuite) openLoop(ctx context.Context) error {
 
 	before, during, after := results[1], results[2], results[4]
 	offered := float64(during.Sent()) / overload.Length.Seconds()
-	s.report.target(fmt.Sprintf("open loop for %.0f s: requests/s sent against the peak rate", overload.Length.Seconds()),
+	s.report.target(fmt.Sprintf("%s for %.0f s: requests/s sent against the peak rate", name, overload.Length.Seconds()),
 		count(offered)+" against "+count(peak), fmt.Sprintf("%.2f", offered/peak), "3", offered >= 0.99*overload.Rate)
 	s.report.target("… goodput against the peak rate",
 		fmt.Sprintf("%s/s; in total %s rejected, %s failed", count(during.Goodput), count(during.Rejected), count(during.Failed)),
@@ -82,7 +122,7 @@ func (s *clusterSuite) openLoop(ctx context.Context) error {
 		fmt.Sprintf("%s against %s; %s errors", duration(after.Quantile(0.99)), duration(before.Quantile(0.99)), count(lost)),
 		roundedUp(ratio), "≤ 2, no errors", ratio <= 2 && lost == 0)
 
-	s.report.note("In the open loop, the load generator used %s of CPU time per request.", duration(clientCPU))
+	s.report.note("In the %s, the load generator used %s of CPU time per request.", name, duration(clientCPU))
 	if during.Unsent > 0 {
 		s.report.note("The generator could not send %s of the %s requests within %v: it lacked CPU time, or its %s connections were busy.",
 			count(during.Unsent), count(during.Unsent+during.Sent()), loadgen.MaxLag, count(overloadConnections))

@@ -24,7 +24,9 @@ const (
 type simulatedNode struct {
 	*Controller
 
+	cost      time.Duration // of a request
 	processor chan struct{}
+	work      atomic.Int64 // processor time used
 	requests  sync.WaitGroup
 
 	mu        sync.Mutex // guards the following fields
@@ -35,9 +37,13 @@ type simulatedNode struct {
 
 func newSimulatedNode(t *testing.T) *simulatedNode {
 	t.Helper()
-	n := &simulatedNode{processor: make(chan struct{}, 1)}
+	n := &simulatedNode{cost: cost, processor: make(chan struct{}, 1)}
 	n.reset()
-	n.Controller = New(Config{MinLimit: 8, SchedulingDelay: func() time.Duration { return n.compute(0) }})
+	n.Controller = New(Config{
+		MinLimit:        8,
+		SchedulingDelay: func() time.Duration { return n.compute(0) },
+		ProcessorTime:   func() time.Duration { return time.Duration(n.work.Load()) },
+	})
 	t.Cleanup(func() {
 		n.requests.Wait()
 		n.Close()
@@ -52,6 +58,7 @@ func (n *simulatedNode) compute(d time.Duration) time.Duration {
 	defer func() { <-n.processor }()
 	waited := time.Since(began)
 	time.Sleep(d)
+	n.work.Add(int64(d))
 	return waited
 }
 
@@ -62,7 +69,7 @@ func (n *simulatedNode) request(from netip.Addr, idle time.Duration) {
 	if err == nil {
 		time.Sleep(idle)
 		for range passes {
-			n.compute(cost / passes)
+			n.compute(n.cost / passes)
 		}
 		slot.Release()
 	}
@@ -142,6 +149,25 @@ func TestOverloadIsShed(t *testing.T) {
 	})
 }
 
+// With the lowest limit for cheap requests, costly ones would delay heartbeats by a whole timeout.
+func TestCostlyRequestsLowerTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.cost, n.cfg.MinLimit = 20*time.Millisecond, slotsPerProcessor
+		rate := int(time.Second / n.cost)
+		n.offer(heavy, 3*rate, 4*time.Second, 0)
+		n.reset()
+		const seconds = 4
+		n.offer(heavy, 3*rate, seconds*time.Second, 0)
+		if heartbeat := n.compute(0); heartbeat > 250*time.Millisecond {
+			t.Errorf("other work waited %v, want at most 250 ms", heartbeat)
+		}
+		if served, _, slowest := n.result(heavy); served < seconds*rate*95/100 || slowest > time.Second {
+			t.Errorf("served %d requests in %d s, the slowest in %v; want the capacity, within 1 s", served, seconds, slowest)
+		}
+	})
+}
+
 func TestMildOverloadIsShed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
@@ -173,7 +199,8 @@ func TestRejectionsArePaced(t *testing.T) {
 		n := newSimulatedNode(t)
 		n.requests.Go(func() { n.offer(heavy, 2*capacity, 10*time.Second, 0) })
 		time.Sleep(3 * time.Second)
-		for range capacity / admissionsPerRejection {
+		const allowed = int64(time.Second / workPerRejection) // per second, on one busy processor
+		for range allowed * 9 / 10 {
 			began := time.Now()
 			if n.Clients.PaceRejection(t.Context()); time.Since(began) > 0 {
 				t.Fatal("a short burst of rejections is delayed")
@@ -193,8 +220,8 @@ func TestRejectionsArePaced(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if rate := rejections.Load() / seconds; rate < capacity/10 || rate > capacity/6 {
-			t.Errorf("%d rejections per second beside %d admissions, want about an eighth as many", rate, capacity)
+		if rate := rejections.Load() / seconds; rate < allowed*9/10 || rate > allowed*11/10 {
+			t.Errorf("%d rejections per second, want about %d", rate, allowed)
 		}
 
 		began := time.Now()

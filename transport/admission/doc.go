@@ -14,6 +14,9 @@
 //     but use no processor time, such as long polls, therefore do not cause shedding.
 //   - In between, it approaches the number of requests that the node finishes in 200 ms.
 //
+// Normally there are at least 64 slots per processor. If the processors are busy and a request costs
+// more than 0.5 ms of their time, the number falls in proportion, down to 16 per processor.
+//
 // A request loses its slot after half a second to a second, and continues without one. Until then, a client
 // that withholds its request bodies could occupy every slot at no cost. Each client IP address may
 // therefore always hold an equal share of the limit, even if other addresses hold more than theirs.
@@ -31,7 +34,7 @@
 // # Pacing of rejections
 //
 // A rejection is not free. If clients send three times as many cheap requests as a node can run,
-// answering the excess promptly takes all of its processor time. Beyond a rate that depends on the
-// admitted requests, [Queue.PaceRejection] therefore delays the response, which keeps the
-// connection from sending more.
+// answering the excess promptly takes all of its processor time. Once rejections take about a tenth of
+// that time, [Queue.PaceRejection] therefore delays the response, which keeps the connection from
+// sending more. If a request costs 2 ms or more, three times the capacity is rejected without delay.
 package admission

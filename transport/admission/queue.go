@@ -27,11 +27,11 @@ const (
 	generationTime = 500 * time.Millisecond
 )
 
-// Receiving and rejecting a request costs up to half as much as running the cheapest one. These
-// constants limit rejections to about a tenth of the processor time.
+// Receiving and rejecting a request costs 50 to 100 µs, about half as much as running the cheapest one.
+// These constants limit rejections to about a tenth of the processor time.
 const (
-	// admissionsPerRejection is how many admitted requests pay for one prompt rejection.
-	admissionsPerRejection = 8
+	// workPerRejection is how much processor time the process must use for each prompt rejection.
+	workPerRejection = time.Millisecond
 	// rejectionsPerSlot is the additional rate of prompt rejections, per second and slot of
 	// Config.MinLimit. It applies even if no request is admitted.
 	rejectionsPerSlot = 2
@@ -228,7 +228,7 @@ func (q *Queue) reserveRejection() (wait time.Duration) {
 		return MaxRejectionDelay
 	}
 	wait = max(wait, -rejectionBurst)
-	perSecond := q.load.drains(time.Second)/admissionsPerRejection + float64(rejectionsPerSlot*q.c.cfg.MinLimit)
+	perSecond := q.c.processors/workPerRejection.Seconds() + float64(rejectionsPerSlot*q.c.cfg.MinLimit)
 	q.load.nextRejection = now.Add(wait + time.Duration(float64(time.Second)/perSecond))
 	return wait
 }
@@ -247,6 +247,7 @@ func (q *Queue) abandon(w *waiter) {
 func (s Slot) Release() {
 	s.q.c.mu.Lock()
 	defer s.q.c.mu.Unlock()
+	s.q.c.finished++
 	s.q.releaseLocked(s)
 }
 
@@ -285,7 +286,7 @@ func (q *Queue) belowShareLocked(from netip.Addr) bool {
 
 func (q *Queue) takeLocked(from netip.Addr) Slot {
 	q.countLocked(from, q.generation, 1)
-	if q.usedLocked() >= q.c.cfg.MinLimit {
+	if q.usedLocked() >= q.c.leastLimit() {
 		q.c.startSamplingLocked()
 	}
 	return Slot{q: q, from: from, generation: q.generation}

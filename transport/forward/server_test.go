@@ -104,7 +104,11 @@ func TestIdleLinkIsClosed(t *testing.T) {
 func TestOwnerShedsClientRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
-		controller := admission.New(admission.Config{MinLimit: 1, SchedulingDelay: func() time.Duration { return time.Second }})
+		controller := admission.New(admission.Config{
+			MinLimit:        1,
+			SchedulingDelay: func() time.Duration { return time.Second },
+			ProcessorTime:   func() time.Duration { return 0 },
+		})
 		defer controller.Close()
 		h.server.cfg.Admission = controller.Forwarded
 		h.handle(func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })

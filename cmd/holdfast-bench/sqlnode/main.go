@@ -1,9 +1,11 @@
-// Command sqlnode is the node that `holdfast-bench sql` measures. It has a Go class that uses SQL,
-// and can run JavaScript.
+// Command sqlnode is the node for benchmarks that need more than the built-in classes. It has a Go
+// class that uses SQL, and can run JavaScript.
 package main
 
 import (
 	"context"
+	"crypto/pbkdf2"
+	"crypto/sha256"
 	"errors"
 	"net/http"
 	"strings"
@@ -51,6 +53,10 @@ func (s *rowStore) do(ctx context.Context, path string) (body []byte, err error)
 		body, found, err = sqlite.First[[]byte](ctx, s.db, `SELECT text FROM rows WHERE id = 1`)
 	case "/put":
 		err = s.storage.Put(ctx, "text", []byte(text))
+	case "/hash": // a write after a few milliseconds of computation
+		if body, err = pbkdf2.Key(sha256.New, text, []byte(text), 10_000, sha256.Size); err == nil {
+			err = s.storage.Put(ctx, "hash", body)
+		}
 	case "/get":
 		body, found, err = s.storage.Get(ctx, "text")
 	case "/open":
