@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -50,12 +51,21 @@ type Config struct {
 	// AdminAddr is the address of the admin listener, which serves health probes, metrics and the
 	// admin API. If it is empty, there is no listener.
 	AdminAddr string
-	// AdminToken is the bearer token for the admin API, at least 16 bytes long. Health probes and
-	// metrics need no token. Without a token, the admin API is available on loopback only.
+	// AdminTLS, if set, makes the admin listener serve HTTPS.
+	AdminTLS TLSFiles
+	// AdminToken is a bearer token with all roles for the admin API, at least 16 bytes long. Health
+	// probes and metrics need no token. Without AdminToken and AdminTokensFile, the admin API is
+	// available on loopback only.
 	AdminToken string
+	// AdminTokensFile is the path of a list of named tokens with roles, in the format of
+	// [admin.ParseTokens]. It is reloaded on change.
+	AdminTokensFile string
 	// AdminHandlers adds endpoints to the admin API, keyed by [http.ServeMux] pattern, such as
-	// "POST /projects/{name}/deploy". They are protected by AdminToken.
-	AdminHandlers map[string]admin.OperationFunc
+	// "POST /projects/{name}/deploy". Each must declare the role that it requires.
+	AdminHandlers map[string]admin.Operation
+	// AuditLog, if set, receives one JSON line per Write before and after each admin request that
+	// changes the cluster or accesses data. If the first Write fails, the request is rejected.
+	AuditLog io.Writer
 
 	// Cluster configures peer discovery and authentication. If it is nil, the node is standalone.
 	Cluster *ClusterConfig
@@ -120,8 +130,9 @@ type ClusterConfig struct {
 	// PeerAddr or, if PeerAddr is a wildcard address, the machine's first private IP.
 	AdvertiseHost string
 	// AdvertiseURL is the URL at which backends reach this node's public listener for direct
-	// routing, such as "https://node-1.example.com". Default: http with the IP and port of HTTPAddr,
-	// or with AdvertiseHost if HTTPAddr is a wildcard address.
+	// routing, such as "https://node-1.example.com". Default: the scheme, IP and port of that
+	// listener, with AdvertiseHost in place of a wildcard address. With TLS, the certificate must
+	// name this host.
 	AdvertiseURL string
 
 	// Zone is the node's failure domain. Replicas are spread across zones.
@@ -166,8 +177,26 @@ type RestoreConfig struct {
 	At time.Time
 }
 
+// TLSFiles names the PEM files of a listener's certificate chain and private key. The node reloads
+// them within 4 s of a change, and keeps the previous certificate while they are invalid.
+type TLSFiles struct {
+	Cert, Key string
+}
+
+func (f TLSFiles) validate(field string) error {
+	switch {
+	case f.Cert == "" && f.Key != "":
+		return fieldError(field+".Cert", "is not set, but its private key is: want both or neither")
+	case f.Cert != "" && f.Key == "":
+		return fieldError(field+".Key", "is not set, but its certificate is: want both or neither")
+	}
+	return nil
+}
+
 // HTTPConfig configures how client requests are accepted and routed.
 type HTTPConfig struct {
+	// TLS, if set, makes the public listener serve HTTPS and secure WebSockets.
+	TLS TLSFiles
 	// Hosts lists the accepted Host headers, such as "example.com", "*.example.com" or "*". Names
 	// that are safe from DNS rebinding, such as localhost, are always accepted.
 	Hosts []string
@@ -351,6 +380,8 @@ func (c Config) Validate() error {
 		checkRange("Limits.BodyBytes", l.BodyBytes, 1, 1<<50),
 		checkRange("Limits.MessageBytes", l.MessageBytes, 1, link.MaxMessageBytes),
 		checkRange("FeatureLevel", c.FeatureLevel, 1, cluster.NewestFeatureLevel),
+		c.HTTP.TLS.validate("HTTP.TLS"),
+		c.AdminTLS.validate("AdminTLS"),
 		c.Cluster.validate(),
 		c.Backup.validate(),
 		c.Restore.validate(),
@@ -484,6 +515,7 @@ func (c Config) nodeConfig() *node.Config {
 	return &node.Config{
 		Dir: c.Dir, Name: c.Name, DefaultName: hostNodeName(), Classes: c.Classes, Shards: c.Shards, FeatureLevel: c.FeatureLevel,
 		HTTPAddr: c.HTTPAddr, HTTP: c.HTTP.serverConfig(), AdminAddr: c.AdminAddr, AdminToken: c.AdminToken, AdminHandlers: c.AdminHandlers,
+		HTTPTLS: node.TLSFiles(c.HTTP.TLS), AdminTLS: node.TLSFiles(c.AdminTLS), AdminTokensFile: c.AdminTokensFile, AuditLog: c.AuditLog,
 		Cluster: (*node.ClusterConfig)(c.Cluster), Limits: node.Limits(c.Limits), Platform: node.Platform(c.Platform),
 		Backup: (*backup.Schedule)(c.Backup), Restore: (*node.RestoreConfig)(c.Restore),
 		Version: c.Build.Version, Revision: c.Build.Revision, GoVersion: c.Build.Go, Log: c.Log, Metrics: c.Metrics,

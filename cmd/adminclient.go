@@ -2,9 +2,12 @@ package cmd
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"time"
 
@@ -17,8 +20,8 @@ import (
 
 const defaultAdminAddr = "127.0.0.1:8081"
 
-// AdminCommand makes cmd a client of the admin API. It adds the --admin, --admin-token-file and
-// --output flags, and calls run with a client configured from them.
+// AdminCommand makes cmd a client of the admin API. It adds --output and the flags that begin
+// with --admin, and calls run with a client configured from them.
 func AdminCommand(s IOStreams, cmd *cobra.Command,
 	run func(ctx context.Context, node *AdminClient, args []string) error,
 ) *cobra.Command {
@@ -34,31 +37,38 @@ func AdminCommand(s IOStreams, cmd *cobra.Command,
 }
 
 type adminFlags struct {
-	address   string
-	tokenFile string
-	output    *command.OutputFlag
+	address    string
+	tokenFile  string
+	caFile     string
+	serverName string
+	output     *command.OutputFlag
 }
 
 func addAdminFlags(cmd *cobra.Command) *adminFlags {
 	f := &adminFlags{address: defaultAdminAddr}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.address, "admin", f.address, "admin address of the node to contact")
-	flags.StringVar(&f.tokenFile, "admin-token-file", f.tokenFile, "file containing the node's admin token")
+	flags.StringVar(&f.address, "admin", f.address, "admin address of the node to contact: HOST:PORT, or https://HOST:PORT for TLS")
+	flags.StringVar(&f.tokenFile, "admin-token-file", f.tokenFile, "file containing an admin token")
+	flags.StringVar(&f.caFile, "admin-ca", "", "CA certificates (PEM) that verify the node, instead of the system's; implies TLS")
+	flags.StringVar(&f.serverName, "admin-server-name", "", "name in the node's certificate, if it is not the host of --admin; implies TLS")
 	f.output = command.AddOutput(flags)
 	return f
 }
 
-// open validates the flags and returns a client. --admin and --admin-token-file default to the same
-// environment variables that a node reads. The other flags ignore the environment, so that a
+// open validates the flags and returns a client. The flags that begin with --admin default to
+// environment variables, like those of a node. The other flags ignore the environment, so that a
 // variable cannot turn on a flag such as --force.
 func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*AdminClient, error) {
-	for name, value := range map[string]*string{"admin": &f.address, "admin-token-file": &f.tokenFile} {
+	for name, value := range map[string]*string{
+		"admin": &f.address, "admin-token-file": &f.tokenFile, "admin-ca": &f.caFile, "admin-server-name": &f.serverName,
+	} {
 		if text, ok := s.LookupEnv(command.EnvironmentName(name)); ok && !cmd.Flags().Changed(name) {
 			*value = text
 		}
 	}
-	f.address = strings.TrimSuffix(strings.TrimPrefix(f.address, "http://"), "/")
+	address, secure := strings.CutPrefix(f.address, "https://")
+	f.address = strings.TrimSuffix(strings.TrimPrefix(address, "http://"), "/")
 	if err := command.CheckAddress("admin", f.address); err != nil {
 		return nil, command.Usage(err)
 	}
@@ -69,7 +79,29 @@ func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*AdminClient, error)
 	if err != nil {
 		return nil, err
 	}
-	return &AdminClient{f.output.To(s.Stdout), adminclient.New(dialable(f.address), token)}, nil
+	var config *tls.Config
+	if secure || f.caFile != "" || f.serverName != "" {
+		if config, err = f.tlsConfig(); err != nil {
+			return nil, err
+		}
+	}
+	return &AdminClient{f.output.To(s.Stdout), adminclient.NewTLS(dialable(f.address), token, config)}, nil
+}
+
+func (f *adminFlags) tlsConfig() (*tls.Config, error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.serverName}
+	if f.caFile == "" {
+		return config, nil
+	}
+	authorities, err := os.ReadFile(f.caFile)
+	if err != nil {
+		return nil, fmt.Errorf("--admin-ca: %w", err)
+	}
+	config.RootCAs = x509.NewCertPool()
+	if !config.RootCAs.AppendCertsFromPEM(authorities) {
+		return nil, fmt.Errorf("--admin-ca: %s has no PEM certificate", f.caFile)
+	}
+	return config, nil
 }
 
 // dialable replaces a wildcard host such as 0.0.0.0 with the loopback address.

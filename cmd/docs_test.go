@@ -54,6 +54,7 @@ func TestCommandsInPages(t *testing.T) {
 			seen++
 			root := cmd.NewRootCommand(silent(), cmd.Program{Name: "holdfast", Extend: javascript.Extend})
 			own, _, _ := strings.Cut(strings.TrimSuffix(match[1], " &"), " < ") // drop shell syntax
+			own, _, _ = strings.Cut(own, " > ")
 			command, args, err := root.Find(strings.Fields(strings.ReplaceAll(own, "\\\n", "")))
 			if err == nil {
 				err = command.ParseFlags(args)

@@ -23,6 +23,7 @@ type serveConfig struct {
 	restore     pointFlags
 
 	adminTokenFile string
+	auditLog       string
 	logLevel       string // debug, info, warn or error
 	logFormat      string // text or json
 
@@ -194,8 +195,7 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringVar(&cfg.node.HTTPAddr, "http", cfg.node.HTTPAddr, "address of the public listener for HTTP and WebSocket clients")
 	flags.StringVar(&cfg.node.AdminAddr, "admin", cfg.node.AdminAddr,
 		"address of the admin listener for health probes, metrics and admin commands")
-	flags.StringVar(&cfg.adminTokenFile, "admin-token-file", cfg.adminTokenFile,
-		"file containing the admin API's bearer token (at least 16 bytes); without it, the API is available on loopback only")
+	addAccessFlags(flags, cfg)
 	flags.StringVar(&cfg.node.Name, "name", cfg.node.Name, "unique node name (default: the name in the data directory, or the host name)")
 	flags.StringVar(&cfg.node.Dir, "data", cfg.node.Dir,
 		"data directory, created if necessary")
@@ -258,7 +258,7 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringVar(&cfg.cluster.AdvertiseHost, "advertise", cfg.cluster.AdvertiseHost,
 		"host or IP at which peers reach --peer-addr and --gossip (default: the listening IP, or the first private IP)")
 	flags.StringVar(&cfg.cluster.AdvertiseURL, "advertise-url", cfg.cluster.AdvertiseURL,
-		"URL at which backends reach --http for direct routing (default: http with the listening IP or --advertise)")
+		"URL at which backends reach --http for direct routing (default: its scheme and port, with the listening IP or --advertise)")
 	flags.StringVar(&cfg.cluster.Zone, "zone", cfg.cluster.Zone, "failure domain of this node; replicas are spread across zones")
 	flags.DurationVar(&cfg.cluster.VerifyInterval, "verify-interval", cfg.cluster.VerifyInterval,
 		"how often the replicas of each shard are compared by a hash of their data; a negative value disables the comparison")
@@ -276,6 +276,20 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringVar(&cfg.peerHost, "peer-host", cfg.peerHost, "host name in every node's certificate")
 	flags.BoolVar(&cfg.cluster.Insecure, "insecure-peers", cfg.cluster.Insecure,
 		"disable authentication and encryption between nodes")
+}
+
+// addAccessFlags adds the flags for TLS and for access to the admin API.
+func addAccessFlags(flags *pflag.FlagSet, cfg *serveConfig) {
+	flags.StringVar(&cfg.node.HTTP.TLS.Cert, "http-cert", "", "TLS certificate chain (PEM) for the public listener; reloaded on change")
+	flags.StringVar(&cfg.node.HTTP.TLS.Key, "http-key", "", "private key (PEM) of --http-cert")
+	flags.StringVar(&cfg.node.AdminTLS.Cert, "admin-cert", "", "TLS certificate chain (PEM) for the admin listener; reloaded on change")
+	flags.StringVar(&cfg.node.AdminTLS.Key, "admin-key", "", "private key (PEM) of --admin-cert")
+	flags.StringVar(&cfg.adminTokenFile, "admin-token-file", "",
+		"file containing a bearer token with all roles (at least 16 bytes); without any token, the admin API is available on loopback only")
+	flags.StringVar(&cfg.node.AdminTokensFile, "admin-tokens-file", "",
+		"file listing named admin tokens and their roles, as written by 'admin-token'; reloaded on change")
+	flags.StringVar(&cfg.auditLog, "audit-log", "",
+		"file to which admin actions and data access are appended as JSON lines, or - for standard output")
 }
 
 // setFromEnvironment sets each flag from its environment variable, unless the flag was given on the
@@ -303,6 +317,11 @@ func flagsByField() map[string]string {
 	return map[string]string{
 		"HTTPAddr":                "http",
 		"AdminAddr":               "admin",
+		"HTTP.TLS.Cert":           "http-cert",
+		"HTTP.TLS.Key":            "http-key",
+		"AdminTLS.Cert":           "admin-cert",
+		"AdminTLS.Key":            "admin-key",
+		"AdminTokensFile":         "admin-tokens-file",
 		"Name":                    "name",
 		"Shards":                  "shards",
 		"FeatureLevel":            "feature-level",

@@ -121,7 +121,7 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	root.SilenceUsage = true
 	root.SuggestionsMinimumDistance = 2
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return command.Usage(err) })
-	root.AddCommand(newServeCommand(s, p), newMakeSecretCommand(s), newNewCommand(s, p), newVersionCommand(s, p))
+	root.AddCommand(newServeCommand(s, p), newMakeSecretCommand(s), newAdminTokenCommand(s), newNewCommand(s, p), newVersionCommand(s, p))
 	root.AddCommand(
 		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newDrainCommand(s),
 		newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s), newRecoverCommand(s), newVerifyCommand(s),

@@ -59,6 +59,9 @@ func checkSecretPermissions(c *serveConfig, log *slog.Logger) error {
 	for _, file := range []struct{ flag, path string }{
 		{"cluster-key-file", c.clusterKeyFile},
 		{"admin-token-file", c.adminTokenFile},
+		{"admin-tokens-file", c.node.AdminTokensFile},
+		{"http-key", c.node.HTTP.TLS.Key},
+		{"admin-key", c.node.AdminTLS.Key},
 		{"peer-key", c.peerKey},
 		{"restore-identity-file", c.restore.identityFile},
 	} {

@@ -83,6 +83,9 @@ func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStr
 	if err := checkSecretPermissions(flags, log); err != nil {
 		return err
 	}
+	if cfg.AuditLog, err = openAuditLog(flags.auditLog, s.Stdout); err != nil {
+		return err
+	}
 	cfg.Log, cfg.Limits.ProcessBytes = log, applyMemoryLimit()
 	cfg.Platform = command.PlatformOf(s)
 	cfg.Platform.Fatal = func(err error) {
@@ -116,13 +119,17 @@ func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStr
 	}
 	log.Info("node is up", "name", node.Name(), "cluster", node.ClusterID(), "took", time.Since(started).Round(time.Millisecond))
 	warnIfExposed(log, "http", node.HTTPAddr())
-	if cfg.AdminToken == "" {
+	if cfg.AdminToken == "" && cfg.AdminTokensFile == "" {
 		warnIfExposed(log, "admin", node.AdminAddr())
 	}
 	if flags.cluster.Insecure {
 		log.Warn("peer authentication and encryption are disabled", "flag", "insecure-peers")
 	}
-	if err := printBanner(s.Stdout, cfg, node); err != nil {
+	banner := s.Stdout
+	if flags.auditLog == "-" {
+		banner = io.Discard // standard output carries only JSON lines
+	}
+	if err := printBanner(banner, cfg, node); err != nil {
 		log.Warn("cannot write the startup banner", "error", err)
 	}
 
@@ -140,14 +147,21 @@ func printBanner(w io.Writer, cfg holdfast.Config, node *holdfast.Node) error {
 	if err != nil {
 		data = cfg.Dir
 	}
-	clients := "http://" + dialable(node.HTTPAddr().String())
+	clients := listenerURL(node.HTTPAddr(), cfg.HTTP.TLS)
 	_, err = fmt.Fprintf(w, `Holdfast node %s is up. Stop it with Ctrl-C.
-  admin      http://%s
+  admin      %s
   clients    %s
   data       %s
   try        curl %s
-`, node.Name(), dialable(node.AdminAddr().String()), clients, data, exampleRequest(cfg, clients))
+`, node.Name(), listenerURL(node.AdminAddr(), cfg.AdminTLS), clients, data, exampleRequest(cfg, clients))
 	return err
+}
+
+func listenerURL(address net.Addr, files holdfast.TLSFiles) string {
+	if files.Cert != "" {
+		return "https://" + dialable(address.String())
+	}
+	return "http://" + dialable(address.String())
 }
 
 // exampleRequest returns curl arguments for the first class that has an example without a body.

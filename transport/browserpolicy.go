@@ -122,14 +122,17 @@ func (p *browserPolicy) refersToTrusted(r *http.Request) bool {
 	return ok
 }
 
-// isOwnOrigin reports whether origin is this server. Schemes are compared only if a proxy has set
-// X-Forwarded-Proto.
+// isOwnOrigin reports whether origin is this server. Schemes are compared only if the connection
+// uses TLS or a proxy has set X-Forwarded-Proto.
 func isOwnOrigin(r *http.Request, origin string) bool {
 	u, err := url.Parse(origin)
 	if err != nil || u.Host == "" || !strings.EqualFold(u.Host, r.Host) {
 		return false
 	}
 	scheme := forwardedScheme(r)
+	if scheme == "" && r.TLS != nil {
+		scheme = "https"
+	}
 	return scheme == "" || strings.EqualFold(u.Scheme, scheme)
 }
 

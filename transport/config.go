@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net/http"
 	"time"
@@ -31,8 +32,10 @@ type ServerConfig struct {
 	// TrustedBackends lists the IP addresses and CIDR ranges of clients that may use direct routing;
 	// see HeaderDirect. Loopback addresses are always trusted.
 	TrustedBackends []string
+	// TLS, if not nil, makes the listener serve HTTPS. It must not offer HTTP/2.
+	TLS *tls.Config
 
-	// HeaderTimeout limits the time to read the request headers. Default 10 s.
+	// HeaderTimeout limits the TLS handshake, and the time to read the request headers. Default 10 s.
 	HeaderTimeout time.Duration
 	// IdleTimeout limits how long a connection waits for its next request. Default 2 min.
 	IdleTimeout time.Duration

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
@@ -36,9 +37,17 @@ type limitListener struct {
 	events   MetricHooks
 	rejecter *connRejecter
 	budget   *membudget.Budget
+	cost     int64 // of a connection, in bytes
+
+	tls       *tls.Config // may be nil
+	handshake time.Duration
 }
 
 func newLimitListener(l net.Listener, cfg ServerConfig, trusted trustedProxies) *limitListener {
+	cost := int64(ConnectionBytes)
+	if cfg.TLS != nil {
+		cost += TLSBytes
+	}
 	return &limitListener{
 		Listener: l,
 		open:     connlimit.NewQuota(cfg.Connections),
@@ -47,6 +56,10 @@ func newLimitListener(l net.Listener, cfg ServerConfig, trusted trustedProxies) 
 		events:   cfg.Events,
 		rejecter: newConnRejecter(),
 		budget:   cfg.Budget,
+		cost:     cost,
+
+		tls:       cfg.TLS,
+		handshake: cfg.HeaderTimeout,
 	}
 }
 
@@ -64,14 +77,26 @@ func (l *limitListener) Accept() (net.Conn, error) {
 		from = connlimit.ClientAddress(from)
 		if l.open.Acquire(from) != nil {
 			l.events.ConnRejected()
-			l.rejecter.reject(c)
+			l.reject(c)
 			continue
 		}
 		limitSendBuffer(c)
-		l.budget.Add(membudget.Headers, ConnectionBytes)
+		l.budget.Add(membudget.Headers, l.cost)
 		l.events.ConnOpened()
-		return &clientConn{Conn: c, listener: l, from: from}, nil
+		client := &clientConn{Conn: c, listener: l, from: from}
+		if l.tls != nil {
+			return &tlsConn{Conn: tls.Server(client, l.tls), client: client}, nil
+		}
+		return client, nil
 	}
+}
+
+func (l *limitListener) reject(c net.Conn) {
+	if l.tls != nil {
+		c.Close() //nolint:errcheck // a 503 is not worth a handshake
+		return
+	}
+	l.rejecter.reject(c)
 }
 
 // Close implements net.Listener. Accepted connections stay open.
@@ -90,6 +115,7 @@ type clientConn struct {
 	from     netip.Addr // client IP
 	headers  headerMemoryAccount
 	aborted  atomic.Bool // all further writes fail
+	closing  atomic.Bool // further writes wait only for closeNotifyTimeout
 	once     sync.Once
 	idle     bool // owned by connDrainer.connState
 }
@@ -98,18 +124,33 @@ type connContextKey struct{}
 
 // connContext adds the connection and the client IP to ctx.
 func connContext(ctx context.Context, c net.Conn) context.Context {
-	if client, ok := c.(*clientConn); ok && client.from.IsValid() {
+	client, ok := clientConnOf(c)
+	if !ok {
+		return ctx
+	}
+	if client.from.IsValid() {
 		ctx = requestmeta.WithClientIP(ctx, client.from)
 	}
-	return context.WithValue(ctx, connContextKey{}, c)
+	return context.WithValue(ctx, connContextKey{}, client)
+}
+
+func clientConnOf(c net.Conn) (*clientConn, bool) {
+	if secure, ok := c.(*tlsConn); ok {
+		return secure.client, true
+	}
+	client, ok := c.(*clientConn)
+	return client, ok
 }
 
 // Write implements net.Conn.
 func (c *clientConn) Write(p []byte) (int, error) {
-	written := 0
+	written, timeout := 0, c.listener.stall
+	if c.closing.Load() {
+		timeout = closeNotifyTimeout
+	}
 	for {
 		chunk := p[written:min(len(p), written+writeChunkBytes)]
-		if err := c.Conn.SetWriteDeadline(time.Now().Add(c.listener.stall)); err != nil {
+		if err := c.Conn.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 			return written, err
 		}
 		if c.aborted.Load() {
@@ -153,7 +194,7 @@ func (c *clientConn) Close() error {
 	err := c.Conn.Close()
 	c.once.Do(func() {
 		c.headers.close()
-		c.listener.budget.Add(membudget.Headers, -ConnectionBytes)
+		c.listener.budget.Add(membudget.Headers, -c.listener.cost)
 		c.listener.open.Release(c.from)
 		c.listener.events.ConnClosed()
 	})
@@ -249,7 +290,7 @@ func (d *connDrainer) started() bool { return d.startedAt.Load() != nil }
 
 // connState counts idle connections. net/http serializes the calls for each connection.
 func (d *connDrainer) connState(c net.Conn, state http.ConnState) {
-	client, ok := c.(*clientConn)
+	client, ok := clientConnOf(c)
 	if !ok {
 		return
 	}

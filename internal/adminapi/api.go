@@ -32,43 +32,49 @@ type API struct {
 	Backup  *backup.Service
 }
 
-// Handlers returns the built-in handlers together with those in extra, keyed by [http.ServeMux]
+// Handlers returns the built-in endpoints together with those in extra, keyed by [http.ServeMux]
 // pattern.
-func (a *API) Handlers(extra map[string]admin.OperationFunc) map[string]admin.OperationFunc {
-	handlers := map[string]admin.OperationFunc{
-		"GET /cluster":                    func(r *http.Request) (any, error) { return a.Cluster.Overview(r.Context()), nil },
-		"POST /nodes/{name}/decommission": a.handleDecommission,
-		"POST /nodes/{name}/recommission": func(r *http.Request) (any, error) { return a.Recommission(r.Context(), r.PathValue("name")) },
-		"POST /shards/{shard}/recover":    a.handleRecoverShard,
-		"POST /shards/{shard}/verify":     a.handleVerifyShard,
-		"POST /drain": func(r *http.Request) (any, error) {
+func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operation {
+	const read, operate, data = admin.RoleRead, admin.RoleOperate, admin.RoleData
+	handlers := map[string]admin.Operation{
+		"GET /cluster":                    {Role: read, Do: func(r *http.Request) (any, error) { return a.Cluster.Overview(r.Context()), nil }},
+		"POST /nodes/{name}/decommission": {Role: operate, Do: a.handleDecommission},
+		"POST /nodes/{name}/recommission": {Role: operate, Do: func(r *http.Request) (any, error) {
+			return a.Recommission(r.Context(), r.PathValue("name"))
+		}},
+		"POST /shards/{shard}/recover": {Role: operate, Do: a.handleRecoverShard},
+		"POST /shards/{shard}/verify":  {Role: operate, Do: a.handleVerifyShard},
+		"POST /drain": {Role: operate, Do: func(r *http.Request) (any, error) {
 			// The drain continues if the client disconnects.
 			return admin.DrainStatus{Draining: true}, a.Drain(context.WithoutCancel(r.Context()))
-		},
-		"GET /quarantine":                      func(*http.Request) (any, error) { return a.Quarantine() },
-		"GET /classes":                         func(r *http.Request) (any, error) { return a.Classes.List(r.Context()) },
-		"POST /classes/{class}/delete":         func(r *http.Request) (any, error) { return a.Classes.Delete(r) },
-		"POST /sql/check":                      func(*http.Request) (any, error) { return a.SQL.Check(), nil },
-		"GET /objects/{class}/{name}/location": a.handleLocation,
-		"GET /ids/{class}/{id}/location":       a.handleLocation,
+		}},
+		"GET /quarantine":              {Role: read, Do: func(*http.Request) (any, error) { return a.Quarantine() }},
+		"GET /classes":                 {Role: read, Do: func(r *http.Request) (any, error) { return a.Classes.List(r.Context()) }},
+		"POST /classes/{class}/delete": {Role: operate | data, Do: func(r *http.Request) (any, error) { return a.Classes.Delete(r) }},
+		"POST /sql/check":              {Role: operate, Do: func(*http.Request) (any, error) { return a.SQL.Check(), nil }},
 
-		"POST " + backup.ClusterPath:           func(r *http.Request) (any, error) { return a.Backup.Cluster(r.Context()) },
-		"POST " + backup.ShardPath + "{shard}": func(r *http.Request) (any, error) { return a.Backup.ServeShard(r) },
+		"GET /objects/{class}/{name}/location": {Role: read, Do: a.handleLocation},
+		"GET /ids/{class}/{id}/location":       {Role: read, Do: a.handleLocation},
+
+		"POST " + backup.ClusterPath:           {Role: data, Do: func(r *http.Request) (any, error) { return a.Backup.Cluster(r.Context()) }},
+		"POST " + backup.ShardPath + "{shard}": {Role: data, Do: func(r *http.Request) (any, error) { return a.Backup.ServeShard(r) }},
 	}
-	for action, handler := range map[string]admin.OperationFunc{
-		"clear-quarantine":       func(r *http.Request) (any, error) { return a.ClearQuarantine(r.Context(), a.object(r)) },
-		"clear-idempotency-keys": func(r *http.Request) (any, error) { return a.ClearIdempotencyKeys(r.Context(), a.object(r)) },
-		"sql/{operation}":        func(r *http.Request) (any, error) { return a.inspect(r, r.PathValue("operation")) },
-		"restore":                func(r *http.Request) (any, error) { return a.inspect(r, inspect.RestoreOperation) },
+	for action, handler := range map[string]admin.Operation{
+		"clear-quarantine": {Role: operate, Do: func(r *http.Request) (any, error) { return a.ClearQuarantine(r.Context(), a.object(r)) }},
+		"clear-idempotency-keys": {Role: operate, Do: func(r *http.Request) (any, error) {
+			return a.ClearIdempotencyKeys(r.Context(), a.object(r))
+		}},
+		"sql/{operation}": {Role: data, Do: func(r *http.Request) (any, error) { return a.inspect(r, r.PathValue("operation")) }},
+		"restore":         {Role: data, Do: func(r *http.Request) (any, error) { return a.inspect(r, inspect.RestoreOperation) }},
 	} {
 		handlers["POST /objects/{class}/{name}/"+action] = handler
 		handlers["POST /ids/{class}/{id}/"+action] = handler
 	}
 	maps.Copy(handlers, extra)
 	for pattern, handler := range handlers {
-		handlers[pattern] = a.requireOpen(handler)
+		handlers[pattern] = admin.Operation{Role: handler.Role, Do: a.requireOpen(handler.Do)}
 	}
-	handlers["GET /node"] = func(r *http.Request) (any, error) { return a.Status(r.Context()), nil }
+	handlers["GET /node"] = admin.Operation{Role: read, Do: func(r *http.Request) (any, error) { return a.Status(r.Context()), nil }}
 	return handlers
 }
 

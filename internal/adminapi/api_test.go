@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,14 +12,19 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
+// Every endpoint declares a role, and has a row with that role in the operations guide.
 func TestEndpointsAreDocumented(t *testing.T) {
 	text, err := os.ReadFile("../../docs/operations/operating.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for pattern := range new(API).Handlers(nil) {
-		if !strings.Contains(string(text), "`"+pattern+"`") {
-			t.Errorf("docs/operations/operating.md does not have %q", pattern)
+	for pattern, operation := range new(API).Handlers(nil) {
+		if operation.Role == 0 || operation.Role == admin.RoleRead && !strings.HasPrefix(pattern, "GET ") {
+			t.Errorf("%s has the role %q, want a role, and more than read for a method other than GET", pattern, operation.Role)
+		}
+		row := regexp.MustCompile("(?m)^\\|[^|]*`" + regexp.QuoteMeta(pattern) + "`[^|]*\\| " + operation.Role.String() + " \\|")
+		if !row.Match(text) {
+			t.Errorf("docs/operations/operating.md has no row for %q with the role %s", pattern, operation.Role)
 		}
 	}
 }
@@ -32,7 +38,7 @@ func TestEndpointsDuringStartup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		response, err := operation(request)
+		response, err := operation.Do(request)
 		if pattern == "GET /node" {
 			if v, ok := response.(admin.NodeStatus); !ok || err != nil || v.Live != "ok" || !strings.Contains(v.Ready, "starting") {
 				t.Errorf("%s while the node starts = %+v, %v", pattern, response, err)

@@ -20,23 +20,25 @@ import (
 )
 
 // adminHandlers returns the deployment endpoints. Every node serves them.
-func (c *Controller) adminHandlers() map[string]admin.OperationFunc {
-	return map[string]admin.OperationFunc{
-		"PUT /bundles/{version}/{part}":    c.whenReady(c.putBundlePart),
-		"GET /projects":                    c.whenReady(func(*http.Request) (any, error) { return c.registry.names(), nil }),
-		"GET /projects/{project}":          c.whenReady(c.getProject),
-		"POST /projects/{project}/version": c.whenReady(c.createVersion),
-		"POST /projects/{project}/trial":   c.whenReady(c.startTrial),
-		"GET /projects/{project}/trial":    c.whenReady(c.getTrial),
-		"POST /projects/{project}/deploy":  c.whenReady(c.deploy),
+func (c *Controller) adminHandlers() map[string]admin.Operation {
+	// Deployed code can read and write the data of every object.
+	const read, data, deploy = admin.RoleRead, admin.RoleData, admin.RoleOperate | admin.RoleData
+	return map[string]admin.Operation{
+		"PUT /bundles/{version}/{part}":    {Role: deploy, Do: c.whenReady(c.putBundlePart)},
+		"GET /projects":                    {Role: read, Do: c.whenReady(func(*http.Request) (any, error) { return c.registry.names(), nil })},
+		"GET /projects/{project}":          {Role: read, Do: c.whenReady(c.getProject)},
+		"POST /projects/{project}/version": {Role: deploy, Do: c.whenReady(c.createVersion)},
+		"POST /projects/{project}/trial":   {Role: deploy, Do: c.whenReady(c.startTrial)},
+		"GET /projects/{project}/trial":    {Role: read, Do: c.whenReady(c.getTrial)},
+		"POST /projects/{project}/deploy":  {Role: deploy, Do: c.whenReady(c.deploy)},
 
-		"POST /projects/{project}/log":             c.whenReady(c.tail.subscribe),
-		"GET /projects/{project}/log/{session}":    c.whenReady(c.tail.poll),
-		"DELETE /projects/{project}/log/{session}": c.whenReady(c.tail.unsubscribe),
+		"POST /projects/{project}/log":             {Role: data, Do: c.whenReady(c.tail.subscribe)},
+		"GET /projects/{project}/log/{session}":    {Role: data, Do: c.whenReady(c.tail.poll)},
+		"DELETE /projects/{project}/log/{session}": {Role: data, Do: c.whenReady(c.tail.unsubscribe)},
 
-		"GET /projects/{project}/secrets":           c.whenReady(c.listSecrets),
-		"PUT /projects/{project}/secrets/{name}":    c.whenReady(c.changeSecret),
-		"DELETE /projects/{project}/secrets/{name}": c.whenReady(c.changeSecret),
+		"GET /projects/{project}/secrets":           {Role: read, Do: c.whenReady(c.listSecrets)},
+		"PUT /projects/{project}/secrets/{name}":    {Role: deploy, Do: c.whenReady(c.changeSecret)},
+		"DELETE /projects/{project}/secrets/{name}": {Role: deploy, Do: c.whenReady(c.changeSecret)},
 	}
 }
 
@@ -351,7 +353,7 @@ func (c *Controller) checkSecrets(ctx context.Context, p *Project) error {
 // is not nil, the handlers call it to fetch a version that this node is not running.
 func (h *ScriptHost) inspectHandlers(
 	stored func(ctx context.Context, project, version string) (*bundle.Bundle, error),
-) map[string]admin.OperationFunc {
+) map[string]admin.Operation {
 	sources := func(r *http.Request) (map[string]string, error) {
 		project, version := r.PathValue("project"), r.URL.Query().Get("version")
 		for _, now := range *h.active.Load() {
@@ -368,13 +370,15 @@ func (h *ScriptHost) inspectHandlers(
 		}
 		return b.Sources(), nil
 	}
-	return map[string]admin.OperationFunc{
-		"GET /projects/{project}/errors": func(r *http.Request) (any, error) { return h.runtime.Failures(r.PathValue("project")), nil },
-		"GET /projects/{project}/sources": func(r *http.Request) (any, error) {
+	return map[string]admin.Operation{
+		"GET /projects/{project}/errors": {Role: admin.RoleData, Do: func(r *http.Request) (any, error) {
+			return h.runtime.Failures(r.PathValue("project")), nil
+		}},
+		"GET /projects/{project}/sources": {Role: admin.RoleData, Do: func(r *http.Request) (any, error) {
 			all, err := sources(r)
 			return slices.Sorted(maps.Keys(all)), err
-		},
-		"GET /projects/{project}/source": func(r *http.Request) (any, error) {
+		}},
+		"GET /projects/{project}/source": {Role: admin.RoleData, Do: func(r *http.Request) (any, error) {
 			all, err := sources(r)
 			if err != nil {
 				return nil, err
@@ -385,6 +389,6 @@ func (h *ScriptHost) inspectHandlers(
 				return nil, adminError(http.StatusNotFound, "no_file", "The project has no file %q. GET its /sources for a list.", file)
 			}
 			return map[string]string{"file": file, "text": text}, nil
-		},
+		}},
 	}
 }

@@ -1,7 +1,10 @@
 package metrics
 
 import (
+	"crypto/x509"
 	"math"
+	"slices"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -14,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/relay"
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 func (m *Registry) addHealth(cfg Config) {
@@ -46,6 +50,28 @@ func (m *Registry) addHealth(cfg Config) {
 		func() float64 {
 			return boolValue(certificate != nil && certificate.ReloadFailed())
 		})
+}
+
+func (m *Registry) addFiles(cfg Config) {
+	for listener, certificate := range map[string]*reload.Certificate{"public": cfg.HTTPCertificate, "admin": cfg.AdminCertificate} {
+		gauge := func(name, help string, none float64, of func(*x509.Certificate) time.Time) {
+			m.factory.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"listener": listener}},
+				func() float64 {
+					if certificate == nil {
+						return none
+					}
+					return float64(of(certificate.Get().Leaf).Unix())
+				})
+		}
+		gauge("tls_certificate_expiry_timestamp_seconds", "Unix time at which a listener's certificate expires, or +Inf without TLS.",
+			math.Inf(1), func(c *x509.Certificate) time.Time { return c.NotAfter })
+		gauge("tls_certificate_issue_timestamp_seconds", "Unix time from which a listener's certificate is valid, or 0 without TLS.",
+			0, func(c *x509.Certificate) time.Time { return c.NotBefore })
+	}
+	m.factory.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "config_files_invalid",
+		Help: "1 while a reloaded file, other than the peer credentials, is invalid and its previous content remains in use.",
+	}, func() float64 { return boolValue(slices.ContainsFunc(cfg.Files, reload.Source.Invalid)) })
 }
 
 // certificateExpiry is +Inf for a node that has no certificate.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/transport/link"
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 // Config describes the node that a Registry reports on.
@@ -21,6 +22,9 @@ type Config struct {
 	Health      *health.Monitor
 	MemoryLimit uint64            // the process memory limit in bytes; 0 if there is none
 	Certificate *link.Credentials // nil if peer traffic is not encrypted
+
+	HTTPCertificate, AdminCertificate *reload.Certificate // nil without TLS
+	Files                             []reload.Source     // all reloaded files other than the peer credentials
 }
 
 // Registry creates and holds the metrics of one node.
@@ -57,6 +61,7 @@ func New(cfg Config) *Registry {
 		"Connections and requests rejected because the sender did not authenticate as a peer or operator, by listener.", "listener",
 		[]string{"admin", "gossip", "peer"})
 	m.addHealth(cfg)
+	m.addFiles(cfg)
 	return m
 }
 
@@ -65,6 +70,11 @@ func (m *Registry) Gatherer() prometheus.Gatherer { return m.tee.own }
 
 // CountUnauthenticated records a rejected sender on the admin, gossip or peer listener.
 func (m *Registry) CountUnauthenticated(listener string) { m.unauthenticated.of(listener).Inc() }
+
+// AuditFailures returns a function that counts a failed write to the audit log.
+func (m *Registry) AuditFailures() func() {
+	return m.counter("audit_log_failures_total", "Records that could not be written to the audit log.").Inc
+}
 
 // Close removes the metrics from Config.External.
 func (m *Registry) Close() { m.tee.unregisterExternal() }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"time"
@@ -32,7 +33,7 @@ type Config struct {
 	Shards, FeatureLevel            int
 
 	Classes       map[string]actor.Class
-	AdminHandlers map[string]admin.OperationFunc
+	AdminHandlers map[string]admin.Operation
 	Cluster       *ClusterConfig
 	HTTP          transport.ServerConfig
 	Limits        Limits
@@ -41,6 +42,10 @@ type Config struct {
 	Log           *slog.Logger
 	Metrics       prometheus.Registerer
 	Platform      Platform
+
+	HTTPTLS, AdminTLS TLSFiles
+	AdminTokensFile   string
+	AuditLog          io.Writer
 
 	resources resourceLimits
 }

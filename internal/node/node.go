@@ -40,6 +40,7 @@ type Node struct {
 
 	// The components are listed in start order, and do not change after Start. If Start fails, the
 	// components that it did not create are nil.
+	files     *listenerFiles
 	servers   *serverGroup
 	admin     *admin.Server
 	peers     *peerNetwork // nil on a standalone node
@@ -65,6 +66,10 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	if err := cfg.allocateResources(openFileLimit()); err != nil {
 		return nil, errors.Join(err, cfg.Platform.CloseListeners())
 	}
+	files, err := loadListenerFiles(cfg)
+	if err != nil {
+		return nil, errors.Join(err, cfg.Platform.CloseListeners())
+	}
 	// Listen first, so that a port conflict is detected before anything is written to disk.
 	bound, err := listen(ctx, cfg)
 	if err != nil {
@@ -73,6 +78,8 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	n := &Node{
 		log: cfg.Log, servers: newServerGroup(bound), budget: membudget.New(cfg.Limits.MemoryBytes), stopTimeout: cfg.Limits.StopTimeout,
 	}
+	n.files = files
+	files.watch(n.log)
 	var drain func(context.Context) error
 	if cfg.Cluster != nil {
 		drain = n.handOver
@@ -82,6 +89,7 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	n.metrics = metrics.New(metrics.Config{
 		Version: cfg.Version, Revision: cfg.Revision, GoVersion: cfg.GoVersion, Classes: slices.Sorted(maps.Keys(cfg.Classes)),
 		External: cfg.Metrics, Health: n.health, MemoryLimit: cfg.Limits.ProcessBytes, Certificate: cfg.Cluster.certificate(),
+		HTTPCertificate: files.httpCertificate, AdminCertificate: files.adminCertificate, Files: files.all,
 	})
 	if err := (&nodeBuilder{Node: n, cfg: cfg}).run(ctx); err != nil {
 		err = errors.Join(err, n.Shutdown(context.WithoutCancel(ctx)))

@@ -64,7 +64,7 @@ func (d peerDirectory) Alive() (names []string) {
 
 // publicURL returns the URL at which backends reach this node's public listener, or "" if there is
 // none.
-func publicURL(cfg *ClusterConfig, public net.Listener) string {
+func publicURL(cfg *ClusterConfig, scheme string, public net.Listener) string {
 	if cfg.AdvertiseURL != "" || public == nil {
 		return cfg.AdvertiseURL
 	}
@@ -79,7 +79,7 @@ func publicURL(cfg *ClusterConfig, public net.Listener) string {
 			return ""
 		}
 	}
-	return "http://" + net.JoinHostPort(host, strconv.Itoa(tcp.Port))
+	return scheme + "://" + net.JoinHostPort(host, strconv.Itoa(tcp.Port))
 }
 
 // finishRequests stops accepting requests from peers and waits for those in flight.

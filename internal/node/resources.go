@@ -66,7 +66,11 @@ func (c *Config) allocateResources(files int) error {
 	s := &c.resources
 	s.stateFiles, s.logFiles = min(files/databasePart, maxStateFiles), min(files/databasePart, maxLogFiles)
 	free := files - s.stateFiles - s.logFiles - min(files/otherPart, maxOtherFiles)
-	s.connections = min(maxConnections, free, int(*memory/2/transport.ConnectionBytes))
+	connectionBytes := int64(transport.ConnectionBytes)
+	if c.HTTPTLS.Cert != "" {
+		connectionBytes += transport.TLSBytes
+	}
+	s.connections = min(maxConnections, free, int(*memory/2/connectionBytes))
 	s.requests = min(maxRequests, int(*memory/4/transport.RequestBytes))
 	s.inFlight = maxInFlight
 	if limit > 0 {

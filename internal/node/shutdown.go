@@ -104,6 +104,7 @@ func (n *Node) closeComponents(ctx context.Context) error {
 	}
 	n.health.Close()
 	n.servers.wait()
+	n.files.close()
 	n.budget.Close()
 	return errors.Join(errs...)
 }

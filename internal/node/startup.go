@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/peers"
 	"github.com/holdfast-dev/holdfast/transport/relay"
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 // nodeBuilder creates a node's components in dependency order. After an error, Shutdown closes the
@@ -39,16 +40,9 @@ type nodeBuilder struct {
 func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	cfg, m := n.cfg, n.metrics
 	// The admin listener starts first, because waiting for peers can take a long time.
-	n.admin = admin.New(admin.Config{
-		Health: admin.HealthChecks{
-			Live:    n.health.Live,
-			Ready:   func(context.Context) error { return n.health.Ready() },
-			Started: func(context.Context) error { return n.health.Startup() },
-		},
-		Metrics: m.Gatherer(), Operations: n.api.Handlers(cfg.AdminHandlers), Token: cfg.AdminToken,
-		Rejected: func() { m.CountUnauthenticated("admin") },
-	}, n.log)
-	n.servers.serve(n.servers.listeners.admin, n.admin.Serve)
+	if err := n.openAdmin(); err != nil {
+		return err
+	}
 	if n.backup, err = backup.New(cfg.Backup, cfg.resources.inFlight, n.log); err != nil {
 		return err
 	}
@@ -85,6 +79,32 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	n.log.Info("client limits", "connections", cfg.resources.connections, "requests", cfg.resources.requests, "memory_mib",
 		cfg.Limits.MemoryBytes>>20)
 	n.servers.serve(n.servers.listeners.public, n.server.Serve)
+	return nil
+}
+
+func (n *nodeBuilder) openAdmin() (err error) {
+	cfg, m := n.cfg, n.metrics
+	n.admin, err = admin.New(admin.Config{
+		Health: admin.HealthChecks{
+			Live:    n.health.Live,
+			Ready:   func(context.Context) error { return n.health.Ready() },
+			Started: func(context.Context) error { return n.health.Startup() },
+		},
+		Metrics: m.Gatherer(), Operations: n.api.Handlers(cfg.AdminHandlers),
+		Token: cfg.AdminToken, Tokens: n.files.adminTokens, TLS: reload.ServerTLS(n.files.adminCertificate),
+		Rejected: func() { m.CountUnauthenticated("admin") },
+		Audit:    cfg.AuditLog, AuditFailed: m.AuditFailures(),
+		Node: func() string {
+			if !n.health.IsOpen() { // the data directory, which has the name, may not be open
+				return cfg.Name
+			}
+			return n.cluster.Name()
+		},
+	}, n.log)
+	if err != nil {
+		return err
+	}
+	n.servers.serve(n.servers.listeners.admin, n.admin.Serve)
 	return nil
 }
 
@@ -209,6 +229,7 @@ func (n *nodeBuilder) openServer() (err error) {
 	sockets, public := cfg.gatewayConfig(), cfg.serverConfig()
 	sockets.Budget, public.Budget = n.budget, n.budget
 	sockets.Events, public.Events = m.GatewayEvents(), m.ServerEvents()
+	public.TLS = reload.ServerTLS(n.files.httpCertificate)
 	n.admission = admission.New(admission.Config{Events: m.AdmissionEvents()})
 	n.gateway, err = gateway.New(start, sockets, n.log)
 	if err != nil {
@@ -228,7 +249,7 @@ func (n *nodeBuilder) openServer() (err error) {
 	router := forward.Config{Local: n.host, Resolver: owners, Relay: n.relay, Budget: n.budget, Events: m.ForwardEvents()}
 	var rpc *peers.AdminRPC
 	if n.peers != nil {
-		router.PublicURL = publicURL(cfg.Cluster, n.servers.listeners.public)
+		router.PublicURL = publicURL(cfg.Cluster, cfg.HTTPTLS.scheme(), n.servers.listeners.public)
 		n.peers.open(n.host, n.relay, owners, forward.ServerConfig{
 			Local: n.host, Hints: owners, Admission: n.admission.Forwarded, PublicURL: router.PublicURL, Budget: n.budget, Log: n.log,
 		})
@@ -267,7 +288,7 @@ func homePage(cfg *Config, adminListener net.Listener) transport.IndexPageConten
 	home := transport.IndexPageContent{Docs: documentation}
 	if adminListener != nil {
 		if tcp, ok := adminListener.Addr().(*net.TCPAddr); ok && tcp.IP.IsLoopback() {
-			home.AdminURL = "http://" + tcp.String() // only a loopback address is safe to disclose
+			home.AdminURL = cfg.AdminTLS.scheme() + "://" + tcp.String() // only a loopback address is safe to disclose
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(cfg.Classes)) {

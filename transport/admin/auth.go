@@ -3,7 +3,6 @@ package admin
 import (
 	"crypto/sha256"
 	"crypto/subtle"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -12,38 +11,24 @@ import (
 
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
-
-// MinTokenBytes is the minimum length of an admin token.
-const MinTokenBytes = 16
-
-// maxTokenBytes limits a token's length, so that the other request headers fit within headerBytes.
-const maxTokenBytes = 4 << 10
-
-// ParseToken returns the token in a file's content, without surrounding white space. Errors never
-// include the content.
-func ParseToken(content []byte) (string, error) {
-	token := strings.TrimSpace(string(content))
-	if len(token) < MinTokenBytes || len(token) > maxTokenBytes {
-		return "", fmt.Errorf("transport: admin token of %d bytes, want %d to %d", len(token), MinTokenBytes, maxTokenBytes)
-	}
-	if strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", errors.New("transport: admin token: want printable ASCII without spaces")
-	}
-	return token, nil
-}
 
 // authenticator restricts access to operations and profiles.
 type authenticator struct {
 	token      string
+	tokens     *reload.Files[Tokens] // may be nil
+	audit      *auditLog
+	log        *slog.Logger
 	origin     *http.CrossOriginProtection
 	rejections *connlimit.RejectionLog
 }
 
-func newAuthenticator(token string, log *slog.Logger, count func()) *authenticator {
+func newAuthenticator(cfg *Config, log *slog.Logger) *authenticator {
 	g := &authenticator{
-		token: token, origin: http.NewCrossOriginProtection(),
-		rejections: connlimit.NewRejectionLog(log, slog.LevelInfo, "unauthenticated admin request rejected", count),
+		token: cfg.Token, tokens: cfg.Tokens, log: log, origin: http.NewCrossOriginProtection(),
+		audit:      &auditLog{out: cfg.Audit, node: cfg.Node, failed: cfg.AuditFailed, log: log},
+		rejections: connlimit.NewRejectionLog(log, slog.LevelInfo, "unauthenticated admin request rejected", cfg.Rejected),
 	}
 	g.origin.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		g.reject(w, r, &Error{
@@ -57,9 +42,12 @@ func newAuthenticator(token string, log *slog.Logger, count func()) *authenticat
 // sameOrigin rejects state-changing cross-origin browser requests.
 func (a *authenticator) sameOrigin(h http.Handler) http.Handler { return a.origin.Handler(h) }
 
-func (a *authenticator) protect(h http.Handler) http.Handler {
+// protect serves h to operators that have the required role. Requests that need more than RoleRead
+// are audited.
+func (a *authenticator) protect(required Role, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := a.authenticate(r); err != nil {
+		who, err := a.authenticate(r)
+		if err != nil {
 			if err.Status == http.StatusUnauthorized {
 				w.Header().Set("WWW-Authenticate", `Bearer realm="holdfast"`)
 			}
@@ -67,8 +55,26 @@ func (a *authenticator) protect(h http.Handler) http.Handler {
 			return
 		}
 		w.Header().Set("Cache-Control", "no-store")
-		h.ServeHTTP(w, r)
+		switch {
+		case !who.has(required):
+			a.deny(w, r, who, required)
+		case required == RoleRead:
+			h.ServeHTTP(w, r)
+		default:
+			a.audit.serve(w, r, a.audit.newRecord(r, who, required), h)
+		}
 	})
+}
+
+func (a *authenticator) deny(w http.ResponseWriter, r *http.Request, who operator, required Role) {
+	record := a.audit.newRecord(r, who, required)
+	record.Status = http.StatusForbidden
+	a.audit.write(record, stageDenied)
+	a.log.Info("admin request denied", "error_id", record.ID, "operator", who.name, "method", r.Method, "path", r.URL.Path)
+	writeError(w, &Error{
+		Status: http.StatusForbidden, Code: "role_required",
+		Message: fmt.Sprintf("This request needs the role %s, but the token of %s has the role %s.", required, who.name, who.role),
+	}, record.ID)
 }
 
 func (a *authenticator) reject(w http.ResponseWriter, r *http.Request, err *Error) {
@@ -77,29 +83,41 @@ func (a *authenticator) reject(w http.ResponseWriter, r *http.Request, err *Erro
 	writeError(w, err, id)
 }
 
-func (a *authenticator) authenticate(r *http.Request) *Error {
-	if a.token == "" {
-		return a.authenticateLocal(r)
+func (a *authenticator) authenticate(r *http.Request) (operator, *Error) {
+	if a.token == "" && a.tokens == nil {
+		return operator{name: localName, role: allRoles}, a.authenticateLocal(r)
 	}
 	// Throttle guessing: after too many failures the token is not checked at all.
 	if a.rejections.Throttled(r.RemoteAddr) {
-		return &Error{
+		return operator{}, &Error{
 			Status: http.StatusTooManyRequests, Code: "too_many_failures",
-			Message: "Too many failed requests from your IP address. Wait a few seconds, then send the token from the node's " +
-				"--admin-token-file.",
+			Message: "Too many failed requests from your IP address. Wait a few seconds, then send a valid admin token.",
 		}
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	// Compare hashes rather than tokens, so that the timing does not reveal the token's length.
-	want, got := sha256.Sum256([]byte(a.token)), sha256.Sum256([]byte(strings.TrimSpace(token)))
-	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare(want[:], got[:]) != 1 {
-		return &Error{
-			Status: http.StatusUnauthorized, Code: "token_required",
-			Message: "The admin token is missing or wrong. Pass --admin-token-file FILE to holdfast, or send the header " +
-				"\"Authorization: Bearer TOKEN\".",
-		}
+	if who, ok := a.lookup(strings.TrimSpace(token)); ok && strings.EqualFold(scheme, "Bearer") {
+		return who, nil
 	}
-	return nil
+	return operator{}, &Error{
+		Status: http.StatusUnauthorized, Code: "token_required",
+		Message: "The admin token is missing or wrong. Pass --admin-token-file FILE to holdfast, or send the header " +
+			"\"Authorization: Bearer TOKEN\".",
+	}
+}
+
+func (a *authenticator) lookup(token string) (who operator, ok bool) {
+	if len(token) < MinTokenBytes {
+		return operator{}, false
+	}
+	// Compare hashes rather than tokens, so that the timing does not reveal the token's length.
+	want, got := sha256.Sum256([]byte(a.token)), sha256.Sum256([]byte(token))
+	if subtle.ConstantTimeCompare(want[:], got[:]) == 1 {
+		return operator{name: adminName, role: allRoles}, true
+	}
+	if a.tokens != nil {
+		who, ok = a.tokens.Get().byHash[got]
+	}
+	return who, ok
 }
 
 // authenticateLocal is used when no token is configured. It accepts a request only if the listener

@@ -150,8 +150,8 @@ func FuzzParseAdminToken(f *testing.F) {
 			t.Fatalf("a request with the token %q: %v", token, err)
 		}
 		served := httptest.NewRecorder()
-		auth := newAuthenticator(token, slog.New(slog.DiscardHandler), nil)
-		auth.protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(served, r)
+		auth := newAuthenticator(&Config{Token: token}, slog.New(slog.DiscardHandler))
+		auth.protect(RoleRead, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(served, r)
 		if served.Code != http.StatusOK {
 			t.Errorf("a request with the token %q gets %d", token, served.Code)
 		}

@@ -11,6 +11,13 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
+// Operation is an admin endpoint.
+type Operation struct {
+	// Role is the role that a token needs, or several roles that it needs together. It is required.
+	Role Role
+	Do   OperationFunc
+}
+
 // OperationFunc handles an admin request. Its result is sent as JSON, unless it is a [StreamingResult].
 type OperationFunc func(r *http.Request) (any, error)
 

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 const (
@@ -35,22 +37,35 @@ type HealthChecks struct {
 type Config struct {
 	Health  HealthChecks
 	Metrics prometheus.Gatherer
-	// Operations maps http.ServeMux patterns, such as "POST /drain", to handlers.
-	Operations map[string]OperationFunc
-	// Token is the bearer token for operations and profiles. If it is empty, they are served only
-	// on loopback.
-	Token string
+	// Operations maps http.ServeMux patterns, such as "POST /drain", to endpoints.
+	Operations map[string]Operation
+	// Token is a bearer token with all roles, and Tokens are named tokens. Without either, operations
+	// and profiles are served only on loopback.
+	Token  string
+	Tokens *reload.Files[Tokens]
+	// TLS, if not nil, makes the listener serve HTTPS.
+	TLS *tls.Config
 	// Rejected, if not nil, is called for each request that is rejected before authentication.
 	Rejected func()
+
+	// Audit, if not nil, receives the audit log, one JSON line per Write. It requires Node, which
+	// returns the node's name, and AuditFailed, which is called for each failed Write.
+	Audit       io.Writer
+	Node        func() string
+	AuditFailed func()
 }
 
 // Server serves the admin listener.
 type Server struct {
 	http *http.Server
+	tls  *tls.Config
 }
 
-// New returns a server.
-func New(cfg Config, log *slog.Logger) *Server {
+// New returns a server. It fails if an operation declares no role.
+func New(cfg Config, log *slog.Logger) (*Server, error) {
+	if cfg.Audit == nil {
+		cfg.Audit, cfg.Node = io.Discard, func() string { return "" }
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", healthHandler(cfg.Health.Live))
 	mux.HandleFunc("GET /readyz", healthHandler(cfg.Health.Ready))
@@ -59,17 +74,20 @@ func New(cfg Config, log *slog.Logger) *Server {
 		ErrorLog:            slog.NewLogLogger(log.Handler(), slog.LevelError),
 		MaxRequestsInFlight: maxScrapes,
 	}))
-	auth := newAuthenticator(cfg.Token, log, cfg.Rejected)
+	auth := newAuthenticator(&cfg, log)
 	for pattern, operation := range cfg.Operations {
-		mux.Handle(pattern, auth.protect(Handler(operation, log)))
+		if operation.Role == 0 {
+			return nil, fmt.Errorf("transport: admin endpoint %q declares no role", pattern)
+		}
+		mux.Handle(pattern, auth.protect(operation.Role, Handler(operation.Do, log)))
 	}
 	for path, profile := range map[string]http.HandlerFunc{
 		"":        pprof.Index, // also serves the named profiles
 		"cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
-		mux.Handle("GET /debug/pprof/"+path, auth.protect(profile))
+		mux.Handle("GET /debug/pprof/"+path, auth.protect(RoleData, profile))
 	}
-	return &Server{http: &http.Server{
+	return &Server{tls: cfg.TLS, http: &http.Server{
 		Handler:           limitRequests(auth.sameOrigin(jsonNotFound(mux, auth))),
 		ConnContext:       withConn,
 		BaseContext:       func(l net.Listener) context.Context { return connlimit.WithListener(context.Background(), l.Addr()) },
@@ -79,14 +97,16 @@ func New(cfg Config, log *slog.Logger) *Server {
 		IdleTimeout:       writeTimeout,
 		MaxHeaderBytes:    headerBytes,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
-	}}
+	}}, nil
 }
 
 // Serve accepts connections from l and closes l on return. It returns nil after Shutdown.
 func (a *Server) Serve(l net.Listener) error {
-	err := a.http.Serve(&evictingListener{
-		Listener: l, idle: connlimit.NewPreAuthLimiter(maxConnections, maxPerAddress, &connlimit.KnownPeers{}),
-	})
+	l = &evictingListener{Listener: l, idle: connlimit.NewPreAuthLimiter(maxConnections, maxPerAddress, &connlimit.KnownPeers{})}
+	if a.tls != nil {
+		l = tls.NewListener(l, a.tls)
+	}
+	err := a.http.Serve(l)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

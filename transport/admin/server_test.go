@@ -36,22 +36,25 @@ func newTestServer(t *testing.T, where network, token string) *testServer {
 	counter.Add(3)
 	yes := func(context.Context) error { return nil }
 	s := &testServer{t: t, log: &logBuffer{}}
-	a := New(Config{
+	a, err := New(Config{
 		Health: HealthChecks{
 			Live:    yes,
 			Ready:   func(context.Context) error { return errors.New("2 of 32 shards have no owner") },
 			Started: yes,
 		},
 		Metrics: registry, Token: token,
-		Operations: map[string]OperationFunc{
-			"GET /show":          func(*http.Request) (any, error) { return map[string]int{"answer": 42}, nil },
-			"POST /do/{name}/it": func(r *http.Request) (any, error) { return r.PathValue("name"), nil },
-			"POST /reject": func(*http.Request) (any, error) {
+		Operations: map[string]Operation{
+			"GET /show":          {RoleRead, func(*http.Request) (any, error) { return map[string]int{"answer": 42}, nil }},
+			"POST /do/{name}/it": {RoleOperate, func(r *http.Request) (any, error) { return r.PathValue("name"), nil }},
+			"POST /reject": {RoleOperate, func(*http.Request) (any, error) {
 				return nil, &Error{Status: http.StatusServiceUnavailable, Code: "later", Message: "Try again.", Err: errors.New("detail for the log")}
-			},
-			"POST /fail": func(*http.Request) (any, error) { return nil, errors.New("detail for the log") },
+			}},
+			"POST /fail": {RoleOperate, func(*http.Request) (any, error) { return nil, errors.New("detail for the log") }},
 		},
 	}, slog.New(slog.NewTextHandler(s.log, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
 	l, dial := where(t)
 	served := make(chan error, 1)
 	go func() { served <- a.Serve(l) }()

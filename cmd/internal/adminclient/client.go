@@ -3,6 +3,7 @@ package adminclient
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -40,16 +41,23 @@ func (e *ResponseError) Error() string {
 type Client struct {
 	Address string // host and port
 
+	url   string // scheme and address
 	token string
 	http  *http.Client
 }
 
 // New returns a client for an admin address. token may be empty.
-func New(address, token string) *Client {
+func New(address, token string) *Client { return NewTLS(address, token, nil) }
+
+// NewTLS is like [New], but uses HTTPS unless config is nil.
+func NewTLS(address, token string, config *tls.Config) *Client {
+	scheme := "http://"
+	if config != nil {
+		scheme = "https://"
+	}
 	// Keep-alives are disabled so that the client needs no Close method.
-	return &Client{Address: address, token: token, http: &http.Client{
-		Timeout: requestTimeout, Transport: &http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: requestTimeout},
-	}}
+	transport := &http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: requestTimeout, TLSClientConfig: config}
+	return &Client{Address: address, url: scheme + address, token: token, http: &http.Client{Timeout: requestTimeout, Transport: transport}}
 }
 
 // Overview returns the node's view of the cluster.
@@ -64,7 +72,7 @@ func (c *Client) Do(ctx context.Context, method, path string) (*http.Response, e
 }
 
 func (c *Client) send(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.Address+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("request to %s: %w", c.Address, err)
 	}
@@ -81,6 +89,9 @@ func (c *Client) do(client *http.Client, request *http.Request) (*http.Response,
 		err = WithoutURL(err)
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("request to %s: %w", c.Address, ctx.Err())
+		}
+		if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+			return nil, fmt.Errorf("cannot verify the node at %s: %w; check --admin-ca and --admin-server-name", c.Address, err)
 		}
 		return nil, fmt.Errorf("cannot reach a node at %s: %w; set --admin to the admin address of a running node", c.Address, err)
 	}
@@ -147,7 +158,7 @@ func (c *Client) CheckDatabases(ctx context.Context, visit func(inspect.Integrit
 // Stream posts an optional body of the given size and returns the response body, which the caller
 // must close. There is no size limit, and no timeout other than that of ctx.
 func (c *Client) Stream(ctx context.Context, path string, sent io.Reader, size int64) (io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.Address+path, sent)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url+path, sent)
 	if err != nil {
 		return nil, fmt.Errorf("request to %s: %w", c.Address, err)
 	}
@@ -191,6 +202,9 @@ func ParseError(server string, status int, body []byte) error {
 			Message string `json:"message"`
 			ID      string `json:"id"`
 		} `json:"error"`
+	}
+	if status == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS server")) { // the response of net/http
+		return fmt.Errorf("%s uses TLS: begin its address with https://", server)
 	}
 	if json.Unmarshal(body, &result) != nil || result.Error.Code == "" {
 		return fmt.Errorf("%s is not a Holdfast node (status %d)", server, status)

@@ -1,0 +1,121 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/transport/problem"
+)
+
+// Stages of a request in the audit log.
+const (
+	stageDenied   = "denied"   // the operator lacks a role, and nothing was done
+	stageStarted  = "started"  // written before the operation runs
+	stageFinished = "finished" // the response is complete
+	stageAborted  = "aborted"  // the response was cut off
+)
+
+// auditRecord is one line of the audit log. It never holds a token or a body.
+type auditRecord struct {
+	Time     time.Time         `json:"time"`
+	ID       string            `json:"audit_id"` // the same for all records of a request
+	Stage    string            `json:"stage"`
+	Node     string            `json:"node"`
+	Operator string            `json:"operator"`
+	Role     string            `json:"role"` // the role that the endpoint requires
+	Remote   string            `json:"remote"`
+	Method   string            `json:"method"`
+	Path     string            `json:"path"`
+	Query    string            `json:"query,omitempty"`
+	Status   int               `json:"status,omitempty"`
+	Details  map[string]string `json:"details,omitempty"`
+}
+
+type auditRecordKey struct{}
+
+// Annotate adds a detail that is not in the URL, such as the target of an action, to the audit
+// record of the request's outcome. It must be called on the goroutine of the operation.
+func Annotate(ctx context.Context, key, value string) {
+	if record, ok := ctx.Value(auditRecordKey{}).(*auditRecord); ok {
+		if record.Details == nil {
+			record.Details = make(map[string]string)
+		}
+		record.Details[key] = value
+	}
+}
+
+// auditLog records who changed the cluster or accessed its data.
+type auditLog struct {
+	node   func() string
+	failed func()
+	log    *slog.Logger
+
+	mu  sync.Mutex // keeps concurrent records from being interleaved
+	out io.Writer
+}
+
+func (a *auditLog) newRecord(r *http.Request, who operator, required Role) *auditRecord {
+	return &auditRecord{
+		ID: problem.NewID(), Node: a.node(), Operator: who.name, Role: required.String(),
+		Remote: r.RemoteAddr, Method: r.Method, Path: r.URL.EscapedPath(), Query: r.URL.RawQuery,
+	}
+}
+
+// write appends the record, and reports whether that succeeded.
+func (a *auditLog) write(record *auditRecord, stage string) bool {
+	record.Time, record.Stage = time.Now().UTC(), stage
+	line, _ := json.Marshal(record) // cannot fail
+	a.mu.Lock()
+	_, err := a.out.Write(append(line, '\n'))
+	a.mu.Unlock()
+	if err != nil {
+		a.failed()
+		a.log.Error("cannot write the audit log", "error", err, "record", string(line))
+	}
+	return err == nil
+}
+
+// serve runs h only after the request has been recorded, so that neither a crash nor a full disk
+// can hide an action.
+func (a *auditLog) serve(w http.ResponseWriter, r *http.Request, record *auditRecord, h http.Handler) {
+	if !a.write(record, stageStarted) {
+		writeError(w, &Error{
+			Status: http.StatusServiceUnavailable, Code: "audit_failed",
+			Message: "The node cannot write its audit log, so nothing was done. See the node's log, or use another node.",
+		}, record.ID)
+		return
+	}
+	stage := stageAborted // unless h returns without a panic
+	defer func() { a.write(record, stage) }()
+	response := &auditedResponse{ResponseWriter: w, record: record}
+	h.ServeHTTP(response, r.WithContext(context.WithValue(r.Context(), auditRecordKey{}, record)))
+	response.setStatus(http.StatusOK)
+	stage = stageFinished
+}
+
+// auditedResponse copies the status of a response to its audit record.
+type auditedResponse struct {
+	http.ResponseWriter
+
+	record *auditRecord
+}
+
+func (w *auditedResponse) setStatus(status int) {
+	if w.record.Status == 0 && status >= http.StatusOK {
+		w.record.Status = status
+	}
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (w *auditedResponse) WriteHeader(status int) {
+	w.setStatus(status)
+	w.ResponseWriter.WriteHeader(status)
+}
+
+// Unwrap lets http.ResponseController reach the connection.
+func (w *auditedResponse) Unwrap() http.ResponseWriter { return w.ResponseWriter }
