@@ -30,6 +30,7 @@ func injectBug(cfg *holdfast.Config, s IOStreams) error {
 		"ungated": actorfault.NoOutputGate, "unproved": actorfault.NoOwnershipProof, "rerun": actorfault.Rerun,
 		"early-response": actorfault.EarlyResponse,
 		"early-alarm":    actorfault.EarlyAlarm, "no-replay": actorfault.NoReplay, "no-filter": actorfault.NoDeduplication,
+		"forget-sequence": actorfault.ForgetSequence, "renumber-replay": actorfault.RenumberReplay,
 	}
 	ofCluster := map[string]clusterfault.Fault{
 		"no-fence": clusterfault.NoFence, "own-before-open": clusterfault.OwnBeforeOpen, "vote-empty": clusterfault.VoteEmpty,

@@ -50,3 +50,11 @@ const (
 	// AckUnconfirmed acknowledges frames before the client of a resumable socket has confirmed receiving them.
 	AckUnconfirmed
 )
+
+// Bugs injected into the resume of a sequenced connection.
+const (
+	// ForgetSequence handles a message again when the client resends it on a new connection.
+	ForgetSequence Fault = iota + 28
+	// RenumberReplay replays frames under new numbers, so the client cannot recognize duplicates.
+	RenumberReplay
+)

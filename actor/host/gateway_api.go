@@ -151,7 +151,7 @@ func (s *GatewayAPI) CloseSocket(c record.InboundClose) error {
 	return err
 }
 
-// Message queues a socket message. Sequence numbers start at 1 and have no gaps. If the mailbox is
+// Message queues a socket message. Sequence numbers are positive and increase. If the mailbox is
 // full, Message waits until there is room or ctx ends. If it returns an error, the message was not
 // queued. Otherwise the gateway gets a FrameAck once the message has been handled.
 func (h *Host) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, message actor.Message) error {
@@ -205,11 +205,12 @@ func (act *activation) disconnectLocked(reason string, sockets ...*Socket) {
 
 // endResumedSession closes the new connection of a client that left conn and resumed its session.
 // That client no longer reads from conn, so it would not otherwise learn that messages were rejected.
+// A sequenced client resends them instead.
 func (act *activation) endResumedSession(conn actor.SocketID) {
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	old := act.sockets.byConn[conn]
-	if act.lifecycle.ended || old == nil || old.resumedAs == nil {
+	if act.lifecycle.ended || old == nil || old.resumedAs == nil || record.Sequenced(conn) {
 		return
 	}
 	if socket := old.resumedAs; !socket.closed && socket.session != (record.Session{}) {

@@ -2,6 +2,7 @@ package host
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"maps"
 	"net/http"
 	"net/url"
@@ -30,6 +31,7 @@ const (
 const (
 	sessionProtocol        = "holdfast.session." // followed by the key
 	PlainProtocol          = "holdfast.v1"       // selected if the class selects none, because browsers require a selection
+	SequencedProtocol      = "holdfast.v2"       // like PlainProtocol, but both sides number their messages
 	reservedProtocolPrefix = "holdfast."
 )
 
@@ -41,6 +43,11 @@ func HasSession(r *http.Request) (bool, error) {
 
 // OffersPlainProtocol reports whether the client offers PlainProtocol.
 func OffersPlainProtocol(r *http.Request) bool { return slices.Contains(offers(r), PlainProtocol) }
+
+// OffersSequencedProtocol reports whether the client offers SequencedProtocol.
+func OffersSequencedProtocol(r *http.Request) bool {
+	return slices.Contains(offers(r), SequencedProtocol)
+}
 
 // sessionOf returns the session of an upgrade request. It also returns the request with the session
 // key and reserved subprotocols removed.
@@ -158,8 +165,7 @@ func (s *Socket) beginSessionLocked(session record.Session) {
 	act.writes.ChangeSocket(act.sockets.rebind(s, session, s.conn, s.number))
 }
 
-// beginSessionLocked assigns a session to s. Any socket that had the session before loses it. The
-// caller has checked that the batch has room for these changes.
+// A resume waits up to replayWait for room in the outbox, and checks every replayPoll.
 const (
 	replayWait = 10 * time.Second
 	replayPoll = 100 * time.Millisecond
@@ -203,6 +209,9 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 		return false, false
 	}
 	old := s.conn
+	if record.Sequenced(old) != record.Sequenced(w.upgrade) { // their message numbers are unrelated
+		return false, false
+	}
 	missed := s.missed(act.writes.Frames.Unacknowledged(s.conn.Gateway()))
 	if act.host.fault.Has(fault.NoReplay) {
 		missed = nil
@@ -214,17 +223,28 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 		return false, true
 	}
 	s.supersedeLocked(w.upgrade)
-	act.sendFrameLocked(
-		w.ev, s.conn.Gateway(),
-		record.Frame{Kind: record.FrameOpen, Socket: s.conn, Tags: s.tags, Protocol: s.protocol, Auto: act.writes.AutoReply()},
-	)
+	s.sendOpenLocked(w.ev)
 	for _, f := range missed {
-		act.sendFrameLocked(w.ev, s.conn.Gateway(), record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: f.Message, Data: f.Data})
+		replay := record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: f.Message, Data: f.Data}
+		if record.Sequenced(s.conn) && !act.host.fault.Has(fault.RenumberReplay) {
+			replay.Origin = f.FirstNumber()
+		}
+		act.sendFrameLocked(w.ev, s.conn.Gateway(), replay)
 	}
 	s.leftLocked(old)
 	w.acceptLocked(s.protocol, "resumed")
 	act.host.events.Resumed(act.class.name)
 	return true, false
+}
+
+// sendOpenLocked tells the gateway that the socket has accepted its current connection.
+func (s *Socket) sendOpenLocked(ev *event) {
+	f := record.Frame{Kind: record.FrameOpen, Socket: s.conn, Tags: s.tags, Protocol: s.protocol, Auto: s.act.writes.AutoReply()}
+	if record.Sequenced(s.conn) {
+		sum := sha256.Sum256(append(s.id[:], s.session[:]...)) // the ID itself would reveal how many sockets a node has had
+		f.Session = binary.BigEndian.Uint64(sum[:])
+	}
+	s.act.sendFrameLocked(ev, s.conn.Gateway(), f)
 }
 
 // missed returns the socket's messages among the unacknowledged frames. It skips any frames that
@@ -269,6 +289,10 @@ const maxResumeFrame = actor.MaxTags*actor.MaxTagBytes + actor.MaxProtocolBytes 
 //
 // A superseded connection needs a durable sequence number, like a socket, and is represented by a
 // Socket that the class never sees. That Socket takes the ID of the replacing connection.
+//
+// A sequenced client resends every message that was not acknowledged, under its original number.
+// The owner therefore does not wait for the old gateway. It handles the messages that it already
+// has, and then passes the last number on to the next connection, which skips the duplicates.
 
 const (
 	// supersededProtocol marks the stored record. Classes cannot select this subprotocol.
@@ -332,6 +356,10 @@ func (s *Socket) startDrainLocked() {
 func (s *Socket) finishDrainLocked() {
 	s.resumedAs.superseded--
 	delete(s.act.sockets.byConn, s.conn)
+	if next := s.act.sockets.byConn[s.id]; next != nil && record.Sequenced(s.conn) && !s.act.host.fault.Has(fault.ForgetSequence) {
+		next.number = s.number
+		next.storeLocked(record.SocketChange{Op: record.SocketMessage, Socket: next.id, Number: s.number})
+	}
 	s.act.gate.mailbox.unpause(s.id)
 	s.removeLocked()
 }
@@ -359,6 +387,8 @@ func (s *Socket) requestClose(unreachable time.Duration) {
 		unreachable = 0
 	}
 	switch {
+	case record.Sequenced(s.conn):
+		host.SocketClosed(act.target.ID, s.conn, gateways.LostClose(), nil)
 	case buffers, gateway == nil && unreachable < supersedeGrace && !host.gateways.IsDead(s.conn.Gateway()):
 		time.AfterFunc(supersedeRetry, func() {
 			act.mu.Lock()

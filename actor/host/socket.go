@@ -94,10 +94,7 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	if opt.Attachment != nil {
 		socket.storeLocked(attach)
 	}
-	act.sendFrameLocked(
-		ev, socket.id.Gateway(),
-		record.Frame{Kind: record.FrameOpen, Socket: socket.id, Tags: tags, Protocol: opt.Protocol, Auto: act.writes.AutoReply()},
-	)
+	socket.sendOpenLocked(ev)
 	rw.acceptLocked(opt.Protocol, session)
 	return socket, nil
 }

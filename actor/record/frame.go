@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,6 +16,14 @@ func NewSocketID(gateway, number uint64) actor.SocketID {
 	binary.BigEndian.PutUint64(id[8:], number)
 	return id
 }
+
+// SequencedBit is set in the socket number of a sequenced connection, whose client numbers its own
+// messages and resends them after a resume. Because the bit is part of the ID, the gateway, the
+// relay and every owner know the kind of a connection without storing it.
+const SequencedBit = 1 << 63
+
+// Sequenced reports whether a connection has SequencedBit.
+func Sequenced(conn actor.SocketID) bool { return binary.BigEndian.Uint64(conn[8:])&SequencedBit != 0 }
 
 // Detached returns the ID of a connection that has lost its gateway. It uses the reserved gateway
 // ID 0.
@@ -53,6 +62,13 @@ type Frame struct {
 	Message actor.MessageKind
 	Data    []byte // shared by all receivers; read-only
 
+	// Origin is the Number under which a replayed message was first sent, and otherwise 0. It lets the
+	// client recognize a duplicate. It is encoded only for a sequenced Socket.
+	Origin uint64
+	// Session, in a FrameOpen, is the same for all connections of one socket. It lets the client tell a
+	// resume from a new session. It is encoded only for a sequenced Socket.
+	Session uint64
+
 	Tags     []string
 	Protocol string // negotiated subprotocol, if any
 	Auto     *actor.AutoReply
@@ -74,6 +90,10 @@ const (
 func SupersedeFrame(conn actor.SocketID) Frame {
 	return Frame{Kind: FrameClose, Socket: conn, Code: supersededCode, Reason: supersededReason}
 }
+
+// FirstNumber returns the number by which a sequenced client knows a message. It is 0 unless the
+// message is retained.
+func (f *Frame) FirstNumber() uint64 { return cmp.Or(f.Origin, f.Number) }
 
 // Supersedes reports whether f was made by SupersedeFrame.
 func (f *Frame) Supersedes() bool {
@@ -105,9 +125,15 @@ func (f *Frame) Append(dst []byte) []byte {
 	dst = append(dst, f.Socket[:]...)
 	switch f.Kind {
 	case FrameOpen:
+		if Sequenced(f.Socket) {
+			dst = binary.AppendUvarint(dst, f.Session)
+		}
 		dst = AppendTexts(dst, f.Tags)
 		return AppendAutoReply(AppendText(dst, f.Protocol), f.Auto)
 	case FrameMessage:
+		if Sequenced(f.Socket) {
+			dst = binary.AppendUvarint(dst, f.Origin)
+		}
 		dst = appendSocketIDs(AppendText(dst, f.Tag), f.Except)
 		return append(append(dst, byte(f.Message)), f.Data...)
 	case FrameClose:
@@ -128,10 +154,16 @@ func DecodeFrame(data []byte) (Frame, error) {
 	copy(f.Socket[:], r.Fixed(len(f.Socket)))
 	switch f.Kind {
 	case FrameOpen:
+		if Sequenced(f.Socket) {
+			f.Session = r.Uvarint()
+		}
 		f.Tags = ReadTexts(&r)
 		f.Protocol = r.Text(MaxTextBytes)
 		f.Auto = ReadAutoReply(&r)
 	case FrameMessage:
+		if Sequenced(f.Socket) {
+			f.Origin = r.Uvarint()
+		}
 		f.Tag = r.Text(MaxTextBytes)
 		f.Except = readSocketIDs(&r)
 		f.Message = actor.MessageKind(r.Byte())

@@ -18,6 +18,8 @@ func allFrames() []Frame {
 		},
 		{Kind: FrameMessage, Number: 2, Socket: socket, Message: actor.Binary, Data: []byte{0, 1}},
 		{Kind: FrameMessage, Number: 300, Tag: "t", Except: []actor.SocketID{socket}, Message: actor.Text, Data: []byte("x")},
+		{Kind: FrameOpen, Number: 3, Socket: NewSocketID(7, 9|SequencedBit), Session: 1 << 63},
+		{Kind: FrameMessage, Number: 4, Socket: NewSocketID(7, 9|SequencedBit), Origin: 2, Message: actor.Text, Data: []byte("x")},
 		{Kind: FrameClose, Number: 301, Socket: socket, Code: 4000, Reason: "bye"},
 		{Kind: FrameAutoReply, Number: 302},
 		{Kind: FrameAck, Number: 1 << 60, Socket: socket},

@@ -68,7 +68,9 @@ type broadcastMember struct {
 	group    *broadcastGroup
 	tags     []string
 	protocol string
-	index    int // position in group.sockets; guarded by group.mu
+	opened   uint64 // Number of FrameOpen
+	session  uint64 // Session of FrameOpen
+	index    int    // position in group.sockets; guarded by group.mu
 }
 
 // broadcastGroup is the set of one object's sockets at this gateway.
@@ -123,21 +125,23 @@ func (a *broadcastGroup) leave(s *socket) bool {
 	return last == 0
 }
 
-// broadcast queues f on all sockets not listed in except. If tag is set, they must have that tag.
-func (a *broadcastGroup) broadcast(f frame, tag string, except []actor.SocketID) {
+// broadcast queues a message on all sockets that it does not exclude. If it has a tag, they must
+// have that tag.
+func (a *broadcastGroup) broadcast(b *broadcastMessage) {
+	tag, except := b.message.Tag, b.message.Except
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if tag != "" {
 		for s := range a.tagged[tag] {
 			if !slices.Contains(except, s.id) {
-				s.out.send(f)
+				b.sendTo(s)
 			}
 		}
 		return
 	}
 	if len(except) == 0 {
 		for _, s := range a.sockets {
-			s.out.send(f)
+			b.sendTo(s)
 		}
 		return
 	}
@@ -147,7 +151,34 @@ func (a *broadcastGroup) broadcast(f frame, tag string, except []actor.SocketID)
 	}
 	for _, s := range a.sockets {
 		if _, ok := skip[s.id]; !ok {
-			s.out.send(f)
+			b.sendTo(s)
+		}
+	}
+}
+
+// broadcastMessage encodes a broadcast at most once for plain and once for sequenced sockets.
+type broadcastMessage struct {
+	budget           *membudget.Budget
+	message          *record.Frame
+	plain, sequenced frame
+}
+
+func (b *broadcastMessage) sendTo(s *socket) {
+	f := &b.plain
+	if s.sequenced() {
+		f = &b.sequenced
+	}
+	if f.shared == nil {
+		*f = newBroadcast(b.budget, encodeMessage(b.message, s.sequenced()))
+	}
+	s.out.send(*f)
+}
+
+// release must be called after the last sendTo.
+func (b *broadcastMessage) release() {
+	for _, f := range [...]frame{b.plain, b.sequenced} {
+		if f.shared != nil {
+			f.shared.release()
 		}
 	}
 }

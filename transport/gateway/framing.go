@@ -14,10 +14,14 @@ import (
 const finalBit = 0x80
 
 // encodeFrame encodes a message as a WebSocket frame, which can be sent to any number of clients.
-func encodeFrame(opcode byte, data []byte) []byte {
-	frame := make([]byte, 0, 10+len(data))
+func encodeFrame(opcode byte, data []byte) []byte { return encodePrefixed(opcode, nil, data) }
+
+// encodePrefixed is encodeFrame for the concatenation of prefix and data.
+func encodePrefixed(opcode byte, prefix, data []byte) []byte {
+	n := len(prefix) + len(data)
+	frame := make([]byte, 0, 10+n)
 	frame = append(frame, finalBit|opcode)
-	switch n := len(data); {
+	switch {
 	case n <= 125:
 		frame = append(frame, byte(n))
 	case n <= 0xffff:
@@ -25,7 +29,7 @@ func encodeFrame(opcode byte, data []byte) []byte {
 	default:
 		frame = binary.BigEndian.AppendUint64(append(frame, 127), uint64(n))
 	}
-	return append(frame, data...)
+	return append(append(frame, prefix...), data...)
 }
 
 // encodeClose returns a Close frame. If code is 0 or 1005, the frame has no status code or reason.

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/envelope"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -126,7 +127,7 @@ func (g *Gateway) closeSpread() {
 
 // register creates a pending socket, which can already queue frames. It must be paired with
 // unregister.
-func (g *Gateway) register(target record.Target, class string, session bool, from netip.Addr) (*socket, error) {
+func (g *Gateway) register(target record.Target, class string, kind clientKind, from netip.Addr) (*socket, error) {
 	g.mu.Lock()
 	if g.closing {
 		g.mu.Unlock()
@@ -135,8 +136,11 @@ func (g *Gateway) register(target record.Target, class string, session bool, fro
 	g.running.Add(1)
 	g.pinger.opened()
 	g.mu.Unlock()
-	id := record.NewSocketID(g.start, g.sockets.nextNumber())
-	s := &socket{gateway: g, id: id, object: target.ID, class: class, session: session}
+	number := g.sockets.nextNumber()
+	if kind == sequencedClient {
+		number |= record.SequencedBit
+	}
+	s := &socket{gateway: g, id: record.NewSocketID(g.start, number), object: target.ID, class: class, session: kind != plainClient}
 	s.account = g.cfg.Budget.Open(membudget.Messages, from, s.evict)
 	s.out = frameSender{writers: g.writers, observer: s, cfg: &g.cfg, queue: sendQueue{account: s.account}}
 	g.sockets.add(s)
@@ -174,14 +178,14 @@ func (g *Gateway) accept(object actor.ID, frame record.Frame) {
 func (g *Gateway) message(object actor.ID, m record.Frame) {
 	if m.Socket != (actor.SocketID{}) {
 		if s := g.find(object, m.Socket); s != nil {
-			s.out.send(frame{bytes: encodeFrame(byte(m.Message), m.Data)})
+			s.out.send(frame{bytes: encodeMessage(&m, s.sequenced())})
 		}
 		return
 	}
 	if a := g.groups.get(object); a != nil {
-		f := newBroadcast(g.cfg.Budget, encodeFrame(byte(m.Message), m.Data))
-		a.broadcast(f, m.Tag, m.Except)
-		f.shared.release()
+		b := broadcastMessage{budget: g.cfg.Budget, message: &m}
+		a.broadcast(&b)
+		b.release()
 	}
 }
 
@@ -206,8 +210,8 @@ type Dispatcher interface {
 	// FrameOpen, and then Dispatch calls w.WriteHeader(101).
 	Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
 
-	// Message submits a socket's next message. Sequence numbers start at 1. The acknowledgement
-	// arrives later as a FrameAck. Message blocks only while the object's mailbox is full and ctx
+	// Message submits a socket's next message. Sequence numbers are positive and increase. The
+	// acknowledgement arrives later as a FrameAck. Message blocks only while the object's mailbox is full and ctx
 	// is not done. After an error, the gateway submits no further message from the socket.
 	Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error
 
@@ -225,26 +229,38 @@ type SessionResumer interface {
 }
 
 // Probe asks the object's resumable clients to confirm receipt of the frames up to number. It
-// queues a ping behind those frames, so a client's pong proves that the client has read them.
+// queues a ping behind those frames, so a client's pong proves that the client has read them. A
+// sequenced client gets a message instead, because a browser also answers the pings of a connection
+// whose messages the page no longer reads.
 func (g *Gateway) Probe(object actor.ID, number uint64) {
 	if a := g.groups.get(object); a != nil {
-		a.probe(frame{bytes: encodeFrame(websocket.PingMessage, binary.BigEndian.AppendUint64(nil, number))})
+		ping := encodeFrame(websocket.PingMessage, binary.BigEndian.AppendUint64(nil, number))
+		a.probe(frame{bytes: ping}, frame{bytes: encodeControl(envelope.Confirm, number, nil)})
 	}
 }
 
-func (a *broadcastGroup) probe(ping frame) {
+func (a *broadcastGroup) probe(ping, message frame) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for s := range a.sessions {
-		s.out.send(ping)
+		if s.sequenced() {
+			s.out.send(message)
+		} else {
+			s.out.send(ping)
+		}
 	}
 }
 
-// confirmed handles a pong, which may be the reply to a probe.
-func (g *Gateway) confirmed(s *socket, payload string) {
-	sessions, ok := g.dispatcher.(SessionResumer)
-	if ok && s.session && len(payload) == 8 {
-		sessions.Confirmed(s.object, s.id, binary.BigEndian.Uint64([]byte(payload)))
+// pong handles a pong, which may be the reply to a probe.
+func (g *Gateway) pong(s *socket, payload string) {
+	if s.session && !s.sequenced() && len(payload) == 8 {
+		g.confirmed(s, binary.BigEndian.Uint64([]byte(payload)))
+	}
+}
+
+func (g *Gateway) confirmed(s *socket, number uint64) {
+	if sessions, ok := g.dispatcher.(SessionResumer); ok {
+		sessions.Confirmed(s.object, s.id, number)
 	}
 }
 

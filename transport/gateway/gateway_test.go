@@ -42,7 +42,7 @@ func TestGatewayForgetsSockets(t *testing.T) {
 		}
 		observer := new(closeRecorder)
 		g.SetDispatcher(observer)
-		s, err := g.register(record.Target{}, "ChatRoom", false, netip.Addr{})
+		s, err := g.register(record.Target{}, "ChatRoom", plainClient, netip.Addr{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,7 +60,7 @@ func TestGatewayForgetsSockets(t *testing.T) {
 			t.Errorf("the object got close events for %v, want %v", *observer, s.id)
 		}
 		g.Close()
-		if _, err := g.register(record.Target{}, "", false, netip.Addr{}); !errors.Is(err, problem.ErrClosed) {
+		if _, err := g.register(record.Target{}, "", plainClient, netip.Addr{}); !errors.Is(err, problem.ErrClosed) {
 			t.Errorf("register after Close = %v, want %v", err, problem.ErrClosed)
 		}
 	})
@@ -110,7 +110,7 @@ func TestAConnectionIsClosedWithoutTheLock(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := g.register(record.Target{}, "ChatRoom", false, netip.Addr{})
+		s, err := g.register(record.Target{}, "ChatRoom", plainClient, netip.Addr{})
 		if err != nil {
 			t.Fatal(err)
 		}

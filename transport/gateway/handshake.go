@@ -37,11 +37,11 @@ func (g *Gateway) Serve(a *httpio.StatusWriter, r *http.Request, target record.T
 	if err := checkHandshake(r); err != nil {
 		return err
 	}
-	session, err := host.HasSession(r)
+	kind, err := g.kindOf(r)
 	if err != nil {
 		return err
 	}
-	s, err := g.register(target, class, session, requestmeta.ClientIP(r.Context()))
+	s, err := g.register(target, class, kind, requestmeta.ClientIP(r.Context()))
 	if err != nil {
 		return err
 	}
@@ -72,6 +72,8 @@ func (g *Gateway) upgrade(a *httpio.StatusWriter, r *http.Request, s *socket) (c
 	switch {
 	case s.member.protocol != "":
 		header.Set("Sec-Websocket-Protocol", s.member.protocol)
+	case s.sequenced():
+		header.Set("Sec-Websocket-Protocol", host.SequencedProtocol)
 	case host.OffersPlainProtocol(r):
 		header.Set("Sec-Websocket-Protocol", host.PlainProtocol)
 	}
@@ -103,11 +105,41 @@ func (g *Gateway) upgrade(a *httpio.StatusWriter, r *http.Request, s *socket) (c
 	})
 	ws.SetPingHandler(s.out.handlePing)
 	ws.SetPongHandler(func(payload string) error {
-		g.confirmed(s, payload)
+		g.pong(s, payload)
 		return nil
 	})
+	if s.sequenced() {
+		s.locate = locatorOf(r.Context())
+		_, _ = w.Conn.Write(s.hello()) // precedes the queued frames; after an error, the reader fails too
+	}
 	s.connect(ws, w.Conn)
 	return true, nil
+}
+
+// clientKind says what a client does when its connection breaks.
+type clientKind uint8
+
+const (
+	plainClient     clientKind = iota // nothing: the socket ends
+	sessionClient                     // resumes with its session key
+	sequencedClient                   // also resends and deduplicates messages; see sequenced.go
+)
+
+func (g *Gateway) kindOf(r *http.Request) (clientKind, error) {
+	session, err := host.HasSession(r)
+	switch sequenced := host.OffersSequencedProtocol(r); {
+	case err != nil:
+		return 0, err
+	case sequenced && !session:
+		return 0, actor.ErrSession
+	case sequenced && !g.cfg.Sequenced():
+		return 0, problem.ErrProtocolLevel
+	case sequenced:
+		return sequencedClient, nil
+	case session:
+		return sessionClient, nil
+	}
+	return plainClient, nil
 }
 
 // checkHandshake rejects an invalid handshake before the object is activated.
@@ -236,7 +268,7 @@ func ClaimUpgrade(r *http.Request, target record.Target, class string) (actor.So
 	if !ok {
 		return actor.SocketID{}, nil
 	}
-	session, err := host.HasSession(r)
+	kind, err := t.gateway.kindOf(r)
 	if err != nil {
 		return actor.SocketID{}, err
 	}
@@ -245,7 +277,7 @@ func ClaimUpgrade(r *http.Request, target record.Target, class string) (actor.So
 	if t.closed {
 		return actor.SocketID{}, nil
 	}
-	s, err := t.gateway.register(target, class, session, requestmeta.ClientIP(r.Context()))
+	s, err := t.gateway.register(target, class, kind, requestmeta.ClientIP(r.Context()))
 	if err != nil {
 		return actor.SocketID{}, err
 	}

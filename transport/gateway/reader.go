@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -23,7 +24,8 @@ type socketReader struct {
 	socket   *socket
 	ws       *websocket.Conn
 	conn     net.Conn
-	reported bool // the close has been reported
+	reported bool   // the close has been reported
+	last     uint64 // sequence number of the last message
 }
 
 func (r *socketReader) run() {
@@ -31,8 +33,10 @@ func (r *socketReader) run() {
 	for {
 		m, err := r.next()
 		switch {
+		case err == nil && s.sequenced():
+			r.dispatchSequenced(m)
 		case err == nil:
-			r.dispatch(m)
+			r.dispatch(r.last+1, m)
 		case errors.Is(err, problem.ErrMessageTooLarge):
 			s.closeByGateway(websocket.CloseMessageTooBig, "message too large", err)
 		case errors.Is(err, problem.ErrNotText):
@@ -70,22 +74,26 @@ func (r *socketReader) next() (actor.Message, error) {
 
 // dispatch passes a message to the object or sends the auto-reply. A closing socket drops the
 // message, unless it is draining.
-func (r *socketReader) dispatch(m actor.Message) {
+func (r *socketReader) dispatch(number uint64, m actor.Message) {
 	s, g := r.socket, r.socket.gateway
 	if auto := s.member.group.auto.Load(); auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
 		s.account.Add(-int64(len(m.Data)))
-		s.out.send(frame{bytes: encodeFrame(websocket.TextMessage, []byte(auto.Reply))})
+		s.out.send(frame{bytes: encodeMessage(&record.Frame{Message: actor.Text, Data: []byte(auto.Reply)}, s.sequenced())})
+		if s.sequenced() {
+			r.last = number
+			s.skip(number)
+		}
 		g.cfg.Events.AutoReplied()
 		return
 	}
 
 	s.liveness.pause()
 	defer s.liveness.resume()
-	number, ok := s.reserve(len(m.Data))
-	if !ok {
+	if !s.reserve(number, len(m.Data)) {
 		s.account.Add(-int64(len(m.Data)))
 		return
 	}
+	r.last = number
 	g.cfg.Events.MessageIn(len(m.Data))
 	if err := g.dispatcher.Message(g.ctx, s.object, s.id, number, m); err != nil {
 		code, reason := websocket.CloseInternalServerErr, "message delivery failed"

@@ -114,6 +114,26 @@ func (s *frameSender) handlePing(payload string) error {
 	return nil
 }
 
+// acknowledge tells a sequenced client that its messages up to number were handled, replacing any
+// acknowledgement that has not been sent yet. A closing socket acknowledges nothing, because the
+// owner also acknowledges the messages that it drops after a close.
+func (s *frameSender) acknowledge(number uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.state == sendOpen {
+		s.queue.ack = number
+		s.startLocked()
+	}
+}
+
+// heartbeat queues the reply to a sequenced client's heartbeat, replacing any that has not been sent.
+func (s *frameSender) heartbeat(reply []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue.heartbeat = reply
+	s.startLocked()
+}
+
 func (s *frameSender) connect(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

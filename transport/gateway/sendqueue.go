@@ -4,6 +4,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/transport/internal/envelope"
 )
 
 // idleQueueFrames is the capacity that an empty queue may keep.
@@ -22,6 +23,10 @@ type sendQueue struct {
 	ping     bool   // a ping is due
 	pong     []byte // reply to the client's last ping
 	last     []byte // the Close frame
+
+	// Only for sequenced clients.
+	ack       uint64 // the acknowledgement that is due, or 0
+	heartbeat []byte // reply to the client's last heartbeat
 }
 
 func (q *sendQueue) exceeds(maxFrames, maxBytes int) bool {
@@ -39,7 +44,7 @@ func (q *sendQueue) setFrames(frames []frame) {
 }
 
 func (q *sendQueue) pending() bool {
-	return len(q.frames) > 0 || q.ping || q.pong != nil || q.last != nil
+	return len(q.frames) > 0 || q.ping || q.pong != nil || q.ack > 0 || q.heartbeat != nil || q.last != nil
 }
 
 func (q *sendQueue) setPong(ping string) { q.pong = encodeFrame(websocket.PongMessage, []byte(ping)) }
@@ -49,7 +54,7 @@ func (q *sendQueue) push(f frame) {
 	q.charge(f)
 }
 
-// next appends the frames for one write to batch: first pong and ping, then data, and finally the
+// next appends the frames for one write to batch: first control frames, then data, and finally the
 // Close frame.
 func (q *sendQueue) next(batch []frame) (next []frame, bytes int, last bool) {
 	own := func(control []byte) {
@@ -65,6 +70,14 @@ func (q *sendQueue) next(batch []frame) (next []frame, bytes int, last bool) {
 	if q.ping {
 		own(encodeFrame(websocket.PingMessage, nil))
 		q.ping = false
+	}
+	if q.ack > 0 {
+		own(encodeControl(envelope.Ack, q.ack, nil))
+		q.ack = 0
+	}
+	if q.heartbeat != nil {
+		own(q.heartbeat)
+		q.heartbeat = nil
 	}
 	n := 0
 	for n < len(q.frames) && len(batch) < cap(batch)-1 && (len(batch) == 0 || bytes+len(q.frames[n].bytes) <= coalesceBytes) {

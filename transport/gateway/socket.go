@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/envelope"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -30,6 +31,7 @@ type socket struct {
 	session bool // the client has a session key
 	account *membudget.Account
 
+	locate   Locator          // set before the reader starts; nil unless the client may learn node names
 	member   *broadcastMember // set by open when the object accepts the socket
 	liveness clientLiveness
 	out      frameSender // its lock is acquired after mu
@@ -69,7 +71,7 @@ func (s *socket) open(a *broadcastGroup, frame record.Frame) bool {
 	if s.done || s.member != nil {
 		return false
 	}
-	s.member = &broadcastMember{group: a, tags: frame.Tags, protocol: frame.Protocol}
+	s.member = &broadcastMember{group: a, tags: frame.Tags, protocol: frame.Protocol, opened: frame.Number, session: frame.Session}
 	return true
 }
 
@@ -149,6 +151,10 @@ func (s *socket) supersede(code int, reason string) {
 	if s.closing != nil || s.done {
 		return
 	}
+	if s.sequenced() {
+		// Only a delayed attempt of the client itself can have resumed the session, so it must reconnect.
+		code = websocket.CloseServiceRestart
+	}
 	s.closing = &closeReason{info: actor.CloseInfo{Code: code, Reason: reason}, superseded: true, draining: true}
 	s.out.abort(encodeClose(code, reason)) // retained frames are replayed on the new connection
 	if s.closer.conn != nil {
@@ -188,21 +194,20 @@ func (s *socket) stalled() {
 	}
 }
 
-// reserve waits for room in the window and returns the message's sequence number. It reports false
-// if the socket closes first.
-func (s *socket) reserve(size int) (number uint64, ok bool) {
+// reserve waits for room in the window and adds a message. It reports false if the socket closes first.
+func (s *socket) reserve(number uint64, size int) bool {
 	cfg := &s.gateway.cfg
 	for {
 		s.mu.Lock()
 		if s.closing != nil && !s.closing.draining {
 			s.reportGapLocked()
 			s.mu.Unlock()
-			return 0, false
+			return false
 		}
 		if !s.window.full(size, cfg.WindowMessages, cfg.WindowBytes) {
-			number = s.window.add(size)
+			s.window.add(number, size)
 			s.mu.Unlock()
-			return number, true
+			return true
 		}
 		room := s.window.wait()
 		s.mu.Unlock()
@@ -210,7 +215,7 @@ func (s *socket) reserve(size int) (number uint64, ok bool) {
 		case <-room:
 		case <-s.gateway.ctx.Done():
 			s.stopDraining()
-			return 0, false
+			return false
 		}
 	}
 }
@@ -221,8 +226,21 @@ func (s *socket) ack(number uint64) {
 	if s.done {
 		return
 	}
-	s.account.Add(-int64(s.window.ack(number)))
+	freed, through := s.window.ack(number)
+	s.account.Add(-int64(freed))
 	s.window.wake()
+	if through > 0 && s.sequenced() {
+		s.out.acknowledge(through)
+	}
+}
+
+// skip acknowledges a sequenced client's message that the gateway has answered itself.
+func (s *socket) skip(number uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.window.skip(number) {
+		s.out.acknowledge(number)
+	}
 }
 
 func (s *socket) closeByObject(code int, reason string) {
@@ -323,10 +341,14 @@ func (s *socket) checkLiveness() {
 func (s *socket) peerClosed(code int, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing == nil {
+	switch {
+	case s.closing != nil:
+	case s.sequenced() && code == envelope.CloseResuming:
+		s.closeLocked(&closeReason{info: abnormalClose("the client left to resume its session"), resumable: true}, encodeClose(code, ""))
+	default:
 		s.closeLocked(&closeReason{info: actor.CloseInfo{Code: code, Reason: reason}}, encodeClose(code, ""))
 	}
-	s.closing.info.Clean = !s.closing.draining
+	s.closing.info.Clean = !s.closing.draining && s.closing.info.Code != websocket.CloseAbnormalClosure
 	s.closer.peerClosed()
 }
 
@@ -387,18 +409,18 @@ func (s *socket) closeLocked(e *closeReason, last []byte) {
 // armCloseTimerLocked starts a timer that closes the connection after limit. Progress on the
 // connection restarts the timer, except during shutdown.
 func (s *socket) armCloseTimerLocked(limit time.Duration) {
-	writes, received := s.out.writes.Load(), s.window.last()
+	writes, received := s.out.writes.Load(), s.window.newest
 	s.closer.begin(limit, func() bool {
 		if limit == 0 || s.gateway.isClosing() {
 			return false
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		progress := s.out.writes.Load() != writes || s.closing.draining && (s.liveness.busy.Load() || s.window.last() != received)
+		progress := s.out.writes.Load() != writes || s.closing.draining && (s.liveness.busy.Load() || s.window.newest != received)
 		if !progress || s.done || s.closer.final {
 			return false
 		}
-		writes, received = s.out.writes.Load(), s.window.last()
+		writes, received = s.out.writes.Load(), s.window.newest
 		s.closer.timer.Reset(limit)
 		return true
 	})
@@ -459,10 +481,16 @@ func (h *closeHandshake) finish() net.Conn {
 
 // unackedWindow tracks a socket's unacknowledged messages. The zero value is ready to use.
 type unackedWindow struct {
-	sizes []int         // sizes of the unacknowledged messages, oldest first
-	acked uint64        // number of the last acknowledged message
-	bytes int           // sum of sizes
-	room  chan struct{} // non-nil while the reader waits
+	messages []unackedMessage // oldest first
+	newest   uint64           // sequence number of the last message added
+	bytes    int              // total size of messages
+	room     chan struct{}    // non-nil while the reader waits
+}
+
+type unackedMessage struct {
+	number  uint64
+	through uint64 // the messages after number, up to this one, need no acknowledgement of their own
+	size    int
 }
 
 // wait returns a channel that is closed by the next call to wake.
@@ -480,35 +508,38 @@ func (w *unackedWindow) wake() {
 
 // full reports whether a message must wait. An empty window admits a message of any size.
 func (w *unackedWindow) full(size, maxMessages, maxBytes int) bool {
-	return len(w.sizes) >= maxMessages || (len(w.sizes) > 0 && w.bytes+size > maxBytes)
+	return len(w.messages) >= maxMessages || (len(w.messages) > 0 && w.bytes+size > maxBytes)
 }
 
-// add appends a message and returns its sequence number.
-func (w *unackedWindow) add(size int) uint64 {
-	w.sizes = append(w.sizes, size)
+// add appends a message. Sequence numbers must increase, but may have gaps.
+func (w *unackedWindow) add(number uint64, size int) {
+	w.messages = append(w.messages, unackedMessage{number: number, through: number, size: size})
+	w.newest = number
 	w.bytes += size
-	return w.last()
 }
 
-// last returns the sequence number of the newest message.
-func (w *unackedWindow) last() uint64 { return w.acked + uint64(len(w.sizes)) }
-
-// ack removes the messages up to number and returns their size. It ignores numbers outside the
-// window.
-func (w *unackedWindow) ack(number uint64) (freed int) {
-	if number <= w.acked || number > w.acked+uint64(len(w.sizes)) {
-		return 0
+// skip notes a message that the object will not see. It reports whether all earlier messages have
+// been acknowledged. Otherwise the message counts as acknowledged together with its predecessor.
+func (w *unackedWindow) skip(number uint64) (acked bool) {
+	if len(w.messages) > 0 {
+		w.messages[len(w.messages)-1].through = number
 	}
-	n := int(number - w.acked)
-	for _, size := range w.sizes[:n] {
-		freed += size
+	return len(w.messages) == 0
+}
+
+// ack removes the messages up to number. It returns their size, and the last number that now counts
+// as acknowledged. It ignores numbers outside the window, and returns zeros for them.
+func (w *unackedWindow) ack(number uint64) (freed int, through uint64) {
+	if number > w.newest {
+		return 0, 0
+	}
+	n := 0
+	for ; n < len(w.messages) && w.messages[n].number <= number; n++ {
+		freed, through = freed+w.messages[n].size, w.messages[n].through
 	}
 	w.bytes -= freed
-	w.acked = number
-	if n == len(w.sizes) {
-		w.sizes = nil
-		return freed
+	if w.messages = w.messages[:copy(w.messages, w.messages[n:])]; len(w.messages) == 0 {
+		w.messages = nil
 	}
-	w.sizes = w.sizes[:copy(w.sizes, w.sizes[n:])]
-	return freed
+	return freed, through
 }

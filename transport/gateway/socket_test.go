@@ -11,7 +11,7 @@ import (
 func TestDroppedMessageOfSupersededConnectionIsReported(t *testing.T) {
 	s := &socket{gateway: new(Gateway), closing: &closeReason{superseded: true, draining: true}}
 	s.stopDraining()
-	if _, ok := s.reserve(1); ok || s.closing.info.Code != websocket.CloseTryAgainLater {
+	if ok := s.reserve(1, 1); ok || s.closing.info.Code != websocket.CloseTryAgainLater {
 		t.Errorf("reserve = %t with close code %d, want false with 1013", ok, s.closing.info.Code)
 	}
 }

@@ -23,9 +23,7 @@ func TestWindow(t *testing.T) {
 			t.Fatalf("full(%d) with %v = %v, want %v", size, outstanding, got, wantFull)
 		}
 		if !wantFull {
-			if got := w.add(size); got != next {
-				t.Fatalf("add = %d, want %d", got, next)
-			}
+			w.add(next, size)
 			outstanding[next] = size
 			next++
 		}
@@ -40,11 +38,30 @@ func TestWindow(t *testing.T) {
 		}
 	}
 	w.ack(next - 1)
-	if w.bytes != 0 || w.sizes != nil {
+	if w.bytes != 0 || w.messages != nil {
 		t.Errorf("window after the last ack = %+v, want nothing kept", w)
 	}
-	w.ack(next + 7)
-	if got := w.add(1); got != next {
-		t.Errorf("add after an ack from the future = %d, want %d", got, next)
+	w.add(next, 1)
+	if freed, _ := w.ack(next + 7); freed != 0 {
+		t.Errorf("an ack from the future freed %d bytes, want 0", freed)
+	}
+}
+
+// A skipped message must not be acknowledged before its predecessors, because acks are cumulative.
+func TestWindowSkip(t *testing.T) {
+	var w unackedWindow
+	w.add(5, 1)
+	w.add(8, 1)
+	if w.skip(9) {
+		t.Error("skip(9) = true, although 5 and 8 are unacknowledged")
+	}
+	if _, through := w.ack(5); through != 5 {
+		t.Errorf("ack(5) acknowledges %d, want 5", through)
+	}
+	if _, through := w.ack(8); through != 9 {
+		t.Errorf("ack(8) acknowledges %d, want 9", through)
+	}
+	if !w.skip(10) {
+		t.Error("skip(10) = false on an empty window")
 	}
 }

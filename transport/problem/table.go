@@ -106,6 +106,10 @@ func rejections() []errorMapping {
 			err: actor.ErrNotOwner, status: later, code: "not_owner", wireCode: "not_owner",
 			message: "No node owns the object right now. Nothing was done; try again.",
 		},
+		{
+			err: ErrProtocolLevel, status: later, code: "rejected",
+			message: "The subprotocol holdfast.v2 needs feature level 8. Nothing was done. Upgrade all nodes and remove --feature-level.",
+		},
 		{err: actor.ErrClosing, status: later, code: "closing", wireCode: "closing", message: closing},
 		{err: ErrClosed, status: later, code: "closing", message: closing},
 		{

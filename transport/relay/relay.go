@@ -197,11 +197,19 @@ func (rl *Relay) deliver(from ownerRoute, id wire.StreamID, f record.Frame) {
 // because the preceding FrameClose may have been dropped while the stream had no route.
 func (rl *Relay) gone(id wire.StreamID, socket actor.SocketID) {
 	open := false
+	var to ownerRoute
+	var frame uint64
 	st := rl.streams.with(id, nil, func(st *gatewayStream) {
 		s := st.sockets[socket]
 		open = s != nil && !s.disconnected
 		st.removeLocked(socket)
+		if len(st.sockets) == 0 { // the stream ends, so a scheduled acknowledgement would never be sent
+			to, frame = st.nextAckLocked()
+		}
 	})
+	if to != nil {
+		to.acknowledge(id, frame)
+	}
 	if open {
 		st.sink.close([]actor.SocketID{socket}, "closed by the object")
 	}

@@ -92,8 +92,9 @@ func (s *socketState) markClosed(c *wire.SocketClosed) {
 	s.opening = nil
 }
 
-// confirms reports whether acknowledgements must wait for this client's confirmation.
-func (s *socketState) confirms() bool { return s.session && s.opening == nil && s.closing == nil }
+// confirms reports whether acknowledgements must wait for this client's confirmation. They wait
+// until the object has recorded the close, because the client can resume until then.
+func (s *socketState) confirms() bool { return s.session && s.opening == nil }
 
 // advanceReplay reports whether a frame is being replayed to a resumed socket. Replayed frames are
 // committed together with FrameOpen, so they are numbered consecutively after it.
@@ -153,7 +154,7 @@ func (all socketSet) confirmed(limit uint64) (number uint64, some bool) {
 // behind returns the sockets with sessions that have not confirmed the given frame.
 func (all socketSet) behind(number uint64) (late []*socketState) {
 	for _, s := range all {
-		if s.confirms() && s.confirmed < number {
+		if s.confirms() && s.closing == nil && s.confirmed < number {
 			late = append(late, s)
 		}
 	}

@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// Only connected or detached sessions have to confirm frames.
+// A session holds back acknowledgements until the object has recorded its close. A closing session
+// is not closed again for being behind.
 func TestSocketSet(t *testing.T) {
 	all := socketSet{}
 	for i, s := range []*socketState{
@@ -20,8 +21,8 @@ func TestSocketSet(t *testing.T) {
 		s.id = record.NewSocketID(1, uint64(i))
 		all[s.id] = s
 	}
-	if number, some := all.confirmed(9); number != 3 || !some {
-		t.Errorf("confirmed = %d, %t, want 3", number, some)
+	if number, some := all.confirmed(9); number != 1 || !some {
+		t.Errorf("confirmed = %d, %t, want 1", number, some)
 	}
 	if late := all.behind(5); len(late) != 1 || late[0].confirmed != 3 {
 		t.Errorf("%d sockets are behind, want the one that has got 3 frames", len(late))

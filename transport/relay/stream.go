@@ -50,7 +50,9 @@ func (st *gatewayStream) messageLocked(socket actor.SocketID, number uint64, m a
 func (st *gatewayStream) closeLocked(socket actor.SocketID, c wire.SocketClosed) {
 	s := st.sockets[socket]
 	if s == nil {
-		s = &socketState{id: socket}
+		// The object may have resumed a session on this connection, whose client has seen no frame.
+		s = &socketState{id: socket, session: record.Sequenced(socket), confirmed: st.frames.last}
+		st.frames.sessions = st.frames.sessions || s.session
 		st.sockets[socket] = s
 	}
 	if s.closing != nil {
@@ -189,10 +191,7 @@ func (st *gatewayStream) acknowledge() {
 	var ended []actor.SocketID
 	var ask, later bool
 	st.relay.streams.withLocked(st, func() {
-		frame = st.deliveredLocked()
-		if st.frames.shouldAck(frame) && st.route != nil {
-			to, st.frames.acked = st.route, frame
-		}
+		to, frame = st.nextAckLocked()
 		ended = st.closeLaggingLocked()
 		if ask, later = st.frames.probe(); later {
 			st.relay.acks.schedule(st)
@@ -205,6 +204,15 @@ func (st *gatewayStream) acknowledge() {
 		st.sink.probe(st.lastFrame)
 	}
 	st.sink.close(ended, reasonBehind)
+}
+
+// nextAckLocked returns the acknowledgement that the caller must send. The route is nil if none is due.
+func (st *gatewayStream) nextAckLocked() (to ownerRoute, frame uint64) {
+	frame = st.deliveredLocked()
+	if st.frames.shouldAck(frame) && st.route != nil {
+		to, st.frames.acked = st.route, frame
+	}
+	return to, frame
 }
 
 func (st *gatewayStream) lastFrame() uint64 {
@@ -244,11 +252,10 @@ func (st *gatewayStream) closedByOwnerLocked(s *socketState, f record.Frame) (ok
 // gateway sends the close event after the last message.
 func (st *gatewayStream) supersedeLocked(s *socketState, f record.Frame) bool {
 	connected := s != nil && !s.disconnected
-	if connected && s.opening == nil && st.sink.clients != nil {
-		s.session = false
-	} else {
+	if !connected || s.opening != nil || st.sink.clients == nil {
 		st.closeLocked(f.Socket, wire.SocketClosed{Info: abnormalClose(f.Reason)})
 	}
+	st.sockets[f.Socket].session = false
 	st.relay.acks.schedule(st) // the connection no longer holds back acknowledgements
 	return connected
 }
@@ -325,6 +332,9 @@ func (st *gatewayStream) removeLocked(id actor.SocketID) {
 			s.account.Close()
 		}
 		delete(st.sockets, id)
+		if s.session {
+			st.relay.acks.schedule(st) // the client no longer holds back acknowledgements
+		}
 	}
 }
 
