@@ -118,6 +118,7 @@ vuln: ## check for known vulnerabilities
 .PHONY: npm-packages
 npm-packages: ## install the pinned npm packages that the JavaScript tests import
 	cd cmd/javascript/testdata/programs && npm ci --no-audit --no-fund
+	cd transport/client/js && npm ci --no-audit --no-fund
 
 .PHONY: gcc
 gcc:

@@ -57,7 +57,8 @@ func newBrowserPolicy(cfg *ServerConfig) (*browserPolicy, error) {
 			AllowedOrigins: origins,
 			AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
 			AllowedHeaders: []string{"*"},
-			ExposedHeaders: []string{"*", "Retry-After", "Idempotency-Replayed"}, // with credentials, browsers do not treat * as a wildcard
+			// With credentials, browsers do not treat * as a wildcard.
+			ExposedHeaders: []string{"*", "Retry-After", "Idempotency-Replayed", problem.Header},
 			// Listed origins may send cookies, for example to an authenticating proxy.
 			AllowCredentials:    !d.all,
 			AllowPrivateNetwork: true,

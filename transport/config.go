@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/admission"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
@@ -65,6 +66,10 @@ type ServerConfig struct {
 	Classes ClassFinder
 	// OwnerURL returns the URL of an object's owner for direct routing, or "". It may be nil.
 	OwnerURL func(object actor.ID) string
+	// Locate returns the names of this node and of an object's owner, for sequenced WebSocket clients.
+	// It may be nil. Only trusted backends learn the names, unless DiscloseNodes is set.
+	Locate        gateway.Locator
+	DiscloseNodes bool
 	// Admission decides when a request may run. If nil, all requests run at once.
 	Admission *admission.Queue
 

@@ -3,6 +3,9 @@ package transport
 import (
 	"net/http"
 
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
@@ -17,9 +20,19 @@ const (
 // wantsOwnerURL reports whether r asks for direct routing and may learn the addresses of nodes.
 // peer is the address of the connection, and r.RemoteAddr that of the client.
 func (s *Server) wantsOwnerURL(r *http.Request, peer string) bool {
-	if s.cfg.OwnerURL == nil || r.Header[HeaderDirect] == nil {
-		return false
+	return s.cfg.OwnerURL != nil && r.Header[HeaderDirect] != nil && s.isBackend(r, peer)
+}
+
+// withLocator lets the client of a WebSocket request learn the names of nodes, if it may.
+func (s *Server) withLocator(r *http.Request, peer string) *http.Request {
+	if s.cfg.Locate == nil || !websocket.IsWebSocketUpgrade(r) || !s.cfg.DiscloseNodes && !s.isBackend(r, peer) {
+		return r
 	}
+	return r.WithContext(gateway.WithLocator(r.Context(), s.cfg.Locate))
+}
+
+// isBackend reports whether r comes from loopback or from a trusted backend.
+func (s *Server) isBackend(r *http.Request, peer string) bool {
 	// If a proxy is not trusted, or names no client, its own address says nothing about the client.
 	if r.RemoteAddr == peer && proxied(r.Header) {
 		return false

@@ -36,6 +36,7 @@ func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, reject
 	h := w.Header()
 	clear(h) // drop any headers that the object has set
 	h.Set("Content-Type", "application/json")
+	h.Set(problem.Header, p.Code)
 	setStatusHeaders(h, p.Status, err)
 	w.WriteHeader(p.Status)
 	response := problem.Response{Error: problem.Detail{Code: p.Code, Message: p.Message, ID: id}}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
 // Estimated fixed costs of a connection and of a request in flight. Both count against the memory
@@ -211,6 +212,7 @@ const (
 )
 
 const busyResponse = "HTTP/1.1 503 Service Unavailable\r\n" +
+	problem.Header + ": overloaded\r\n" +
 	"Content-Type: application/json\r\nX-Content-Type-Options: nosniff\r\n" +
 	"Retry-After: 1\r\nConnection: close\r\nContent-Length: 109\r\n\r\n" +
 	`{"error":{"code":"overloaded","message":"The node has too many connections. Nothing was done; try again."}}` + "\r\n"

@@ -85,6 +85,7 @@ func (c *clientRequest) shed(r *http.Request, from netip.Addr) {
 	c.problem = "overloaded"
 	h := c.Header()
 	h["Content-Type"], h["Retry-After"] = []string{"application/json"}, []string{"1"}
+	h[problem.Header] = []string{c.problem}
 	c.WriteHeader(http.StatusServiceUnavailable)
 	_, _ = io.WriteString(c, shedBody) // fails only if the client is gone
 }
@@ -101,6 +102,7 @@ func (c *clientRequest) fail(r *http.Request, err error) problem.Problem {
 func (c *clientRequest) serve(r *http.Request) error {
 	s := c.server
 	c.direct = s.wantsOwnerURL(r, c.request.RemoteAddr) // before the reserved headers are dropped
+	r = s.withLocator(r, c.request.RemoteAddr)
 	if err := s.policy.checkRequest(r); err != nil {
 		return err
 	}
@@ -120,6 +122,9 @@ func (c *clientRequest) serve(r *http.Request) error {
 	rt, err := parseRoute(r.URL.EscapedPath())
 	if err != nil {
 		return err
+	}
+	if rt.kind == routeClientModule {
+		return s.module.serve(&c.StatusWriter, r)
 	}
 	if rt.class == "" {
 		return s.index.serve(&c.StatusWriter, r, rt.kind)

@@ -14,11 +14,12 @@ import (
 type routeKind uint8
 
 const (
-	routeNamed   routeKind = iota + 1 // /objects/{class}/{name}/{rest...}
-	routeID                           // /ids/{class}/{hex}/{rest...}
-	routeNewID                        // /ids/{class}
-	routeIndex                        // /
-	routeClasses                      // /objects
+	routeNamed        routeKind = iota + 1 // /objects/{class}/{name}/{rest...}
+	routeID                                // /ids/{class}/{hex}/{rest...}
+	routeNewID                             // /ids/{class}
+	routeIndex                             // /
+	routeClasses                           // /objects
+	routeClientModule                      // /holdfast/client.js
 )
 
 // parsedRoute is a parsed path. Its class may not exist.
@@ -38,6 +39,8 @@ func parseRoute(escaped string) (parsedRoute, error) {
 		return parsedRoute{kind: routeIndex}, nil
 	case escaped == "/objects", escaped == "/objects/":
 		return parsedRoute{kind: routeClasses}, nil
+	case escaped == clientModulePath:
+		return parsedRoute{kind: routeClientModule}, nil
 	case strings.HasPrefix(escaped, "/objects/"):
 		rt.kind = routeNamed
 		escaped = escaped[len("/objects/"):]

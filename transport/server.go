@@ -28,6 +28,7 @@ type Server struct {
 	http       *http.Server
 	policy     *browserPolicy
 	index      *indexPage
+	module     *clientModule
 	drainer    *connDrainer
 	cancel     context.CancelFunc // cancels all requests
 	proxies    trustedProxies
@@ -56,7 +57,7 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 	s := &Server{
 		cfg: cfg, dispatcher: dispatcher, gateway: gateway, log: log,
 		policy: policy, index: newIndexPage(cfg.Index), drainer: &connDrainer{wait: cfg.DrainWait}, cancel: cancel,
-		proxies: trusted, backends: backends,
+		proxies: trusted, backends: backends, module: newClientModule(),
 		rejections: connlimit.NewRejectionLog(log, slog.LevelWarn, "request rejected or failed", nil),
 	}
 	s.limiter = newRequestLimiter(cfg.Requests, cfg.Budget, &s.cfg.Events)

@@ -273,6 +273,10 @@ func (n *nodeBuilder) openServer() (err error) {
 	}
 	public.Index, public.Classes = homePage(cfg, n.servers.listeners.admin), n.api.Classes
 	public.Admission, public.OwnerURL = n.admission.Clients, n.router.OwnerURL
+	public.Locate = func(object actor.ID) (self, owner string) {
+		at, _, _ := owners.Owner(object)
+		return n.cluster.Name(), at.Node
+	}
 	n.server, err = transport.NewServer(public, n.router, n.gateway, n.log)
 	return err
 }

@@ -18,6 +18,11 @@ type Problem struct {
 	Message string
 }
 
+// Header holds the Code of an error response on the public listener. Objects cannot set it, so it
+// tells a client that the response comes from the runtime and that its status has the meaning
+// described at Of.
+const Header = "Holdfast-Problem"
+
 // internal is the code of errors that are not in the table.
 const internal = "internal"
 

@@ -1,0 +1,231 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptrace"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+const (
+	headerKey      = "Idempotency-Key"
+	headerReplayed = "Idempotency-Replayed"
+	headerProblem  = "Holdfast-Problem"
+	headerDirect   = "Holdfast-Direct"
+	headerOwnerURL = "Holdfast-Owner-Url"
+
+	maxResponseBytes = 64 << 20
+)
+
+// Error reports a call that got no response from the object. It matches either [actor.ErrRejected],
+// if the call certainly had no effect, or [actor.ErrOutcomeUnknown]. A call is of unknown outcome
+// if any of its attempts was.
+type Error struct {
+	Unknown bool
+	// IdempotencyKey is the key of the call, if any. Repeating the call with this key is safe.
+	IdempotencyKey string
+
+	Status  int    // HTTP status; 0 if there was no response
+	Code    string // the runtime's error code, such as "overloaded"; may be empty
+	Message string
+	Body    []byte
+	Err     error // why there was no response; nil if there was one
+
+	temporary  bool          // a later attempt may have another result
+	retryAfter time.Duration // the delay that the server asked for
+}
+
+// Error implements error.
+func (e *Error) Error() string {
+	outcome := "rejected"
+	if e.Unknown {
+		outcome = "outcome unknown"
+	}
+	if e.Err != nil {
+		return fmt.Sprintf("client: %s: %v", outcome, e.Err)
+	}
+	return fmt.Sprintf("client: %s: status %d %s: %s", outcome, e.Status, e.Code, e.Message)
+}
+
+// Is reports whether target is the outcome of the call.
+func (e *Error) Is(target error) bool {
+	return e.Unknown && target == actor.ErrOutcomeUnknown || !e.Unknown && target == actor.ErrRejected
+}
+
+// Unwrap returns e.Err.
+func (e *Error) Unwrap() error { return e.Err }
+
+// Do sends a request to the object and returns the object's response, whatever its status. Only the
+// path and query of r.URL matter, and they are relative to the object. Both bodies are held in
+// memory; the response may have up to 64 MiB. If there is no response, the error is an [*Error].
+//
+// Unless the method is GET, HEAD or OPTIONS, a request without an Idempotency-Key header gets a
+// random one. Its body is then limited to 1 MiB and its response to 64 KiB; see [Object.WithoutKeys].
+func (o Object) Do(ctx context.Context, r *http.Request) (*http.Response, error) {
+	target := *r.URL
+	target.Scheme, target.Host, target.Opaque = "", "", ""
+	c := &call{client: o.client, method: r.Method, object: o.path, path: relative(target.RequestURI()), header: http.Header{}}
+	maps.Copy(c.header, r.Header)
+	if r.Body != nil {
+		var err error
+		c.body, err = io.ReadAll(r.Body)
+		if err = errors.Join(err, r.Body.Close()); err != nil {
+			return nil, &Error{Err: fmt.Errorf("read the request body: %w", err)}
+		}
+	}
+	readOnly := r.Method == "" || r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+	if !readOnly && !o.noKeys && c.header.Get(headerKey) == "" {
+		c.header.Set(headerKey, rand.Text())
+	}
+	c.repeatable = readOnly || c.header.Get(headerKey) != ""
+	if !o.client.cfg.NoDirectRouting {
+		c.header.Set(headerDirect, "1")
+	}
+	return c.run(ctx)
+}
+
+// relative returns a path and query in the form that can follow the path of an object.
+func relative(path string) string {
+	if path == "" || path[0] == '/' || path[0] == '?' {
+		return path
+	}
+	return "/" + path
+}
+
+// call is a request with all its attempts.
+type call struct {
+	client       *Client
+	method       string
+	object, path string // escaped
+	header       http.Header
+	body         []byte
+	repeatable   bool // a second execution is harmless or impossible
+
+	token   string // used by the last attempt
+	refused string // the token that got status 401, if any
+}
+
+func (c *call) run(ctx context.Context) (*http.Response, error) {
+	cfg, routes := &c.client.cfg, c.client.routes
+	ctx, cancel := context.WithTimeout(ctx, cfg.Timeout)
+	defer cancel()
+	var result *Error
+	for attempts := 1; ; attempts++ {
+		base, direct := routes.route(c.object)
+		response, failure := c.attempt(ctx, base)
+		if failure == nil {
+			routes.learn(c.object, base, response.Header.Get(headerOwnerURL))
+			return response, nil
+		}
+		if result == nil || failure.Unknown || !result.Unknown { // a rejection says nothing about earlier attempts
+			result = failure
+		}
+		result.IdempotencyKey = c.header.Get(headerKey)
+		delay := backoff(attempts - 1)
+		if attempts > 1 { // the first retry goes to another node
+			delay += failure.retryAfter
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil, result
+		case failure.Status == http.StatusUnauthorized && c.token != "" && c.refused == "":
+			c.refused, delay = c.token, 0
+		case failure.temporary, direct && failure.Status == http.StatusMisdirectedRequest:
+			routes.failed(base)
+		default:
+			return nil, result
+		}
+		if failure.Unknown && !c.repeatable || attempts == cfg.MaxAttempts || !sleep(ctx, delay) {
+			return nil, result
+		}
+	}
+}
+
+// attempt sends the request to one node.
+func (c *call) attempt(ctx context.Context, base string) (*http.Response, *Error) {
+	ctx, cancel := context.WithTimeout(ctx, c.client.cfg.AttemptTimeout)
+	defer cancel()
+	token, err := c.client.tokens.get(ctx, c.refused)
+	if err != nil {
+		return nil, &Error{Err: err, temporary: true}
+	}
+	// A request can have an effect as soon as it has a connection. If that connection breaks, net/http
+	// may repeat the request on another.
+	var conns atomic.Int32
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { conns.Add(1) }})
+	r, err := http.NewRequestWithContext(ctx, c.method, base+c.object+c.path, bytes.NewReader(c.body))
+	if err != nil {
+		return nil, &Error{Err: err}
+	}
+	r.Header = c.header.Clone()
+	if c.token = token.text; c.token != "" {
+		r.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	response, err := c.client.cfg.Transport.RoundTrip(r)
+	if err != nil {
+		return nil, &Error{Unknown: conns.Load() > 0, Err: err, temporary: true}
+	}
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes+1))
+	if err = errors.Join(err, response.Body.Close()); err != nil {
+		return nil, &Error{Unknown: true, Err: fmt.Errorf("read the response: %w", err), temporary: true}
+	}
+	if len(body) > maxResponseBytes {
+		return nil, &Error{Unknown: true, Err: fmt.Errorf("the response exceeds %d bytes", maxResponseBytes)}
+	}
+	if failure := failureOf(response, body); failure != nil {
+		failure.Unknown = failure.Unknown || conns.Load() > 1
+		return nil, failure
+	}
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	return response, nil
+}
+
+// failureOf returns nil if the response comes from the object.
+func failureOf(response *http.Response, body []byte) *Error {
+	status, code := response.StatusCode, response.Header.Get(headerProblem)
+	e := &Error{Status: status, Code: code, Body: body}
+	switch {
+	case code == "":
+		// The object or a proxy has responded. A retry tells them apart, because an object's response is replayed.
+		if status < http.StatusBadGateway || status > http.StatusGatewayTimeout || response.Header.Get(headerReplayed) != "" {
+			return nil
+		}
+		e.Unknown, e.temporary = true, true
+	case status == http.StatusGatewayTimeout, code == "idempotency_in_progress":
+		e.Unknown, e.temporary = true, true
+	case status == http.StatusInternalServerError, code == "partially_applied":
+		e.Unknown = true
+	default:
+		e.temporary = isTemporary(status)
+	}
+	e.Message = messageOf(status, body)
+	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16); err == nil {
+		e.retryAfter = time.Duration(seconds) * time.Second
+	}
+	return e
+}
+
+// isTemporary reports whether a rejected request may succeed later.
+func isTemporary(status int) bool {
+	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable
+}
+
+// messageOf returns the message of an error response.
+func messageOf(status int, body []byte) string {
+	var parsed struct{ Error struct{ Message string } }
+	if json.Unmarshal(body, &parsed) != nil || parsed.Error.Message == "" {
+		return http.StatusText(status)
+	}
+	return parsed.Error.Message
+}

@@ -1,0 +1,128 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Config configures a Client. Only Endpoints is required.
+type Config struct {
+	// Endpoints are the base URLs of nodes or load balancers, such as "http://127.0.0.1:8080". The
+	// client uses the first, and moves to the next after a failure.
+	Endpoints []string
+	// Token returns a JWT or an API key. The client caches a JWT for 80 % of its lifetime, and asks
+	// again after status 401 and before a socket reconnects. Calls of Token do not overlap.
+	Token func(ctx context.Context) (string, error)
+
+	// Timeout limits a call, including its retries. Default 30 s.
+	Timeout time.Duration
+	// AttemptTimeout limits one attempt of a call, and a socket's handshake. A socket also reconnects
+	// if it gets no acknowledgement for this long. Default 10 s.
+	AttemptTimeout time.Duration
+	// MaxAttempts limits the attempts of a call. By default only Timeout does.
+	MaxAttempts int
+
+	// NoDirectRouting sends all calls to Endpoints. By default, a client that the cluster trusts as a
+	// backend sends each call straight to the node that owns the object.
+	NoDirectRouting bool
+	// Transport makes the connections. Sockets use its DialContext, Proxy and TLSClientConfig. By
+	// default the client has its own.
+	Transport *http.Transport
+}
+
+// Client is a client of one cluster. It is safe for concurrent use.
+type Client struct {
+	cfg    Config
+	routes *routeTable
+	tokens *tokenCache
+}
+
+// New returns a client. It does not connect yet.
+func New(cfg Config) (*Client, error) {
+	if cfg.Timeout < 0 || cfg.AttemptTimeout < 0 || cfg.MaxAttempts < 0 {
+		return nil, errors.New("client: Timeout, AttemptTimeout and MaxAttempts must not be negative")
+	}
+	cfg.Timeout, cfg.AttemptTimeout = cmp.Or(cfg.Timeout, 30*time.Second), cmp.Or(cfg.AttemptTimeout, 10*time.Second)
+	if cfg.Transport == nil {
+		cfg.Transport = &http.Transport{
+			Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
+			MaxIdleConnsPerHost: 256, IdleConnTimeout: 90 * time.Second,
+		}
+	}
+	c := &Client{cfg: cfg, routes: newRouteTable(), tokens: newTokenCache(cfg.Token)}
+	if err := c.SetEndpoints(cfg.Endpoints); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// SetEndpoints replaces Config.Endpoints. Open sockets use the new list when they next reconnect.
+func (c *Client) SetEndpoints(endpoints []string) error { return c.routes.setEndpoints(endpoints) }
+
+// CloseIdleConnections closes the connections that no call or socket is using. A client holds no
+// other resources, and remains usable.
+func (c *Client) CloseIdleConnections() { c.cfg.Transport.CloseIdleConnections() }
+
+// Object is a reference to one object. It implements [actor.Caller], so [actor.Invoke] calls its
+// typed methods.
+type Object struct {
+	client *Client
+	path   string // escaped
+	noKeys bool
+}
+
+// Object returns the object with a name. It sends nothing.
+func (c *Client) Object(class, name string) Object {
+	return Object{client: c, path: "/objects/" + url.PathEscape(class) + "/" + url.PathEscape(name)}
+}
+
+// ObjectByID returns the object with an ID. It sends nothing.
+func (c *Client) ObjectByID(class, id string) Object {
+	return Object{client: c, path: "/ids/" + url.PathEscape(class) + "/" + url.PathEscape(id)}
+}
+
+// NewID returns the ID of a new object. The object's first write creates it.
+func (c *Client) NewID(ctx context.Context, class string) (string, error) {
+	request := &call{client: c, method: http.MethodPost, object: "/ids/" + url.PathEscape(class), header: http.Header{}, repeatable: true}
+	response, err := request.run(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	var created struct{ ID string }
+	if err := json.NewDecoder(response.Body).Decode(&created); err != nil || created.ID == "" {
+		return "", fmt.Errorf("client: create an ID of class %s: the response has status %d and no ID", class, response.StatusCode)
+	}
+	return created.ID, nil
+}
+
+// WithoutKeys returns a reference whose calls get no automatic idempotency key. They are not bound
+// by the limits on keys, but a write is then retried only after a rejection.
+func (o Object) WithoutKeys() Object {
+	o.noKeys = true
+	return o
+}
+
+// backoff returns a random delay. Its upper limit doubles from 100 ms to 5 s.
+func backoff(failures int) time.Duration {
+	return rand.N(min(100*time.Millisecond<<min(failures, 6), 5*time.Second))
+}
+
+// sleep reports false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

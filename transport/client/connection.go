@@ -1,0 +1,313 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/transport/internal/envelope"
+)
+
+const (
+	closeUnauthorized = 3000
+	// closeWait limits the wait for the gateway's reply to a Close frame.
+	closeWait = time.Second
+	// maxPatience limits Socket.patience.
+	maxPatience = 5
+)
+
+// connection is one WebSocket of a Socket. The socket's goroutine reads, and another writes.
+type connection struct {
+	socket   *Socket
+	endpoint string
+	ws       *websocket.Conn
+	confirm  chan uint64 // capacity 1; the confirmation that is due
+	refresh  chan string // a new token
+
+	// Owned by the reader.
+	greeted  bool
+	progress time.Time // when the object was last known to owe no acknowledgement
+}
+
+// connect serves one connection until it ends. It returns a *CloseError if the socket must not
+// reconnect.
+func (s *Socket) connect(ctx context.Context, endpoint string) error {
+	ws, token, err := s.dial(ctx, endpoint)
+	if err != nil {
+		return err
+	}
+	ws.SetReadLimit(actor.MaxFrameBytes + envelope.MaxHeaderBytes)
+	c := &connection{socket: s, endpoint: endpoint, ws: ws, confirm: make(chan uint64, 1), refresh: make(chan string)}
+	reading, stop := context.WithCancel(context.Background())
+	var helpers sync.WaitGroup
+	helpers.Go(func() { c.write(reading) })
+	helpers.Go(func() { c.refreshTokens(reading, token) })
+	helpers.Go(func() { c.closeWhen(ctx, reading) })
+	err = c.read(ctx)
+	stop()
+	helpers.Wait()
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if os.IsTimeout(err) {
+		s.patience = min(s.patience+1, maxPatience)
+	}
+	if closed, ok := errors.AsType[*websocket.CloseError](err); ok && !mayReconnect(closed) {
+		return &CloseError{Code: closed.Code, Reason: closed.Text}
+	}
+	return err
+}
+
+func mayReconnect(e *websocket.CloseError) bool {
+	switch e.Code {
+	case websocket.CloseGoingAway, websocket.CloseAbnormalClosure, websocket.CloseInternalServerErr,
+		websocket.CloseServiceRestart, websocket.CloseTryAgainLater, 1014: // bad gateway
+		return true
+	}
+	return e.Code == closeUnauthorized && e.Text != "token_revoked"
+}
+
+func (s *Socket) dial(ctx context.Context, endpoint string) (*websocket.Conn, accessToken, error) {
+	cfg := &s.client.cfg
+	ctx, cancel := context.WithTimeout(ctx, cfg.AttemptTimeout)
+	defer cancel()
+	token, err := s.client.tokens.get(ctx, s.token)
+	if err != nil {
+		return nil, token, err
+	}
+	renewed := token.text != s.token
+	s.token = token.text
+	header := http.Header{}
+	maps.Copy(header, s.opt.Header)
+	if token.text != "" {
+		header.Set("Authorization", "Bearer "+token.text)
+	}
+	keep := func() bool { return true }
+	dial := func(dialing context.Context, network, address string) (conn net.Conn, err error) {
+		if cfg.Transport.DialContext != nil {
+			conn, err = cfg.Transport.DialContext(dialing, network, address)
+		} else {
+			conn, err = new(net.Dialer).DialContext(dialing, network, address)
+		}
+		if err == nil { // the library does not watch ctx during the handshake
+			keep = context.AfterFunc(ctx, func() { _ = conn.Close() })
+		}
+		return conn, err
+	}
+	dialer := websocket.Dialer{
+		NetDialContext: dial, Proxy: cfg.Transport.Proxy, TLSClientConfig: cfg.Transport.TLSClientConfig.Clone(),
+		Subprotocols: append(slices.Clone(s.opt.Protocols), "holdfast.v2", "holdfast.session."+s.key),
+	}
+	if dialer.TLSClientConfig != nil {
+		dialer.TLSClientConfig.NextProtos = nil // the transport may have added HTTP/2
+	}
+	ws, response, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(endpoint, "http")+s.object.path+relative(s.opt.Path), header)
+	keep() // if it is too late, the first read fails
+	if response == nil {
+		return ws, token, err
+	}
+	defer response.Body.Close()
+	if err == nil {
+		return ws, token, nil
+	}
+	body, _ := io.ReadAll(response.Body) // the library has read it already
+	status, message := response.StatusCode, messageOf(response.StatusCode, body)
+	nextToken := status == http.StatusUnauthorized && renewed && response.Header.Get(headerProblem) != "token_revoked"
+	if status < http.StatusInternalServerError && !isTemporary(status) && !nextToken {
+		return nil, token, &CloseError{Status: status, Reason: message}
+	}
+	return nil, token, fmt.Errorf("handshake: status %d: %s", status, message)
+}
+
+// closeWhen closes the connection when reading has ended. If the socket is closed first, it sends
+// a Close frame and lets the reader wait for the reply.
+func (c *connection) closeWhen(socket, reading context.Context) {
+	select {
+	case <-socket.Done():
+		frame := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
+		if c.ws.WriteControl(websocket.CloseMessage, frame, time.Now().Add(closeWait)) == nil {
+			sleep(reading, closeWait)
+		}
+	case <-reading.Done():
+	}
+	_ = c.ws.Close() // the reader has the error that matters
+}
+
+func (c *connection) read(ctx context.Context) error {
+	s := c.socket
+	for timeout := s.client.cfg.AttemptTimeout; ; timeout = 3 * s.opt.Heartbeat << s.patience {
+		if err := c.ws.SetReadDeadline(time.Now().Add(timeout)); err != nil {
+			return err
+		}
+		opcode, data, err := c.ws.ReadMessage()
+		if err != nil {
+			return err
+		}
+		kind, number, payload, err := envelope.Parse(data)
+		if err != nil || (kind == envelope.Hello) == c.greeted {
+			return errNotSequenced()
+		}
+		switch kind {
+		case envelope.Hello:
+			err = c.hello(ctx, number, payload)
+		case envelope.Message:
+			c.message(ctx, number, actor.Message{Kind: actor.MessageKind(opcode), Data: payload})
+		case envelope.Ack:
+			c.progress, s.failures, s.patience = time.Now(), 0, 0
+			s.update(func() { s.buffer.acknowledge(number) })
+		case envelope.Confirm:
+			select {
+			case <-c.confirm: // confirmations are cumulative
+			default:
+			}
+			c.confirm <- number
+		case envelope.Heartbeat:
+			err = c.heartbeat(payload)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func errNotSequenced() error {
+	return &CloseError{Code: websocket.CloseProtocolError, Reason: "the server does not speak holdfast.v2"}
+}
+
+func (c *connection) hello(ctx context.Context, number uint64, payload []byte) error {
+	s := c.socket
+	var g envelope.Greeting
+	if json.Unmarshal(payload, &g) != nil || g.Session == "" {
+		return errNotSequenced()
+	}
+	// A number that was already used means that the cluster was restored to an earlier state.
+	resumed := g.Session == s.session && (number == 0 || number > s.lastReceived)
+	var reset *ResetError
+	s.update(func() {
+		if !resumed && s.session != "" {
+			reset = &ResetError{Unconfirmed: s.buffer.discard()}
+			s.reset, s.buffer.settled = reset, s.buffer.last
+		}
+		s.buffer.windowMessages, s.buffer.windowBytes = g.WindowMessages, g.WindowBytes
+		s.status = Status{State: Open, Endpoint: c.endpoint, Gateway: g.Gateway, Owner: g.Owner}
+	})
+	if !resumed {
+		s.session, s.lastReceived = g.Session, 0
+	}
+	if reset != nil {
+		c.deliver(ctx, inbound{err: reset})
+	}
+	c.greeted, c.progress = true, time.Now()
+	return nil
+}
+
+func (c *connection) message(ctx context.Context, number uint64, m actor.Message) {
+	s := c.socket
+	if number != 0 && number <= s.lastReceived {
+		return // replayed after a resume
+	}
+	s.lastReceived, s.patience = max(s.lastReceived, number), 0
+	c.deliver(ctx, inbound{message: m})
+}
+
+// deliver waits for room in the receive queue. Once the socket is being closed, it delivers nothing,
+// so that Receive never skips a message.
+func (c *connection) deliver(ctx context.Context, in inbound) {
+	if ctx.Err() != nil {
+		return
+	}
+	began := time.Now()
+	select {
+	case c.socket.received <- in:
+	case <-ctx.Done():
+	}
+	c.progress = c.progress.Add(time.Since(began)) // the wait is not the object's fault
+}
+
+// heartbeat handles the reply to a heartbeat. It fails if the gateway is alive but acknowledgements
+// are overdue, because that gateway may be cut off from the owner.
+func (c *connection) heartbeat(payload []byte) error {
+	s := c.socket
+	var nodes envelope.Nodes
+	if json.Unmarshal(payload, &nodes) != nil {
+		return errNotSequenced()
+	}
+	s.failures = 0
+	waiting := false
+	s.update(func() { s.status.Gateway, s.status.Owner, waiting = nodes.Gateway, nodes.Owner, s.buffer.sent > 0 })
+	if !waiting {
+		c.progress = time.Now()
+	}
+	if time.Since(c.progress) > s.client.cfg.AttemptTimeout<<s.patience+s.opt.Heartbeat {
+		return os.ErrDeadlineExceeded
+	}
+	return nil
+}
+
+// write sends messages, confirmations, heartbeats and tokens until ctx ends. After a failed write
+// the reader continues, because it may yet read the reason in a Close frame.
+func (c *connection) write(ctx context.Context) {
+	s := c.socket
+	heartbeat := time.NewTicker(s.opt.Heartbeat)
+	defer heartbeat.Stop()
+	ready := make(chan struct{})
+	close(ready)
+	for err := error(nil); err == nil; {
+		s.mu.Lock()
+		m, ok := s.buffer.next()
+		changed := s.changedLocked()
+		s.mu.Unlock()
+		if ok {
+			if changed = ready; c.send(envelope.Message, m.number, m.Message) != nil {
+				return
+			}
+		}
+		select {
+		case <-changed:
+		case number := <-c.confirm:
+			err = c.send(envelope.Confirm, number, actor.Message{Kind: actor.Text})
+		case <-heartbeat.C:
+			err = c.send(envelope.Heartbeat, 0, actor.Message{Kind: actor.Text})
+		case token := <-c.refresh:
+			err = c.ws.WriteMessage(websocket.TextMessage, []byte("holdfast.refresh."+token))
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (c *connection) send(kind envelope.Kind, number uint64, m actor.Message) error {
+	data := envelope.AppendHeader(make([]byte, 0, envelope.MaxHeaderBytes+len(m.Data)), kind, number)
+	return c.ws.WriteMessage(int(m.Kind), append(data, m.Data...))
+}
+
+// refreshTokens replaces the connection's token before it expires, until ctx ends.
+func (c *connection) refreshTokens(ctx context.Context, token accessToken) {
+	for !token.staleAt.IsZero() && sleep(ctx, time.Until(token.staleAt)) {
+		attempt, cancel := context.WithTimeout(ctx, c.socket.client.cfg.AttemptTimeout)
+		next, err := c.socket.client.tokens.get(attempt, token.text)
+		cancel()
+		if err != nil { // if the token expires meanwhile, the reconnect reports the error
+			token.staleAt = time.Now().Add(time.Second)
+			continue
+		}
+		token = next
+		select {
+		case c.refresh <- token.text:
+		case <-ctx.Done():
+		}
+	}
+}

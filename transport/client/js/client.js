@@ -1,0 +1,551 @@
+// Code generated from client.ts by `go test ./transport/client/js -update`. DO NOT EDIT.
+export class CallError extends Error {
+  constructor(outcome, response) {
+    const { status, body } = "status" in response ? response : { status: 0, body: "" };
+    const { code, message } = parseError(body);
+    super("cause" in response ? String(response.cause) : `${status} ${message || body.slice(0, 200)}`.trim(), response);
+    this.outcome = outcome;
+    this.status = status;
+    this.code = code;
+    this.body = body;
+  }
+  outcome;
+  name = "CallError";
+  /** The HTTP status, or 0 if there was no response. */
+  status;
+  /** The `error.code` of the response, such as "overloaded", or "". */
+  code;
+  body;
+  /** The key that the call used, if any. */
+  idempotencyKey;
+}
+function parseError(body) {
+  try {
+    const { code, message } = JSON.parse(body).error;
+    return { code: typeof code === "string" ? code : "", message: typeof message === "string" ? message : "" };
+  } catch {
+    return { code: "", message: "" };
+  }
+}
+export class Client {
+  #cluster;
+  constructor(options = {}) {
+    this.#cluster = new Cluster(options);
+  }
+  /**
+   * Returns the object with a name. It sends nothing. `Methods` describes the class for `call`:
+   *
+   *     client.object<{ increment(input: { by: number }): { value: number } }>("Counter", "clicks")
+   */
+  object(className, name) {
+    if (name === "" || name === "." || name === "..") {
+      throw new RangeError(`holdfast: the object name "${name}" cannot be part of a URL`);
+    }
+    return new DurableObject(this.#cluster, `/objects/${encodeURIComponent(className)}/${encodeURIComponent(name)}`);
+  }
+  /** Returns the object with an ID. It sends nothing. */
+  objectById(className, id) {
+    return new DurableObject(this.#cluster, `/ids/${encodeURIComponent(className)}/${encodeURIComponent(id)}`);
+  }
+}
+export class DurableObject {
+  #cluster;
+  #path;
+  /** @internal */
+  constructor(cluster, path) {
+    this.#cluster = cluster;
+    this.#path = path;
+  }
+  /** Sends `input` as JSON to a method or path, and returns the decoded result. It throws a CallError. */
+  async call(method, ...rest) {
+    const [input, options = {}] = rest;
+    const headers = new Headers(options.headers);
+    if (input !== void 0) headers.set("Content-Type", "application/json");
+    const response = await this.fetch(method, { method: "POST", ...options, headers, body: JSON.stringify(input) });
+    const body = await response.text();
+    if (!response.ok) throw new CallError("failed", { status: response.status, body });
+    return body === "" ? void 0 : JSON.parse(body);
+  }
+  /**
+   * Sends a request and returns the object's response, whatever its status. The body has been read
+   * in full. If there is no such response, it throws a CallError whose outcome is rejected or unknown.
+   */
+  fetch(path, options = {}) {
+    return send(this.#cluster, join(this.#path, path), options);
+  }
+  /** Opens a socket in the background. `path` is relative to the object and may have a query. */
+  connect(path = "", options = {}) {
+    return new Socket(this.#cluster, join(this.#path, path), options);
+  }
+}
+function join(object, path) {
+  return path === "" || path.startsWith("/") || path.startsWith("?") ? object + path : `${object}/${path}`;
+}
+class Cluster {
+  timeout;
+  attemptTimeout;
+  WebSocket;
+  tokens;
+  #endpoints;
+  #current = 0;
+  constructor(options) {
+    const endpoints = options.endpoints ?? (globalThis.location ? [location.origin] : []);
+    if (endpoints.length === 0 || !endpoints.every((url) => /^https?:\/\/[^?#]+$/.test(url))) {
+      throw new TypeError(`holdfast: endpoints is ${JSON.stringify(endpoints)}: want at least one URL such as "http://127.0.0.1:8080"`);
+    }
+    this.#endpoints = endpoints.map((url) => url.replace(/\/$/, ""));
+    this.timeout = options.timeout ?? 3e4;
+    this.attemptTimeout = options.attemptTimeout ?? 1e4;
+    this.WebSocket = options.WebSocket ?? globalThis.WebSocket;
+    this.tokens = new TokenCache(options.token);
+  }
+  get endpoint() {
+    return this.#endpoints[this.#current];
+  }
+  /** Moves on to the next endpoint, unless another failure has already done so. */
+  failed(endpoint) {
+    if (endpoint === this.endpoint) this.#current = (this.#current + 1) % this.#endpoints.length;
+  }
+}
+class TokenCache {
+  #source;
+  #token;
+  #staleAt = Infinity;
+  constructor(source) {
+    this.#source = source;
+  }
+  get renewable() {
+    return typeof this.#source === "function";
+  }
+  /** Returns the token, or "" if there is none. `fresh` bypasses the cache. */
+  get(fresh) {
+    const source = this.#source;
+    if (typeof source !== "function") return Promise.resolve(source ?? "");
+    if (fresh || !this.#token || Date.now() >= this.#staleAt) {
+      const token = (async () => source())();
+      this.#token = token;
+      this.#staleAt = Date.now() + 1e4;
+      token.then(
+        (value) => this.#token === token && (this.#staleAt = Date.now() + refreshDelay(value)),
+        () => this.#token === token && (this.#token = void 0)
+      );
+    }
+    return this.#token;
+  }
+}
+function refreshDelay(token) {
+  try {
+    const { exp, iat } = JSON.parse(atob(token.split(".")[1].replaceAll("-", "+").replaceAll("_", "/")));
+    if (typeof exp !== "number") return Infinity;
+    let left = exp - Date.now() / 1e3;
+    if (typeof iat === "number" && (left <= 0 || left > exp - iat)) left = exp - iat;
+    return Math.max(1e3, left * 800);
+  } catch {
+    return Infinity;
+  }
+}
+function backoff(failures) {
+  return Math.random() * Math.min(5e3, 100 * 2 ** failures);
+}
+function randomKey() {
+  return Array.from(crypto.getRandomValues(new Uint8Array(24)), (b) => b.toString(16).padStart(2, "0")).join("");
+}
+function abortable(promise, signal) {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}
+async function withTimeout(parent, ms, f) {
+  const controller = new AbortController();
+  const abort = () => controller.abort(parent?.reason);
+  const timer = setTimeout(() => controller.abort(new Error(`timed out after ${ms} ms`)), Math.min(ms, maxDelay));
+  if (parent?.aborted) abort();
+  parent?.addEventListener("abort", abort);
+  try {
+    return await f(controller.signal);
+  } finally {
+    clearTimeout(timer);
+    parent?.removeEventListener("abort", abort);
+  }
+}
+const maxDelay = 2 ** 31 - 1;
+function sleep(ms, signal) {
+  return withTimeout(signal, ms, (done) => abortable(new Promise(() => {
+  }), done)).catch(() => {
+  });
+}
+function send(cluster, path, options) {
+  return withTimeout(options.signal, options.timeout ?? cluster.timeout, async (signal) => {
+    const method = (options.method ?? "GET").toUpperCase();
+    const readOnly = ["GET", "HEAD", "OPTIONS"].includes(method);
+    const headers = new Headers(options.headers);
+    const key = readOnly || options.idempotencyKey === false ? void 0 : options.idempotencyKey || headers.get("Idempotency-Key") || randomKey();
+    if (key) headers.set("Idempotency-Key", key);
+    new Request(cluster.endpoint + path, { method, headers, body: options.body });
+    let unknown;
+    let renewed = false;
+    for (let failures = 0; ; failures++) {
+      const endpoint = cluster.endpoint;
+      const result = await withTimeout(
+        signal,
+        cluster.attemptTimeout,
+        (signal2) => attempt(cluster, endpoint + path, { method, headers, body: options.body, signal: signal2 })
+      );
+      if (result instanceof Response) return result;
+      const { error } = result;
+      if (error.outcome === "unknown") unknown = error;
+      if (error.status === 401 && cluster.tokens.renewable && !renewed) {
+        renewed = true;
+        cluster.tokens.get(true).catch(() => {
+        });
+        continue;
+      }
+      if (result.temporary && (error.outcome === "rejected" || readOnly || key)) {
+        cluster.failed(endpoint);
+        await sleep(backoff(failures) + (failures > 0 ? result.retryAfter ?? 0 : 0), signal);
+        if (!signal.aborted) continue;
+      }
+      throw Object.assign(unknown ?? error, { idempotencyKey: key });
+    }
+  });
+}
+async function attempt(cluster, url, init) {
+  try {
+    const token = await abortable(cluster.tokens.get(false), init.signal);
+    if (token) init.headers.set("Authorization", `Bearer ${token}`);
+  } catch (cause) {
+    return { error: new CallError("rejected", { cause }), temporary: true };
+  }
+  let response;
+  let body;
+  try {
+    response = await fetch(url, init);
+    body = await response.clone().text();
+  } catch (cause) {
+    const refused = cause.cause?.code === "ECONNREFUSED";
+    return { error: new CallError(refused ? "rejected" : "unknown", { cause }), temporary: true };
+  }
+  const { status } = response;
+  const problem = response.headers.get("Holdfast-Problem");
+  const failure = (outcome, temporary) => ({
+    error: new CallError(outcome, { status, body }),
+    temporary,
+    retryAfter: 1e3 * (Number(response.headers.get("Retry-After")) || 0)
+  });
+  if (problem === null) {
+    return [502, 503, 504].includes(status) && !response.headers.has("Idempotency-Replayed") ? failure("unknown", true) : response;
+  }
+  if (status === 504 || problem === "idempotency_in_progress") return failure("unknown", true);
+  if (status === 500 || problem === "partially_applied") return failure("unknown", false);
+  return failure("rejected", [408, 429, 503].includes(status));
+}
+export class BufferFullError extends Error {
+  name = "BufferFullError";
+}
+export class SessionEndedError extends Error {
+  name = "SessionEndedError";
+}
+const closeResuming = 4012;
+const closeUnauthorized = 3e3;
+const temporaryCloses = [1001, 1006, 1011, 1012, 1013, 1014];
+const maxHeaderBytes = 18;
+export class Socket {
+  #cluster;
+  #path;
+  #options;
+  #key = randomKey();
+  #listeners = /* @__PURE__ */ new Map();
+  #state = "connecting";
+  #nodes = { gateway: "", owner: "" };
+  #connection;
+  #retryTimer;
+  #failures = 0;
+  /** Multiplies the timeouts. It doubles at each timeout, so that a large message crosses a slow link in the end. */
+  #patience = 1;
+  #session;
+  #lastReceived = 0;
+  #lastNumber = 0;
+  #buffer = [];
+  #bufferBytes = 0;
+  #waiters = [];
+  /** @internal */
+  constructor(cluster, path, options) {
+    if (!cluster.WebSocket) {
+      throw new TypeError("holdfast: there is no global WebSocket: use Node 22 or later, or set the client's WebSocket option");
+    }
+    this.#cluster = cluster;
+    this.#path = path;
+    this.#options = {
+      protocols: options.protocols ?? [],
+      heartbeat: options.heartbeat ?? 5e3,
+      bufferMessages: options.bufferMessages ?? 1024,
+      bufferBytes: options.bufferBytes ?? 4 << 20
+    };
+    void this.#connect(false);
+  }
+  get state() {
+    return this.#state;
+  }
+  get nodes() {
+    return this.#nodes;
+  }
+  /** The base URL of the current connection, or of the next attempt. */
+  get endpoint() {
+    return this.#connection?.endpoint ?? this.#cluster.endpoint;
+  }
+  /** The number of messages that the object has not acknowledged, not counting volatile ones. */
+  get unconfirmed() {
+    return this.#buffer.filter((m) => !m.volatile).length;
+  }
+  /** Adds a listener, and returns a function that removes it. */
+  on(name, listener) {
+    const listeners = this.#listeners.get(name) ?? /* @__PURE__ */ new Set();
+    this.#listeners.set(name, listeners.add(listener));
+    return () => void listeners.delete(listener);
+  }
+  /**
+   * Sends a message, and keeps it until the object acknowledges it. It throws a BufferFullError if
+   * too many messages are unconfirmed.
+   *
+   * A volatile message is never resent. It is dropped, and the result is false, unless it can be
+   * sent at once.
+   */
+  send(message, { volatile = false } = {}) {
+    if (this.#state === "closed") {
+      if (volatile) return false;
+      throw new SessionEndedError("holdfast: the socket is closed");
+    }
+    const data = typeof message === "string" ? message : copyBytes(message);
+    const bytes = typeof data === "string" ? encoder.encode(data).length : data.length;
+    const c = this.#connection;
+    if (volatile && !(c && c.sent === this.#buffer.length && fitsWindow(c, bytes) && this.#hasRoom(bytes))) return false;
+    if (!this.#hasRoom(bytes)) {
+      throw new BufferFullError(`holdfast: ${this.#buffer.length} messages are unconfirmed: wait for ready() before sending more`);
+    }
+    this.#buffer.push({ number: ++this.#lastNumber, data, bytes, volatile });
+    this.#bufferBytes += bytes;
+    this.#transmit();
+    return true;
+  }
+  /** Resolves when the resend buffer has room for a message of the given size. */
+  ready(bytes = 1) {
+    return this.#wait(() => this.#hasRoom(bytes), false);
+  }
+  /** Resolves when the object has acknowledged all messages sent so far. */
+  flush() {
+    const last = this.#lastNumber;
+    return this.#wait(() => !this.#buffer.some((m) => !m.volatile && m.number <= last), true);
+  }
+  /** Ends the session. To be sure that all messages are handled, wait for `flush` first. */
+  close(code = 1e3, reason = "") {
+    if (this.#state === "closed") return;
+    if (code !== 1e3 && (code < 3e3 || code > 4999 || code === closeResuming) || encoder.encode(reason).length > 123) {
+      throw new RangeError("holdfast: want close code 1000 or 3000 to 4999 except 4012, and a reason of at most 123 bytes");
+    }
+    this.#finish(code, reason, code);
+  }
+  #hasRoom(bytes) {
+    const { length } = this.#buffer;
+    return length === 0 || length < this.#options.bufferMessages && this.#bufferBytes + bytes <= this.#options.bufferBytes;
+  }
+  #wait(done, flush) {
+    if (this.#state === "closed") return Promise.reject(new SessionEndedError("holdfast: the socket is closed"));
+    return done() ? Promise.resolve() : new Promise((resolve, reject) => this.#waiters.push({ done, flush, resolve, reject }));
+  }
+  #wake() {
+    this.#waiters = this.#waiters.filter((w) => !w.done() || void w.resolve());
+  }
+  #emit(name, value) {
+    for (const listener of [...this.#listeners.get(name) ?? []]) {
+      try {
+        listener(value);
+      } catch (error) {
+        queueMicrotask(() => {
+          throw error;
+        });
+      }
+    }
+  }
+  #setState(state) {
+    if (state === this.#state || this.#state === "closed") return;
+    this.#state = state;
+    this.#emit("state", state);
+  }
+  async #connect(again) {
+    const cluster = this.#cluster;
+    const c = { endpoint: cluster.endpoint, sent: 0, sentBytes: 0, silent: 0, stalled: 0 };
+    this.#connection = c;
+    c.timer = setTimeout(() => this.#lost(c, "the handshake timed out"), cluster.attemptTimeout);
+    try {
+      const token = await cluster.tokens.get(again);
+      if (c !== this.#connection) return;
+      const protocols = [...this.#options.protocols, "holdfast.v2", `holdfast.session.${this.#key}`];
+      if (token) protocols.push(`holdfast.bearer.${token}`);
+      const ws = c.ws = new cluster.WebSocket(c.endpoint.replace(/^http/, "ws") + this.#path, protocols);
+      ws.binaryType = "arraybuffer";
+      ws.onmessage = (event) => c === this.#connection && this.#receive(c, event.data);
+      ws.onclose = (event) => this.#closed(c, event.code, event.reason);
+      ws.onerror = () => this.#lost(c, "the connection failed");
+      this.#refreshLater(c, refreshDelay(token));
+    } catch (cause) {
+      this.#lost(c, "cannot connect", cause);
+    }
+  }
+  #refreshLater(c, delay) {
+    if (c !== this.#connection || !this.#cluster.tokens.renewable || delay === Infinity) return;
+    c.refreshTimer = setTimeout(
+      async () => {
+        try {
+          const token = await this.#cluster.tokens.get(true);
+          if (c === this.#connection) c.ws.send(`holdfast.refresh.${token}`);
+          this.#refreshLater(c, refreshDelay(token));
+        } catch {
+          this.#refreshLater(c, 1e3);
+        }
+      },
+      Math.min(delay, maxDelay)
+    );
+  }
+  #receive(c, raw) {
+    const message = decode(raw);
+    if (!message || message.kind === "H" === (c.greeting !== void 0)) {
+      return this.#finish(1002, "the server does not speak holdfast.v2", 1e3);
+    }
+    c.silent = 0;
+    const { kind, number, data } = message;
+    switch (kind) {
+      case "H":
+        return this.#opened(c, number, JSON.parse(data));
+      case "M":
+        if (number !== 0 && number <= this.#lastReceived) return;
+        if (number !== 0) this.#lastReceived = number;
+        this.#patience = 1;
+        return this.#emit("message", data);
+      case "A":
+        return this.#acknowledged(c, number);
+      case "C":
+        return c.ws.send(`C${number} `);
+      case "P":
+        this.#failures = 0;
+        return this.#setNodes(JSON.parse(data));
+    }
+  }
+  #opened(c, number, greeting) {
+    const resumed = greeting.session === this.#session && (number === 0 || number > this.#lastReceived);
+    const reset = !resumed && this.#session !== void 0;
+    this.#session = greeting.session;
+    if (!resumed) this.#lastReceived = 0;
+    const unconfirmed = reset ? this.#discard("holdfast: the session could not be resumed") : void 0;
+    c.greeting = greeting;
+    clearTimeout(c.timer);
+    c.timer = setInterval(() => this.#heartbeat(c), this.#options.heartbeat);
+    this.#transmit();
+    if (unconfirmed) this.#emit("reset", { unconfirmed });
+    if (c === this.#connection) this.#setNodes(greeting);
+    this.#setState("open");
+    if (c === this.#connection) this.#emit("open", { resumed });
+  }
+  #setNodes({ gateway, owner }) {
+    if (gateway === this.#nodes.gateway && owner === this.#nodes.owner) return;
+    this.#nodes = { gateway, owner };
+    this.#emit("nodes", this.#nodes);
+  }
+  /** Counts intervals rather than time, because browsers delay the timers of hidden pages. */
+  #heartbeat(c) {
+    c.stalled = c.sent > 0 ? c.stalled + 1 : 0;
+    const silent = ++c.silent > 2 * this.#patience;
+    if (silent || (c.stalled - 1) * this.#options.heartbeat >= this.#cluster.attemptTimeout * this.#patience) {
+      this.#patience = Math.min(2 * this.#patience, 32);
+      return this.#lost(c, silent ? "no reply to heartbeats" : "no acknowledgement of messages");
+    }
+    c.ws.send("P0 ");
+  }
+  /** Sends buffered messages while the gateway's window has room, so that heartbeats never wait behind them. */
+  #transmit() {
+    const c = this.#connection;
+    for (let m; c && (m = this.#buffer[c.sent]) && fitsWindow(c, m.bytes); c.sent++) {
+      c.sentBytes += m.bytes;
+      c.ws.send(encode(m));
+    }
+  }
+  #acknowledged(c, number) {
+    for (; c.sent > 0 && this.#buffer[0].number <= number; c.sent--) {
+      const { bytes } = this.#buffer.shift();
+      c.sentBytes -= bytes;
+      this.#bufferBytes -= bytes;
+    }
+    c.stalled = this.#failures = 0;
+    this.#patience = 1;
+    this.#transmit();
+    this.#wake();
+  }
+  #closed(c, code, reason) {
+    if (c !== this.#connection) return;
+    const expired = code === closeUnauthorized && reason !== "token_revoked" && (this.#cluster.tokens.renewable || reason !== "token_expired");
+    if (expired || temporaryCloses.includes(code)) return this.#lost(c, `closed with ${code} ${reason}`.trim());
+    this.#finish(code, reason);
+  }
+  /** Abandons a connection and schedules the next attempt. */
+  #lost(c, why, cause) {
+    if (c !== this.#connection) return;
+    this.#detach();
+    c.ws?.close(closeResuming);
+    this.#cluster.failed(c.endpoint);
+    this.#buffer = this.#buffer.filter((m) => !m.volatile);
+    this.#bufferBytes = this.#buffer.reduce((sum, m) => sum + m.bytes, 0);
+    this.#retryTimer = setTimeout(() => this.#connect(true), backoff(this.#failures++));
+    this.#wake();
+    this.#emit("error", new Error(`holdfast: ${c.endpoint}: ${why}`, { cause }));
+    if (this.#session !== void 0) this.#setState("reconnecting");
+  }
+  #detach() {
+    clearTimeout(this.#connection?.timer);
+    clearTimeout(this.#connection?.refreshTimer);
+    clearTimeout(this.#retryTimer);
+    this.#connection = void 0;
+  }
+  /** Empties the resend buffer and returns its messages. */
+  #discard(why) {
+    const unconfirmed = this.#buffer.filter((m) => !m.volatile).map((m) => m.data);
+    this.#buffer = [];
+    this.#bufferBytes = 0;
+    for (const w of this.#waiters.splice(0)) {
+      if (w.flush || this.#state === "closed") w.reject(new SessionEndedError(why));
+      else w.resolve();
+    }
+    return unconfirmed;
+  }
+  /** Closes the socket for good. `send` is the code of the Close frame to send, if any. */
+  #finish(code, reason, send2) {
+    const ws = this.#connection?.ws;
+    this.#detach();
+    if (send2) ws?.close(send2, reason);
+    this.#setState("closed");
+    this.#emit("close", { code, reason, unconfirmed: this.#discard("holdfast: the socket is closed") });
+  }
+}
+function fitsWindow(c, bytes) {
+  const limits = c.greeting;
+  return limits !== void 0 && (c.sent === 0 || c.sent < limits.windowMessages && c.sentBytes + bytes <= limits.windowBytes);
+}
+const encoder = new TextEncoder();
+function copyBytes(data) {
+  return (ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength) : new Uint8Array(data)).slice();
+}
+function encode({ number, data }) {
+  const header = `M${number} `;
+  if (typeof data === "string") return header + data;
+  const bytes = new Uint8Array(header.length + data.length);
+  encoder.encodeInto(header, bytes);
+  bytes.set(data, header.length);
+  return bytes;
+}
+function decode(raw) {
+  const message = typeof raw === "string" ? raw : new Uint8Array(raw);
+  const start = message.slice(0, maxHeaderBytes);
+  const header = /^([A-Z])(\d+) /.exec(typeof start === "string" ? start : String.fromCharCode(...start));
+  return header ? { kind: header[1], number: Number(header[2]), data: message.slice(header[0].length) } : void 0;
+}

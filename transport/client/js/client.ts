@@ -1,0 +1,766 @@
+// The Holdfast client for browsers and Node. It has no dependencies.
+//
+// docs/guides/clients.md is the guide, and docs/reference/client-protocol.md specifies the protocol.
+// After a change, regenerate client.js with `go test ./transport/client/js -update`.
+
+/** Returns a current access token. It is called before the last one expires and before every reconnect. */
+export type TokenSource = () => string | Promise<string>
+
+export interface ClientOptions {
+  /** Base URLs of nodes or load balancers. After a failure, the client tries the next. Default: the page's origin. */
+  endpoints?: readonly string[]
+  /** A JWT or API key, or a function that returns one. */
+  token?: string | TokenSource
+  /** Milliseconds after which a call gives up, including its retries. Default 30,000. */
+  timeout?: number
+  /** Milliseconds after which one attempt of a call, or a socket's handshake, is abandoned. Default 10,000. */
+  attemptTimeout?: number
+  /** Replaces the global WebSocket, which Node has only from version 22. */
+  WebSocket?: typeof WebSocket
+}
+
+export interface CallOptions {
+  /** Default: POST for `call`, GET for `fetch`. */
+  method?: string
+  headers?: HeadersInit
+  /**
+   * The key that makes retries safe. The default is a random key, except for GET, HEAD and OPTIONS.
+   * With `false`, the request has no key and is retried only after a rejection.
+   */
+  idempotencyKey?: string | false
+  /** Overrides the client's timeout. */
+  timeout?: number
+  signal?: AbortSignal
+}
+
+export interface FetchOptions extends CallOptions {
+  /** Streams are not supported, because a retry must send the same bytes. */
+  body?: string | Blob | BufferSource
+}
+
+/**
+ * - `rejected`: the call certainly had no effect.
+ * - `unknown`: it may have had one. Repeating it with the same idempotency key is safe.
+ * - `failed`: the object handled the call and responded with an error status.
+ */
+export type Outcome = "rejected" | "unknown" | "failed"
+
+/** The error of a call. */
+export class CallError extends Error {
+  override readonly name = "CallError"
+  /** The HTTP status, or 0 if there was no response. */
+  readonly status: number
+  /** The `error.code` of the response, such as "overloaded", or "". */
+  readonly code: string
+  readonly body: string
+  /** The key that the call used, if any. */
+  idempotencyKey: string | undefined
+
+  constructor(
+    public outcome: Outcome,
+    response: { status: number; body: string } | { cause: unknown },
+  ) {
+    const { status, body } = "status" in response ? response : { status: 0, body: "" }
+    const { code, message } = parseError(body)
+    super("cause" in response ? String(response.cause) : `${status} ${message || body.slice(0, 200)}`.trim(), response as ErrorOptions)
+    this.status = status
+    this.code = code
+    this.body = body
+  }
+}
+
+function parseError(body: string): { code: string; message: string } {
+  try {
+    const { code, message } = JSON.parse(body).error
+    return { code: typeof code === "string" ? code : "", message: typeof message === "string" ? message : "" }
+  } catch {
+    return { code: "", message: "" }
+  }
+}
+
+/** A client of one cluster. It holds no resources besides its open sockets. */
+export class Client {
+  readonly #cluster: Cluster
+
+  constructor(options: ClientOptions = {}) {
+    this.#cluster = new Cluster(options)
+  }
+
+  /**
+   * Returns the object with a name. It sends nothing. `Methods` describes the class for `call`:
+   *
+   *     client.object<{ increment(input: { by: number }): { value: number } }>("Counter", "clicks")
+   */
+  object<Methods = AnyMethods>(className: string, name: string): DurableObject<Methods> {
+    if (name === "" || name === "." || name === "..") {
+      throw new RangeError(`holdfast: the object name "${name}" cannot be part of a URL`)
+    }
+    return new DurableObject(this.#cluster, `/objects/${encodeURIComponent(className)}/${encodeURIComponent(name)}`)
+  }
+
+  /** Returns the object with an ID. It sends nothing. */
+  objectById<Methods = AnyMethods>(className: string, id: string): DurableObject<Methods> {
+    return new DurableObject(this.#cluster, `/ids/${encodeURIComponent(className)}/${encodeURIComponent(id)}`)
+  }
+}
+
+type AnyMethods = Record<string, (input?: any) => any>
+type Input<Method> = Method extends (...input: infer I) => unknown ? (I extends [] ? [input?: undefined] : I) : never
+type Result<Method> = Method extends (...input: never) => infer R ? Awaited<R> : never
+
+/** A reference to one object. */
+export class DurableObject<Methods = AnyMethods> {
+  readonly #cluster: Cluster
+  readonly #path: string
+
+  /** @internal */
+  constructor(cluster: Cluster, path: string) {
+    this.#cluster = cluster
+    this.#path = path
+  }
+
+  /** Sends `input` as JSON to a method or path, and returns the decoded result. It throws a CallError. */
+  async call<Name extends keyof Methods & string>(
+    method: Name,
+    ...rest: [...Input<Methods[Name]>, options?: CallOptions]
+  ): Promise<Result<Methods[Name]>> {
+    const [input, options = {}] = rest as unknown as [unknown, CallOptions?]
+    const headers = new Headers(options.headers)
+    if (input !== undefined) headers.set("Content-Type", "application/json")
+    const response = await this.fetch(method, { method: "POST", ...options, headers, body: JSON.stringify(input) })
+    const body = await response.text()
+    if (!response.ok) throw new CallError("failed", { status: response.status, body })
+    return body === "" ? (undefined as never) : JSON.parse(body)
+  }
+
+  /**
+   * Sends a request and returns the object's response, whatever its status. The body has been read
+   * in full. If there is no such response, it throws a CallError whose outcome is rejected or unknown.
+   */
+  fetch(path: string, options: FetchOptions = {}): Promise<Response> {
+    return send(this.#cluster, join(this.#path, path), options)
+  }
+
+  /** Opens a socket in the background. `path` is relative to the object and may have a query. */
+  connect(path = "", options: SocketOptions = {}): Socket {
+    return new Socket(this.#cluster, join(this.#path, path), options)
+  }
+}
+
+function join(object: string, path: string): string {
+  return path === "" || path.startsWith("/") || path.startsWith("?") ? object + path : `${object}/${path}`
+}
+
+/** The state that a client's calls and sockets share. */
+class Cluster {
+  readonly timeout: number
+  readonly attemptTimeout: number
+  readonly WebSocket: typeof WebSocket | undefined
+  readonly tokens: TokenCache
+  readonly #endpoints: string[]
+  #current = 0
+
+  constructor(options: ClientOptions) {
+    const endpoints = options.endpoints ?? (globalThis.location ? [location.origin] : [])
+    if (endpoints.length === 0 || !endpoints.every((url) => /^https?:\/\/[^?#]+$/.test(url))) {
+      throw new TypeError(`holdfast: endpoints is ${JSON.stringify(endpoints)}: want at least one URL such as "http://127.0.0.1:8080"`)
+    }
+    this.#endpoints = endpoints.map((url) => url.replace(/\/$/, ""))
+    this.timeout = options.timeout ?? 30_000
+    this.attemptTimeout = options.attemptTimeout ?? 10_000
+    this.WebSocket = options.WebSocket ?? globalThis.WebSocket
+    this.tokens = new TokenCache(options.token)
+  }
+
+  get endpoint(): string {
+    return this.#endpoints[this.#current]!
+  }
+
+  /** Moves on to the next endpoint, unless another failure has already done so. */
+  failed(endpoint: string): void {
+    if (endpoint === this.endpoint) this.#current = (this.#current + 1) % this.#endpoints.length
+  }
+}
+
+class TokenCache {
+  readonly #source: string | TokenSource | undefined
+  #token: Promise<string> | undefined
+  #staleAt = Infinity
+
+  constructor(source: string | TokenSource | undefined) {
+    this.#source = source
+  }
+
+  get renewable(): boolean {
+    return typeof this.#source === "function"
+  }
+
+  /** Returns the token, or "" if there is none. `fresh` bypasses the cache. */
+  get(fresh: boolean): Promise<string> {
+    const source = this.#source
+    if (typeof source !== "function") return Promise.resolve(source ?? "")
+    if (fresh || !this.#token || Date.now() >= this.#staleAt) {
+      const token = (async () => source())()
+      this.#token = token
+      this.#staleAt = Date.now() + 10_000 // a source that hangs is asked again
+      token.then(
+        (value) => this.#token === token && (this.#staleAt = Date.now() + refreshDelay(value)),
+        () => this.#token === token && (this.#token = undefined),
+      )
+    }
+    return this.#token
+  }
+}
+
+/** Returns 80 % of a JWT's remaining lifetime in milliseconds, and Infinity for other tokens. */
+function refreshDelay(token: string): number {
+  try {
+    const { exp, iat } = JSON.parse(atob(token.split(".")[1]!.replaceAll("-", "+").replaceAll("_", "/")))
+    if (typeof exp !== "number") return Infinity
+    let left = exp - Date.now() / 1000
+    if (typeof iat === "number" && (left <= 0 || left > exp - iat)) left = exp - iat // the local clock is wrong
+    return Math.max(1000, left * 800)
+  } catch {
+    return Infinity
+  }
+}
+
+/** Returns a random delay in milliseconds. Its upper limit doubles from 100 ms to 5 s. */
+function backoff(failures: number): number {
+  return Math.random() * Math.min(5000, 100 * 2 ** failures)
+}
+
+function randomKey(): string {
+  // Unlike randomUUID, getRandomValues also exists on pages that are not served over HTTPS.
+  return Array.from(crypto.getRandomValues(new Uint8Array(24)), (b) => b.toString(16).padStart(2, "0")).join("")
+}
+
+/** Like `promise`, but rejects as soon as `signal` aborts. */
+function abortable<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason)
+    if (signal.aborted) abort()
+    signal.addEventListener("abort", abort)
+    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort))
+  })
+}
+
+/** Calls `f` with a signal that aborts when `parent` does, or after `ms`. */
+async function withTimeout<T>(parent: AbortSignal | undefined, ms: number, f: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const controller = new AbortController()
+  const abort = () => controller.abort(parent?.reason)
+  const timer = setTimeout(() => controller.abort(new Error(`timed out after ${ms} ms`)), Math.min(ms, maxDelay))
+  if (parent?.aborted) abort()
+  parent?.addEventListener("abort", abort)
+  try {
+    return await f(controller.signal)
+  } finally {
+    clearTimeout(timer)
+    parent?.removeEventListener("abort", abort)
+  }
+}
+
+/** The longest delay that setTimeout supports. */
+const maxDelay = 2 ** 31 - 1
+
+function sleep(ms: number, signal: AbortSignal): Promise<void> {
+  return withTimeout(signal, ms, (done) => abortable(new Promise<void>(() => {}), done)).catch(() => {})
+}
+
+interface Failure {
+  error: CallError
+  /** A later attempt may have another result. */
+  temporary: boolean
+  /** The delay in milliseconds that the server asked for. */
+  retryAfter?: number
+}
+
+function send(cluster: Cluster, path: string, options: FetchOptions): Promise<Response> {
+  return withTimeout(options.signal, options.timeout ?? cluster.timeout, async (signal) => {
+    const method = (options.method ?? "GET").toUpperCase()
+    const readOnly = ["GET", "HEAD", "OPTIONS"].includes(method)
+    const headers = new Headers(options.headers)
+    const key = readOnly || options.idempotencyKey === false ? undefined : options.idempotencyKey || headers.get("Idempotency-Key") || randomKey()
+    if (key) headers.set("Idempotency-Key", key)
+    new Request(cluster.endpoint + path, { method, headers, body: options.body }) // throws for invalid arguments, which no retry would fix
+
+    let unknown: CallError | undefined // a later rejection says nothing about this attempt
+    let renewed = false
+    for (let failures = 0; ; failures++) {
+      const endpoint = cluster.endpoint
+      const result = await withTimeout(signal, cluster.attemptTimeout, (signal) =>
+        attempt(cluster, endpoint + path, { method, headers, body: options.body, signal }),
+      )
+      if (result instanceof Response) return result
+      const { error } = result
+      if (error.outcome === "unknown") unknown = error
+      if (error.status === 401 && cluster.tokens.renewable && !renewed) {
+        renewed = true
+        cluster.tokens.get(true).catch(() => {}) // the next attempt waits for the token
+        continue
+      }
+      if (result.temporary && (error.outcome === "rejected" || readOnly || key)) {
+        cluster.failed(endpoint)
+        await sleep(backoff(failures) + (failures > 0 ? (result.retryAfter ?? 0) : 0), signal)
+        if (!signal.aborted) continue
+      }
+      throw Object.assign(unknown ?? error, { idempotencyKey: key })
+    }
+  })
+}
+
+async function attempt(cluster: Cluster, url: string, init: RequestInit & { headers: Headers; signal: AbortSignal }): Promise<Response | Failure> {
+  try {
+    const token = await abortable(cluster.tokens.get(false), init.signal)
+    if (token) init.headers.set("Authorization", `Bearer ${token}`)
+  } catch (cause) {
+    return { error: new CallError("rejected", { cause }), temporary: true }
+  }
+  let response: Response
+  let body: string
+  try {
+    response = await fetch(url, init)
+    body = await response.clone().text()
+  } catch (cause) {
+    // Node says when it could not connect. Browsers do not say whether they sent anything.
+    const refused = (cause as { cause?: { code?: string } }).cause?.code === "ECONNREFUSED"
+    return { error: new CallError(refused ? "rejected" : "unknown", { cause }), temporary: true }
+  }
+  const { status } = response
+  const problem = response.headers.get("Holdfast-Problem")
+  const failure = (outcome: Outcome, temporary: boolean): Failure => ({
+    error: new CallError(outcome, { status, body }),
+    temporary,
+    retryAfter: 1000 * (Number(response.headers.get("Retry-After")) || 0),
+  })
+  if (problem === null) {
+    // The object or a proxy has responded. A retry tells them apart, because an object's response is replayed.
+    return [502, 503, 504].includes(status) && !response.headers.has("Idempotency-Replayed") ? failure("unknown", true) : response
+  }
+  if (status === 504 || problem === "idempotency_in_progress") return failure("unknown", true)
+  if (status === 500 || problem === "partially_applied") return failure("unknown", false)
+  return failure("rejected", [408, 429, 503].includes(status))
+}
+
+export type SocketState = "connecting" | "open" | "reconnecting" | "closed"
+
+/** A text or binary message. */
+export type Data = string | Uint8Array
+
+/** The names of the nodes that serve a socket. A name is "" if it is unknown or not disclosed. */
+export interface Nodes {
+  gateway: string
+  owner: string
+}
+
+export interface SocketOptions {
+  /** Subprotocols to offer to the class. */
+  protocols?: readonly string[]
+  /** Milliseconds between heartbeats. Three silent intervals end a connection. Default 5,000. */
+  heartbeat?: number
+  /** Limits the number of unconfirmed messages. Default 1,024. */
+  bufferMessages?: number
+  /** Limits their total size, unless there is only one. Default 4 MiB. */
+  bufferBytes?: number
+}
+
+export interface SocketEvents {
+  /** A message from the object. */
+  message: Data
+  state: SocketState
+  /** A connection is established. Unless `resumed`, it begins a new session. */
+  open: { resumed: boolean }
+  /**
+   * The session could not be resumed, and a new one follows. Messages from the object may have been
+   * missed. The object may or may not have handled the unconfirmed messages; they are not resent.
+   */
+  reset: { unconfirmed: Data[] }
+  /** A connection or an attempt to connect has failed, and the socket will try again. */
+  error: Error
+  /** The socket is closed and does not reconnect. */
+  close: { code: number; reason: string; unconfirmed: Data[] }
+  nodes: Nodes
+}
+
+/** Thrown by `send` when the resend buffer is full. The message was not accepted. */
+export class BufferFullError extends Error {
+  override readonly name = "BufferFullError"
+}
+
+/** Thrown by `send`, `ready` and `flush` on a closed socket, and by a `flush` whose session is reset. */
+export class SessionEndedError extends Error {
+  override readonly name = "SessionEndedError"
+}
+
+interface Outgoing {
+  number: number
+  data: Data
+  bytes: number
+  volatile: boolean
+}
+
+interface Greeting extends Nodes {
+  session: string
+  windowMessages: number
+  windowBytes: number
+}
+
+/** The state of one connection of a socket. */
+interface Connection {
+  endpoint: string
+  ws?: WebSocket
+  greeting?: Greeting
+  /** The messages at the front of the buffer that were sent on this connection, and their size. */
+  sent: number
+  sentBytes: number
+  /** Heartbeat intervals without any message, and without an acknowledgement that is due. */
+  silent: number
+  stalled: number
+  timer?: ReturnType<typeof setTimeout>
+  refreshTimer?: ReturnType<typeof setTimeout>
+}
+
+/** The close code with which a client leaves a connection but keeps its session. */
+const closeResuming = 4012
+const closeUnauthorized = 3000
+const temporaryCloses = [1001, 1006, 1011, 1012, 1013, 1014]
+const maxHeaderBytes = 18
+
+/**
+ * A WebSocket session that outlives its connections. Messages whose handlers write are handled
+ * exactly once and in order, and so are the messages that those handlers send.
+ */
+export class Socket {
+  readonly #cluster: Cluster
+  readonly #path: string
+  readonly #options: Required<SocketOptions>
+  readonly #key = randomKey()
+  readonly #listeners = new Map<keyof SocketEvents, Set<(value: never) => void>>()
+
+  #state: SocketState = "connecting"
+  #nodes: Nodes = { gateway: "", owner: "" }
+  #connection: Connection | undefined
+  #retryTimer: ReturnType<typeof setTimeout> | undefined
+  #failures = 0
+  /** Multiplies the timeouts. It doubles at each timeout, so that a large message crosses a slow link in the end. */
+  #patience = 1
+
+  #session: string | undefined
+  #lastReceived = 0
+  #lastNumber = 0
+  #buffer: Outgoing[] = []
+  #bufferBytes = 0
+  #waiters: { done: () => boolean; flush: boolean; resolve: () => void; reject: (error: Error) => void }[] = []
+
+  /** @internal */
+  constructor(cluster: Cluster, path: string, options: SocketOptions) {
+    if (!cluster.WebSocket) {
+      throw new TypeError("holdfast: there is no global WebSocket: use Node 22 or later, or set the client's WebSocket option")
+    }
+    this.#cluster = cluster
+    this.#path = path
+    this.#options = {
+      protocols: options.protocols ?? [],
+      heartbeat: options.heartbeat ?? 5000,
+      bufferMessages: options.bufferMessages ?? 1024,
+      bufferBytes: options.bufferBytes ?? 4 << 20,
+    }
+    void this.#connect(false)
+  }
+
+  get state(): SocketState {
+    return this.#state
+  }
+
+  get nodes(): Nodes {
+    return this.#nodes
+  }
+
+  /** The base URL of the current connection, or of the next attempt. */
+  get endpoint(): string {
+    return this.#connection?.endpoint ?? this.#cluster.endpoint
+  }
+
+  /** The number of messages that the object has not acknowledged, not counting volatile ones. */
+  get unconfirmed(): number {
+    return this.#buffer.filter((m) => !m.volatile).length
+  }
+
+  /** Adds a listener, and returns a function that removes it. */
+  on<Name extends keyof SocketEvents>(name: Name, listener: (value: SocketEvents[Name]) => void): () => void {
+    const listeners = this.#listeners.get(name) ?? new Set()
+    this.#listeners.set(name, listeners.add(listener))
+    return () => void listeners.delete(listener)
+  }
+
+  /**
+   * Sends a message, and keeps it until the object acknowledges it. It throws a BufferFullError if
+   * too many messages are unconfirmed.
+   *
+   * A volatile message is never resent. It is dropped, and the result is false, unless it can be
+   * sent at once.
+   */
+  send(message: string | ArrayBuffer | ArrayBufferView, { volatile = false } = {}): boolean {
+    if (this.#state === "closed") {
+      if (volatile) return false
+      throw new SessionEndedError("holdfast: the socket is closed")
+    }
+    const data = typeof message === "string" ? message : copyBytes(message)
+    const bytes = typeof data === "string" ? encoder.encode(data).length : data.length
+    const c = this.#connection
+    if (volatile && !(c && c.sent === this.#buffer.length && fitsWindow(c, bytes) && this.#hasRoom(bytes))) return false
+    if (!this.#hasRoom(bytes)) {
+      throw new BufferFullError(`holdfast: ${this.#buffer.length} messages are unconfirmed: wait for ready() before sending more`)
+    }
+    this.#buffer.push({ number: ++this.#lastNumber, data, bytes, volatile })
+    this.#bufferBytes += bytes
+    this.#transmit()
+    return true
+  }
+
+  /** Resolves when the resend buffer has room for a message of the given size. */
+  ready(bytes = 1): Promise<void> {
+    return this.#wait(() => this.#hasRoom(bytes), false)
+  }
+
+  /** Resolves when the object has acknowledged all messages sent so far. */
+  flush(): Promise<void> {
+    const last = this.#lastNumber
+    return this.#wait(() => !this.#buffer.some((m) => !m.volatile && m.number <= last), true)
+  }
+
+  /** Ends the session. To be sure that all messages are handled, wait for `flush` first. */
+  close(code = 1000, reason = ""): void {
+    if (this.#state === "closed") return
+    if ((code !== 1000 && (code < 3000 || code > 4999 || code === closeResuming)) || encoder.encode(reason).length > 123) {
+      throw new RangeError("holdfast: want close code 1000 or 3000 to 4999 except 4012, and a reason of at most 123 bytes")
+    }
+    this.#finish(code, reason, code)
+  }
+
+  #hasRoom(bytes: number): boolean {
+    const { length } = this.#buffer
+    return length === 0 || (length < this.#options.bufferMessages && this.#bufferBytes + bytes <= this.#options.bufferBytes)
+  }
+
+  #wait(done: () => boolean, flush: boolean): Promise<void> {
+    if (this.#state === "closed") return Promise.reject(new SessionEndedError("holdfast: the socket is closed"))
+    return done() ? Promise.resolve() : new Promise((resolve, reject) => this.#waiters.push({ done, flush, resolve, reject }))
+  }
+
+  #wake(): void {
+    this.#waiters = this.#waiters.filter((w) => !w.done() || void w.resolve())
+  }
+
+  #emit<Name extends keyof SocketEvents>(name: Name, value: SocketEvents[Name]): void {
+    for (const listener of [...(this.#listeners.get(name) ?? [])]) {
+      try {
+        listener(value as never)
+      } catch (error) {
+        queueMicrotask(() => {
+          throw error // reported as uncaught, without leaving the socket in an inconsistent state
+        })
+      }
+    }
+  }
+
+  #setState(state: SocketState): void {
+    if (state === this.#state || this.#state === "closed") return
+    this.#state = state
+    this.#emit("state", state)
+  }
+
+  async #connect(again: boolean): Promise<void> {
+    const cluster = this.#cluster
+    const c: Connection = { endpoint: cluster.endpoint, sent: 0, sentBytes: 0, silent: 0, stalled: 0 }
+    this.#connection = c
+    c.timer = setTimeout(() => this.#lost(c, "the handshake timed out"), cluster.attemptTimeout)
+    try {
+      const token = await cluster.tokens.get(again)
+      if (c !== this.#connection) return
+      const protocols = [...this.#options.protocols, "holdfast.v2", `holdfast.session.${this.#key}`]
+      if (token) protocols.push(`holdfast.bearer.${token}`)
+      const ws = (c.ws = new cluster.WebSocket!(c.endpoint.replace(/^http/, "ws") + this.#path, protocols))
+      ws.binaryType = "arraybuffer"
+      ws.onmessage = (event) => c === this.#connection && this.#receive(c, event.data)
+      ws.onclose = (event) => this.#closed(c, event.code, event.reason)
+      ws.onerror = () => this.#lost(c, "the connection failed") // Node does not always fire close afterwards
+      this.#refreshLater(c, refreshDelay(token))
+    } catch (cause) {
+      this.#lost(c, "cannot connect", cause)
+    }
+  }
+
+  #refreshLater(c: Connection, delay: number): void {
+    if (c !== this.#connection || !this.#cluster.tokens.renewable || delay === Infinity) return
+    c.refreshTimer = setTimeout(
+      async () => {
+        try {
+          const token = await this.#cluster.tokens.get(true)
+          if (c === this.#connection) c.ws!.send(`holdfast.refresh.${token}`) // throws during the handshake
+          this.#refreshLater(c, refreshDelay(token))
+        } catch {
+          this.#refreshLater(c, 1000)
+        }
+      },
+      Math.min(delay, maxDelay),
+    )
+  }
+
+  #receive(c: Connection, raw: string | ArrayBuffer): void {
+    const message = decode(raw)
+    if (!message || (message.kind === "H") === (c.greeting !== undefined)) {
+      return this.#finish(1002, "the server does not speak holdfast.v2", 1000)
+    }
+    c.silent = 0
+    const { kind, number, data } = message
+    switch (kind) {
+      case "H":
+        return this.#opened(c, number, JSON.parse(data as string))
+      case "M":
+        if (number !== 0 && number <= this.#lastReceived) return // replayed after a resume
+        if (number !== 0) this.#lastReceived = number
+        this.#patience = 1
+        return this.#emit("message", data)
+      case "A":
+        return this.#acknowledged(c, number)
+      case "C":
+        return c.ws!.send(`C${number} `)
+      case "P":
+        this.#failures = 0
+        return this.#setNodes(JSON.parse(data as string))
+    }
+  }
+
+  #opened(c: Connection, number: number, greeting: Greeting): void {
+    // A number that was already used means that the cluster was restored to an earlier state.
+    const resumed = greeting.session === this.#session && (number === 0 || number > this.#lastReceived)
+    const reset = !resumed && this.#session !== undefined
+    this.#session = greeting.session
+    if (!resumed) this.#lastReceived = 0
+    const unconfirmed = reset ? this.#discard("holdfast: the session could not be resumed") : undefined
+    c.greeting = greeting
+    clearTimeout(c.timer)
+    c.timer = setInterval(() => this.#heartbeat(c), this.#options.heartbeat)
+    this.#transmit()
+    // Any listener may close the socket.
+    if (unconfirmed) this.#emit("reset", { unconfirmed })
+    if (c === this.#connection) this.#setNodes(greeting)
+    this.#setState("open")
+    if (c === this.#connection) this.#emit("open", { resumed })
+  }
+
+  #setNodes({ gateway, owner }: Nodes): void {
+    if (gateway === this.#nodes.gateway && owner === this.#nodes.owner) return
+    this.#nodes = { gateway, owner }
+    this.#emit("nodes", this.#nodes)
+  }
+
+  /** Counts intervals rather than time, because browsers delay the timers of hidden pages. */
+  #heartbeat(c: Connection): void {
+    c.stalled = c.sent > 0 ? c.stalled + 1 : 0
+    const silent = ++c.silent > 2 * this.#patience
+    if (silent || (c.stalled - 1) * this.#options.heartbeat >= this.#cluster.attemptTimeout * this.#patience) {
+      this.#patience = Math.min(2 * this.#patience, 32)
+      return this.#lost(c, silent ? "no reply to heartbeats" : "no acknowledgement of messages")
+    }
+    c.ws!.send("P0 ")
+  }
+
+  /** Sends buffered messages while the gateway's window has room, so that heartbeats never wait behind them. */
+  #transmit(): void {
+    const c = this.#connection
+    for (let m; c && (m = this.#buffer[c.sent]) && fitsWindow(c, m.bytes); c.sent++) {
+      c.sentBytes += m.bytes
+      c.ws!.send(encode(m))
+    }
+  }
+
+  #acknowledged(c: Connection, number: number): void {
+    for (; c.sent > 0 && this.#buffer[0]!.number <= number; c.sent--) {
+      const { bytes } = this.#buffer.shift()!
+      c.sentBytes -= bytes
+      this.#bufferBytes -= bytes
+    }
+    c.stalled = this.#failures = 0
+    this.#patience = 1
+    this.#transmit()
+    this.#wake()
+  }
+
+  #closed(c: Connection, code: number, reason: string): void {
+    if (c !== this.#connection) return
+    const expired = code === closeUnauthorized && reason !== "token_revoked" && (this.#cluster.tokens.renewable || reason !== "token_expired")
+    if (expired || temporaryCloses.includes(code)) return this.#lost(c, `closed with ${code} ${reason}`.trim())
+    this.#finish(code, reason)
+  }
+
+  /** Abandons a connection and schedules the next attempt. */
+  #lost(c: Connection, why: string, cause?: unknown): void {
+    if (c !== this.#connection) return
+    this.#detach()
+    c.ws?.close(closeResuming)
+    this.#cluster.failed(c.endpoint)
+    this.#buffer = this.#buffer.filter((m) => !m.volatile)
+    this.#bufferBytes = this.#buffer.reduce((sum, m) => sum + m.bytes, 0)
+    this.#retryTimer = setTimeout(() => this.#connect(true), backoff(this.#failures++))
+    this.#wake()
+    this.#emit("error", new Error(`holdfast: ${c.endpoint}: ${why}`, { cause }))
+    if (this.#session !== undefined) this.#setState("reconnecting")
+  }
+
+  #detach(): void {
+    clearTimeout(this.#connection?.timer)
+    clearTimeout(this.#connection?.refreshTimer)
+    clearTimeout(this.#retryTimer)
+    this.#connection = undefined
+  }
+
+  /** Empties the resend buffer and returns its messages. */
+  #discard(why: string): Data[] {
+    const unconfirmed = this.#buffer.filter((m) => !m.volatile).map((m) => m.data)
+    this.#buffer = []
+    this.#bufferBytes = 0
+    for (const w of this.#waiters.splice(0)) {
+      if (w.flush || this.#state === "closed") w.reject(new SessionEndedError(why))
+      else w.resolve()
+    }
+    return unconfirmed
+  }
+
+  /** Closes the socket for good. `send` is the code of the Close frame to send, if any. */
+  #finish(code: number, reason: string, send?: number): void {
+    const ws = this.#connection?.ws
+    this.#detach()
+    if (send) ws?.close(send, reason)
+    this.#setState("closed")
+    this.#emit("close", { code, reason, unconfirmed: this.#discard("holdfast: the socket is closed") })
+  }
+}
+
+function fitsWindow(c: Connection, bytes: number): boolean {
+  const limits = c.greeting
+  return limits !== undefined && (c.sent === 0 || (c.sent < limits.windowMessages && c.sentBytes + bytes <= limits.windowBytes))
+}
+
+const encoder = new TextEncoder()
+
+function copyBytes(data: ArrayBuffer | ArrayBufferView): Uint8Array {
+  return (ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength) : new Uint8Array(data)).slice()
+}
+
+function encode({ number, data }: Outgoing): string | Uint8Array {
+  const header = `M${number} `
+  if (typeof data === "string") return header + data
+  const bytes = new Uint8Array(header.length + data.length)
+  encoder.encodeInto(header, bytes)
+  bytes.set(data, header.length)
+  return bytes
+}
+
+function decode(raw: string | ArrayBuffer): { kind: string; number: number; data: Data } | undefined {
+  const message = typeof raw === "string" ? raw : new Uint8Array(raw)
+  const start = message.slice(0, maxHeaderBytes)
+  const header = /^([A-Z])(\d+) /.exec(typeof start === "string" ? start : String.fromCharCode(...start))
+  return header ? { kind: header[1]!, number: Number(header[2]), data: message.slice(header[0].length) } : undefined
+}

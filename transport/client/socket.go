@@ -1,0 +1,315 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// SocketOptions configure [Object.Connect]. Zero values select the defaults.
+type SocketOptions struct {
+	Path      string      // relative to the object; may have a query
+	Header    http.Header // sent with every handshake
+	Protocols []string    // subprotocols to offer to the class
+
+	// Heartbeat is the interval between heartbeats. Three silent intervals end a connection. Default 5 s.
+	Heartbeat time.Duration
+	// BufferMessages and BufferBytes limit the unconfirmed messages. A single message may exceed
+	// BufferBytes. Defaults 1,024 and 4 MiB.
+	BufferMessages int
+	BufferBytes    int
+
+	// OnStatus is called after each change of the status and each failed attempt to connect. The socket
+	// reads nothing until it returns, so it must not wait for the socket.
+	OnStatus func(Status)
+}
+
+// State is the connection state of a Socket.
+type State string
+
+// The states of a Socket.
+const (
+	Connecting   State = "connecting" // no connection has been established yet
+	Open         State = "open"
+	Reconnecting State = "reconnecting"
+	Closed       State = "closed" // final
+)
+
+// Status describes a Socket at one moment.
+type Status struct {
+	State    State
+	Endpoint string // the base URL of the last connection or attempt
+	Err      error  // why that connection or attempt ended; nil while it is open
+	// Gateway and Owner name the nodes that hold the connection and run the object. A name is empty if
+	// it is unknown or the cluster does not disclose it.
+	Gateway, Owner string
+}
+
+// ResetError reports that a session could not be resumed. The socket remains usable, and continues
+// with a new session. Messages from the object may have been missed.
+type ResetError struct {
+	// Unconfirmed holds the messages that the object may or may not have handled. They are not resent.
+	Unconfirmed []actor.Message
+}
+
+// Error implements error.
+func (e *ResetError) Error() string {
+	return fmt.Sprintf("client: the session could not be resumed; %d messages are unconfirmed", len(e.Unconfirmed))
+}
+
+// CloseError reports that a socket is closed and does not reconnect.
+type CloseError struct {
+	Code   int // WebSocket close code; 0 if the handshake was refused
+	Reason string
+	Status int // HTTP status of the refused handshake
+	// Unconfirmed holds the messages that the object may or may not have handled.
+	Unconfirmed []actor.Message
+}
+
+// Error implements error.
+func (e *CloseError) Error() string {
+	if e.Status != 0 {
+		return fmt.Sprintf("client: the socket was refused with status %d: %s", e.Status, e.Reason)
+	}
+	return fmt.Sprintf("client: the socket is closed with code %d %q; %d messages are unconfirmed", e.Code, e.Reason, len(e.Unconfirmed))
+}
+
+// receiveQueue is the number of messages that wait for Receive before the socket stops reading.
+const receiveQueue = 64
+
+// Socket is a WebSocket session that outlives its connections. Messages whose handlers write are
+// handled exactly once and in order, and so are the messages that those handlers send.
+//
+// It is safe for concurrent use. The program must keep calling Receive, because acknowledgements
+// queue behind unread messages, and must call Close in the end.
+type Socket struct {
+	client   *Client
+	object   Object
+	opt      SocketOptions
+	key      string
+	cancel   context.CancelFunc
+	done     chan struct{} // closed when run has returned
+	received chan inbound  // closed when run has returned
+
+	// Owned by run.
+	session      string // from the last greeting
+	lastReceived uint64
+	token        string // used by the last handshake
+	failures     int    // connections and attempts since the last sign of progress
+	patience     int    // timeouts are doubled this often, so that a large message crosses a slow link in the end
+
+	mu      sync.Mutex // guards the following fields
+	status  Status
+	buffer  resendBuffer
+	reset   *ResetError   // the last reset, if any
+	closed  *CloseError   // nil until the socket is closed
+	changed chan struct{} // closed when buffer or closed changes; nil if nobody waits
+}
+
+// inbound is a result of Receive.
+type inbound struct {
+	message actor.Message
+	err     error
+}
+
+// Connect opens a socket in the background. The socket reconnects until it is closed, or until the
+// cluster refuses it with a status that a retry would not change.
+func (o Object) Connect(opt SocketOptions) *Socket {
+	if opt.Heartbeat <= 0 {
+		opt.Heartbeat = 5 * time.Second
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	s := &Socket{
+		client: o.client, object: o, opt: opt, key: rand.Text() + rand.Text(), cancel: cancel,
+		done: make(chan struct{}), received: make(chan inbound, receiveQueue), status: Status{State: Connecting},
+		buffer: resendBuffer{maxMessages: cmp.Or(opt.BufferMessages, 1024), maxBytes: cmp.Or(opt.BufferBytes, 4<<20)},
+	}
+	go s.run(ctx)
+	return s
+}
+
+// Status returns the current status.
+func (s *Socket) Status() Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status
+}
+
+// Send queues a copy of a message, and keeps it until the object acknowledges it. It waits while
+// the resend buffer is full. If it returns an error, the message was not queued.
+func (s *Socket) Send(ctx context.Context, m actor.Message) error {
+	if !validMessage(m) {
+		return actor.ErrNotText
+	}
+	return s.await(ctx, func() (bool, error) {
+		switch {
+		case s.closed != nil:
+			return false, s.closed
+		case !s.buffer.hasRoom(len(m.Data)):
+			return false, nil
+		}
+		s.pushLocked(m, false)
+		return true, nil
+	})
+}
+
+// SendVolatile sends a message that is never resent, such as a cursor position. If the message is
+// invalid or would have to wait, SendVolatile drops it and reports false.
+func (s *Socket) SendVolatile(m actor.Message) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ok := validMessage(m) && s.buffer.hasRoom(len(m.Data)) && s.buffer.windowHasRoom(len(m.Data))
+	if ok {
+		s.pushLocked(m, true)
+	}
+	return ok
+}
+
+func validMessage(m actor.Message) bool {
+	return m.Kind == actor.Binary || m.Kind == actor.Text && utf8.Valid(m.Data)
+}
+
+func (s *Socket) pushLocked(m actor.Message, volatile bool) {
+	s.buffer.push(actor.Message{Kind: m.Kind, Data: bytes.Clone(m.Data)}, volatile)
+	s.notifyLocked()
+}
+
+// Receive returns the object's next message. It returns a [*ResetError] between the messages of two
+// sessions, and a [*CloseError] after the last message.
+func (s *Socket) Receive(ctx context.Context) (actor.Message, error) {
+	select {
+	case in, ok := <-s.received:
+		if ok {
+			return in.message, in.err
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return actor.Message{}, s.closed
+	case <-ctx.Done():
+		return actor.Message{}, context.Cause(ctx)
+	}
+}
+
+// Flush waits until the object has acknowledged all messages queued so far. It returns a
+// [*ResetError] or [*CloseError] if the session ends first.
+func (s *Socket) Flush(ctx context.Context) error {
+	s.mu.Lock()
+	last, reset := s.buffer.lastReliable, s.reset
+	s.mu.Unlock()
+	return s.await(ctx, func() (bool, error) {
+		switch {
+		case s.reset != reset:
+			return false, s.reset
+		case s.buffer.settled >= last:
+			return true, nil
+		case s.closed != nil:
+			return false, s.closed
+		}
+		return false, nil
+	})
+}
+
+// Close flushes the socket until ctx ends, and then ends the session with code 1000. It returns an
+// error only if messages remain unconfirmed: a [*CloseError] or [*ResetError] that holds them.
+func (s *Socket) Close(ctx context.Context) error {
+	err := s.Flush(ctx)
+	s.cancel()
+	<-s.done
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if reset, ok := errors.AsType[*ResetError](err); ok && len(reset.Unconfirmed) > 0 {
+		return reset
+	}
+	if len(s.closed.Unconfirmed) > 0 {
+		return s.closed
+	}
+	return nil
+}
+
+// await calls step with s.mu held, again after each change, until it reports true or an error.
+func (s *Socket) await(ctx context.Context, step func() (done bool, err error)) error {
+	for {
+		s.mu.Lock()
+		if done, err := step(); done || err != nil {
+			s.mu.Unlock()
+			return err
+		}
+		changed := s.changedLocked()
+		s.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (s *Socket) changedLocked() <-chan struct{} {
+	if s.changed == nil {
+		s.changed = make(chan struct{})
+	}
+	return s.changed
+}
+
+func (s *Socket) notifyLocked() {
+	if s.changed != nil {
+		close(s.changed)
+		s.changed = nil
+	}
+}
+
+// update changes the guarded fields, wakes all waiters, and reports a changed status.
+func (s *Socket) update(f func()) {
+	s.mu.Lock()
+	before := s.status
+	f()
+	s.notifyLocked()
+	status := s.status
+	s.mu.Unlock()
+	if s.opt.OnStatus != nil && (status.Err != nil || status != before) {
+		s.opt.OnStatus(status)
+	}
+}
+
+// run makes one connection after another.
+func (s *Socket) run(ctx context.Context) {
+	defer close(s.done)
+	defer close(s.received)
+	var closed *CloseError
+	for closed == nil {
+		endpoint := s.client.routes.endpoint()
+		err := s.connect(ctx, endpoint)
+		if errors.As(err, &closed) {
+			break
+		}
+		if ctx.Err() == nil {
+			s.client.routes.failed(endpoint)
+			s.update(func() {
+				s.buffer.disconnect()
+				s.status = Status{State: Reconnecting, Endpoint: endpoint, Err: err}
+				if s.session == "" {
+					s.status.State = Connecting
+				}
+			})
+		}
+		if s.failures++; !sleep(ctx, backoff(s.failures-1)) {
+			closed = &CloseError{Code: websocket.CloseNormalClosure}
+		}
+	}
+	s.update(func() {
+		s.buffer.disconnect()
+		closed.Unconfirmed = s.buffer.discard()
+		s.closed, s.status = closed, Status{State: Closed, Endpoint: s.status.Endpoint, Err: closed}
+	})
+}
