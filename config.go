@@ -228,6 +228,9 @@ type Limits struct {
 	// Objects is the maximum number of objects in memory. At the limit, idle objects are evicted.
 	// If none is idle, requests for further objects get 503. Default: 100,000.
 	Objects int
+	// ObjectBytes is the storage quota of each object whose class sets none; see
+	// [actor.Class.StorageBytes]. Default: no quota.
+	ObjectBytes int64
 	// BodyBytes is the maximum size of a request body. Larger requests get 413. Default: 1 GiB.
 	BodyBytes int64
 	// MessageBytes is the maximum size of an incoming WebSocket message. A larger one closes the
@@ -377,6 +380,7 @@ func (c Config) Validate() error {
 		checkRange("Limits.StopTimeout", max(l.StopTimeout, 0), 0, time.Hour),
 		checkRange("Limits.CloseSpread", max(l.CloseSpread, 0), 0, 5*time.Minute),
 		checkRange("Limits.Objects", l.Objects, 1, 100_000_000),
+		checkRange("Limits.ObjectBytes", l.ObjectBytes, 0, 1<<50),
 		checkRange("Limits.BodyBytes", l.BodyBytes, 1, 1<<50),
 		checkRange("Limits.MessageBytes", l.MessageBytes, 1, link.MaxMessageBytes),
 		checkRange("FeatureLevel", c.FeatureLevel, 1, cluster.NewestFeatureLevel),

@@ -69,6 +69,12 @@ type Class struct {
 	// total, it evicts idle objects, least recently used first.
 	MemoryBytes int64
 
+	// StorageBytes is the quota for one object's keys, values and used SQL pages. A write that would
+	// exceed it fails with ErrObjectFull. Deletes, writes that need no more space, and the writes of
+	// New and Migrate always succeed. With a quota, each activation begins with a scan of the
+	// object's keys. Zero means the node's quota, if it has one. A negative value means no quota.
+	StorageBytes int64
+
 	// PrivateTables lists SQL tables that operators cannot query. A database export omits these
 	// tables unless the operator explicitly asks for them.
 	PrivateTables []string

@@ -23,6 +23,9 @@ var (
 	ErrKey = fmt.Errorf("actor: a key must be 1 to %d bytes of valid UTF-8", MaxKeyBytes)
 	// ErrValueTooLarge rejects a value above MaxValueBytes.
 	ErrValueTooLarge = fmt.Errorf("actor: value larger than %d bytes", MaxValueBytes)
+	// ErrObjectFull rejects a write that would take an object above its storage quota; see
+	// [Class.StorageBytes].
+	ErrObjectFull = errors.New("actor: the object has reached its storage quota; delete data first")
 	// ErrBatchTooLarge rejects a write that would exceed MaxBatchBytes.
 	ErrBatchTooLarge = fmt.Errorf("actor: more than %d bytes written between two yield points", MaxBatchBytes)
 	// ErrSQLFeatureLevel rejects SQL writes until every node supports the SQL storage format.

@@ -131,7 +131,11 @@ func (h *methodHandler[T]) respond(w http.ResponseWriter, method string, reply a
 	}
 	if err != nil {
 		appErr, ok := errors.AsType[*Error](err)
-		if !ok {
+		switch {
+		case ok:
+		case errors.Is(err, ErrObjectFull):
+			appErr = &Error{Status: http.StatusInsufficientStorage, Code: "object_full", Message: "The object has reached its storage quota."}
+		default:
 			appErr = h.fault(method, err)
 		}
 		status, body = appErr.encode()

@@ -214,6 +214,8 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.Int64Var(&cfg.node.Limits.MemoryBytes, "max-memory-bytes", cfg.node.Limits.MemoryBytes,
 		"memory budget for connections, requests and messages; backpressure starts at 80%, and at the limit the largest "+
 			"consumer is dropped (default: half of GOMEMLIMIT or the container limit, or else 1 GiB)")
+	flags.Int64Var(&cfg.node.Limits.ObjectBytes, "max-object-bytes", cfg.node.Limits.ObjectBytes,
+		"storage quota of one object, for keys and SQL together; at the quota, writes that need more space fail (default: no quota)")
 	flags.Int64Var(&cfg.node.Limits.BodyBytes, "max-body-bytes", cfg.node.Limits.BodyBytes, "maximum request body size; larger ones get 413")
 	flags.IntVar(&cfg.node.Limits.MessageBytes, "max-message-bytes", cfg.node.Limits.MessageBytes,
 		"maximum incoming WebSocket message size; a larger one closes the socket with code 1009")
@@ -329,6 +331,7 @@ func flagsByField() map[string]string {
 		"Limits.IdempotencyTTL":   "idempotency-ttl",
 		"Limits.Objects":          "max-objects",
 		"Limits.MemoryBytes":      "max-memory-bytes",
+		"Limits.ObjectBytes":      "max-object-bytes",
 		"Limits.BodyBytes":        "max-body-bytes",
 		"Limits.MessageBytes":     "max-message-bytes",
 		"Limits.StopTimeout":      "stop-timeout",

@@ -25,6 +25,7 @@ func (r *clientError) Error() string { return "objects: rejected: " + r.text }
 var (
 	errNotFound = &clientError{http.StatusNotFound, "Not found"}
 	errInvalid  = &clientError{http.StatusBadRequest, "Invalid request"}
+	errFull     = &clientError{http.StatusInsufficientStorage, "Storage quota reached"}
 )
 
 // requestBodyError reports an unusable request body. It is sent in the format of the runtime's own errors.
@@ -91,7 +92,11 @@ func encode(value any) []byte {
 }
 
 // limitAs replaces err with the given rejection if err reports an exceeded storage or socket limit.
+// The storage quota has a rejection of its own.
 func limitAs(err error, rejection *clientError) error {
+	if errors.Is(err, actor.ErrObjectFull) {
+		return errFull
+	}
 	for _, limit := range []error{
 		actor.ErrKey, actor.ErrValueTooLarge, actor.ErrBatchTooLarge, actor.ErrAttachmentTooLarge, actor.ErrFrameTooLarge,
 	} {

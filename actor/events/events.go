@@ -97,6 +97,7 @@ type Hooks struct {
 	StackLogged   func(class string)                   // a long-running handler's stack was logged
 	Strike        func(class string, quarantined bool) // an object received a quarantine strike
 	Resumed       func(class string)                   // a client resumed its session
+	QuotaExceeded func(class string)                   // a write was rejected at an object's storage quota
 	PageRead      func()                               // an SQL page was read from the state store
 	PageSealed    func(patchBytes int)                 // a changed page was added to a batch
 	// TimerRun is called when a timer of a Go class starts to run. skipped counts the ticks dropped before it.
@@ -127,6 +128,7 @@ func (h Hooks) WithDefaults() Hooks {
 		StackLogged:   func(string) {},
 		Strike:        func(string, bool) {},
 		Resumed:       func(string) {},
+		QuotaExceeded: func(string) {},
 		PageRead:      func() {},
 		PageSealed:    func(int) {},
 		TimerRun:      func(time.Duration, int) {},

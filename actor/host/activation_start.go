@@ -89,6 +89,9 @@ func (s *activationStartup) prepare() error {
 	if err != nil {
 		return act.fault("could not read an object's state", err.Error(), "")
 	}
+	if act.hasQuota() {
+		return s.measure()
+	}
 	return nil
 }
 

@@ -22,7 +22,7 @@ func incrementPage(ctx context.Context, s actor.State) error {
 	page := bytes.Repeat([]byte{1}, 256)
 	copy(page, old)
 	page[0]++
-	return errors.Join(err, host.StateOf(s).Pages().Write(ctx, []host.SQLPage{{Number: 1, Data: page}}))
+	return errors.Join(err, host.StateOf(s).Pages().Write(ctx, []host.SQLPage{{Number: 1, Data: page}}, false))
 }
 
 func (b *testNode) setClasses(classes map[string]actor.Class) {

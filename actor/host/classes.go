@@ -195,6 +195,7 @@ func (c *registeredClass) setDefaults(cfg *Config) {
 	c.HandlerTimeout = cmp.Or(c.HandlerTimeout, actor.DefaultHandlerTimeout)
 	c.AlarmTimeout = cmp.Or(c.AlarmTimeout, actor.DefaultAlarmTimeout)
 	c.IdleTimeout = cmp.Or(c.IdleTimeout, cfg.IdleTimeout)
+	c.StorageBytes = cmp.Or(c.StorageBytes, cfg.StorageBytes)
 	c.Mailbox = cmp.Or(c.Mailbox, actor.DefaultMailbox)
 	c.Sockets = cmp.Or(c.Sockets, actor.MaxSockets)
 	c.MemoryBytes = cmp.Or(c.MemoryBytes, actor.DefaultObjectBytes)

@@ -41,6 +41,7 @@ type Config struct {
 	IdleTimeout    time.Duration     // default for Class.IdleTimeout; 0 means DefaultIdleTimeout
 	MaxActivations int               // how many objects of default size fit in memory; 0 means DefaultMaxActivations
 	KeyTTL         time.Duration     // lifetime of idempotency records; 0 means idempotency.DefaultTTL
+	StorageBytes   int64             // default for Class.StorageBytes; 0 means no quota
 	Budget         *membudget.Budget // nil means a private budget of the default size
 	Events         events.Hooks
 	// OnUnhealthy, if not nil, is called once when the node should be drained and restarted. It

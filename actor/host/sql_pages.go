@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -58,13 +59,15 @@ func (p SQLPageStore) Read(ctx context.Context, number uint32) ([]byte, error) {
 }
 
 // Write stores all the pages or, on error, none. It retains their data, which the caller must not
-// modify afterwards. It may return ErrBatchTooLarge.
-func (p SQLPageStore) Write(ctx context.Context, pages []SQLPage) error {
+// modify afterwards. It may return ErrBatchTooLarge, and ErrObjectFull unless deletes reports that
+// the pages result from deleting rows or tables.
+func (p SQLPageStore) Write(ctx context.Context, pages []SQLPage, deletes bool) error {
 	act := p.act
 	if !act.host.committer.hasPages() {
 		return act.storageFailed(actor.ErrSQLFeatureLevel)
 	}
 	before := make([][]byte, len(pages)) // read without the lock
+	var change writebuffer.Usage
 	for i, page := range pages {
 		var err error
 		if before[i], err = p.Read(ctx, page.Number); err != nil {
@@ -72,6 +75,9 @@ func (p SQLPageStore) Write(ctx context.Context, pages []SQLPage) error {
 		}
 		if len(page.Data) > record.MaxPageBytes {
 			return actor.ErrValueTooLarge
+		}
+		if page.Number == 1 {
+			change.Pages = usedDatabaseBytes(page.Data) - usedDatabaseBytes(before[i])
 		}
 	}
 	act.mu.Lock()
@@ -85,6 +91,9 @@ func (p SQLPageStore) Write(ctx context.Context, pages []SQLPage) error {
 	}
 	if !act.hasRoomLocked(growth) {
 		return actor.ErrBatchTooLarge
+	}
+	if err := act.chargeLocked(change, deletes); err != nil {
+		return err
 	}
 	for i, page := range pages {
 		act.writes.SetPage(act.writes.StoredPage(page.Number), page.Data, before[i])

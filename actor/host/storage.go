@@ -53,21 +53,32 @@ func (s *Storage) PutMany(ctx context.Context, values map[string][]byte) error {
 	if len(values) > actor.MaxKeysPerCall {
 		return actor.ErrTooManyKeys
 	}
+	stored := make(map[string][]byte, len(values))
+	var change writebuffer.Usage
 	for key, value := range values {
 		if err := checkWrite(key, value); err != nil {
 			return err
 		}
+		stored[key] = tagged(actor.EncodingRaw, value)
+		bytes, err := s.keyGrowth(ctx, key, stored[key])
+		if err != nil {
+			return err
+		}
+		change.Keys += bytes
 	}
 	return s.write(ctx, func(w *writebuffer.Buffer) error {
 		growth := 0
-		for key, value := range values {
-			growth += w.Growth(key, value) + 1 // one byte for the encoding tag
+		for key, value := range stored {
+			growth += w.Growth(key, value)
 		}
 		if !s.act.hasRoomLocked(growth) {
 			return actor.ErrBatchTooLarge
 		}
-		for _, key := range slices.Sorted(maps.Keys(values)) {
-			w.Set(key, tagged(actor.EncodingRaw, values[key]))
+		if err := s.act.chargeLocked(change, false); err != nil {
+			return err
+		}
+		for _, key := range slices.Sorted(maps.Keys(stored)) {
+			w.Set(key, stored[key])
 		}
 		return nil
 	})
@@ -86,13 +97,15 @@ func (s *Storage) DeleteMany(ctx context.Context, keys []string) (int, error) {
 	}
 	distinct := slices.Compact(slices.Sorted(slices.Values(keys)))
 	var there []string
+	var change writebuffer.Usage
 	for _, key := range distinct {
-		_, ok, err := s.getTagged(ctx, key)
+		value, ok, err := s.getTagged(ctx, key)
 		if err != nil {
 			return 0, err
 		}
 		if ok {
 			there = append(there, key)
+			change.Keys -= keyBytes(key, value)
 		}
 	}
 	err := s.write(ctx, func(w *writebuffer.Buffer) error {
@@ -104,7 +117,7 @@ func (s *Storage) DeleteMany(ctx context.Context, keys []string) (int, error) {
 			return actor.ErrBatchTooLarge
 		}
 		w.Remove(there)
-		return nil
+		return s.act.chargeLocked(change, true)
 	})
 	if err != nil {
 		return 0, err
@@ -206,9 +219,16 @@ func (s *Storage) PutEncoded(ctx context.Context, tag actor.Encoding, key string
 		return err
 	}
 	stored := tagged(tag, value)
+	bytes, err := s.keyGrowth(ctx, key, stored)
+	if err != nil {
+		return err
+	}
 	return s.write(ctx, func(w *writebuffer.Buffer) error {
 		if !s.act.hasRoomLocked(w.Growth(key, stored)) {
 			return actor.ErrBatchTooLarge
+		}
+		if err := s.act.chargeLocked(writebuffer.Usage{Keys: bytes}, false); err != nil {
+			return err
 		}
 		w.Set(key, stored)
 		return nil

@@ -48,6 +48,7 @@ func (c *queryExecution) run(conn *connection, watch watchdog) error {
 // starting at the statement that failed.
 func (c *queryExecution) runStatements() (failed string, err error) {
 	if s := c.conn.statements.find(c.query); s != nil {
+		c.conn.file.deletes = isDeletion(c.query)
 		return c.query, c.runLast(s)
 	}
 	if len(c.query) > MaxStatementBytes {
@@ -58,6 +59,7 @@ func (c *queryExecution) runStatements() (failed string, err error) {
 		if s == nil {
 			return rest, cmp.Or(err, ErrNoStatement)
 		}
+		c.conn.file.deletes = isDeletion(rest)
 		last := isBlank(tail)
 		switch {
 		case last && len(rest) == len(c.query):

@@ -162,7 +162,7 @@ func (p *readOnlyPages) Read(_ context.Context, number uint32) ([]byte, error) {
 }
 
 // Write implements pageStore.
-func (p *readOnlyPages) Write(context.Context, []host.SQLPage) error {
+func (p *readOnlyPages) Write(context.Context, []host.SQLPage, bool) error {
 	return errors.New("sqlite: a snapshot is read-only")
 }
 

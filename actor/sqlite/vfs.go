@@ -27,12 +27,13 @@ type pageFile struct {
 	abortErr   error             // if set, commit fails
 	storageErr error             // first storage error since begin
 	committed  bool              // the current statement has committed
+	deletes    bool              // the current statement is a DELETE or DROP, which the storage quota allows
 }
 
 // pageStore is the storage behind a pageFile: a live object or a snapshot.
 type pageStore interface {
 	Read(ctx context.Context, number uint32) ([]byte, error)
-	Write(ctx context.Context, pages []host.SQLPage) error
+	Write(ctx context.Context, pages []host.SQLPage, deletes bool) error
 }
 
 // Offset of the page count in the database header, and the header's size.
@@ -117,12 +118,12 @@ func (f *pageFile) commit() error {
 	}
 	first := f.written[1]
 	f.written = nil
-	err := f.pages.Write(f.ctx, pages)
+	err := f.pages.Write(f.ctx, pages, f.deletes)
 	switch {
 	case err == nil:
 		f.committed, f.first = true, first
 		return nil
-	case errors.Is(err, actor.ErrBatchTooLarge):
+	case errors.Is(err, actor.ErrBatchTooLarge), errors.Is(err, actor.ErrObjectFull):
 		return f.fail(err, sqlite3.FULL)
 	default: // report ABORT, because IOERR would make SQLite retry with a journal
 		return f.fail(err, sqlite3.ABORT)

@@ -89,6 +89,17 @@ func (s *Store) List(id actor.ID, r Range, visit func(key string, value []byte) 
 	})
 }
 
+// KeyBytes returns the total length of an object's keys and tagged values. It reads all of them.
+func (s *Store) KeyBytes(id actor.ID) (bytes int64, err error) {
+	prefix := appendObjectKey(nil, s.shardOf(id), kindKey, id)
+	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
+	err = s.scan(span, false, func(key, value []byte) (bool, error) {
+		bytes += int64(len(key) - len(prefix) + len(value))
+		return true, nil
+	})
+	return bytes, err
+}
+
 // scan visits the keys in span. The slices are valid only until visit returns.
 func (s *Store) scan(span pebble.IterOptions, reverse bool, visit func(key, value []byte) (bool, error)) error {
 	if err := s.acquire(); err != nil {

@@ -41,7 +41,7 @@ type TrialLoadReport struct {
 // newBundleClass returns the class whose objects each store one bundle and its trial reports. An
 // object's name is the version ID.
 func newBundleClass() actor.Class {
-	return actor.ClassOf(
+	class := actor.ClassOf(
 		func(_ context.Context, state actor.State) (*bundleStorageObject, error) {
 			return &bundleStorageObject{state.Storage(), state.Name()}, nil
 		},
@@ -49,6 +49,8 @@ func newBundleClass() actor.Class {
 		actor.Method("pin", (*bundleStorageObject).Pin), actor.Method("delete", (*bundleStorageObject).Delete),
 		actor.Method("report", (*bundleStorageObject).Report), actor.Method("reports", (*bundleStorageObject).Reports),
 	)
+	class.StorageBytes = -1 // bundles have their own size limit
+	return class
 }
 
 type bundleStorageObject struct {

@@ -107,6 +107,9 @@ func (m *Registry) addFrames(e *events.Hooks) {
 }
 
 func (m *Registry) addHandlers(e *events.Hooks) {
+	full := m.counters("storage_quota_rejections_total", "Writes rejected because the object had reached its storage quota.",
+		"class", m.classes)
+	e.QuotaExceeded = func(class string) { full.of(class).Inc() }
 	timeouts := m.counters("handler_timeouts_total", "Handlers that held the input gate for longer than their class allows.",
 		"class", m.classes)
 	marked := m.counters("slow_handlers_total",

@@ -80,6 +80,7 @@ type Limits struct {
 	MemoryBytes    int64
 	ProcessBytes   uint64
 	Objects        int
+	ObjectBytes    int64
 	BodyBytes      int64
 	MessageBytes   int
 	IdleTimeout    time.Duration

@@ -216,6 +216,7 @@ func (n *nodeBuilder) openHost() (err error) {
 		IdleTimeout:    cfg.Limits.IdleTimeout,
 		KeyTTL:         cfg.Limits.IdempotencyTTL,
 		MaxActivations: cfg.Limits.Objects,
+		StorageBytes:   cfg.Limits.ObjectBytes,
 		Budget:         n.budget,
 		Events:         n.metrics.ActorEvents(),
 		OnUnhealthy:    n.health.SelfDrain,

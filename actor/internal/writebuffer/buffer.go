@@ -22,7 +22,16 @@ type Buffer struct {
 	reply    *actor.AutoReply
 	Requests IdempotentRequests
 	Frames   RetainedFrames
+	Usage    *Usage // including uncommitted writes; nil unless the object has a storage quota
 }
+
+// Usage is the size in bytes of an object's data, or a change of that size.
+type Usage struct {
+	Keys, Pages int64
+}
+
+// Total returns the size that counts against the storage quota.
+func (u Usage) Total() int64 { return u.Keys + u.Pages }
 
 // metadataChanges holds the parts of the open batch other than keys, pages and frames.
 type metadataChanges struct {
@@ -120,6 +129,9 @@ func (w *Buffer) Remove(keys []string) {
 // RemoveAll deletes all keys, all pages and the alarm.
 func (w *Buffer) RemoveAll() {
 	w.deleteAll()
+	if w.Usage != nil {
+		*w.Usage = Usage{}
+	}
 	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmDelete})
 	w.changes.alarm = record.AlarmChange{} // the batch's Wipe flag already deletes the alarm
 }
@@ -130,13 +142,18 @@ type Savepoint struct {
 	alarm   Alarm
 	change  record.AlarmChange
 	touched bool
+	usage   Usage
 }
 
 // BeginTransaction starts a transaction that covers keys, pages and the alarm.
 func (w *Buffer) BeginTransaction() Savepoint {
-	return Savepoint{
+	s := Savepoint{
 		keys: w.begin(), alarm: w.Alarm, change: w.changes.alarm, touched: w.Alarm.run != nil && w.Alarm.run.Touched,
 	}
+	if w.Usage != nil {
+		s.usage = *w.Usage
+	}
+	return s
 }
 
 // EndTransaction commits the transaction if keep is set, and rolls it back otherwise.
@@ -144,6 +161,9 @@ func (w *Buffer) EndTransaction(s Savepoint, keep bool) {
 	w.end(s.keys, keep)
 	if keep {
 		return
+	}
+	if w.Usage != nil {
+		*w.Usage = s.usage
 	}
 	w.Alarm = s.alarm
 	w.changes.alarm = s.change
