@@ -28,6 +28,9 @@ func TestWorkerd(t *testing.T) {
 	}
 	run := func(programs []program) (all [][]failure) {
 		for batch := range slices.Chunk(programs, batchSize) {
+			for i := range batch {
+				batch[i] = withoutKnownDifferences(batch[i]) // here, so that shrinking cannot arrive at one
+			}
 			ours, theirs := runBatch(t, faultNone, batch), runOnWorkerd(t, batch)
 			for i, p := range batch {
 				var found []failure
@@ -49,7 +52,7 @@ func deterministicParts(p program) (parts []program) {
 	with := func(handlers ...handler) program { return program{Target: p.Target, RPC: p.RPC, Handlers: handlers} }
 	var rest []handler
 	for _, h := range p.Handlers {
-		h.Steps = withoutKnownDifferences(h)
+		h.Steps = comparableSteps(h)
 		if h.resets() {
 			parts = append(parts, with(h))
 		} else {
@@ -62,22 +65,36 @@ func deterministicParts(p program) (parts []program) {
 	return parts
 }
 
-// withoutKnownDifferences returns a handler's steps, adjusted to avoid the intended differences
+func withoutKnownDifferences(p program) program {
+	p.Handlers = slices.Clone(p.Handlers)
+	for i, h := range p.Handlers {
+		p.Handlers[i].Steps = comparableSteps(h)
+	}
+	return p
+}
+
+// comparableSteps returns a handler's steps, adjusted to avoid the intended differences
 // between the runtimes:
 //   - workerd has higher size limits.
 //   - workerd commits at transaction() and blockConcurrencyWhile(), whereas Holdfast commits at the
 //     end of the turn. A reset in the same turn therefore discards more writes on Holdfast.
 //   - workerd stores a transaction even if the writes before it have failed to commit.
-func withoutKnownDifferences(h handler) []step {
+//   - workerd completes a streamed response even if the writes before its end fail to commit.
+//
+// Applying it to its own result changes nothing.
+func comparableSteps(h handler) []step {
 	steps := []step{}
-	for _, s := range h.Steps {
+	for i, s := range h.Steps {
+		if s == stepStream && slices.Contains(h.Steps, stepForeignKey) {
+			continue
+		}
 		if s == stepAwaitTx && slices.Contains(steps, stepForeignKey) {
 			s = stepTx
 		}
 		if !s.is(stepLargeValue, stepLargeBatch) {
 			steps = append(steps, s)
 		}
-		if h.resets() && s.is(stepAwaitTx, stepSection) {
+		if h.resets() && s.is(stepAwaitTx, stepSection) && (i+1 == len(h.Steps) || h.Steps[i+1] != stepSync) {
 			steps = append(steps, stepSync)
 		}
 	}
