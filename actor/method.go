@@ -55,7 +55,7 @@ func Method[T, In, Out any](name string, method func(object T, ctx context.Conte
 
 // ClassOf returns a class with the constructor start and the given typed methods. If T implements
 // http.Handler, it receives all other requests. Otherwise an unknown path gets a 404 that lists the
-// methods.
+// methods, except for internal ones.
 func ClassOf[T any](start func(ctx context.Context, state State) (T, error), methods ...MethodOf[T]) Class {
 	table, internal := make(map[string]MethodOf[T], len(methods)), make(map[string]bool)
 	var names []string
@@ -68,7 +68,9 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 			errs = append(errs, fmt.Errorf("method %q is declared twice", m.name))
 		}
 		table[m.name], internal[m.name] = m, m.internal
-		names = append(names, m.name)
+		if !m.internal {
+			names = append(names, m.name)
+		}
 	}
 	slices.Sort(names)
 	construct := func(ctx context.Context, state State) (http.Handler, error) {
@@ -88,7 +90,7 @@ type methodHandler[T any] struct {
 	object   T
 	state    State
 	methods  map[string]MethodOf[T]
-	names    []string     // sorted keys of methods
+	names    []string     // sorted names of the methods that are not internal
 	fallback http.Handler // nil unless the object is an http.Handler
 }
 
@@ -109,7 +111,7 @@ func (h *methodHandler[T]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.respond(w, name, reply, err)
 	case h.fallback != nil:
 		h.fallback.ServeHTTP(w, r)
-	case known:
+	case known && !method.internal:
 		w.Header().Set("Allow", http.MethodPost)
 		h.respond(w, name, nil, &Error{Status: http.StatusMethodNotAllowed, Code: "method_not_allowed", Message: "Use POST to call a method."})
 	default:

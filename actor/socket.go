@@ -16,6 +16,9 @@ type Socket interface {
 	Tags() []string
 	// Protocol returns the accepted subprotocol, or "".
 	Protocol() string
+	// Identity returns the client that opened the socket. Its claims are updated when the client
+	// resumes its session.
+	Identity() Identity
 
 	// Send queues a message, which is sent in order when earlier writes have committed. A nil error
 	// does not mean that the client is still connected.

@@ -18,10 +18,11 @@ type Gateway struct {
 	node *Node
 	id   uint64
 
-	mu      sync.Mutex // guards the following fields
-	number  uint64
-	sockets map[actor.SocketID]*Socket
-	frames  []record.Frame // every frame delivered so far
+	mu       sync.Mutex // guards the following fields
+	number   uint64
+	sockets  map[actor.SocketID]*Socket
+	identity actor.Identity
+	frames   []record.Frame // every frame delivered so far
 }
 
 // NewGateway registers the node's client gateway. It is valid until the node restarts.
@@ -65,14 +66,22 @@ type Socket struct {
 	closed   *actor.CloseInfo // set when the object closes the socket
 }
 
+// SetIdentity sets the client of later handshakes.
+func (g *Gateway) SetIdentity(id actor.Identity) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.identity = id
+}
+
 // StartDial sends a WebSocket upgrade request without waiting for the response.
 func (g *Gateway) StartDial(target record.Target, path string, header http.Header) (*Socket, *Call) {
 	g.mu.Lock()
 	g.number++
 	s := &Socket{gateway: g, object: target.ID, id: record.NewSocketID(g.id, g.number)}
 	g.sockets[s.id] = s
+	ctx := actor.WithIdentity(context.Background(), g.identity)
 	g.mu.Unlock()
-	r := httptest.NewRequestWithContext(context.Background(), http.MethodGet, path, http.NoBody)
+	r := httptest.NewRequestWithContext(ctx, http.MethodGet, path, http.NoBody)
 	r.Header.Set("Connection", "Upgrade")
 	r.Header.Set("Upgrade", "websocket")
 	maps.Copy(r.Header, header)

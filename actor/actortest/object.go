@@ -24,7 +24,8 @@ type Object struct {
 	gateway *Gateway    // created by the first Dial after each restart
 	lost    atomic.Bool // a batch was lost; the next request needs a new ownership epoch
 
-	callers atomic.Uint64 // last stub ID used by CallAsObject
+	callers  atomic.Uint64 // last stub ID used by CallAsObject
+	identity actor.Identity
 }
 
 const objectClass = "Object"
@@ -40,6 +41,9 @@ func NewObject(tb testing.TB, class actor.Class, others map[string]actor.Class) 
 	return &Object{node: n, target: n.Target(objectClass, "a")}
 }
 
+// SetIdentity sets the client of later calls and sockets. The initial client is anonymous.
+func (o *Object) SetIdentity(id actor.Identity) { o.identity = id }
+
 // Call sends a request and returns the status and body of the response. If there is no response,
 // the error tells whether the request was rejected or its outcome is unknown.
 func (o *Object) Call(method, path, body string) (status int, response string, err error) {
@@ -50,7 +54,7 @@ func (o *Object) call(r *http.Request) (status int, response string, err error) 
 	if o.lost.Swap(false) {
 		o.node.advanceEpoch()
 	}
-	resp, response, err := o.node.StartRequest(o.target, r).Wait()
+	resp, response, err := o.node.StartRequest(o.target, r.WithContext(actor.WithIdentity(r.Context(), o.identity))).Wait()
 	if err != nil {
 		return 0, "", err
 	}
@@ -72,6 +76,7 @@ func (o *Object) Dial(path string) *Socket {
 	if o.gateway == nil || o.gateway.id != record.ClientGateway(o.node.cfg.Start) {
 		o.gateway = o.node.NewGateway()
 	}
+	o.gateway.SetIdentity(o.identity)
 	return o.gateway.Dial(o.target, path)
 }
 

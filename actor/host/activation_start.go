@@ -239,7 +239,7 @@ func (s *activationStartup) restoreSockets(records []store.Socket) {
 			continue
 		}
 		socket := &Socket{
-			act: act, id: r.Socket, tags: r.Tags, protocol: r.Protocol,
+			act: act, id: r.Socket, tags: r.Tags, protocol: r.Protocol, identity: r.Identity,
 			conn: r.Conn, session: r.Session, attachment: r.Attachment, number: r.Number, recorded: r.Number,
 		}
 		info, gone := undelivered[r.Conn]

@@ -36,11 +36,12 @@ type Committer interface {
 
 // The feature levels that introduced each format. See Config.FeatureLevel.
 const (
-	levelSections = 2 // batch format version 2
-	levelVersions = 3 // class versions
-	levelPages    = 4 // SQL pages
-	levelAdmin    = 6 // page checksums and administrative operations
-	levelStaged   = 7 // staged writes
+	levelSections   = 2 // batch format version 2
+	levelVersions   = 3 // class versions
+	levelPages      = 4 // SQL pages
+	levelAdmin      = 6 // page checksums and administrative operations
+	levelStaged     = 7 // staged writes
+	levelIdentities = 8 // the identities of requests and sockets
 )
 
 var errAdminLevel = errors.New("actor: this operation needs feature level 6; upgrade all nodes and remove --feature-level")
@@ -85,6 +86,8 @@ func (c *batchCommitter) hasClassVersions() bool { return c.featureLevel() >= le
 func (c *batchCommitter) hasPages() bool { return c.featureLevel() >= levelPages }
 
 func (c *batchCommitter) hasAdmin() bool { return c.featureLevel() >= levelAdmin }
+
+func (c *batchCommitter) hasIdentities() bool { return c.featureLevel() >= levelIdentities }
 
 // levelSuperseded is the feature level at which superseded connections are stored.
 const levelSuperseded = 6

@@ -40,6 +40,7 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 		return h.reject(err)
 	}
 	c := &incomingRequest{request: r, target: target, socket: socket, pipe: newClientPipe(h.budget, w, r)}
+	c.identity, c.fromObject = actor.IdentityOf(r.Context()), fromStub && !position.External()
 	err = c.receive(h, w, ownership)
 	if c.pump != nil {
 		defer c.pump.stop()
@@ -78,6 +79,9 @@ type incomingRequest struct {
 	body    *bufferedBody  // nil if the body is empty or streamed
 	pump    *bodyPump      // the caller stops it
 	pipe    *responsePipe
+
+	identity   actor.Identity
+	fromObject bool // another object is the caller
 }
 
 func (c *incomingRequest) receive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
@@ -105,6 +109,9 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 			c.body.release()
 		}
 	}()
+	if err := h.checkIdentity(c.identity); err != nil {
+		return err
+	}
 	whole := c.body.bytes()
 	key, err := idempotency.KeyOf(c.request, c.socket, whole)
 	if err == nil && key != nil && c.pump != nil {
@@ -114,20 +121,21 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 		return err
 	}
 	if key != nil {
-		key.Client = h.keys.clientOf(c.request)
+		key.Scope(c.identity)
+		key.Client = h.keys.clientOf(c.request, c.identity)
 	}
-	session, r, err := sessionOf(c.request, c.socket)
+	session, r, err := sessionOf(c.request, c.socket, c.identity)
 	if err != nil {
 		return err
 	}
-	a, socket, pump := c.pipe, c.socket, c.pump
+	a, socket, pump, fromObject := c.pipe, c.socket, c.pump, c.fromObject
 	ev := newEvent(events.Request, a.fail)
 	ev.size, ev.requestBody, ev.name, ev.epoch = int64(len(whole)), c.body, c.target.Name, c.epoch
-	ev.key, ev.caller.skip = key, a.abandoned
+	ev.key, ev.identity, ev.caller.skip = key, c.identity, a.abandoned
 	ev.body = func(ctx context.Context, ev *event) {
 		w := &responseWriter{
 			act: ev.act, ev: ev, ctx: ctx, pipe: a, upgrade: socket, session: session, head: r.Method == http.MethodHead,
-			header: make(http.Header),
+			fromObject: fromObject, header: make(http.Header),
 		}
 		w.serve(r, pump)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
 // An event is a unit of work in a mailbox: a handler or a continuation. It holds the input gate
@@ -107,8 +108,13 @@ func (c *eventContext) Err() error {
 
 // Value implements context.Context.
 func (c *eventContext) Value(key any) any {
-	if _, ok := key.(eventKey); ok {
+	switch key.(type) {
+	case eventKey:
 		return c.ev
+	case requestmeta.IdentityKey:
+		if c.ev != nil {
+			return c.ev.identity
+		}
 	}
 	return nil
 }

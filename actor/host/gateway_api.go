@@ -187,7 +187,7 @@ func (s *GatewayAPI) closeAfterLoss(object actor.ID, socket actor.SocketID, caus
 // disconnectLocked closes both ends of the given sockets, so that their clients do not miss
 // messages unnoticed. The current batch detaches the sockets from their connections and sessions,
 // so neither a resume nor a failover can revive them. The caller's event holds the input gate.
-func (act *activation) disconnectLocked(reason string, sockets ...*Socket) {
+func (act *activation) disconnectLocked(info actor.CloseInfo, sockets ...*Socket) {
 	var conns []actor.SocketID
 	for _, socket := range sockets {
 		conns = append(conns, socket.conn)
@@ -197,8 +197,8 @@ func (act *activation) disconnectLocked(reason string, sockets ...*Socket) {
 	h, object := act.host, act.target.ID
 	h.work.spawn(func() { // safe, because Host.Close is still waiting for the running event
 		for _, id := range conns {
-			h.gateways.Deliver(id.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: id, Code: closeTryLater, Reason: reason})
-			h.SocketClosed(object, record.Detached(id), actor.CloseInfo{Code: closeTryLater, Reason: reason}, nil)
+			h.gateways.Deliver(id.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: id, Code: info.Code, Reason: info.Reason})
+			h.SocketClosed(object, record.Detached(id), info, nil)
 		}
 	})
 }
@@ -214,7 +214,7 @@ func (act *activation) endResumedSession(conn actor.SocketID) {
 		return
 	}
 	if socket := old.resumedAs; !socket.closed && socket.session != (record.Session{}) {
-		act.disconnectLocked("messages of the previous connection were rejected", socket)
+		act.disconnectLocked(actor.CloseInfo{Code: closeTryLater, Reason: "messages of the previous connection were rejected"}, socket)
 	}
 }
 
@@ -309,10 +309,11 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 		return // a duplicate
 	}
 	socket.number = ev.source.number
-	ev.source.socket = socket
-	messenger, ok := unwrapObject(act.object).(actor.SocketMessageHandler)
+	ev.source.socket, ev.identity = socket, socket.visible().identity
+	object := unwrapObject(act.object)
 	act.mu.Unlock()
-	if !ok {
+	messenger, ok := object.(actor.SocketMessageHandler)
+	if !ok || !socket.visible().authorizeMessage(ctx, object) {
 		return
 	}
 	if err := messenger.SocketMessage(ctx, socket.visible(), message); err != nil && !errors.Is(err, actor.ErrEnded) {
@@ -336,7 +337,7 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 		act.mu.Unlock()
 		return
 	}
-	ev.source.socket = socket
+	ev.source.socket, ev.identity = socket, socket.identity
 	socket.hideLocked() // the close is stored only at the handler's first effect, so it can be redelivered until then
 	object := unwrapObject(act.object)
 	act.mu.Unlock()

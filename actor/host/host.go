@@ -95,7 +95,7 @@ func (c *Config) setDefaults() {
 		c.KeyTTL = idempotency.DefaultTTL
 	}
 	if c.FeatureLevel == nil {
-		c.FeatureLevel = func() int { return levelAdmin }
+		c.FeatureLevel = func() int { return levelIdentities }
 	}
 	if c.Budget == nil {
 		c.Budget = membudget.New(membudget.DefaultLimit)

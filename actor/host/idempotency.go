@@ -199,7 +199,7 @@ func (l idempotencyLookup) reserve() error {
 	own.Keys += ownRunning
 	over := host.keys.limits.Excess(all, own)
 	if key.Client == (record.ClientID{}) && !host.keys.limits.Full(all) {
-		over = 0 // object calls have no per-client limit
+		over = 0 // anonymous object calls have no per-client limit
 	}
 	if over == 0 {
 		return nil
@@ -243,7 +243,10 @@ type idempotencySweeper struct {
 func (k *idempotencySweeper) start() { k.timer.Start(k.sweep) }
 
 // clientOf returns the client whose quota is charged for the request's idempotency key.
-func (k *idempotencySweeper) clientOf(r *http.Request) record.ClientID {
+func (k *idempotencySweeper) clientOf(r *http.Request, id actor.Identity) record.ClientID {
+	if !id.Anonymous() {
+		return idempotency.IdentityClientID(k.secret, id)
+	}
 	return idempotency.ClientID(k.secret, requestmeta.ClientIP(r.Context()))
 }
 

@@ -17,10 +17,12 @@ import (
 // idempotency key. It also records the effects so far, which decide whether a failure counts as a rejection.
 //
 // The first event of an invocation runs the handler; its continuations have the kind events.Task.
-// Fields other than trigger and key are guarded by activation.mu.
+// Fields other than trigger, key and identity are guarded by activation.mu.
 type invocation struct {
 	trigger events.Kind      // the kind of the first event
 	key     *idempotency.Key // nil unless it is a request with an idempotency key
+
+	identity actor.Identity // of the request's caller, or of the socket; set before the handler starts
 
 	caller waitingCaller
 	source socketEventSource
@@ -187,6 +189,9 @@ type InvocationScope struct {
 func (s *State) Scope(ctx context.Context) InvocationScope {
 	return InvocationScope{act: s.act, inv: eventOf(ctx).running(), section: sectionOf(ctx)}
 }
+
+// Identity returns the client of the scope's invocation.
+func (s InvocationScope) Identity() actor.Identity { return s.inv.identity }
 
 // Enter switches the current event to the scope's invocation. Later writes, calls, pending work and
 // failures are attributed to that invocation. Enter does nothing unless ctx's event holds the gate.

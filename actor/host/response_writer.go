@@ -18,13 +18,14 @@ import (
 // the output gate on Flush, when the buffer is full, or when the handler returns.
 type responseWriter struct {
 	// Immutable.
-	act     *activation
-	ev      *event
-	ctx     context.Context
-	pipe    *responsePipe
-	upgrade actor.SocketID // non-zero for a WebSocket upgrade
-	session record.Session // zero if the client has no session
-	head    bool           // the request's method is HEAD
+	act        *activation
+	ev         *event
+	ctx        context.Context
+	pipe       *responsePipe
+	upgrade    actor.SocketID // non-zero for a WebSocket upgrade
+	session    record.Session // zero if the client has no session
+	head       bool           // the request's method is HEAD
+	fromObject bool           // another object is the caller
 
 	// Touched only by the event.
 	header   http.Header
@@ -249,7 +250,7 @@ func bodyAllowed(status int) bool {
 
 func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
 	whole, ok := w.ev.requestBody.begin()
-	if !ok || !w.claimKey() {
+	if !ok || !w.authorize(r) || !w.claimKey() {
 		return
 	}
 	r = r.WithContext(w.ctx)

@@ -51,7 +51,7 @@ func OffersSequencedProtocol(r *http.Request) bool {
 
 // sessionOf returns the session of an upgrade request. It also returns the request with the session
 // key and reserved subprotocols removed.
-func sessionOf(r *http.Request, socket actor.SocketID) (record.Session, *http.Request, error) {
+func sessionOf(r *http.Request, socket actor.SocketID, id actor.Identity) (record.Session, *http.Request, error) {
 	if socket == (actor.SocketID{}) {
 		return record.Session{}, r, nil
 	}
@@ -68,11 +68,18 @@ func sessionOf(r *http.Request, socket actor.SocketID) (record.Session, *http.Re
 	without := new(http.Request)
 	*without = *plain
 	without.URL = &u
-	return hashSession(key, r.URL.EscapedPath()), without, nil
+	return hashSession(key, r.URL.EscapedPath(), id), without, nil
 }
 
-// hashSession derives the stored session ID. A client can resume only with the same key and path.
-func hashSession(key, path string) record.Session { return sha256.Sum256([]byte(key + " " + path)) }
+// hashSession derives the stored session ID. A client can resume only with the same key, path and
+// identity. Neither a key nor an escaped path contains a space.
+func hashSession(key, path string, id actor.Identity) record.Session {
+	text := key + " " + path
+	if !id.Anonymous() {
+		text += " " + id.Key()
+	}
+	return sha256.Sum256([]byte(text))
+}
 
 // sessionKey extracts the key from the query or the subprotocols, and returns the remaining query.
 // The client must offer another subprotocol besides the key. The server never selects the key, and
@@ -223,6 +230,7 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 		return false, true
 	}
 	s.supersedeLocked(w.upgrade)
+	s.setIdentityLocked(w.ev.identity)
 	s.sendOpenLocked(w.ev)
 	for _, f := range missed {
 		replay := record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: f.Message, Data: f.Data}
@@ -271,7 +279,7 @@ func reaches(f *record.Frame, s *Socket) bool {
 
 // resumeBytes returns an upper bound on the batch size of a resume.
 func resumeBytes(missed []*record.Frame) int {
-	const handshake = 2*record.SessionChangeBytes + 2*(maxResumeFrame+outbox.MinRetainedBytes)
+	const handshake = 3*record.SessionChangeBytes + record.MaxIdentityBytes + 2*(maxResumeFrame+outbox.MinRetainedBytes)
 	growth := handshake
 	for _, f := range missed {
 		growth += len(f.Data) + record.FrameBytes(f) + outbox.MinRetainedBytes

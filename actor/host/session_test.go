@@ -19,14 +19,14 @@ func FuzzSessionKey(f *testing.F) {
 	f.Add("a;b&&=", "chat,holdfast.v1 , "+sessionProtocol+key)
 	f.Fuzz(func(t *testing.T, query, protocols string) {
 		r := &http.Request{URL: &url.URL{Path: "/p", RawQuery: query}, Header: http.Header{"Sec-Websocket-Protocol": {protocols}}}
-		session, plain, err := sessionOf(r, actor.SocketID{1})
+		session, plain, err := sessionOf(r, actor.SocketID{1}, actor.Identity{})
 		if err != nil {
 			return
 		}
 		if named, err := HasSession(r); err != nil || named != (session != record.Session{}) {
 			t.Errorf("HasSession = %v, %v, and the session %x", named, err, session)
 		}
-		if again, _, err := sessionOf(plain, actor.SocketID{1}); err != nil || again != (record.Session{}) {
+		if again, _, err := sessionOf(plain, actor.SocketID{1}, actor.Identity{}); err != nil || again != (record.Session{}) {
 			t.Errorf("the class sees a key: %q, %q", plain.URL.RawQuery, offers(plain))
 		}
 		for _, offer := range offers(plain) {

@@ -38,6 +38,7 @@ type Socket struct {
 	// Guarded by act.mu.
 	conn       actor.SocketID // the current connection; equals id until the first resume
 	session    record.Session // zero if the client has no session
+	identity   actor.Identity // only its claims can change
 	attachment []byte
 	number     uint64          // sequence number of the last message of conn whose handler started
 	paused     <-chan struct{} // holds back new messages until closed; see ShardOwnership.Leave
@@ -81,11 +82,14 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	}
 	open := record.SocketChange{Op: record.SocketOpen, Socket: socket.id, Tags: tags, Protocol: opt.Protocol}
 	attach := record.SocketChange{Op: record.SocketAttach, Socket: socket.id, Attachment: socket.attachment}
-	if !act.hasRoomLocked(record.SocketChangeBytes(&open) + record.SocketChangeBytes(&attach) + 2*record.SessionChangeBytes) {
+	identify := record.SocketChange{Op: record.SocketIdentity, Identity: ev.identity}
+	growth := record.SocketChangeBytes(&open) + record.SocketChangeBytes(&attach) + record.SocketChangeBytes(&identify)
+	if !act.hasRoomLocked(growth + 2*record.SessionChangeBytes) {
 		return nil, actor.ErrBatchTooLarge
 	}
 	act.sockets.add(socket)
 	socket.storeLocked(open)
+	socket.setIdentityLocked(ev.identity)
 	session := ""
 	if rw.session != (record.Session{}) && !opt.NoHibernate {
 		socket.beginSessionLocked(rw.session)
@@ -219,6 +223,22 @@ func (s *Socket) Tags() []string { return slices.Clone(s.tags) }
 
 // Protocol implements actor.Socket.
 func (s *Socket) Protocol() string { return s.protocol }
+
+// Identity implements actor.Socket.
+func (s *Socket) Identity() actor.Identity {
+	s.act.mu.Lock()
+	defer s.act.mu.Unlock()
+	return s.identity
+}
+
+// setIdentityLocked stores the socket's identity if it has changed. The caller has checked that the
+// batch has room.
+func (s *Socket) setIdentityLocked(id actor.Identity) {
+	if id != s.identity {
+		s.identity = id
+		s.storeLocked(record.SocketChange{Op: record.SocketIdentity, Socket: s.id, Identity: id})
+	}
+}
 
 // Send implements actor.Socket.
 func (s *Socket) Send(ctx context.Context, message actor.Message) error {

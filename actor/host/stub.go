@@ -99,7 +99,7 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 	inner.Host = cmp.Or(inner.Host, r.URL.Host)
 	c := &Call{
 		act: s.act, target: s.target, sequence: s.sequence, socket: socket, request: inner, whole: whole, pump: pump,
-		pipe: newResponsePipe(),
+		identity: actor.IdentityOf(ctx), pipe: newResponsePipe(),
 	}
 	err = s.act.emit(ctx, true, c.send)
 	if err != nil {
@@ -128,6 +128,7 @@ type Call struct {
 	target   record.Target
 	sequence *callorder.Sequence // of its stub
 	socket   actor.SocketID      // non-zero for a WebSocket upgrade
+	identity actor.Identity      // on whose behalf the call is made
 	request  *http.Request
 	whole    []byte    // a buffered body
 	pump     *bodyPump // a streamed body, or nil
@@ -184,7 +185,7 @@ func (c *Call) post(ownership uint64) error {
 	h := c.act.host
 	p := incomingRequest{
 		request: c.request, target: c.target, socket: c.socket, epoch: ownership,
-		body: objectBody(h.budget, c.whole), pump: c.pump, pipe: c.pipe,
+		body: objectBody(h.budget, c.whole), pump: c.pump, pipe: c.pipe, identity: c.identity, fromObject: true,
 	}
 	return p.deliver(h)
 }
@@ -210,7 +211,7 @@ func (c *Call) route(a *responsePipe) {
 	if !h.fault.Has(fault.NoCallOrder) {
 		ctx = callorder.WithPosition(ctx, func() callorder.Position { return c.sequence.Position(c.number) })
 	}
-	r := c.request.WithContext(ctx)
+	r := c.request.WithContext(actor.WithIdentity(ctx, c.identity))
 	r.Body, r.ContentLength = wholeBody(c.whole), int64(len(c.whole))
 	if c.pump != nil {
 		defer c.pump.stop()

@@ -32,6 +32,20 @@ type Key struct {
 	Replaced string
 }
 
+// scopedPrefix starts the text of a key that belongs to an identity. No client can send this
+// character in a key.
+const scopedPrefix = "\x7f"
+
+// Scope makes the key private to an authenticated client, so that no other client can replay its
+// response or block it. It does nothing for an anonymous client.
+func (k *Key) Scope(id actor.Identity) {
+	if id.Anonymous() {
+		return
+	}
+	sum := sha256.Sum256([]byte(k.Text + "\x00" + id.Key()))
+	k.Text, k.Replaced = scopedPrefix+base64.RawURLEncoding.EncodeToString(sum[:]), ""
+}
+
 // HasKey reports whether r has an idempotency key that applies. Keys are ignored on WebSocket
 // upgrades. On safe methods such as GET, only keys made by Derive apply.
 func HasKey(r *http.Request, socket actor.SocketID) bool {

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -31,10 +32,20 @@ const (
 // ClientID returns a keyed hash of address, so that IP addresses are not stored in clear text.
 func ClientID(secret []byte, address netip.Addr) (id record.ClientID) {
 	if address.IsValid() {
-		mac := hmac.New(sha256.New, secret)
-		mac.Write([]byte("client " + address.String()))
-		copy(id[:], mac.Sum(nil))
+		return hashClient(secret, "client "+address.String())
 	}
+	return id
+}
+
+// IdentityClientID is ClientID for an authenticated client, whose quota does not depend on its address.
+func IdentityClientID(secret []byte, identity actor.Identity) record.ClientID {
+	return hashClient(secret, "identity "+identity.Key())
+}
+
+func hashClient(secret []byte, client string) (id record.ClientID) {
+	mac := hmac.New(sha256.New, secret)
+	mac.Write([]byte(client))
+	copy(id[:], mac.Sum(nil))
 	return id
 }
 

@@ -88,11 +88,12 @@ type SocketOp uint8
 
 // The values are part of the disk format.
 const (
-	SocketOpen    SocketOp = 1 // accepted with Tags and Protocol
-	SocketClosed  SocketOp = 2 // closed by either side
-	SocketAttach  SocketOp = 3 // store Attachment; nil deletes it
-	SocketMessage SocketOp = 4 // messages up to Number have been applied
-	SocketSession SocketOp = 5 // bind to Session and to connection Conn, whose last applied message is Number
+	SocketOpen     SocketOp = 1 // accepted with Tags and Protocol
+	SocketClosed   SocketOp = 2 // closed by either side
+	SocketAttach   SocketOp = 3 // store Attachment; nil deletes it
+	SocketMessage  SocketOp = 4 // messages up to Number have been applied
+	SocketSession  SocketOp = 5 // bind to Session and to connection Conn, whose last applied message is Number
+	SocketIdentity SocketOp = 6 // store Identity; needs feature level 8
 )
 
 // SocketChange is one change to one socket.
@@ -105,10 +106,11 @@ type SocketChange struct {
 	Number     uint64
 	Session    Session
 	Conn       actor.SocketID
+	Identity   actor.Identity
 }
 
-// Session identifies a resumable socket. It is the SHA-256 of the client's session key and the
-// request path; the key itself is never stored. The zero value means no session.
+// Session identifies a resumable socket. It is the SHA-256 of the client's session key, its
+// identity and the request path; the key itself is never stored. The zero value means no session.
 type Session [32]byte
 
 // AutoReplyChange sets the object's auto-reply, or removes it if Reply is nil.

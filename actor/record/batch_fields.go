@@ -57,6 +57,7 @@ func SocketChangeBytes(c *SocketChange) int {
 	if c.Op == SocketSession {
 		n += len(c.Session) + len(c.Conn)
 	}
+	n += len(c.Identity.Issuer) + len(c.Identity.Subject) + len(c.Identity.Claims)
 	for _, tag := range c.Tags {
 		n += len(tag) + number
 	}
@@ -127,6 +128,8 @@ func appendSocketChange(dst []byte, c *SocketChange) []byte {
 		dst = append(dst, c.Session[:]...)
 		dst = append(dst, c.Conn[:]...)
 		return binary.AppendUvarint(dst, c.Number)
+	case SocketIdentity:
+		return AppendIdentity(dst, c.Identity)
 	default:
 		panic(fmt.Sprintf("actor: batch with socket op %d", c.Op))
 	}
@@ -222,6 +225,8 @@ func (b *Batch) decodeSockets(r *FieldReader) {
 			copy(c.Session[:], r.Fixed(len(c.Session)))
 			copy(c.Conn[:], r.Fixed(len(c.Conn)))
 			c.Number = r.Uvarint()
+		case SocketIdentity:
+			c.Identity = readIdentity(r)
 		default:
 			r.Fail()
 		}

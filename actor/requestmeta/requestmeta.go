@@ -23,6 +23,9 @@ func ClientIP(ctx context.Context) netip.Addr {
 	return client
 }
 
+// IdentityKey is the context key of actor.IdentityOf. The runtime's own contexts answer to it.
+type IdentityKey struct{}
+
 // reservedPrefix starts the names of headers that only nodes may set.
 const reservedPrefix = "Holdfast-"
 

@@ -54,7 +54,8 @@ const (
 	partNumber     byte = 1
 	partAttachment byte = 2
 	partSession    byte = 3
-	partEnd        byte = 4
+	partIdentity   byte = 4
+	partEnd        byte = 5
 )
 
 const (

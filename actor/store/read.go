@@ -199,6 +199,9 @@ func (r *Socket) readPart(part byte, value []byte) (err error) {
 		return nil
 	case partSession:
 		return decodeSession(r, value)
+	case partIdentity:
+		r.Identity, err = record.DecodeIdentity(value)
+		return err
 	default:
 		return fmt.Errorf("%w: socket part %d", record.ErrCorrupt, part)
 	}

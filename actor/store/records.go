@@ -29,6 +29,7 @@ type Socket struct {
 	Sequence   uint64 // order of acceptance within the object
 	Session    record.Session
 	Conn       actor.SocketID // current connection; equals Socket until the session is resumed
+	Identity   actor.Identity
 }
 
 // DueAlarm is an alarm with the object that it wakes.

@@ -59,6 +59,9 @@ func (e *objectEdit) changeSocket(a *applier, c *record.SocketChange) error {
 		}
 		a.value = appendSession(a.value[:0], c.Session, c.Conn)
 		return a.out.Set(key, a.value, nil)
+	case record.SocketIdentity:
+		a.value = record.AppendIdentity(a.value[:0], c.Identity)
+		return a.out.Set(a.socketKey(e.id, c.Socket, partIdentity), a.value, nil)
 	default:
 		return fmt.Errorf("%w: socket op %d", record.ErrBadBatch, c.Op)
 	}
@@ -97,7 +100,7 @@ func (e *objectEdit) openSocket(a *applier, s *socketEdit, c *record.SocketChang
 	if err := a.out.Set(a.socketKey(e.id, c.Socket, partRecord), a.value, nil); err != nil {
 		return err
 	}
-	for _, part := range []byte{partAttachment, partSession} {
+	for _, part := range []byte{partAttachment, partSession, partIdentity} {
 		if err := a.out.Delete(a.socketKey(e.id, c.Socket, part), nil); err != nil {
 			return err
 		}

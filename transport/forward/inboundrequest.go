@@ -119,6 +119,10 @@ func (in *inboundRequest) dispatch() (err error) {
 	if _, err := cfg.Local.IDsFrom(in.target.Class).Parse(in.target.ID.String()); err != nil {
 		return err
 	}
+	request, err := takeIdentity(in.request)
+	if err != nil {
+		return err
+	}
 	if cfg.Admission != nil && !in.ordered {
 		slot, err := cfg.Admission.Acquire(in.request.Context(), in.client)
 		if err != nil {
@@ -126,7 +130,7 @@ func (in *inboundRequest) dispatch() (err error) {
 		}
 		defer slot.Release()
 	}
-	return cfg.Local.Dispatch(in, in.request, in.target, in.socket)
+	return cfg.Local.Dispatch(in, request, in.target, in.socket)
 }
 
 // Header implements http.ResponseWriter.

@@ -87,9 +87,12 @@ func (l *outboundLink) encodeRequest(w http.ResponseWriter, r *http.Request, tar
 		Class: target.Class, Name: target.Name, Socket: socket,
 		Method: cmp.Or(r.Method, http.MethodGet), Host: r.Host, RemoteAddr: r.RemoteAddr,
 		Path: cmp.Or(r.URL.Path, "/"), RawPath: r.URL.RawPath, RawQuery: r.URL.RawQuery, ForceQuery: r.URL.ForceQuery,
-		Header: r.Header, Trailer: announcedTrailer(r),
+		Trailer: announcedTrailer(r),
 	}
 	request.Position, _ = callorder.PositionOf(r.Context())
+	if request.Header, err = withIdentity(r.Header, actor.IdentityOf(r.Context())); err != nil {
+		return nil, false, err
+	}
 	if r.Body != nil && r.Body != http.NoBody {
 		request.ContentLength = max(r.ContentLength, -1)
 	}
