@@ -135,6 +135,7 @@ func (c *chatRoom) post(r *http.Request) (any, error) {
 // publish stores and broadcasts a message. If the message is too large or lacks a username or text,
 // publish returns the error passed as rejection.
 func (c *chatRoom) publish(ctx context.Context, in jsonObject, rejection *clientError) error {
+	in = withUser(ctx, in, "username")
 	username, named := in.text("username")
 	text, written := in.text("text")
 	if !named || !written || username == "" || text == "" {
@@ -257,7 +258,7 @@ func (c *chatRoom) handle(ctx context.Context, socket actor.Socket, message acto
 			Type     string  `json:"type"`
 			Username rawJSON `json:"username,omitempty"`
 			IsTyping rawJSON `json:"isTyping,omitempty"`
-		}{"typing", in.get("username"), in.get("isTyping")}, socket)
+		}{"typing", withUser(ctx, in, "username").get("username"), in.get("isTyping")}, socket)
 	case "ping":
 		return send(ctx, socket, struct {
 			Type      string `json:"type"`

@@ -111,6 +111,7 @@ func (c *coordinationService) acquire(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	in = withUser(r.Context(), in, "ownerId")
 	key, keyed := in.text("key")
 	owner, owned := in.text("ownerId")
 	ttl, timed := in.number("ttl")
@@ -183,7 +184,7 @@ func (c *coordinationService) release(r *http.Request, escapedKey string) (any, 
 	if !ok || !l.held() {
 		return nil, errNoLock
 	}
-	if owner, ok := in.text("ownerId"); !ok || !l.ownedBy(owner) {
+	if owner, ok := withUser(ctx, in, "ownerId").text("ownerId"); !ok || !l.ownedBy(owner) {
 		return nil, errNotOwner
 	}
 	if err := c.deleteLock(ctx, l.deadline()); err != nil {

@@ -21,6 +21,20 @@
 //
 // Client JSON is returned as it was sent, with the same key order and number formatting.
 //
+// # Authenticated clients
+//
+// If a client has an identity, the classes use its subject and ignore the user that the client names:
+//
+//	ChatRoom             "username"
+//	CoordinationService  "ownerId" of a lock
+//	UserSession          "userId"; a client can read and delete only its own sessions
+//	GameSession          the player's ID; nobody can take over another player's moves
+//	DocumentEditor       "userId" of each operation and collaborator
+//	EventStore           "userId" in the metadata of each event
+//
+// Counter has no users. An anonymous client can still name any user, so do not allow anonymous
+// writes to objects whose users must be genuine.
+//
 // # Rules and limits
 //
 // UserSession:

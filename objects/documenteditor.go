@@ -31,6 +31,7 @@ type documentEditor struct {
 
 type collaborator struct {
 	ID        string  `json:"id"`
+	UserID    string  `json:"userId,omitempty"`
 	Cursor    rawJSON `json:"cursor,omitempty"`
 	Selection rawJSON `json:"selection,omitempty"`
 }
@@ -87,7 +88,7 @@ func (d *documentEditor) join(w http.ResponseWriter, r *http.Request) error {
 	if len(sockets) >= maxCollaborators {
 		return errTooMany
 	}
-	c := collaborator{newUUID(), rawJSON(`{"line":0,"column":0}`), rawJSON("null")}
+	c := collaborator{newUUID(), actor.IdentityOf(ctx).Subject, rawJSON(`{"line":0,"column":0}`), rawJSON("null")}
 	socket, err := accept(d.state, w, r, actor.SocketOptions{Attachment: encode(c)})
 	if err != nil {
 		return err
@@ -167,7 +168,7 @@ func (d *documentEditor) handleOperation(ctx context.Context, socket actor.Socke
 
 // edit applies an operation and broadcasts it to everyone but its author.
 func (d *documentEditor) edit(ctx context.Context, in jsonObject, author actor.Socket) (jsonObject, error) {
-	op, err := parseOperation(in)
+	op, err := parseOperation(withUser(ctx, in, "userId"))
 	if err != nil {
 		return nil, err
 	}

@@ -39,6 +39,7 @@ type event struct {
 type eventMetadata struct {
 	CorrelationID string  `json:"correlationId"`
 	CausationID   *string `json:"causationId"`
+	UserID        string  `json:"userId,omitempty"` // the authenticated client that appended the event
 }
 
 var (
@@ -101,7 +102,8 @@ func (s *eventStore) append(r *http.Request) (any, error) {
 			return nil, errConflict
 		}
 	}
-	e := event{newUUID(), in.get("eventType"), in.get("data"), s.version + 1, now(), eventMetadata{CorrelationID: newUUID()}}
+	metadata := eventMetadata{CorrelationID: newUUID(), UserID: actor.IdentityOf(r.Context()).Subject}
+	e := event{newUUID(), in.get("eventType"), in.get("data"), s.version + 1, now(), metadata}
 	if err := s.commit(r.Context(), e); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -132,14 +133,12 @@ func (g *gameSession) join(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if len(players) >= maxPlayers {
+	user := actor.IdentityOf(ctx).Subject
+	free := g.game.freeMark(players, user)
+	if free == empty {
 		return errGameFull
 	}
-	free := playerX
-	if len(players) > 0 && slices.Contains(players[0].Tags(), string(playerX)) {
-		free = playerO
-	}
-	p := player{ID: newUUID(), Symbol: free, Name: fmt.Sprintf("Player %s", free)}
+	p := player{ID: cmp.Or(user, newUUID()), Symbol: free, Name: fmt.Sprintf("Player %s", free)}
 	socket, err := accept(g.state, w, r, actor.SocketOptions{Tags: []string{string(free)}, Attachment: encode(p)})
 	if err != nil {
 		return err
@@ -164,6 +163,25 @@ func (g *gameSession) join(w http.ResponseWriter, r *http.Request) error {
 	}
 	g.game.Status = playing
 	return g.save(ctx, "game_started")
+}
+
+// freeMark returns the mark for a player who joins, or empty if none is free. user is empty for an
+// anonymous player. Until the game is over, an authenticated player gets back the mark that it has
+// played, and cannot take one that somebody else has played.
+func (g *game) freeMark(players []actor.Socket, user string) (free playerMark) {
+	for _, mark := range []playerMark{playerO, playerX} {
+		if slices.ContainsFunc(players, func(s actor.Socket) bool { return slices.Contains(s.Tags(), string(mark)) }) {
+			continue
+		}
+		first := slices.IndexFunc(g.Moves, func(m gameMove) bool { return m.Symbol == mark })
+		switch {
+		case user == "" || first < 0 || g.Status == finished:
+			free = mark
+		case g.Moves[first].PlayerID == user:
+			return mark
+		}
+	}
+	return free
 }
 
 // save stores and broadcasts the game state.

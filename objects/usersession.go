@@ -67,6 +67,7 @@ func (u *userSession) create(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	in = withUser(r.Context(), in, "userId")
 	s := session{ID: newUUID(), UserID: in.get("userId"), Data: in.get("data"), CreatedAt: now()}
 	s.LastActivity = s.CreatedAt
 	if !truthy(s.Data) {
@@ -116,16 +117,25 @@ func (u *userSession) delete(ctx context.Context, id string) (any, error) {
 	}{true}, u.deadlines.arm(ctx)
 }
 
-// find returns the last activity of a session that has not expired.
-func (u *userSession) find(ctx context.Context, id string) (sessionActivity, error) {
-	a, ok, err := actor.Get[sessionActivity](ctx, u.storage, "active/"+id)
+// find returns the last activity of a session that has not expired. An authenticated client finds
+// only its own sessions.
+func (u *userSession) find(ctx context.Context, sessionID string) (sessionActivity, error) {
+	a, ok, err := actor.Get[sessionActivity](ctx, u.storage, "active/"+sessionID)
 	if err != nil {
 		return a, limitAs(err, errNoSession)
 	}
 	if !ok || now() >= a.Last+sessionTTL {
 		return a, errNoSession
 	}
-	return a, nil
+	id := actor.IdentityOf(ctx)
+	if id.Anonymous() {
+		return a, nil
+	}
+	s, _, err := actor.Get[session](ctx, u.storage, "session/"+sessionID)
+	if user, _ := textOf(s.UserID); err == nil && user != id.Subject {
+		err = errNoSession
+	}
+	return a, err
 }
 
 func (u *userSession) remove(ctx context.Context, due deadline) error {

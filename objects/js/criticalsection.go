@@ -105,7 +105,7 @@ func beginTransaction(o *object, args arguments) (engine.Value, error) {
 	}
 	region := &exclusiveRegion{tx: tx, reject: args.at(0).Dup(), heldFrom: len(o.exclusives.held)}
 	if t := o.vm.turn; !region.reject.IsUndefined() {
-		t.setScope(&continuationScope{turnOwner: o, invocation: o.state.Scope(t.ctx), transaction: region})
+		t.setScope(&continuationScope{turnOwner: o, invocation: o.state.Scope(t.ctx), transaction: region, closed: t.scope.closed})
 	}
 	return o.exclusives.push(region), nil
 }
@@ -197,6 +197,7 @@ func beginSection(o *object, _ arguments) (engine.Value, error) {
 	}
 	o.exclusives.endFinished()
 	scope := o.scope(inside)
+	scope.closed = t.scope.closed
 	if i := o.exclusives.innermostTransaction(); i >= 0 {
 		scope.transaction = o.exclusives.open[i]
 	}

@@ -10,7 +10,7 @@ import (
 
 func socketFunctions() map[string]objectHostFunction {
 	return map[string]objectHostFunction{
-		"acceptWebSocket": acceptWebSocket, "getWebSockets": getWebSockets, "getTags": getTags,
+		"acceptWebSocket": acceptWebSocket, "getWebSockets": getWebSockets, "getTags": getTags, "getIdentity": getIdentity,
 		"setAutoResponse": setAutoResponse, "getAutoResponse": getAutoResponse,
 	}
 }

@@ -61,6 +61,7 @@ func (v *vm) hostFunctions() engine.Value {
 	}
 	for name, f := range map[string]func(args arguments) (engine.Value, error){
 		"missing": missing, "hold": v.waitUntil, "stub": v.newStub, "id": v.idOf, "file": v.fetchAsset, "writeFailed": v.writeFailed,
+		"identity": v.currentIdentity,
 		"opaque": func(args arguments) (engine.Value, error) {
 			v.js.MarkOpaque(args.at(0), args.at(1).Text())
 			return engine.Undefined(), nil

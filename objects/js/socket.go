@@ -44,6 +44,7 @@ type socket struct {
 	live       actor.Socket       // nil until the upgrade completes
 	upstream   actor.ClientSocket // set by outboundSocket.proxy; a proxied socket has no JavaScript object
 
+	opener     actor.Identity // the client whose request accepted the socket; used until the upgrade completes
 	tags       []string
 	early      []func(ctx context.Context) error // operations buffered until the upgrade
 	earlyBytes int
@@ -103,7 +104,7 @@ func (s *socket) Accept(self engine.Value) error {
 			Message: "A Worker cannot accept a WebSocket itself in this version of Holdfast: pass the request on to an object.",
 		}
 	}
-	s.owner, s.value = o, self.Dup()
+	s.owner, s.value, s.opener = o, self.Dup(), s.vm.turn.scope.identity()
 	o.sockets.connecting = append(o.sockets.connecting, s)
 	return nil
 }
@@ -160,6 +161,7 @@ func (o *object) queueCloseEvent(ctx context.Context, live actor.Socket, code in
 		code = noStatus
 	}
 	pending.Resume(func(ctx context.Context) {
+		ctx = context.WithValue(ctx, closedSocketKey{}, live)
 		_ = o.SocketClose(ctx, live, actor.CloseInfo{Code: code, Reason: reason, Clean: true}) // SocketClose logs its own error
 	})
 	return nil

@@ -27,6 +27,14 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 			return {};
 		}
 
+		get identity() {
+			return identityOf(host.identity(this.#object));
+		}
+
+		getIdentity(socket) {
+			return identityOf(host.getIdentity(this.#object, socket));
+		}
+
 		waitUntil(promise) {
 			keep(this.#object, promise);
 		}
@@ -129,6 +137,10 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 
 		passThroughOnException() {}
 
+		get identity() {
+			return identityOf(host.identity(this.#invocation));
+		}
+
 		get exports() {
 			return own;
 		}
@@ -136,6 +148,11 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		get props() {
 			return {};
 		}
+	}
+
+	// identityOf converts the fields of an identity. They are null for an anonymous client.
+	function identityOf(fields) {
+		return fields && { issuer: fields[0], subject: fields[1], claims: parse(fields[2]) };
 	}
 
 	// keep extends the life of an object or Worker request until a promise is settled. If turnOwner

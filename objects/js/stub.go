@@ -188,8 +188,9 @@ func (o *object) call(ctx context.Context, target callee, r *http.Request, settl
 	if err != nil {
 		return err
 	}
+	caller := actor.WithIdentity(ctx, o.vm.turn.scope.identity())
 	start := func() error {
-		socket, call, err := startCall(ctx, target.(actor.Stub), r) //nolint:errcheck // objects resolve to nothing else
+		socket, call, err := startCall(caller, target.(actor.Stub), r) //nolint:errcheck // objects resolve to nothing else
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
@@ -45,6 +46,7 @@ type continuationScope struct {
 	turnOwner   turnOwner
 	invocation  host.InvocationScope // zero for a Worker request
 	transaction *exclusiveRegion     // the transaction whose callback the code belongs to, or nil
+	closed      actor.Socket         // see closedSocketKey; usually nil
 }
 
 // checkTransaction returns an exception if the running code belongs to an abandoned transaction.
@@ -86,7 +88,7 @@ func (t *turn) enter(s *continuationScope) {
 	if o, ok := t.turnOwner.(*object); ok && s != t.scope {
 		s.invocation.Enter(t.ctx)
 		if now := o.state.Scope(t.ctx); now != s.invocation { // the turn is in another critical section
-			s = &continuationScope{turnOwner: o, invocation: now, transaction: s.transaction}
+			s = &continuationScope{turnOwner: o, invocation: now, transaction: s.transaction, closed: s.closed}
 		}
 	}
 	t.scope = s
@@ -102,7 +104,7 @@ func (t *turn) setScope(s *continuationScope) {
 
 // scope implements turnOwner.
 func (o *object) scope(ctx context.Context) *continuationScope {
-	return &continuationScope{turnOwner: o, invocation: o.state.Scope(ctx)}
+	return &continuationScope{turnOwner: o, invocation: o.state.Scope(ctx), closed: closedSocketOf(ctx)}
 }
 
 // postpone implements turnOwner. If the activation has ended, its continuations are discarded,

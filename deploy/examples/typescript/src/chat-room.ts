@@ -1,5 +1,6 @@
 import { DAY_MS, Expiry } from "./lib/expiry";
 import { InvalidInput, notFound, readFields, type Route } from "./lib/http";
+import { currentUser } from "./lib/identity";
 import { type Fields, RawJSON, stringify } from "./lib/json";
 import { SocketObject } from "./lib/sockets";
 
@@ -61,7 +62,7 @@ export class ChatRoom extends SocketObject {
         return this.publish(message);
       case "typing":
         return this.broadcast(
-          { type: "typing", username: message.get("username"), isTyping: message.get("isTyping") },
+          { type: "typing", username: this.username(message), isTyping: message.get("isTyping") },
           socket,
         );
       case "ping":
@@ -81,13 +82,17 @@ export class ChatRoom extends SocketObject {
     this.broadcast({ type: "user_count", count: this.sockets().length });
   }
 
+  private username(input: Fields) {
+    return currentUser(this.ctx) ?? input.get("username");
+  }
+
   private async publish(input: Fields) {
-    if (!input.string("username") || !input.string("text")) {
+    if (!(currentUser(this.ctx) ?? input.string("username")) || !input.string("text")) {
       throw new InvalidInput("Username and text required");
     }
     const message = {
       id: crypto.randomUUID(),
-      username: input.get("username"),
+      username: this.username(input),
       text: input.get("text"),
       timestamp: Date.now(),
       type: "chat",

@@ -1,5 +1,6 @@
 import { DAY_MS, Expiry } from "./lib/expiry";
 import { ClientError, HTTPObject, InvalidInput, notFound, readFields, type Route } from "./lib/http";
+import { currentUser } from "./lib/identity";
 import { type Fields, raw } from "./lib/json";
 
 const DEFAULT_TTL_MS = 30_000;
@@ -74,7 +75,7 @@ export class CoordinationService extends HTTPObject {
 
   private async acquire(body: Fields) {
     const key = body.string("key");
-    const ownerId = body.string("ownerId");
+    const ownerId = currentUser(this.ctx) ?? body.string("ownerId");
     const ttl = body.number("ttl", DEFAULT_TTL_MS);
     if (!isName(key) || !ownerId || ttl === undefined || ttl <= 0 || ttl > MAX_TTL_MS) {
       throw new InvalidInput("Key and ownerId required");
@@ -117,7 +118,8 @@ export class CoordinationService extends HTTPObject {
   private release(key: string, body: Fields) {
     const lock = this.heldLock(key);
     if (!lock) throw notFound("Lock not found");
-    if (lock.ownerId !== body.string("ownerId")) throw new ClientError(403, "Not lock owner");
+    const ownerId = currentUser(this.ctx) ?? body.string("ownerId");
+    if (lock.ownerId !== ownerId) throw new ClientError(403, "Not lock owner");
     this.sql.exec("DELETE FROM locks WHERE key = ?", key);
     return { released: true };
   }

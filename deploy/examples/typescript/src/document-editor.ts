@@ -1,5 +1,6 @@
 import { ClientError, InvalidInput, notFound, readFields, type Route } from "./lib/http";
-import { byteLength, Fields, raw, stringify } from "./lib/json";
+import { currentUser } from "./lib/identity";
+import { byteLength, Fields, raw, RawJSON, stringify } from "./lib/json";
 import { apply, type Edit, end, type Splice, transform } from "./lib/ot";
 import { SocketObject } from "./lib/sockets";
 
@@ -25,6 +26,7 @@ interface Revision {
 /** The attachment of a socket. Cursor and selection are JSON text from the client. */
 interface Collaborator {
   id: string;
+  userId?: string;
   joinOrder: number;
   cursor?: string;
   selection?: string;
@@ -63,6 +65,7 @@ export class DocumentEditor extends SocketObject {
     this.ctx.acceptWebSocket(socket);
     socket.serializeAttachment({
       id,
+      userId: currentUser(this.ctx),
       joinOrder: (others.at(-1)?.joinOrder ?? 0) + 1,
       cursor: stringify({ line: 0, column: 0 }),
       selection: "null",
@@ -95,12 +98,13 @@ export class DocumentEditor extends SocketObject {
   }
 
   private onCursor(socket: WebSocket, message: Fields) {
-    const { id, joinOrder }: Collaborator = socket.deserializeAttachment();
+    const { id, userId, joinOrder }: Collaborator = socket.deserializeAttachment();
     const cursor = message.get("cursor");
     const selection = message.get("selection");
-    const size = byteLength(stringify({ id, cursor, selection }));
+    const size = byteLength(stringify({ id, userId, cursor, selection }));
     if (size > MAX_COLLABORATOR_BYTES) throw new InvalidInput();
-    socket.serializeAttachment({ id, joinOrder, cursor: cursor?.text, selection: selection?.text });
+    const texts = { cursor: cursor?.text, selection: selection?.text };
+    socket.serializeAttachment({ id, userId, joinOrder, ...texts } satisfies Collaborator);
     this.broadcast({ type: "cursor_update", collaboratorId: id, cursor, selection }, socket);
   }
 
@@ -111,8 +115,9 @@ export class DocumentEditor extends SocketObject {
   }
 
   private broadcastCollaborators() {
-    const collaborators = this.collaborators().map(({ id, cursor, selection }) => ({
+    const collaborators = this.collaborators().map(({ id, userId, cursor, selection }) => ({
       id,
+      userId,
       cursor: raw(cursor),
       selection: raw(selection),
     }));
@@ -121,6 +126,8 @@ export class DocumentEditor extends SocketObject {
 
   /** Applies an operation and broadcasts it to everyone but its author. */
   private submit(input: Fields, author?: WebSocket) {
+    const user = currentUser(this.ctx);
+    if (user) input.set("userId", new RawJSON(stringify(user)));
     const { splice, baseVersion } = parseOperation(input);
     const edit = this.rebase(splice, baseVersion);
     const operation = describeEdit(input, splice, edit, this.document.content);

@@ -7,6 +7,7 @@ import {
   readFields,
   type Route,
 } from "./lib/http";
+import { currentUser } from "./lib/identity";
 import { Fields, raw, type RawJSON, stringify } from "./lib/json";
 
 const MAX_ACTIVITIES = 1000;
@@ -96,7 +97,8 @@ export class EventStore extends HTTPObject {
     const timestamp = Date.now();
     const summary = this.project(label(type), data, timestamp);
 
-    const metadata = { correlationId: crypto.randomUUID(), causationId: null };
+    const userId = currentUser(this.ctx);
+    const metadata = { correlationId: crypto.randomUUID(), causationId: null, userId };
     const event = stringify({ id, type, data, version, timestamp, metadata });
     this.sql.exec("INSERT INTO events VALUES (?, ?, ?, ?)", version, timestamp, typeName, event);
 

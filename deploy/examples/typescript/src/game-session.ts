@@ -1,4 +1,5 @@
 import { ClientError, notFound, type Route } from "./lib/http";
+import { currentUser } from "./lib/identity";
 import type { Fields } from "./lib/json";
 import { SocketObject } from "./lib/sockets";
 
@@ -20,6 +21,7 @@ interface Move {
 }
 
 const PLAYERS = 2;
+const MARKS: Mark[] = ["X", "O"];
 const LINES = [
   [0, 1, 2], [3, 4, 5], [6, 7, 8], // rows
   [0, 3, 6], [1, 4, 7], [2, 5, 8], // columns
@@ -52,9 +54,10 @@ export class GameSession extends SocketObject {
 
   protected onConnect(socket: WebSocket) {
     const others = this.sockets().map(playerOf);
-    if (others.length >= PLAYERS) throw new ClientError(400, "Game is full");
-    const symbol = others.length > 0 ? opponent(others[0].symbol) : "X";
-    const player: Player = { id: crypto.randomUUID(), symbol, name: `Player ${symbol}` };
+    const user = currentUser(this.ctx);
+    const symbol = this.freeMark(others, user);
+    if (!symbol) throw new ClientError(400, "Game is full");
+    const player: Player = { id: user ?? crypto.randomUUID(), symbol, name: `Player ${symbol}` };
     const gameState = this.state();
 
     this.ctx.acceptWebSocket(socket);
@@ -90,6 +93,18 @@ export class GameSession extends SocketObject {
     if (this.state().status === "waiting") {
       this.broadcast({ type: "game_paused", reason: "Player disconnected" });
     }
+  }
+
+  /**
+   * Until the game is over, an authenticated player gets back the mark that it has played, and
+   * cannot take one that somebody else has played.
+   */
+  private freeMark(others: Player[], user: string | undefined): Mark | undefined {
+    const free = MARKS.filter((mark) => others.every(({ symbol }) => symbol !== mark));
+    const { moves, winner } = this.state();
+    if (!user || winner) return free[0];
+    const playedBy = (mark: Mark) => moves.find(({ symbol }) => symbol === mark)?.playerId;
+    return free.find((mark) => playedBy(mark) === user) ?? free.find((mark) => !playedBy(mark));
   }
 
   private move({ id: playerId, symbol }: Player, position: number | undefined) {

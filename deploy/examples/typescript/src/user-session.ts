@@ -1,5 +1,6 @@
 import { DAY_MS, Expiry } from "./lib/expiry";
 import { HTTPObject, notFound, readFields, type Route } from "./lib/http";
+import { currentUser } from "./lib/identity";
 import { type Fields, raw } from "./lib/json";
 
 const SESSION_TTL_MS = DAY_MS;
@@ -65,7 +66,7 @@ export class UserSession extends HTTPObject {
         crypto.randomUUID(),
         now,
         now + SESSION_TTL_MS,
-        body.get("userId")?.text ?? null,
+        this.user() ?? body.get("userId")?.text ?? null,
         data?.parse() ? data.text : "{}",
       )
       .one();
@@ -77,7 +78,15 @@ export class UserSession extends HTTPObject {
   private find(id: string): Session {
     const [session] = this.sql.exec<Session>("SELECT * FROM sessions WHERE id = ?", id);
     if (!session || session.expiresAt <= Date.now()) throw notFound("Session not found");
+    const user = this.user();
+    if (user && user !== session.userId) throw notFound("Session not found");
     return session;
+  }
+
+  /** Returns the authenticated user as JSON. */
+  private user(): string | undefined {
+    const user = currentUser(this.ctx);
+    return user && JSON.stringify(user);
   }
 
   private touch(session: Session) {
