@@ -71,6 +71,9 @@ type Config struct {
 	Cluster *ClusterConfig
 	// HTTP configures host and origin checks, reverse proxies and middleware.
 	HTTP HTTPConfig
+	// Auth selects how clients are authenticated and what they may access. If it is nil, every client
+	// may call every object, and HTTPAddr must be empty or a loopback address.
+	Auth *AuthConfig
 	// Limits sets resource limits and timeouts.
 	Limits Limits
 	// Backup enables scheduled and continuous backups. All nodes should have the same settings.
@@ -207,13 +210,20 @@ type HTTPConfig struct {
 	// these networks, the client IP is taken from the X-Forwarded-For or Forwarded header.
 	TrustedProxies []string
 	// TrustedBackends lists the networks of clients that may ask for an object's owner with the
-	// Holdfast-Direct header. Loopback addresses are always trusted.
+	// Holdfast-Direct header. Clients with an API key are also trusted, and so is loopback unless
+	// authentication is enabled.
 	TrustedBackends []string
 	// Middleware, if set, can intercept client requests. It returns the handler for r, or nil to
 	// route r to an object by its path. The handler reaches objects with [Object.Do] or
 	// [Object.Start]. Intercepted requests are not checked against Origins, so the handler must
-	// implement CORS itself, including preflight requests.
+	// implement CORS itself, including preflight requests. If authentication is enabled, a rule with
+	// "worker": true must allow the request. The handler's calls to objects are not checked by rules.
 	Middleware func(r *http.Request) http.Handler
+	// Wrap, if set, is ordinary HTTP middleware around the public listener. It sees every request
+	// before any limit or check applies. It can authenticate a request by passing it on with a context
+	// from [actor.WithIdentity]. If it wraps the http.ResponseWriter, the wrapper needs an Unwrap
+	// method; see [http.ResponseController]. It must not hijack connections.
+	Wrap func(next http.Handler) http.Handler
 }
 
 // Limits sets resource limits and timeouts. A zero field selects the default.
@@ -386,6 +396,7 @@ func (c Config) Validate() error {
 		checkRange("FeatureLevel", c.FeatureLevel, 1, cluster.NewestFeatureLevel),
 		c.HTTP.TLS.validate("HTTP.TLS"),
 		c.AdminTLS.validate("AdminTLS"),
+		c.validateAuth(),
 		c.Cluster.validate(),
 		c.Backup.validate(),
 		c.Restore.validate(),
@@ -521,7 +532,7 @@ func (c Config) nodeConfig() *node.Config {
 		HTTPAddr: c.HTTPAddr, HTTP: c.HTTP.serverConfig(), AdminAddr: c.AdminAddr, AdminToken: c.AdminToken, AdminHandlers: c.AdminHandlers,
 		HTTPTLS: node.TLSFiles(c.HTTP.TLS), AdminTLS: node.TLSFiles(c.AdminTLS), AdminTokensFile: c.AdminTokensFile, AuditLog: c.AuditLog,
 		Cluster: (*node.ClusterConfig)(c.Cluster), Limits: node.Limits(c.Limits), Platform: node.Platform(c.Platform),
-		Backup: (*backup.Schedule)(c.Backup), Restore: (*node.RestoreConfig)(c.Restore),
+		Backup: (*backup.Schedule)(c.Backup), Restore: (*node.RestoreConfig)(c.Restore), Auth: c.Auth,
 		Version: c.Build.Version, Revision: c.Build.Revision, GoVersion: c.Build.Go, Log: c.Log, Metrics: c.Metrics,
 	}
 }
@@ -529,5 +540,6 @@ func (c Config) nodeConfig() *node.Config {
 func (c HTTPConfig) serverConfig() transport.ServerConfig {
 	return transport.ServerConfig{
 		TrustedProxies: c.TrustedProxies, TrustedBackends: c.TrustedBackends, Hosts: c.Hosts, Origins: c.Origins, Middleware: c.Middleware,
+		Wrap: c.Wrap,
 	}
 }

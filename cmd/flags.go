@@ -19,6 +19,8 @@ type serveConfig struct {
 	cluster holdfast.ClusterConfig // becomes node.Cluster unless the node is standalone
 	backup  holdfast.BackupConfig  // becomes node.Backup if it has a location
 
+	auth authFlags
+
 	restoreFrom string
 	restore     pointFlags
 
@@ -80,7 +82,10 @@ func (c *serveConfig) nodeConfig() (holdfast.Config, error) {
 		node.Restore, err = c.restore.config(c.restoreFrom)
 		errs = append(errs, err)
 	}
-	if err := errors.Join(append(errs, withFlagNames(node.Validate()))...); err != nil {
+	var authErr error
+	node.Auth, authErr = c.auth.nodeConfig()
+	errs = append(errs, authErr, withFlagNames(explainMissingAuth(node.Validate(), node.HTTPAddr)))
+	if err := errors.Join(errs...); err != nil {
 		return node, command.Usage(err)
 	}
 	err := c.readSecrets(&node)
@@ -227,11 +232,14 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringSliceVar(&cfg.node.HTTP.TrustedProxies, "trusted-proxies", cfg.node.HTTP.TrustedProxies,
 		"reverse proxy networks, such as 10.0.0.0/8, whose X-Forwarded-For or Forwarded header determines the client IP")
 	flags.StringSliceVar(&cfg.node.HTTP.TrustedBackends, "trusted-backends", cfg.node.HTTP.TrustedBackends,
-		"client networks, besides loopback, that may learn the URL of an object's owner for direct routing")
+		"client networks that may learn the URL of an object's owner for direct routing; "+
+			"clients with an API key always may, and so may loopback without authentication")
 	flags.DurationVar(&cfg.node.Limits.StopTimeout, "stop-timeout", cfg.node.Limits.StopTimeout,
 		"how long a graceful shutdown waits for requests in flight")
 	flags.DurationVar(&cfg.node.Limits.CloseSpread, "close-spread", cfg.node.Limits.CloseSpread,
 		"period over which a graceful shutdown closes WebSockets, so that clients do not all reconnect at once")
+
+	cfg.auth.add(flags)
 
 	flags.StringVar(&cfg.backup.Location, "backup-to", cfg.backup.Location,
 		"location of scheduled and continuous backups: s3://BUCKET/PREFIX, or an existing directory that all nodes share")
@@ -325,6 +333,15 @@ func flagsByField() map[string]string {
 		"AdminTLS.Key":            "admin-key",
 		"AdminTokensFile":         "admin-tokens-file",
 		"Name":                    "name",
+		"Auth":                    "auth",
+		"Auth.RulesFile":          "auth-rules",
+		"Auth.KeysFile":           "auth-keys-file",
+		"Auth.Cookie":             "auth-cookie",
+		"Auth.JWT.Issuer":         "auth-issuer",
+		"Auth.JWT.Audience":       "auth-audience",
+		"Auth.JWT.JWKS":           "auth-jwks",
+		"Auth.JWT.SecretFile":     "auth-secret-file",
+		"Auth.JWT.MaxLifetime":    "auth-max-token-lifetime",
 		"Shards":                  "shards",
 		"FeatureLevel":            "feature-level",
 		"Limits.IdleTimeout":      "idle-timeout",

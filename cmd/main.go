@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/signal"
 	"strings"
@@ -31,6 +32,10 @@ type Program struct {
 	Name    string // shown in help texts; default "holdfast"
 	Classes map[string]actor.Class
 	Version string // default: the module version
+	// Authenticator, if set, identifies clients. --auth then defaults to custom, and must include it.
+	Authenticator holdfast.Authenticator
+	// Middleware, if set, wraps the handler of the public listener; see holdfast.HTTPConfig.Wrap.
+	Middleware func(next http.Handler) http.Handler
 	// Extend, if set, adds commands and flags to the program. It may be called more than once. For
 	// JavaScript support, set it to javascript.Extend from package cmd/javascript.
 	Extend func(Program, IOStreams) Extension
@@ -126,7 +131,7 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newDrainCommand(s),
 		newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s), newRecoverCommand(s), newVerifyCommand(s),
 		newUnquarantineCommand(s), newClearKeysCommand(s), newClassesCommand(s), newCheckCommand(s), newSQLCommand(s),
-		newBackupCommand(s), newRestoreCommand(s),
+		newBackupCommand(s), newRestoreCommand(s), newTokenCommand(s), newAPIKeyCommand(s), newRevokeCommand(s),
 	)
 	if p.Extend != nil {
 		root.AddCommand(p.Extend(p, s).Commands()...)

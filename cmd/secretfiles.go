@@ -62,6 +62,7 @@ func checkSecretPermissions(c *serveConfig, log *slog.Logger) error {
 		{"admin-tokens-file", c.node.AdminTokensFile},
 		{"http-key", c.node.HTTP.TLS.Key},
 		{"admin-key", c.node.AdminTLS.Key},
+		{"auth-secret-file", c.auth.jwt.SecretFile},
 		{"peer-key", c.peerKey},
 		{"restore-identity-file", c.restore.identityFile},
 	} {

@@ -30,8 +30,8 @@ An object is addressed by class and name, and is created by its first request:
   holdfast &
   curl %s
 
-Clients are not authenticated, so the node listens on loopback by default. Use another
-address only behind an authenticating reverse proxy or on a trusted network.
+By default the node listens on loopback and does not authenticate clients. Any other address
+requires --auth, which selects JSON Web Tokens, API keys or, explicitly, none.
 
 Every flag has an environment variable, such as HOLDFAST_MAX_BODY_BYTES for
 --max-body-bytes. Flags take precedence.
@@ -39,13 +39,14 @@ Every flag has an environment variable, such as HOLDFAST_MAX_BODY_BYTES for
 SIGTERM or SIGINT starts a graceful shutdown; a second signal exits immediately.`
 
 const serveExamples = `  holdfast                                     # standalone node, data in ./holdfast-data
-  holdfast --data /var/lib/holdfast --http 0.0.0.0:8080
+  holdfast --http 0.0.0.0:8080 --auth jwt --auth-issuer https://login.example.com --auth-audience chat --auth-rules rules.json
   holdfast --cluster-key-file key --peer-addr 0.0.0.0:7000 --gossip 0.0.0.0:7946 --join holdfast.example.com --bootstrap-expect 3
   HOLDFAST_LOG_FORMAT=json holdfast serve`
 
 func newServeCommand(s IOStreams, p Program) *cobra.Command {
 	cfg := defaultConfig()
 	cfg.node.Classes, cfg.node.Build = p.Classes, p.build()
+	cfg.auth.config.Authenticator, cfg.node.HTTP.Wrap = p.Authenticator, p.Middleware
 	var extension Extension
 	if p.Extend != nil {
 		extension = p.Extend(p, s)
@@ -118,7 +119,9 @@ func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStr
 		}
 	}
 	log.Info("node is up", "name", node.Name(), "cluster", node.ClusterID(), "took", time.Since(started).Round(time.Millisecond))
-	warnIfExposed(log, "http", node.HTTPAddr())
+	if !cfg.Auth.Enabled() {
+		warnIfExposed(log, "http", node.HTTPAddr())
+	}
 	if cfg.AdminToken == "" && cfg.AdminTokensFile == "" {
 		warnIfExposed(log, "admin", node.AdminAddr())
 	}

@@ -13,7 +13,7 @@
 #   curl -X POST http://127.0.0.1:8080/objects/Counter/clicks/increment
 #   docker compose exec node-1 /holdfast status
 #
-# Ports are published on loopback only, because Holdfast does not authenticate clients.
+# Ports are published on loopback only, because this cluster does not authenticate clients.
 
 name: holdfast
 
@@ -39,6 +39,7 @@ x-node: &node
 
 x-environment: &environment
   # The image sets the listen addresses and the data directory.
+  HOLDFAST_AUTH: none
   HOLDFAST_JOIN: node-1:7946,node-2:7946,node-3:7946
   HOLDFAST_BOOTSTRAP_EXPECT: "3"
   HOLDFAST_CLUSTER_KEY_FILE: /run/secrets/cluster.key

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/admission"
+	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
@@ -31,7 +32,7 @@ type ServerConfig struct {
 	// client IP in X-Forwarded-For or Forwarded. By default these headers are ignored.
 	TrustedProxies []string
 	// TrustedBackends lists the IP addresses and CIDR ranges of clients that may use direct routing;
-	// see HeaderDirect. Loopback addresses are always trusted.
+	// see HeaderDirect. Clients with an API key are also trusted, and so is loopback if Auth is nil.
 	TrustedBackends []string
 	// TLS, if not nil, makes the listener serve HTTPS. It must not offer HTTP/2.
 	TLS *tls.Config
@@ -62,6 +63,11 @@ type ServerConfig struct {
 	// [gateway.Gateway.ServeMiddleware]. If a request has an idempotency key, its body is limited
 	// to 1 MiB and is buffered before the handler runs.
 	Middleware func(r *http.Request) http.Handler
+	// Wrap, if set, wraps the server's handler. It runs before all limits and checks, and must not
+	// hijack connections.
+	Wrap func(http.Handler) http.Handler
+	// Auth authenticates and authorizes clients. If it is nil, every client may call every object.
+	Auth *auth.Service
 	// Classes looks up on other nodes the classes that this node lacks. It is nil on a single node.
 	Classes ClassFinder
 	// OwnerURL returns the URL of an object's owner for direct routing, or "". It may be nil.

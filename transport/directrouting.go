@@ -12,33 +12,32 @@ import (
 // Headers of direct routing. A trusted backend sends HeaderDirect with any value. The response then
 // names the public listener of the object's owner, to which the backend can send its next requests
 // for that object. The URL is only a hint, because every node still serves every object.
+//
+// A client is a trusted backend if it has an API key or a trusted address. A user's token never makes
+// it one.
 const (
 	HeaderDirect   = "Holdfast-Direct"
 	HeaderOwnerURL = "Holdfast-Owner-Url"
 )
 
-// wantsOwnerURL reports whether r asks for direct routing and may learn the addresses of nodes.
-// peer is the address of the connection, and r.RemoteAddr that of the client.
-func (s *Server) wantsOwnerURL(r *http.Request, peer string) bool {
-	return s.cfg.OwnerURL != nil && r.Header[HeaderDirect] != nil && s.isBackend(r, peer)
-}
-
 // withLocator lets the client of a WebSocket request learn the names of nodes, if it may.
 func (s *Server) withLocator(r *http.Request, peer string) *http.Request {
-	if s.cfg.Locate == nil || !websocket.IsWebSocketUpgrade(r) || !s.cfg.DiscloseNodes && !s.isBackend(r, peer) {
+	if s.cfg.Locate == nil || !websocket.IsWebSocketUpgrade(r) || !s.cfg.DiscloseNodes && !s.fromBackendAddress(r, peer) {
 		return r
 	}
 	return r.WithContext(gateway.WithLocator(r.Context(), s.cfg.Locate))
 }
 
-// isBackend reports whether r comes from loopback or from a trusted backend.
-func (s *Server) isBackend(r *http.Request, peer string) bool {
+// fromBackendAddress reports whether r comes from the address of a trusted backend. peer is the address
+// of the connection, and r.RemoteAddr that of the client. A node that authenticates its clients does
+// not trust loopback by default, because a tunnel or sidecar can make every client appear there.
+func (s *Server) fromBackendAddress(r *http.Request, peer string) bool {
 	// If a proxy is not trusted, or names no client, its own address says nothing about the client.
 	if r.RemoteAddr == peer && proxied(r.Header) {
 		return false
 	}
 	client := connlimit.ParseAddress(r.RemoteAddr)
-	return client.IsLoopback() || s.backends.contains(client)
+	return client.IsLoopback() && s.cfg.Auth == nil || s.backends.contains(client)
 }
 
 // proxied reports whether a request has one of the headers that proxies add.

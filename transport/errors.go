@@ -47,6 +47,8 @@ func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, reject
 // setStatusHeaders sets the headers that HTTP requires with a status.
 func setStatusHeaders(h http.Header, status int, err error) {
 	switch status {
+	case http.StatusUnauthorized:
+		h.Set("WWW-Authenticate", bearerChallenge(err))
 	case http.StatusServiceUnavailable:
 		h.Set("Retry-After", strconv.FormatInt(retryAfter(err), 10))
 	case http.StatusTooManyRequests:
@@ -70,6 +72,14 @@ func setStatusHeaders(h http.Header, status int, err error) {
 	if errors.Is(err, problem.ErrHandshake) || errors.Is(err, problem.ErrVersion) {
 		h.Set("Sec-Websocket-Version", "13") // required by RFC 6455 4.4
 	}
+}
+
+// bearerChallenge follows RFC 6750, section 3.
+func bearerChallenge(err error) string {
+	if errors.Is(err, problem.ErrUnauthenticated) {
+		return "Bearer"
+	}
+	return `Bearer error="invalid_token"`
 }
 
 func retryAfter(err error) int64 {

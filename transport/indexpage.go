@@ -15,9 +15,8 @@ import (
 
 // IndexPageContent is the content of the server's index page.
 type IndexPageContent struct {
-	Classes  []ClassSummary // sorted by name
-	Docs     string         // URL
-	AdminURL string         // URL of the admin listener; empty to omit it
+	Classes []ClassSummary // sorted by name
+	Docs    string         // URL
 }
 
 // ClassSummary describes a class on the index page. Only Name is required.
@@ -93,8 +92,7 @@ func (p *indexPage) serve(w http.ResponseWriter, r *http.Request, kind routeKind
 			Call    string         `json:"call"`
 			Classes []ClassSummary `json:"classes"`
 			Docs    string         `json:"docs,omitempty"`
-			Admin   string         `json:"admin,omitempty"`
-		}{"holdfast", "/objects/{class}/{name}/{path}", p.index.Classes, p.index.Docs, p.index.AdminURL})
+		}{"holdfast", "/objects/{class}/{name}/{path}", p.index.Classes, p.index.Docs})
 	}
 	_, _ = w.Write(body) // fails only if the client is gone
 	return nil

@@ -20,7 +20,7 @@ func TestIndexPage(t *testing.T) {
 			},
 			{Name: "Counter"},
 		},
-		Docs: "https://docs.example", AdminURL: "http://127.0.0.1:8081",
+		Docs: "https://docs.example",
 	}}, gateway.Config{}, MetricHooks{})
 	const browser = "Accept: text/html,application/xhtml+xml,*/*;q=0.8\nSec-Fetch-Site: none"
 	for _, tc := range []struct {
@@ -36,7 +36,7 @@ func TestIndexPage(t *testing.T) {
 			"https://node/objects/ChatRoom/lobby/messages",
 		},
 		{browserRequest{"text", "GET", browser, 200}, "/", "text/html; charset=utf-8", "Rooms &lt;b&gt;"},
-		{browserRequest{"a program", "GET", "", 200}, "/", "application/json", `"admin":"http://127.0.0.1:8081"`},
+		{browserRequest{"a program", "GET", "", 200}, "/", "application/json", `"docs":"https://docs.example"}`},
 		{browserRequest{"its head", "HEAD", "", 200}, "/", "application/json", ""},
 		{browserRequest{"the classes", "GET", browser, 200}, "/objects", "application/json", `{"classes":["ChatRoom","Counter"]}`},
 		{browserRequest{"the classes", "GET", "", 200}, "/objects/", "application/json", `{"classes":["ChatRoom","Counter"]}`},

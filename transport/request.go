@@ -33,7 +33,9 @@ type clientRequest struct {
 	class      string        // empty until the class is known to exist
 	problem    string        // the runtime's error code, if it responded with an error
 	middleware bool          // a middleware handles the request
-	direct     bool          // the response names the owner of object
+	direct     bool          // the client asks for the owner of object
+	backend    bool          // the client's address is that of a trusted backend
+	apiKey     bool          // the client has presented an API key
 	object     actor.ID      // zero until the request is routed
 }
 
@@ -62,7 +64,7 @@ func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
 	if !c.middleware {
 		c.server.policy.setHeaders(h, c.request)
 	}
-	if c.direct && c.object != (actor.ID{}) {
+	if c.direct && (c.backend || c.apiKey) && c.object != (actor.ID{}) {
 		if owner := c.server.cfg.OwnerURL(c.object); owner != "" {
 			h[HeaderOwnerURL] = []string{owner}
 		}
@@ -101,14 +103,14 @@ func (c *clientRequest) fail(r *http.Request, err error) problem.Problem {
 // serve routes and handles the request. If it returns an error, nothing has been written.
 func (c *clientRequest) serve(r *http.Request) error {
 	s := c.server
-	c.direct = s.wantsOwnerURL(r, c.request.RemoteAddr) // before the reserved headers are dropped
+	c.direct = s.cfg.OwnerURL != nil && r.Header[HeaderDirect] != nil // before the reserved headers are dropped
+	c.backend = c.direct && s.fromBackendAddress(r, c.request.RemoteAddr)
 	r = s.withLocator(r, c.request.RemoteAddr)
 	if err := s.policy.checkRequest(r); err != nil {
 		return err
 	}
 	if s.cfg.Middleware != nil {
 		if handler := s.cfg.Middleware(r); handler != nil {
-			c.middleware = true
 			return c.serveMiddleware(r, handler)
 		}
 	}
@@ -128,6 +130,9 @@ func (c *clientRequest) serve(r *http.Request) error {
 	}
 	if rt.class == "" {
 		return s.index.serve(&c.StatusWriter, r, rt.kind)
+	}
+	if r, err = c.authorizeObject(r, rt); err != nil {
+		return err
 	}
 	ids, err := s.lookupClass(r.Context(), rt.class)
 	if err != nil {
@@ -198,6 +203,15 @@ func (c *clientRequest) serveObject(r *http.Request, rt parsedRoute, ids record.
 }
 
 func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (err error) {
+	allowed, err := c.authorizeWorker(r)
+	switch {
+	case err != nil && isPreflight(r): // a preflight never has a credential
+		c.WriteHeader(http.StatusNoContent)
+		return nil
+	case err != nil:
+		return err
+	}
+	r, c.middleware = allowed, true
 	if r.ContentLength > c.server.cfg.BodyBytes {
 		return problem.ErrBodyLarge
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -26,6 +27,7 @@ type Server struct {
 	log        *slog.Logger
 	rejections *connlimit.RejectionLog
 	http       *http.Server
+	wrapped    http.Handler // serveRequest inside ServerConfig.Wrap, or nil
 	policy     *browserPolicy
 	index      *indexPage
 	module     *clientModule
@@ -72,6 +74,9 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 		ConnContext:                  connContext,
 		ConnState:                    s.drainer.connState,
 	}
+	if cfg.Wrap != nil {
+		s.wrapped = cfg.Wrap(http.HandlerFunc(s.serveWrapped))
+	}
 	gateway.SetDispatcher(dispatcher)
 	return s, nil
 }
@@ -114,6 +119,30 @@ func (s *Server) FinishRequests(ctx context.Context) error {
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if s.wrapped == nil {
+		s.serveRequest(w, r)
+		return
+	}
+	headers, passed := headersDone(r.Context()), new(atomic.Bool)
+	defer func() {
+		if !passed.Load() {
+			headers.requestDone(false)
+		}
+	}()
+	s.wrapped.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), passedKey{}, passed)))
+}
+
+// passedKey is the context key of a flag that is set if ServerConfig.Wrap passes the request on.
+type passedKey struct{}
+
+func (s *Server) serveWrapped(w http.ResponseWriter, r *http.Request) {
+	if passed, ok := r.Context().Value(passedKey{}).(*atomic.Bool); ok {
+		passed.Store(true)
+	}
+	s.serveRequest(w, r)
+}
+
+func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	c := s.newRequest(w, r)
 	if c.Body != nil {
 		defer c.Body.Finish()

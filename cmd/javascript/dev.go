@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/internal/devserver"
@@ -28,6 +29,7 @@ func newDevCommand(p cmd.Program, s cmd.IOStreams) *cobra.Command {
 		Stdin: s.Stdin, Stdout: s.Stdout, Stderr: s.Stderr,
 	}
 	var fetchAllow []string
+	var auth string
 	c := &cobra.Command{
 		Use:   "dev [DIR|FILE]",
 		Short: "Run a JavaScript project locally and reload it on every change",
@@ -37,6 +39,7 @@ func newDevCommand(p cmd.Program, s cmd.IOStreams) *cobra.Command {
 			server.Dir, server.Project.Main = projectPath(args)
 			server.FetchAllow, err = parseNetworks(fetchAllow)
 			err = errors.Join(err, command.CheckAddress("http", server.HTTPAddr), command.CheckRange("nodes", server.Nodes, 1, devserver.MaxNodes))
+			err = errors.Join(err, checkDevAuth(auth, server.HTTPAddr))
 			if server.AdminAddr != "" {
 				err = errors.Join(err, command.CheckAddress("admin", server.AdminAddr))
 			}
@@ -51,9 +54,20 @@ func newDevCommand(p cmd.Program, s cmd.IOStreams) *cobra.Command {
 	flags.StringVar(&server.HTTPAddr, "http", "127.0.0.1:8787", "address of the public listener; further nodes use the following ports")
 	flags.StringVar(&server.AdminAddr, "admin", "",
 		"address of the admin listener; further nodes use the following ports (default: loopback, --http port + 9)")
+	flags.StringVar(&auth, "auth", "", "must be none if --http is not a loopback address, because dev does not authenticate clients")
 	flags.StringVarP(&server.Project.Environment, "env", "e", "", "environment in the Wrangler configuration")
 	flags.IntVar(&server.Nodes, "nodes", 1, "number of nodes")
 	flags.BoolVar(&server.Fresh, "fresh", false, "delete the data of earlier runs")
 	addFetchFlag(flags, &fetchAllow)
 	return c
+}
+
+// checkDevAuth applies the rule of the serve command: exposing a node without authentication must be
+// an explicit choice.
+func checkDevAuth(auth, address string) error {
+	err := holdfast.Config{HTTPAddr: address}.Validate()
+	if auth != "none" && (auth != "" || command.FindFieldError(err, "Auth") != nil) {
+		return errors.New("dev does not authenticate clients: use a loopback address for --http, or confirm with --auth none")
+	}
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
 	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/inspect"
 	"github.com/holdfast-dev/holdfast/transport/peers"
 )
@@ -20,6 +21,7 @@ type API struct {
 	Version  string
 	Health   *health.Monitor
 	HandOver func(context.Context) error // transfers the node's shards to its peers
+	Auth     *auth.Service               // nil if authentication is disabled
 
 	// The admin listener starts before these components exist. They are set before Health.Opened
 	// is called, and handlers read them only afterwards.
@@ -52,6 +54,14 @@ func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operat
 		"GET /classes":                 {Role: read, Do: func(r *http.Request) (any, error) { return a.Classes.List(r.Context()) }},
 		"POST /classes/{class}/delete": {Role: operate | data, Do: func(r *http.Request) (any, error) { return a.Classes.Delete(r) }},
 		"POST /sql/check":              {Role: operate, Do: func(*http.Request) (any, error) { return a.SQL.Check(), nil }},
+
+		"GET /revocations": {Role: read, Do: func(*http.Request) (any, error) { return a.Revocations() }},
+		"POST /revocations": {Role: operate, Do: func(r *http.Request) (any, error) {
+			return a.Revoke(r.Context(), r.URL.Query().Get("subject"))
+		}},
+		"DELETE /revocations": {Role: operate, Do: func(r *http.Request) (any, error) {
+			return struct{}{}, a.UndoRevocation(r.Context(), r.URL.Query().Get("subject"))
+		}},
 
 		"GET /objects/{class}/{name}/location": {Role: read, Do: a.handleLocation},
 		"GET /ids/{class}/{id}/location":       {Role: read, Do: a.handleLocation},

@@ -60,6 +60,7 @@ var rules = []rule{
 	{packages: "transport/reload", only: nothing},
 	{packages: "transport/problem transport/admission", only: "actor"},
 	{packages: "transport/admin transport/link", only: "actor placement transport/problem transport/internal transport/reload"},
+	{packages: "transport/auth", only: "actor transport/problem transport/reload"},
 	{packages: "transport/gateway transport/relay", only: "actor transport/problem transport/internal transport/link transport/reload"},
 	{packages: "objects/js", only: "actor"},
 	{packages: "objects/js/bundle objects/js/outbound objects/js/internal/engine objects/js/internal/webcrypto", only: nothing},

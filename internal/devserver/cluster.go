@@ -54,7 +54,7 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 	lc := &localCluster{out: s.Stdout, file: filepath.Join(data, "script.bundle"), running: make([]*exec.Cmd, s.Nodes+1)}
 	common := []string{
 		"serve", "--shards", "16", "--log-format", "json", "--cluster-key-file", key,
-		"--bootstrap-expect", strconv.Itoa(s.Nodes), "--script", lc.file,
+		"--bootstrap-expect", strconv.Itoa(s.Nodes), "--script", lc.file, "--auth", "none",
 	}
 	for _, network := range allow {
 		common = append(common, "--js-fetch-allow", network.String())

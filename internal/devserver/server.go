@@ -109,7 +109,7 @@ const singleNodeShards = 4
 func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.Prefix) error {
 	config := holdfast.Config{
 		Dir: filepath.Join(data, "node"), Name: "dev", Classes: s.Classes, Shards: singleNodeShards,
-		HTTPAddr: s.HTTPAddr, AdminAddr: s.adminAddr(), Log: NewConsoleLogger(s.Stderr),
+		HTTPAddr: s.HTTPAddr, AdminAddr: s.adminAddr(), Log: NewConsoleLogger(s.Stderr), Auth: &holdfast.AuthConfig{Disabled: true},
 	}
 	host := deployments.NewScriptHost(&config, deployments.ScriptHostOptions{FetchAllow: allow, Development: true})
 	defer host.Close()

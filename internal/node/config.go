@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
@@ -36,6 +37,7 @@ type Config struct {
 	AdminHandlers map[string]admin.Operation
 	Cluster       *ClusterConfig
 	HTTP          transport.ServerConfig
+	Auth          *auth.Config
 	Limits        Limits
 	Backup        *backup.Schedule
 	Restore       *RestoreConfig

@@ -24,6 +24,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/admission"
+	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/forward"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/relay"
@@ -42,6 +43,7 @@ type Node struct {
 	// components that it did not create are nil.
 	files     *listenerFiles
 	servers   *serverGroup
+	auth      *auth.Service // nil if authentication is disabled
 	admin     *admin.Server
 	peers     *peerNetwork // nil on a standalone node
 	backup    *backup.Service

@@ -72,6 +72,9 @@ func (n *Node) finishRequests(ctx context.Context) (left time.Duration, err erro
 // closeComponents closes the components in reverse start order.
 func (n *Node) closeComponents(ctx context.Context) error {
 	var errs []error
+	if n.auth != nil {
+		n.auth.Close()
+	}
 	if n.relay != nil {
 		n.relay.Close(ctx)
 	}

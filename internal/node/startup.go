@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"net"
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -39,6 +38,10 @@ type nodeBuilder struct {
 
 func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	cfg, m := n.cfg, n.metrics
+	if err := n.openAuth(); err != nil {
+		return err
+	}
+	m.RegisterAuth(n.auth.KeysAge)
 	// The admin listener starts first, because waiting for peers can take a long time.
 	if err := n.openAdmin(); err != nil {
 		return err
@@ -74,6 +77,7 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	n.startAuth(ctx)
 	n.backup.Start()
 	n.health.Started(cfg.Limits.ProcessBytes, n.memoryUsage)
 	n.log.Info("client limits", "connections", cfg.resources.connections, "requests", cfg.resources.requests, "memory_mib",
@@ -272,7 +276,8 @@ func (n *nodeBuilder) openServer() (err error) {
 		n.servers.run(rpc.Serve)
 		n.peers.link.Handle(link.ProtocolAdmin, rpc.Accept)
 	}
-	public.Index, public.Classes = homePage(cfg, n.servers.listeners.admin), n.api.Classes
+	public.Index, public.Classes = homePage(cfg), n.api.Classes
+	public.Auth = n.auth
 	public.Admission, public.OwnerURL = n.admission.Clients, n.router.OwnerURL
 	public.Locate = func(object actor.ID) (self, owner string) {
 		at, _, _ := owners.Owner(object)
@@ -288,13 +293,12 @@ func (n *nodeBuilder) shardOf(id actor.ID) uint32 {
 
 const documentation = "https://github.com/holdfast-dev/holdfast#readme"
 
-// homePage returns the content of the page served at the root of the public listener.
-func homePage(cfg *Config, adminListener net.Listener) transport.IndexPageContent {
+// homePage returns the content of the page served at the root of the public listener. The page
+// needs no credential, so it lists the classes only if authentication is disabled.
+func homePage(cfg *Config) transport.IndexPageContent {
 	home := transport.IndexPageContent{Docs: documentation}
-	if adminListener != nil {
-		if tcp, ok := adminListener.Addr().(*net.TCPAddr); ok && tcp.IP.IsLoopback() {
-			home.AdminURL = cfg.AdminTLS.scheme() + "://" + tcp.String() // only a loopback address is safe to disclose
-		}
+	if cfg.Auth.Enabled() {
+		return home
 	}
 	for _, name := range slices.Sorted(maps.Keys(cfg.Classes)) {
 		if cfg.Classes[name].Internal {

@@ -112,7 +112,8 @@ func (g *Gateway) upgrade(a *httpio.StatusWriter, r *http.Request, s *socket) (c
 		s.locate = locatorOf(r.Context())
 		_, _ = w.Conn.Write(s.hello()) // precedes the queued frames; after an error, the reader fails too
 	}
-	s.connect(ws, w.Conn)
+	grant, _ := r.Context().Value(grantKey{}).(Grant)
+	s.connect(ws, w.Conn, grant)
 	return true, nil
 }
 

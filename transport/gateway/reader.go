@@ -33,6 +33,7 @@ func (r *socketReader) run() {
 	for {
 		m, err := r.next()
 		switch {
+		case err == nil && s.refresh(m):
 		case err == nil && s.sequenced():
 			r.dispatchSequenced(m)
 		case err == nil:

@@ -19,7 +19,7 @@ import (
 )
 
 // socket is one client's WebSocket. It is pending from register until connect or abandon. An idle
-// socket has one goroutine, its reader, and no timer.
+// socket has one goroutine, its reader, and no timer except for the expiry of its token.
 //
 // Once closing is set, the socket accepts no new frames. It writes the queued frames and the Close
 // frame, and closes the connection after the client's Close frame or a timeout.
@@ -41,6 +41,8 @@ type socket struct {
 	closing *closeReason // nil while the socket is open
 	closer  closeHandshake
 	window  unackedWindow
+	grant   Grant       // nil if authentication is disabled; set by connect, before the reader starts
+	expiry  *time.Timer // calls checkGrant; nil unless the grant expires
 }
 
 // closeReason describes why and how a socket closes.
@@ -52,6 +54,7 @@ type closeReason struct {
 	superseded bool // the session has resumed on another connection
 	forced     bool // do not wait for the client's Close frame
 	draining   bool // messages that the client sent before it saw the Close frame are still forwarded
+	denied     bool // the grant has ended, which limits the time for draining
 }
 
 // abnormalClose describes a disconnect without a Close frame.
@@ -92,12 +95,13 @@ func (s *socket) notOpened() error {
 }
 
 // connect gives a pending socket its connection and starts its reader.
-func (s *socket) connect(ws *websocket.Conn, conn net.Conn) {
+func (s *socket) connect(ws *websocket.Conn, conn net.Conn, grant Grant) {
 	s.mu.Lock()
-	s.closer.conn = conn
+	s.closer.conn, s.grant = conn, grant
 	if s.closing != nil {
 		s.armCloseTimerLocked(s.gateway.cfg.CloseWait)
 	}
+	s.checkGrantLocked() // it may have ended during the handshake
 	s.out.connect(conn)
 	s.mu.Unlock()
 	s.gateway.cfg.Events.SocketOpened(s.class)
@@ -123,6 +127,9 @@ func (s *socket) finish() {
 	s.mu.Lock()
 	s.done = true
 	s.out.release()
+	if s.expiry != nil {
+		s.expiry.Stop()
+	}
 	conn := s.closer.finish()
 	s.mu.Unlock()
 	_ = conn.Close() // usually closed already
@@ -148,6 +155,9 @@ const supersededWait = 500 * time.Millisecond
 func (s *socket) supersede(code int, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.closing != nil && s.closing.denied {
+		s.closing.superseded = true
+	}
 	if s.closing != nil || s.done {
 		return
 	}
@@ -416,7 +426,13 @@ func (s *socket) armCloseTimerLocked(limit time.Duration) {
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		progress := s.out.writes.Load() != writes || s.closing.draining && (s.liveness.busy.Load() || s.window.newest != received)
+		receiving := s.closing.draining && (s.liveness.busy.Load() || s.window.newest != received)
+		if receiving && s.closing.denied && !s.closer.received && !s.sequenced() {
+			// Unread messages may be lost, and only a sequenced client would send them again.
+			s.closing.resumable = false
+			s.reportGapLocked()
+		}
+		progress := s.out.writes.Load() != writes || receiving
 		if !progress || s.done || s.closer.final {
 			return false
 		}

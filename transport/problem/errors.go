@@ -31,6 +31,22 @@ var (
 	ErrProtocolLevel = errors.New("transport: the feature level is too low for the subprotocol")
 )
 
+// Errors of client authentication.
+var (
+	ErrUnauthenticated     = errors.New("transport: the request has no credential")
+	ErrMultipleCredentials = errors.New("transport: the request has several credentials")
+	ErrTokenExpired        = errors.New("transport: the token has expired")
+	ErrTokenRevoked        = errors.New("transport: the token has been revoked")
+	ErrClaimsChanged       = errors.New("transport: the refreshed token has other claims")
+	ErrAuthUnavailable     = errors.New("transport: credentials cannot be verified")
+)
+
+// InvalidTokenError rejects a credential. Reason is sent to the client and never quotes the credential.
+type InvalidTokenError struct{ Reason string }
+
+// Error implements error.
+func (e *InvalidTokenError) Error() string { return "transport: invalid token: " + e.Reason }
+
 // Client errors that close a WebSocket. They are reported to the object.
 var (
 	ErrMessageTooLarge = errors.New("transport: message too large")

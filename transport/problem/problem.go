@@ -33,7 +33,7 @@ func Of(err error) Problem {
 	for _, part := range tables() {
 		for _, r := range part() {
 			if r.matches(err) {
-				return Problem{r.status, r.code, r.message + availableClasses(err)}
+				return Problem{r.status, r.code, r.message + messageSuffix(err)}
 			}
 		}
 	}
@@ -47,8 +47,11 @@ func (r *errorMapping) matches(err error) bool {
 	return errors.Is(err, r.err)
 }
 
-// availableClasses returns the message suffix for an UnknownClassError.
-func availableClasses(err error) string {
+// messageSuffix returns the details of an InvalidTokenError or an UnknownClassError.
+func messageSuffix(err error) string {
+	if invalid, ok := errors.AsType[*InvalidTokenError](err); ok {
+		return " " + invalid.Reason + "."
+	}
 	unknown, ok := errors.AsType[*UnknownClassError](err)
 	if !ok || len(unknown.Names) == 0 {
 		return ""

@@ -62,6 +62,15 @@ func TestOf(t *testing.T) {
 		{ErrVersion, 426, "websocket_version"},
 		{actor.ErrSession, 400, "bad_session_key"},
 		{ErrHandshake, 400, "bad_handshake"},
+		{ErrUnauthenticated, 401, "unauthenticated"},
+		{&InvalidTokenError{Reason: "it is too long"}, 401, "token_invalid"},
+		{ErrTokenExpired, 401, "token_expired"},
+		{ErrTokenRevoked, 401, "token_revoked"},
+		{ErrClaimsChanged, 401, "claims_changed"},
+		{ErrMultipleCredentials, 400, "multiple_credentials"},
+		{actor.ErrForbidden, 403, "forbidden"},
+		{ErrAuthUnavailable, 503, "auth_unavailable"},
+		{actor.ErrIdentityFeatureLevel, 503, "auth_unavailable"},
 		{errors.New("anything else"), 500, "internal"},
 	} {
 		err := fmt.Errorf("actor: dispatch: %w", tc.err)

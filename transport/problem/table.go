@@ -26,8 +26,8 @@ type errorMapping struct {
 
 // tables returns the sections of the table. The first match wins, so unknown outcomes come first,
 // and specific errors precede the errors that they wrap.
-func tables() [3]func() []errorMapping {
-	return [...]func() []errorMapping{failures, rejections, clientErrors}
+func tables() [4]func() []errorMapping {
+	return [...]func() []errorMapping{failures, rejections, clientErrors, authErrors}
 }
 
 // failures lists the errors of requests that ran or may have run.
@@ -223,6 +223,37 @@ func routingErrors() []errorMapping {
 		{
 			err: ErrOrigin, status: http.StatusForbidden, code: "origin_not_allowed",
 			message: "Cross-origin requests are not allowed. The operator can allow an origin with --origin.",
+		},
+	}
+}
+
+// authErrors lists the errors of authentication and authorization. The request has had no effect.
+func authErrors() []errorMapping {
+	const unauthorized = http.StatusUnauthorized
+	return []errorMapping{
+		{
+			err: ErrUnauthenticated, status: unauthorized, code: "unauthenticated",
+			message: "Send a token in the header Authorization: Bearer TOKEN, or in the WebSocket subprotocol holdfast.bearer.TOKEN.",
+		},
+		{match: is[*InvalidTokenError], status: unauthorized, code: "token_invalid", message: "The token is not accepted:"},
+		{err: ErrTokenExpired, status: unauthorized, code: "token_expired", message: "The token has expired. Retry with a new one."},
+		{err: ErrTokenRevoked, status: unauthorized, code: "token_revoked", message: "The token has been revoked."},
+		{err: ErrClaimsChanged, status: unauthorized, code: "claims_changed", message: "The token's claims have changed. Reconnect."},
+		{
+			err: ErrMultipleCredentials, status: http.StatusBadRequest, code: "multiple_credentials",
+			message: "The request has more than one token. Send only one.",
+		},
+		{
+			err: actor.ErrForbidden, status: http.StatusForbidden, code: "forbidden", wireCode: "forbidden",
+			message: "You are not allowed to make this request.",
+		},
+		{
+			err: ErrAuthUnavailable, status: http.StatusServiceUnavailable, code: "auth_unavailable",
+			message: "The node cannot verify credentials right now. Nothing was done; try again.",
+		},
+		{
+			err: actor.ErrIdentityFeatureLevel, status: http.StatusServiceUnavailable, code: "auth_unavailable", wireCode: "identity_level",
+			message: "Authentication needs feature level 8. Nothing was done. Upgrade all nodes, and remove --feature-level.",
 		},
 	}
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -85,3 +86,18 @@ func EnvironmentName(flag string) string {
 
 // Usage wraps err in a UsageError.
 func Usage(err error) error { return &UsageError{err} }
+
+// FindFieldError returns the error about a field among the errors of holdfast.Config.Validate, or nil.
+func FindFieldError(err error, field string) *holdfast.FieldError {
+	if several, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, part := range several.Unwrap() {
+			if found := FindFieldError(part, field); found != nil {
+				return found
+			}
+		}
+	}
+	if invalid, ok := errors.AsType[*holdfast.FieldError](err); ok && invalid.Field == field {
+		return invalid
+	}
+	return nil
+}

@@ -49,6 +49,8 @@
   value: /data
 - name: HOLDFAST_HTTP
   value: ":8080"
+- name: HOLDFAST_AUTH
+  value: none
 - name: HOLDFAST_ADMIN
   value: ":8081"
 - name: HOLDFAST_PEER_ADDR

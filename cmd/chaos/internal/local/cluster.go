@@ -139,7 +139,10 @@ func (c *Cluster) add() (*node, error) {
 	n := &node{name: name, address: c.freeAddress(), port: lowestPort + c.created*portsOfNode}
 	n.dir, n.command = filepath.Join(c.cfg.Dir, name), c.cfg.Command
 	n.conditions.Links = make(map[string]netfault.LinkImpairments)
-	n.env = append([]string{DiskModeVariable + "=" + n.diskModeFile(), ConditionsVariable + "=" + n.conditionsFile()}, c.cfg.Env...)
+	n.env = append([]string{
+		DiskModeVariable + "=" + n.diskModeFile(), ConditionsVariable + "=" + n.conditionsFile(),
+		"HOLDFAST_AUTH=none", // addresses in a network namespace are not loopback addresses
+	}, c.cfg.Env...)
 	if c.cfg.Network == nil {
 		n.env = append(n.env, ProxyVariable+"="+n.hostPort(gossipPort))
 	}

@@ -1,0 +1,95 @@
+package auth
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Revocation rejects the credentials of a subject that were issued at or before a time. Its JSON
+// encoding is stable.
+type Revocation struct {
+	Subject string    `json:"subject"`
+	Time    time.Time `json:"time"`
+	// Expires is when all affected credentials have expired, so that the entry can be dropped. It is
+	// zero if their lifetime is unknown.
+	Expires time.Time `json:"expires,omitzero"`
+}
+
+// Revocations is the cluster's revocation list, sorted by subject. It is immutable.
+type Revocations []Revocation
+
+const revocationsVersion = 1
+
+type revocationsJSON struct {
+	Version int         `json:"version"`
+	List    Revocations `json:"revocations"`
+}
+
+// DecodeRevocations is the inverse of Encode.
+func DecodeRevocations(data []byte) (Revocations, error) {
+	if len(data) == 0 {
+		return Revocations{}, nil
+	}
+	var stored revocationsJSON
+	if err := json.Unmarshal(data, &stored); err != nil {
+		return nil, fmt.Errorf("auth: decode the revocation list: %w", err)
+	}
+	if stored.Version != revocationsVersion {
+		return nil, fmt.Errorf("auth: the revocation list has version %d, want %d: upgrade this node", stored.Version, revocationsVersion)
+	}
+	slices.SortFunc(stored.List, func(a, b Revocation) int { return cmp.Compare(a.Subject, b.Subject) })
+	return stored.List, nil
+}
+
+// Encode returns the stored form of the list, which is empty for an empty list.
+func (l Revocations) Encode() ([]byte, error) {
+	if len(l) == 0 {
+		return nil, nil
+	}
+	return json.Marshal(revocationsJSON{revocationsVersion, l})
+}
+
+// Find returns the entry of a subject.
+func (l Revocations) Find(subject string) (Revocation, bool) {
+	if i, ok := l.search(subject); ok {
+		return l[i], true
+	}
+	return Revocation{}, false
+}
+
+func (l Revocations) search(subject string) (int, bool) {
+	return slices.BinarySearchFunc(l, subject, func(r Revocation, s string) int { return cmp.Compare(r.Subject, s) })
+}
+
+// With returns a copy of the list that covers r, without the entries that have expired by r.Time.
+func (l Revocations) With(r Revocation) Revocations {
+	if earlier, ok := l.Find(r.Subject); ok && earlier.Time.After(r.Time) {
+		return l // it was made on a node whose clock is ahead
+	}
+	next := slices.DeleteFunc(l.Without(r.Subject), func(old Revocation) bool { return !old.Expires.IsZero() && old.Expires.Before(r.Time) })
+	i, _ := next.search(r.Subject)
+	return slices.Insert(next, i, r)
+}
+
+// Without returns a copy of the list that lacks a subject.
+func (l Revocations) Without(subject string) Revocations {
+	return slices.DeleteFunc(slices.Clone(l), func(r Revocation) bool { return r.Subject == subject })
+}
+
+func (l Revocations) covers(c *Credential) bool {
+	r, ok := l.Find(c.Identity.Subject)
+	return ok && c.IssuedAt.Unix() <= r.Time.Unix() // iat has whole seconds
+}
+
+// NewRevocation returns the entry that revokes all current credentials of a subject.
+func (s *Service) NewRevocation(subject string) Revocation {
+	r := Revocation{Subject: subject, Time: time.Now().UTC().Truncate(time.Second)}
+	if s.jwt != nil && s.cfg.Authenticator == nil && !strings.HasPrefix(subject, keySubjectPrefix) {
+		r.Expires = r.Time.Add(s.jwt.cfg.MaxLifetime + clockSkew)
+	}
+	return r
+}
