@@ -270,6 +270,10 @@ bench: ## measure throughput, latency, fan-out and memory on one node
 bench-cluster: ## measure three nodes against their targets (needs etcd; ARGS='-rows etcd,overload')
 	$(GO) run ./cmd/holdfast-bench cluster $(ARGS)
 
+.PHONY: bench-auth
+bench-auth: ## compare the throughput with and without JWT authentication
+	$(GO) run ./cmd/holdfast-bench auth -rounds 15 -slice 1s
+
 .PHONY: bench-idle
 bench-idle: ## measure the CPU and memory of an idle cluster
 	$(GO) run ./cmd/holdfast-bench idle

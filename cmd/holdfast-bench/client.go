@@ -20,6 +20,7 @@ type httpLoad struct {
 	addresses []string
 	clients   int
 	path      func(client, request int) string
+	tokens    []string // if not nil, the bearer token of each client
 
 	// unavailable is the number of 503 and 504 responses tolerated per connection. They occur when
 	// leaders change on an overloaded machine.
@@ -56,6 +57,9 @@ func (l httpLoad) client(ctx context.Context, client int, end time.Time) (result
 		return loadResult{}, err
 	}
 	defer connection.Close() //nolint:errcheck // the sample is complete
+	if l.tokens != nil {
+		connection.headers = "Authorization: Bearer " + l.tokens[client] + "\r\n"
+	}
 	for request := 0; ; request++ {
 		begin := time.Now()
 		err := connection.post(l.path(client, request))
@@ -80,6 +84,7 @@ type httpConn struct {
 	net.Conn
 
 	address   string
+	headers   string // further header lines of every request
 	responses *bufio.Reader
 	request   bytes.Buffer
 }
@@ -104,7 +109,7 @@ func (c *httpConn) do(method, path string) error {
 
 func (c *httpConn) send(method, path, body string) error {
 	c.request.Reset()
-	fmt.Fprintf(&c.request, "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", method, path, c.address, len(body), body)
+	fmt.Fprintf(&c.request, "%s %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %d\r\n\r\n%s", method, path, c.address, c.headers, len(body), body)
 	if _, err := c.Write(c.request.Bytes()); err != nil {
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	}

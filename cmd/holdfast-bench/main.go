@@ -98,6 +98,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		benchmarks = []benchmark{func(ctx context.Context, o options, dir string, _ *resultTable) error {
 			return measureCluster(ctx, o, dir, out)
 		}}
+	case "auth":
+		benchmarks = []benchmark{measureAuth}
 	case "idle":
 		flags.DurationVar(&o.idle, "idle", 30*time.Second, "how long to count CPU time")
 		benchmarks = []benchmark{measureIdle}
@@ -123,7 +125,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	case "hogs":
 		benchmarks = []benchmark{measureHogs}
 	default:
-		return fmt.Errorf("unknown benchmark %q: use cluster, idle, sql, sql-many, sql-large, backup, backup-continuous, js or hogs, "+
+		return fmt.Errorf("unknown benchmark %q: use cluster, auth, idle, sql, sql-many, sql-large, backup, backup-continuous, js or hogs, "+
 			"or omit the name", name)
 	}
 	if err := flags.Parse(args); err != nil {

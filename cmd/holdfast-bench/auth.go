@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/rsa"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+const benchIssuer, benchAudience = "https://login.example.com", "bench"
+
+// measureAuth compares a node that verifies RS256 tokens with one that does not authenticate. Each
+// connection belongs to another user, who reuses one token as real clients do. The clients of the
+// second node send no token, so the ratio includes the cost of the larger requests.
+func measureAuth(ctx context.Context, o options, dir string, t *resultTable) (err error) {
+	flags, tokens, err := prepareAuth(dir, o.clients)
+	if err != nil {
+		return err
+	}
+	secured, err := startHoldfast(ctx, o, dir, flags...)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, secured.stop()) }()
+	open, err := startHoldfast(ctx, o, dir, "--auth", "none")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, open.stop()) }()
+
+	t.other = "--auth none"
+	for _, workload := range []struct {
+		name string
+		path func(client, request int) string
+	}{{fmt.Sprintf("%d objects", manyObjects), manyIncrements(o.clients)}, {"1 object", oneIncrement}} {
+		loads := [2]httpLoad{
+			{addresses: []string{secured.httpAddr}, clients: o.clients, path: workload.path, tokens: tokens},
+			{addresses: []string{open.httpAddr}, clients: o.clients, path: workload.path},
+		}
+		var rates [2][]float64
+		var ratios []float64
+		for round := range o.rounds + 1 { // the first round warms up
+			var pair [2]float64
+			for _, i := range [2]int{round % 2, 1 - round%2} {
+				result, err := loads[i].run(ctx, o.slice)
+				if err != nil {
+					return err
+				}
+				pair[i] = result.rate
+			}
+			if round > 0 {
+				rates[0], rates[1], ratios = append(rates[0], pair[0]), append(rates[1], pair[1]), append(ratios, pair[0]/pair[1])
+			}
+		}
+		t.add(resultRow{
+			name:     fmt.Sprintf("durable increments/s with tokens of %d bytes, %s, %d users", len(tokens[0]), workload.name, o.clients),
+			holdfast: fmt.Sprintf("%.0f", median(rates[0])), other: fmt.Sprintf("%.0f", median(rates[1])),
+			ratio: roundedDown(median(ratios)), goal: ">= 0.90",
+		})
+	}
+	return nil
+}
+
+// prepareAuth writes a key set and rules to dir. It returns the node's flags and a token for each user.
+func prepareAuth(dir string, users int) (flags, tokens []string, _ error) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		return nil, nil, err
+	}
+	for user := range users {
+		now := time.Now()
+		token := jwt.NewWithClaims(jwt.SigningMethodRS256, jwt.MapClaims{
+			"iss": benchIssuer, "aud": benchAudience, "sub": fmt.Sprintf("user-%d", user), "iat": now.Unix(), "exp": now.Add(time.Hour).Unix(),
+			"jti": rand.Text(), "name": "Ada Lovelace", "email": "ada@example.com", "scope": "openid profile counters",
+		})
+		token.Header["kid"] = "bench"
+		signed, err := token.SignedString(key)
+		if err != nil {
+			return nil, nil, err
+		}
+		tokens = append(tokens, signed)
+	}
+	keys, rules := filepath.Join(dir, "jwks.json"), filepath.Join(dir, "rules.json")
+	modulus := base64.RawURLEncoding.EncodeToString(key.N.Bytes())
+	err = errors.Join(
+		os.WriteFile(keys, fmt.Appendf(nil, `{"keys": [{"kid": "bench", "kty": "RSA", "e": "AQAB", "n": %q}]}`, modulus), 0o600),
+		os.WriteFile(rules, []byte(`{"rules": [{"class": "UserSession", "name": "{sub}"},
+			{"class": "Counter", "name": "*", "methods": ["POST /increment"], "claims": {"scope": "counters"}}]}`), 0o600))
+	flags = strings.Fields("--auth jwt --auth-claims name --auth-issuer " + benchIssuer + " --auth-audience " + benchAudience)
+	return append(flags, "--auth-jwks", keys, "--auth-rules", rules), tokens, err
+}
