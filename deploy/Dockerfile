@@ -31,7 +31,7 @@ LABEL org.opencontainers.image.title=holdfast \
 COPY --from=build --chown=65532:65532 /out/data /data
 COPY --from=build /out/holdfast /holdfast
 
-# Listen on all interfaces of the container. The node then requires HOLDFAST_AUTH, which is left
+# Listen on all interfaces of the container. The node then requires --auth, which is left
 # unset so that running without authentication is an explicit choice. The admin API requires a token,
 # and the peer listeners start only in cluster mode.
 ENV HOLDFAST_DATA=/data \

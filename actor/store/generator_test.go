@@ -163,7 +163,7 @@ func (m *batchGenerator) idempotency() record.IdempotencyChange {
 }
 
 func (m *batchGenerator) socket() record.SocketChange {
-	c := record.SocketChange{Op: record.SocketOp(1 + m.random.IntN(5)), Socket: record.NewSocketID(m.random.Uint64N(2), m.random.Uint64N(2))}
+	c := record.SocketChange{Op: record.SocketOp(1 + m.random.IntN(6)), Socket: record.NewSocketID(m.random.Uint64N(2), m.random.Uint64N(2))}
 	switch c.Op {
 	case record.SocketOpen:
 		c.Tags = pick(m, [][]string{nil, {"x"}, {"x", "y"}})
@@ -176,6 +176,8 @@ func (m *batchGenerator) socket() record.SocketChange {
 		c.Number = m.random.Uint64N(50)
 		c.Session = record.Session{0: byte(m.random.IntN(3))}
 		c.Conn = pick(m, []actor.SocketID{c.Socket, record.NewSocketID(2, 3)})
+	case record.SocketIdentity:
+		c.Identity = actor.Identity{Issuer: "issuer", Subject: pick(m, []string{"alice", "bob"}), Claims: pick(m, []actor.Claims{"", "{}"})}
 	case record.SocketClosed:
 	}
 	return c

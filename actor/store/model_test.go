@@ -180,6 +180,8 @@ func (o *modelObject) changeSocket(c record.SocketChange) {
 		o.sockets[at].Number = max(o.sockets[at].Number, c.Number)
 	case record.SocketSession:
 		o.sockets[at].Session, o.sockets[at].Conn, o.sockets[at].Number = c.Session, c.Conn, c.Number
+	case record.SocketIdentity:
+		o.sockets[at].Identity = c.Identity
 	case record.SocketOpen:
 	}
 }
@@ -212,6 +214,9 @@ func (m *storeModel) records() int {
 		n += 2*len(o.sockets) + len(o.Outbox)
 		for _, s := range o.sockets {
 			if s.Attachment != nil {
+				n++
+			}
+			if !s.Identity.Anonymous() {
 				n++
 			}
 			if s.Session != (record.Session{}) || s.Conn != s.Socket {

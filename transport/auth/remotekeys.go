@@ -19,7 +19,7 @@ const (
 	refreshInterval = 5 * time.Minute
 	// minRefreshInterval limits the fetches that clients can cause with unknown key IDs.
 	minRefreshInterval = 30 * time.Second
-	retryInterval      = 5 * time.Second // after a failed fetch
+	retryInterval      = 5 * time.Second // while there are no keys
 	// maxKeyAge is how long keys are used while the issuer is unreachable.
 	maxKeyAge        = 24 * time.Hour
 	fetchTimeout     = 5 * time.Second
@@ -98,8 +98,11 @@ func (k *remoteKeys) run(ctx context.Context) {
 	var requested time.Time // of the last fetch on request
 	for {
 		pause, wanted := refreshInterval, k.wanted
-		if k.failing {
+		switch {
+		case k.current() == nil:
 			pause, wanted = retryInterval, nil
+		case k.failing:
+			pause, wanted = minRefreshInterval, nil
 		}
 		select {
 		case <-time.After(pause):

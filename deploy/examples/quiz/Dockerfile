@@ -11,6 +11,7 @@ FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build --chown=65532:65532 /out/data /data
 COPY --from=build /out/holdfast /holdfast
+# Because it listens on all interfaces, the node also needs --auth; the Helm chart passes that flag.
 ENV HOLDFAST_DATA=/data HOLDFAST_HTTP=0.0.0.0:8080 HOLDFAST_ADMIN=0.0.0.0:8081 HOLDFAST_PEER_ADDR=0.0.0.0:7000 HOLDFAST_GOSSIP=0.0.0.0:7946
 EXPOSE 8080/tcp 8081/tcp 7000/tcp 7946/tcp 7946/udp
 VOLUME /data
