@@ -28,7 +28,7 @@ type Player struct {
 	Seat     string // secret token that identifies the player
 	Points   int    // one per correct answer
 	Answered int    // number of the last question answered
-	Rank     int    // final leaderboard rank; 0 if unranked
+	Rank     int    // the final score's rank on the leaderboard; 0 if it is not listed there
 }
 
 func checkName(name string) error {
@@ -78,6 +78,11 @@ func (g *Game) answer(p *Player, number, choice int) bool {
 	return true
 }
 
+// byPoints returns the players with the highest score first. Ties keep their order.
+func byPoints(players []Player) []Player {
+	return slices.SortedStableFunc(slices.Values(players), func(a, b Player) int { return b.Points - a.Points })
+}
+
 // View is the game state sent to players.
 type View struct {
 	Number   int        `json:"number"` // current question
@@ -86,7 +91,7 @@ type View struct {
 	Choices  []string   `json:"choices,omitempty"` // an answer is {"number":1,"choice":0}
 	Seconds  int        `json:"seconds"`           // until the next question
 	Right    string     `json:"right,omitempty"`   // correct answer to the previous question
-	Players  []Standing `json:"players"`
+	Players  []Standing `json:"players"`           // the highest score first
 	Over     bool       `json:"over"`
 }
 
@@ -113,7 +118,7 @@ func (g *Game) view() View {
 	if !g.Over {
 		v.Seconds = max(0, int(time.Until(g.Next).Round(time.Second).Seconds()))
 	}
-	for _, p := range g.Players {
+	for _, p := range byPoints(g.Players) {
 		v.Players = append(v.Players, Standing{p.Name, p.Points, open > 0 && p.Answered == open, p.Rank})
 	}
 	return v

@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"iter"
-	"net/http"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -12,9 +10,6 @@ import (
 )
 
 const boardSize = 100
-
-// tooLow is the error code for a player outside the top boardSize.
-const tooLow = "too_low"
 
 // schema stores every result in history. A trigger maintains each player's best result, and an
 // index ranks those results. The earlier result wins a tie.
@@ -61,24 +56,11 @@ func (l *Leaderboard) History(ctx context.Context, player string) ([]Result, err
 		`SELECT player, points, at FROM history WHERE player = ? ORDER BY id DESC LIMIT ?`, player, boardSize))
 }
 
-// Record stores a result and returns the player's rank. It is idempotent, because a player has at
-// most one result per room.
-func (l *Leaderboard) Record(ctx context.Context, in Result) (rank int, err error) {
-	_, err = l.db.Exec(ctx, `INSERT INTO history (player, room, points, at) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`,
+// Record stores a result. It is idempotent, because a player has at most one result per room.
+func (l *Leaderboard) Record(ctx context.Context, in Result) (struct{}, error) {
+	_, err := l.db.Exec(ctx, `INSERT INTO history (player, room, points, at) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`,
 		in.Player, in.Room, in.Points, time.Now())
-	if err != nil {
-		return 0, err
-	}
-	top, err := l.Top(ctx, struct{}{})
-	if err != nil {
-		return 0, err
-	}
-	for i, result := range top {
-		if result.Player == in.Player {
-			return i + 1, nil
-		}
-	}
-	return 0, &actor.Error{Status: http.StatusConflict, Code: tooLow, Message: fmt.Sprintf("The player is not in the top %d.", boardSize)}
+	return struct{}{}, err
 }
 
 func collect(rows iter.Seq2[Result, error]) (results []Result, err error) {

@@ -80,6 +80,33 @@ func TestQuiz(t *testing.T) {
 	})
 }
 
+// The winner is listed first even if it joined last, and different scores have different ranks.
+func TestFinalStandings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		room := actortest.NewObject(t, classes()["Room"], classes())
+		// The third player has the same name as the second, and a name has one place on the leaderboard.
+		players := []*actortest.Socket{
+			room.Dial("/?player=ada&seat=1"), room.Dial("/?player=bob&seat=2"), room.Dial("/?player=bob&seat=3"),
+		}
+		time.Sleep(countdown)
+		for number := 1; number <= quizLength; number++ {
+			right := rightChoice(lastView(t, players[0]))
+			for _, player := range players[min(number-1, len(players)):] { // the players score 1, 2 and 3 points
+				if err := player.Send(fmt.Sprintf(`{"number":%d,"choice":%d}`, number, right)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for v := lastView(t, players[0]); v.Number == number && !v.Over; v = lastView(t, players[0]) {
+				time.Sleep(time.Second)
+			}
+		}
+		want := []Standing{{Name: "bob", Points: 3, Rank: 1}, {Name: "bob", Points: 2}, {Name: "ada", Points: 1, Rank: 2}}
+		if v := lastView(t, players[0]); !v.Over || !slices.Equal(v.Players, want) {
+			t.Errorf("the final standings are %+v, want %+v", v.Players, want)
+		}
+	})
+}
+
 func TestLobby(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lobby := actortest.NewObject(t, classes()["Lobby"], classes())
@@ -111,11 +138,11 @@ func TestLeaderboard(t *testing.T) {
 		board := actortest.NewObject(t, classes()["Leaderboard"], nil)
 		const at = `"at":"2000-01-01T00:00:00Z"` // the start time in synctest
 		for _, c := range []struct{ path, body, want string }{
-			{"/record", `{"player":"ada","points":2,"room":"1"}`, `1`},
-			{"/record", `{"player":"bob","points":4,"room":"1"}`, `1`},
-			{"/record", `{"player":"ada","points":4,"room":"2"}`, `2`}, // loses the tie
-			{"/record", `{"player":"ada","points":4,"room":"2"}`, `2`}, // repeated
-			{"/record", `{"player":"bob","points":1,"room":"2"}`, `1`},
+			{"/record", `{"player":"ada","points":2,"room":"1"}`, `{}`},
+			{"/record", `{"player":"bob","points":4,"room":"1"}`, `{}`},
+			{"/record", `{"player":"ada","points":4,"room":"2"}`, `{}`}, // loses the tie
+			{"/record", `{"player":"ada","points":4,"room":"2"}`, `{}`}, // repeated
+			{"/record", `{"player":"bob","points":1,"room":"2"}`, `{}`},
 			{"/top", ``, `[{"player":"bob","points":4},{"player":"ada","points":4}]`},
 			{"/history", `"ada"`, `[{"player":"ada","points":4,` + at + `},{"player":"ada","points":2,` + at + `}]`},
 		} {

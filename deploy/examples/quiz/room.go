@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -140,23 +141,24 @@ func (r *Room) finish(ctx context.Context, players []Player) error {
 	if err != nil {
 		return err
 	}
-	ranks := make(map[string]int)
-	for _, p := range players {
-		ranks[p.Seat], err = actor.Invoke[int](ctx, board, "record", Result{Player: p.Name, Points: p.Points, Room: r.state.ID().String()})
-		if rejected, ok := errors.AsType[*actor.Error](err); ok && rejected.Code == tooLow {
-			continue // the result was recorded but is unranked
-		}
-		if err != nil {
+	for _, p := range byPoints(players) {
+		result := Result{Player: p.Name, Points: p.Points, Room: r.state.ID().String()}
+		if _, err := actor.Invoke[struct{}](ctx, board, "record", result); err != nil {
 			return err
 		}
+	}
+	// Each result can change the ranks of the others, so all ranks come from one later reading.
+	top, err := actor.Invoke[[]Result](ctx, board, "top", struct{}{})
+	if err != nil {
+		return err
 	}
 	// Reload the game, because other events may have run during the calls.
 	game, err := r.load(ctx)
 	if err != nil {
 		return err
 	}
-	for i := range game.Players {
-		game.Players[i].Rank = ranks[game.Players[i].Seat]
+	for i, p := range game.Players {
+		game.Players[i].Rank = 1 + slices.Index(top, Result{Player: p.Name, Points: p.Points})
 	}
 	game.Over, game.Next = true, time.Now().Add(resultTTL)
 	return r.publish(ctx, game)
