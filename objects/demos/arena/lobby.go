@@ -1,0 +1,103 @@
+package arena
+
+import (
+	"context"
+	"crypto/rand"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+const (
+	maxListings = 50 // further rooms work, but are not listed
+	listingTTL  = 3 * reportInterval
+)
+
+// Lobby lists the rooms that have players. The rooms report to the object named "main".
+//
+//	POST /match  "k3xq7a", the name of a room with a free seat
+//	GET  /       a WebSocket that receives {"rooms":[{"room":…,"players":[…]}]} after each change
+//
+// Storage: "rooms" holds the listings, oldest first.
+type Lobby struct {
+	state actor.State
+	rooms []Listing
+}
+
+// Listing describes a room.
+type Listing struct {
+	Room    string    `json:"room"`
+	Players []string  `json:"players,omitempty"`
+	Expires time.Time `json:"expires,omitzero"` // set by the lobby
+}
+
+// NewLobby activates a lobby.
+func NewLobby(ctx context.Context, state actor.State) (*Lobby, error) {
+	rooms, _, err := actor.Get[[]Listing](ctx, state.Storage(), "rooms")
+	return &Lobby{state, rooms}, err
+}
+
+// Match returns the oldest room that has a free seat, or else a new room. The lobby handles one
+// event at a time, so two players who ask at the same moment get the same room. The seat is not
+// reserved: a player who finds the room full asks again.
+func (l *Lobby) Match(ctx context.Context, _ struct{}) (string, error) {
+	for _, listing := range l.rooms {
+		if len(listing.Players) < seats {
+			return listing.Room, nil
+		}
+	}
+	room := strings.ToLower(rand.Text()[:6])
+	l.list(Listing{Room: room})
+	return room, l.publish(ctx)
+}
+
+// Report updates a room's listing, or removes it if the room has no players.
+func (l *Lobby) Report(ctx context.Context, listing Listing) (struct{}, error) {
+	if len(listing.Players) == 0 {
+		l.rooms = slices.DeleteFunc(l.rooms, func(old Listing) bool { return old.Room == listing.Room })
+	} else {
+		l.list(listing)
+	}
+	return struct{}{}, l.publish(ctx)
+}
+
+func (l *Lobby) list(listing Listing) {
+	listing.Expires = time.Now().Add(listingTTL)
+	if i := slices.IndexFunc(l.rooms, func(old Listing) bool { return old.Room == listing.Room }); i >= 0 {
+		l.rooms[i] = listing
+	} else if len(l.rooms) < maxListings {
+		l.rooms = append(l.rooms, listing)
+	}
+}
+
+// Alarm implements actor.AlarmHandler. It removes the rooms that have stopped reporting.
+func (l *Lobby) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
+	l.rooms = slices.DeleteFunc(l.rooms, func(old Listing) bool { return !time.Now().Before(old.Expires) })
+	return l.publish(ctx)
+}
+
+// ServeHTTP accepts the WebSocket of a visitor.
+func (l *Lobby) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if _, err := l.state.AcceptSocket(w, r, actor.SocketOptions{}); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	} else if err := l.publish(r.Context()); err != nil {
+		panic(err) // discards the handler's writes; the client connects again
+	}
+}
+
+// publish stores the listings, sets the alarm for the first that expires, and sends them to the visitors.
+func (l *Lobby) publish(ctx context.Context) error {
+	if err := actor.Put(ctx, l.state.Storage(), "rooms", l.rooms); err != nil {
+		return err
+	}
+	if len(l.rooms) > 0 {
+		first := slices.MinFunc(l.rooms, func(a, b Listing) int { return a.Expires.Compare(b.Expires) })
+		if err := l.state.Storage().SetAlarm(ctx, first.Expires); err != nil {
+			return err
+		}
+	}
+	return broadcast(ctx, l.state, map[string][]Listing{"rooms": append([]Listing{}, l.rooms...)})
+}

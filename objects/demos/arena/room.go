@@ -1,0 +1,198 @@
+package arena
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+const (
+	maxNameBytes   = 96 // of a player or a room
+	reportInterval = 5 * time.Second
+	closeFull      = 4000 // the close code for a player who finds no free seat
+)
+
+// Room runs one game. A player opens a WebSocket to /?name=ada and receives {"seat":0}, and then
+// the [World] 20 times per second. The player sends directions such as {"x":1,"y":0}, and repeats
+// the direction at least once per second.
+//
+// Storage: "world" holds the world while the room has players. A socket's tag is its seat.
+type Room struct {
+	state  actor.State
+	world  World
+	timers []actor.Timer // empty while the room has no players
+}
+
+// NewRoom activates a room. After a failover or a move, it continues the game on the new owner.
+func NewRoom(ctx context.Context, state actor.State) (http.Handler, error) {
+	world, found, err := actor.Get[World](ctx, state.Storage(), "world")
+	if err != nil {
+		return nil, err
+	}
+	if !found {
+		return &Room{state: state, world: newWorld()}, nil
+	}
+	r := &Room{state: state, world: world}
+	return r, r.playersChanged(ctx)
+}
+
+// ServeHTTP accepts a player's WebSocket. It does not run when a session resumes.
+func (r *Room) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	ctx, name := req.Context(), req.URL.Query().Get("name")
+	if name == "" || len(name) > maxNameBytes || r.state.Name() == "" || len(r.state.Name()) > maxNameBytes {
+		http.Error(w, fmt.Sprintf("The room and the player (?name=) need names of up to %d bytes.", maxNameBytes), http.StatusBadRequest)
+		return
+	}
+	seat := slices.IndexFunc(r.world.Players[:], func(p Player) bool { return p.Name == "" })
+	socket, err := r.state.AcceptSocket(w, req, actor.SocketOptions{Tags: []string{strconv.Itoa(seat)}})
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	if err := r.join(ctx, socket, seat, name); err != nil {
+		panic(err) // discards the handler's writes, so that the player is not left half seated
+	}
+}
+
+func (r *Room) join(ctx context.Context, socket actor.Socket, seat int, name string) error {
+	if seat < 0 {
+		// A browser cannot read why a handshake failed, but it can read a close code.
+		return socket.Close(ctx, closeFull, "The room is full.")
+	}
+	r.world.Players[seat].Name, r.world.Players[seat].Score = name, 0
+	if err := r.playersChanged(ctx); err != nil {
+		return err
+	}
+	// The world has been written, so this message arrives even if the node fails now.
+	return socket.SendText(ctx, fmt.Sprintf(`{"seat":%d}`, seat))
+}
+
+// SocketMessage implements actor.SocketMessageHandler. It records a player's input for the next tick.
+func (r *Room) SocketMessage(_ context.Context, socket actor.Socket, message actor.Message) error {
+	var direction Vector
+	seat, err := strconv.Atoi(socket.Tags()[0])
+	if err == nil && seat >= 0 && json.Unmarshal(message.Data, &direction) == nil {
+		r.world.steer(seat, direction)
+	}
+	return err
+}
+
+// SocketClose implements actor.SocketCloseHandler. A bot takes over the player's seat.
+func (r *Room) SocketClose(ctx context.Context, _ actor.Socket, _ actor.CloseInfo) error {
+	return r.playersChanged(ctx)
+}
+
+// playersChanged frees the seats that have no socket. It then starts the game, or ends it if
+// nobody is left.
+func (r *Room) playersChanged(ctx context.Context) error {
+	for seat := range r.world.Players {
+		sockets, err := r.state.Sockets(ctx, strconv.Itoa(seat))
+		if err != nil {
+			return err
+		}
+		if len(sockets) == 0 {
+			r.world.Players[seat].Name = ""
+		}
+	}
+	if _, err := r.state.AfterFunc(ctx, 0, r.report); err != nil {
+		return err
+	}
+	if len(r.names()) == 0 {
+		return r.stop(ctx)
+	}
+	if err := r.start(ctx); err != nil {
+		return err
+	}
+	return r.save(ctx)
+}
+
+func (r *Room) start(ctx context.Context) error {
+	if len(r.timers) > 0 {
+		return nil
+	}
+	loop, err := r.state.Every(ctx, tickInterval, r.tick)
+	if err != nil {
+		return err
+	}
+	reports, err := r.state.Every(ctx, reportInterval, func(ctx context.Context, _ actor.Tick) error { return r.report(ctx) })
+	if err != nil {
+		loop.Stop()
+		return err
+	}
+	r.timers = []actor.Timer{loop, reports}
+	return nil
+}
+
+// stop ends the game. An empty room uses no CPU and no disk.
+func (r *Room) stop(ctx context.Context) error {
+	for _, timer := range r.timers {
+		timer.Stop()
+	}
+	r.timers, r.world = nil, newWorld()
+	return r.state.Storage().DeleteAll(ctx)
+}
+
+// tick advances the game and sends it to the players. It ignores skipped ticks, so an overloaded
+// node slows the game down instead of making it jump.
+func (r *Room) tick(ctx context.Context, _ actor.Tick) error {
+	// Save before sending. Holdfast holds the broadcast until the write has committed, so a score
+	// that a player has seen is never lost. A crash rewinds positions by less than a second.
+	if scored := r.world.step(); scored || r.world.Tick%ticksPerSecond == 0 {
+		if err := r.save(ctx); err != nil {
+			return err
+		}
+	}
+	return broadcast(ctx, r.state, r.world)
+}
+
+// BeforeDeactivate implements actor.BeforeDeactivateHandler. It saves the game before the room
+// moves to another node, so that a restart or a rebalance rewinds nothing.
+func (r *Room) BeforeDeactivate(ctx context.Context, _ actor.DeactivationReason) error {
+	if len(r.timers) == 0 {
+		return nil
+	}
+	return r.save(ctx)
+}
+
+func (r *Room) save(ctx context.Context) error {
+	return actor.Put(ctx, r.state.Storage(), "world", r.world)
+}
+
+// report tells the lobby who is in the room. The game goes on during the call, and the next report
+// makes up for one that fails.
+func (r *Room) report(ctx context.Context) error {
+	lobbies, err := r.state.Namespace("ArenaLobby")
+	if err != nil {
+		return err
+	}
+	lobby, err := lobbies.Named("main")
+	if err != nil {
+		return err
+	}
+	_, err = actor.Invoke[struct{}](ctx, lobby, "report", Listing{Room: r.state.Name(), Players: r.names()})
+	return err
+}
+
+// names returns the names of the players who are not bots.
+func (r *Room) names() (names []string) {
+	for _, p := range r.world.Players {
+		if p.Name != "" {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}
+
+func broadcast(ctx context.Context, state actor.State, value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return state.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: data}, actor.BroadcastOptions{})
+}
