@@ -44,7 +44,9 @@ run: ## start a node on 127.0.0.1:8080 with its data in ./holdfast-data
 
 .PHONY: cluster
 cluster: build ## start three nodes on 127.0.0.1:8080, :8180 and :8280 (data in ./holdfast-cluster)
-	deploy/local-cluster bin/holdfast ./holdfast-cluster 3
+	deploy/local-cluster bin/holdfast ./holdfast-cluster 3 \
+		--demo-endpoints http://127.0.0.1:8080,http://127.0.0.1:8180,http://127.0.0.1:8280 \
+		--origin http://localhost:8080,http://localhost:8180,http://localhost:8280
 
 .PHONY: image
 image: ## build a container image of PROGRAM for ARCH in bin/, without Docker
@@ -91,6 +93,11 @@ BROWSER_TESTS ?= *.test.js
 .PHONY: browser
 browser: build browser-tools ## run the browser tests on real nodes, with screenshots in bin/screenshots (needs npm; installs Chromium)
 	cd cmd/holdfast/browser && node --test --test-concurrency=1 --test-reporter=spec $(BROWSER_TESTS)
+
+.PHONY: recording
+recording: build browser-tools ## record the arena during a failover for the README (installs img2webp)
+	.ci/need img2webp
+	cd cmd/holdfast/browser && node record.js ../../../docs/arena.webp
 
 .PHONY: browser-tools
 browser-tools:

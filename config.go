@@ -213,6 +213,9 @@ type HTTPConfig struct {
 	// Holdfast-Direct header. Clients with an API key are also trusted, and so is loopback unless
 	// authentication is enabled.
 	TrustedBackends []string
+	// DiscloseNodes tells every user of a client library the names of its socket's gateway and owner.
+	// Otherwise only trusted backends learn them.
+	DiscloseNodes bool
 	// Middleware, if set, can intercept client requests. It returns the handler for r, or nil to
 	// route r to an object by its path. The handler reaches objects with [Object.Do] or
 	// [Object.Start]. Intercepted requests are not checked against Origins, so the handler must
@@ -540,6 +543,6 @@ func (c Config) nodeConfig() *node.Config {
 func (c HTTPConfig) serverConfig() transport.ServerConfig {
 	return transport.ServerConfig{
 		TrustedProxies: c.TrustedProxies, TrustedBackends: c.TrustedBackends, Hosts: c.Hosts, Origins: c.Origins, Middleware: c.Middleware,
-		Wrap: c.Wrap,
+		Wrap: c.Wrap, DiscloseNodes: c.DiscloseNodes,
 	}
 }

@@ -4,7 +4,6 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // CA roots for systems that have none, such as the container image
 
 	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/cmd/javascript"
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
@@ -12,5 +11,5 @@ import (
 var release string //nolint:gochecknoglobals // set only by the linker
 
 func main() {
-	cmd.Main(cmd.Program{Classes: objects.Classes(), Version: release, Extend: javascript.Extend})
+	cmd.Main(cmd.Program{Classes: objects.Classes(), Version: release, Extend: extend})
 }

@@ -52,6 +52,21 @@ export async function freePort() {
 
 const usedPorts = new Set()
 
+/** Returns the running node that owns an object, once there is one. */
+export function ownerOf(nodes, object) {
+  return until(`${object} has an owner`, async () => {
+    const running = nodes.filter((node) => node.running)
+    const { owner } = await (await fetch(`${running[0].adminURL}/objects/${object}/location`)).json()
+    return running.find((node) => node.name === owner)
+  })
+}
+
+/** Waits until every node finds all replicas of all shards healthy. */
+export function healthy(nodes) {
+  return Promise.all(nodes.map((node) =>
+    until(`${node.name} finds the cluster healthy`, async () => (await (await fetch(`${node.adminURL}/cluster`)).json()).state === "ok")))
+}
+
 /** One node. It keeps its addresses and its data across restarts. */
 class Node {
   /** The standard output and standard error of all runs. */
@@ -84,6 +99,11 @@ class Node {
       child.stderr.on("data", (text) => (this.log += text))
       child.stdout.on("data", (text) => (this.log += text)).once("data", resolve)
     })
+  }
+
+  /** Sends SIGSTOP, so that the node's connections stay open but nothing is handled. */
+  freeze() {
+    this.#process.kill("SIGSTOP")
   }
 
   /** Sends SIGKILL, and returns when the process has exited. */

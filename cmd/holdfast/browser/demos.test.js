@@ -1,0 +1,301 @@
+// Two users on different nodes play each demo, while first the object's owner and then the first
+// user's gateway is killed.
+
+import assert from "node:assert/strict"
+import { readFileSync } from "node:fs"
+import { after, before, test } from "node:test"
+import { isDeepStrictEqual } from "node:util"
+import { checkAccessibility, launchBrowser, newUser, screenshot } from "./browser.js"
+import { healthy, ownerOf, startCluster, until } from "./cluster.js"
+
+const hostile = "<img src=x onerror=f()>" // short enough for a name
+
+let cluster, browser, ada, bob
+
+before(async () => {
+  const flags = (_, nodes) => ["--demo-endpoints", nodes.map((node) => node.url).join()]
+  ;[cluster, browser] = await Promise.all([startCluster({ flags }).then((c) => (cluster = c)), launchBrowser().then((b) => (browser = b))])
+  // Ada has a desktop in light mode, and Bob a phone in dark mode and a hostile name.
+  ada = await newUser(browser, { colorScheme: "light", reducedMotion: "reduce" })
+  bob = await newUser(browser, { colorScheme: "dark", reducedMotion: "reduce", viewport: { width: 375, height: 740 }, hasTouch: true })
+  await ada.addInitScript((name) => sessionStorage.setItem("name", name), "Ada")
+  await bob.addInitScript((name) => sessionStorage.setItem("name", name), hostile)
+})
+
+after(() => Promise.all([browser?.close(), cluster?.stop()]))
+
+const both = (f) => Promise.all([ada, bob].map(f))
+const text = (page, selector) => page.locator(selector).textContent()
+const texts = (page, selector) => page.locator(selector).allTextContents()
+
+/** Waits until read returns the wanted value. */
+function eventually(description, read, want) {
+  return until(description, async () => {
+    const got = await read()
+    assert.deepEqual(got, want) // becomes the cause of a timeout
+    return true
+  })
+}
+
+const shows = (page, selector, want) => eventually(`${selector} shows ${want}`, () => texts(page, selector), [want].flat())
+
+/** Opens a page for Ada and then for Bob, on the two nodes that do not own the object. */
+async function open(path, object, opened = async () => {}) {
+  await healthy(cluster.nodes)
+  const owner = await ownerOf(cluster.nodes, object)
+  const gateways = cluster.nodes.filter((node) => node !== owner)
+  for (const [i, page] of [ada, bob].entries()) {
+    await page.goto(gateways[i].url + path)
+    await shows(page, "#state", "Connected")
+    await opened(page)
+  }
+}
+
+/**
+ * Kills the owner and then Ada's gateway. For each, with round 0 and 1, it calls:
+ *
+ *   during  while the node is frozen just before the kill, so that messages are certainly in flight
+ *   check   after both pages have recovered, while the node is still down
+ */
+async function surviveKills(object, { during, check }) {
+  await both((page) => page.evaluate(() => (window.notReloaded = true)))
+  const owner = () => ownerOf(cluster.nodes, object)
+  const gateway = () => until("Ada has a gateway", async () => {
+    const name = await text(ada, "#gateway")
+    return cluster.nodes.find((node) => node.name === name)
+  })
+  for (const [round, choose] of [owner, gateway].entries()) {
+    await healthy(cluster.nodes)
+    const victim = await choose()
+    victim.freeze()
+    try {
+      await during(round)
+      await victim.kill()
+      await both((page) => until("the page shows a running gateway and the current owner", async () => {
+        const [state, shownGateway, shownOwner] = await texts(page, "#state, #gateway, #owner")
+        const running = cluster.nodes.some((node) => node.running && node.name === shownGateway)
+        return state === "Connected" && running && shownOwner === (await owner()).name
+      }))
+      await check(round)
+    } finally {
+      await victim.kill()
+      await victim.start()
+    }
+  }
+  await both(async (page) => {
+    assert.ok(await page.evaluate(() => window.notReloaded), "the page was reloaded")
+    assert.ok(await page.locator("#notice").isHidden(), await text(page, "#notice"))
+  })
+}
+
+/** Checks what must hold on every page, and saves screenshots. */
+function inspect(name) {
+  return both(async (page) => {
+    await screenshot(page, `${name}-${page === ada ? "desktop-light" : "phone-dark"}`)
+    await checkAccessibility(page)
+    assert.equal(await page.locator("main img").count(), 0, "a user's text became markup")
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), "the page scrolls sideways")
+    assert.deepEqual(page.problems.splice(0), [])
+  })
+}
+
+async function get(path) {
+  const node = cluster.nodes.find((node) => node.running)
+  return until(`GET ${path} succeeds`, async () => {
+    const response = await fetch(`${node.url}/objects/${path}`)
+    return response.ok && response.json()
+  })
+}
+
+test("home page", async () => {
+  await both((page) => page.goto(cluster.nodes[0].url))
+  await shows(ada, ".demos a", ["Arena", "Chat", "Tic-tac-toe", "Document"])
+  await ada.getByText(`curl -X POST ${cluster.nodes[0].url}/objects/Counter/clicks/increment`).waitFor()
+  await inspect("home")
+})
+
+test("chat", async () => {
+  await open("/demos/chat", "ChatRoom/lobby")
+  await shows(ada, "#people bdi", ["Ada", hostile])
+  await shows(bob, "#people bdi", [hostile, "Ada"])
+  await until("Bob sees that Ada is typing", async () => {
+    await ada.locator("#text").press("x")
+    return (await text(bob, "#typing")) === "Ada is typing…"
+  })
+
+  const sent = new Map([[ada, []], [bob, []]])
+  const say = async (page, message) => {
+    sent.get(page).push(message)
+    await page.locator("#text").fill(message)
+    await page.keyboard.press("Enter")
+  }
+  const talk = (topic) => both(async (page) => {
+    for (const n of [1, 2, 3]) await say(page, `${topic}, ${page === ada ? "question" : "answer"} ${n}`)
+  })
+  const checkMessages = async () => {
+    await both((page) => shows(page, "#pending p", []))
+    const { messages } = await get("ChatRoom/lobby/messages")
+    for (const [page, name] of [[ada, "Ada"], [bob, hostile]]) {
+      assert.deepEqual(messages.filter((m) => m.username === name).map((m) => m.text), sent.get(page))
+      await shows(page, "#messages p", messages.map((m) => m.text))
+    }
+  }
+  await say(bob, hostile)
+  await surviveKills("ChatRoom/lobby", {
+    during: (round) => talk(`During kill ${round + 1}`),
+    async check(round) {
+      await talk(`After kill ${round + 1}`)
+      await checkMessages()
+    },
+  })
+  await inspect("chat")
+  await bob.reload() // a new session shows the history
+  await checkMessages()
+})
+
+test("tic-tac-toe", async () => {
+  await open("/demos/tictactoe", "GameSession/table-1", (page) => shows(page, "#symbol", `You play ${page === ada ? "X" : "O"}.`))
+  const moves = []
+  const play = async (page, cell) => {
+    await shows(page, "#turn", "Your turn")
+    const button = page.locator("#board button").nth(cell)
+    await (page === ada ? button.press("Enter") : button.tap())
+    moves.push(cell)
+  }
+  const boardOf = (page) => page.$$eval("#board button", (cells) => cells.map((c) => (c.matches(".pending") ? "?" : c.dataset.mark || null)))
+  const checkMoves = async () => {
+    const board = Array.from({ length: 9 }, (_, cell) => ["X", "O"][moves.indexOf(cell) % 2] ?? null)
+    await both((page) => eventually("the board has all moves", () => boardOf(page), board))
+    const { gameState } = await get("GameSession/table-1/state")
+    assert.deepEqual(gameState.moves.map((move) => move.position), moves)
+  }
+  await shows(ada, "#turn", "Your turn")
+  await surviveKills("GameSession/table-1", {
+    during: (round) => play(ada, [0, 4][round]),
+    async check(round) {
+      await play(bob, [1, 5][round])
+      await checkMoves()
+    },
+  })
+  await ada.keyboard.press("ArrowDown")
+  await ada.keyboard.press("ArrowRight")
+  await ada.keyboard.press("Space")
+  moves.push(8)
+  await checkMoves()
+  await shows(ada, "#turn", "You win!")
+  await shows(bob, "#turn", "X wins")
+  await inspect("tictactoe")
+  await bob.getByRole("button", { name: "New game" }).tap()
+  moves.length = 0
+  await checkMoves()
+})
+
+test("document", async () => {
+  await open("/demos/document", "DocumentEditor/notes", (page) => shows(page, "#saved", "Saved · version 0"))
+  // Ada writes at the start and Bob at the end, so the result does not depend on the order.
+  let [start, end] = ["", ""]
+  const middle = `\n${hostile}\n`
+  const checkText = async () => {
+    const want = start + middle + end
+    await both((page) => eventually("the page has the whole text", () => page.locator("#text").inputValue(), want))
+    await both((page) => page.locator("#saved", { hasText: "Saved" }).waitFor())
+    assert.equal((await get("DocumentEditor/notes/document")).content, want)
+  }
+  const write = (first, last) => {
+    start += first
+    end += last
+    return Promise.all([ada.keyboard.type(first), bob.keyboard.type(last)])
+  }
+  await bob.locator("#text").fill(middle)
+  await checkText()
+  await ada.locator("#text").press("Control+Home")
+  await surviveKills("DocumentEditor/notes", {
+    during: (round) => write(["Kill the owner. ", "Kill a gateway. "][round], ["Still here 😀 ", "And again 😁 "][round]),
+    async check() {
+      await write("Done. ", "Good. ")
+      await checkText()
+    },
+  })
+
+  await ada.keyboard.press("Shift+Home")
+  await shows(bob, "#cursors mark", start)
+  const caret = (page) => page.$eval(".caret", (caret) => [caret.dataset.name, caret.parentNode.firstChild.textContent])
+  await eventually("Ada sees Bob's cursor", () => caret(ada), [hostile, start + middle + end])
+  await inspect("document")
+})
+
+test("arena lobby", async () => {
+  await open("/demos/arena", "ArenaLobby/main")
+  await ada.getByRole("button", { name: "Play now" }).press("Enter")
+  await ada.waitForURL(/room=/)
+  const room = new URL(ada.url()).searchParams.get("room")
+  await shows(bob, "#rooms bdi", "Ada")
+  await screenshot(bob, "lobby-phone-dark")
+  await checkAccessibility(bob)
+  await bob.getByRole("link", { name: `Join room ${room}` }).tap()
+  await until("Ada sees Bob", async () => (await texts(ada, "#scores bdi")).includes(hostile))
+  await ada.getByRole("link", { name: "Leave" }).press("Enter")
+  await shows(ada, "#rooms bdi", hostile)
+  await screenshot(ada, "lobby-desktop-light")
+  await checkAccessibility(ada)
+})
+
+test("the tutorial's client plays", async () => {
+  const tutorial = readFileSync(new URL("../../../docs/guides/game.md", import.meta.url), "utf8")
+  await ada.goto(`${cluster.nodes[0].url}/demos/arena`)
+  await ada.evaluate(`(async () => {
+    ${tutorial.match(/```js\n(.*?)```/s)[1]}
+    socket.on("message", (data) => (window.moving ||= JSON.parse(data).players?.[seat].velocity.x))
+  })()`)
+  await until("the robot moves", () => ada.evaluate(() => window.moving))
+  await ada.locator("#rooms", { hasText: "Robot" }).waitFor()
+})
+
+test("arena", async () => {
+  await open("/demos/arena?room=final", "Arena/final", (page) => page.locator("#scores .own").waitFor())
+  await shows(ada, "#players text", ["Ada", hostile, "Bot 3", "Bot 4"])
+  // Record every scoreboard that a page shows.
+  await both((page) => page.evaluate(() => {
+    window.boards = []
+    const record = () => window.boards.push({
+      round: document.querySelector("#round").textContent,
+      scores: [0, 1, 2, 3].map((seat) => Number(document.querySelector(`#scores [data-seat="${seat}"] b`).textContent)),
+    })
+    new MutationObserver(record).observe(document.querySelector("#scores"), { childList: true })
+    record()
+  }))
+  const boards = (page) => page.evaluate(() => window.boards)
+  const xOf = (page, seat) => page.$eval(`#players .seat-${seat}`, (player) => new DOMMatrix(player.style.transform).e)
+
+  // Each user crosses the middle of the field, Ada by keyboard and Bob by pointer, and the other sees it.
+  const cross = () => Promise.all([[ada, bob], [bob, ada]].map(async ([page, other], seat) => {
+    const right = (await xOf(other, seat)) < 400
+    const key = right ? "ArrowRight" : "a"
+    if (page === ada) {
+      await page.keyboard.down(key)
+    } else {
+      const field = await page.locator("#field").boundingBox()
+      await page.mouse.move(field.x + field.width * (right ? 0.9 : 0.1), field.y + field.height * 0.8)
+      await page.mouse.down()
+    }
+    await until("the player has crossed the middle", async () => (right ? 1 : -1) * ((await xOf(other, seat)) - 400) > 60)
+    await (page === ada ? page.keyboard.up(key) : page.mouse.up())
+  }))
+  const somebodyScores = () => both(async (page) => {
+    const last = (await boards(page)).at(-1)
+    await until("somebody scores", async () => !isDeepStrictEqual((await boards(page)).at(-1), last))
+  })
+  await somebodyScores()
+  await surviveKills("Arena/final", { during() {}, check: () => Promise.all([cross(), somebodyScores()]) })
+
+  await both(async (page) => {
+    assert.deepEqual(await texts(page, "#players text"), ["Ada", hostile, "Bot 3", "Bot 4"])
+    assert.deepEqual(await texts(page, "#players .own text"), [page === ada ? "Ada" : hostile])
+    const all = await boards(page)
+    all.slice(1).forEach((board, i) => {
+      const rewound = board.round === all[i].round && board.scores.some((score, seat) => score < all[i].scores[seat])
+      assert.ok(!rewound, `the scores went from ${all[i].scores} to ${board.scores}`)
+    })
+  })
+  await inspect("arena")
+})

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-dev/holdfast"
+)
+
+func TestDemosAreOnlyOnLoopbackByDefault(t *testing.T) {
+	const loopback = "127.0.0.1:8080"
+	keys := &holdfast.AuthConfig{KeysFile: "keys"}
+	for _, tc := range []struct {
+		mode   string
+		config holdfast.Config
+		want   bool
+	}{
+		{"auto", holdfast.Config{HTTPAddr: loopback}, true},
+		{"auto", holdfast.Config{HTTPAddr: "[::1]:8080"}, true},
+		{"auto", holdfast.Config{HTTPAddr: "localhost:8080"}, true},
+		{"auto", holdfast.Config{HTTPAddr: ":8080"}, false},
+		{"auto", holdfast.Config{HTTPAddr: "0.0.0.0:8080"}, false},
+		{"auto", holdfast.Config{HTTPAddr: "node.example.com:8080"}, false},
+		{"auto", holdfast.Config{HTTPAddr: loopback, HTTP: holdfast.HTTPConfig{Hosts: []string{"example.com"}}}, false},
+		{"auto", holdfast.Config{HTTPAddr: loopback, HTTP: holdfast.HTTPConfig{TrustedProxies: []string{"127.0.0.0/8"}}}, false},
+		{"auto", holdfast.Config{HTTPAddr: loopback, Auth: keys}, false},
+		{"off", holdfast.Config{HTTPAddr: loopback}, false},
+		{"on", holdfast.Config{HTTPAddr: "0.0.0.0:8080"}, true},
+	} {
+		if got, err := (&demoExtension{mode: tc.mode}).enabled(&tc.config); got != tc.want || err != nil {
+			t.Errorf("--demos %s on %s with %+v = %t, %v, want %t", tc.mode, tc.config.HTTPAddr, tc.config.HTTP, got, err, tc.want)
+		}
+	}
+	if _, err := (&demoExtension{mode: "yes"}).enabled(&holdfast.Config{}); err == nil {
+		t.Error("--demos yes is accepted")
+	}
+	if _, err := (&demoExtension{mode: "on"}).enabled(&holdfast.Config{Auth: keys}); err == nil {
+		t.Error("--demos on is accepted with authentication")
+	}
+}
+
+func TestDemosInTheBinary(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts real processes")
+	}
+	program, err := binary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	bundle := filepath.Join(t.TempDir(), "script.bundle")
+	output(t, ".", program, "build", "testdata/proxyecho", "--output", bundle)
+	for _, tc := range []struct {
+		name  string
+		flags []string
+		want  string // at /
+		arena bool
+	}{
+		{"default", nil, `href="/demos/arena"`, true},
+		{"off", []string{"--demos", "off"}, "Classes on this node", false},
+		{"a Worker takes precedence", []string{"--script", bundle}, "127.0.0.1 http://", true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			p, client := startProcess(t, t.TempDir(), tc.flags...), newClient(t, nil)
+			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, p.url+"/", nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			request.Header.Set("Accept", "text/html")
+			if page, err := tryRequest(client, request); err != nil || !strings.Contains(string(page), tc.want) {
+				t.Errorf("GET / = %s, %v, want %s", page, err, tc.want)
+			}
+			if room, err := tryHTTP(t.Context(), client, http.MethodPost, p.url+"/objects/ArenaLobby/main/match", ""); (err == nil) != tc.arena {
+				t.Errorf("match = %s, %v, want success: %t", room, err, tc.arena)
+			}
+		})
+	}
+}

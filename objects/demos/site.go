@@ -1,0 +1,144 @@
+package demos
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"embed"
+	"fmt"
+	"html/template"
+	"io/fs"
+	"maps"
+	"net/http"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+//go:embed pages static
+var sources embed.FS
+
+// Site holds the rendered pages and their assets. It is immutable.
+type Site struct {
+	files  map[string]file // by URL path
+	policy string          // Content-Security-Policy
+}
+
+type file struct {
+	body        []byte
+	contentType string
+	etag        string
+}
+
+// pageData is the input of a page's template.
+type pageData struct {
+	Page      string // the file's name without its extension
+	Endpoints string // separated by spaces
+	Classes   []classExample
+}
+
+type classExample struct {
+	Name string
+	*actor.Example
+}
+
+// endpointPattern admits only what is safe in a Content-Security-Policy, which has no syntax for
+// IPv6 addresses.
+var endpointPattern = regexp.MustCompile(`^https?://[a-z0-9.-]+(:[0-9]{1,5})?$`)
+
+// New renders the site. The home page lists the classes that have an example. Endpoints are the
+// public URLs of the cluster's nodes, to which a page reconnects if its own node fails; those nodes
+// must accept the page's origin. New fails if an endpoint is not a scheme and a host.
+func New(classes map[string]actor.Class, endpoints []string) (*Site, error) {
+	connect := "'self'"
+	for _, endpoint := range endpoints {
+		if !endpointPattern.MatchString(endpoint) {
+			return nil, fmt.Errorf("demos: endpoint %q: want a scheme and a lowercase host name or IPv4 address, "+
+				"such as http://127.0.0.1:8180", endpoint)
+		}
+		connect += " " + endpoint + " ws" + strings.TrimPrefix(endpoint, "http")
+	}
+	s := &Site{
+		files: make(map[string]file),
+		// Trusted Types without a policy make every assignment of HTML from a script fail, so text
+		// from users can never become markup.
+		policy: "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src " + connect +
+			"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
+	}
+	data := pageData{Endpoints: strings.Join(endpoints, " ")}
+	for _, name := range slices.Sorted(maps.Keys(classes)) {
+		if class := classes[name]; class.Example != nil && !class.Internal {
+			data.Classes = append(data.Classes, classExample{name, class.Example})
+		}
+	}
+	if err := s.addPages(data); err != nil {
+		return nil, fmt.Errorf("demos: render the pages: %w", err)
+	}
+	if err := s.addAssets(); err != nil {
+		return nil, fmt.Errorf("demos: load the assets: %w", err)
+	}
+	return s, nil
+}
+
+func (s *Site) addPages(data pageData) error {
+	for url, name := range map[string]string{
+		"/": "home", "/demos/arena": "arena", "/demos/chat": "chat", "/demos/tictactoe": "tictactoe", "/demos/document": "document",
+	} {
+		page, err := template.ParseFS(sources, "pages/layout.html", "pages/"+name+".html")
+		if err != nil {
+			return err
+		}
+		var body bytes.Buffer
+		data.Page = name
+		if err := page.Execute(&body, data); err != nil {
+			return err
+		}
+		s.add(url, "text/html; charset=utf-8", body.Bytes())
+	}
+	return nil
+}
+
+func (s *Site) addAssets() error {
+	// Package mime is not used, because its types depend on the machine.
+	types := map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml"}
+	names, err := fs.Glob(sources, "static/*")
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		body, err := sources.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		s.add("/demos/"+name, types[path.Ext(name)], body)
+	}
+	return nil
+}
+
+func (s *Site) add(url, contentType string, body []byte) {
+	s.files[url] = file{body, contentType, fmt.Sprintf(`"%.16x"`, sha256.Sum256(body))}
+}
+
+// Route returns the handler for r, or nil if r is not for the site. It leaves / to the node unless
+// the client asks for HTML.
+func (s *Site) Route(r *http.Request) http.Handler {
+	f, found := s.files[r.URL.Path]
+	if !found || r.Method != http.MethodGet && r.Method != http.MethodHead || r.Header.Get("Upgrade") != "" ||
+		r.URL.Path == "/" && !strings.Contains(r.Header.Get("Accept"), "text/html") {
+		return nil
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := w.Header()
+		h.Set("Content-Type", f.contentType)
+		h.Set("Content-Security-Policy", s.policy)
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("Referrer-Policy", "same-origin")
+		h.Set("Cache-Control", "no-cache")
+		h.Set("Etag", f.etag)
+		h.Add("Vary", "Accept")
+		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(f.body))
+	})
+}

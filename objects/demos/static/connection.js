@@ -1,0 +1,123 @@
+// Connects a demo to its object, and fills in the connection panel.
+
+import { Client } from "/holdfast/client.js"
+import { $, element, notify, setText, userName } from "./page.js"
+
+const others = document.body.dataset.endpoints.split(" ").filter((url) => url && url !== location.origin)
+
+/** The client uses the node that served the page, and the other nodes if that one fails. */
+export const client = new Client({ endpoints: [location.origin, ...others] })
+
+const greetingTimeout = 10_000
+
+/**
+ * A JSON WebSocket to one object. The client library reconnects it and resumes its session, so
+ * messages whose handlers write arrive exactly once in both directions.
+ *
+ * Options:
+ *   path      the path and query within the object
+ *   greeting  the type of the object's first message, if the demo cannot work without it
+ *   onMessage, onOpen, onReset, onClose  listeners for the socket's events
+ */
+export class Connection {
+  #options
+  #socket
+  #unsubscribe
+  #greetingTimer
+
+  constructor(className, name, options) {
+    this.#options = options
+    this.object = client.object(className, name)
+    $("object").textContent = `${className}/${name}`
+    $("user").textContent = userName()
+    $("invite").href = (others[0] ?? "") + location.pathname + location.search
+    this.#open()
+    // Without a Close frame, the object would keep the user's place for another 30 s.
+    addEventListener("pagehide", () => this.close())
+    addEventListener("pageshow", (event) => event.persisted && location.reload())
+  }
+
+  /** Sends a message exactly once, even if it has to wait for a new connection. */
+  send(message) {
+    this.#socket.send(JSON.stringify(message))
+  }
+
+  /** Sends a message that is worthless later, such as a cursor. Returns false if it was dropped. */
+  sendVolatile(message) {
+    return this.#socket.send(JSON.stringify(message), { volatile: true })
+  }
+
+  /** Replaces the session with a new one, which the object greets with its current state. */
+  restart() {
+    this.close()
+    this.#open()
+  }
+
+  close() {
+    clearTimeout(this.#greetingTimer)
+    for (const unsubscribe of this.#unsubscribe) unsubscribe()
+    this.#socket.close()
+    showState("closed")
+  }
+
+  #open() {
+    const { path = "", greeting, onMessage, onOpen, onReset, onClose } = this.#options
+    const socket = (this.#socket = this.object.connect(path, { heartbeat: 1000 }))
+    showState("connecting")
+    this.#unsubscribe = [
+      socket.on("message", (data) => {
+        const message = JSON.parse(data)
+        if (message.type === greeting) clearTimeout(this.#greetingTimer)
+        onMessage(message)
+      }),
+      socket.on("state", (state) => {
+        showState(state)
+        if (state === "reconnecting") logEvent(`Lost gateway ${socket.nodes.gateway}`)
+      }),
+      socket.on("open", ({ resumed }) => {
+        // The built-in classes greet without writing, so a failure at that moment loses the greeting.
+        if (greeting && !resumed) {
+          clearTimeout(this.#greetingTimer)
+          this.#greetingTimer = setTimeout(() => this.restart(), greetingTimeout)
+        }
+        logEvent(`${resumed ? "Resumed" : "Connected"} through ${socket.nodes.gateway || new URL(socket.endpoint).host}`)
+        showNodes(socket.nodes)
+        onOpen?.({ resumed })
+      }),
+      socket.on("nodes", (nodes) => socket.state === "open" && showNodes(nodes)),
+      socket.on("reset", (event) => {
+        logEvent("The session expired")
+        onReset?.(event)
+      }),
+      socket.on("close", (event) => (onClose ? onClose(event) : notify("The connection was closed. Reload the page to continue."))),
+    ]
+  }
+}
+
+let lastOwner = ""
+
+function showState(state) {
+  $("state").dataset.state = $("summary").dataset.state = state
+  setText($("state"), { connecting: "Connecting", open: "Connected", reconnecting: "Reconnecting", closed: "Closed" }[state])
+  setText($("summary"), $("state").textContent)
+  if (state !== "open") {
+    setText($("gateway"), "…")
+    setText($("owner"), "…")
+  }
+}
+
+function showNodes({ gateway, owner }) {
+  setText($("gateway"), gateway || "…")
+  setText($("owner"), owner || "…")
+  setText($("summary"), owner ? `Owner: ${owner}` : "Connected")
+  if (!owner) return
+  if (lastOwner && owner !== lastOwner) logEvent(`Owner: ${lastOwner} → ${owner}`)
+  lastOwner = owner
+  if ($("kill")) setText($("kill"), `kill -9 $(cat holdfast-cluster/${owner}/PID)`)
+}
+
+function logEvent(text) {
+  const time = new Date().toLocaleTimeString("en-GB")
+  $("events").prepend(element("li", {}, element("time", {}, time), text))
+  $("events").children[4]?.remove()
+}
