@@ -41,8 +41,9 @@ type pageData struct {
 }
 
 type classExample struct {
-	Name string
 	*actor.Example
+
+	Name string
 }
 
 // endpointPattern admits only what is safe in a Content-Security-Policy, which has no syntax for
@@ -53,25 +54,25 @@ var endpointPattern = regexp.MustCompile(`^https?://[a-z0-9.-]+(:[0-9]{1,5})?$`)
 // public URLs of the cluster's nodes, to which a page reconnects if its own node fails; those nodes
 // must accept the page's origin. New fails if an endpoint is not a scheme and a host.
 func New(classes map[string]actor.Class, endpoints []string) (*Site, error) {
-	connect := "'self'"
+	connect := []string{"'self'"}
 	for _, endpoint := range endpoints {
 		if !endpointPattern.MatchString(endpoint) {
 			return nil, fmt.Errorf("demos: endpoint %q: want a scheme and a lowercase host name or IPv4 address, "+
 				"such as http://127.0.0.1:8180", endpoint)
 		}
-		connect += " " + endpoint + " ws" + strings.TrimPrefix(endpoint, "http")
+		connect = append(connect, endpoint, "ws"+strings.TrimPrefix(endpoint, "http"))
 	}
 	s := &Site{
 		files: make(map[string]file),
 		// Trusted Types without a policy make every assignment of HTML from a script fail, so text
 		// from users can never become markup.
-		policy: "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src " + connect +
+		policy: "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src " + strings.Join(connect, " ") +
 			"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
 	}
 	data := pageData{Endpoints: strings.Join(endpoints, " ")}
 	for _, name := range slices.Sorted(maps.Keys(classes)) {
 		if class := classes[name]; class.Example != nil && !class.Internal {
-			data.Classes = append(data.Classes, classExample{name, class.Example})
+			data.Classes = append(data.Classes, classExample{class.Example, name})
 		}
 	}
 	if err := s.addPages(data); err != nil {
