@@ -30,6 +30,7 @@ func run(args []string, lookupEnv func(string) (string, bool), stdout io.Writer)
 	name := flags.String("name", "holdfast:devel", "image name and tag")
 	version := flags.String("version", "", "value of the version label")
 	arch := flags.String("arch", "amd64", "GOARCH of the binary")
+	dynamic := flags.Bool("allow-dynamic", false, "accept a binary that needs a dynamic loader, which the container must then mount")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func run(args []string, lookupEnv func(string) (string, bool), stdout io.Writer)
 	if err != nil {
 		return err
 	}
-	if err := checkBinary(content, *arch); err != nil {
+	if err := checkBinary(content, *arch, *dynamic); err != nil {
 		return fmt.Errorf("%s: %w", *binary, err)
 	}
 	archive, digest, err := makeArchive(imageInputs{name: *name, version: *version, arch: *arch, binary: content, created: created})
@@ -72,8 +73,8 @@ func sourceDate(lookupEnv func(string) (string, bool)) (time.Time, error) {
 	return time.Unix(seconds, 0).UTC(), nil
 }
 
-// checkBinary verifies that content is a statically linked executable for arch.
-func checkBinary(content []byte, arch string) error {
+// checkBinary verifies that content is an executable for arch, and statically linked unless dynamic is set.
+func checkBinary(content []byte, arch string, dynamic bool) error {
 	machines := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}
 	want, ok := machines[arch]
 	if !ok {
@@ -87,7 +88,7 @@ func checkBinary(content []byte, arch string) error {
 		return fmt.Errorf("built for %v, want %s (build with GOARCH=%s)", f.Machine, arch, arch)
 	}
 	for _, segment := range f.Progs {
-		if segment.Type == elf.PT_INTERP {
+		if segment.Type == elf.PT_INTERP && !dynamic {
 			return errors.New("not static: build with CGO_ENABLED=0")
 		}
 	}
