@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -22,31 +21,17 @@ const (
 
 // auditRecord is one line of the audit log. It never holds a token or a body.
 type auditRecord struct {
-	Time     time.Time         `json:"time"`
-	ID       string            `json:"audit_id"` // the same for all records of a request
-	Stage    string            `json:"stage"`
-	Node     string            `json:"node"`
-	Operator string            `json:"operator"`
-	Role     string            `json:"role"` // the role that the endpoint requires
-	Remote   string            `json:"remote"`
-	Method   string            `json:"method"`
-	Path     string            `json:"path"`
-	Query    string            `json:"query,omitempty"`
-	Status   int               `json:"status,omitempty"`
-	Details  map[string]string `json:"details,omitempty"`
-}
-
-type auditRecordKey struct{}
-
-// Annotate adds a detail that is not in the URL, such as the target of an action, to the audit
-// record of the request's outcome. It must be called on the goroutine of the operation.
-func Annotate(ctx context.Context, key, value string) {
-	if record, ok := ctx.Value(auditRecordKey{}).(*auditRecord); ok {
-		if record.Details == nil {
-			record.Details = make(map[string]string)
-		}
-		record.Details[key] = value
-	}
+	Time     time.Time `json:"time"`
+	ID       string    `json:"audit_id"` // the same for all records of a request
+	Stage    string    `json:"stage"`
+	Node     string    `json:"node"`
+	Operator string    `json:"operator"`
+	Role     string    `json:"role"` // the role that the endpoint requires
+	Remote   string    `json:"remote"`
+	Method   string    `json:"method"`
+	Path     string    `json:"path"`
+	Query    string    `json:"query,omitempty"`
+	Status   int       `json:"status,omitempty"`
 }
 
 // auditLog records who changed the cluster or accessed its data.
@@ -93,7 +78,7 @@ func (a *auditLog) serve(w http.ResponseWriter, r *http.Request, record *auditRe
 	stage := stageAborted // unless h returns without a panic
 	defer func() { a.write(record, stage) }()
 	response := &auditedResponse{ResponseWriter: w, record: record}
-	h.ServeHTTP(response, r.WithContext(context.WithValue(r.Context(), auditRecordKey{}, record)))
+	h.ServeHTTP(response, r)
 	response.setStatus(http.StatusOK)
 	stage = stageFinished
 }

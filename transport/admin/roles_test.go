@@ -43,7 +43,6 @@ func newRoleServer(t *testing.T, audit io.Writer, tokenLines string) *roleServer
 	s := &roleServer{}
 	do := func(r *http.Request) (any, error) {
 		s.ran++
-		Annotate(r.Context(), "subject", "mallory")
 		switch r.URL.RawQuery {
 		case "fail":
 			return nil, &Error{Status: http.StatusConflict}
@@ -125,15 +124,14 @@ func TestAuditLog(t *testing.T) {
 	s.get("/operate?fail", tokenOf("both"))
 	s.get("/operate?abort", tokenOf("operate"))
 
-	details := map[string]string{"subject": "mallory"}
 	want := []auditRecord{
 		{Stage: "started", Operator: "data", Role: "data", Path: "/data"},
-		{Stage: "finished", Operator: "data", Role: "data", Path: "/data", Status: 200, Details: details},
+		{Stage: "finished", Operator: "data", Role: "data", Path: "/data", Status: 200},
 		{Stage: "denied", Operator: "data", Role: "operate,data", Path: "/both", Status: 403},
 		{Stage: "started", Operator: "both", Role: "operate", Path: "/operate", Query: "fail"},
-		{Stage: "finished", Operator: "both", Role: "operate", Path: "/operate", Query: "fail", Status: 409, Details: details},
+		{Stage: "finished", Operator: "both", Role: "operate", Path: "/operate", Query: "fail", Status: 409},
 		{Stage: "started", Operator: "operate", Role: "operate", Path: "/operate", Query: "abort"},
-		{Stage: "aborted", Operator: "operate", Role: "operate", Path: "/operate", Query: "abort", Details: details},
+		{Stage: "aborted", Operator: "operate", Role: "operate", Path: "/operate", Query: "abort"},
 	}
 	for i := range want {
 		want[i].Node, want[i].Method, want[i].Remote = "n1", "GET", "192.0.2.1:1234"
