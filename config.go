@@ -249,6 +249,8 @@ type Limits struct {
 	// MessageBytes is the maximum size of an incoming WebSocket message. A larger one closes the
 	// socket with code 1009. Default: 8 MiB.
 	MessageBytes int
+	// Rates limits the requests, WebSockets, messages and failed authentications of each client.
+	Rates RateLimits
 
 	// IdleTimeout is how long an idle object stays in memory. Default: 1 minute.
 	IdleTimeout time.Duration
@@ -262,6 +264,12 @@ type Limits struct {
 	// reconnect at once. A negative value closes them together. Default: 1 s.
 	CloseSpread time.Duration
 }
+
+// RateLimits limits what one client may ask of one node; see docs/operations/operating.md.
+type RateLimits = transport.RateLimits
+
+// ClientLimits are the limits of one client in [RateLimits].
+type ClientLimits = transport.ClientLimits
 
 // Platform replaces the operating system's network, disk and clock. A nil field selects the real
 // one. Package clustertest uses it to run whole clusters in memory.
@@ -408,6 +416,13 @@ func (c Config) Validate() error {
 		errs = append(errs, fieldError("Classes",
 			"is nil: want a map of classes by name, which may be empty if you use Node.SetClasses"))
 	}
+	const maxRate = 100_000_000
+	for i, limit := range []ClientLimits{l.Rates.Identity, l.Rates.Anonymous} {
+		field := [...]string{"Limits.Rates.Identity.", "Limits.Rates.Anonymous."}[i]
+		errs = append(errs, checkRange(field+"Requests", limit.Requests, -1, maxRate),
+			checkRange(field+"Sockets", limit.Sockets, -1, maxRate), checkRange(field+"Messages", limit.Messages, -1, maxRate))
+	}
+	errs = append(errs, checkRange("Limits.Rates.AuthFailures", l.Rates.AuthFailures, -1, maxRate))
 	if l.MemoryBytes != 0 {
 		errs = append(errs, checkRange("Limits.MemoryBytes", l.MemoryBytes, node.MinMemoryBytes, 1<<50))
 	}

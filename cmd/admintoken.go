@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -70,9 +69,5 @@ func appendTokenLine(path, line string) error {
 	if _, err := admin.ParseTokens(string(existing)); err != nil {
 		return err
 	}
-	if len(existing) > 0 && !strings.HasSuffix(string(existing), "\n") {
-		line = "\n" + line
-	}
-	_, err = appendFile(path).Write([]byte(line))
-	return err
+	return appendLine(path, line)
 }

@@ -224,6 +224,7 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.Int64Var(&cfg.node.Limits.BodyBytes, "max-body-bytes", cfg.node.Limits.BodyBytes, "maximum request body size; larger ones get 413")
 	flags.IntVar(&cfg.node.Limits.MessageBytes, "max-message-bytes", cfg.node.Limits.MessageBytes,
 		"maximum incoming WebSocket message size; a larger one closes the socket with code 1009")
+	addRateFlags(flags, &cfg.node.Limits.Rates)
 	flags.StringSliceVar(&cfg.node.HTTP.Hosts, "public-host", cfg.node.HTTP.Hosts,
 		"accepted Host headers, such as example.com, *.example.com or *; local names "+
 			"such as localhost are always accepted")
@@ -302,6 +303,20 @@ func addAccessFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 		"file to which admin actions and data access are appended as JSON lines, or - for standard output")
 }
 
+func addRateFlags(flags *pflag.FlagSet, rates *holdfast.RateLimits) {
+	const users, public = ", except for API keys)", " for public addresses, unless --auth is none)"
+	add := func(value *int, name, usage, byDefault string) {
+		flags.IntVar(value, name, 0, usage+", or -1 for no limit (default: "+byDefault)
+	}
+	add(&rates.Identity.Requests, "max-request-rate", "requests per second of one identity", "500"+users)
+	add(&rates.Identity.Sockets, "max-sockets", "open WebSockets of one identity", "256"+users)
+	add(&rates.Identity.Messages, "max-message-rate", "WebSocket messages per second of one identity", "200"+users)
+	add(&rates.Anonymous.Requests, "max-anonymous-request-rate", "anonymous requests per second from one address", "100"+public)
+	add(&rates.Anonymous.Sockets, "max-anonymous-sockets", "open anonymous WebSockets from one address", "256"+public)
+	add(&rates.Anonymous.Messages, "max-anonymous-message-rate", "anonymous WebSocket messages per second from one address", "500"+public)
+	add(&rates.AuthFailures, "max-auth-failure-rate", "invalid tokens per second from one address", "10"+public)
+}
+
 // setFromEnvironment sets each flag from its environment variable, unless the flag was given on the
 // command line. The error lists all invalid values.
 func setFromEnvironment(flags *pflag.FlagSet, lookupEnv func(string) (string, bool)) error {
@@ -368,5 +383,13 @@ func flagsByField() map[string]string {
 		"Restore.Identities":      "restore-identity-file",
 		"Cluster.VerifyInterval":  "verify-interval",
 		"Cluster.Insecure":        "insecure-peers",
+
+		"Limits.Rates.Identity.Requests":  "max-request-rate",
+		"Limits.Rates.Identity.Sockets":   "max-sockets",
+		"Limits.Rates.Identity.Messages":  "max-message-rate",
+		"Limits.Rates.Anonymous.Requests": "max-anonymous-request-rate",
+		"Limits.Rates.Anonymous.Sockets":  "max-anonymous-sockets",
+		"Limits.Rates.Anonymous.Messages": "max-anonymous-message-rate",
+		"Limits.Rates.AuthFailures":       "max-auth-failure-rate",
 	}
 }

@@ -30,12 +30,12 @@ func (c *clientRequest) authorizeWorker(r *http.Request) (*http.Request, error) 
 	return c.authorize(r, auth.Resource{Worker: true, Path: r.URL.EscapedPath()})
 }
 
-// authorize authenticates r and checks the rules. It returns r with the client's identity in its
-// context.
+// authorize authenticates r, and checks the rules and the client's rate limits. It returns r with the
+// client's identity in its context.
 func (c *clientRequest) authorize(r *http.Request, resource auth.Resource) (*http.Request, error) {
 	s := c.server
 	if s.cfg.Auth == nil {
-		return r, nil
+		return c.limitRate(r)
 	}
 	upgrade := websocket.IsWebSocketUpgrade(r)
 	if resource.Method = r.Method; upgrade {
@@ -52,5 +52,5 @@ func (c *clientRequest) authorize(r *http.Request, resource auth.Resource) (*htt
 	if upgrade {
 		ctx = gateway.WithGrant(ctx, grant)
 	}
-	return r.WithContext(ctx), nil
+	return c.limitRate(r.WithContext(ctx))
 }

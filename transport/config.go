@@ -28,6 +28,8 @@ type ServerConfig struct {
 	// Requests limits requests in flight, excluding WebSockets. Excess requests get a 503. Requests
 	// whose body is still arriving may use at most a quarter of the limit. Default 16,384.
 	Requests int
+	// Rates limits each client.
+	Rates RateLimits
 	// TrustedProxies lists the IP addresses and CIDR ranges of reverse proxies that report the
 	// client IP in X-Forwarded-For or Forwarded. By default these headers are ignored.
 	TrustedProxies []string
@@ -119,6 +121,8 @@ type MetricHooks struct {
 	ConnClosed   func()
 	ConnRejected func()           // the connection limit was reached
 	Requests     func(change int) // requests in flight changed by +1 or -1
+	// RateLimited reports a rejection, or a delayed message. limit is one of RateLimitNames.
+	RateLimited func(limit string)
 	// RequestDone reports a finished request. To limit label cardinality, class is empty for an
 	// unknown class. status is 101 for a WebSocket and 0 for an aborted response. code is one of
 	// problem.Codes, or empty if the object responded.
@@ -138,6 +142,9 @@ func (e MetricHooks) withDefaults() MetricHooks {
 	}
 	if e.Requests == nil {
 		e.Requests = func(int) {}
+	}
+	if e.RateLimited == nil {
+		e.RateLimited = func(string) {}
 	}
 	if e.RequestDone == nil {
 		e.RequestDone = func(string, int, string, time.Duration) {}

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"net/http"
+	"net/netip"
 
 	"github.com/gorilla/websocket"
 
@@ -32,12 +33,17 @@ func (s *Server) withLocator(r *http.Request, peer string) *http.Request {
 // of the connection, and r.RemoteAddr that of the client. A node that authenticates its clients does
 // not trust loopback by default, because a tunnel or sidecar can make every client appear there.
 func (s *Server) fromBackendAddress(r *http.Request, peer string) bool {
-	// If a proxy is not trusted, or names no client, its own address says nothing about the client.
-	if r.RemoteAddr == peer && proxied(r.Header) {
-		return false
-	}
-	client := connlimit.ParseAddress(r.RemoteAddr)
+	client := knownClient(r, peer)
 	return client.IsLoopback() && s.cfg.Auth == nil || s.backends.contains(client)
+}
+
+// knownClient returns the address of r's client. It returns the zero value if r comes through a proxy
+// that is not trusted or names no client, because the proxy's address says nothing about the client.
+func knownClient(r *http.Request, peer string) netip.Addr {
+	if r.RemoteAddr == peer && proxied(r.Header) {
+		return netip.Addr{}
+	}
+	return connlimit.ParseAddress(r.RemoteAddr)
 }
 
 // proxied reports whether a request has one of the headers that proxies add.

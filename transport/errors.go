@@ -90,10 +90,14 @@ func retryAfter(err error) int64 {
 }
 
 // retryAfterTooMany returns the Retry-After value for status 429. A client over its request quota
-// can retry soon. At the limit on idempotency keys the wait is longer, because keys expire slowly.
+// can retry soon, and every rate limit grants at least one request per second. At the limit on
+// idempotency keys the wait is longer, because keys expire slowly.
 func retryAfterTooMany(err error) string {
-	if errors.Is(err, problem.ErrClientQuota) {
+	switch {
+	case errors.Is(err, problem.ErrClientQuota), errors.Is(err, problem.ErrRateLimited), errors.Is(err, problem.ErrAuthFailures):
 		return "1"
+	case errors.Is(err, problem.ErrClientSockets):
+		return "10"
 	}
 	return "60"
 }

@@ -37,6 +37,8 @@ type clientRequest struct {
 	backend    bool          // the client's address is that of a trusted backend
 	apiKey     bool          // the client has presented an API key
 	object     actor.ID      // zero until the request is routed
+
+	socket *connlimit.SocketSlot // nil unless a handshake counts against a limit
 }
 
 func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *clientRequest {

@@ -36,6 +36,7 @@ type Server struct {
 	proxies    trustedProxies
 	backends   networks
 	limiter    *requestLimiter
+	rates      connlimit.RateLimiter
 }
 
 // NewServer returns a server. It takes ownership of the gateway and sets its dispatcher.
@@ -148,7 +149,10 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 		defer c.Body.Finish()
 	}
 	headers := headersDone(r.Context())
-	defer func() { headers.requestDone(c.Upgraded) }()
+	defer func() {
+		headers.requestDone(c.Upgraded)
+		c.socket.Release()
+	}()
 	r = s.proxies.withClientIP(r)
 	from := requestmeta.ClientIP(r.Context())
 	if s.cfg.Admission != nil {

@@ -95,5 +95,6 @@ func prepareAuth(dir string, users int) (flags, tokens []string, _ error) {
 		os.WriteFile(rules, []byte(`{"rules": [{"class": "UserSession", "name": "{sub}"},
 			{"class": "Counter", "name": "*", "methods": ["POST /increment"], "claims": {"scope": "counters"}}]}`), 0o600))
 	flags = strings.Fields("--auth jwt --auth-claims name --auth-issuer " + benchIssuer + " --auth-audience " + benchAudience)
-	return append(flags, "--auth-jwks", keys, "--auth-rules", rules), tokens, err
+	// The limiter stays in the path of each request, but the few identities of the benchmark never reach it.
+	return append(flags, "--max-request-rate", "100000000", "--auth-jwks", keys, "--auth-rules", rules), tokens, err
 }

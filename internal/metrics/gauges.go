@@ -52,8 +52,10 @@ func (m *Registry) addHealth(cfg Config) {
 		})
 }
 
-func (m *Registry) addFiles(cfg Config) {
-	for listener, certificate := range map[string]*reload.Certificate{"public": cfg.HTTPCertificate, "admin": cfg.AdminCertificate} {
+// RegisterFiles adds the gauges of the listeners' certificates, which are nil without TLS, and of
+// all reloaded files other than the peer credentials.
+func (m *Registry) RegisterFiles(public, admin *reload.Certificate, files []reload.Source) {
+	for listener, certificate := range map[string]*reload.Certificate{"public": public, "admin": admin} {
 		gauge := func(name, help string, none float64, of func(*x509.Certificate) time.Time) {
 			m.factory.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"listener": listener}},
 				func() float64 {
@@ -71,7 +73,7 @@ func (m *Registry) addFiles(cfg Config) {
 	m.factory.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "config_files_invalid",
 		Help: "1 while a reloaded file, other than the peer credentials, is invalid and its previous content remains in use.",
-	}, func() float64 { return boolValue(slices.ContainsFunc(cfg.Files, reload.Source.Invalid)) })
+	}, func() float64 { return boolValue(slices.ContainsFunc(files, reload.Source.Invalid)) })
 }
 
 // certificateExpiry is +Inf for a node that has no certificate.

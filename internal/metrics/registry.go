@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/holdfast-dev/holdfast/internal/health"
+	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/link"
-	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 // Config describes the node that a Registry reports on.
@@ -22,9 +22,6 @@ type Config struct {
 	Health      *health.Monitor
 	MemoryLimit uint64            // the process memory limit in bytes; 0 if there is none
 	Certificate *link.Credentials // nil if peer traffic is not encrypted
-
-	HTTPCertificate, AdminCertificate *reload.Certificate // nil without TLS
-	Files                             []reload.Source     // all reloaded files other than the peer credentials
 }
 
 // Registry creates and holds the metrics of one node.
@@ -34,6 +31,7 @@ type Registry struct {
 	factory         promauto.Factory
 	classes         []string
 	unauthenticated seriesByLabel[prometheus.Counter]
+	rateLimited     seriesByLabel[prometheus.Counter]
 }
 
 // noClass labels requests that name no class or an unknown one.
@@ -60,8 +58,9 @@ func New(cfg Config) *Registry {
 	m.unauthenticated = m.counters("unauthenticated_total",
 		"Connections and requests rejected because the sender did not authenticate as a peer or operator, by listener.", "listener",
 		[]string{"admin", "gossip", "peer"})
+	m.rateLimited = m.counters("rate_limited_total",
+		"Requests rejected and WebSocket messages delayed because a client exceeded a limit, by limit.", "limit", transport.RateLimitNames())
 	m.addHealth(cfg)
-	m.addFiles(cfg)
 	return m
 }
 
@@ -70,6 +69,9 @@ func (m *Registry) Gatherer() prometheus.Gatherer { return m.tee.own }
 
 // CountUnauthenticated records a rejected sender on the admin, gossip or peer listener.
 func (m *Registry) CountUnauthenticated(listener string) { m.unauthenticated.of(listener).Inc() }
+
+// CountRateLimited records that a client has exceeded one of transport.RateLimitNames.
+func (m *Registry) CountRateLimited(limit string) { m.rateLimited.of(limit).Inc() }
 
 // AuditFailures returns a function that counts a failed write to the audit log.
 func (m *Registry) AuditFailures() func() {

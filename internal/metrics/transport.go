@@ -29,6 +29,7 @@ func (m *Registry) ServerEvents() (e transport.MetricHooks) {
 
 	e.ConnOpened = connections.Inc
 	e.ConnClosed = connections.Dec
+	e.RateLimited = m.CountRateLimited
 	e.ConnRejected = rejected.Inc
 	e.Requests = func(change int) { inFlight.Add(float64(change)) }
 	e.RequestDone = func(class string, status int, code string, duration time.Duration) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfast-dev/holdfast/internal/adminapi"
+	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/auth"
 )
 
@@ -14,7 +15,9 @@ func (n *nodeBuilder) openAuth() (err error) {
 	if !n.cfg.Auth.Enabled() {
 		return nil
 	}
-	n.auth, err = auth.New(*n.cfg.Auth, auth.Options{Log: n.log})
+	n.auth, err = auth.New(*n.cfg.Auth, auth.Options{
+		Log: n.log, Throttle: transport.NewAuthThrottle(n.cfg.Limits.Rates, n.metrics.CountRateLimited),
+	})
 	if invalid, ok := errors.AsType[*auth.FieldError](err); ok {
 		return &ConfigError{Field: "Auth." + invalid.Field, Err: invalid.Err}
 	}

@@ -85,6 +85,7 @@ type Limits struct {
 	ObjectBytes    int64
 	BodyBytes      int64
 	MessageBytes   int
+	Rates          transport.RateLimits
 	IdleTimeout    time.Duration
 	IdempotencyTTL time.Duration
 	StopTimeout    time.Duration

@@ -91,7 +91,6 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	n.metrics = metrics.New(metrics.Config{
 		Version: cfg.Version, Revision: cfg.Revision, GoVersion: cfg.GoVersion, Classes: slices.Sorted(maps.Keys(cfg.Classes)),
 		External: cfg.Metrics, Health: n.health, MemoryLimit: cfg.Limits.ProcessBytes, Certificate: cfg.Cluster.certificate(),
-		HTTPCertificate: files.httpCertificate, AdminCertificate: files.adminCertificate, Files: files.all,
 	})
 	if err := (&nodeBuilder{Node: n, cfg: cfg}).run(ctx); err != nil {
 		err = errors.Join(err, n.Shutdown(context.WithoutCancel(ctx)))

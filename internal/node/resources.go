@@ -82,6 +82,7 @@ func (c *Config) allocateResources(files int) error {
 func (c *Config) serverConfig() transport.ServerConfig {
 	server := c.HTTP
 	server.BodyBytes, server.Connections, server.Requests = c.Limits.BodyBytes, c.resources.connections, c.resources.requests
+	server.Rates = c.Limits.Rates
 	return server
 }
 

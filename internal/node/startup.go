@@ -41,6 +41,11 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	if err := n.openAuth(); err != nil {
 		return err
 	}
+	files := n.files.all
+	if n.auth != nil {
+		files = slices.Concat(files, n.auth.Files())
+	}
+	m.RegisterFiles(n.files.httpCertificate, n.files.adminCertificate, files)
 	m.RegisterAuth(n.auth.KeysAge)
 	// The admin listener starts first, because waiting for peers can take a long time.
 	if err := n.openAdmin(); err != nil {

@@ -22,6 +22,7 @@ type authenticator struct {
 	log        *slog.Logger
 	origin     *http.CrossOriginProtection
 	rejections *connlimit.RejectionLog
+	failures   connlimit.FailureLimiter
 }
 
 func newAuthenticator(cfg *Config, log *slog.Logger) *authenticator {
@@ -79,6 +80,7 @@ func (a *authenticator) deny(w http.ResponseWriter, r *http.Request, who operato
 
 func (a *authenticator) reject(w http.ResponseWriter, r *http.Request, err *Error) {
 	id := problem.NewID()
+	a.failures.Record(connlimit.ParseAddress(r.RemoteAddr), connlimit.DefaultFailureRate)
 	a.rejections.Record(r.RemoteAddr, "error_id", id, "status", err.Status, "code", err.Code, "method", r.Method, "path", r.URL.Path)
 	writeError(w, err, id)
 }
@@ -88,7 +90,7 @@ func (a *authenticator) authenticate(r *http.Request) (operator, *Error) {
 		return operator{name: localName, role: allRoles}, a.authenticateLocal(r)
 	}
 	// Throttle guessing: after too many failures the token is not checked at all.
-	if a.rejections.Throttled(r.RemoteAddr) {
+	if a.failures.Exceeded(connlimit.ParseAddress(r.RemoteAddr)) {
 		return operator{}, &Error{
 			Status: http.StatusTooManyRequests, Code: "too_many_failures",
 			Message: "Too many failed requests from your IP address. Wait a few seconds, then send a valid admin token.",

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -113,7 +114,7 @@ func (g *Gateway) upgrade(a *httpio.StatusWriter, r *http.Request, s *socket) (c
 		_, _ = w.Conn.Write(s.hello()) // precedes the queued frames; after an error, the reader fails too
 	}
 	grant, _ := r.Context().Value(grantKey{}).(Grant)
-	s.connect(ws, w.Conn, grant)
+	s.connect(ws, w.Conn, grant, connlimit.RetainSocketSlot(r.Context()))
 	return true, nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -24,14 +25,18 @@ type socketReader struct {
 	socket   *socket
 	ws       *websocket.Conn
 	conn     net.Conn
-	reported bool   // the close has been reported
-	last     uint64 // sequence number of the last message
+	slot     *connlimit.SocketSlot // may be nil
+	reported bool                  // the close has been reported
+	last     uint64                // sequence number of the last message
 }
 
 func (r *socketReader) run() {
 	s := r.socket
 	for {
 		m, err := r.next()
+		if err == nil {
+			r.pace()
+		}
 		switch {
 		case err == nil && s.refresh(m):
 		case err == nil && s.sequenced():
@@ -47,6 +52,7 @@ func (r *socketReader) run() {
 			s.stopDraining()
 			r.report()
 			r.discard()
+			r.slot.Release()
 			s.finish()
 			return
 		}
@@ -71,6 +77,35 @@ func (r *socketReader) next() (actor.Message, error) {
 		return actor.Message{}, problem.ErrNotText
 	}
 	return actor.Message{Kind: actor.MessageKind(opcode), Data: data}, nil
+}
+
+// paceInterval is how often a reader that waits for its message rate checks whether it has to.
+const paceInterval = 250 * time.Millisecond
+
+// pace waits until the client's message rate allows another message. Nothing is read meanwhile, so
+// the client gets backpressure. The wait ends early if the message will be dropped anyway.
+func (r *socketReader) pace() {
+	s := r.socket
+	dropped := func() bool {
+		reason, closing := s.closeState()
+		return closing && !reason.draining
+	}
+	if r.slot == nil || dropped() {
+		return
+	}
+	wait := r.slot.ReserveMessage()
+	if wait == 0 {
+		return
+	}
+	s.liveness.pause()
+	defer s.liveness.resume()
+	for ; wait > 0 && !dropped(); wait -= paceInterval {
+		select {
+		case <-time.After(min(wait, paceInterval)):
+		case <-s.gateway.ctx.Done():
+			return
+		}
+	}
 }
 
 // dispatch passes a message to the object or sends the auto-reply. A closing socket drops the

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/envelope"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -95,7 +96,7 @@ func (s *socket) notOpened() error {
 }
 
 // connect gives a pending socket its connection and starts its reader.
-func (s *socket) connect(ws *websocket.Conn, conn net.Conn, grant Grant) {
+func (s *socket) connect(ws *websocket.Conn, conn net.Conn, grant Grant, slot *connlimit.SocketSlot) {
 	s.mu.Lock()
 	s.closer.conn, s.grant = conn, grant
 	if s.closing != nil {
@@ -105,7 +106,7 @@ func (s *socket) connect(ws *websocket.Conn, conn net.Conn, grant Grant) {
 	s.out.connect(conn)
 	s.mu.Unlock()
 	s.gateway.cfg.Events.SocketOpened(s.class)
-	r := &socketReader{socket: s, ws: ws, conn: conn}
+	r := &socketReader{socket: s, ws: ws, conn: conn, slot: slot}
 	go r.run() // register has already added this goroutine to gateway.running
 }
 

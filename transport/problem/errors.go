@@ -14,6 +14,10 @@ var (
 	ErrBusy        = fmt.Errorf("%w: too many requests in flight", actor.ErrOverloaded)
 	ErrClientQuota = fmt.Errorf("%w: too many requests from one IP address", actor.ErrOverloaded)
 
+	ErrRateLimited   = errors.New("transport: the client has exceeded its request rate")
+	ErrClientSockets = errors.New("transport: the client has too many open WebSockets")
+	ErrAuthFailures  = errors.New("transport: too many invalid tokens from one IP address")
+
 	ErrNoRoute   = errors.New("transport: no such path")
 	ErrMethod    = errors.New("transport: path supports only POST")
 	ErrReadOnly  = errors.New("transport: path supports only GET and HEAD")

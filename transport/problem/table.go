@@ -93,6 +93,18 @@ func rejections() []errorMapping {
 			err: ErrClientQuota, status: http.StatusTooManyRequests, code: "too_many_requests",
 			message: "The node is near capacity and your IP address has too many requests in flight. Nothing was done; try again.",
 		},
+		{
+			err: ErrRateLimited, status: http.StatusTooManyRequests, code: "rate_limited",
+			message: "You are sending requests too fast. Nothing was done; wait for Retry-After, then try again.",
+		},
+		{
+			err: ErrClientSockets, status: http.StatusTooManyRequests, code: "too_many_client_sockets",
+			message: "You have too many open WebSockets. Close one, then try again.",
+		},
+		{
+			err: ErrAuthFailures, status: http.StatusTooManyRequests, code: "too_many_failures",
+			message: "Too many invalid tokens came from your IP address. Nothing was done; wait for Retry-After, then try again.",
+		},
 		{err: ErrBusy, status: later, code: "overloaded", message: overloaded},
 		{err: actor.ErrStuck, status: later, code: "overloaded", wireCode: "stuck", message: overloaded},
 		{err: actor.ErrOverloaded, status: later, code: "overloaded", wireCode: "overloaded", message: overloaded},

@@ -6,8 +6,6 @@ import (
 	"net/netip"
 	"sync"
 	"time"
-
-	"golang.org/x/time/rate"
 )
 
 const (
@@ -15,9 +13,6 @@ const (
 	logInterval = time.Minute
 	// maxTracked limits how many addresses are tracked separately. Further ones share one entry.
 	maxTracked = 1024
-	// An address is throttled above rejectionRate rejections per second, after an initial burst.
-	rejectionRate  = 10
-	rejectionBurst = 50
 )
 
 // RejectionLog counts rejections and logs at most one per address per minute. Each log line
@@ -35,7 +30,6 @@ type RejectionLog struct {
 type addressLogState struct {
 	loggedAt   time.Time
 	suppressed int
-	rate       *rate.Limiter
 }
 
 // NewRejectionLog returns a log for one message. count, if not nil, is called for every rejection.
@@ -61,17 +55,6 @@ func (r *RejectionLog) Record(peer string, args ...any) {
 	r.log.Log(context.Background(), r.level, r.message, append(line, args...)...) //nolint:sloglint // callers pass a constant
 }
 
-// Throttled reports whether peer has exceeded the rejection rate.
-func (r *RejectionLog) Throttled(peer string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	state, ok := r.addresses[ClientAddress(ParseAddress(peer))]
-	if !ok {
-		state, ok = r.addresses[netip.Addr{}]
-	}
-	return ok && state.rate.Tokens() < 1
-}
-
 // due reports whether to log now, and how many lines were suppressed.
 func (r *RejectionLog) due(address netip.Addr, now time.Time) (suppressed int, due bool) {
 	r.mu.Lock()
@@ -85,12 +68,9 @@ func (r *RejectionLog) due(address netip.Addr, now time.Time) (suppressed int, d
 		}
 	}
 	if !ok {
-		state = &addressLogState{loggedAt: now, rate: rate.NewLimiter(rejectionRate, rejectionBurst)}
-		state.rate.Allow()
-		r.addresses[address] = state
+		r.addresses[address] = &addressLogState{loggedAt: now}
 		return 0, true
 	}
-	state.rate.Allow()
 	if now.Sub(state.loggedAt) < logInterval {
 		state.suppressed++
 		return 0, false

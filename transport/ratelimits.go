@@ -1,0 +1,137 @@
+package transport
+
+import (
+	"net/http"
+	"net/netip"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+	"github.com/holdfast-dev/holdfast/transport/problem"
+)
+
+// RateLimits limits what one client may ask of one node. The value -1 disables a limit.
+//
+// Zero selects the default, which applies only on a node that authenticates clients, and neither to
+// API keys nor to private addresses. Those usually stand for many users: a backend, or a proxy that
+// is not listed as trusted. A positive value applies to every client except trusted backends.
+type RateLimits struct {
+	// Identity limits each authenticated client. Defaults: 500 requests, 256 sockets, 200 messages.
+	Identity ClientLimits
+	// Anonymous limits each address from which clients come without an identity. Defaults: 100
+	// requests, 256 sockets, 500 messages.
+	Anonymous ClientLimits
+	// AuthFailures limits the invalid tokens per second from one address, with a burst of five times
+	// as many. Above it, only tokens that the node has already verified are accepted. Default: 10.
+	AuthFailures int
+}
+
+// ClientLimits are the limits of one client. Each rate allows a burst of twice as many.
+type ClientLimits struct {
+	Requests int // per second, including WebSocket handshakes; further ones get status 429
+	Sockets  int // open WebSockets; further handshakes get status 429
+	Messages int // per second over all its WebSockets; further ones are delayed
+}
+
+func (c ClientLimits) resolve(defaults connlimit.Rates, useDefaults bool) connlimit.Rates {
+	return connlimit.Rates{
+		Requests: resolveLimit(c.Requests, defaults.Requests, useDefaults),
+		Sockets:  resolveLimit(c.Sockets, defaults.Sockets, useDefaults),
+		Messages: resolveLimit(c.Messages, defaults.Messages, useDefaults),
+	}
+}
+
+// resolveLimit returns the limit in effect, or 0 if there is none.
+func resolveLimit(configured, byDefault int, useDefault bool) int {
+	if configured == 0 && useDefault {
+		return byDefault
+	}
+	return max(configured, 0)
+}
+
+// isPublic reports whether an address is on the internet, as opposed to this machine or a private
+// network.
+func isPublic(address netip.Addr) bool {
+	shared := netip.PrefixFrom(netip.AddrFrom4([4]byte{100, 64}), 10) // RFC 6598, which many Kubernetes clusters use for pods
+	return address.IsGlobalUnicast() && !address.IsPrivate() && !shared.Contains(address)
+}
+
+// Names of the limits, for MetricHooks.RateLimited.
+const (
+	limitRequests     = "requests"
+	limitSockets      = "sockets"
+	limitMessages     = "messages"
+	limitAuthFailures = "auth_failures"
+)
+
+// RateLimitNames returns the names of all limits.
+func RateLimitNames() []string {
+	return []string{limitRequests, limitSockets, limitMessages, limitAuthFailures}
+}
+
+// limitsOf returns the client of an authorized request, and its limits.
+func (c *clientRequest) limitsOf(r *http.Request) (connlimit.Client, connlimit.Rates) {
+	s := c.server
+	if len(s.backends) > 0 && s.backends.contains(knownClient(r, c.request.RemoteAddr)) {
+		return connlimit.Client{}, connlimit.Rates{}
+	}
+	if id := actor.IdentityOf(r.Context()); !id.Anonymous() {
+		defaults := connlimit.Rates{Requests: 500, Sockets: 256, Messages: 200}
+		return connlimit.Client{Issuer: id.Issuer, Subject: id.Subject}, s.cfg.Rates.Identity.resolve(defaults, s.cfg.Auth != nil && !c.apiKey)
+	}
+	address := requestmeta.ClientIP(r.Context())
+	if !address.IsValid() {
+		return connlimit.Client{}, connlimit.Rates{}
+	}
+	defaults := connlimit.Rates{Requests: 100, Sockets: 256, Messages: 500}
+	return connlimit.Client{Address: address}, s.cfg.Rates.Anonymous.resolve(defaults, s.cfg.Auth != nil && isPublic(address))
+}
+
+// limitRate counts an authorized request against its client's limits. For a handshake, it reserves
+// c.socket and adds it to the request's context.
+func (c *clientRequest) limitRate(r *http.Request) (*http.Request, error) {
+	s := c.server
+	client, limits := c.limitsOf(r)
+	if !s.rates.AllowRequest(client, limits) {
+		s.cfg.Events.RateLimited(limitRequests)
+		return nil, problem.ErrRateLimited
+	}
+	if limits.Sockets == 0 && limits.Messages == 0 || !websocket.IsWebSocketUpgrade(r) {
+		return r, nil
+	}
+	if c.socket = s.rates.OpenSocket(client, limits, func() { s.cfg.Events.RateLimited(limitMessages) }); c.socket == nil {
+		s.cfg.Events.RateLimited(limitSockets)
+		return nil, problem.ErrClientSockets
+	}
+	return r.WithContext(connlimit.WithSocketSlot(r.Context(), c.socket)), nil
+}
+
+// AuthThrottle enforces RateLimits.AuthFailures. It implements auth.Throttle.
+type AuthThrottle struct {
+	configured int
+	limited    func(limit string)
+	failures   connlimit.FailureLimiter
+}
+
+// NewAuthThrottle returns a throttle. limited is like MetricHooks.RateLimited.
+func NewAuthThrottle(limits RateLimits, limited func(limit string)) *AuthThrottle {
+	return &AuthThrottle{configured: limits.AuthFailures, limited: limited}
+}
+
+// Allow implements auth.Throttle.
+func (t *AuthThrottle) Allow(client netip.Addr) error {
+	if t.failures.Exceeded(client) {
+		t.limited(limitAuthFailures)
+		return problem.ErrAuthFailures
+	}
+	return nil
+}
+
+// Failed implements auth.Throttle.
+func (t *AuthThrottle) Failed(client netip.Addr) {
+	if limit := resolveLimit(t.configured, connlimit.DefaultFailureRate, isPublic(client)); limit > 0 && client.IsValid() {
+		t.failures.Record(client, limit)
+	}
+}

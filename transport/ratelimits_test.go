@@ -1,0 +1,250 @@
+package transport
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/transport/auth"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
+)
+
+// limitedServer allows everyone everything, within its rate limits. It accepts one API key, and tokens
+// of the form "user-NAME".
+type limitedServer struct {
+	*testServer
+
+	apiKey string
+
+	mu      sync.Mutex
+	limited map[string]int
+}
+
+func newLimitedServer(t *testing.T, cfg ServerConfig, authenticate bool) *limitedServer {
+	t.Helper()
+	x := &limitedServer{limited: map[string]int{}}
+	count := func(limit string) {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.limited[limit]++
+	}
+	if authenticate {
+		cfg.Auth = x.newAuth(t, NewAuthThrottle(cfg.Rates, count))
+	}
+	s := &fakeDispatcher{}
+	s.call = func(w http.ResponseWriter, _ *http.Request, target record.Target, socket actor.SocketID) error {
+		if socket == (actor.SocketID{}) || target.Name == "declines" {
+			w.WriteHeader(http.StatusOK)
+			return nil
+		}
+		return s.accept(w, target, record.Frame{Socket: socket})
+	}
+	cfg.Middleware = func(r *http.Request) http.Handler {
+		if r.URL.Path != "/worker" {
+			return nil
+		}
+		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
+	}
+	x.testServer = newTestServer(t, s, memory, cfg, gateway.Config{}, MetricHooks{RateLimited: count})
+	return x
+}
+
+func (x *limitedServer) newAuth(t *testing.T, throttle auth.Throttle) *auth.Service {
+	t.Helper()
+	file := func(content string) string {
+		path := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	key, line, _ := auth.NewAPIKey("backend")
+	x.apiKey = key
+	service, err := auth.New(auth.Config{
+		RulesFile: file(`{"rules": [{"who": "anyone", "class": "*", "name": "*"}, {"worker": true}]}`), KeysFile: file(line),
+		Authenticator: func(_ *http.Request, token string) (auth.Credential, error) {
+			name, ok := strings.CutPrefix(token, "user-")
+			if !ok && token != "" {
+				return auth.Credential{}, io.EOF
+			}
+			if !ok {
+				return auth.Credential{}, nil
+			}
+			return auth.Credential{Identity: actor.Identity{Issuer: "test", Subject: name}}, nil
+		},
+	}, auth.Options{Log: slog.New(slog.DiscardHandler), Throttle: throttle})
+	if err != nil {
+		t.Fatal(err)
+	}
+	service.Start(t.Context(), func() ([]byte, <-chan struct{}) { return nil, nil }, func() {})
+	t.Cleanup(service.Close)
+	return service
+}
+
+func (x *limitedServer) count(limit string) int {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.limited[limit]
+}
+
+const manyRequests = 1100
+
+// untilLimited returns how many requests are answered before the first 429, or manyRequests.
+func (x *limitedServer) untilLimited(t *testing.T, path, address, token string) int {
+	t.Helper()
+	for i := range manyRequests {
+		ctx := requestmeta.WithClientIP(context.Background(), netip.MustParseAddr(address))
+		r, w := httptest.NewRequestWithContext(ctx, http.MethodGet, path, http.NoBody), httptest.NewRecorder()
+		r.RemoteAddr = address + ":1"
+		if token != "" {
+			r.Header.Set("Authorization", "Bearer "+token)
+		}
+		if x.server.ServeHTTP(w, r); w.Code == http.StatusTooManyRequests {
+			if after := w.Header().Get("Retry-After"); after != "1" {
+				t.Errorf("Retry-After = %q, want 1", after)
+			}
+			return i
+		}
+	}
+	return manyRequests
+}
+
+func TestRequestRateLimits(t *testing.T) {
+	const object, public, private, key = "/objects/Counter/a", "203.0.113.1", "10.0.0.1", "key"
+	five := ServerConfig{
+		Rates:           RateLimits{Identity: ClientLimits{Requests: 5}, Anonymous: ClientLimits{Requests: 3}, AuthFailures: 1},
+		TrustedBackends: []string{"10.9.0.0/16"},
+	}
+	off := ServerConfig{Rates: RateLimits{Identity: ClientLimits{Requests: -1}, AuthFailures: -1}}
+	for _, tc := range []struct {
+		name                 string
+		cfg                  ServerConfig
+		auth                 bool
+		path, address, token string
+		want                 int
+	}{
+		{"default for an identity", ServerConfig{}, true, object, private, "user-alice", 1000},
+		{"default for an address", ServerConfig{}, true, object, public, "", 200},
+		{"default for failures", ServerConfig{}, true, object, public, "wrong", 50},
+		{"no default without authentication", ServerConfig{}, false, object, public, "", manyRequests},
+		{"no default for a proxy", ServerConfig{}, true, object, private, "", manyRequests},
+		{"no default for a proxy's failures", ServerConfig{}, true, object, "100.64.0.1", "wrong", manyRequests},
+		{"no default for an API key", ServerConfig{}, true, object, public, key, manyRequests},
+		{"set for an API key", five, true, object, private, key, 10},
+		{"set for a Worker", five, true, "/worker", private, "user-alice", 10},
+		{"set without authentication", five, false, object, private, "", 6},
+		{"set for failures", five, true, object, private, "wrong", 5},
+		{"trusted backend", five, true, object, "10.9.0.1", key, manyRequests},
+		{"disabled", off, true, object, public, "user-alice", manyRequests},
+		{"disabled for failures", off, true, object, public, "wrong", manyRequests},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				x := newLimitedServer(t, tc.cfg, tc.auth)
+				if got := x.untilLimited(t, tc.path, tc.address, strings.Replace(tc.token, key, x.apiKey, 1)); got != tc.want {
+					t.Errorf("limited after %d requests, want %d", got, tc.want)
+				}
+				if counted := x.count("requests") + x.count("auth_failures"); counted != min(manyRequests-tc.want, 1) {
+					t.Errorf("%d rejections were counted", counted)
+				}
+			})
+		})
+	}
+}
+
+func TestRateLimitsAreSeparateAndRefill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limits := RateLimits{Identity: ClientLimits{Requests: 5}, Anonymous: ClientLimits{Requests: 3}, AuthFailures: 1}
+		x := newLimitedServer(t, ServerConfig{Rates: limits}, true)
+		send := func(address, token string) int { return x.untilLimited(t, "/objects/Counter/a", address, token) }
+		got := []int{
+			send("10.0.0.1", "user-alice"), send("10.0.0.2", "user-alice"), send("10.0.0.1", "user-bob"),
+			send("10.0.0.1", ""), send("10.0.0.2", ""),
+			send("10.0.0.3", "wrong"), send("10.0.0.3", "user-carol"), send("10.0.0.3", x.apiKey), send("10.0.0.4", "user-carol"),
+		}
+		time.Sleep(time.Second)
+		got = append(got, send("10.0.0.1", "user-alice"), send("10.0.0.3", "wrong"))
+		if want := []int{10, 0, 10, 6, 6, 5, 0, 10, 10, 5, 1}; !slices.Equal(got, want) {
+			t.Errorf("requests before the limit = %v, want %v", got, want)
+		}
+	})
+}
+
+func asUser(name string) http.Header { return http.Header{"Authorization": {"Bearer user-" + name}} }
+
+func TestSocketLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newLimitedServer(t, ServerConfig{Rates: RateLimits{Identity: ClientLimits{Sockets: 2}}}, true)
+		wantStatus := func(name string, want int) {
+			t.Helper()
+			_, response, err := x.tryOpen(t, "/objects/ChatRoom/"+name, asUser("alice"))
+			if response == nil || response.StatusCode != want || want == http.StatusTooManyRequests && response.Header.Get("Retry-After") == "" {
+				t.Fatalf("handshake = %v, %v, want %d", response, err, want)
+			}
+			response.Body.Close()
+			synctest.Wait()
+		}
+		first := x.open(t, "/objects/ChatRoom/a", asUser("alice"))
+		wantStatus("declines", http.StatusOK) // and leaves its slot free
+		wantStatus("b", http.StatusSwitchingProtocols)
+		wantStatus("c", http.StatusTooManyRequests)
+		x.open(t, "/objects/ChatRoom/c", asUser("bob"))
+		first.Close()
+		synctest.Wait()
+		wantStatus("c", http.StatusSwitchingProtocols)
+		if got := x.count("sockets"); got != 1 {
+			t.Errorf("%d rejections were counted, want 1", got)
+		}
+	})
+}
+
+// The sockets of an identity share its message rate. Excess messages are delayed and not lost.
+func TestMessageRateLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newLimitedServer(t, ServerConfig{Rates: RateLimits{Identity: ClientLimits{Messages: 10}}}, true)
+		var writers sync.WaitGroup
+		flood := func(user string, messages int) {
+			c := x.open(t, "/objects/ChatRoom/a", asUser(user))
+			writers.Go(func() {
+				for range messages {
+					if err := c.WriteMessage(websocket.TextMessage, []byte(user)); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		delivered := func() (n int) {
+			synctest.Wait()
+			x.note(func() { n = len(x.in) })
+			return n
+		}
+		flood("alice", 30)
+		flood("alice", 30)
+		flood("bob", 20)
+		got := []int{delivered()}
+		for range 2 {
+			time.Sleep(2*time.Second + time.Millisecond)
+			got = append(got, delivered())
+		}
+		writers.Wait()
+		if want := []int{40, 60, 80}; !slices.Equal(got, want) || x.count("messages") != 40 {
+			t.Errorf("delivered after 0, 2 and 4 s = %v with %d delays, want %v with 40", got, x.count("messages"), want)
+		}
+	})
+}
