@@ -102,6 +102,7 @@ recording: build browser-tools ## record the arena during a failover for the REA
 .PHONY: browser-tools
 browser-tools:
 	test -n "$$CHROMIUM" || .ci/need chromium
+	.ci/need openssl
 	cd cmd/holdfast/browser && npm ci --no-audit --no-fund
 
 .PHONY: external-module
@@ -326,6 +327,10 @@ manifests: ## regenerate deploy/kubernetes from the chart
 .PHONY: k8s-test
 k8s-test: ## test the chart under load in the current kubectl context
 	deploy/k8s-test
+
+.PHONY: k8s-auth
+k8s-auth: ## test the chart with authentication and TLS in the current kubectl context
+	deploy/k8s-auth
 
 .PHONY: k8s-backup
 k8s-backup: ## back up a release, delete it with its volumes, and reinstall it from the backup

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -37,21 +36,23 @@ const (
 func newMakeSecretCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "make-secret",
-		Short: "Create a Kubernetes Secret with a cluster key and an admin token",
-		Long: `Create a Kubernetes Secret with two random values: cluster.key for --cluster-key-file and
-admin.token for --admin-token-file. The values are never printed.
+		Short: "Create Kubernetes Secrets with a cluster key and an admin token",
+		Long: `Create Kubernetes Secrets with two random values: cluster.key for --cluster-key-file and
+admin.token for --admin-token-file. The values are never printed. With --admin-name the token
+has its own Secret, and is copied from the first Secret if an earlier run has put it there.
 
 Run this in a pod before the first node starts. The pod's service account needs permission
-to create Secrets and to get this one. An existing Secret is never changed; the command
-succeeds if it has both values. An unreachable API server is retried for two minutes.`,
-		Example: `  holdfast make-secret --name holdfast
-  kubectl get secret holdfast -o jsonpath='{.data.admin\.token}' | base64 -d`,
+to create Secrets and to get these. An existing Secret is never changed; the command
+succeeds if it has its values. An unreachable API server is retried for two minutes.`,
+		Example: `  holdfast make-secret --name holdfast-secret --admin-name holdfast-admin-token
+  kubectl get secret holdfast-admin-token -o jsonpath='{.data.admin\.token}' | base64 -d`,
 		Args: command.NoArgs,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	name := flags.String("name", "", "name of the Secret")
-	namespace := flags.String("namespace", "", "namespace of the Secret (default: the pod's)")
+	name := flags.String("name", "", "name of the Secret for the cluster key")
+	adminName := flags.String("admin-name", "", "name of the Secret for the admin token (default: that of --name)")
+	namespace := flags.String("namespace", "", "namespace of the Secrets (default: the pod's)")
 	directory := flags.String("service-account", kube.ServiceAccountDir, "directory with the service account's token, ca.crt and namespace")
 	output := command.AddOutput(flags)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -65,20 +66,15 @@ succeeds if it has both values. An unreachable API server is retried for two min
 		if err != nil {
 			return err
 		}
-		m := kubeSecretCreator{api: api, name: *name, namespace: *namespace}
-		m.namespace = cmp.Or(m.namespace, api.Namespace)
-		created, err := m.run(cmd.Context())
+		m := kubeSecretCreator{api: api, name: *name, adminName: *adminName, namespace: cmp.Or(*namespace, api.Namespace)}
+		result, err := m.run(cmd.Context())
 		if err != nil {
-			return fmt.Errorf("create secret %s/%s: %w", m.namespace, m.name, err)
+			return err
 		}
 		if output.JSON() {
-			return command.WriteJSON(s.Stdout, makeSecretResult{Namespace: m.namespace, Name: m.name, Created: created})
+			return command.WriteJSON(s.Stdout, result)
 		}
-		text := "already exists; nothing was changed"
-		if created {
-			text = "was created"
-		}
-		_, err = fmt.Fprintf(s.Stdout, "Secret %s in namespace %s %s.\n", m.name, m.namespace, text)
+		_, err = fmt.Fprint(s.Stdout, result.text())
 		return err
 	}
 	return cmd
@@ -86,52 +82,92 @@ succeeds if it has both values. An unreachable API server is retried for two min
 
 // makeSecretResult is the JSON output of the make-secret command.
 type makeSecretResult struct {
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
-	Created   bool   `json:"created"` // false if the Secret already existed
+	Namespace string            `json:"namespace"`
+	Name      string            `json:"name"`
+	Created   bool              `json:"created"`         // false if the Secret already existed
+	Admin     *makeSecretResult `json:"admin,omitempty"` // the admin token's own Secret, if any
+}
+
+func (r *makeSecretResult) text() string {
+	if r == nil {
+		return ""
+	}
+	outcome := "already exists; nothing was changed"
+	if r.Created {
+		outcome = "was created"
+	}
+	return fmt.Sprintf("Secret %s in namespace %s %s.\n", r.Name, r.Namespace, outcome) + r.Admin.text()
 }
 
 type kubeSecretCreator struct {
-	api             *kube.Client
-	name, namespace string
+	api                        *kube.Client
+	name, adminName, namespace string
 }
 
-// run creates the Secret or validates an existing one. Retrying is safe: if a response is lost, the
-// next attempt finds the Secret.
-func (m kubeSecretCreator) run(ctx context.Context) (created bool, err error) {
+// run creates the Secrets or validates existing ones.
+func (m kubeSecretCreator) run(ctx context.Context) (*makeSecretResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, makeSecretTimeout)
 	defer cancel()
-	secret := newSecret(m.namespace, m.name)
-	err = retry(ctx, makeSecretRetryInterval, kube.IsTransient, func() (err error) {
-		created, err = m.try(ctx, secret)
-		return err
-	})
-	return created, err
-}
-
-func (m kubeSecretCreator) try(ctx context.Context, secret kube.Secret) (created bool, err error) {
-	err = m.api.CreateSecret(ctx, secret)
-	if cause, ok := errors.AsType[*kube.Error](err); ok && cause.Status == http.StatusConflict {
-		return false, m.validateExisting(ctx)
+	key, token := randomSecret(), randomSecret()
+	if m.adminName == "" || m.adminName == m.name {
+		result, _, err := m.ensure(ctx, m.name, map[string][]byte{secretClusterKey: key, secretAdminToken: token})
+		return result, err
 	}
-	return err == nil, err
-}
-
-// validateExisting checks that the existing Secret has a cluster key and an admin token. It skips
-// the check if the service account may not read the Secret.
-func (m kubeSecretCreator) validateExisting(ctx context.Context) error {
-	secret, err := m.api.Secret(ctx, m.namespace, m.name)
-	if cause, ok := errors.AsType[*kube.Error](err); ok && cause.Status == http.StatusForbidden {
-		return nil
-	}
+	result, existing, err := m.ensure(ctx, m.name, map[string][]byte{secretClusterKey: key})
 	if err != nil {
-		return err
+		return nil, err
 	}
+	if !result.Created && existing == nil {
+		return nil, fmt.Errorf("secret %s/%s may hold the admin token, but the service account may not get it", m.namespace, m.name)
+	}
+	if inUse := existing[secretAdminToken]; inUse != nil { // running nodes accept no other token
+		token = inUse
+	}
+	result.Admin, _, err = m.ensure(ctx, m.adminName, map[string][]byte{secretAdminToken: token})
+	return result, err
+}
+
+// ensure creates a Secret, or checks that the existing one has valid values for the keys of data and
+// returns its values. It skips the check if the service account may not read the Secret. Retrying is
+// safe: if a response is lost, the next attempt finds the Secret.
+func (m kubeSecretCreator) ensure(ctx context.Context, name string, data map[string][]byte) (*makeSecretResult, map[string][]byte, error) {
+	secret := kube.Secret{
+		APIVersion: "v1", Kind: "Secret", Type: "Opaque", Data: data,
+		Metadata: kube.Metadata{Name: name, Namespace: m.namespace, Labels: map[string]string{"app.kubernetes.io/name": "holdfast"}},
+	}
+	result := &makeSecretResult{Namespace: m.namespace, Name: name}
+	var existing kube.Secret
+	err := retry(ctx, makeSecretRetryInterval, kube.IsTransient, func() (err error) {
+		if err = m.api.CreateSecret(ctx, secret); !hasKubeStatus(err, http.StatusConflict) {
+			result.Created = err == nil
+			return err
+		}
+		switch existing, err = m.api.Secret(ctx, m.namespace, name); {
+		case hasKubeStatus(err, http.StatusForbidden):
+			return nil
+		case err != nil:
+			return err
+		}
+		return checkSecretValues(existing.Data, data)
+	})
+	if err != nil {
+		return nil, nil, fmt.Errorf("create secret %s/%s: %w", m.namespace, name, err)
+	}
+	return result, existing.Data, nil
+}
+
+func hasKubeStatus(err error, status int) bool {
+	cause, ok := errors.AsType[*kube.Error](err)
+	return ok && cause.Status == status
+}
+
+// checkSecretValues checks that existing has a valid value for each key of wanted.
+func checkSecretValues(existing, wanted map[string][]byte) error {
 	var missing []string
-	if len(secret.Data[secretClusterKey]) < link.MinClusterKeyBytes {
+	if wanted[secretClusterKey] != nil && len(existing[secretClusterKey]) < link.MinClusterKeyBytes {
 		missing = append(missing, fmt.Sprintf("a %s of at least %d bytes", secretClusterKey, link.MinClusterKeyBytes))
 	}
-	if _, err := admin.ParseToken(secret.Data[secretAdminToken]); err != nil {
+	if _, err := admin.ParseToken(existing[secretAdminToken]); wanted[secretAdminToken] != nil && err != nil {
 		missing = append(missing, fmt.Sprintf("an %s of at least %d printable characters", secretAdminToken, admin.MinTokenBytes))
 	}
 	if len(missing) > 0 {
@@ -140,16 +176,9 @@ func (m kubeSecretCreator) validateExisting(ctx context.Context) error {
 	return nil
 }
 
-// newSecret returns a Secret with a random cluster key and admin token, each 32 bytes in base64.
-func newSecret(namespace, name string) kube.Secret {
-	random := func() []byte {
-		var b [secretBytes]byte
-		rand.Read(b[:]) // never returns an error
-		return slices.Concat(base64.StdEncoding.AppendEncode(nil, b[:]), []byte("\n"))
-	}
-	return kube.Secret{
-		APIVersion: "v1", Kind: "Secret", Type: "Opaque",
-		Metadata: kube.Metadata{Name: name, Namespace: namespace, Labels: map[string]string{"app.kubernetes.io/name": "holdfast"}},
-		Data:     map[string][]byte{secretClusterKey: random(), secretAdminToken: random()},
-	}
+// randomSecret returns a line with secretBytes random bytes in base64.
+func randomSecret() []byte {
+	var b [secretBytes]byte
+	rand.Read(b[:]) // never returns an error
+	return append(base64.StdEncoding.AppendEncode(nil, b[:]), '\n')
 }

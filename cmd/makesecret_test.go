@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
@@ -9,6 +10,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"io"
+	"maps"
 	"math/big"
 	"net/http"
 	"net/http/httptest"
@@ -168,6 +170,31 @@ func TestMakeSecret(t *testing.T) {
 		if strings.Contains(output+stdout+stderr, strings.TrimSpace(value)) {
 			t.Error("make-secret printed a secret")
 		}
+	}
+}
+
+func TestMakeSeparateSecrets(t *testing.T) {
+	k := newFakeKubernetes(t)
+	for range 2 {
+		code, _, stderr := k.makeSecret(t, "--admin-name", "token")
+		key, token := k.secrets["there/keys"].Data, k.secrets["there/token"].Data
+		if code != 0 || len(key) != 1 || key["cluster.key"] == nil || len(token) != 1 || token["admin.token"] == nil {
+			t.Fatalf("make-secret = %d, %q, with the Secrets %q and %q, want one value in each", code, stderr, key, token)
+		}
+	}
+
+	// An upgrade from a single Secret keeps both of its values.
+	clear(k.secrets)
+	k.makeSecret(t)
+	before := maps.Clone(k.secrets["there/keys"].Data)
+	k.reject = []int{http.StatusConflict, http.StatusForbidden}
+	if code, _, stderr := k.makeSecret(t, "--admin-name", "token"); code != exitFailure || len(k.secrets) != 1 {
+		t.Errorf("make-secret that cannot read the old token = %d, %q, want a failure and no new token", code, stderr)
+	}
+	code, _, stderr := k.makeSecret(t, "--admin-name", "token")
+	if code != 0 || !maps.EqualFunc(k.secrets["there/keys"].Data, before, bytes.Equal) ||
+		!bytes.Equal(k.secrets["there/token"].Data["admin.token"], before["admin.token"]) {
+		t.Errorf("make-secret = %d, %q, with the Secrets %q, want the values %q", code, stderr, k.secrets, before)
 	}
 }
 

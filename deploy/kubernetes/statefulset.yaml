@@ -101,8 +101,6 @@ spec:
               value: /data
             - name: HOLDFAST_HTTP
               value: ":8080"
-            - name: HOLDFAST_AUTH
-              value: none
             - name: HOLDFAST_ADMIN
               value: ":8081"
             - name: HOLDFAST_PEER_ADDR
@@ -114,7 +112,7 @@ spec:
             - name: HOLDFAST_CLUSTER_KEY_FILE
               value: /etc/holdfast/secret/cluster.key
             - name: HOLDFAST_ADMIN_TOKEN_FILE
-              value: /etc/holdfast/secret/admin.token
+              value: /etc/holdfast/admin/admin.token
             - name: HOLDFAST_STOP_TIMEOUT
               value: 20s
             - name: HOLDFAST_CLOSE_SPREAD
@@ -127,6 +125,10 @@ spec:
               value: "info"
             - name: HOLDFAST_MAX_MEMORY_BYTES
               value: "1073741824"
+            - name: HOLDFAST_AUDIT_LOG
+              value: "-"
+            - name: HOLDFAST_AUTH
+              value: "none"
           ports:
             - name: http
               containerPort: 8080
@@ -182,6 +184,9 @@ spec:
             - name: secret
               mountPath: /etc/holdfast/secret
               readOnly: true
+            - name: admin
+              mountPath: /etc/holdfast/admin
+              readOnly: true
       volumes:
         - name: secret
           secret:
@@ -190,8 +195,13 @@ spec:
             items:
               - key: cluster.key
                 path: cluster.key
-              - key: admin.token
-                path: admin.token
+        - name: admin
+          secret:
+            defaultMode: 288
+            items:
+            - key: admin.token
+              path: admin.token
+            secretName: holdfast-secret
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -70,6 +70,16 @@ func alertCases() map[string]alertCase {
 			1000000 - 90*60,
 		},
 		"HoldfastCertificateInvalid": gauge("holdfast_peer_certificate_invalid", "1x90", "0x90", 1),
+		"HoldfastListenerCertificateExpires": {
+			lines(series("holdfast_tls_certificate_expiry_timestamp_seconds", nodeA+`,listener="public"`, "1000000x90"),
+				series("holdfast_tls_certificate_issue_timestamp_seconds", nodeA+`,listener="public"`, "-9000000x90")),
+			lines(series("holdfast_tls_certificate_expiry_timestamp_seconds", nodeA+`,listener="public"`, "2000000x90"),
+				series("holdfast_tls_certificate_issue_timestamp_seconds", nodeA+`,listener="public"`, "-9000000x90"),
+				series("holdfast_tls_certificate_expiry_timestamp_seconds", nodeA+`,listener="admin"`, "Inf"),
+				series("holdfast_tls_certificate_issue_timestamp_seconds", nodeA+`,listener="admin"`, "0x90")),
+			1000000 - 90*60,
+		},
+		"HoldfastConfigFileInvalid": gauge("holdfast_config_files_invalid", "1x90", "0x90", 1),
 		"HoldfastShardsWithoutOwner": {
 			lines(series("holdfast_shards_without_owner", nodeA, "0x90"), series("holdfast_shards_without_owner", nodeB, "3x90")),
 			lines(series("holdfast_shards_without_owner", nodeA, "0x90"), series("holdfast_shards", nodeA, "32x90"),

@@ -28,7 +28,9 @@ func buildBinary(t testing.TB) binary {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
+	client, _ := b.run(t, nil, "status", "--help") // its flags also have variables
 	help, _ := b.run(t, nil, "serve", "--help")
+	help = client + help
 	for _, flag := range helpFlag.FindAllStringSubmatch(help, -1) {
 		b.flags["HOLDFAST_"+strings.ToUpper(strings.ReplaceAll(flag[1], "-", "_"))] = flag[2]
 	}

@@ -157,7 +157,7 @@ func referenceProblems(r rendering, pods []pod) (problems []string) {
 	}
 	for _, o := range r.ofKind("Job") {
 		for _, arg := range o.get("spec template spec containers holdfast args").([]any) {
-			if name, ok := strings.CutPrefix(arg.(string), "--name="); ok {
+			if flag, name, _ := strings.Cut(arg.(string), "="); flag == "--name" || flag == "--admin-name" {
 				outside = append(outside, "Secret/"+name)
 			}
 		}
@@ -193,6 +193,9 @@ func referencedObjects(spec corev1.PodSpec) (ids []string) {
 	for _, v := range spec.Volumes {
 		if v.Secret != nil {
 			ids = append(ids, "Secret/"+v.Secret.SecretName)
+		}
+		if v.ConfigMap != nil && v.Name == "access" {
+			ids = append(ids, "ConfigMap/"+v.ConfigMap.Name)
 		}
 		if v.PersistentVolumeClaim != nil {
 			ids = append(ids, "PersistentVolumeClaim/"+v.PersistentVolumeClaim.ClaimName)

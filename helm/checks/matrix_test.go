@@ -24,6 +24,7 @@ func valuesCases() []valuesCase {
 	return slices.Concat(
 		[]valuesCase{{name: "defaults", want: nil}},
 		nodeCases(), lifecycleCases(), secretCases(), networkCases(), schedulingCases(), monitoringCases(), chaosCases(), backupCases(),
+		accessCases(),
 	)
 }
 

@@ -13,9 +13,9 @@ func chaosCases() []valuesCase {
 			want: []string{
 				"CronJob/holdfast-chaos spec suspend = true",
 				job + "containers chaos image = ghcr.io/holdfast-dev/holdfast-chaos:0.1.0",
-				job + "containers chaos args = [--kubernetes=holdfast, --admin-token-file=/etc/holdfast/secret/admin.token, --output=/report, " +
+				job + "containers chaos args = [--kubernetes=holdfast, --admin-token-file=/etc/holdfast/admin/admin.token, --output=/report, " +
 					"--image=ghcr.io/holdfast-dev/holdfast-chaos:0.1.0, --duration=1m]",
-				job + "volumes secret secret items = [{key: admin.token, path: admin.token}]",
+				job + "volumes admin secret items = [{key: admin.token, path: admin.token}]",
 				role + "rules = [{apiGroups: [apps], resources: [statefulsets], resourceNames: [holdfast], verbs: [get]}, " +
 					"{apiGroups: [''], resources: [pods], resourceNames: [holdfast-0, holdfast-1, holdfast-2], verbs: [get, delete]}, " +
 					"{apiGroups: [''], resources: [pods/ephemeralcontainers], resourceNames: [holdfast-0, holdfast-1, holdfast-2], verbs: [patch]}]",
@@ -31,7 +31,7 @@ func chaosCases() []valuesCase {
 				"CronJob/holdfast-chaos spec suspend = false",
 				"CronJob/holdfast-chaos spec schedule = 0 10 * * 2",
 				"ConfigMap/holdfast-chaos metadata name = holdfast-chaos",
-				job + "containers chaos args = [--kubernetes=holdfast, --admin-token-file=/etc/holdfast/secret/admin.token, --output=/report]",
+				job + "containers chaos args = [--kubernetes=holdfast, --admin-token-file=/etc/holdfast/admin/admin.token, --output=/report]",
 				job + "volumes report persistentVolumeClaim claimName = my-reports",
 				pod + "shareProcessNamespace = true",
 				role + "rules 1 resourceNames = [holdfast-0, holdfast-1, holdfast-2, holdfast-3]",

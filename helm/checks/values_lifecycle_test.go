@@ -93,19 +93,23 @@ func secretCases() []valuesCase {
 			name: "generated secret",
 			want: []string{
 				"Job/holdfast-make-secret metadata annotations helm.sh/hook = pre-install,pre-upgrade",
-				"Job/holdfast-make-secret spec template spec containers holdfast args = [make-secret, --name=holdfast-secret, --namespace=apps]",
+				"Job/holdfast-make-secret spec template spec containers holdfast args = [make-secret, --name=holdfast-secret, " +
+					"--admin-name=holdfast-admin-token, --namespace=apps]",
 				"Job/holdfast-make-secret spec template spec serviceAccountName = holdfast-make-secret",
 				"ServiceAccount/holdfast-make-secret metadata annotations helm.sh/hook-weight = '-10'",
 				"Role/holdfast-make-secret metadata annotations helm.sh/hook-weight = '-10'",
 				"RoleBinding/holdfast-make-secret metadata annotations helm.sh/hook-weight = '-9'",
 				"Job/holdfast-make-secret metadata annotations helm.sh/hook-weight = '-8'",
 				"Role/holdfast-make-secret rules = [{apiGroups: [''], resources: [secrets], verbs: [create]}, {apiGroups: [''], " +
-					"resources: [secrets], resourceNames: [holdfast-secret], verbs: [get]}]",
+					"resources: [secrets], resourceNames: [holdfast-secret, holdfast-admin-token], verbs: [get]}]",
 				"RoleBinding/holdfast-make-secret subjects = [{kind: ServiceAccount, name: holdfast-make-secret, namespace: apps}]",
 				statefulSet + "spec template spec volumes secret secret = {secretName: holdfast-secret, defaultMode: 288, items: " +
-					"[{key: cluster.key, path: cluster.key}, {key: admin.token, path: admin.token}]}",
+					"[{key: cluster.key, path: cluster.key}]}",
+				volumes + "admin secret = {secretName: holdfast-admin-token, defaultMode: 288, items: [{key: admin.token, path: admin.token}]}",
+				scaleDown + "spec template spec volumes admin secret secretName = holdfast-admin-token",
+				node + "volumeMounts admin mountPath = /etc/holdfast/admin",
 				node + "env HOLDFAST_CLUSTER_KEY_FILE value = /etc/holdfast/secret/cluster.key",
-				node + "env HOLDFAST_ADMIN_TOKEN_FILE value = /etc/holdfast/secret/admin.token",
+				node + "env HOLDFAST_ADMIN_TOKEN_FILE value = /etc/holdfast/admin/admin.token",
 				node + "volumeMounts secret mountPath = /etc/holdfast/secret",
 			},
 			none: []string{"Secret/holdfast-secret"},
@@ -115,8 +119,9 @@ func secretCases() []valuesCase {
 			values: `secret: {existingSecret: my-secret, clusterKeyKey: gossip, adminTokenKey: token}`,
 			want: []string{
 				statefulSet + "spec template spec volumes secret secret = {secretName: my-secret, defaultMode: 288, items: [{key: " +
-					"gossip, path: cluster.key}, {key: token, path: admin.token}]}",
-				scaleDown + "spec template spec volumes secret secret = {secretName: my-secret, defaultMode: 288, items: [{key: " +
+					"gossip, path: cluster.key}]}",
+				volumes + "admin secret = {secretName: my-secret, defaultMode: 288, items: [{key: token, path: admin.token}]}",
+				scaleDown + "spec template spec volumes admin secret = {secretName: my-secret, defaultMode: 288, items: [{key: " +
 					"token, path: admin.token}]}",
 			},
 			none: []string{
@@ -128,8 +133,10 @@ func secretCases() []valuesCase {
 		{
 			name:   "generated secret ignores key names",
 			values: `secret: {clusterKeyKey: gossip, adminTokenKey: token}`,
-			want: []string{statefulSet + "spec template spec volumes secret secret items = [{key: cluster.key, path: " +
-				"cluster.key}, {key: admin.token, path: admin.token}]"},
+			want: []string{
+				volumes + "secret secret items = [{key: cluster.key, path: cluster.key}]",
+				volumes + "admin secret items = [{key: admin.token, path: admin.token}]",
+			},
 		},
 		{
 			name:   "certificates by cert-manager",

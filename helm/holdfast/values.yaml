@@ -45,6 +45,23 @@ config:
   maxBodyBytes: null
   # -- Maximum size of a WebSocket message from a client
   maxMessageBytes: null
+  # -- Storage quota of one object, for keys and SQL together. No quota if empty
+  maxObjectBytes: null
+  # -- Requests per second of one identity at one node, or -1 for no limit; see
+  # [Authentication](#authentication)
+  maxRequestRate: null
+  # -- Open WebSockets of one identity at one node, or -1
+  maxSockets: null
+  # -- WebSocket messages per second of one identity at one node, or -1
+  maxMessageRate: null
+  # -- Anonymous requests per second from one address at one node, or -1
+  maxAnonymousRequestRate: null
+  # -- Open anonymous WebSockets from one address at one node, or -1
+  maxAnonymousSockets: null
+  # -- Anonymous WebSocket messages per second from one address at one node, or -1
+  maxAnonymousMessageRate: null
+  # -- Invalid tokens per second from one address at one node, or -1
+  maxAuthFailureRate: null
   # -- Additional allowed host names, such as `example.com`, `"*.example.com"` or `"*"`; see
   # [Ingress](#ingress)
   publicHosts: []
@@ -60,6 +77,69 @@ config:
   logLevel: info
   # -- Log format: text or json
   logFormat: json
+
+# Client authentication. It is disabled unless jwt, apiKeys or custom is set.
+auth:
+  jwt:
+    # -- `iss` claim of accepted tokens. On its own, it is also the URL for OpenID Connect discovery;
+    # see [Authentication](#authentication)
+    issuer: ""
+    # -- `aud` claim of accepted tokens. Required unless `existingSecret` is set
+    audience: ""
+    # -- HTTPS URL of the issuer's public keys, instead of discovery
+    jwksURL: ""
+    # -- The issuer's public keys, as `{keys: […]}`, instead of discovery
+    jwks: {}
+    # -- Existing Secret with a shared secret for HS256 under the key `secret`, instead of public keys
+    existingSecret: ""
+    # -- Claims that handlers see, such as `[name, roles]`
+    claims: []
+    # -- Longest accepted lifetime of a token. Defaults to 24h
+    maxTokenLifetime: ""
+  # -- API keys from `holdfast api-key`, such as `[{name: billing, sha256: …}]`
+  apiKeys: []
+  # -- Use the authenticator of the Go program in the image
+  custom: false
+  # -- Name of a cookie that holds the token of requests without a bearer token
+  cookie: ""
+  # -- Authorization rules, such as `[{class: Counter, name: "{sub}"}]`. Everything else is denied
+  rules: []
+
+# -- Named admin tokens from `holdfast admin-token`, such as
+# `[{name: alice, roles: [operate], sha256: …}]`; see [Secrets](#secrets)
+adminTokens: []
+# -- Destination of the audit log: `-` for the pod's log, a path in one of `extraVolumes`, or empty
+# for none
+auditLog: "-"
+
+publicTLS:
+  # -- Serve HTTP and WebSocket clients over TLS; see [TLS](#tls)
+  enabled: false
+  # -- Existing Secret with tls.crt and tls.key. If empty, cert-manager issues the certificate
+  existingSecret: ""
+  # -- Host names of the certificate, which nodes then also accept. Defaults to the names of the
+  # Service and the pods
+  hosts: []
+  certManager:
+    # -- Issuer, such as `{name: my-issuer, kind: ClusterIssuer}`
+    issuerRef: {}
+    # -- Certificate lifetime. Defaults to that of cert-manager
+    duration: ""
+    # -- How long before expiry the certificate is renewed. Defaults to a third of its lifetime
+    renewBefore: ""
+
+adminTLS:
+  # -- Serve probes, metrics and the admin API over TLS; see [TLS](#tls)
+  enabled: false
+  # -- Existing Secret with tls.crt, tls.key and ca.crt. If empty, cert-manager issues the certificate
+  existingSecret: ""
+  certManager:
+    # -- Issuer, such as `{name: my-issuer, kind: ClusterIssuer}`
+    issuerRef: {}
+    # -- Certificate lifetime. Defaults to that of cert-manager
+    duration: ""
+    # -- How long before expiry the certificate is renewed. Defaults to a third of its lifetime
+    renewBefore: ""
 
 # A JavaScript project that all nodes run.
 script:
@@ -117,11 +197,13 @@ shutdown:
 
 # The cluster key authenticates nodes to each other. The admin token protects the admin API.
 secret:
-  # -- Existing Secret with the cluster key and the admin token. If empty, a Job generates one
+  # -- Existing Secret with the cluster key. If empty, a Job generates the key and the admin token
   existingSecret: ""
+  # -- Existing Secret with the admin token. Defaults to `existingSecret`, which it requires
+  existingAdminSecret: ""
   # -- Key in `existingSecret` that holds the cluster key (at least 32 bytes)
   clusterKeyKey: cluster.key
-  # -- Key in `existingSecret` that holds the admin token (16 to 4,096 printable characters)
+  # -- Key in the existing Secret that holds the admin token (16 to 4,096 printable characters)
   adminTokenKey: admin.token
 
 # Peer certificates from your own CA. They replace the certificates derived from the cluster key,
@@ -156,7 +238,7 @@ persistence:
     # -- Volume retention after a scale-down: Retain or Delete
     whenScaled: Retain
 
-# The Service for the public listener. Holdfast does not authenticate clients.
+# The Service for the public listener.
 service:
   # -- Service type: ClusterIP, NodePort or LoadBalancer
   type: ClusterIP
@@ -165,7 +247,7 @@ service:
   # -- Annotations for the Service
   annotations: {}
 
-# External access. Authenticate clients in your application or at the ingress controller.
+# External access. Set up auth first, unless a Worker or the ingress controller authenticates clients.
 ingress:
   # -- Create an Ingress
   enabled: false

@@ -113,6 +113,28 @@ groups:
           description: The node uses the previous certificate until it expires. A restart would fail.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastcertificateinvalid
 
+      - alert: HoldfastListenerCertificateExpires
+        expr: |
+          holdfast_tls_certificate_expiry_timestamp_seconds - time()
+            < clamp_max((holdfast_tls_certificate_expiry_timestamp_seconds - holdfast_tls_certificate_issue_timestamp_seconds) / 5, 14 * 24 * 3600)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.listener }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
+          description: Once it expires, clients refuse to connect to that listener.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastlistenercertificateexpires
+
+      - alert: HoldfastConfigFileInvalid
+        expr: holdfast_config_files_invalid == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A changed certificate, key, token or rules file of {{ $labels.instance }} is invalid.
+          description: The node uses the previous content, so removed access is still granted. A restart would fail.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastconfigfileinvalid
+
   - name: holdfast.shards
     rules:
       - alert: HoldfastShardsWithoutOwner

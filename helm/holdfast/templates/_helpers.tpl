@@ -22,8 +22,23 @@
 {{- default (printf "%s-secret" (include "holdfast.fullname" .)) .Values.secret.existingSecret -}}
 {{- end -}}
 
+{{- define "holdfast.adminSecretName" -}}
+{{- with .Values.secret -}}
+{{- if and .existingAdminSecret (not .existingSecret) -}}
+{{- fail "secret.existingAdminSecret requires secret.existingSecret" -}}
+{{- end -}}
+{{- coalesce .existingAdminSecret .existingSecret (printf "%s-admin-token" (include "holdfast.fullname" $)) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The Secret with a listener's certificate. Takes (dict "root" $ "listener" "peer", "public" or "admin"). */}}
 {{- define "holdfast.tlsSecretName" -}}
-{{- default (printf "%s-peer-tls" (include "holdfast.fullname" .)) .Values.peerTLS.existingSecret -}}
+{{- $tls := get .root.Values (print .listener "TLS") -}}
+{{- default (printf "%s-%s-tls" (include "holdfast.fullname" .root) .listener) $tls.existingSecret -}}
+{{- end -}}
+
+{{- define "holdfast.adminHost" -}}
+{{- printf "%s-admin.%s.svc" (include "holdfast.fullname" .) .Release.Namespace -}}
 {{- end -}}
 
 {{- define "holdfast.peerHost" -}}
@@ -66,22 +81,4 @@ commonLabels.
 {{/* Labels of the node pods. They omit versions, so that a chart upgrade alone restarts no pod. */}}
 {{- define "holdfast.podLabels" -}}
 {{- toYaml (merge (include "holdfast.selectorLabels" . | fromYaml) (default dict .Values.podLabels)) -}}
-{{- end -}}
-
-{{/* The credentials volume. Takes (dict "root" $ "files" (list "…")). */}}
-{{- define "holdfast.secretVolume" -}}
-{{- $secret := .root.Values.secret -}}
-{{- $keys := dict "cluster.key" "cluster.key" "admin.token" "admin.token" -}}
-{{- if $secret.existingSecret -}}
-{{- $keys = dict "cluster.key" $secret.clusterKeyKey "admin.token" $secret.adminTokenKey -}}
-{{- end -}}
-name: secret
-secret:
-  secretName: {{ include "holdfast.secretName" .root }}
-  defaultMode: 0440
-  items:
-    {{- range .files }}
-    - key: {{ get $keys . }}
-      path: {{ . }}
-    {{- end }}
 {{- end -}}

@@ -29,7 +29,7 @@
 - name: {{ $name }}
   value: {{ $value | quote }}
 {{- end }}
-{{- range $name, $value := include "holdfast.backupEnv" . | fromYaml }}
+{{- range $name, $value := merge (include "holdfast.accessEnv" . | fromYaml) (include "holdfast.backupEnv" . | fromYaml) }}
 {{- if $value }}
 - name: {{ $name }}
   value: {{ $value | quote }}
@@ -49,8 +49,6 @@
   value: /data
 - name: HOLDFAST_HTTP
   value: ":8080"
-- name: HOLDFAST_AUTH
-  value: none
 - name: HOLDFAST_ADMIN
   value: ":8081"
 - name: HOLDFAST_PEER_ADDR
@@ -62,7 +60,7 @@
 - name: HOLDFAST_CLUSTER_KEY_FILE
   value: /etc/holdfast/secret/cluster.key
 - name: HOLDFAST_ADMIN_TOKEN_FILE
-  value: /etc/holdfast/secret/admin.token
+  value: /etc/holdfast/admin/admin.token
 {{- if .Values.peerTLS.enabled }}
 - name: HOLDFAST_PEER_CERT
   value: /etc/holdfast/tls/tls.crt
@@ -79,12 +77,13 @@
   value: {{ .Values.shutdown.closeSpreadSeconds }}s
 {{- end -}}
 
-{{/* Allowed hosts: short Service names, Ingress and HTTPRoute hosts, and config.publicHosts. */}}
+{{/* Allowed hosts: short Service names, the hosts of the Ingress, HTTPRoute and certificate, and config.publicHosts. */}}
 {{- define "holdfast.publicHosts" -}}
 {{- $name := include "holdfast.fullname" . -}}
 {{- $hosts := list (printf "%s.$(POD_NAMESPACE)" $name) (printf "*.%s-headless" $name) (printf "*.%s-headless.$(POD_NAMESPACE)" $name) -}}
 {{- if .Values.ingress.enabled }}{{ $hosts = concat $hosts (default list .Values.ingress.hosts) }}{{ end -}}
 {{- if .Values.httpRoute.enabled }}{{ $hosts = concat $hosts (default list .Values.httpRoute.hostnames) }}{{ end -}}
+{{- if (.Values.publicTLS).enabled }}{{ $hosts = concat $hosts (default list .Values.publicTLS.hosts) }}{{ end -}}
 {{- concat $hosts (default list .Values.config.publicHosts) | uniq | join "," -}}
 {{- end -}}
 

@@ -1,5 +1,8 @@
 {{- with .Values.chaos }}
 {{- if .enabled }}
+{{- if or (include "holdfast.publicIsSecured" $) ($.Values.adminTLS).enabled }}
+{{- fail "the chaos Job supports neither auth, publicTLS nor adminTLS: run it against a release without them" }}
+{{- end }}
 {{- $chaos := dict "root" $ "component" "chaos" }}
 {{- $name := include "holdfast.fullname" $ }}
 {{- $replicas := int $.Values.replicas }}
@@ -122,7 +125,7 @@ spec:
               imagePullPolicy: {{ $.Values.image.pullPolicy }}
               args:
                 - --kubernetes={{ $name }}
-                - --admin-token-file=/etc/holdfast/secret/admin.token
+                - --admin-token-file=/etc/holdfast/admin/admin.token
                 - --output=/report
                 {{- if has "processes" .allow }}
                 - --image={{ include "holdfast.chaosImage" $ }}
@@ -136,15 +139,15 @@ spec:
               securityContext:
                 {{- toYaml $.Values.securityContext | nindent 16 }}
               volumeMounts:
-                - name: secret
-                  mountPath: /etc/holdfast/secret
+                - name: admin
+                  mountPath: /etc/holdfast/admin
                   readOnly: true
                 - name: report
                   mountPath: /report
                 - name: tmp
                   mountPath: /tmp
           volumes:
-            - {{- include "holdfast.secretVolume" (dict "root" $ "files" (list "admin.token")) | nindent 14 }}
+            {{- include "holdfast.adminClientVolumes" $ | nindent 12 }}
             - name: report
               {{- if .reportClaim }}
               persistentVolumeClaim:

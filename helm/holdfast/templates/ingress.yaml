@@ -9,6 +9,13 @@
   "haproxy-ingress.github.io/timeout-tunnel" (printf "%ds" $seconds)
   "haproxy.org/timeout-tunnel" (printf "%ds" $seconds)
 }}
+{{- if ($.Values.publicTLS).enabled }}
+{{- $forSockets = merge $forSockets (dict
+  "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS"
+  "haproxy-ingress.github.io/backend-protocol" "h1-ssl"
+  "haproxy.org/server-ssl" "true"
+) }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

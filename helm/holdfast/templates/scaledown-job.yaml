@@ -36,16 +36,8 @@ spec:
             {{- if .Values.scaleDown.force }}
             - --force
             {{- end }}
-          env:
-            - name: HOLDFAST_ADMIN
-              value: {{ include "holdfast.fullname" . }}-admin.{{ .Release.Namespace }}.svc:8081
-            - name: HOLDFAST_ADMIN_TOKEN_FILE
-              value: /etc/holdfast/secret/admin.token
           {{- include "holdfast.jobContainer" . | nindent 10 }}
-          volumeMounts:
-            - name: secret
-              mountPath: /etc/holdfast/secret
-              readOnly: true
+          {{- include "holdfast.adminClient" . | nindent 10 }}
       volumes:
-        - {{- include "holdfast.secretVolume" (dict "root" $ "files" (list "admin.token")) | nindent 10 }}
+        {{- include "holdfast.adminClientVolumes" . | nindent 8 }}
 {{- end }}

@@ -1,7 +1,7 @@
 {{- if not .Values.secret.existingSecret }}
 {{- $hook := dict "root" $ "component" "make-secret" "hooks" "pre-install,pre-upgrade" "weight" -10 }}
-# Generates the cluster key and the admin token once. Like the volumes, the Secret is not part of
-# the release and survives an uninstall.
+# Generates the cluster key and the admin token once. Like the volumes, their Secrets are not part
+# of the release and survive an uninstall.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -19,7 +19,7 @@ rules:
     verbs: [create]
   - apiGroups: [""]
     resources: [secrets]
-    resourceNames: [{{ include "holdfast.secretName" . }}]
+    resourceNames: [{{ include "holdfast.secretName" . }}, {{ include "holdfast.adminSecretName" . }}]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -58,6 +58,7 @@ spec:
         - args:
             - make-secret
             - --name={{ include "holdfast.secretName" . }}
+            - --admin-name={{ include "holdfast.adminSecretName" . }}
             - --namespace={{ .Release.Namespace }}
           {{- include "holdfast.jobContainer" . | nindent 10 }}
 {{- end }}

@@ -13,6 +13,6 @@ spec:
     - name: admin
       port: 8081
       targetPort: admin
-      appProtocol: http
+      appProtocol: {{ include "holdfast.scheme" .Values.adminTLS }}
   selector:
     {{- include "holdfast.selectorLabels" . | nindent 4 }}

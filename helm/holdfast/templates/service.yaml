@@ -16,6 +16,6 @@ spec:
     - name: http
       port: {{ .Values.service.port }}
       targetPort: http
-      appProtocol: http
+      appProtocol: {{ include "holdfast.scheme" .Values.publicTLS }}
   selector:
     {{- include "holdfast.selectorLabels" . | nindent 4 }}

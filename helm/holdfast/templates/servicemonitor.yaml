@@ -18,6 +18,15 @@ spec:
   endpoints:
     - port: admin
       path: /metrics
+      {{- if ($.Values.adminTLS).enabled }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "holdfast.adminHost" $ }}
+        ca:
+          secret:
+            name: {{ include "holdfast.tlsSecretName" (dict "root" $ "listener" "admin") }}
+            key: ca.crt
+      {{- end }}
       {{- with .interval }}
       interval: {{ . }}
       {{- end }}

@@ -84,16 +84,25 @@ spec:
             httpGet:
               path: /startupz
               port: admin
+              {{- if (.Values.adminTLS).enabled }}
+              scheme: HTTPS
+              {{- end }}
             {{- toYaml .Values.probes.startup | nindent 12 }}
           readinessProbe:
             httpGet:
               path: /readyz
               port: admin
+              {{- if (.Values.adminTLS).enabled }}
+              scheme: HTTPS
+              {{- end }}
             {{- toYaml .Values.probes.readiness | nindent 12 }}
           livenessProbe:
             httpGet:
               path: /livez
               port: admin
+              {{- if (.Values.adminTLS).enabled }}
+              scheme: HTTPS
+              {{- end }}
             {{- toYaml .Values.probes.liveness | nindent 12 }}
           {{- with .Values.shutdown.preStopSleepSeconds }}
           lifecycle:
@@ -111,6 +120,11 @@ spec:
             - name: secret
               mountPath: /etc/holdfast/secret
               readOnly: true
+            {{- range $name, $_ := include "holdfast.accessVolumes" . | fromYaml }}
+            - name: {{ $name }}
+              mountPath: /etc/holdfast/{{ $name }}
+              readOnly: true
+            {{- end }}
             {{- if .Values.peerTLS.enabled }}
             - name: tls
               mountPath: /etc/holdfast/tls
@@ -131,11 +145,21 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
-        - {{- include "holdfast.secretVolume" (dict "root" $ "files" (list "cluster.key" "admin.token")) | nindent 10 }}
+        - name: secret
+          secret:
+            secretName: {{ include "holdfast.secretName" . }}
+            defaultMode: 0440
+            items:
+              - key: {{ .Values.secret.existingSecret | empty | ternary "cluster.key" .Values.secret.clusterKeyKey }}
+                path: cluster.key
+        {{- range $name, $source := include "holdfast.accessVolumes" . | fromYaml }}
+        - name: {{ $name }}
+          {{- toYaml $source | nindent 10 }}
+        {{- end }}
         {{- if .Values.peerTLS.enabled }}
         - name: tls
           secret:
-            secretName: {{ include "holdfast.tlsSecretName" . }}
+            secretName: {{ include "holdfast.tlsSecretName" (dict "root" $ "listener" "peer") }}
             defaultMode: 0440
         {{- end }}
         {{- if .Values.script.configMap }}

@@ -1,5 +1,6 @@
 # Writes a Counter object through one pod, and reads it through the other pods and the Service. The
-# image must include the built-in Counter class.
+# image must include the built-in Counter class. With authentication or TLS, the pod has no access to
+# objects, so it checks through the admin API that every shard is available.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -18,6 +19,14 @@ spec:
   securityContext:
     {{- toYaml .Values.podSecurityContext | nindent 4 }}
   {{- include "holdfast.scheduling" . | nindent 2 }}
+  {{- if include "holdfast.publicIsSecured" . }}
+  volumes:
+    {{- include "holdfast.adminClientVolumes" . | nindent 4 }}
+  containers:
+    - args: [status]
+      {{- include "holdfast.jobContainer" . | nindent 6 }}
+      {{- include "holdfast.adminClient" . | nindent 6 }}
+  {{- else }}
   containers:
     - args:
         - check
@@ -26,3 +35,4 @@ spec:
         {{- end }}
         - http://{{ include "holdfast.fullname" . }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
       {{- include "holdfast.jobContainer" . | nindent 6 }}
+  {{- end }}
