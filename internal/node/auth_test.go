@@ -100,6 +100,9 @@ func (o *room) call(ctx context.Context, names string, header http.Header) (stri
 	r.Header = header.Clone()
 	r.Header.Set("Holdfast-Identity", forgedIdentity())
 	response, err := stub.Do(ctx, r)
+	if errors.Is(err, actor.ErrForbidden) { // the text names the callee's node if that is another one
+		return "", actor.ErrForbidden
+	}
 	if err != nil {
 		return "", err
 	}
