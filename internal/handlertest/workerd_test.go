@@ -80,6 +80,7 @@ func withoutKnownDifferences(p program) program {
 //     end of the turn. A reset in the same turn therefore discards more writes on Holdfast.
 //   - workerd stores a transaction even if the writes before it have failed to commit.
 //   - workerd completes a streamed response even if the writes before its end fail to commit.
+//   - workerd occasionally fails a handler that awaits a timer of another object.
 //
 // Applying it to its own result changes nothing.
 func comparableSteps(h handler) []step {
@@ -87,6 +88,9 @@ func comparableSteps(h handler) []step {
 	for i, s := range h.Steps {
 		if s == stepStream && slices.Contains(h.Steps, stepForeignKey) {
 			continue
+		}
+		if s == stepGlobal {
+			s = stepShared
 		}
 		if s == stepAwaitTx && slices.Contains(steps, stepForeignKey) {
 			s = stepTx
