@@ -109,7 +109,8 @@ func (c *httpConn) do(method, path string) error {
 
 func (c *httpConn) send(method, path, body string) error {
 	c.request.Reset()
-	fmt.Fprintf(&c.request, "%s %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %d\r\n\r\n%s", method, path, c.address, c.headers, len(body), body)
+	fmt.Fprintf(&c.request, "%s %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %d\r\n\r\n%s",
+		method, path, c.address, c.headers, len(body), body)
 	if _, err := c.Write(c.request.Bytes()); err != nil {
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	}
