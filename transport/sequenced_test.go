@@ -175,6 +175,65 @@ func sendDuring(f *testCluster, m *sequencedMember, after time.Duration, fail fu
 	}
 }
 
+// A client resumes before its gateway is found dead. The frames that were retained for that gateway
+// must still be deleted, by the same owner or by a later one.
+func TestFramesOfDeadGatewayAreDeleted(t *testing.T) {
+	for _, owner := range []string{"a", "c"} {
+		inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
+			f.joinSequenced("b c", client.SocketOptions{}, func(m *sequencedMember) {
+				other := newMember(f.nodes["c"].open("r", ""))
+				m.freeze()
+				send(t, other.conn, "put unconfirmed")
+				time.Sleep(time.Second)
+				f.nodes["b"].kill()
+				m.results()
+				f.mu.Lock()
+				f.over[f.nodes["b"].start] = true
+				f.mu.Unlock()
+				if owner != "a" {
+					f.own(owner)
+				}
+				m.results()
+				send(t, other.conn, "put last") // the hibernation that follows deletes all released frames
+				if got, _ := m.results(); len(got) != 2 {
+					t.Errorf("received %q, want 2 messages", got)
+				}
+				ids, _ := f.nodes["a"].host.IDs("ChatRoom")
+				room, _ := ids.Named("r")
+				parts := 0
+				if _, err := f.store.Outbox(room, func(uint64, []byte) error { parts++; return nil }); err != nil || parts != 0 {
+					t.Errorf("owner %s: the outbox holds the frames of %d batches, %v, want none", owner, parts, err)
+				}
+			})
+		})
+	}
+}
+
+// A session that expires keeps its frames until the object has seen the close. Here the close waits
+// behind slow messages, so the client resumes first.
+func TestResumeDuringExpiryMissesNothing(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{WindowMessages: 256}, "a b c", func(f *testCluster) {
+		const messages = 200 // they take 40 s
+		f.joinSequenced("b c", client.SocketOptions{}, func(m *sequencedMember) {
+			var want []string
+			for n := 1; n <= messages; n++ {
+				if err := m.Send(f.t.Context(), textMessage("slow %d", n)); err != nil {
+					t.Fatal(err)
+				}
+				want = append(want, fmt.Sprintf("%d %d", n, n))
+			}
+			synctest.Wait()
+			m.offline.Store(true)
+			m.current().Close()
+			time.Sleep(32 * time.Second)
+			m.offline.Store(false)
+			if got, errs := m.results(); !slices.Equal(got, want) || len(errs) > 0 {
+				t.Errorf("received %d messages and errors %v, want all %d", len(got), errs, messages)
+			}
+		})
+	})
+}
+
 // A client whose session has expired learns it, with the messages that are in doubt.
 func TestSequencedReset(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {

@@ -256,6 +256,9 @@ func (s *activationStartup) restoreSockets(records []store.Socket) {
 		lost = append(lost, ev)
 	}
 	act.loadSupersededLocked(records)
+	for _, gateway := range act.writes.Frames.Gateways() {
+		act.releaseGatewayLocked(gateway)
+	}
 	act.host.work.add(int64(len(lost)))
 	act.gate.pushFront(lost)
 	for _, a := range act.sockets.load() {

@@ -239,6 +239,9 @@ func (s *GatewayAPI) onGatewayDead(gateway gateways.DeadGateway) {
 	for _, act := range s.host.activations.all() {
 		act.mu.Lock()
 		lost := act.sockets.lostWith(gateway)
+		if act.sockets.loaded {
+			act.releaseGatewayLocked(gateway.Start)
+		}
 		act.mu.Unlock()
 		for _, socket := range lost {
 			s.host.SocketClosed(act.target.ID, socket, gateways.LostClose(), nil)

@@ -239,7 +239,7 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 		}
 		act.sendFrameLocked(w.ev, s.conn.Gateway(), replay)
 	}
-	s.leftLocked(old)
+	act.releaseGatewayLocked(old.Gateway())
 	w.acceptLocked(s.protocol, "resumed")
 	act.host.events.Resumed(act.class.name)
 	return true, false

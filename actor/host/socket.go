@@ -374,17 +374,17 @@ func (s *Socket) hideLocked() {
 func (s *Socket) recordCloseLocked() {
 	act := s.act
 	act.sockets.setClosingBatch(s.conn, act.writes.Current())
-	s.leftLocked(s.conn)
+	act.releaseGatewayLocked(s.conn.Gateway())
 	if !s.transient {
 		act.writes.CloseSocket(s.id)
 	}
 }
 
-// leftLocked is called when the socket stops using a connection. If the connection's gateway is
-// dead and holds no other socket of the object, the frames retained for that gateway are released.
-func (s *Socket) leftLocked(conn actor.SocketID) {
-	if gateway := conn.Gateway(); s.act.sockets.perGateway[gateway] == 0 && s.act.host.gateways.IsDead(gateway) {
-		s.act.writes.Frames.Acknowledge(gateway, math.MaxUint64)
+// releaseGatewayLocked releases the frames retained for a gateway if it is dead and holds no socket
+// of the object. Either can happen last: a client often resumes before its gateway is found dead.
+func (act *activation) releaseGatewayLocked(gateway uint64) {
+	if act.sockets.perGateway[gateway] == 0 && act.host.gateways.IsDead(gateway) {
+		act.writes.Frames.Acknowledge(gateway, math.MaxUint64)
 	}
 }
 

@@ -227,6 +227,18 @@ func (o *Outbox) Unacknowledged(gateway uint64) (frames []*record.Frame) {
 	return frames
 }
 
+// Gateways returns the gateways that have unacknowledged frames.
+func (o *Outbox) Gateways() (gateways []uint64) {
+	for _, p := range o.parts {
+		for _, k := range p.frames {
+			if !k.acked && !slices.Contains(gateways, k.Gateway) {
+				gateways = append(gateways, k.Gateway)
+			}
+		}
+	}
+	return gateways
+}
+
 // SameData reports whether a and b are non-empty and refer to the same bytes in memory.
 func SameData(a, b []byte) bool {
 	return len(a) > 0 && len(a) == len(b) && &a[0] == &b[0]

@@ -76,6 +76,9 @@ func (r *RetainedFrames) Unacknowledged(gateway uint64) []*record.Frame {
 	return r.outbox.Unacknowledged(gateway)
 }
 
+// Gateways returns the gateways that have unacknowledged frames.
+func (r *RetainedFrames) Gateways() []uint64 { return r.outbox.Gateways() }
+
 // load initializes the outbox from stored state. last is the last sequence number assigned.
 func (r *RetainedFrames) load(last uint64, parts []*outbox.BatchFrames, acknowledged []record.GatewayAck) {
 	r.outbox.Last = last
