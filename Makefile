@@ -231,6 +231,10 @@ failover: ## SIGKILL and SIGSTOP cluster nodes under load, ROUNDS times
 sockets: ## kill and freeze the owner of objects with 1,000 relayed WebSockets
 	$(GO) test -count=1 -timeout=30m -run=TestSocketsSurviveFailover ./cmd/holdfast -sockets=1000 -v
 
+.PHONY: client-protocol
+client-protocol: ## send 100,000 messages each way with both client libraries, under kills and cuts (needs Node.js)
+	$(GO) test -count=1 -timeout=30m -run='TestClientProtocol/cluster' ./cmd/holdfast -protocol-messages=100000 -protocol-faults=25 -v
+
 .PHONY: maintenance
 maintenance: ## rolling restart, resize and key rotation under load, with no failed request
 	$(GO) test -count=1 -timeout=30m -run='TestRollingRestart|TestGrowAndShrink|TestClusterKeyRotation' ./cmd/holdfast -maintenance -v

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -124,12 +123,12 @@ func (s *Socket) dial(ctx context.Context, endpoint string) (*websocket.Conn, ac
 		return ws, token, nil
 	}
 	body, _ := io.ReadAll(response.Body) // the library has read it already
-	status, message := response.StatusCode, messageOf(response.StatusCode, body)
-	nextToken := status == http.StatusUnauthorized && renewed && response.Header.Get(headerProblem) != "token_revoked"
+	status, code, message := response.StatusCode, response.Header.Get(headerProblem), messageOf(response.StatusCode, body)
+	nextToken := status == http.StatusUnauthorized && renewed && code != "token_revoked"
 	if status < http.StatusInternalServerError && !isTemporary(status) && !nextToken {
 		return nil, token, &CloseError{Status: status, Reason: message}
 	}
-	return nil, token, fmt.Errorf("handshake: status %d: %s", status, message)
+	return nil, token, &Error{Status: status, Code: code, Message: message, Body: body, Unknown: !isTemporary(status) && !nextToken}
 }
 
 // closeWhen closes the connection when reading has ended. If the socket is closed first, it sends
@@ -304,7 +303,7 @@ func (c *connection) refreshTokens(ctx context.Context, token accessToken) {
 			token.staleAt = time.Now().Add(time.Second)
 			continue
 		}
-		token = next
+		token, c.socket.token = next, next.text
 		select {
 		case c.refresh <- token.text:
 		case <-ctx.Done():

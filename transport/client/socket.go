@@ -105,7 +105,7 @@ type Socket struct {
 	// Owned by run.
 	session      string // from the last greeting
 	lastReceived uint64
-	token        string // used by the last handshake
+	token        string // the last one sent; during a connection, refreshTokens owns it
 	failures     int    // connections and attempts since the last sign of progress
 	patience     int    // timeouts are doubled this often, so that a large message crosses a slow link in the end
 

@@ -7,6 +7,15 @@ import (
 	"testing"
 )
 
+func TestSocket(t *testing.T) {
+	if _, err := exec.LookPath("node"); err != nil || testing.Short() {
+		t.Skip("needs Node.js")
+	}
+	if out, err := exec.Command("node", "client.test.mjs").CombinedOutput(); err != nil {
+		t.Errorf("node client.test.mjs: %v\n%s", err, out)
+	}
+}
+
 // A program that installs the packed client can import it, and the compiler checks its calls.
 func TestPackage(t *testing.T) {
 	tsc, err := filepath.Abs("node_modules/.bin/tsc")

@@ -1,0 +1,146 @@
+// Tests the socket against a scripted server, in virtual time. TestClientProtocol in cmd/holdfast
+// tests it against real nodes.
+import assert from "node:assert/strict"
+import { test } from "node:test"
+
+import { BufferFullError, Client, SessionEndedError } from "./client.js"
+
+/** Connects a socket to fake WebSockets, and records its events. */
+async function setup(t, clientOptions = {}, socketOptions = {}) {
+  t.mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"] })
+  const connections = []
+  class FakeWebSocket {
+    sent = []
+    constructor(url, protocols) {
+      Object.assign(this, { url, protocols })
+      connections.push(this)
+    }
+    send(data) {
+      this.sent.push(data)
+    }
+    close(code) {
+      this.closedWith = code
+    }
+    receive(...messages) {
+      for (const data of messages) this.onmessage({ data })
+    }
+    hello(session, number = 0) {
+      this.receive(`H${number} ${JSON.stringify({ session, windowMessages: 2, windowBytes: 100, gateway: "", owner: "" })}`)
+    }
+  }
+  const client = new Client({ endpoints: ["http://a", "https://b"], WebSocket: FakeWebSocket, ...clientOptions })
+  const socket = client.object("Room", "r 1").connect("?x=1", socketOptions)
+  const events = []
+  for (const name of ["message", "state", "reset", "close"]) socket.on(name, (value) => events.push(value))
+  const advance = async (ms) => {
+    for (let passed = 0; passed <= ms; passed += 50) {
+      await new Promise(setImmediate)
+      if (passed < ms) t.mock.timers.tick(50)
+    }
+    return connections.at(-1)
+  }
+  return { socket, events, advance, first: await advance(0) }
+}
+
+test("resends within the window, and drops replayed messages", async (t) => {
+  const { socket, events, advance, first } = await setup(t)
+  assert.equal(socket.send("lost", { volatile: true }), false)
+  socket.send("a")
+  first.hello("s", 1)
+  assert.equal(socket.send("v", { volatile: true }), true)
+  socket.send("b")
+  assert.deepEqual(first.sent, ["M1 a", "M2 v"])
+  first.receive("M5 five", "M0 tick", "C5 ")
+  assert.equal(first.sent.at(-1), "C5 ")
+  first.onclose({ code: 1012, reason: "" })
+  first.receive("M6 stale")
+
+  const second = await advance(100)
+  assert.deepEqual([first.url, second.url], ["ws://a/objects/Room/r%201?x=1", "wss://b/objects/Room/r%201?x=1"])
+  assert.deepEqual(second.protocols, first.protocols)
+  second.hello("s", 7)
+  assert.deepEqual(second.sent, ["M1 a", "M3 b"])
+  const flushed = socket.flush()
+  second.receive("M5 five", "M6 six", "Z1 unknown kind", "A3 ")
+  await flushed
+  assert.deepEqual(events, ["open", "five", "tick", "reconnecting", "open", "six"])
+})
+
+for (const [name, session, number] of [["expired", "other", 9], ["restored from a backup", "s", 3]]) {
+  test(`reports a session that was ${name}`, async (t) => {
+    const { socket, events, advance, first } = await setup(t)
+    first.hello("s", 1)
+    socket.send("confirmed")
+    socket.send("doubtful")
+    first.receive("M5 old", "A1 ")
+    const flushed = assert.rejects(socket.flush(), SessionEndedError)
+    first.onerror()
+    const second = await advance(100)
+    second.hello(session, number)
+    second.receive("M4 new")
+    await flushed
+    assert.deepEqual(second.sent, [])
+    assert.deepEqual(events, ["open", "old", "reconnecting", { unconfirmed: ["doubtful"] }, "open", "new"])
+  })
+}
+
+test("limits the resend buffer", async (t) => {
+  const { socket, first } = await setup(t, {}, { bufferMessages: 2, bufferBytes: 10 })
+  socket.send("larger than the whole buffer")
+  assert.throws(() => socket.send("a"), BufferFullError)
+  const ready = socket.ready()
+  first.hello("s")
+  first.receive("A1 ")
+  await ready
+  socket.send("a")
+  socket.send("b")
+  assert.throws(() => socket.send("c"), BufferFullError)
+})
+
+test("does not reconnect after the object has closed the socket", async (t) => {
+  const { socket, events, advance, first } = await setup(t)
+  first.hello("s")
+  socket.send("a")
+  first.onclose({ code: 4000, reason: "bye" })
+  assert.equal(await advance(20_000), first)
+  assert.deepEqual(events, ["open", "closed", { code: 4000, reason: "bye", unconfirmed: ["a"] }])
+  assert.throws(() => socket.send("b"), SessionEndedError)
+})
+
+test("leaves a silent connection without ending the session", async (t) => {
+  const { advance, first } = await setup(t, {}, { heartbeat: 1000 })
+  first.hello("s")
+  assert.equal(await advance(2900), first)
+  assert.notEqual(await advance(300), first)
+  assert.deepEqual([first.sent, first.closedWith], [["P0 ", "P0 "], 4012])
+})
+
+test("leaves a gateway that answers heartbeats but acknowledges nothing", async (t) => {
+  const { socket, advance, first } = await setup(t, {}, { heartbeat: 1000 })
+  first.hello("s")
+  socket.send("a")
+  let seconds = 0
+  for (; first.closedWith === undefined && seconds < 60; seconds++) {
+    first.receive(`P0 {"gateway":"g","owner":""}`)
+    await advance(1000)
+  }
+  assert.deepEqual([seconds, socket.nodes], [11, { gateway: "g", owner: "" }])
+})
+
+test("replaces the token before it expires and before reconnecting", async (t) => {
+  const issued = []
+  const token = () => {
+    issued.push(`h.${btoa(JSON.stringify({ exp: Date.now() / 1000 + 10 }))}.${issued.length}`)
+    return issued.at(-1)
+  }
+  const { events, advance, first } = await setup(t, { token }, { heartbeat: 60_000 })
+  first.hello("s")
+  await advance(9000)
+  assert.deepEqual([first.protocols.at(-1), first.sent], [`holdfast.bearer.${issued[0]}`, [`holdfast.refresh.${issued[1]}`]])
+  first.onclose({ code: 3000, reason: "token_expired" })
+  const second = await advance(100)
+  assert.equal(second.protocols.at(-1), `holdfast.bearer.${issued[2]}`)
+  second.hello("s")
+  second.onclose({ code: 3000, reason: "token_revoked" })
+  assert.equal(events.at(-1).reason, "token_revoked")
+})

@@ -1,0 +1,133 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gorilla/websocket"
+)
+
+// Package transport tests sockets against real gateways. These tests cover handshakes and tokens.
+
+// pipeWriter lets a handler hijack one end of a pipe.
+type pipeWriter struct {
+	*httptest.ResponseRecorder
+
+	conn net.Conn
+}
+
+func (w pipeWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	return w.conn, bufio.NewReadWriter(bufio.NewReader(w.conn), bufio.NewWriter(w.conn)), nil
+}
+
+// connectTo opens a socket whose nth connection is served by the nth handler.
+func connectTo(t *testing.T, cfg Config, handlers ...http.HandlerFunc) *Socket {
+	t.Helper()
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	cfg.Endpoints = []string{"http://node"}
+	cfg.Transport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+		if len(handlers) == 0 {
+			t.Error("the socket made one connection too many")
+			return nil, errors.New("no handler")
+		}
+		handler := handlers[0]
+		handlers = handlers[1:]
+		near, far := net.Pipe()
+		serving.Go(func() {
+			defer far.Close()
+			if r, err := http.ReadRequest(bufio.NewReader(far)); err == nil {
+				w := pipeWriter{httptest.NewRecorder(), far}
+				if handler(w, r); w.Code != http.StatusOK {
+					w.Result().Write(far)
+				}
+			}
+		})
+		return near, nil
+	}}
+	s := newTestClient(t, cfg).Object("Room", "r").Connect(SocketOptions{Heartbeat: time.Hour})
+	t.Cleanup(func() { s.Close(t.Context()) })
+	return s
+}
+
+func refuse(status int, code string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(headerProblem, code)
+		w.WriteHeader(status)
+	}
+}
+
+// accept greets the client, calls serve, and closes with 3000 and the reason that serve returns.
+func accept(serve func(ws *websocket.Conn, r *http.Request) (reason string)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if ws, err := new(websocket.Upgrader).Upgrade(w, r, nil); err == nil {
+			ws.WriteMessage(websocket.TextMessage, []byte(`H0 {"session":"s","windowMessages":1,"windowBytes":1}`))
+			ws.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(closeUnauthorized, serve(ws, r)))
+		}
+	}
+}
+
+func TestSocketStopsAtPermanentRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := connectTo(t, Config{}, refuse(503, "not_owner"), refuse(429, "rate_limited"), refuse(502, ""), refuse(404, "unknown_class"))
+		_, err := s.Receive(t.Context())
+		if closed, ok := errors.AsType[*CloseError](err); !ok || closed.Status != 404 || s.Status().State != Closed {
+			t.Errorf("Receive = %v in state %s, want a refusal with status 404", err, s.Status().State)
+		}
+	})
+}
+
+func TestSocketCloseInterruptsHandshake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := connectTo(t, Config{}, func(http.ResponseWriter, *http.Request) { <-t.Context().Done() })
+		synctest.Wait()
+		began := time.Now()
+		if err := s.Close(t.Context()); err != nil || time.Since(began) > 0 {
+			t.Errorf("Close = %v after %v, want nil at once", err, time.Since(began))
+		}
+	})
+}
+
+// The socket replaces its token before it expires, and before every reconnect.
+func TestSocketTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		issued := make(chan string, 10)
+		token := func(context.Context) (string, error) {
+			claims := fmt.Appendf(nil, `{"exp":%d}`, time.Now().Unix()+100)
+			text := fmt.Sprint("h.", base64.RawURLEncoding.EncodeToString(claims), ".", time.Now().UnixNano())
+			issued <- text
+			return text, nil
+		}
+		expect := func(got, prefix string) {
+			if want := prefix + <-issued; got != want {
+				t.Errorf("the server got %q, want %q", got, want)
+			}
+		}
+		began := time.Now()
+		s := connectTo(t, Config{Token: token}, accept(func(ws *websocket.Conn, r *http.Request) string {
+			expect(r.Header.Get("Authorization"), "Bearer ")
+			_, refresh, _ := ws.ReadMessage()
+			if expect(string(refresh), "holdfast.refresh."); time.Since(began) != 80*time.Second {
+				t.Errorf("the token was replaced after %v, want 80 s", time.Since(began))
+			}
+			return "token_expired"
+		}), accept(func(_ *websocket.Conn, r *http.Request) string {
+			expect(r.Header.Get("Authorization"), "Bearer ")
+			return "token_revoked"
+		}))
+		_, err := s.Receive(t.Context())
+		if closed, ok := errors.AsType[*CloseError](err); !ok || closed.Reason != "token_revoked" {
+			t.Errorf("Receive = %v, want a close for token_revoked", err)
+		}
+	})
+}
