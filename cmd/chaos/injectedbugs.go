@@ -44,8 +44,9 @@ func injectedBugs() []injectedBug {
 		{"unproved", "reads do not confirm ownership", "register", hangEachDisk(), 5, manyReaders},
 		{"rerun", "a started request runs again", "steps", times(3, "kill owner 1s"), 5, nil},
 		{"ack-before-sync", "the log acknowledges before syncing", "counter,events", times(3, "power all 1s"), 5, nil},
-		{"no-filter", "duplicate frames are not filtered", "chat", times(3, "kill owner 1s"), 5, nil},
+		{"no-filter", "duplicate frames are not filtered", "awaits", times(3, "kill owner 1s"), 5, nil},
 		{"no-replay", "a resumed session gets no missed frames", "chat", times(3, "kill any 1s"), 5, nil},
+		{"renumber-replay", "a client cannot recognize replayed frames", "chat", times(3, "kill any 1s"), 5, nil},
 		{"early-alarm", "alarms fire up to a second early", "alarms", []string{"delay any 1s"}, 2, nil},
 	}
 }

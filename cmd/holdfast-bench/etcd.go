@@ -98,15 +98,13 @@ func (e *etcdCluster) waitUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for _, endpoint := range e.endpoints {
-		client := loadclient.NewClient("http://"+endpoint, startTimeout)
-		defer client.Close()
 		for {
-			health := client.Do(ctx, http.MethodGet, "/health", "")
-			if health.Kind == loadclient.Succeeded {
+			_, err := loadclient.Fetch(ctx, http.MethodGet, "http://"+endpoint+"/health", "", startTimeout)
+			if err == nil {
 				break
 			}
 			if !loadclient.Pause(ctx, scrapePause) {
-				return fmt.Errorf("etcd: %s did not become healthy: %s", endpoint, health.Cause)
+				return fmt.Errorf("etcd: %s did not become healthy: %w", endpoint, err)
 			}
 		}
 	}

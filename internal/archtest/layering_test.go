@@ -49,7 +49,7 @@ var rules = []rule{
 
 	// Black-box checks do not depend on the code that they check.
 	{packages: "objects/suite internal/history", only: nothing},
-	{packages: "cmd/holdfast-load", only: "actor placement internal/history cmd/chaos cmd/internal"},
+	{packages: "cmd/holdfast-load", only: "actor placement internal/history cmd/chaos cmd/internal transport/client transport/internal/envelope"},
 
 	// Within a layer, the compiler's ban on import cycles enforces most of the order. These rules
 	// cover the rest.
@@ -62,6 +62,7 @@ var rules = []rule{
 	{packages: "transport/admin transport/link", only: "actor placement transport/problem transport/internal transport/reload"},
 	{packages: "transport/auth", only: "actor transport/problem transport/reload"},
 	{packages: "transport/gateway transport/relay", only: "actor transport/problem transport/internal transport/link transport/reload"},
+	{packages: "transport/client", only: "actor$ actor/requestmeta transport/internal/envelope"},
 	{packages: "objects/js", only: "actor"},
 	{packages: "objects/js/bundle objects/js/outbound objects/js/internal/engine objects/js/internal/webcrypto", only: nothing},
 	{packages: "objects/js/project objects/js/internal/assets", only: "objects/js/bundle"},

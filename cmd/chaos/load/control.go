@@ -131,14 +131,12 @@ func finish(ctx context.Context, args []string, out io.Writer) (report.Verdict, 
 }
 
 func postControl(ctx context.Context, address, path, body string, timeout time.Duration) ([]byte, error) {
-	c := loadclient.NewClient("http://"+address, timeout)
-	defer c.Close()
-	switch o := c.Do(ctx, http.MethodPost, path, body); o.Kind {
-	case loadclient.Succeeded:
-		return o.Body, nil
-	case loadclient.Rejected:
-		return nil, fmt.Errorf("no run is listening at %s (%s): start one with --control %[1]s", address, o.Cause)
-	default:
-		return nil, fmt.Errorf("request to the run at %s failed: %s", address, o.Cause)
+	response, err := loadclient.Fetch(ctx, http.MethodPost, "http://"+address+path, body, timeout)
+	if network, ok := errors.AsType[*net.OpError](err); ok && network.Op == "dial" {
+		return nil, fmt.Errorf("no run is listening at %s (%w): start one with --control %[1]s", address, network.Err)
 	}
+	if err != nil {
+		return nil, fmt.Errorf("request to the run at %s failed: %w", address, err)
+	}
+	return response, nil
 }

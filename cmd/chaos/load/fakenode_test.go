@@ -82,6 +82,7 @@ func (f *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func reject(w http.ResponseWriter) {
 	w.Header().Set("Retry-After", "0")
+	w.Header().Set("Holdfast-Problem", "not_owner")
 	w.WriteHeader(http.StatusServiceUnavailable)
 	fmt.Fprint(w, `{"error":{"code":"not_owner"}}`)
 }
@@ -124,7 +125,7 @@ func (f *fakeNode) log(r *http.Request, object string, seldom bool) any {
 	return map[string]any{"events": events, "currentVersion": version}
 }
 
-// join adds a socket to a room and broadcasts its messages.
+// join adds a socket to a room and broadcasts its messages. Every connection begins a new session.
 func (f *fakeNode) join(w http.ResponseWriter, r *http.Request, room string) {
 	var upgrader websocket.Upgrader
 	socket, err := upgrader.Upgrade(w, r, nil)
@@ -134,12 +135,19 @@ func (f *fakeNode) join(w http.ResponseWriter, r *http.Request, room string) {
 	defer socket.Close()
 	f.mu.Lock()
 	f.rooms[room] = append(f.rooms[room], socket)
+	write := func(to *websocket.Conn, text string) { to.WriteMessage(websocket.TextMessage, []byte(text)) }
+	write(socket, fmt.Sprintf(`H0 {"session":"%x","windowMessages":128,"windowBytes":65536}`, rand.Uint64()))
 	f.mu.Unlock()
-	for received := 1; ; received++ {
-		var message map[string]string
-		if socket.ReadJSON(&message) != nil {
+	for received := 0; ; {
+		_, data, err := socket.ReadMessage()
+		if err != nil {
 			return
 		}
+		header, payload, _ := strings.Cut(string(data), " ")
+		if header[0] != 'M' {
+			continue
+		}
+		received++
 		if f.bug == "forgets sessions" && received%3 == 0 {
 			return
 		}
@@ -155,11 +163,12 @@ func (f *fakeNode) join(w http.ResponseWriter, r *http.Request, room string) {
 			if f.bug == "leaves a member out" && i == 0 && member != socket && received%3 == 0 {
 				continue
 			}
-			member.WriteJSON(message)
+			write(member, "M0 "+payload)
 			if f.bug == "says it twice" && i == 0 && received%3 == 0 {
-				member.WriteJSON(message)
+				write(member, "M0 "+payload)
 			}
 		}
+		write(socket, "A"+header[1:]+" ")
 		f.mu.Unlock()
 	}
 }

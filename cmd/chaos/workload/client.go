@@ -2,17 +2,24 @@ package workload
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"net/http"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/transport/client"
 )
 
 // ErrNoClass reports that the nodes lack a class. The workload that needs it is skipped.
@@ -30,9 +37,10 @@ type Client struct {
 	random *rand.Rand
 	final  bool
 
-	endpoint    int
-	done        int                           // responses received
-	httpClients map[string]*loadclient.Client // by URL
+	endpoint int
+	done     int                       // responses received
+	requests int                       // requests sent
+	nodes    map[string]*client.Client // by URL
 }
 
 // Number returns the client's zero-based index within its workload.
@@ -70,17 +78,20 @@ func (c *Client) Objects() []string {
 
 func (c *Client) newObject(ctx context.Context, class string) (string, error) {
 	for {
-		o := c.httpClient().Do(ctx, http.MethodPost, "/ids/"+class, "")
-		var made struct{ ID string }
-		if o.Kind == loadclient.Succeeded && json.Unmarshal(o.Body, &made) == nil && made.ID != "" {
-			return class + "/" + made.ID, nil
+		var id string
+		node, err := c.node()
+		if err == nil {
+			id, err = node.NewID(ctx, class)
 		}
-		if o.Status == http.StatusNotFound {
+		if err == nil {
+			return class + "/" + id, nil
+		}
+		if failure, ok := errors.AsType[*client.Error](err); ok && failure.Status == http.StatusNotFound {
 			return "", fmt.Errorf("%w: %s", ErrNoClass, class)
 		}
 		c.endpoint++
 		if !loadclient.Pause(ctx, retryPause) {
-			return "", fmt.Errorf("create an object of class %s: %w: %s", class, context.Cause(ctx), o.Cause)
+			return "", fmt.Errorf("create an object of class %s: %w: %s", class, context.Cause(ctx), c.Cause(err))
 		}
 	}
 }
@@ -118,17 +129,11 @@ func (c *Client) DoWithRetry(ctx context.Context, object, method, path, body str
 }
 
 func (c *Client) send(ctx context.Context, o Op) Op {
-	method, path, _ := strings.Cut(o.Request, " ")
-	header := http.Header{}
-	if o.Key != "" {
-		header.Set("Idempotency-Key", o.Key)
-	}
 	o.Start = c.run.Now()
 	o.Node = c.Endpoint().Node
 	o.Workload, o.Client = c.name, c.number
 	c.run.begin(c, o)
-	response := c.httpClient().DoWith(context.WithoutCancel(ctx), header, method, "/ids/"+o.Object+path, o.Body)
-	o.Outcome, o.Status, o.Response, o.Cause = outcome(response), response.Status, string(response.Body), response.Cause
+	c.attempt(context.WithoutCancel(ctx), &o)
 	if o.Outcome != Done {
 		o.Response = ""
 		c.endpoint++
@@ -138,29 +143,124 @@ func (c *Client) send(ctx context.Context, o Op) Op {
 	return c.Record(o)
 }
 
-func outcome(o loadclient.Outcome) Outcome {
-	switch o.Kind {
-	case loadclient.Succeeded:
-		return Done
-	case loadclient.Rejected:
-		return Rejected
-	case loadclient.Unknown:
-		return Unknown
-	case loadclient.Unexpected:
+// attempt sends the request of o once, and fills in its result.
+func (c *Client) attempt(ctx context.Context, o *Op) {
+	method, path, _ := strings.Cut(o.Request, " ")
+	r, err := http.NewRequestWithContext(ctx, method, path, strings.NewReader(o.Body))
+	node, invalid := c.node()
+	if err = errors.Join(err, invalid); err != nil {
+		o.Outcome, o.Cause = Rejected, err.Error()
+		return
 	}
+	if o.Key != "" {
+		r.Header.Set("Idempotency-Key", o.Key)
+	}
+	class, id, _ := strings.Cut(o.Object, "/")
+	response, err := node.ObjectByID(class, id).WithoutKeys().Do(ctx, r)
+	if failure, ok := errors.AsType[*client.Error](err); ok {
+		o.Outcome, o.Status, o.Response, o.Cause = outcomeOf(failure), failure.Status, string(failure.Body), c.Cause(err)
+		return
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body) // already in memory
+	o.Outcome, o.Status, o.Response = outcomeOfStatus(response.StatusCode), response.StatusCode, string(body)
+	if o.Status >= http.StatusMultipleChoices {
+		o.Cause = strconv.Itoa(o.Status)
+	}
+}
+
+func outcomeOf(e *client.Error) Outcome {
 	switch {
-	case o.Code == "idempotency_in_progress":
+	case e.Err == nil && e.Code == "", e.Code == "partially_applied": // the checks examine these responses
+		return outcomeOfStatus(e.Status)
+	case e.Unknown:
 		return Unknown
-	case o.Status == http.StatusTooManyRequests:
+	case e.Err != nil:
 		return Rejected
-	case o.Status > 0 && o.Status < http.StatusInternalServerError:
+	}
+	return outcomeOfStatus(e.Status)
+}
+
+// outcomeOfStatus is stricter than the client library: it also takes an object at its word that
+// status 503 had no effect.
+func outcomeOfStatus(status int) Outcome {
+	switch {
+	case status == http.StatusServiceUnavailable, status == http.StatusInsufficientStorage, status == http.StatusTooManyRequests:
+		return Rejected
+	case status < http.StatusInternalServerError:
 		return Done // a 4xx status is a definite result
 	}
 	return Unknown
 }
 
+// Cause describes the failure of a request or socket in a few words, for Op.Cause. Failures of one
+// kind get the same text, so that reports can count them. It is safe for concurrent use.
+func (c *Client) Cause(err error) string {
+	failure, _ := errors.AsType[*client.Error](err)
+	closed, _ := errors.AsType[*websocket.CloseError](err)
+	network, _ := errors.AsType[*net.OpError](err)
+	_, unresolved := errors.AsType[*net.DNSError](err)
+	dial := network != nil && network.Op == "dial" || failure != nil && !failure.Unknown
+	timeout := errors.Is(err, context.DeadlineExceeded) || os.IsTimeout(err) || network != nil && network.Timeout()
+	switch {
+	case failure != nil && failure.Err == nil:
+		return strings.TrimSpace(fmt.Sprint(failure.Status, " ", failure.Code))
+	case closed != nil && closed.Code != websocket.CloseAbnormalClosure:
+		return fmt.Sprint("closed with ", closed.Code)
+	case unresolved:
+		return "no such host"
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "connection refused"
+	case dial && timeout:
+		return "connect timeout"
+	case dial:
+		return "cannot connect"
+	case timeout:
+		return "no response in " + c.Timeout().String()
+	}
+	return "connection lost"
+}
+
+// Connect opens a socket that reconnects and resends by itself, beginning at the current endpoint.
+// The caller must close it. onStatus runs on the socket's goroutine, and gets the node of the status.
+func (c *Client) Connect(object, path string, onStatus func(node string, s client.Status)) (*client.Socket, error) {
+	first := c.endpoint
+	if c.run.cfg.Sticky {
+		first = c.number
+	}
+	urls := func() (all []string) {
+		endpoints := c.run.cfg.Endpoints()
+		for i := range endpoints {
+			all = append(all, endpoints[(first+i)%len(endpoints)].URL)
+		}
+		if c.run.cfg.Sticky {
+			return all[:1]
+		}
+		return all
+	}
+	cluster, err := client.New(client.Config{Endpoints: urls(), AttemptTimeout: c.Timeout()})
+	if err != nil {
+		return nil, err
+	}
+	report := func(s client.Status) {
+		if s.Err != nil {
+			_ = cluster.SetEndpoints(urls()) // nodes may have been replaced; after an error, the old list stays
+		}
+		node := s.Endpoint
+		for _, e := range c.run.cfg.Endpoints() {
+			if e.URL == s.Endpoint {
+				node = e.Node
+			}
+		}
+		onStatus(node, s)
+	}
+	class, id, _ := strings.Cut(object, "/")
+	return cluster.ObjectByID(class, id).Connect(client.SocketOptions{Path: path, Heartbeat: c.Timeout() / 3, OnStatus: report}), nil
+}
+
 // Record adds an operation to the history. Use it for operations other than HTTP requests, such as
-// socket messages. If o.Start is zero, Record uses the current time.
+// socket messages. If o.Start is zero, Record uses the current time. If o.Node is set, Record may be
+// called from the onStatus function of Connect.
 func (c *Client) Record(o Op) Op {
 	o.Workload, o.Client, o.Final, o.End = c.name, c.number, c.final, c.run.Now()
 	if o.Start == 0 {
@@ -190,16 +290,33 @@ func (c *Client) ResetEndpoint() { c.endpoint = c.number }
 // Timeout returns the request timeout.
 func (c *Client) Timeout() time.Duration { return c.run.cfg.Timeout }
 
-func (c *Client) httpClient() *loadclient.Client {
-	url := c.Endpoint().URL
-	if c.httpClients[url] == nil {
-		c.httpClients[url] = loadclient.NewClient(url, c.run.cfg.Timeout)
+// requestsPerConnection limits the use of a connection, so that a load balancer can pick another node.
+const requestsPerConnection = 50
+
+// node returns the library client for the current endpoint. It makes one attempt per call, so that
+// the history has every rejection and every unknown outcome. It does not route to the owner, so that
+// requests also reach nodes that wrongly believe they are the owner.
+func (c *Client) node() (node *client.Client, err error) {
+	if c.requests++; c.requests%requestsPerConnection == 0 {
+		c.close()
 	}
-	return c.httpClients[url]
+	url := c.Endpoint().URL
+	if c.nodes[url] != nil {
+		return c.nodes[url], nil
+	}
+	dialer := &net.Dialer{Timeout: 2 * time.Second}
+	node, err = client.New(client.Config{
+		Endpoints: []string{url}, Timeout: c.Timeout(), AttemptTimeout: c.Timeout(), MaxAttempts: 1, NoDirectRouting: true,
+		Transport: &http.Transport{DialContext: dialer.DialContext, MaxConnsPerHost: 1, IdleConnTimeout: 90 * time.Second},
+	})
+	if err == nil {
+		c.nodes[url] = node
+	}
+	return node, err
 }
 
 func (c *Client) close() {
-	for _, at := range c.httpClients {
-		at.Close()
+	for _, node := range c.nodes {
+		node.CloseIdleConnections()
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/transport/client"
 )
 
 // Endpoint is the public listener of a node.
@@ -82,7 +83,7 @@ func (r *Run) clients(w Workload) int { return cmp.Or(r.cfg.ClientsOf[w.Name()],
 
 func (r *Run) client(name string, workload, number int) *Client {
 	return &Client{
-		run: r, name: name, number: number, endpoint: number, httpClients: make(map[string]*loadclient.Client),
+		run: r, name: name, number: number, endpoint: number, nodes: make(map[string]*client.Client),
 		random: rand.New(rand.NewPCG(r.cfg.Seed, uint64(workload)<<32|uint64(number))),
 	}
 }

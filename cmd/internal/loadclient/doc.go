@@ -1,3 +1,3 @@
-// Package loadclient is the HTTP client of the load and chaos tools. It classifies each request as
-// successful, rejected or of unknown outcome.
+// Package loadclient holds what the load, chaos and maintenance commands need to poll a server.
+// Calls to objects use package transport/client.
 package loadclient

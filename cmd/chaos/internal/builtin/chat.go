@@ -1,20 +1,20 @@
 package builtin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/transport/client"
 )
 
 const rooms = 2
@@ -43,15 +43,13 @@ func (w chatWorkload) Run(ctx context.Context, c *workload.Client) {
 	if err != nil {
 		return
 	}
-	m := &chatMember{client: c, room: room, session: fmt.Sprintf("chaos-%016x%016x", c.Random().Uint64(), c.Random().Uint64())}
-	for {
-		if err := m.connect(ctx); err != nil {
-			c.NextEndpoint()
-		}
-		if !c.Pace(ctx) {
-			break
-		}
+	m := &chatMember{client: c, room: room, sections: [][]string{nil}, node: c.Endpoint().Node}
+	if m.socket, err = c.Connect(room, "", m.observe); err != nil {
+		return
 	}
+	for m.send(ctx) && c.Pace(ctx) {
+	}
+	_ = m.socket.Close(ctx) // unconfirmed messages have been recorded as unknown
 	received, err := json.Marshal(m.sections)
 	if err == nil && len(slices.Concat(m.sections...)) > 0 {
 		c.Record(workload.Op{Object: room, Socket: true, Request: opReceived, Outcome: workload.Done, Response: string(received)})
@@ -63,101 +61,83 @@ func (chatWorkload) Read(context.Context, *workload.Client) error { return nil }
 
 // chatMember is the state of one client across reconnects.
 type chatMember struct {
-	client  *workload.Client
-	room    string
-	session string
-	sent    int
+	client *workload.Client
+	socket *client.Socket
+	room   string
+	sent   int
 	// sections holds one list of received messages per session. Messages may be missed between
 	// sessions, but not within one.
-	sections  [][]string
-	lastSeen  time.Duration // start of the last confirmed send; 0 if the session may have ended
-	replaying bool          // the resumed session may still repeat messages
+	sections [][]string
+	lastSeen time.Duration // start of the last confirmed send of this session, or 0
+
+	mu     sync.Mutex // guards the following fields
+	node   string     // of the last connection or attempt
+	open   bool
+	cause  string // why the last connection ended
+	closed bool   // a Close frame has ended the session
 }
 
-// connect opens a socket and sends messages until the socket fails or ctx ends.
-func (m *chatMember) connect(ctx context.Context) error {
-	url := "ws" + strings.TrimPrefix(m.client.Endpoint().URL, "http") + "/ids/" + m.room + "?" + actor.SessionParameter + "=" + m.session
-	dialer := websocket.Dialer{HandshakeTimeout: m.client.Timeout()}
-	started := m.client.Now()
-	socket, response, err := dialer.DialContext(ctx, url, nil) //nolint:bodyclose // the library has closed it
-	if err != nil {
-		o := workload.Op{Object: m.room, Socket: true, Request: opJoin, Start: started, Outcome: workload.Rejected}
-		o.Cause = loadclient.CauseOfDial(err)
-		if response != nil {
-			o.Cause = response.Status
-		}
-		if ctx.Err() == nil {
-			m.client.Record(o)
-		}
-		return err
+// observe follows the socket's status, and records failed attempts to connect.
+func (m *chatMember) observe(node string, s client.Status) {
+	m.mu.Lock()
+	wasOpen := m.open
+	m.node, m.open = cmp.Or(node, m.node), s.State == client.Open
+	if wasOpen && !m.open {
+		m.cause = m.client.Cause(s.Err)
+		m.closed = m.closed || websocket.IsUnexpectedCloseError(s.Err, websocket.CloseAbnormalClosure, websocket.CloseServiceRestart)
 	}
-	defer socket.Close() //nolint:errcheck // the socket is discarded
-	m.replaying = response.Header.Get(actor.SessionHeader) == "resumed" && len(m.sections) > 0
-	if !m.replaying {
-		if m.lastSeen > 0 {
-			m.client.Record(workload.Op{Object: m.room, Socket: true, Request: opNewSession, Start: m.lastSeen, Outcome: workload.Done})
-		}
-		m.lastSeen = 0
-		m.sections = append(m.sections, nil)
-	}
-	for {
-		if err := m.send(socket); err != nil {
-			return err
-		}
-		if !m.client.Pace(ctx) {
-			return nil
-		}
+	m.mu.Unlock()
+	if !wasOpen && s.Err != nil && s.State != client.Closed {
+		cause := m.client.Cause(s.Err)
+		m.client.Record(workload.Op{Object: m.room, Node: node, Socket: true, Request: opJoin, Outcome: workload.Rejected, Cause: cause})
 	}
 }
 
-// send sends a chat message, and then reads from the socket until the room broadcasts it back.
-func (m *chatMember) send(socket *websocket.Conn) error {
+// send sends a chat message, and then reads from the socket until the room broadcasts it back. It
+// sends nothing while the socket is connecting, and reports false if it is closed for good.
+func (m *chatMember) send(ctx context.Context) bool {
+	if state := m.socket.Status().State; state == client.Connecting || state == client.Reconnecting {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), m.client.Timeout())
+	defer cancel()
 	m.sent++
 	text := fmt.Sprintf("%d-%d", m.client.Number(), m.sent)
 	o := workload.Op{Object: m.room, Socket: true, Request: opSend, Body: text, Start: m.client.Now(), Outcome: workload.Unknown}
-	deadline := time.Now().Add(m.client.Timeout())
-	err := errors.Join(socket.SetWriteDeadline(deadline), socket.SetReadDeadline(deadline))
-	if err == nil {
-		err = socket.WriteJSON(map[string]string{"type": "chat", "username": fmt.Sprint(m.client.Number()), "text": text})
-	}
+	data := fmt.Appendf(nil, `{"type":"chat","username":"%d","text":%q}`, m.client.Number(), text)
+	err := m.socket.Send(ctx, actor.Message{Kind: actor.Text, Data: data})
 	for err == nil && o.Outcome != workload.Done {
+		var received actor.Message
 		var message struct{ Type, Text string }
-		if err = socket.ReadJSON(&message); err != nil || message.Type != "chat" {
+		if received, err = m.socket.Receive(ctx); err != nil || json.Unmarshal(received.Data, &message) != nil || message.Type != "chat" {
 			continue
 		}
-		m.receive(message.Text)
-		if message.Text == text {
+		last := &m.sections[len(m.sections)-1]
+		if *last = append(*last, message.Text); message.Text == text {
 			o.Outcome, m.lastSeen = workload.Done, o.Start
 		}
 	}
-	if err != nil {
-		o.Cause = causeOfEnd(err)
-	}
-	if websocket.IsUnexpectedCloseError(err, websocket.CloseAbnormalClosure, websocket.CloseServiceRestart) {
-		m.lastSeen = 0 // every close code except these two ends the session
+	_, reset := errors.AsType[*client.ResetError](err)
+	final, _ := errors.AsType[*client.CloseError](err)
+	m.mu.Lock()
+	cause, closed := m.cause, m.closed
+	o.Node, m.closed = m.node, m.closed && !reset
+	m.mu.Unlock()
+	switch {
+	case reset:
+		if o.Cause = cause; m.lastSeen > 0 && !closed {
+			m.client.Record(workload.Op{
+				Object: m.room, Node: o.Node, Socket: true, Request: opNewSession, Start: m.lastSeen, Outcome: workload.Done,
+			})
+		}
+		m.sections, m.lastSeen = append(m.sections, nil), 0
+	case final != nil:
+		o.Cause = fmt.Sprint("closed with ", cmp.Or(final.Code, final.Status))
+	case err != nil:
+		o.Cause = m.client.Cause(err)
 	}
 	m.client.Record(o)
-	return err
-}
-
-func causeOfEnd(err error) string {
-	if closed, ok := errors.AsType[*websocket.CloseError](err); ok && closed.Code != websocket.CloseAbnormalClosure {
-		return fmt.Sprintf("closed with %d", closed.Code)
-	}
-	if os.IsTimeout(err) {
-		return "receive timeout"
-	}
-	return "connection lost"
-}
-
-// receive records a message. After a node failure, a resumed session may repeat frames that the
-// client already has. receive therefore ignores duplicates until the first new message arrives.
-func (m *chatMember) receive(text string) {
-	last := &m.sections[len(m.sections)-1]
-	m.replaying = m.replaying && slices.Contains(*last, text)
-	if !m.replaying {
-		*last = append(*last, text)
-	}
+	return final == nil
 }
 
 func (chatWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {

@@ -155,6 +155,7 @@ func TestChecks(t *testing.T) {
 		{"a call that began twice", interruptedHandlerWorkload{}, []testOp{step(1, unknown), step(3, done), walked(2, 1)}, "began 2 times"},
 		{"half a call that was acknowledged", interruptedHandlerWorkload{}, []testOp{step(1, done), walked(1, 0)}, "its second 0 times"},
 		{"a call without its first step", interruptedHandlerWorkload{}, []testOp{step(1, unknown), walked(0, 1)}, "first step"},
+		{"a repeated reply", delayedWriteWorkload{}, []testOp{{1, 1, 0, done, 0, opRepeated, "0-1", "", false}}, "arrived twice"},
 		{"a conversation", chatWorkload{}, []testOp{received(1, `[["a","b","c"]]`), received(2, `[["b","c"],["d"]]`)}, ""},
 		{"a gap", chatWorkload{}, []testOp{received(1, `[["a","b","c"]]`), received(2, `[["a","c"]]`)}, `after "a"`},
 		{"a double", chatWorkload{}, []testOp{received(1, `[["a","b","a"]]`)}, "twice"},

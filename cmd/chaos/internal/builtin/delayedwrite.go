@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -61,10 +62,16 @@ func (delayedWriteWorkload) Run(ctx context.Context, c *workload.Client) {
 	}
 }
 
+// opRepeated is a reply that a socket received for the second time.
+const opRepeated = "repeated reply"
+
 // sendIncrements sends counter names over one WebSocket until it fails or ctx ends.
+//
+// This is the workload for plain WebSocket clients, so it must not use the client library, which
+// would hide frames that a gateway repeats. The session key makes a new owner replay such frames.
 func sendIncrements(ctx context.Context, c *workload.Client, object string, nextName func() string) error {
 	dialer := websocket.Dialer{HandshakeTimeout: c.Timeout()}
-	url := "ws" + strings.TrimPrefix(c.Endpoint().URL, "http") + "/ids/" + object + "/socket"
+	url := "ws" + strings.TrimPrefix(c.Endpoint().URL, "http") + "/ids/" + object + "/socket?" + actor.SessionParameter + "=" + rand.Text()
 	socket, _, err := dialer.DialContext(ctx, url, nil) //nolint:bodyclose // closed by the library
 	if err != nil {
 		return err
@@ -76,10 +83,12 @@ func sendIncrements(ctx context.Context, c *workload.Client, object string, next
 		err = errors.Join(socket.SetWriteDeadline(deadline), socket.SetReadDeadline(deadline),
 			socket.WriteMessage(websocket.TextMessage, []byte(o.Body)))
 		for reply := []byte(nil); err == nil && string(reply) != o.Body; {
-			_, reply, err = socket.ReadMessage()
+			if _, reply, err = socket.ReadMessage(); err == nil && string(reply) != o.Body {
+				c.Record(workload.Op{Object: object, Socket: true, Request: opRepeated, Body: string(reply), Outcome: workload.Done})
+			}
 		}
 		if err != nil {
-			o.Outcome, o.Cause = workload.Unknown, causeOfEnd(err)
+			o.Outcome, o.Cause = workload.Unknown, c.Cause(err)
 		}
 		c.Record(o)
 	}
@@ -100,6 +109,9 @@ func (delayedWriteWorkload) Check(recorded []workload.Op) (found []workload.Anom
 			if o.Final {
 				counts = decode[map[string]int](o)
 				continue
+			}
+			if o.Request == opRepeated {
+				found = append(found, workload.Anomaly{Object: object, Ops: []int{o.Number}, Text: "the reply to " + o.Body + " arrived twice"})
 			}
 			attempts[o.Body] = append(attempts[o.Body], o.Number)
 			acknowledged[o.Body] = acknowledged[o.Body] || o.OK()

@@ -110,14 +110,12 @@ func (c *Cluster) WaitHealthy(ctx context.Context) error {
 	}
 	for _, endpoint := range c.Endpoints() {
 		for {
-			client := loadclient.NewClient(endpoint.URL, probeTimeout)
-			response := client.Do(ctx, http.MethodGet, "/", "")
-			client.Close()
-			if response.Kind == loadclient.Succeeded {
+			_, err := loadclient.Fetch(ctx, http.MethodGet, endpoint.URL+"/", "", probeTimeout)
+			if err == nil {
 				break
 			}
 			if !loadclient.Pause(ctx, probeInterval) {
-				return fmt.Errorf("%s does not serve clients at %s: %s", endpoint.Node, endpoint.URL, response.Cause)
+				return fmt.Errorf("%s does not serve clients at %s: %w", endpoint.Node, endpoint.URL, err)
 			}
 		}
 	}
