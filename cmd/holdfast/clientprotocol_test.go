@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/transport/client"
@@ -47,7 +49,7 @@ func protocolDrivers() map[string]protocolDriver {
 }
 
 func driveTypeScriptClient(ctx context.Context, object string, endpoints []string, in io.Reader, out io.Writer) error {
-	args := []string{"--experimental-websocket", "testdata/clientprotocol/driver.mjs", object}
+	args := []string{"--experimental-websocket", "testdata/clientprotocol/driver.mjs", protocolSecret, object}
 	node := exec.CommandContext(ctx, "node", append(args, endpoints...)...)
 	var stderr strings.Builder
 	node.Stdin, node.Stdout, node.Stderr, node.WaitDelay = in, out, &stderr, time.Minute
@@ -57,8 +59,27 @@ func driveTypeScriptClient(ctx context.Context, object string, endpoints []strin
 	return nil
 }
 
+// protocolSecret signs the drivers' tokens. They expire after 10 s, so a long run replaces many.
+const protocolSecret = "the secret of TestClientProtocol, which has over 32 bytes"
+
+func protocolToken(context.Context) (string, error) {
+	claims := jwt.MapClaims{"iss": "holdfast", "aud": "holdfast", "sub": "driver", "exp": time.Now().Unix() + 10}
+	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(protocolSecret))
+}
+
+// protocolFlags makes a node accept those tokens, and name gateways and owners to the drivers.
+func protocolFlags(t *testing.T) []string {
+	t.Helper()
+	secret, rules := filepath.Join(t.TempDir(), "secret"), filepath.Join(t.TempDir(), "rules.json")
+	err := os.WriteFile(rules, []byte(`{"rules": [{"class": "Tally", "name": "*"}]}`), 0o600)
+	if err = errors.Join(err, os.WriteFile(secret, []byte(protocolSecret), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return []string{"--shards=4", "--auth=jwt", "--auth-secret-file", secret, "--auth-rules", rules, "--trusted-backends=127.0.0.0/8"}
+}
+
 func driveGoClient(ctx context.Context, object string, endpoints []string, in io.Reader, out io.Writer) error {
-	c, err := client.New(client.Config{Endpoints: endpoints, Timeout: 5 * time.Minute})
+	c, err := client.New(client.Config{Endpoints: endpoints, Timeout: 5 * time.Minute, Token: protocolToken})
 	if err != nil {
 		return err
 	}
@@ -355,16 +376,11 @@ func buildTallyNode(t *testing.T) string {
 	return path
 }
 
-// forEachDriver runs a subtest for each client library.
-func forEachDriver(t *testing.T, test func(t *testing.T, drive protocolDriver)) {
+// skipWithoutRuntime skips the test of a client library that cannot run on this machine.
+func skipWithoutRuntime(t *testing.T, library string) {
 	t.Helper()
-	for name, drive := range protocolDrivers() {
-		t.Run(name, func(t *testing.T) {
-			if _, err := exec.LookPath("node"); err != nil && name == "TypeScript" {
-				t.Skip("needs Node.js")
-			}
-			test(t, drive)
-		})
+	if _, err := exec.LookPath("node"); err != nil && library == "TypeScript" {
+		t.Skip("needs Node.js")
 	}
 }
 
@@ -374,60 +390,66 @@ func TestClientProtocol(t *testing.T) {
 	t.Parallel()
 	binary := buildTallyNode(t)
 	t.Run("cluster", func(t *testing.T) {
-		c := prepareProcesses(t, 3, "--shards", "4")
+		c := prepareProcesses(t, 3, protocolFlags(t)...)
 		c.binary = binary
 		c.startAll(t)
 		cluster := t // restarted nodes must outlive the subtest
-		forEachDriver(t, func(t *testing.T, drive protocolDriver) {
-			proxy, endpoints := startLossyProxy(t, c.url(0), c.url(1), c.url(2))
-			kills := 0
-			kill := func(name string) {
-				number, err := strconv.Atoi(strings.TrimPrefix(name, "node-"))
-				if err != nil {
-					t.Fatalf("the client names the node %q", name)
+		for name, drive := range protocolDrivers() {
+			t.Run(name, func(t *testing.T) {
+				skipWithoutRuntime(t, name)
+				proxy, endpoints := startLossyProxy(t, c.url(0), c.url(1), c.url(2))
+				kills := 0
+				kill := func(name string) {
+					number, err := strconv.Atoi(strings.TrimPrefix(name, "node-"))
+					if err != nil {
+						t.Fatalf("the client names the node %q", name)
+					}
+					kills++
+					c.nodes[number-1].kill(t)
+					c.start(cluster, number-1)
 				}
-				kills++
-				c.nodes[number-1].kill(t)
-				c.start(cluster, number-1)
-			}
-			kinds := append(proxy.faults(), func(r *protocolRun) { kill(r.owner) }, func(r *protocolRun) { kill(r.gateway) })
-			var faults []func(*protocolRun)
-			for len(faults) < *protocolFaults {
-				for _, i := range rand.Perm(len(kinds)) {
-					faults = append(faults, kinds[i])
+				kinds := append(proxy.faults(), func(r *protocolRun) { kill(r.owner) }, func(r *protocolRun) { kill(r.gateway) })
+				var faults []func(*protocolRun)
+				for len(faults) < *protocolFaults {
+					for _, i := range rand.Perm(len(kinds)) {
+						faults = append(faults, kinds[i])
+					}
 				}
-			}
-			r := startDriver(t, drive, endpoints)
-			if err := r.exchange(*protocolMessages, faults); err != nil {
-				t.Fatalf("%v\n%s", err, c.logs(-1))
-			}
-			t.Logf("%d messages each way and %d calls, with %d faults, %d kills and %d resumes", r.replies, r.calls, len(faults), kills, r.opens-1)
-			if r.opens < 2 {
-				t.Error("the client never resumed its session")
-			}
-		})
+				r := startDriver(t, drive, endpoints)
+				if err := r.exchange(*protocolMessages, faults); err != nil {
+					t.Fatalf("%v\n%s", err, c.logs(-1))
+				}
+				t.Logf("%d messages each way and %d calls, with %d faults, %d kills and %d resumes", r.replies, r.calls, len(faults), kills, r.opens-1)
+				if r.opens < 2 {
+					t.Error("the client never resumed its session")
+				}
+			})
+		}
 	})
 	for _, bug := range []string{"forget-sequence", "renumber-replay", "no-replay"} {
 		t.Run("detects "+bug, func(t *testing.T) {
 			if !fault.Enabled {
 				t.Skip("needs the build tag faults")
 			}
-			process := exec.Command(binary, append(standaloneFlags(t.TempDir()), "--shards", "1")...)
+			process := exec.Command(binary, append(standaloneFlags(t.TempDir()), protocolFlags(t)...)...)
 			process.Env = append(os.Environ(), "HOLDFAST_INJECT_BUG="+bug)
 			node, err := runProcess(t, process)
 			if err != nil {
 				t.Fatal(err)
 			}
-			forEachDriver(t, func(t *testing.T, drive protocolDriver) {
-				proxy, endpoints := startLossyProxy(t, node.url)
-				var faults []func(*protocolRun)
-				for range 30 { // the run ends at the first violation
-					faults = append(faults, proxy.faults()...)
-				}
-				if err := startDriver(t, drive, endpoints).exchange(2000*len(faults), faults); !errors.Is(err, errDelivery) {
-					t.Errorf("exchange = %v, want %v", err, errDelivery)
-				}
-			})
+			for name, drive := range protocolDrivers() {
+				t.Run(name, func(t *testing.T) {
+					skipWithoutRuntime(t, name)
+					proxy, endpoints := startLossyProxy(t, node.url)
+					var faults []func(*protocolRun)
+					for range 30 { // the run ends at the first violation
+						faults = append(faults, proxy.faults()...)
+					}
+					if err := startDriver(t, drive, endpoints).exchange(2000*len(faults), faults); !errors.Is(err, errDelivery) {
+						t.Errorf("exchange = %v, want %v", err, errDelivery)
+					}
+				})
+			}
 		})
 	}
 }

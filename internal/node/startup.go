@@ -238,6 +238,7 @@ func (n *nodeBuilder) openServer() (err error) {
 	start := record.ClientGateway(n.cluster.StartID())
 	sockets, public := cfg.gatewayConfig(), cfg.serverConfig()
 	sockets.Budget, public.Budget = n.budget, n.budget
+	sockets.Sequenced = func() bool { return n.cluster.FeatureLevel() >= record.SequencedLevel }
 	sockets.Events, public.Events = m.GatewayEvents(), m.ServerEvents()
 	public.TLS = reload.ServerTLS(n.files.httpCertificate)
 	n.admission = admission.New(admission.Config{Events: m.AdmissionEvents()})

@@ -20,7 +20,7 @@ var ErrTooOld = errors.New("cluster: the program is too old for the cluster")
 //	6  stored page checksums, staged imports and repairs of damaged objects
 //	7  staged writes, and clusters that are restored from a backup; term histories in Raft
 //	   messages, and recovery from the loss of a quorum
-//	8  the identities of requests and sockets
+//	8  the identities of requests and sockets; sequenced connections
 //
 // A cluster starts at the level of the node that forms it. The control leader raises the level once
 // all members support a higher one. It never decreases.

@@ -1,12 +1,19 @@
 // Drives the TypeScript client for TestClientProtocol. See protocolDriver in clientprotocol_test.go.
-// Usage: node driver.mjs OBJECT ENDPOINT...
+// Usage: node driver.mjs SECRET OBJECT ENDPOINT...
+import { createHmac } from "node:crypto"
 import { createInterface } from "node:readline"
 
-const [name, ...endpoints] = process.argv.slice(2)
+const [secret, name, ...endpoints] = process.argv.slice(2)
 const served = await (await fetch(`${endpoints[0]}/holdfast/client.js`)).text()
 const { Client } = await import(`data:text/javascript,${encodeURIComponent(served)}`)
 
-const tally = new Client({ endpoints, timeout: 300_000 }).object("Tally", name)
+function token() {
+  const claims = { iss: "holdfast", aud: "holdfast", sub: "driver", exp: Math.floor(Date.now() / 1000) + 10 }
+  const signed = [{ alg: "HS256", typ: "JWT" }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".")
+  return `${signed}.${createHmac("sha256", secret).update(signed).digest("base64url")}`
+}
+
+const tally = new Client({ endpoints, token, timeout: 300_000 }).object("Tally", name)
 const socket = tally.connect("", { heartbeat: 250 })
 socket.on("message", (data) => console.log(typeof data === "string" ? `text ${data}` : `binary ${Buffer.from(data)}`))
 socket.on("nodes", ({ gateway, owner }) => console.log(`nodes ${gateway} ${owner}`))
