@@ -32,6 +32,7 @@ const writeChunkBytes = 64 << 10
 type limitListener struct {
 	net.Listener
 
+	began    time.Time // origin of clientConn.deadlineSet
 	open     *connlimit.PerAddressQuota
 	proxies  trustedProxies // exempt from the per-IP quota
 	stall    time.Duration
@@ -51,6 +52,7 @@ func newLimitListener(l net.Listener, cfg ServerConfig, trusted trustedProxies) 
 	}
 	return &limitListener{
 		Listener: l,
+		began:    time.Now(),
 		open:     connlimit.NewQuota(cfg.Connections),
 		proxies:  trusted,
 		stall:    cfg.WriteStall,
@@ -117,8 +119,11 @@ type clientConn struct {
 	headers  headerMemoryAccount
 	aborted  atomic.Bool // all further writes fail
 	closing  atomic.Bool // further writes wait only for closeNotifyTimeout
-	once     sync.Once
-	idle     bool // owned by connDrainer.connState
+	// deadlineSet is when Write last set the deadline, as the time since the listener began. It is 0
+	// if the deadline has been replaced since.
+	deadlineSet atomic.Int64
+	once        sync.Once
+	idle        bool // owned by connDrainer.connState
 }
 
 type connContextKey struct{}
@@ -151,7 +156,7 @@ func (c *clientConn) Write(p []byte) (int, error) {
 	}
 	for {
 		chunk := p[written:min(len(p), written+writeChunkBytes)]
-		if err := c.Conn.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
+		if err := c.extendWriteDeadline(timeout); err != nil {
 			return written, err
 		}
 		if c.aborted.Load() {
@@ -165,12 +170,30 @@ func (c *clientConn) Write(p []byte) (int, error) {
 	}
 }
 
+// extendWriteDeadline gives the next write the timeout, less at most a sixteenth. Keeping a recent
+// deadline saves a timer update for each frame of a busy socket.
+func (c *clientConn) extendWriteDeadline(timeout time.Duration) error {
+	now := time.Since(c.listener.began)
+	if set := time.Duration(c.deadlineSet.Load()); set != 0 && now-set < timeout/16 && !c.closing.Load() {
+		return nil
+	}
+	c.deadlineSet.Store(int64(now))
+	return c.Conn.SetWriteDeadline(c.listener.began.Add(now + timeout))
+}
+
+// SetDeadline implements net.Conn.
+func (c *clientConn) SetDeadline(t time.Time) error {
+	defer c.deadlineSet.Store(0)
+	return c.Conn.SetDeadline(t)
+}
+
 // SetWriteDeadline implements net.Conn. A deadline in the past fails the current write and all
 // later writes. A future deadline lasts only until Write starts its next chunk.
 func (c *clientConn) SetWriteDeadline(t time.Time) error {
 	if !t.IsZero() && !t.After(time.Now()) {
 		c.aborted.Store(true)
 	}
+	defer c.deadlineSet.Store(0)
 	return c.Conn.SetWriteDeadline(t)
 }
 

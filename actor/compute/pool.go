@@ -100,9 +100,15 @@ func (j *Job) charge(bytes int64) int64 {
 // GrowStack grows a new goroutine's stack to 16 KiB in one step. Otherwise the runtime would double
 // the stack repeatedly, deep inside the interpreter or SQLite. That copying takes a tenth of the
 // time of a short request. The garbage collector shrinks unused stacks.
+func GrowStack() { largeFrame(false) }
+
+// largeFrame grows the stack in its prologue. Unless touch is set, it does not clear the frame,
+// which would evict a third of the L1 cache.
 //
 //go:noinline
-func GrowStack() {
-	var frame [10 << 10]byte
-	runtime.KeepAlive(&frame)
+func largeFrame(touch bool) {
+	if touch {
+		var frame [10 << 10]byte
+		runtime.KeepAlive(&frame)
+	}
 }

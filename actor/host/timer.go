@@ -82,6 +82,7 @@ type Timer struct {
 	act      *activation
 	interval time.Duration // 0 if the timer runs once
 	f        func(ctx context.Context, tick actor.Tick) error
+	body     func(context.Context, *event) // the method run, bound once
 
 	// Guarded by act.mu.
 	next    *event // the waiting or running event
@@ -113,7 +114,7 @@ func (t *Timer) start(ctx context.Context, delay time.Duration) (actor.Timer, er
 	if err != nil {
 		return nil, err
 	}
-	t.next, t.due = ev, time.Now().Add(delay)
+	t.body, t.next, t.due = t.run, ev, time.Now().Add(delay)
 	t.wakeup = time.AfterFunc(delay, t.fire)
 	ev.progress.timer.wakeup = t.wakeup
 	return t, nil
@@ -131,7 +132,8 @@ func (t *Timer) Stop() {
 	}
 }
 
-// fire queues the timer's event.
+// fire queues the timer's event. If the input gate is free, it runs the event on the goroutine that
+// package time has started for it.
 func (t *Timer) fire() {
 	act := t.act
 	act.mu.Lock()
@@ -139,9 +141,14 @@ func (t *Timer) fire() {
 		act.mu.Unlock()
 		return
 	}
-	t.next.body = t.run
+	t.next.body = t.body
 	act.gate.mailbox.wait(t.next)
-	act.grantUntrackedAndUnlock()
+	start := act.grantLocked()
+	act.mu.Unlock()
+	if work := act.host.work; start != nil && work.tryTrack() {
+		defer work.goroutines.Done()
+		act.host.runners.run(start)
+	}
 }
 
 // run is the body of the timer's event.

@@ -115,6 +115,17 @@ func (w *workTracker) trySpawn(f func()) error {
 	return nil
 }
 
+// tryTrack makes Host.Close wait until the caller calls goroutines.Done. It reports false once end
+// has been called.
+func (w *workTracker) tryTrack() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.ended {
+		w.goroutines.Add(1)
+	}
+	return !w.ended
+}
+
 func (w *workTracker) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
