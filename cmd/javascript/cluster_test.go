@@ -27,7 +27,7 @@ type testCluster struct {
 }
 
 // startCluster marks the test as parallel and starts nodes, which stop with the test.
-func startCluster(t *testing.T, nodes int) *testCluster {
+func startCluster(t *testing.T, nodes int, flags ...string) *testCluster {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts a whole cluster")
@@ -48,6 +48,7 @@ func startCluster(t *testing.T, nodes int) *testCluster {
 			"--http", own + ":8080", "--admin", own + ":8081", "--peer-addr", own + ":7000", "--gossip", own + ":7946",
 			"--cluster-key-file", key, "--join", host + "1," + host + "2", "--bootstrap-expect", fmt.Sprint(nodes),
 		})
+		c.args[i] = append(c.args[i], flags...)
 	}
 	var starting sync.WaitGroup
 	for i := range nodes {
