@@ -294,6 +294,11 @@ bench-idle: ## measure the CPU and memory of an idle cluster
 bench-js: ## compare JavaScript classes with Go and workerd (WORKERD=path)
 	$(GO) run ./cmd/holdfast-bench js -workerd "$(or $(WORKERD),workerd)"
 
+.PHONY: bench-rooms
+bench-rooms: ## compare 20 Hz game rooms with Colyseus, and time a rolling restart (needs npm; ARGS='-rows go')
+	cd cmd/holdfast-bench/colyseus && npm ci --no-audit --no-fund
+	$(GO) run ./cmd/holdfast-bench rooms $(ARGS)
+
 .PHONY: bench-sql
 bench-sql: ## compare SQL with key-value storage, plain SQLite and workerd (WORKERD=path)
 	$(GO) run ./cmd/holdfast-bench sql -workerd "$(or $(WORKERD),workerd)"

@@ -144,14 +144,19 @@ func (s *clusterSuite) stop() error {
 
 // profile starts a CPU profile of a node if -profiles is set. The returned function waits for it.
 func (s *clusterSuite) profile(ctx context.Context, node *process, name string, length time.Duration) (wait func() error) {
-	if s.cluster.profiles == "" {
+	return startProfile(ctx, node, s.cluster.profiles, name, length)
+}
+
+// startProfile starts a CPU profile that is saved in dir, unless dir is empty.
+func startProfile(ctx context.Context, node *process, dir, name string, length time.Duration) (wait func() error) {
+	if dir == "" {
 		return func() error { return nil }
 	}
 	done := make(chan error, 1)
 	go func() {
 		profile, err := node.get(ctx, fmt.Sprintf("/debug/pprof/profile?seconds=%d", max(1, length/time.Second)))
 		if err == nil {
-			err = os.WriteFile(filepath.Join(s.cluster.profiles, name+".pprof"), profile, 0o600)
+			err = os.WriteFile(filepath.Join(dir, name+".pprof"), profile, 0o600)
 		}
 		done <- err
 	}()

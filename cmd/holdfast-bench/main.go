@@ -38,6 +38,10 @@ type options struct {
 
 	workerd string
 
+	colyseus string // directory of the Colyseus server
+	roomRows string
+	rooms    int
+
 	idle  time.Duration
 	quiet time.Duration // a cluster counts as settled after this long without changes
 }
@@ -122,11 +126,18 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		flags.IntVar(&o.sockets, "sockets", 500, "sockets in the broadcast benchmark")
 		flags.IntVar(&o.objects, "objects", 5000, "objects in the memory benchmark")
 		benchmarks = []benchmark{withServers(measureJSMemory, "GOGC=20"), withServers(measureJSSpeed), measureHogs}
+	case "rooms":
+		flags.StringVar(&o.colyseus, "colyseus", "cmd/holdfast-bench/colyseus", "directory of the Colyseus server, after `npm ci`")
+		flags.StringVar(&o.roomRows, "rows", "colyseus,go,js,restart", "measurements to run")
+		flags.IntVar(&o.rooms, "rooms", 0, "run only this number of rooms, instead of searching for the highest")
+		flags.IntVar(&o.shards, "shards", 0, "number of shards in the rolling restart; 0 selects the nodes' default")
+		flags.StringVar(&o.cluster.profiles, "profiles", "", "directory for CPU profiles; profiling lowers the figures")
+		o.program, o.quiet, benchmarks = gameNode, time.Second, []benchmark{measureRooms, measureRestart}
 	case "hogs":
 		benchmarks = []benchmark{measureHogs}
 	default:
-		return fmt.Errorf("unknown benchmark %q: use cluster, auth, idle, sql, sql-many, sql-large, backup, backup-continuous, js or hogs, "+
-			"or omit the name", name)
+		return fmt.Errorf("unknown benchmark %q: use cluster, auth, idle, sql, sql-many, sql-large, backup, backup-continuous, js, hogs "+
+			"or rooms, or omit the name", name)
 	}
 	if err := flags.Parse(args); err != nil {
 		return err

@@ -83,8 +83,12 @@ func startHoldfastEnv(ctx context.Context, environment []string, o options, dir 
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"--http", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", data, "--log-level", "warn"}
-	return start(ctx, environment, o.holdfast, append(args, flags...)...)
+	return start(ctx, environment, o.holdfast, append(nodeFlags(data), flags...)...)
+}
+
+// nodeFlags returns the flags that all measured nodes share.
+func nodeFlags(data string) []string {
+	return []string{"--http", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", data, "--log-level", "warn"}
 }
 
 // startSelf re-executes this program as the baseline server for the given role.

@@ -1,0 +1,241 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+)
+
+// restartRooms is the number of rooms that play during the rolling restart.
+const restartRooms = 50
+
+// restartResult describes a rolling restart as the players saw it.
+type restartResult struct {
+	pauses    []time.Duration // for each player and restart, the longest time between two ticks
+	rewinds   int             // ticks whose number was not above that of the player's previous tick
+	failovers int             // ownerships that ended without a handover
+}
+
+func measureRestart(ctx context.Context, o options, dir string, t *resultTable) error {
+	if !slices.Contains(strings.Split(o.roomRows, ","), "restart") {
+		return nil
+	}
+	r, err := rollingRestart(ctx, o, dir, restartRooms)
+	if err != nil {
+		return fmt.Errorf("rolling restart: %w", err)
+	}
+	for _, row := range [][3]string{
+		{"rewound ticks", strconv.Itoa(r.rewinds), "0"},
+		{"unplanned failovers", strconv.Itoa(r.failovers), "0"},
+		{"longest time between two ticks, p50", duration(median(r.pauses)), "-"},
+		{"longest time between two ticks, p99", duration(quantile(r.pauses, 0.99)), "< 200 ms"},
+	} {
+		t.add(resultRow{name: "rolling restart: " + row[0], holdfast: row[1], other: "-", ratio: "-", goal: row[2]})
+	}
+	return nil
+}
+
+// rollingRestart restarts each of three nodes in turn while rooms play. The players of each room are
+// spread over all nodes, so each restart moves rooms and also closes sockets.
+func rollingRestart(ctx context.Context, o options, dir string, rooms int) (result restartResult, err error) {
+	nodes, err := startNodes(ctx, o, dir, o.shards)
+	if err != nil {
+		return result, err
+	}
+	defer func() { err = errors.Join(err, nodes.stop()) }()
+	var addresses atomic.Pointer[[]string]
+	addresses.Store(new(nodes.addresses()))
+
+	playing, stop := context.WithCancel(ctx)
+	var group sync.WaitGroup
+	defer group.Wait()
+	defer stop()
+	all := make([]*resumingPlayer, rooms*playersPerRoom)
+	for i := range all {
+		path := playerPath("GoRoom", i/playersPerRoom, i%playersPerRoom) + "&" + actor.SessionParameter + "=" + rand.Text()
+		all[i] = &resumingPlayer{path: path, node: i, addresses: &addresses}
+		group.Go(func() { all[i].play(playing) })
+	}
+	if _, err := awaitTicks(ctx, all); err != nil {
+		return result, err
+	}
+	for i, node := range nodes {
+		failovers, err := stopAndCountFailovers(ctx, node)
+		if err != nil {
+			return result, err
+		}
+		result.failovers += failovers
+		if node, err = start(ctx, nil, node.cmd.Path, node.cmd.Args[1:]...); err != nil {
+			return result, err
+		}
+		nodes[i] = node
+		addresses.Store(new(nodes.addresses()))
+		if err := nodes.waitBalanced(ctx); err != nil {
+			return result, err
+		}
+		pauses, err := awaitTicks(ctx, all)
+		if err != nil {
+			return result, err
+		}
+		result.pauses = append(result.pauses, pauses...)
+	}
+	for _, node := range nodes {
+		failovers, err := countFailovers(ctx, node)
+		if err != nil {
+			return result, err
+		}
+		result.failovers += failovers
+	}
+	for _, p := range all {
+		p.mu.Lock()
+		result.rewinds += p.rewinds
+		p.mu.Unlock()
+	}
+	return result, nil
+}
+
+// waitBalanced waits until every shard has an owner, and every node owns at least half of its share.
+func (n processCluster) waitBalanced(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, formTimeout)
+	defer cancel()
+	for {
+		shards, err := n[:1].sum(ctx, metricShards)
+		if err != nil {
+			return err
+		}
+		owned, err := n.metric(ctx, metricOwned)
+		if err != nil {
+			return err
+		}
+		total := 0.0
+		for _, count := range owned {
+			total += count
+		}
+		if total == shards && slices.Min(owned) >= math.Floor(shards/members/2) {
+			return nil
+		}
+		if !loadclient.Pause(ctx, scrapePause) {
+			return fmt.Errorf("the nodes own %v of %v shards: %w", owned, shards, context.Cause(ctx))
+		}
+	}
+}
+
+// stopAndCountFailovers stops a node gracefully, and returns its last count of failovers.
+func stopAndCountFailovers(ctx context.Context, node *process) (failovers int, err error) {
+	stopped := make(chan error, 1)
+	go func() { stopped <- node.stop() }()
+	for {
+		if count, err := countFailovers(ctx, node); err == nil { // fails once the admin listener has closed
+			failovers = count
+		}
+		select {
+		case err := <-stopped:
+			return failovers, err
+		case <-time.After(scrapePause):
+		}
+	}
+}
+
+func countFailovers(ctx context.Context, node *process) (failovers int, err error) {
+	text, err := node.get(ctx, "/metrics")
+	for line := range strings.Lines(string(text)) {
+		if rest, ok := strings.CutPrefix(line, "holdfast_ownerships_ended_total{"); ok && !strings.Contains(rest, "handed_over") {
+			count, _ := strconv.Atoi(strings.TrimSpace(rest[strings.LastIndexByte(rest, ' '):]))
+			failovers += count
+		}
+	}
+	return failovers, err
+}
+
+// awaitTicks waits until every player has received another tick. It returns the longest pause of
+// each since the previous call.
+func awaitTicks(ctx context.Context, all []*resumingPlayer) (pauses []time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, formTimeout)
+	defer cancel()
+	began := time.Now()
+	for _, p := range all {
+		pause, ok := p.takePause(began)
+		for ; !ok; pause, ok = p.takePause(began) {
+			if !loadclient.Pause(ctx, tickInterval) {
+				return nil, fmt.Errorf("%s receives no ticks: %w", p.path, context.Cause(ctx))
+			}
+		}
+		pauses = append(pauses, pause)
+	}
+	return pauses, nil
+}
+
+// resumingPlayer receives ticks and sends nothing, so only the runtime can restart its room's loop.
+// When its socket closes, it resumes its session on the next node.
+type resumingPlayer struct {
+	path      string
+	addresses *atomic.Pointer[[]string]
+	node      int // owned by play
+
+	mu      sync.Mutex // guards the following fields
+	tick    int
+	tickAt  time.Time
+	pause   time.Duration
+	rewinds int
+}
+
+func (p *resumingPlayer) play(ctx context.Context) {
+	for ; ctx.Err() == nil; p.node++ {
+		socket, _, err := dialSocket(ctx, (*p.addresses.Load())[p.node%members], p.path)
+		if err != nil {
+			loadclient.Pause(ctx, 10*time.Millisecond)
+			continue
+		}
+		p.read(ctx, socket)
+	}
+}
+
+func (p *resumingPlayer) read(ctx context.Context, socket *websocket.Conn) {
+	disconnect := func() { _ = socket.Close() }
+	defer disconnect()
+	defer context.AfterFunc(ctx, disconnect)()
+	for {
+		var world struct {
+			Tick int `json:"tick"`
+		}
+		_, data, err := socket.ReadMessage()
+		if err != nil || json.Unmarshal(data, &world) != nil {
+			return
+		}
+		now := time.Now()
+		p.mu.Lock()
+		if world.Tick <= p.tick {
+			p.rewinds++
+		}
+		if !p.tickAt.IsZero() {
+			p.pause = max(p.pause, now.Sub(p.tickAt))
+		}
+		p.tick, p.tickAt = world.Tick, now
+		p.mu.Unlock()
+	}
+}
+
+// takePause returns and resets the longest pause, if a tick has arrived after the given time.
+func (p *resumingPlayer) takePause(after time.Time) (pause time.Duration, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.tickAt.After(after) {
+		return 0, false
+	}
+	pause, p.pause = p.pause, 0
+	return pause, true
+}
