@@ -102,11 +102,18 @@ func (act *activation) runHook(ctx context.Context, run *hookRun) {
 // between two ticks.
 func (act *activation) awaitTick(ctx context.Context) {
 	inProgress := func(ev *event) bool { return ev.progress.timer.role != notTimer && !ev.expendable() }
-	for began := time.Now(); ctx.Err() == nil && time.Since(began) < backgroundGrace; time.Sleep(closedPollInterval) {
+	poll := time.NewTicker(closedPollInterval)
+	defer poll.Stop()
+	for began := time.Now(); time.Since(began) < backgroundGrace; {
 		act.mu.Lock()
 		busy := !act.lifecycle.ended && act.gate.open.any(inProgress)
 		act.mu.Unlock()
 		if !busy {
+			return
+		}
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
 			return
 		}
 	}

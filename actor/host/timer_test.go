@@ -179,8 +179,10 @@ func TestReloadAndTimers(t *testing.T) {
 		}, 2 * time.Second},
 		{"a chain of timers", chain, 0},
 		{"a ticker", ticker(func(context.Context, actor.State) error { return nil }), 0},
-		{"ticks that never leave the gate", ticker(func(context.Context, actor.State) error { sleep(350 * time.Millisecond); return nil }),
-			100 * time.Millisecond},
+		{"ticks that never leave the gate", ticker(func(context.Context, actor.State) error {
+			sleep(350 * time.Millisecond)
+			return nil
+		}), 100 * time.Millisecond},
 		{"a tick at a yield point", ticker(func(ctx context.Context, s actor.State) error {
 			return s.Yield(ctx, func() { sleep(2 * time.Second) })
 		}), 1050 * time.Millisecond},

@@ -53,7 +53,7 @@ func (ts *timerScheduler) set(_ engine.Value, args []engine.Value) (engine.Value
 	} else if delay > 0 {
 		// An interval is rescheduled at the start of its own callback. It keeps its phase, so that it
 		// does not drift, and skips the runs that it has missed.
-		t.at = ts.lastDue.Add((time.Since(ts.lastDue)/delay + 1) * delay)
+		t.at = ts.lastDue.Add(time.Since(ts.lastDue).Truncate(delay) + delay)
 	}
 	if ts.waiting == nil {
 		ts.waiting = map[int64]*timer{}
