@@ -43,7 +43,7 @@ func (c *clientRequest) authorize(r *http.Request, resource auth.Resource) (*htt
 	} else if r.Method == auth.MethodWebSocket {
 		return nil, actor.ErrForbidden // it would match the rules for handshakes
 	}
-	grant, err := s.cfg.Auth.Authorize(r, resource, s.policy.originAllowed)
+	grant, err := s.cfg.Auth.Authorize(r, resource, s.policy.cookieAllowed)
 	if err != nil {
 		return nil, err
 	}

@@ -106,10 +106,20 @@ func (p *browserPolicy) originAllowed(r *http.Request) bool {
 	case "same-origin", "none":
 		return true // this header is more reliable than Host, which a proxy may rewrite
 	case "cross-site":
-		wholePage := r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
-		return wholePage || origin == "" && p.refersToTrusted(r)
+		return isNavigation(r) || origin == "" && p.refersToTrusted(r)
 	}
 	return origin == "" || isOwnOrigin(r, origin)
+}
+
+// cookieAllowed is like originAllowed, but also excludes resources that an untrusted sibling domain
+// embeds, because SameSite does not keep cookies out of those requests.
+func (p *browserPolicy) cookieAllowed(r *http.Request) bool {
+	embedded := r.Header.Get("Sec-Fetch-Site") == "same-site" && r.Header.Get("Origin") == "" && !isNavigation(r)
+	return p.originAllowed(r) && (!embedded || p.refersToTrusted(r))
+}
+
+func isNavigation(r *http.Request) bool {
+	return r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
 }
 
 // refersToTrusted reports whether the Referer is a trusted origin. Requests for embedded resources

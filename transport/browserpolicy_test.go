@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -21,6 +22,21 @@ type browserRequest struct {
 	method string
 	header string // one "Name: value" per line
 	status int
+}
+
+func TestCookieOfSiblingDomain(t *testing.T) {
+	p, err := newBrowserPolicy(&ServerConfig{Origins: []string{"https://app.example.com"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for referer, want := range map[string]bool{"": false, "https://blog.example.com/": false, "https://app.example.com/": true} {
+		r := httptest.NewRequest(http.MethodGet, "https://api.example.com/", nil)
+		r.Header.Set("Sec-Fetch-Site", "same-site")
+		r.Header.Set("Referer", referer)
+		if got := p.cookieAllowed(r); got != want {
+			t.Errorf("cookieAllowed for an image with the referrer %q = %t, want %t", referer, got, want)
+		}
+	}
 }
 
 // Rejected cross-origin requests must not reach the object.

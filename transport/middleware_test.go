@@ -41,7 +41,7 @@ func TestMiddleware(t *testing.T) {
 		}
 	}
 	front := func(r *http.Request) http.Handler {
-		if !strings.HasPrefix(r.URL.Path, "/worker/") {
+		if !strings.HasPrefix(r.URL.Path, "/worker/") && r.URL.Path != clientModulePath {
 			return nil
 		}
 		return http.HandlerFunc(handler)
@@ -49,6 +49,9 @@ func TestMiddleware(t *testing.T) {
 	x := newTestServer(t, s, loopback, ServerConfig{Middleware: front}, gateway.Config{}, MetricHooks{})
 	if resp, body := x.do(t, "POST", "/worker/a%2Fb//c?d", strings.NewReader("text")); body != "/worker/a%2Fb//c?d text" {
 		t.Errorf("the middleware responds with %d %q", resp.StatusCode, body)
+	}
+	if _, body := x.do(t, "GET", clientModulePath, nil); !strings.Contains(body, "export class Client") {
+		t.Errorf("the middleware hides the client module: %.50q", body)
 	}
 	c := x.open(t, "/worker/pass", nil)
 	if err := c.WriteMessage(websocket.TextMessage, []byte("hello")); err != nil {

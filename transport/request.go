@@ -111,7 +111,7 @@ func (c *clientRequest) serve(r *http.Request) error {
 	if err := s.policy.checkRequest(r); err != nil {
 		return err
 	}
-	if s.cfg.Middleware != nil {
+	if s.cfg.Middleware != nil && r.URL.Path != clientModulePath {
 		if handler := s.cfg.Middleware(r); handler != nil {
 			return c.serveMiddleware(r, handler)
 		}

@@ -63,7 +63,7 @@ func (g *Grant) Refresh(ctx context.Context, token string) error {
 	if g.handshake != nil {
 		r = g.handshake.Clone(ctx)
 	}
-	next, err := g.service.authenticate(r, token, g.client, g.service.throttle)
+	next, err := g.service.authenticate(r, token, g.client, false)
 	switch {
 	case err != nil:
 		return err

@@ -72,10 +72,14 @@ func (v *jwtVerifier) verify(token string, hash tokenHash) (*principal, error) {
 // keyFor checks the issuer first, so that tokens of other issuers cause no fetch of the keys.
 func (v *jwtVerifier) keyFor(t *jwt.Token, keys *keySet) (any, error) {
 	if issuer, _ := t.Claims.GetIssuer(); issuer != v.cfg.Issuer {
-		return nil, invalid("it is from another issuer")
+		return nil, foreign("it is from another issuer")
 	}
 	if _, ok := t.Header["crit"]; ok {
 		return nil, invalid("it has critical header parameters")
+	}
+	// Expired tokens are not cached and do not count as failures, so they must not cost a signature check.
+	if expires, _ := t.Claims.GetExpirationTime(); expires != nil && !time.Now().Before(expires.Time) {
+		return nil, problem.ErrTokenExpired
 	}
 	if keys == nil {
 		return nil, problem.ErrAuthUnavailable
@@ -90,6 +94,8 @@ func (v *jwtVerifier) keyFor(t *jwt.Token, keys *keySet) (any, error) {
 }
 
 func invalid(reason string) error { return &problem.InvalidTokenError{Reason: reason} }
+
+func foreign(reason string) error { return &problem.InvalidTokenError{Reason: reason, Foreign: true} }
 
 // classifyJWTError replaces an error of the parser, which may quote the token.
 func classifyJWTError(err error) error {
@@ -107,10 +113,10 @@ func classifyJWTError(err error) error {
 		return invalid("it lacks the claim aud or exp")
 	case errors.Is(err, jwt.ErrTokenNotValidYet), errors.Is(err, jwt.ErrTokenUsedBeforeIssued):
 		return invalid("it is not valid yet")
-	case errors.Is(err, jwt.ErrTokenExpired):
+	case errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, problem.ErrTokenExpired):
 		return problem.ErrTokenExpired
 	}
-	return invalid("it is not a well-formed JWT")
+	return foreign("it is not a well-formed JWT")
 }
 
 // principalOf converts claims that the parser has validated.

@@ -180,22 +180,22 @@ func (s *Service) identify(r *http.Request, g *Grant, trustedOrigin func(*http.R
 	}
 	// A public Worker may have tokens of its own, and a stale cookie must not block a public page.
 	optional := (ambient || g.resource.Worker) && s.rules.Get().allow(nil, &g.resource)
+	p, err := s.authenticate(r, token, g.client, optional)
 	if !optional {
-		return s.authenticate(r, token, g.client, s.throttle)
+		return p, err
 	}
-	p, err := s.authenticate(r, token, g.client, nil)
 	if err == nil && p != nil {
 		err = s.checkValid(p)
 	}
-	if _, foreign := errors.AsType[*problem.InvalidTokenError](err); foreign || err != nil && ambient {
+	if _, bad := errors.AsType[*problem.InvalidTokenError](err); bad || errors.Is(err, problem.ErrAuthFailures) || err != nil && ambient {
 		return nil, nil //nolint:nilnil // anonymous
 	}
 	return p, err
 }
 
-// authenticate verifies a credential. It returns nil if there is none. throttle may be nil, and so may
-// r if there is no Authenticator.
-func (s *Service) authenticate(r *http.Request, token string, client netip.Addr, throttle Throttle) (*principal, error) {
+// authenticate verifies a credential. It returns nil if there is none. If the credential is optional,
+// a token for another service does not count as a failure. r may be nil if there is no Authenticator.
+func (s *Service) authenticate(r *http.Request, token string, client netip.Addr, optional bool) (*principal, error) {
 	if token == "" && s.cfg.Authenticator == nil {
 		return nil, nil //nolint:nilnil // anonymous
 	}
@@ -203,14 +203,14 @@ func (s *Service) authenticate(r *http.Request, token string, client netip.Addr,
 	if p := s.known(hash); p != nil && token != "" {
 		return p, nil
 	}
-	if throttle != nil {
-		if err := throttle.Allow(client); err != nil {
+	if s.throttle != nil {
+		if err := s.throttle.Allow(client); err != nil {
 			return nil, err
 		}
 	}
 	p, err := s.verify(r, token, hash)
-	if _, bad := errors.AsType[*problem.InvalidTokenError](err); bad && throttle != nil {
-		throttle.Failed(client)
+	if bad, ok := errors.AsType[*problem.InvalidTokenError](err); ok && s.throttle != nil && (!optional || !bad.Foreign) {
+		s.throttle.Failed(client)
 	}
 	return p, err
 }
@@ -232,9 +232,9 @@ func (s *Service) verify(r *http.Request, token string, hash tokenHash) (p *prin
 	switch {
 	case token == "":
 	case len(token) > MaxTokenBytes:
-		return nil, invalid("it is too long")
+		return nil, foreign("it is too long")
 	case s.jwt == nil || strings.HasPrefix(token, keyPrefix):
-		err = invalid("it is not a known key")
+		err = foreign("it is not a known key")
 	default:
 		if p, err = s.jwt.verify(token, hash); err == nil {
 			return p, nil

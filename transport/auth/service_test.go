@@ -133,6 +133,30 @@ func TestThrottleSparesKnownTokens(t *testing.T) {
 	}
 }
 
+// A public resource treats a bad token as none, but must not check signatures without limit.
+func TestThrottleAppliesToOptionalTokens(t *testing.T) {
+	rules := writeFile(t, `{"rules": [{"who": "anyone", "class": "*", "name": "*"}]}`)
+	s := startService(t, Config{JWT: jwtConfig(t), Cookie: "token", RulesFile: rules}, Options{Throttle: &twoFailures{}})
+	subject := func(token string) string { return outcome(s, anyObject, "Cookie: token="+token) }
+	for range 3 {
+		subject(edToken(t, "k", jwt.MapClaims{"iss": "https://other.example"}))
+	}
+	if got := subject(edToken(t, "k", nil)); got != "alice" {
+		t.Errorf("after tokens of another issuer, the client is %q, want alice", got)
+	}
+	for range 2 {
+		subject(sign(t, jwt.SigningMethodEdDSA, edKey("mallory"), "k", nil))
+	}
+	if got := subject(edToken(t, "k", jwt.MapClaims{"sub": "bob"})); got != "" {
+		t.Errorf("after forged tokens, the client is %q, want an anonymous one", got)
+	}
+}
+
+func TestExpiryIsCheckedBeforeTheSignature(t *testing.T) {
+	expired := sign(t, jwt.SigningMethodEdDSA, edKey("mallory"), "k", jwt.MapClaims{"exp": time.Now().Add(-time.Hour).Unix()})
+	checkOutcomes(t, startService(t, Config{JWT: jwtConfig(t)}, Options{}), map[string][2]string{"expired": {expired, "token_expired"}})
+}
+
 func TestRevocationList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startService(t, Config{JWT: jwtConfig(t)}, Options{})

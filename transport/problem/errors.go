@@ -46,7 +46,11 @@ var (
 )
 
 // InvalidTokenError rejects a credential. Reason is sent to the client and never quotes the credential.
-type InvalidTokenError struct{ Reason string }
+type InvalidTokenError struct {
+	Reason string
+	// Foreign is set if the token is evidently meant for another service, which takes no signature check.
+	Foreign bool
+}
 
 // Error implements error.
 func (e *InvalidTokenError) Error() string { return "transport: invalid token: " + e.Reason }
