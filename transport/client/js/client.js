@@ -222,7 +222,7 @@ async function attempt(cluster, url, init) {
   let response;
   let body;
   try {
-    response = await fetch(url, init);
+    response = await fetch(url, { ...init, redirect: "manual" });
     body = await response.clone().text();
   } catch (cause) {
     const refused = cause.cause?.code === "ECONNREFUSED";

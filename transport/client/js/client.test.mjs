@@ -1,6 +1,8 @@
 // Tests the socket against a scripted server, in virtual time. TestClientProtocol in cmd/holdfast
 // tests it against real nodes.
 import assert from "node:assert/strict"
+import { once } from "node:events"
+import { createServer } from "node:http"
 import { test } from "node:test"
 
 import { BufferFullError, Client, SessionEndedError } from "./client.js"
@@ -143,4 +145,18 @@ test("replaces the token before it expires and before reconnecting", async (t) =
   second.hello("s")
   second.onclose({ code: 3000, reason: "token_revoked" })
   assert.equal(events.at(-1).reason, "token_revoked")
+})
+
+test("does not mistake the rejection of a redirect's target for its own", async (t) => {
+  const paths = []
+  const server = createServer((request, response) => {
+    paths.push(request.url)
+    if (request.url === "/missing") response.writeHead(404, { "Holdfast-Problem": "not_found" }).end()
+    else response.writeHead(303, { Location: "/missing" }).end()
+  })
+  await once(server.listen(0, "127.0.0.1"), "listening")
+  t.after(() => server.close().closeAllConnections())
+  const client = new Client({ endpoints: [`http://127.0.0.1:${server.address().port}`] })
+  await assert.rejects(client.object("Form", "a").call("submit"), (error) => error.status === 303 && error.outcome !== "rejected")
+  assert.deepEqual(paths, ["/objects/Form/a/submit"])
 })

@@ -319,7 +319,8 @@ async function attempt(cluster: Cluster, url: string, init: RequestInit & { head
   let response: Response
   let body: string
   try {
-    response = await fetch(url, init)
+    // The outcome of a request to a redirect's target would say nothing about this call.
+    response = await fetch(url, { ...init, redirect: "manual" })
     body = await response.clone().text()
   } catch (cause) {
     // Node says when it could not connect. Browsers do not say whether they sent anything.
