@@ -39,12 +39,13 @@ func (s timerState) ofTimer(repeats bool) timerState {
 	return timerState{role: oneShot, chain: s.chain + 1}
 }
 
-// ofOperation returns the state of any other operation that is started by an event in state s.
+// ofOperation returns the state of any other operation that is started by an event in state s. The
+// operation does not interrupt a chain of timers.
 func (s timerState) ofOperation() timerState {
 	if s.ofLoop() {
-		return timerState{role: tickWork}
+		return timerState{role: tickWork, chain: s.chain}
 	}
-	return timerState{}
+	return timerState{chain: s.chain}
 }
 
 func (s timerState) ofLoop() bool { return s.role == loopTimer || s.role == tickWork }

@@ -3,6 +3,7 @@ package js
 import (
 	"context"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -78,6 +79,28 @@ func TestLoopSurvivesPlannedOperations(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestReloadReplacesLoopThatAwaitsCalls(t *testing.T) {
+	start := `start() { (async () => { for (;;) { this.tick(); await this.other.reason(); await scheduler.wait(50) } })() }`
+	withRoom(t, strings.Replace(loopMembers, "beforeDeactivate", "unused", 1)+start, func(n *roomNode) {
+		socket := n.dial()
+		n.expect("a", "/start", "")
+		time.Sleep(1010 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(n.t.Context(), 30*time.Second)
+		defer cancel()
+		began := time.Now()
+		if err := n.Host.Reload(ctx, "Room", func(actor.ID) bool { return true }); err != nil || time.Since(began) > time.Second {
+			t.Errorf("Reload = %v after %v", err, time.Since(began))
+		}
+		synctest.Wait()
+		before := len(socket.Received())
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if ticks := len(socket.Received()) - before; ticks < 19 {
+			t.Errorf("%d ticks in the second after the reload, want 20", ticks)
+		}
+	})
 }
 
 // Without a hook, a reload still does not wait for an interval, but does wait for a debounced write.
