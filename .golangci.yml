@@ -135,6 +135,9 @@ linters:
         text: time\.Sleep
       - source: (Run|Bubble)\(t, .*func\(t \*testing\.T # a test body, not a helper
         linters: [thelper]
+      - path: example_test\.go$ # examples print their output
+        linters: [forbidigo]
+        text: fmt\.Print
       - path: ^(cmd|deploy/image)/ # the commands print, and main exits
         linters: [forbidigo]
         text: (fmt\.Print|os\.Exit)

@@ -142,8 +142,8 @@ type authCluster struct {
 	tokens      []string
 }
 
-// withAuthCluster runs a test. It also checks that no token was logged, even at debug level.
-func withAuthCluster(t *testing.T, names []string, change func(*holdfast.Config), test func(*testing.T, *authCluster)) {
+// inAuthBubble runs a test. It also checks that no token was logged, even at debug level.
+func inAuthBubble(t *testing.T, names []string, change func(*holdfast.Config), test func(*testing.T, *authCluster)) {
 	t.Helper()
 	clustertest.Bubble(t, func(t *testing.T) {
 		file := func(content string) string {
@@ -311,7 +311,7 @@ func (c *authCluster) other() string {
 }
 
 func TestIdentityReachesHandlersOnEveryNode(t *testing.T) {
-	withAuthCluster(t, threeNodes, nil, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, threeNodes, nil, func(t *testing.T, c *authCluster) {
 		alice := c.token("alice", time.Hour, map[string]any{"role": "editor", "email": "private"})
 		const described = `[alice{"role":"editor"}]`
 		for _, node := range threeNodes {
@@ -352,7 +352,7 @@ func TestIdentityHeaderCannotBeForged(t *testing.T) {
 			})
 		}
 	}
-	withAuthCluster(t, threeNodes, forge, func(_ *testing.T, c *authCluster) {
+	inAuthBubble(t, threeNodes, forge, func(_ *testing.T, c *authCluster) {
 		for _, node := range threeNodes {
 			c.expect(node, c.user("mallory"), "GET /objects/Room/r/who", "[mallory]")
 			c.expect(node, "", "GET /objects/Room/public/who", "[]")
@@ -363,7 +363,7 @@ func TestIdentityHeaderCannotBeForged(t *testing.T) {
 }
 
 func TestRulesApplyBeforeActivation(t *testing.T) {
-	withAuthCluster(t, oneNode, nil, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, oneNode, nil, func(t *testing.T, c *authCluster) {
 		alice, node := c.user("alice"), c.Node("a").Running()
 		for _, request := range []string{
 			"GET /objects/Inbox/bob/who", "GET /objects/Inbox/%62ob/who", "GET /objects/Inbox/%2561lice/who",
@@ -396,7 +396,7 @@ func TestRulesApplyBeforeActivation(t *testing.T) {
 }
 
 func TestSessionCannotBeResumedByAnotherIdentity(t *testing.T) {
-	withAuthCluster(t, oneNode, nil, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, oneNode, nil, func(t *testing.T, c *authCluster) {
 		alice := c.dial("a", c.user("alice"), sessionKey)
 		mallory := c.dial("a", c.user("mallory"), sessionKey)
 		mallory.send("m")
@@ -410,7 +410,7 @@ func TestSessionCannotBeResumedByAnotherIdentity(t *testing.T) {
 }
 
 func TestIdempotencyKeysAreScopedToIdentity(t *testing.T) {
-	withAuthCluster(t, oneNode, nil, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, oneNode, nil, func(t *testing.T, c *authCluster) {
 		const request = "POST /objects/Room/public/count"
 		for range 2 { // with new tokens
 			c.expect("a", c.user("alice"), request, "1[alice]", "Idempotency-Key", "k")
@@ -421,7 +421,7 @@ func TestIdempotencyKeysAreScopedToIdentity(t *testing.T) {
 }
 
 func TestAuthorizeGuardsEveryEvent(t *testing.T) {
-	withAuthCluster(t, threeNodes, nil, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, threeNodes, nil, func(t *testing.T, c *authCluster) {
 		node, alice, bob := c.other(), c.user("alice"), c.user("bob")
 		witness, s := c.dial(node, alice), c.dial(node, bob, sessionKey)
 		c.expect(node, bob, "POST /objects/Room/r/count", "1[bob]", "Idempotency-Key", "k")
@@ -442,7 +442,7 @@ func TestAuthorizeGuardsEveryEvent(t *testing.T) {
 }
 
 func TestSocketDoesNotOutliveItsToken(t *testing.T) {
-	withAuthCluster(t, oneNode, nil, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, oneNode, nil, func(t *testing.T, c *authCluster) {
 		token, expires := c.token("alice", time.Minute, nil), time.Now().Add(time.Minute).Truncate(time.Second)
 		s := c.dial("a", token, sessionKey)
 		s.expect("closed 3000 token_expired")
@@ -474,7 +474,7 @@ func TestSocketDoesNotOutliveItsToken(t *testing.T) {
 }
 
 func TestRefreshLosesNoMessage(t *testing.T) {
-	withAuthCluster(t, threeNodes, nil, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, threeNodes, nil, func(t *testing.T, c *authCluster) {
 		node := c.other()
 		s := c.dial(node, c.token("alice", 3*time.Second, nil), sessionKey)
 		const messages = 1000
@@ -506,7 +506,7 @@ func TestRefreshLosesNoMessage(t *testing.T) {
 }
 
 func TestRevocationIsClusterWideAndDurable(t *testing.T) {
-	withAuthCluster(t, threeNodes, nil, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, threeNodes, nil, func(t *testing.T, c *authCluster) {
 		alice := c.user("alice")
 		var sockets []*testSocket
 		for _, node := range threeNodes {
@@ -553,7 +553,7 @@ func TestRevocationIsClusterWideAndDurable(t *testing.T) {
 }
 
 func TestOnlyBackendsLearnOwners(t *testing.T) {
-	withAuthCluster(t, oneNode, nil, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, oneNode, nil, func(t *testing.T, c *authCluster) {
 		for token, want := range map[string]string{c.apiKey: "http://a", c.user("alice"): ""} {
 			r, _ := http.NewRequest(http.MethodGet, "http://localhost/objects/Room/r/who", nil)
 			r.RemoteAddr, r.Header = "127.0.0.1:1", http.Header{"Authorization": {"Bearer " + token}, transport.HeaderDirect: {"1"}}
@@ -576,7 +576,7 @@ func TestWorkersNeedARule(t *testing.T) {
 			})
 		}
 	}
-	withAuthCluster(t, oneNode, worker, func(t *testing.T, c *authCluster) {
+	inAuthBubble(t, oneNode, worker, func(t *testing.T, c *authCluster) {
 		node = c.Node("a").Running()
 		c.expect("a", c.user("alice"), "GET /api", "forbidden")
 		if err := os.WriteFile(c.rulesFile, []byte(`{"rules": [{"worker": true}]}`), 0o600); err != nil {
@@ -589,7 +589,7 @@ func TestWorkersNeedARule(t *testing.T) {
 }
 
 func TestIdentitiesWaitForTheFeatureLevel(t *testing.T) {
-	withAuthCluster(t, oneNode, func(config *holdfast.Config) { config.FeatureLevel = 7 }, func(_ *testing.T, c *authCluster) {
+	inAuthBubble(t, oneNode, func(config *holdfast.Config) { config.FeatureLevel = 7 }, func(_ *testing.T, c *authCluster) {
 		c.expect("a", c.user("alice"), "GET /objects/Room/r/who", "auth_unavailable")
 		c.expect("a", "", "GET /objects/Room/public/who", "[]")
 	})
