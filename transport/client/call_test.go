@@ -232,6 +232,20 @@ func TestOwnerWithoutTLSIsIgnored(t *testing.T) {
 	}
 }
 
+// A Worker responds to the paths of classes that the node does not have.
+func TestNewIDOfUnknownClass(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	c, err := New(Config{Endpoints: []string{server.URL}, Transport: &http.Transport{DisableKeepAlives: true}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = c.NewID(t.Context(), "Missing")
+	if failure, ok := errors.AsType[*Error](err); !ok || failure.Status != http.StatusNotFound {
+		t.Errorf("NewID = %v, want an *Error with status 404", err)
+	}
+}
+
 func TestInvalidEndpoints(t *testing.T) {
 	for _, endpoints := range [][]string{nil, {"127.0.0.1:8080"}, {"ws://h"}, {"http://h", "http://h?x"}} {
 		if _, err := New(Config{Endpoints: endpoints}); err == nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -89,7 +88,8 @@ func (c *Client) ObjectByID(class, id string) Object {
 	return Object{client: c, path: "/ids/" + url.PathEscape(class) + "/" + url.PathEscape(id)}
 }
 
-// NewID returns the ID of a new object. The object's first write creates it.
+// NewID returns the ID of a new object. The object's first write creates it. If the class is
+// unknown, the error is an [*Error] with status 404.
 func (c *Client) NewID(ctx context.Context, class string) (string, error) {
 	request := &call{client: c, method: http.MethodPost, object: "/ids/" + url.PathEscape(class), header: http.Header{}, repeatable: true}
 	response, err := request.run(ctx)
@@ -99,7 +99,8 @@ func (c *Client) NewID(ctx context.Context, class string) (string, error) {
 	defer response.Body.Close()
 	var created struct{ ID string }
 	if err := json.NewDecoder(response.Body).Decode(&created); err != nil || created.ID == "" {
-		return "", fmt.Errorf("client: create an ID of class %s: the response has status %d and no ID", class, response.StatusCode)
+		// A Worker or a proxy has responded, for example because the node has no such class.
+		return "", &Error{Status: response.StatusCode, Message: "the response has no ID of class " + class}
 	}
 	return created.ID, nil
 }
