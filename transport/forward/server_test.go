@@ -84,7 +84,8 @@ func TestShutdownTimeoutAbortsRequests(t *testing.T) {
 func TestIdleLinkIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
-		h.handle(func(http.ResponseWriter, *http.Request) { time.Sleep(5 * idleTime) })
+		// The call ends between two idle checks, because the next check retires the link.
+		h.handle(func(http.ResponseWriter, *http.Request) { time.Sleep(5*idleTime + idleTime/2) })
 		if err := h.post(); err != nil {
 			t.Fatalf("slow call = %v, want a response", err)
 		}
