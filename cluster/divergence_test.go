@@ -254,7 +254,8 @@ func TestDivergenceNeedsQuorum(t *testing.T) {
 	})
 }
 
-// An older copy of one node only lags. It catches up, and nothing is lost or set aside.
+// If both other nodes have every committed entry, an older copy of one node only lags. It catches up,
+// and nothing is lost or set aside.
 func TestRollbackOfMinority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)
@@ -264,6 +265,9 @@ func TestRollbackOfMinority(t *testing.T) {
 		restore := m.nodes["c"].copyDisk()
 		m.runAll("a", "b", "c")
 		want := m.putAll("kept", 3)
+		// An entry that only c and one other node have would make the rollback a real divergence.
+		m.nodes["c"].halt()
+		want = append(want, m.putAll("on a and b", 1)...)
 		m.stopAll()
 		restore()
 		m.runAll("a", "b", "c")
