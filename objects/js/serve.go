@@ -104,6 +104,7 @@ func incoming(caller context.Context, r *http.Request, scheme string, body web.B
 // writeResponse writes the script's response to w. It fails only if a streamed body fails.
 func writeResponse(caller context.Context, w http.ResponseWriter, r *http.Request, response *web.Response, wait func(func()) error) error {
 	header := w.Header()
+	requestmeta.DropReservedHeaders(response.Header)
 	maps.Copy(header, response.Header)
 	delete(header, headerResult)
 	if encoding := header.Get("Content-Encoding"); !response.Encoded && (encoding == "gzip" || encoding == "br") {

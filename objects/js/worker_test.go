@@ -85,6 +85,22 @@ func TestWorker(t *testing.T) {
 	}
 }
 
+// Client libraries take Holdfast-Problem as proof that a request had no effect.
+func TestWorkerCannotSetReservedHeaders(t *testing.T) {
+	runtime := New(Config{VMs: 1, Workers: 1})
+	defer runtime.Close()
+	source := `export default { fetch() { return new Response("", { status: 503, headers: { "Holdfast-Problem": "x", "Own": "y" } }) } }`
+	script, err := runtime.Load(t.Context(), bundleOf(source), LoadOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := httptest.NewRecorder()
+	script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "POST", "/", nil), nil)
+	if h := w.Header(); h.Get("Holdfast-Problem") != "" || h.Get("Own") != "y" {
+		t.Errorf("the response has the headers %v, want only the Worker's own", h)
+	}
+}
+
 // A client that disconnects while the Worker is waiting does not count as a Worker error.
 func TestWorkerClientDisconnect(t *testing.T) {
 	var log bytes.Buffer
