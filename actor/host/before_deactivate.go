@@ -101,7 +101,9 @@ func (act *activation) runHook(ctx context.Context, run *hookRun) {
 // awaitTick waits up to backgroundGrace for a tick that is at a yield point, so that the hook runs
 // between two ticks.
 func (act *activation) awaitTick(ctx context.Context) {
-	inProgress := func(ev *event) bool { return ev.progress.timer.role != notTimer && !ev.expendable() }
+	inProgress := func(ev *event) bool {
+		return ev.progress.timer.inTick || ev.progress.timer.role != notTimer && !ev.expendable()
+	}
 	poll := time.NewTicker(closedPollInterval)
 	defer poll.Stop()
 	for began := time.Now(); time.Since(began) < backgroundGrace; {

@@ -25,6 +25,7 @@ const loopChain = 5
 type timerState struct {
 	role   timerRole
 	chain  uint8       // one-shot timers in the chain that ends with this one, up to loopChain
+	inTick bool        // a tick has set this one-shot timer, or an earlier one of the chain, and may be awaiting it
 	wakeup *time.Timer // stopped if the activation ends first; nil unless the event belongs to a Timer
 }
 
@@ -36,7 +37,7 @@ func (s timerState) ofTimer(repeats bool) timerState {
 	case s.chain+1 >= loopChain:
 		return timerState{role: loopTimer, chain: loopChain}
 	}
-	return timerState{role: oneShot, chain: s.chain + 1}
+	return timerState{role: oneShot, chain: s.chain + 1, inTick: s.inTick || s.ofLoop()}
 }
 
 // ofOperation returns the state of any other operation that is started by an event in state s. The
@@ -45,7 +46,7 @@ func (s timerState) ofOperation() timerState {
 	if s.ofLoop() {
 		return timerState{role: tickWork, chain: s.chain}
 	}
-	return timerState{chain: s.chain}
+	return timerState{chain: s.chain, inTick: s.inTick}
 }
 
 func (s timerState) ofLoop() bool { return s.role == loopTimer || s.role == tickWork }

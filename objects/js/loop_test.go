@@ -81,6 +81,37 @@ func TestLoopSurvivesPlannedOperations(t *testing.T) {
 	}
 }
 
+func TestHookWaitsForSleepingTick(t *testing.T) {
+	members := `begun = 0; done = 0;
+		start() { setInterval(async () => { this.begun++; await scheduler.wait(80); await scheduler.wait(80); this.done++ }, 200) }
+		beforeDeactivate() { this.storage.put("saved", this.begun + " " + this.done) }
+		saved() { return this.storage.get("saved") }`
+	operations := map[string]func(n *roomNode) error{
+		"reload": func(n *roomNode) error {
+			return n.Host.Reload(n.t.Context(), "Room", func(actor.ID) bool { return true })
+		},
+		"move": func(n *roomNode) error {
+			for shard := range uint32(4) {
+				n.Host.Shards().Leave(n.t.Context(), shard)
+			}
+			n.failover()
+			return nil
+		},
+	}
+	for name, operate := range operations {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, members, func(n *roomNode) {
+				n.expect("a", "/start", "")
+				time.Sleep(1010 * time.Millisecond)
+				if err := operate(n); err != nil {
+					t.Fatal(err)
+				}
+				n.expect("a", "/saved", "5 5")
+			})
+		})
+	}
+}
+
 func TestReloadReplacesLoopThatAwaitsCalls(t *testing.T) {
 	start := `start() { (async () => { for (;;) { this.tick(); await this.other.reason(); await scheduler.wait(50) } })() }`
 	withRoom(t, strings.Replace(loopMembers, "beforeDeactivate", "unused", 1)+start, func(n *roomNode) {
