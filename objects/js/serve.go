@@ -104,8 +104,12 @@ func incoming(caller context.Context, r *http.Request, scheme string, body web.B
 // writeResponse writes the script's response to w. It fails only if a streamed body fails.
 func writeResponse(caller context.Context, w http.ResponseWriter, r *http.Request, response *web.Response, wait func(func()) error) error {
 	header := w.Header()
-	requestmeta.DropReservedHeaders(response.Header)
-	maps.Copy(header, response.Header)
+	for name, values := range response.Header {
+		// A Worker passes on the object's handshake response, in which the host has set the session header.
+		if !requestmeta.IsReservedHeader(name) || name == actor.SessionHeader && response.Status == http.StatusSwitchingProtocols {
+			header[name] = values
+		}
+	}
 	delete(header, headerResult)
 	if encoding := header.Get("Content-Encoding"); !response.Encoded && (encoding == "gzip" || encoding == "br") {
 		delete(header, "Content-Encoding") // the script asked for compression, but the body is sent uncompressed
