@@ -146,6 +146,22 @@ func (act *activation) updateQuarantineState(change func(s *crashTracker)) {
 	commit()
 }
 
+// yieldCrashMark submits the removal of the crash mark. If a change is in flight, the removal does
+// not wait for it as usual, because the handover would then come first.
+func (act *activation) yieldCrashMark() {
+	act.mu.Lock()
+	s := &act.crashes
+	s.yield(act.gate.stuck)
+	commit := act.saveQuarantineStateLocked()
+	if s.crashState != nil && s.saving && s.want != s.proposed {
+		act.lifecycle.hold()
+		want := s.want
+		commit = func() { act.commitUnbuffered(&record.Batch{Quarantine: &want}, func(error) {}) }
+	}
+	act.mu.Unlock()
+	commit()
+}
+
 // saveQuarantineStateLocked returns a function that commits the quarantine state if it has changed.
 // Call that function without the lock. The activation does not settle before the outcome is known.
 func (act *activation) saveQuarantineStateLocked() (commit func()) {

@@ -332,6 +332,29 @@ func TestYield(t *testing.T) {
 	}
 }
 
+// The batches that were submitted before Yield returned are the last to commit, so they must include
+// the removal of a mark that is still in flight.
+func TestYieldRemovesUncommittedMark(t *testing.T) {
+	dr := newLatch()
+	inBubble(t, slow(dr), func(b *testNode) {
+		closing := &fullCommitter{}
+		b.Host.WrapCommitter(func(c host.Committer) host.Committer { closing.Committer = c; return closing })
+		b.Committer.Hold()
+		b.begin("/slow", "")
+		advance(time.Second)
+		for shard := range uint32(64) {
+			b.Host.Shards().Yield(shard)
+		}
+		closing.full.Store(true)
+		b.Committer.Release()
+		synctest.Wait()
+		if p := b.quarantineState(); p.Marked != 0 {
+			t.Errorf("the next owner would find the mark %+v", p)
+		}
+		dr.open()
+	})
+}
+
 // If the removal of a crash mark is rejected because of overload, it is retried after the next event.
 func TestMarkIsRetriedAfterOverload(t *testing.T) {
 	dr := newLatch()

@@ -57,7 +57,7 @@ func (s *ShardOwnership) AlarmSet(shard uint32, due int64) { s.alarms.Schedule(s
 // removals to commit, because they precede the handover in the log.
 func (s *ShardOwnership) Yield(shard uint32) {
 	for _, act := range s.activations.ofShard(shard) {
-		act.updateQuarantineState(func(s *crashTracker) { s.yield(act.gate.stuck) })
+		act.yieldCrashMark()
 	}
 }
 
