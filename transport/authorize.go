@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/gorilla/websocket"
@@ -43,14 +44,18 @@ func (c *clientRequest) authorize(r *http.Request, resource auth.Resource) (*htt
 	} else if r.Method == auth.MethodWebSocket {
 		return nil, actor.ErrForbidden // it would match the rules for handshakes
 	}
-	grant, err := s.cfg.Auth.Authorize(r, resource, s.policy.cookieAllowed)
-	if err != nil {
-		return nil, err
+	grant, denied := s.cfg.Auth.Authorize(r, resource, s.policy.cookieAllowed)
+	if grant == nil {
+		return nil, denied
 	}
 	c.apiKey = grant.IsAPIKey()
 	ctx := actor.WithIdentity(r.Context(), grant.Identity())
 	if upgrade {
 		ctx = gateway.WithGrant(ctx, grant)
 	}
-	return c.limitRate(r.WithContext(ctx))
+	r, err := c.limitRate(r.WithContext(ctx)) // denied requests count too, which slows the guessing of names
+	if err = cmp.Or(err, denied); err != nil {
+		return nil, err
+	}
+	return r, nil
 }

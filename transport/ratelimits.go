@@ -71,7 +71,7 @@ func RateLimitNames() []string {
 	return []string{limitRequests, limitSockets, limitMessages, limitAuthFailures}
 }
 
-// limitsOf returns the client of an authorized request, and its limits.
+// limitsOf returns the client of an authenticated or anonymous request, and its limits.
 func (c *clientRequest) limitsOf(r *http.Request) (connlimit.Client, connlimit.Rates) {
 	s := c.server
 	if len(s.backends) > 0 && s.backends.contains(knownClient(r, c.request.RemoteAddr)) {
@@ -89,7 +89,7 @@ func (c *clientRequest) limitsOf(r *http.Request) (connlimit.Client, connlimit.R
 	return connlimit.Client{Address: address}, s.cfg.Rates.Anonymous.resolve(defaults, s.cfg.Auth != nil && isPublic(address))
 }
 
-// limitRate counts an authorized request against its client's limits. For a handshake, it reserves
+// limitRate counts a request against its client's limits. For a handshake, it reserves
 // c.socket and adds it to the request's context.
 func (c *clientRequest) limitRate(r *http.Request) (*http.Request, error) {
 	s := c.server

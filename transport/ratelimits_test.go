@@ -25,8 +25,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// limitedServer allows everyone everything, within its rate limits. It accepts one API key, and tokens
-// of the form "user-NAME".
+// limitedServer admits everyone to Counter and ChatRoom, within its rate limits. It accepts one API
+// key, and tokens of the form "user-NAME".
 type limitedServer struct {
 	*testServer
 
@@ -77,7 +77,9 @@ func (x *limitedServer) newAuth(t *testing.T, throttle auth.Throttle) *auth.Serv
 	key, line, _ := auth.NewAPIKey("backend")
 	x.apiKey = key
 	service, err := auth.New(auth.Config{
-		RulesFile: file(`{"rules": [{"who": "anyone", "class": "*", "name": "*"}, {"worker": true}]}`), KeysFile: file(line),
+		RulesFile: file(`{"rules": [{"who": "anyone", "class": "Counter", "name": "*"}, {"who": "anyone", "class": "ChatRoom", "name": "*"},
+			{"worker": true}]}`),
+		KeysFile: file(line),
 		Authenticator: func(_ *http.Request, token string) (auth.Credential, error) {
 			name, ok := strings.CutPrefix(token, "user-")
 			if !ok && token != "" {
@@ -148,6 +150,8 @@ func TestRequestRateLimits(t *testing.T) {
 		{"no default for an API key", ServerConfig{}, true, object, public, key, manyRequests},
 		{"set for an API key", five, true, object, private, key, 10},
 		{"set for a Worker", five, true, "/worker", private, "user-alice", 10},
+		{"set for denied requests", five, true, "/objects/Secret/a", private, "user-alice", 10},
+		{"set for denied anonymous requests", five, true, "/objects/Secret/a", private, "", 6},
 		{"set without authentication", five, false, object, private, "", 6},
 		{"set for failures", five, true, object, private, "wrong", 5},
 		{"trusted backend", five, true, object, "10.9.0.1", key, manyRequests},

@@ -144,16 +144,22 @@ func (s *Service) KeysAge() time.Duration {
 // Authorize authenticates r and checks that its client may access res. The token's cookie counts
 // only if trustedOrigin returns true, because browsers also attach cookies to requests that other
 // sites make.
+//
+// If the rules deny the access, Authorize returns the error together with a Grant that names the
+// client, so that the caller can count the request against that client's limits.
 func (s *Service) Authorize(r *http.Request, res Resource, trustedOrigin func(*http.Request) bool) (*Grant, error) {
 	g := &Grant{service: s, resource: res, client: requestmeta.ClientIP(r.Context())}
 	p, err := s.identify(r, g, trustedOrigin)
-	if err == nil {
-		err = s.permit(p, &g.resource)
+	if err == nil && p != nil {
+		err = s.checkValid(p)
 	}
 	if err != nil {
 		return nil, err
 	}
 	g.principal.Store(p)
+	if err := s.checkRules(p, &g.resource); err != nil {
+		return g, err
+	}
 	if res.Method == MethodWebSocket && s.cfg.Authenticator != nil {
 		g.handshake = r.Clone(context.Background())
 	}
@@ -288,6 +294,10 @@ func (s *Service) permit(p *principal, res *Resource) error {
 			return err
 		}
 	}
+	return s.checkRules(p, res)
+}
+
+func (s *Service) checkRules(p *principal, res *Resource) error {
 	switch {
 	case s.rules.Get().allow(p, res):
 		return nil
