@@ -120,6 +120,7 @@ func (act *activation) restartLocked(cause error, b failureBlame) func() {
 		return func() {}
 	}
 	h := act.host
+	h.shards.restarts.add(act.target)
 	done := func() bool { // any other error means that this node can no longer run the object
 		_, _, err := h.activation(act.target, nil)
 		return !errors.Is(err, actor.ErrOverloaded)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -171,6 +172,29 @@ func TestLoopRestartsWithoutAnEvent(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A rollback restarts the loop that a broken deployment has stopped.
+func TestLoopRestartsAfterFailedReload(t *testing.T) {
+	var broken atomic.Bool
+	class := gameOptions{}.class()
+	construct := class.New
+	class.New = func(ctx context.Context, s actor.State) (http.Handler, error) {
+		if broken.Load() {
+			return nil, errors.New("on purpose")
+		}
+		return construct(ctx, s)
+	}
+	inBubble(t, class, func(b *testNode) {
+		s := b.NewGateway().Dial(b.thing, "/socket")
+		for _, fails := range []bool{true, true, false} {
+			advance(time.Second + time.Millisecond)
+			broken.Store(fails)
+			b.reload()
+		}
+		advance(time.Second)
+		wantErr(t, "ticks", checkTicks(s, 40), nil)
+	})
 }
 
 func TestLoopRestartsOnlyIfBlameless(t *testing.T) {

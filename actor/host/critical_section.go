@@ -201,6 +201,7 @@ func (act *activation) startedLocked(object http.Handler) {
 	default:
 		act.object = object
 		act.registerHookLocked()
+		act.host.shards.restarts.remove(act.target.ID)
 		act.host.events.Activated(act.class.name)
 	}
 }

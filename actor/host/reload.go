@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 const (
@@ -29,7 +32,8 @@ var errReloaded = errors.New("actor: the activation ended for a reload")
 // and gives running handlers 10 s to finish. Slower handlers are interrupted as in a failover. Queued
 // events move to the next activation in order. Only NoHibernate sockets are closed, with code 1012.
 //
-// BeforeDeactivate runs last. An object that has timers and stored sockets starts again at once.
+// BeforeDeactivate runs last. An object that has timers and stored sockets starts again at once. If
+// its constructor then fails, the next Reload tries again.
 func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
 	// Objects with timers have a queue of their own, so that they do not wait behind many idle objects.
 	var timed, others queue[*pendingReload]
@@ -42,6 +46,11 @@ func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bo
 			others.push(&pendingReload{act: act})
 		}
 		act.mu.Unlock()
+	}
+	for _, target := range h.shards.restarts.all() {
+		if h.classes.nameOf(target.Class) == class && match(target.ID) {
+			_, _, _ = h.activation(target, nil) // on failure, the object stays in the list
+		}
 	}
 	stopped := fmt.Errorf("actor: reload objects of class %q: %w", class, actor.ErrClosing)
 	pause := time.NewTicker(reloadInterval)
@@ -85,6 +94,40 @@ func (s *State) Reload() {
 			}
 		}
 	})
+}
+
+// pendingRestarts lists the objects whose loop was stopped by the runtime, and whose constructor has
+// not succeeded since. The zero value is empty.
+type pendingRestarts struct {
+	mu      sync.Mutex // guards the following field; leaf lock
+	targets map[actor.ID]record.Target
+}
+
+func (p *pendingRestarts) add(target record.Target) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.targets == nil {
+		p.targets = make(map[actor.ID]record.Target)
+	}
+	p.targets[target.ID] = target
+}
+
+func (p *pendingRestarts) remove(object actor.ID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.targets, object)
+}
+
+func (p *pendingRestarts) forget(match func(actor.ID) bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.targets, func(object actor.ID, _ record.Target) bool { return match(object) })
+}
+
+func (p *pendingRestarts) all() []record.Target {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Collect(maps.Values(p.targets))
 }
 
 type pendingReload struct {

@@ -27,6 +27,7 @@ type ShardOwnership struct {
 
 	barriers handoverBarriers
 	hooks    hookTable
+	restarts pendingRestarts
 }
 
 // SetOwnership sets the ownership epoch of a shard; 0 means not owned. Activations that started
@@ -45,6 +46,7 @@ func (s *ShardOwnership) SetOwnership(shard uint32, ownership uint64) {
 	if ownership == 0 {
 		s.undelivered.forget(of)
 	}
+	s.restarts.forget(of)
 	s.gateways.OwnershipEnded(of)
 }
 
