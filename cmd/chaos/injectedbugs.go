@@ -44,7 +44,7 @@ func injectedBugs() []injectedBug {
 		{"unproved", "reads do not confirm ownership", "register", hangEachDisk(), 5, manyReaders},
 		{"rerun", "a started request runs again", "steps", times(3, "kill owner 1s"), 5, nil},
 		{"ack-before-sync", "the log acknowledges before syncing", "counter,events", times(3, "power all 1s"), 5, nil},
-		{"no-filter", "duplicate frames are not filtered", "awaits", times(3, "kill owner 1s"), 5, nil},
+		{"no-filter", "duplicate frames are not filtered", "awaits", times(3, "kill owner 1s"), 5, slowSockets},
 		{"no-replay", "a resumed session gets no missed frames", "chat", times(3, "kill any 1s"), 5, nil},
 		{"renumber-replay", "a client cannot recognize replayed frames", "chat", times(3, "kill any 1s"), 5, nil},
 		{"early-alarm", "alarms fire up to a second early", "alarms", []string{"delay any 1s"}, 2, nil},
@@ -62,6 +62,10 @@ func hangEachDisk() []string {
 func manyReaders(o *options) {
 	o.clients, o.every, o.cluster.shards = 24, 200*time.Millisecond, 2
 }
+
+// slowSockets makes clients pause for longer than a failover takes. A pausing client confirms no
+// frames, so the new owner replays frames that the gateway has already delivered.
+func slowSockets(o *options) { o.clients, o.every = 32, 2*time.Second }
 
 // injectedBugCommands returns the injected-bugs command, which verifies that the checks detect bugs.
 func injectedBugCommands(p Program) []*cobra.Command {
