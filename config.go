@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
@@ -97,6 +98,10 @@ type Config struct {
 	Log *slog.Logger
 	// Metrics, if set, is an additional registry in which the node registers its metrics.
 	Metrics prometheus.Registerer
+	// TracerProvider, if set, receives the node's OpenTelemetry spans; see docs/operations/tracing.md.
+	// Its span processors must not block, so use a batching one. Shut it down after the node. The node
+	// uses neither the global provider nor the OTEL_* environment variables.
+	TracerProvider trace.TracerProvider
 	// Platform replaces the network, disk and clock, mainly for tests.
 	Platform Platform
 }
@@ -552,6 +557,7 @@ func (c Config) nodeConfig() *node.Config {
 		Cluster: (*node.ClusterConfig)(c.Cluster), Limits: node.Limits(c.Limits), Platform: node.Platform(c.Platform),
 		Backup: (*backup.Schedule)(c.Backup), Restore: (*node.RestoreConfig)(c.Restore), Auth: c.Auth,
 		Version: c.Build.Version, Revision: c.Build.Revision, GoVersion: c.Build.Go, Log: c.Log, Metrics: c.Metrics,
+		TracerProvider: c.TracerProvider,
 	}
 }
 

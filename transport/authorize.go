@@ -32,11 +32,11 @@ func (c *clientRequest) authorizeWorker(r *http.Request) (*http.Request, error) 
 }
 
 // authorize authenticates r, and checks the rules and the client's rate limits. It returns r with the
-// client's identity in its context.
+// client's identity and the request's span in its context.
 func (c *clientRequest) authorize(r *http.Request, resource auth.Resource) (*http.Request, error) {
 	s := c.server
 	if s.cfg.Auth == nil {
-		return c.limitRate(r)
+		return c.limitRate(c.startTrace(r))
 	}
 	upgrade := websocket.IsWebSocketUpgrade(r)
 	if resource.Method = r.Method; upgrade {
@@ -45,10 +45,10 @@ func (c *clientRequest) authorize(r *http.Request, resource auth.Resource) (*htt
 		return nil, actor.ErrForbidden // it would match the rules for handshakes
 	}
 	grant, denied := s.cfg.Auth.Authorize(r, resource, s.policy.cookieAllowed)
-	if grant == nil {
+	c.apiKey = grant != nil && grant.IsAPIKey()
+	if r = c.startTrace(r); grant == nil {
 		return nil, denied
 	}
-	c.apiKey = grant.IsAPIKey()
 	ctx := actor.WithIdentity(r.Context(), grant.Identity())
 	if upgrade {
 		ctx = gateway.WithGrant(ctx, grant)

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/transport/admission"
 	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
@@ -82,6 +83,7 @@ type ServerConfig struct {
 	Admission *admission.Queue
 
 	Events MetricHooks
+	Tracer *tracing.Tracer // nil disables tracing
 
 	// Budget is the node's memory budget. If nil, the server creates its own.
 	Budget *membudget.Budget

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -27,6 +28,10 @@ func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, reject
 		level = slog.LevelDebug
 	}
 	line := []any{"error_id", id, "status", p.Status, "code", p.Code, "method", r.Method, "error", err}
+	traceID := tracing.SpanOf(r.Context()).TraceID()
+	if traceID != "" {
+		line = append(line, tracing.LogKey, traceID)
+	}
 	if rejections != nil && level > slog.LevelDebug && p.Status != http.StatusInternalServerError {
 		rejections.Record(r.RemoteAddr, line...)
 		level = slog.LevelDebug
@@ -39,7 +44,7 @@ func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, reject
 	h.Set(problem.Header, p.Code)
 	setStatusHeaders(h, p.Status, err)
 	w.WriteHeader(p.Status)
-	response := problem.Response{Error: problem.Detail{Code: p.Code, Message: p.Message, ID: id}}
+	response := problem.Response{Error: problem.Detail{Code: p.Code, Message: p.Message, ID: id, TraceID: traceID}}
 	_, _ = w.Write(response.JSON()) // fails only if the client is gone
 	return p
 }

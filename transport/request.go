@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -39,10 +40,14 @@ type clientRequest struct {
 	object     actor.ID      // zero until the request is routed
 
 	socket *connlimit.SocketSlot // nil unless a handshake counts against a limit
+
+	arrived  time.Time // zero if tracing is disabled
+	admitted time.Time
+	span     *tracing.Span // nil unless the request belongs to a trace
 }
 
 func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *clientRequest {
-	c := &clientRequest{server: s, request: r, StatusWriter: httpio.StatusWriter{ResponseWriter: w}}
+	c := &clientRequest{server: s, request: r, StatusWriter: httpio.StatusWriter{ResponseWriter: w}, arrived: s.cfg.Tracer.Now()}
 	c.Hook = c
 	if r.Body != nil && r.Body != http.NoBody {
 		c.Body = s.body(w, r)
@@ -97,9 +102,29 @@ func (c *clientRequest) shed(r *http.Request, from netip.Addr) {
 const shedBody = `{"error":{"code":"overloaded","message":"The node is overloaded. Nothing was done; try again."}}` + "\n"
 
 func (c *clientRequest) fail(r *http.Request, err error) problem.Problem {
-	p := writeError(&c.StatusWriter, r, c.server.log, c.server.rejections, err)
+	p := writeError(&c.StatusWriter, c.withSpan(r), c.server.log, c.server.rejections, err)
 	c.problem = p.Code
 	return p
+}
+
+// startTrace starts the request's span, and returns r with that span in its context. It runs after
+// authentication, which decides whether the client's trace context is trusted.
+func (c *clientRequest) startTrace(r *http.Request) *http.Request {
+	s := c.server
+	if s.cfg.Tracer == nil {
+		return r
+	}
+	trusted := r.Header["Traceparent"] != nil && (c.apiKey || s.fromBackendAddress(r, c.request.RemoteAddr))
+	c.span = s.cfg.Tracer.Request(r, c.arrived, trusted)
+	c.span.WaitedUntil(tracing.AdmissionWait, c.arrived, c.admitted)
+	return c.withSpan(r)
+}
+
+func (c *clientRequest) withSpan(r *http.Request) *http.Request {
+	if c.span == nil {
+		return r
+	}
+	return r.WithContext(tracing.WithSpan(r.Context(), c.span))
 }
 
 // serve routes and handles the request. If it returns an error, nothing has been written.
@@ -243,7 +268,7 @@ func (c *clientRequest) finish(r *http.Request, err error, key, value string) er
 	case errors.Is(err, actor.ErrCallerLeft):
 		panic(http.ErrAbortHandler) // otherwise net/http would send a 200
 	case c.Status != 0:
-		c.server.log.ErrorContext(r.Context(), "response aborted", key, value, "error", err)
+		c.server.cfg.Tracer.Logger(c.server.log).ErrorContext(r.Context(), "response aborted", key, value, "error", err)
 		panic(http.ErrAbortHandler)
 	}
 	c.Upgraded = false

@@ -175,8 +175,11 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.limiter.release(from)
 
-	started := time.Now()
-	defer func() { s.cfg.Events.RequestDone(c.class, c.Status, c.problem, time.Since(started)) }()
+	c.admitted = time.Now()
+	defer func() {
+		s.cfg.Events.RequestDone(c.class, c.Status, c.problem, time.Since(c.admitted))
+		c.span.EndRequest(r.Method, c.class, c.Status, c.problem)
+	}()
 	if err := c.serve(r); err != nil {
 		c.fail(r, err)
 	}

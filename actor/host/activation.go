@@ -65,8 +65,13 @@ func (act *activation) log() *slog.Logger {
 
 // fault logs a failure of the object's code and returns the error for its caller.
 func (act *activation) fault(reason, detail, stack string) error {
+	return act.faultContext(context.Background(), reason, detail, stack)
+}
+
+// faultContext is like fault, but adds the trace ID of ctx to the log entry.
+func (act *activation) faultContext(ctx context.Context, reason, detail, stack string) error {
 	fault := actor.NewFaultError()
-	act.log().Error("object failed", "fault", fault.ID, "reason", reason, "detail", detail, "stack", stack)
+	act.log().ErrorContext(ctx, "object failed", "fault", fault.ID, "reason", reason, "detail", detail, "stack", stack)
 	return fault
 }
 

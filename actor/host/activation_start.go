@@ -41,6 +41,7 @@ func newStartup(act, prev *activation, waiting []*event) *activationStartup {
 	}
 	act.gate.start(s.event, act.host.runners.now(), blockTimeout)
 	for _, ev := range waiting {
+		ev.activates = true
 		act.queueLocked(ev)
 	}
 	return s

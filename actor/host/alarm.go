@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 // Alarm implements actor.Storage.
@@ -102,6 +103,7 @@ func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 		limit := time.AfterFunc(act.class.AlarmTimeout, ev.expire)
 		defer limit.Stop()
 		err = object.Alarm(ctx, actor.AlarmInfo{Scheduled: time.UnixMilli(run.Record.Scheduled), RetryCount: int(run.Record.Retries)})
+		tracing.SpanOf(ctx).Fail(err)
 	} else {
 		act.log().Error("dropped an alarm: the class has no Alarm method")
 	}
@@ -126,8 +128,8 @@ func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err err
 		change = run.FailureChange()
 		end = run.FailureOutcome(change)
 		change.If = 0 // unconditional: only this activation changes the alarm
-		act.log().Warn(
-			"alarm handler failed", "error", err, "retries", run.Record.Retries, "dropped",
+		act.log().WarnContext(
+			ev.traceContext(), "alarm handler failed", "error", err, "retries", run.Record.Retries, "dropped",
 			change.Op == record.AlarmDelete,
 		)
 	}

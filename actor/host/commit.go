@@ -73,7 +73,7 @@ func (act *activation) seal(ev *event) {
 		host.throttle.add(int64(len(data)))
 	}
 	began := time.Now()
-	host.committer.Commit(act.target.ID, act.ownership, data, func(err error) {
+	host.committer.Commit(act.target.ID, act.ownership, data, ev.traceIn(ev).traceCommit(len(data), func(err error) {
 		host.budget.Add(membudget.Objects, -held)
 		took := time.Since(began)
 		if len(data) >= largeBytes {
@@ -86,7 +86,7 @@ func (act *activation) seal(ev *event) {
 			}
 		}
 		act.committed(number, err)
-	})
+	}))
 }
 
 // buildBatchLocked builds the batch. If the batch holds the first effect of a message, it also

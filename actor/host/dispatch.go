@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 // Dispatch delivers a request to an object and writes the response to w on the calling goroutine.
@@ -41,6 +42,7 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 	}
 	c := &incomingRequest{request: r, target: target, socket: socket, pipe: newClientPipe(h.budget, w, r)}
 	c.identity, c.fromObject = actor.IdentityOf(r.Context()), fromStub && !position.External()
+	c.span = tracing.SpanOf(r.Context())
 	err = c.receive(h, w, ownership)
 	if c.pump != nil {
 		defer c.pump.stop()
@@ -81,7 +83,8 @@ type incomingRequest struct {
 	pipe    *responsePipe
 
 	identity   actor.Identity
-	fromObject bool // another object is the caller
+	fromObject bool          // another object is the caller
+	span       *tracing.Span // of the caller; may be nil
 }
 
 func (c *incomingRequest) receive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
@@ -131,7 +134,7 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 	a, socket, pump, fromObject := c.pipe, c.socket, c.pump, c.fromObject
 	ev := newEvent(events.Request, a.fail)
 	ev.size, ev.requestBody, ev.name, ev.epoch = int64(len(whole)), c.body, c.target.Name, c.epoch
-	ev.key, ev.identity, ev.caller.skip = key, c.identity, a.abandoned
+	ev.key, ev.identity, ev.caller.skip, ev.parentSpan = key, c.identity, a.abandoned, c.span
 	ev.body = func(ctx context.Context, ev *event) {
 		w := &responseWriter{
 			act: ev.act, ev: ev, ctx: ctx, pipe: a, upgrade: socket, session: session, head: r.Method == http.MethodHead,

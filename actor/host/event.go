@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 // An event is a unit of work in a mailbox: a handler or a continuation. It holds the input gate
@@ -21,12 +22,14 @@ type event struct {
 
 	// Fixed before the event is posted.
 	kind        events.Kind
+	activates   bool // it was queued before the object was constructed
 	body        func(ctx context.Context, ev *event)
 	size        int64         // bytes counted against the mailbox
 	charge      func(int64)   // charges a message to the memory budget; may be nil
 	requestBody *bufferedBody // nil unless it is a request with a buffered body
 	name        string        // the object's name, if the caller knows it
 	epoch       uint64        // required ownership epoch; 0 means any
+	parentSpan  *tracing.Span // of a request's caller; may be nil
 
 	act    *activation                 // changes if the event moves to the next activation
 	links  eventListNode               // guarded by act.mu
@@ -115,6 +118,10 @@ func (c *eventContext) Value(key any) any {
 		if c.ev != nil {
 			return c.ev.identity
 		}
+	default:
+		if c.ev != nil {
+			return c.ev.traceContext().Value(key)
+		}
 	}
 	return nil
 }
@@ -133,16 +140,23 @@ func countsAgainstMailbox(k events.Kind) bool {
 // run executes an event that holds the input gate, and returns the next event to run, if any.
 func (ev *event) run() (next *event) {
 	act, returned := ev.act, false
+	var trace *invocationTrace
+	if act.host.tracer != nil {
+		trace = ev.beginTrace()
+	}
 	defer func() {
 		if !returned {
+			trace.endHandler(actor.ErrAborted)
 			ev.finishAbnormally(recover())
 			next = nil
 		}
+		trace.release(nil, false)
 	}()
 	if !ev.isFirst() || ev.caller.skip == nil || !ev.caller.skip() {
 		ev.body(&eventContext{ev: ev, done: act.lifecycle.done}, ev)
 	}
 	returned = true
+	trace.endHandler(nil)
 	ev.enforceFinished()
 	return ev.finish()
 }
@@ -182,7 +196,7 @@ func (ev *event) finishAbnormally(p any) {
 		act.log().Debug("panic in a handler of an ended activation", "detail", fmt.Sprint(p))
 	case p != nil:
 		ev.countFailure()
-		act.end(act.fault("panic in a handler", fmt.Sprint(p), string(debug.Stack())), ev)
+		act.end(act.faultContext(ev.traceContext(), "panic in a handler", fmt.Sprint(p), string(debug.Stack())), ev)
 	case !ended:
 		act.end(act.fault("a handler exited its goroutine", "runtime.Goexit", ""), ev)
 	}
@@ -285,6 +299,7 @@ func (ev *event) expire() {
 		return
 	}
 	ev.countFailure()
+	ev.traceIn(ev).abort(actor.ErrHandlerTimeout)
 	act.end(actor.ErrHandlerTimeout, ev)
 	act.host.events.GateTimeout(act.class.name)
 	ev.report(ran, true)
@@ -296,8 +311,8 @@ func (ev *event) expire() {
 func (ev *event) report(ran time.Duration, expired bool) {
 	act := ev.act
 	stack := act.host.runners.stack(ev.runner.Load())
-	act.log().Warn("slow handler", "name", act.state.Name(), "kind", ev.kind.String(), "ran", ran.Round(time.Millisecond),
-		"ended", expired, "stack", stack)
+	act.log().WarnContext(ev.traceContext(), "slow handler", "name", act.state.Name(), "kind", ev.kind.String(),
+		"ran", ran.Round(time.Millisecond), "ended", expired, "stack", stack)
 	act.host.events.StackLogged(act.class.name)
 }
 

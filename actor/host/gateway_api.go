@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 // GatewayAPI is the host's interface for local and remote gateways, which hold the client connections.
@@ -320,7 +321,8 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 		return
 	}
 	if err := messenger.SocketMessage(ctx, socket.visible(), message); err != nil && !errors.Is(err, actor.ErrEnded) {
-		act.log().Warn("socket message handler failed", "socket", socket.id.String(), "error", err)
+		tracing.SpanOf(ctx).Fail(err)
+		act.log().WarnContext(ctx, "socket message handler failed", "socket", socket.id.String(), "error", err)
 	}
 }
 
@@ -346,12 +348,14 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 	act.mu.Unlock()
 	if errorer, ok := object.(actor.SocketErrorHandler); ok && cause != nil {
 		if err := errorer.SocketError(ctx, socket, cause); err != nil {
-			act.log().Warn("socket error handler failed", "socket", id.String(), "error", err)
+			tracing.SpanOf(ctx).Fail(err)
+			act.log().WarnContext(ctx, "socket error handler failed", "socket", id.String(), "error", err)
 		}
 	}
 	if closer, ok := object.(actor.SocketCloseHandler); ok {
 		if err := closer.SocketClose(ctx, socket, info); err != nil {
-			act.log().Warn("socket close handler failed", "socket", id.String(), "error", err)
+			tracing.SpanOf(ctx).Fail(err)
+			act.log().WarnContext(ctx, "socket close handler failed", "socket", id.String(), "error", err)
 		}
 	}
 }

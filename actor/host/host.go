@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 // Config configures a [Host].
@@ -44,6 +45,7 @@ type Config struct {
 	StorageBytes   int64             // default for Class.StorageBytes; 0 means no quota
 	Budget         *membudget.Budget // nil means a private budget of the default size
 	Events         events.Hooks
+	Tracer         *tracing.Tracer // nil disables tracing
 	// OnUnhealthy, if not nil, is called once when the node should be drained and restarted. It
 	// must not block.
 	OnUnhealthy func(reason string)
@@ -67,6 +69,7 @@ type Host struct {
 	log       *slog.Logger
 	budget    *membudget.Budget
 	events    events.Hooks
+	tracer    *tracing.Tracer // may be nil
 	network   record.Network
 	fault     fault.Set // empty except in tests
 
@@ -118,7 +121,8 @@ func New(cfg Config) (*Host, error) {
 		classes:     classes,
 		store:       cfg.Store,
 		committer:   committer,
-		log:         cfg.Log,
+		log:         cfg.Tracer.Logger(cfg.Log),
+		tracer:      cfg.Tracer,
 		budget:      cfg.Budget,
 		events:      cfg.Events.WithDefaults(),
 		fault:       cfg.fault,

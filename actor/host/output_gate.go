@@ -141,6 +141,7 @@ func (l commitFailure) covers(batch uint64) bool { return l.cause != nil && batc
 func (act *activation) emitLocked(o gatedOutput) {
 	o.dep, o.proved = act.writes.Dependency()
 	o.proved = o.proved || act.host.fault.Has(fault.NoOwnershipProof)
+	o.send = o.ev.traceIn(o.ev).traceOutput(o.send)
 	act.outputs.queue.push(o)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 // responsePipe carries a response from a handler to its caller. The output gate pushes chunks
@@ -26,13 +27,14 @@ type responsePipe struct {
 	bytes     int           // flushed but not yet received
 	started   bool          // the caller has received the first chunk
 	gone      bool          // the caller left
+	retryable bool          // the call may be resent after ErrNotOwner
 	left      func()        // see onLeave; may be nil
 	call      *Call         // the object call to settle, or nil
-	retryable bool          // the call may be resent after ErrNotOwner
 	next      *responsePipe // replaces this pipe after a resend
 	err       error         // no more chunks will follow
 
 	account *responseMemoryAccount // nil for local object calls; set before delivery
+	span    *tracing.Span          // of an object call, until its response begins; may be nil; set before delivery
 }
 
 type responseChunk struct {
@@ -76,6 +78,10 @@ func (rp *responsePipe) whenReadyLocked(notify func()) {
 
 // push adds a chunk that has passed the output gate.
 func (rp *responsePipe) push(p responseChunk) {
+	if p.status != 0 {
+		rp.span.SetStatus(p.status)
+		rp.span.End(nil)
+	}
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	if rp.err == nil && !rp.gone && rp.next == nil {
@@ -113,12 +119,14 @@ func (rp *responsePipe) fail(err error) {
 	}
 	if call := rp.call; call != nil && rp.retryable && !rp.gone && errors.Is(err, actor.ErrNotOwner) {
 		next := newResponsePipe()
+		next.span = rp.span
 		rp.call, rp.next = nil, next
 		rp.wakeLocked()
 		rp.mu.Unlock()
 		call.resend(next)
 		return
 	}
+	defer rp.span.End(err)
 	defer rp.mu.Unlock()
 	rp.settleLocked()
 	rp.err = err
@@ -128,6 +136,7 @@ func (rp *responsePipe) fail(err error) {
 
 // abandon discards the response because the caller has left.
 func (rp *responsePipe) abandon() {
+	rp.span.End(actor.ErrCallerLeft)
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	rp.gone = true

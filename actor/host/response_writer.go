@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 // responseWriter is the http.ResponseWriter of a handler. It buffers the response and passes it to
@@ -270,6 +271,9 @@ func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
 		}
 	}()
 	w.act.object.ServeHTTP(w, r)
+	span := tracing.SpanOf(w.ctx)
+	span.SetRoute(r)
+	span.SetStatus(cmp.Or(w.status, http.StatusOK))
 	w.finish()
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 // Namespace implements actor.Namespace.
@@ -101,8 +102,10 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 		act: s.act, target: s.target, sequence: s.sequence, socket: socket, request: inner, whole: whole, pump: pump,
 		identity: actor.IdentityOf(ctx), pipe: newResponsePipe(),
 	}
+	c.pipe.span = tracing.SpanOf(ctx).Call(s.target.Class, s.target.ID)
 	err = s.act.emit(ctx, true, c.send)
 	if err != nil {
+		c.pipe.span.End(err)
 		c.close()
 		return nil, err
 	}
@@ -185,7 +188,7 @@ func (c *Call) post(ownership uint64) error {
 	h := c.act.host
 	p := incomingRequest{
 		request: c.request, target: c.target, socket: c.socket, epoch: ownership,
-		body: objectBody(h.budget, c.whole), pump: c.pump, pipe: c.pipe, identity: c.identity, fromObject: true,
+		body: objectBody(h.budget, c.whole), pump: c.pump, pipe: c.pipe, identity: c.identity, fromObject: true, span: c.pipe.span,
 	}
 	return p.deliver(h)
 }
@@ -211,7 +214,7 @@ func (c *Call) route(a *responsePipe) {
 	if !h.fault.Has(fault.NoCallOrder) {
 		ctx = callorder.WithPosition(ctx, func() callorder.Position { return c.sequence.Position(c.number) })
 	}
-	r := c.request.WithContext(actor.WithIdentity(ctx, c.identity))
+	r := c.request.WithContext(actor.WithIdentity(tracing.WithSpan(ctx, a.span), c.identity))
 	r.Body, r.ContentLength = wholeBody(c.whole), int64(len(c.whole))
 	if c.pump != nil {
 		defer c.pump.stop()

@@ -47,6 +47,9 @@ var rules = []rule{
 	{packages: ". cmd$", never: "objects"},
 	{packages: "cmd/chaos", never: "objects/js github.com/evanw"},
 
+	// Only the commands choose an OpenTelemetry SDK. A program that embeds a node brings its own.
+	{packages: ".$ actor cluster transport objects", never: "go.opentelemetry.io/otel/sdk go.opentelemetry.io/otel$"},
+
 	// Black-box checks do not depend on the code that they check.
 	{packages: "objects/suite internal/history", only: nothing},
 	{packages: "cmd/holdfast-load", only: "actor placement internal/history cmd/chaos cmd/internal transport/client transport/internal/envelope"},
@@ -54,6 +57,7 @@ var rules = []rule{
 	// Within a layer, the compiler's ban on import cycles enforces most of the order. These rules
 	// cover the rest.
 	{packages: "actor$", only: "actor/requestmeta"},
+	{packages: "actor/tracing", only: "actor$ actor/requestmeta"},
 	{packages: "actor/record", only: "actor$ actor/requestmeta"},
 	{packages: "actor/store actor/callorder actor/idempotency actor/internal/outbox", only: "actor$ actor/requestmeta actor/record"},
 	{packages: "cluster/internal", except: "cluster/internal/control", never: "cluster/group"},

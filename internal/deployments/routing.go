@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -70,15 +71,16 @@ func (h *ScriptHost) awaitReady(ctx context.Context) bool {
 	return false
 }
 
-func serveNotReady(w http.ResponseWriter, _ *http.Request) {
+func serveNotReady(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Retry-After", "1")
-	writeError(w, http.StatusServiceUnavailable, "starting", "This node has not loaded the script yet. The request did not run; retry it.")
+	writeError(w, r, http.StatusServiceUnavailable, "starting", "This node has not loaded the script yet. The request did not run; retry it.")
 }
 
-func writeError(w http.ResponseWriter, status int, code, message string) {
+func writeError(w http.ResponseWriter, r *http.Request, status int, code, message string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_, _ = w.Write(problem.Response{Error: problem.Detail{Code: code, Message: message}}.JSON()) // the client may be gone
+	detail := problem.Detail{Code: code, Message: message, TraceID: tracing.SpanOf(r.Context()).TraceID()}
+	_, _ = w.Write(problem.Response{Error: detail}.JSON()) // the client may be gone
 }
 
 // match returns the project whose Worker has the longest route matching r. It also returns the
@@ -125,7 +127,7 @@ func (r *loadedRelease) serve(w http.ResponseWriter, request *http.Request, obje
 	defer r.requests.Done()
 	if err := r.script.ServeWorker(w, request, objects); err != nil {
 		p := problem.Of(err)
-		writeError(w, p.Status, p.Code, p.Message)
+		writeError(w, request, p.Status, p.Code, p.Message)
 	}
 	return true
 }

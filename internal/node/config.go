@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
@@ -33,17 +34,18 @@ type Config struct {
 	Version, Revision, GoVersion    string
 	Shards, FeatureLevel            int
 
-	Classes       map[string]actor.Class
-	AdminHandlers map[string]admin.Operation
-	Cluster       *ClusterConfig
-	HTTP          transport.ServerConfig
-	Auth          *auth.Config
-	Limits        Limits
-	Backup        *backup.Schedule
-	Restore       *RestoreConfig
-	Log           *slog.Logger
-	Metrics       prometheus.Registerer
-	Platform      Platform
+	Classes        map[string]actor.Class
+	AdminHandlers  map[string]admin.Operation
+	Cluster        *ClusterConfig
+	HTTP           transport.ServerConfig
+	Auth           *auth.Config
+	Limits         Limits
+	Backup         *backup.Schedule
+	Restore        *RestoreConfig
+	Log            *slog.Logger
+	Metrics        prometheus.Registerer
+	TracerProvider trace.TracerProvider
+	Platform       Platform
 
 	HTTPTLS, AdminTLS TLSFiles
 	AdminTokensFile   string

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/health"
@@ -33,7 +34,8 @@ import (
 type nodeBuilder struct {
 	*Node
 
-	cfg *Config
+	cfg    *Config
+	tracer *tracing.Tracer // nil if tracing is disabled
 }
 
 func (n *nodeBuilder) run(ctx context.Context) (err error) {
@@ -58,6 +60,7 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	if err := n.openCluster(ctx); err != nil {
 		return err
 	}
+	n.openTracer()
 	if err := n.openStore(); err != nil {
 		return err
 	}
@@ -192,6 +195,16 @@ func (n *nodeBuilder) openLink() (*cluster.Network, error) {
 	return clusterNetwork(cfg.Cluster, peerLink, n.servers.listeners.peer.Addr(), members, gossipKeys)
 }
 
+// openTracer must follow openCluster, which determines the node's name.
+func (n *nodeBuilder) openTracer() {
+	n.tracer = tracing.New(n.cfg.TracerProvider, n.cluster.Name())
+	exported := func() uint64 { return 0 }
+	if counter, ok := n.cfg.TracerProvider.(interface{ ExportedSpans() uint64 }); ok { // see package traceexport
+		exported = counter.ExportedSpans
+	}
+	n.metrics.RegisterTracing(n.tracer, exported)
+}
+
 func (n *nodeBuilder) openStore() (err error) {
 	cfg := n.cfg
 	n.store, err = store.Open(store.Config{
@@ -228,6 +241,7 @@ func (n *nodeBuilder) openHost() (err error) {
 		StorageBytes:   cfg.Limits.ObjectBytes,
 		Budget:         n.budget,
 		Events:         n.metrics.ActorEvents(),
+		Tracer:         n.tracer,
 		OnUnhealthy:    n.health.SelfDrain,
 	}, cfg.Platform.Hooks.Host))
 	return err
@@ -263,11 +277,12 @@ func (n *nodeBuilder) openServer() (err error) {
 		router.PublicURL = publicURL(cfg.Cluster, cfg.HTTPTLS.scheme(), n.servers.listeners.public)
 		n.peers.open(n.host, n.relay, owners, forward.ServerConfig{
 			Local: n.host, Hints: owners, Admission: n.admission.Forwarded, PublicURL: router.PublicURL, Budget: n.budget, Log: n.log,
+			Tracer: n.tracer,
 		})
 		router.Client, router.Hints, rpc = n.peers.forwardClient, owners, n.peers.rpc
 	}
 	n.router = forward.NewRouter(router)
-	n.objects = objectclient.New(n.host, n.router)
+	n.objects = objectclient.New(n.host, n.router, n.tracer)
 	n.api.Cluster, n.api.Host, n.api.Objects, n.api.Owners = n.cluster, n.host, n.objects, n.host
 	if n.peers != nil {
 		n.api.Owners = n.peers.objects
@@ -283,7 +298,7 @@ func (n *nodeBuilder) openServer() (err error) {
 		n.peers.link.Handle(link.ProtocolAdmin, rpc.Accept)
 	}
 	public.Index, public.Classes = homePage(cfg), n.api.Classes
-	public.Auth = n.auth
+	public.Auth, public.Tracer = n.auth, n.tracer
 	public.Admission, public.OwnerURL = n.admission.Clients, n.router.OwnerURL
 	public.Locate = func(object actor.ID) (self, owner string) {
 		at, _, _ := owners.Owner(object)

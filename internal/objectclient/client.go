@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/transport/forward"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
@@ -22,6 +23,7 @@ import (
 type Client struct {
 	host   *host.Host
 	router *forward.Router
+	tracer *tracing.Tracer // may be nil
 	ctx    context.Context // canceled when Close aborts the remaining requests
 	cancel context.CancelFunc
 
@@ -30,10 +32,11 @@ type Client struct {
 	running sync.WaitGroup
 }
 
-// New returns a client that resolves IDs with host and sends requests through router.
-func New(host *host.Host, router *forward.Router) *Client {
+// New returns a client that resolves IDs with host and sends requests through router. tracer may
+// be nil.
+func New(host *host.Host, router *forward.Router, tracer *tracing.Tracer) *Client {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Client{host: host, router: router, ctx: ctx, cancel: cancel}
+	return &Client{host: host, router: router, tracer: tracer, ctx: ctx, cancel: cancel}
 }
 
 // Context derives a context from caller that is also canceled when Close aborts requests.
@@ -125,10 +128,12 @@ func (o *Object) Start(ctx context.Context, r *http.Request, done func(*http.Res
 // start sends a request. If sequence is nil, the request is not ordered relative to others.
 func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder.Sequence, done func(*http.Response, error)) (err error) {
 	w := &responseWriter{header: make(http.Header), done: done, client: o.client, settle: func() {}}
-	ctx, w.cancel = o.client.Context(ctx)
+	w.span = o.client.tracer.Adopt(ctx).Call(o.Class, o.Target.ID)
+	ctx, w.cancel = o.client.Context(tracing.WithSpan(ctx, w.span))
 	w.ctx = ctx
 	defer func() {
 		if err != nil {
+			w.span.End(err)
 			w.settle()
 			w.cancel()
 		}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 // maxBufferedBytes is the size of the largest response that is buffered rather than streamed.
@@ -25,6 +26,7 @@ type responseWriter struct {
 	settle func()             // records that the request will not be retried
 	done   func(*http.Response, error)
 	client *Client
+	span   *tracing.Span // lasts until the response begins; may be nil
 
 	// Owned by the request's goroutine.
 	header http.Header
@@ -42,6 +44,8 @@ func (w *responseWriter) WriteHeader(status int) {
 		return
 	}
 	w.status = status
+	w.span.SetStatus(status)
+	w.span.End(nil)
 	w.settle()
 	if w.header["Content-Length"] == nil {
 		w.Flush()
@@ -104,6 +108,7 @@ func (w *responseWriter) finish(err error) {
 		if errors.Is(err, actor.ErrCallerLeft) {
 			err = w.canceledError()
 		}
+		w.span.End(err)
 		w.settle()
 		w.cancel()
 		w.done(nil, err)

@@ -151,7 +151,7 @@ func (w *asyncOperation) resume(post func(func(context.Context)), finish func(en
 		if !ran {
 			o.vm.deferCleanup(func() { finish(errEnded) })
 		}
-		_ = o.failed("continuation", err) // the error has already ended the activation
+		_ = o.failed(ctx, "continuation", err) // the error has already ended the activation
 		o.checkHung(ctx)
 	})
 }

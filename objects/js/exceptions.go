@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -98,6 +99,13 @@ type LogSource struct {
 	Version string `json:"version,omitempty"`
 	Class   string `json:"class,omitempty"` // the node's name for the class; empty for the Worker
 	Object  string `json:"object,omitempty"`
+	TraceID string `json:"trace_id,omitempty"`
+}
+
+// in returns the source with the trace ID of span, which may be nil.
+func (from LogSource) in(span *tracing.Span) LogSource {
+	from.TraceID = span.TraceID()
+	return from
 }
 
 // UncaughtError is an error that a script did not catch.
@@ -167,6 +175,9 @@ func (rt *Runtime) log(from LogSource, event string) *slog.Logger {
 	who := []any{"script", from.Script}
 	if from.Class != "" {
 		who = []any{"class", from.Class, "object", from.Object}
+	}
+	if from.TraceID != "" {
+		who = append(who, tracing.LogKey, from.TraceID)
 	}
 	return rt.cfg.Log.With(append(who, "version", from.Version, "event", event)...)
 }

@@ -193,7 +193,7 @@ func (h webAPIHost) Fetch() http.RoundTripper {
 	if account.fetches == nil {
 		account.fetches = &fetchLimiter{transport: h.vm.script.runtime.cfg.Fetch, slots: make(chan struct{}, maxConcurrentFetches)}
 	}
-	return account.fetches
+	return h.vm.turn.span().Transport(account.fetches)
 }
 
 // fetchAsset serves a request to the assets binding from the bundle's static files.

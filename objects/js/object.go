@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -106,11 +107,12 @@ func (o *object) fail(cause error) { o.state.Interrupt(cause) }
 
 // failed logs the error of a handler that has no caller, such as an alarm. It returns the error
 // with its fault ID, or nil if err is nil.
-func (o *object) failed(event string, err error) error {
+func (o *object) failed(ctx context.Context, event string, err error) error {
 	if err == nil || errors.Is(err, actor.ErrEnded) {
 		return err
 	}
-	return fmt.Errorf("%s of %s failed (fault %s): %w", event, o.class.name, o.class.script.report(o.origin(), event, err).ID, err)
+	failure := o.class.script.report(o.origin().in(tracing.SpanOf(ctx)), event, err)
+	return fmt.Errorf("%s of %s failed (fault %s): %w", event, o.class.name, failure.ID, err)
 }
 
 // Deactivate releases the object's values in its VM when the activation has ended.
@@ -197,7 +199,7 @@ func (o *object) method(name string, args func() ([]engine.Value, error)) func(h
 // deliver runs an alarm or socket handler. If the VM is busy, deliver waits without a time limit,
 // because these events have no caller that could retry them.
 func (o *object) deliver(ctx context.Context, method string, args func() ([]engine.Value, error)) error {
-	return o.failed(method, retryWhileBusy(func() error { return o.handle(ctx, method, o.method(method, args), nil) }))
+	return o.failed(ctx, method, retryWhileBusy(func() error { return o.handle(ctx, method, o.method(method, args), nil) }))
 }
 
 func free(values []engine.Value) {
@@ -359,7 +361,7 @@ func (v *vm) waitUntil(args arguments) (engine.Value, error) {
 		if state == engine.Rejected {
 			v.turn.ignored(reason)
 			if v.turn.mayLog() {
-				v.script.report(p.origin(), "waitUntil", thrown(reason))
+				v.script.report(p.origin().in(v.turn.span()), "waitUntil", thrown(reason))
 			}
 		}
 		release()

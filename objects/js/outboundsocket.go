@@ -55,7 +55,7 @@ func (d *outboundSocket) Accept(self engine.Value) error {
 func (d *outboundSocket) dispatch(ctx context.Context, message actor.Message, end error) {
 	const event = "webSocketMessage"
 	o := d.owner
-	_ = o.failed(event, o.run(ctx, func() error { // o.failed logs the error, and there is no caller to return it to
+	_ = o.failed(ctx, event, o.run(ctx, func() error { // o.failed logs the error, and there is no caller to return it to
 		o.usage.reset(event)
 		value := o.sockets.outbound[d]
 		code, reason, closed := actor.IsSocketClosed(end)

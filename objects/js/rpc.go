@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -147,16 +148,18 @@ func (o *object) serveTyped(w http.ResponseWriter, r *http.Request, method strin
 			return false, err
 		})
 	}
-	switch rejection := rejectionOf(err); {
-	case rejection != nil:
-		writeError(w, rejection)
-	case err != nil:
-		failure := o.class.script.report(o.origin(), method, err)
-		writeError(w, &actor.Error{Status: http.StatusInternalServerError, Code: codeException, Message: failure.Message, ID: failure.ID})
-	default:
+	if err == nil {
 		w.Header().Set("Content-Type", typeJSON)
 		_, _ = io.WriteString(w, reply)
+		return
 	}
+	from := o.origin().in(tracing.SpanOf(r.Context()))
+	if rejection := rejectionOf(err); rejection != nil {
+		writeError(w, from, rejection)
+		return
+	}
+	failure := o.class.script.report(from, method, err)
+	writeError(w, from, &actor.Error{Status: http.StatusInternalServerError, Code: codeException, Message: failure.Message, ID: failure.ID})
 }
 
 // toJSON encodes a value, and rejects types that JSON would silently lose, such as Map.

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
@@ -34,17 +35,17 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case method == "":
 		if err := o.fetch(caller, w, r, setClientHeaders(r)); err != nil {
-			s.fail(w, o.origin(), err)
+			s.fail(w, o.origin().in(tracing.SpanOf(r.Context())), err)
 		}
 	case fetches:
 		if err := o.fetch(caller, w, r, scheme); err != nil {
-			o.failStub(w, fetchMethod, err)
+			o.failStub(w, r, fetchMethod, err)
 		}
 	case r.Header.Get("Content-Type") == typeJSON:
 		o.serveTyped(w, r, method)
 	default:
 		if err := o.serveRPC(caller, w, r, method); err != nil {
-			o.failStub(w, method, err)
+			o.failStub(w, r, method, err)
 		}
 	}
 }
@@ -154,7 +155,7 @@ func copyStream(caller context.Context, w http.ResponseWriter, stream io.ReadClo
 // Config.ShowErrors is set.
 func (s *Script) fail(w http.ResponseWriter, from LogSource, err error) {
 	if rejection := rejectionOf(err); rejection != nil {
-		writeError(w, rejection)
+		writeError(w, from, rejection)
 		return
 	}
 	failure := s.report(from, fetchMethod, err)
@@ -162,7 +163,7 @@ func (s *Script) fail(w http.ResponseWriter, from LogSource, err error) {
 		http.Error(w, failure.Stack, http.StatusInternalServerError)
 		return
 	}
-	writeError(w, &actor.Error{
+	writeError(w, from, &actor.Error{
 		Status: http.StatusInternalServerError, Code: codeException, ID: failure.ID,
 		Message: "The script threw an exception. The node's log has it under this id.",
 	})
@@ -184,8 +185,12 @@ func rejectionOf(err error) *actor.Error {
 }
 
 // writeError writes an error in the node's JSON format.
-func writeError(w http.ResponseWriter, e *actor.Error) {
-	body, _ := json.Marshal(map[string]any{"error": map[string]string{"code": e.Code, "message": e.Message, "id": e.ID}}) // cannot fail
+func writeError(w http.ResponseWriter, from LogSource, e *actor.Error) {
+	detail := map[string]string{"code": e.Code, "message": e.Message, "id": e.ID}
+	if from.TraceID != "" {
+		detail["trace_id"] = from.TraceID
+	}
+	body, _ := json.Marshal(map[string]any{"error": detail}) // cannot fail
 	w.Header().Set("Content-Type", typeJSON)
 	if e.Status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
@@ -188,7 +189,7 @@ func (o *object) call(ctx context.Context, target callee, r *http.Request, settl
 	if err != nil {
 		return err
 	}
-	caller := actor.WithIdentity(ctx, o.vm.turn.scope.identity())
+	caller := actor.WithIdentity(tracing.WithSpan(ctx, o.vm.turn.span()), o.vm.turn.scope.identity())
 	start := func() error {
 		socket, call, err := startCall(caller, target.(actor.Stub), r) //nolint:errcheck // objects resolve to nothing else
 		if err != nil {
@@ -410,13 +411,13 @@ func (e *remoteError) value(vm *engine.VM) engine.Value {
 }
 
 // failStub responds to a stub with the exception of a handler.
-func (o *object) failStub(w http.ResponseWriter, method string, err error) {
+func (o *object) failStub(w http.ResponseWriter, r *http.Request, method string, err error) {
 	thrown := thrownOf(err)
 	remote := remoteError{Name: thrown.Name, Message: thrown.Message, Overloaded: errors.Is(err, ErrBusy)}
 	status := http.StatusServiceUnavailable // a 503 releases the idempotency key, so that a retry runs the handler
 	if !remote.Overloaded {
 		status = http.StatusInternalServerError
-		o.class.script.report(o.origin(), method, err)
+		o.class.script.report(o.origin().in(tracing.SpanOf(r.Context())), method, err)
 	}
 	body, _ := json.Marshal(remote) // cannot fail
 	w.Header().Set(headerResult, resultException)

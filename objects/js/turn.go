@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -213,7 +214,15 @@ func (t *turn) origin() LogSource {
 	if t.turnOwner == nil {
 		return t.vm.script.origin()
 	}
-	return t.turnOwner.origin()
+	return t.turnOwner.origin().in(t.span())
+}
+
+// span returns the span of the running code, or nil. Like the identity, it follows the scope.
+func (t *turn) span() *tracing.Span {
+	if _, ok := t.turnOwner.(*object); ok && t.scope != nil {
+		return t.scope.invocation.Span(t.ctx)
+	}
+	return tracing.SpanOf(t.ctx)
 }
 
 func (t *turn) log() *slog.Logger { return t.vm.script.runtime.log(t.origin(), t.usage.event) }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
@@ -28,14 +29,21 @@ func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	if err != nil {
 		return err
 	}
-	switch err := s.serveWorker(w, r, objects, keyed); {
+	span := tracing.SpanOf(r.Context()).Worker(s.bundle.Script, s.options.Version)
+	defer span.End(nil)
+	if span.Sampled() {
+		r = r.WithContext(tracing.WithSpan(r.Context(), span))
+	}
+	err = s.serveWorker(w, r, objects, keyed)
+	span.Fail(err)
+	switch {
 	case err == nil:
 	case r.Context().Err() != nil:
 		panic(http.ErrAbortHandler) // the client has left
 	case keyed.err() != nil:
 		return keyed.err()
 	default:
-		s.fail(w, s.origin(), err)
+		s.fail(w, s.origin().in(span), err)
 	}
 	return nil
 }
@@ -71,7 +79,7 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 		return keyed.err()
 	}
 	if err := writeResponse(client, w, r, response, func(read func()) error { read(); return nil }); err != nil {
-		s.report(s.origin(), fetchMethod, err)
+		s.report(c.origin(), fetchMethod, err)
 		panic(http.ErrAbortHandler)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
@@ -109,7 +110,7 @@ func (c *workerRequest) fail(cause error) {
 func (c *workerRequest) currentUsage() *resourceUsage { return &c.usage }
 
 // origin implements turnOwner.
-func (c *workerRequest) origin() LogSource { return c.vm.script.origin() }
+func (c *workerRequest) origin() LogSource { return c.vm.script.origin().in(tracing.SpanOf(c.ctx)) }
 
 // resolve implements turnOwner.
 func (c *workerRequest) resolve(class, name, id string) (callee, error) {

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
@@ -119,12 +120,15 @@ func (in *inboundRequest) dispatch() (err error) {
 	if _, err := cfg.Local.IDsFrom(in.target.Class).Parse(in.target.ID.String()); err != nil {
 		return err
 	}
-	request, err := takeIdentity(in.request)
+	request, err := takeIdentity(takeTrace(in.request, cfg.Tracer))
 	if err != nil {
 		return err
 	}
 	if cfg.Admission != nil && !in.ordered {
+		span := tracing.SpanOf(request.Context())
+		arrived := span.Now()
 		slot, err := cfg.Admission.Acquire(in.request.Context(), in.client)
+		span.Waited(tracing.AdmissionWait, arrived)
 		if err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -93,6 +94,7 @@ func (l *outboundLink) encodeRequest(w http.ResponseWriter, r *http.Request, tar
 	if request.Header, err = withIdentity(r.Header, actor.IdentityOf(r.Context())); err != nil {
 		return nil, false, err
 	}
+	request.Header = withTrace(request.Header, tracing.SpanOf(r.Context()))
 	if r.Body != nil && r.Body != http.NoBody {
 		request.ContentLength = max(r.ContentLength, -1)
 	}

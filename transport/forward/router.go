@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/relay"
@@ -84,6 +85,8 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 	var timedOut []string // nodes that did not answer a probe in time
 	retries := retryMetrics{events: &rt.Events}
 	defer retries.finish()
+	span := tracing.SpanOf(r.Context())
+	waiting := span.Now()
 	err := actor.ErrNotOwner
 	var missing error // the last ErrClassMissing; on timeout it is returned instead of later errors
 	for try := 0; ; try++ {
@@ -105,7 +108,9 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 			slow := slices.Contains(timedOut, owner.Node)
 			var peer *outboundLink
 			if peer, err = rt.connect(r.Context(), owner, retries.sends > 1 && !slow, presumed); err == nil {
+				span.Waited(tracing.OwnerWait, waiting)
 				err = rt.send(w, again, target, socket, owner, peer)
+				waiting = span.Now()
 			} else if !slow && errors.Is(err, errUnresponsive) {
 				timedOut = append(timedOut, owner.Node)
 			}
@@ -121,6 +126,7 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 		}
 		retries.wait()
 		if !pause(r.Context(), deadline, changed) {
+			span.Waited(tracing.OwnerWait, waiting)
 			if missing != nil {
 				return missing
 			}
@@ -153,13 +159,18 @@ func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Tar
 	}
 	ctx, responded, done := rt.failovers.watch(r.Context(), target.ID, owner.Node)
 	defer done()
-	r = r.WithContext(ctx)
+	span := tracing.SpanOf(ctx).Forward(owner.Node)
+	r = r.WithContext(tracing.WithSpan(ctx, span))
 	if err := rt.prepareSocket(r, target, socket, owner); err != nil {
+		span.End(err)
 		return err
 	}
 	began := time.Now()
 	err := errResponseAborted // reported if forward panics
-	defer func() { rt.Events.Forwarded(outcomeOf(err), time.Since(began)) }()
+	defer func() {
+		rt.Events.Forwarded(outcomeOf(err), time.Since(began))
+		span.End(err)
+	}()
 	err = peer.forward(w, r, target, socket, responded)
 	return err
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/transport/admission"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
@@ -34,6 +35,7 @@ type ServerConfig struct {
 	Admission *admission.Queue        // admits the requests of clients; calls between objects bypass it
 	PublicURL string                  // of this node; peers pass it on for direct routing
 	Budget    *membudget.Budget       // charged for buffered bodies
+	Tracer    *tracing.Tracer
 	Log       *slog.Logger
 }
 

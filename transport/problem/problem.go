@@ -92,7 +92,8 @@ type Response struct {
 type Detail struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
-	ID      string `json:"id"` // error_id in the node's log
+	ID      string `json:"id"`                 // error_id in the node's log
+	TraceID string `json:"trace_id,omitempty"` // empty unless the request belongs to a trace
 }
 
 // JSON returns the encoded body, with a trailing newline.
