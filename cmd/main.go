@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
@@ -36,6 +37,9 @@ type Program struct {
 	Authenticator holdfast.Authenticator
 	// Middleware, if set, wraps the handler of the public listener; see holdfast.HTTPConfig.Wrap.
 	Middleware func(next http.Handler) http.Handler
+	// TracerProvider, if set, receives the node's spans in place of the provider that the OTEL_*
+	// environment variables describe. The program must shut it down, so it should use Run instead of Main.
+	TracerProvider trace.TracerProvider
 	// Extend, if set, adds commands and flags to the program. It may be called more than once. For
 	// JavaScript support, set it to javascript.Extend from package cmd/javascript.
 	Extend func(Program, IOStreams) Extension

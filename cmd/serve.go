@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/internal/health"
+	"github.com/holdfast-dev/holdfast/internal/traceexport"
 )
 
 const serveHelp = `Holdfast runs durable objects: small, named, stateful servers. Each object has at most one
@@ -34,7 +35,7 @@ By default the node listens on loopback and does not authenticate clients. Any o
 requires --auth, which selects JSON Web Tokens, API keys or, explicitly, none.
 
 Every flag has an environment variable, such as HOLDFAST_MAX_BODY_BYTES for
---max-body-bytes. Flags take precedence.
+--max-body-bytes. Flags take precedence. The standard OTEL_* variables enable tracing.
 
 SIGTERM or SIGINT starts a graceful shutdown; a second signal exits immediately.`
 
@@ -45,7 +46,7 @@ const serveExamples = `  holdfast                                     # standalo
 
 func newServeCommand(s IOStreams, p Program) *cobra.Command {
 	cfg := defaultConfig()
-	cfg.node.Classes, cfg.node.Build = p.Classes, p.build()
+	cfg.node.Classes, cfg.node.Build, cfg.node.TracerProvider = p.Classes, p.build(), p.TracerProvider
 	cfg.auth.config.Authenticator, cfg.node.HTTP.Wrap = p.Authenticator, p.Middleware
 	var extension Extension
 	if p.Extend != nil {
@@ -96,6 +97,7 @@ func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStr
 	if err := injectBug(&cfg, s); err != nil {
 		return err
 	}
+	defer traceexport.Configure(&cfg, s.LookupEnv, log)()
 	var attachment RunningExtension
 	if extension != nil {
 		if attachment, err = extension.Configure(&cfg); err != nil {

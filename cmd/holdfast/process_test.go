@@ -194,7 +194,8 @@ type processCluster struct {
 	args  [][]string // each node's command-line arguments, kept for restarts
 	seeds string     // value of --join
 
-	binary string // path of the program to run; if empty, cmd/holdfast is built and run
+	binary string   // path of the program to run; if empty, cmd/holdfast is built and run
+	env    []string // additional environment variables
 }
 
 // startProcesses runs the binary n times and waits until all have formed a cluster.
@@ -258,13 +259,17 @@ func prepareProcesses(t *testing.T, n int, flags ...string) *processCluster {
 // start starts or restarts a node.
 func (c *processCluster) start(t *testing.T, i int) {
 	t.Helper()
-	var p *nodeProcess
-	var err error
-	if c.binary != "" {
-		p, err = runProcess(t, exec.Command(c.binary, c.args[i]...))
-	} else {
-		p, err = tryProcess(t, c.args[i]...)
+	path := c.binary
+	if path == "" {
+		var err error
+		if path, err = binary(); err != nil {
+			t.Error(err)
+			return
+		}
 	}
+	cmd := exec.Command(path, c.args[i]...)
+	cmd.Env = append(os.Environ(), c.env...)
+	p, err := runProcess(t, cmd)
 	if err != nil {
 		t.Errorf("start node %d: %v", i+1, err)
 		return

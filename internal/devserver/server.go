@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/internal/traceexport"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
@@ -111,6 +112,7 @@ func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.P
 		Dir: filepath.Join(data, "node"), Name: "dev", Classes: s.Classes, Shards: singleNodeShards,
 		HTTPAddr: s.HTTPAddr, AdminAddr: s.adminAddr(), Log: NewConsoleLogger(s.Stderr), Auth: &holdfast.AuthConfig{Disabled: true},
 	}
+	defer traceexport.Configure(&config, os.LookupEnv, config.Log)()
 	host := deployments.NewScriptHost(&config, deployments.ScriptHostOptions{FetchAllow: allow, Development: true})
 	defer host.Close()
 	config.Log = warningsOnly(config.Log) // affects only the node; the script host already has the unfiltered logger
