@@ -184,6 +184,12 @@ handlers-workerd: ## compare the same JavaScript programs with workerd, without 
 	npm install --prefix bin/workerd --no-audit --no-fund --ignore-scripts workerd@1.20261211.1
 	$(HANDLERS) -run=TestWorkerd -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
 
+.PHONY: bindings-miniflare
+bindings-miniflare: ## check that Holdfast and Miniflare agree on the cases of KV, D1 and other bindings; needs Node.js 22
+	npm install --prefix bin/miniflare --no-audit --no-fund --ignore-scripts miniflare@5.20261208.1
+	node internal/deployments/testdata/bindings/miniflare.mjs bin/miniflare | diff internal/deployments/testdata/bindings/expected.json -
+	$(GO) test -count=1 -run=TestBindingsMatchMiniflare ./internal/deployments
+
 ##@ Fault injection on real processes
 
 .PHONY: chaos

@@ -83,6 +83,8 @@ func toAdminError(err error) error {
 		{errConcurrentDeploy, http.StatusConflict, "concurrent_deploy"},
 		{errPercent, http.StatusConflict, "percent"},
 		{ErrOrphanedObjects, http.StatusConflict, "lost_objects"},
+		{errMigrationFailed, http.StatusConflict, "migration_failed"},
+		{errDatabaseUnavailable, http.StatusServiceUnavailable, "unavailable"},
 		{errNoBundle, http.StatusNotFound, "no_bundle"},
 		{holdfast.ErrMetadataRejected, http.StatusConflict, "rejected"},
 		{actor.ErrNotOwner, http.StatusServiceUnavailable, "unavailable"},
@@ -251,7 +253,15 @@ func (c *Controller) deploy(r *http.Request) (any, error) {
 		if err := c.checkTransition(r.Context(), p, v.ID, percent); err != nil {
 			return err
 		}
-		return p.deploy(v, percent, after, time.Now().UTC())
+		ranBefore := v.ID == p.Previous || v.ID == p.Deployed.stable()
+		if err := p.deploy(v, percent, after, time.Now().UTC()); err != nil || ranBefore {
+			return err // undoing a deployment must not depend on a database
+		}
+		b, err := c.registry.fetch(r.Context(), v.ID)
+		if err != nil {
+			return err
+		}
+		return c.host.migrateDatabases(r.Context(), b)
 	})
 	if err != nil {
 		return nil, err

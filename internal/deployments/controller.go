@@ -37,7 +37,7 @@ func NewController(config *holdfast.Config, options ScriptHostOptions, key *hold
 	capture := new(logCapture)
 	config.Log = capture.wrap(cmp.Or(config.Log, slog.Default()))
 	host := NewScriptHost(config, options)
-	host.systemClasses = map[string]actor.Class{bundleClassName: newBundleClass(), tailBufferClass: newTailBufferClass()}
+	maps.Copy(host.systemClasses, map[string]actor.Class{bundleClassName: newBundleClass(), tailBufferClass: newTailBufferClass()})
 	c := &Controller{host: host, registry: projectStore{host, ring.keys}, tail: logTailService{host, capture}}
 	c.reconciler = &reconciler{
 		host: host, registry: c.registry, capture: capture,
@@ -65,12 +65,10 @@ func (c *Controller) reencrypt() error {
 
 // Attach starts the controller and waits up to 10 s for the deployed projects to load.
 func (c *Controller) Attach(ctx context.Context, node *holdfast.Node) error {
-	c.host.Attach(node)
-	c.hasNode.Store(true)
-	// Register the system classes now: other nodes may need the bundles in this node's shards.
-	if err := node.SetClasses(c.host.systemClasses); err != nil {
+	if err := c.host.Attach(node); err != nil {
 		return err
 	}
+	c.hasNode.Store(true)
 	working, stop := context.WithCancel(context.WithoutCancel(ctx))
 	c.stop = stop
 	c.wg.Go(func() { c.reconciler.run(working) })

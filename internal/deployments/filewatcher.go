@@ -57,11 +57,13 @@ func (f *FileWatcher) read() (*bundle.Bundle, error) {
 // Attach runs the bundle on the node and starts to watch the file. It returns an error that wraps
 // [ErrOrphanedObjects] if the bundle edits a migration that the cluster has applied.
 func (f *FileWatcher) Attach(ctx context.Context, node *holdfast.Node) error {
-	f.host.Attach(node)
+	if err := f.host.Attach(node); err != nil {
+		return err
+	}
 	if _, err := checkAppliedMigrations(node, f.first); err != nil {
 		return fmt.Errorf("--script %s: %w", f.file, err)
 	}
-	if err := f.host.Run(ctx, f.first); err != nil {
+	if err := f.run(ctx, f.first); err != nil && !errors.Is(err, errDatabaseUnavailable) {
 		return err
 	}
 	ctx, f.stop = context.WithCancel(context.WithoutCancel(ctx))
@@ -71,6 +73,17 @@ func (f *FileWatcher) Attach(ctx context.Context, node *holdfast.Node) error {
 		f.watch(ctx)
 	}()
 	return nil
+}
+
+// run runs a bundle. If a D1 database cannot be migrated yet, for example because the other nodes
+// have not started, it makes the next poll read the file again.
+func (f *FileWatcher) run(ctx context.Context, b *bundle.Bundle) error {
+	err := f.host.Run(ctx, b)
+	if errors.Is(err, errDatabaseUnavailable) && ctx.Err() == nil {
+		f.host.log.Warn("the bundle does not run until its D1 migrations are checked; retrying", "file", f.file, "error", err)
+		f.stamp = FileStamp{}
+	}
+	return err
 }
 
 const filePollInterval = 200 * time.Millisecond
@@ -94,7 +107,10 @@ func (f *FileWatcher) watch(ctx context.Context) {
 			err = CheckRollback(running, b)
 		}
 		if err == nil {
-			err = f.host.Run(ctx, b)
+			err = f.run(ctx, b)
+		}
+		if errors.Is(err, errDatabaseUnavailable) {
+			continue
 		}
 		if err != nil {
 			f.host.log.Error("could not load the changed bundle; the previous version keeps running", "file", f.file, "error", err)

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/objects/js"
+	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/js/outbound"
 )
@@ -38,7 +39,7 @@ type ScriptHost struct {
 	runtime       *js.Runtime
 	log           *slog.Logger
 	goClasses     map[string]actor.Class // clients reach these directly, not through a Worker
-	systemClasses map[string]actor.Class // used by the Controller
+	systemClasses map[string]actor.Class // registered whatever is deployed
 
 	reloadTimeout time.Duration
 
@@ -112,6 +113,7 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 		log:     config.Log, goClasses: maps.Clone(config.Classes), reloadTimeout: options.ReloadTimeout,
 		ready: make(chan struct{}), reloaded: make(chan struct{}),
 	}
+	h.systemClasses = map[string]actor.Class{builtin.KVClassName: builtin.KVClass(), builtin.D1ClassName: builtin.D1Class()}
 	close(h.reloaded)
 	h.active.Store(new([]runningReleases))
 	h.reserved.Store(new([]routeReservation))
@@ -120,10 +122,12 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	return h
 }
 
-// Attach connects the host to its started node.
-func (h *ScriptHost) Attach(node *holdfast.Node) {
+// Attach connects the host to its started node. It registers the system classes at once, because
+// other nodes may need the bundles and databases in this node's shards to load their projects.
+func (h *ScriptHost) Attach(node *holdfast.Node) error {
 	h.node = node
 	h.runtime.LimitHeaps(node.HeapLimit(), node.AddHeapBytes)
+	return node.SetClasses(h.systemClasses)
 }
 
 func (h *ScriptHost) markReady() { h.readyOnce.Do(func() { close(h.ready) }) }
@@ -141,7 +145,8 @@ func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[str
 	return &loadedRelease{hash: hash, bundle: b, script: script, routes: newRoutes(b.Routes)}, nil
 }
 
-// Run makes b the only project on the node. If Run fails, the previous code keeps running.
+// Run applies the D1 migrations of b and makes it the only project on the node. If Run fails, the
+// previous code keeps running.
 func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
 	hash, err := b.Hash()
 	if err != nil {
@@ -154,11 +159,13 @@ func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
 	if err != nil {
 		return err
 	}
-	if err := h.activate([]runningReleases{{release: r}}); err != nil {
-		r.script.Close()
-		return err
+	if err = h.migrateDatabases(ctx, b); err == nil {
+		err = h.activate([]runningReleases{{release: r}})
 	}
-	return nil
+	if err != nil {
+		r.script.Close()
+	}
+	return err
 }
 
 // activate replaces the running projects, or changes nothing if it fails. Active objects are
@@ -172,9 +179,6 @@ func (h *ScriptHost) activate(next []runningReleases) error {
 		return nil
 	}
 	classes := maps.Clone(h.systemClasses)
-	if classes == nil {
-		classes = make(map[string]actor.Class)
-	}
 	for _, r := range next {
 		maps.Copy(classes, r.classes())
 	}

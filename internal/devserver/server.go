@@ -3,6 +3,7 @@ package devserver
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -120,7 +121,9 @@ func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.P
 	if err != nil {
 		return fmt.Errorf("start a node with --http %s --admin %s: %w", config.HTTPAddr, config.AdminAddr, err)
 	}
-	host.Attach(node)
+	if err := host.Attach(node); err != nil {
+		return errors.Join(err, node.Close())
+	}
 	printf(s.Stdout, "http://%s  admin %s  (Ctrl-C to stop)\n", node.HTTPAddr(), node.AdminAddr())
 	s.watch(ctx, host)
 	return node.Close()

@@ -192,6 +192,7 @@ func (c *client) trigger(ctx context.Context) {
 	for id, h := range c.program.Handlers {
 		time.Sleep(millis(h.Delay))
 		j := job{ID: id, Steps: h.Steps, FailsAt: slices.IndexFunc(h.Steps, step.fails), Peer: c.name + "-peer", RPC: c.program.RPC}
+		j.Via = c.program.Via
 		path := "/execute"
 		if h.On == onAlarm {
 			path = "/schedule"
@@ -261,15 +262,15 @@ func (c *client) settle(ctx context.Context) {
 
 // finish reads the storage of the object and its peer, disconnects, and returns the history.
 func (c *client) finish(ctx context.Context) history {
-	read := func(name string) (state storedState) {
-		r := do(ctx, c.http, http.MethodGet, c.base+name+"/state", "", nil)
+	read := func(name string, via binding) (state storedState) {
+		r := do(ctx, c.http, http.MethodGet, c.base+name+"/state?via="+string(via), "", nil)
 		if r.Status != http.StatusOK || json.Unmarshal([]byte(r.Body), &state) != nil {
 			c.fail(ruleProgress, "read the state of %s: %v", name, r)
 		}
 		return state
 	}
-	state := read(c.name)
-	state.Calls = read(c.name + "-peer").Calls
+	state := read(c.name, "")
+	state.Calls = read(c.name+"-peer", c.program.Via).Calls
 	c.disconnect()
 	c.history.storedState = state
 	return c.history

@@ -232,6 +232,18 @@ func newBundle(name string, classes []string, files ...string) *bundle.Bundle {
 	return b
 }
 
+// withBindings adds the bindings that programs call.
+func withBindings(b *bundle.Bundle) *bundle.Bundle {
+	b.Stores = []bundle.Store{
+		{Binding: "KV", Kind: bundle.StoreKV, ID: b.Script},
+		{
+			Binding: "DB", Kind: bundle.StoreD1, ID: b.Script, MigrationsTable: "migrations",
+			Migrations: []bundle.SQLMigration{{Name: "calls", SQL: "CREATE TABLE calls (peer, output)"}},
+		},
+	}
+	return b
+}
+
 // upload loads a new version of a project on all nodes, and returns the function that deploys it.
 func (c *testCluster) upload(b *bundle.Bundle) (deploy func()) {
 	after := c.deployments[b.Script]
@@ -250,8 +262,8 @@ func (c *testCluster) upload(b *bundle.Bundle) (deploy func()) {
 
 func (c *testCluster) uploadInterpreters() (deploy func()) {
 	classes := []string{"Interpreter"}
-	direct := c.upload(newBundle(string(targetJS), classes, "interpreter.js"))
-	worker := c.upload(newBundle(string(targetWorker), classes, "worker.js", "interpreter.js"))
+	direct := c.upload(withBindings(newBundle(string(targetJS), classes, "interpreter.js")))
+	worker := c.upload(withBindings(newBundle(string(targetWorker), classes, "worker.js", "interpreter.js")))
 	return func() {
 		direct()
 		worker()

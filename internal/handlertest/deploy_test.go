@@ -56,10 +56,14 @@ func TestWorkerWaitsForOwnerToLoadClass(t *testing.T) {
 		}
 		url := fmt.Sprintf("%s/echo/%d/", c.gateway.URL(), name)
 
-		// Remove the class from the owner. Deploying any project registers all classes again.
+		// Remove the class from the owner. Deploying any project registers all classes again,
+		// provided that its bundle is stored on another node.
 		other := *b
-		other.Script, other.Routes = "other", []string{"*/other/*"}
-		deployOther := c.upload(&other)
+		var deployOther func()
+		for i := 0; deployOther == nil || c.Owner("js/stored-bundle", must(other.Hash())) == c.owner; i++ {
+			other.Script, other.Routes = fmt.Sprint("other", i), []string{"*/other/*"}
+			deployOther = c.upload(&other)
+		}
 		c.check(c.owner.Running().SetClasses(nil))
 		var requests sync.WaitGroup
 		for _, kind := range []string{"fetch", "rpc"} {

@@ -24,6 +24,8 @@ type job struct {
 	FailsAt int    `json:"failsAt"` // the index of the failing step, or -1
 	Peer    string `json:"peer"`    // the name of the object that records calls
 	RPC     bool   `json:"rpc"`
+
+	Via binding `json:"via,omitempty"`
 }
 
 // A runID identifies one execution of a handler.

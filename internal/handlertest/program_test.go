@@ -103,6 +103,14 @@ const (
 	targetWorker target = "worker" // JavaScript behind a Worker
 )
 
+// A binding is what the calls of a JavaScript program go to, instead of the peer object.
+type binding string
+
+const (
+	bindingKV binding = "kv" // a call puts a key
+	bindingD1 binding = "d1" // a call inserts a row
+)
+
 // A command is what an operator does to a program's object under faultOperator.
 type command string
 
@@ -124,7 +132,8 @@ func (h handler) resets() bool { return slices.ContainsFunc(h.Steps, step.resets
 
 type program struct {
 	Target   target    `json:"target"`
-	RPC      bool      `json:"rpc,omitempty"`     // JavaScript calls methods instead of fetch
+	RPC      bool      `json:"rpc,omitempty"` // JavaScript calls methods instead of fetch
+	Via      binding   `json:"via,omitempty"`
 	Local    bool      `json:"local,omitempty"`   // the client connects directly to the owner, unless the fault stops the owner
 	FaultAt  int       `json:"faultAt,omitempty"` // milliseconds from the program's start to the fault
 	Command  command   `json:"command,omitempty"`
@@ -167,6 +176,9 @@ func generate(seed uint64) program {
 		}
 		h.Delay = pick(r, 0, 0, r.IntN(30))
 		p.Handlers = append(p.Handlers, h)
+	}
+	if p.Target != targetGo && r.IntN(2) == 0 {
+		p.Via = pick(r, bindingKV, bindingD1)
 	}
 	return p
 }

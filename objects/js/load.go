@@ -75,7 +75,7 @@ func (v *vm) loadPrelude() (engine.Value, error) {
 	}
 	for name, place := range map[string]*engine.Value{
 		"construct": &v.classes.construct, "serve": &v.classes.serve, "toJSON": &v.classes.toJSON, "parseJSON": &v.classes.parseJSON,
-		"namespace": &v.classes.namespace, "files": &v.classes.files, "rpc": &v.classes.rpc,
+		"namespace": &v.classes.namespace, "files": &v.classes.files, "rpc": &v.classes.rpc, "store": &v.classes.store,
 	} {
 		if *place, err = made.Get(name); err != nil {
 			return engine.Undefined(), err
@@ -134,7 +134,7 @@ func (v *vm) makeEnv() error {
 		}
 		v.env.Set(b.Assets.Binding, files)
 	}
-	return nil
+	return v.bindStores()
 }
 
 // variable parses a JSON value and freezes it, because all objects of the VM share it.

@@ -28,6 +28,7 @@ type object struct {
 	exclusives         exclusiveRegionStack
 	postponed          map[host.InvocationScope][]engine.PromiseJob // see postpone; may also change during turns of other objects
 	database           *sqlite.DB                                   // nil until first use
+	storeHandles       storeHandles
 	sockets            socketTable
 	operations         pendingOperations
 	sends              sendCoalescer

@@ -1,4 +1,4 @@
-// The storage API. state.js and stubs.js hold the rest of the prelude, which runs once in each VM
+// The storage API. The other .js files hold the rest of the prelude, which runs once in each VM
 // before any user code. host holds the Go functions, which user code cannot reach.
 //
 // Go identifies an object by a number that is kept in private fields, and checks it against the
@@ -384,5 +384,6 @@ export default function (host) {
 		Object.defineProperty(globalThis, type.name, { value: type, writable: true, configurable: true });
 		host.opaque(type.prototype, type.name);
 	}
-	return { ...stubs, ...state };
+	let stores; // defined on first use, so that a script without stores does not pay for them
+	return { ...stubs, ...state, store: (kind, call) => new (stores ??= storeClasses())[kind](call) };
 }

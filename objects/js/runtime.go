@@ -83,7 +83,7 @@ func (rt *Runtime) Close() {
 	}
 }
 
-// These three files are concatenated into one JavaScript module.
+// These files are concatenated into one JavaScript module.
 var (
 	//go:embed prelude.js
 	preludeSource string
@@ -91,6 +91,8 @@ var (
 	stateSource string
 	//go:embed stubs.js
 	stubsSource string
+	//go:embed stores.js
+	storesSource string
 )
 
 // compile compiles the preludes of this package and of package web, unless that was already done.
@@ -101,7 +103,7 @@ func (rt *Runtime) compile() error {
 		return nil
 	}
 	var err error
-	if rt.prelude, err = engine.Compile("holdfast:objects", preludeSource+stateSource+stubsSource); err != nil {
+	if rt.prelude, err = engine.Compile("holdfast:objects", preludeSource+stateSource+stubsSource+storesSource); err != nil {
 		return fmt.Errorf("js: compile the prelude: %w", err)
 	}
 	rt.web, err = web.Compile()

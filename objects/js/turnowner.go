@@ -29,6 +29,8 @@ type turnOwner interface {
 	begin(ctx context.Context) (web.AsyncOp, error)
 	// resolve looks up an object, like ObjectResolver.Object.
 	resolve(class, name, id string) (callee, error)
+	// stores returns the handles to KV namespaces and D1 databases. They may be used only in turns.
+	stores() *storeHandles
 	// call calls an object, and passes the result to settle in a later turn.
 	call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error
 	// suspend runs wait with the handler timeout paused.

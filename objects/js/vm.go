@@ -38,7 +38,7 @@ type vm struct {
 }
 
 type preludeEntryPoints struct {
-	construct, serve, namespace, files, rpc, toJSON, parseJSON engine.Value
+	construct, serve, namespace, files, rpc, toJSON, parseJSON, store engine.Value
 
 	context, stub *engine.ObjectTemplate
 }

@@ -30,8 +30,9 @@ type workerRequest struct {
 	ctx     context.Context        // ends with the request
 	cancel  context.CancelFunc
 
-	usage  resourceUsage // changed only in turns
-	result handlerResult
+	usage        resourceUsage // changed only in turns
+	storeHandles storeHandles  // changed only in turns
+	result       handlerResult
 
 	mu      sync.Mutex    // guards the following fields
 	open    int           // the number of unfinished operations

@@ -34,7 +34,7 @@ export class Interpreter extends DurableObject {
       case "/busy":
         return Response.json(this.busy + this.list("due/").length);
       case "/state":
-        return Response.json(this.state());
+        return Response.json({ ...this.state(), ...await this.storedCalls(new URL(request.url).searchParams.get("via")) });
     }
   }
 
@@ -204,7 +204,9 @@ export class Interpreter extends DurableObject {
     const peer = this.env.Interpreter.getByName(job.peer), body = this.output(tag);
     this.busy++;
     try {
-      if (job.rpc) await peer.record(body);
+      if (job.via === "kv") await this.env.KV.put(`${job.peer}/${crypto.randomUUID()}`, body);
+      else if (job.via === "d1") await this.env.DB.prepare("INSERT INTO calls VALUES (?, ?)").bind(job.peer, body).run();
+      else if (job.rpc) await peer.record(body);
       else if (!(await peer.fetch("http://peer/record", { method: "POST", body })).ok) return;
       this.effects.push(tag);
     } catch {
@@ -216,6 +218,17 @@ export class Interpreter extends DurableObject {
 
   record(output) {
     this.storage.put(`call/${crypto.randomUUID()}`, output);
+  }
+
+  // Returns the calls that a binding has recorded in place of this object.
+  async storedCalls(via) {
+    const { KV, DB } = this.env, { name } = this.ctx.id;
+    switch (via) {
+      case "kv":
+        return { calls: await Promise.all((await KV.list({ prefix: `${name}/` })).keys.map((key) => KV.get(key.name, "json"))) };
+      case "d1":
+        return { calls: (await DB.prepare("SELECT output FROM calls WHERE peer = ?").bind(name).raw()).map(([output]) => JSON.parse(output)) };
+    }
   }
 
   list(prefix) {

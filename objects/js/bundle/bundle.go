@@ -30,6 +30,8 @@ type Bundle struct {
 
 	// Objects are the durable object bindings.
 	Objects []Binding `json:"objects,omitempty"`
+	// Stores are the bindings to KV namespaces and D1 databases.
+	Stores []Store `json:"stores,omitempty"`
 	// Vars holds the variables that the script sees in env, as JSON values.
 	Vars map[string]json.RawMessage `json:"vars,omitempty"`
 	// Assets are the static files served with the script, or nil.
@@ -279,17 +281,22 @@ func (b *Bundle) checkBindings() error {
 		seen[b.Assets.Binding] = true
 		errs = append(errs, checkIdentifier("binding", b.Assets.Binding))
 	}
-	for _, o := range b.Objects {
-		if seen[o.Name] {
-			errs = append(errs, fmt.Errorf("duplicate binding name %q", o.Name))
-		}
-		seen[o.Name] = true
-		errs = append(errs, checkIdentifier("binding", o.Name), checkIdentifier("class", o.Class))
-	}
-	for name, value := range b.Vars {
+	declare := func(name string) {
 		if seen[name] {
 			errs = append(errs, fmt.Errorf("duplicate binding name %q", name))
 		}
+		seen[name] = true
+	}
+	for _, o := range b.Objects {
+		declare(o.Name)
+		errs = append(errs, checkIdentifier("binding", o.Name), checkIdentifier("class", o.Class))
+	}
+	for _, s := range b.Stores {
+		declare(s.Binding)
+		errs = append(errs, s.check())
+	}
+	for name, value := range b.Vars {
+		declare(name)
 		if !json.Valid(value) {
 			errs = append(errs, fmt.Errorf("the value of %s is not valid JSON", name))
 		}

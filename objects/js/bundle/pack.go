@@ -14,7 +14,7 @@ import (
 // Size limits of a bundle.
 const (
 	MaxPackedBytes = 10 << 20 // compressed
-	MaxBytes       = 64 << 20 // uncompressed total of modules, source map and static files
+	MaxBytes       = 64 << 20 // uncompressed total of modules, source map, SQL and static files
 )
 
 // ErrTooLarge is returned for a bundle that exceeds MaxPackedBytes or MaxBytes.
@@ -80,6 +80,11 @@ func (b *Bundle) size() int {
 	size := len(b.SourceMap)
 	for _, m := range b.Modules {
 		size += len(m.Body)
+	}
+	for _, s := range b.Stores {
+		for _, m := range s.Migrations {
+			size += len(m.SQL)
+		}
 	}
 	if b.Assets != nil {
 		for _, f := range b.Assets.Files {

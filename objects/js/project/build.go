@@ -57,7 +57,7 @@ func (p *Project) Build(ctx context.Context) (*BuildResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.collectAssets(built); err != nil {
+	if err := errors.Join(p.collectAssets(built), p.collectStores(built)); err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
 	built.Warnings = append(built.Warnings, lint(built.Bundle)...)

@@ -123,7 +123,6 @@ func TestConfigErrorsHaveLineNumbers(t *testing.T) {
 	for want, text := range map[string]string{
 		"wrangler.toml:3: durable_object: unknown key; did you mean durable_objects?":     "name = 'a'\n\n[durable_object]\n",
 		"wrangler.toml:3: durable_objects.bindings.1.class: unknown key; did you mean cl": "[[durable_objects.bindings]]\n[[durable_objects.bindings]]\nclass = 'A'\n",
-		"wrangler.toml:2: kv_namespaces: not supported by Holdfast; use a durable":        "\n[[kv_namespaces]]\nbinding = 'KV'\n",
 		"wrangler.toml:2: env.live.queues: not supported by Holdfast":                     "\n[env.live.queues]\nconsumers = 1\n",
 		"wrangler.toml: main: is missing":                                                 "name = 'a'\ncompatibility_date = '2026-01-01'\n",
 		"wrangler.toml:2: name: got number, want string":                                  "\nname = 7\n",

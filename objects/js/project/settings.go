@@ -17,6 +17,8 @@ type settings struct {
 	CompatibilityDate     string                     `json:"compatibility_date"`
 	CompatibilityFlags    []string                   `json:"compatibility_flags"`
 	DurableObjects        durableObjectSettings      `json:"durable_objects"`
+	KVNamespaces          []kvBinding                `json:"kv_namespaces"`
+	D1Databases           []d1Binding                `json:"d1_databases"`
 	Assets                *assetSettings             `json:"assets"`
 	Migrations            []migration                `json:"migrations"`
 	Vars                  map[string]json.RawMessage `json:"vars"`

@@ -1,0 +1,44 @@
+package deployments
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/objects/js/builtin"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+var (
+	// errMigrationFailed means that a D1 migration was rolled back. Retrying it is useless.
+	errMigrationFailed = errors.New("the migration failed and was rolled back")
+	// errDatabaseUnavailable means that a D1 migration may or may not be applied. Retrying it is safe.
+	errDatabaseUnavailable = errors.New("the database did not respond")
+)
+
+// migrationTimeout limits the wait for one D1 migration.
+const migrationTimeout = time.Minute
+
+// migrateDatabases applies the bundle's pending D1 migrations in order. It stops at the first error,
+// and the migrations before that one stay applied.
+func (h *ScriptHost) migrateDatabases(ctx context.Context, b *bundle.Bundle) error {
+	for _, store := range b.Stores {
+		for _, m := range store.Migrations {
+			ctx, cancel := context.WithTimeout(ctx, migrationTimeout)
+			applied, err := builtin.Migrate(ctx, h.node.Object(builtin.D1ClassName, store.ID), store.MigrationsTable, m)
+			cancel()
+			if err != nil {
+				kind := errDatabaseUnavailable
+				if _, failed := errors.AsType[*builtin.OperationError](err); failed {
+					kind = errMigrationFailed
+				}
+				return fmt.Errorf("apply %s to %s: %w: %w", m.Name, store.Binding, kind, err)
+			}
+			if applied {
+				h.log.Info("D1 migration applied", "script", b.Script, "database", store.ID, "migration", m.Name)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package builtin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/sqlite"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+type migrateRequest struct {
+	bundle.SQLMigration
+
+	Table string `json:"table"`
+}
+
+type migrateResponse struct {
+	Applied bool `json:"applied"`
+}
+
+// Migrate applies a migration to a D1 database, unless the named table already lists it, and
+// reports whether it did. It is safe to call again or concurrently. An [*OperationError] means that
+// the migration has failed and changed nothing.
+func Migrate(ctx context.Context, database actor.Caller, table string, m bundle.SQLMigration) (applied bool, err error) {
+	text, _ := json.Marshal(migrateRequest{m, table}) // cannot fail
+	r, err := NewRequest(ctx, "object", "migrate", Message{JSON: text})
+	if err != nil {
+		return false, &OperationError{Status: http.StatusRequestEntityTooLarge, Message: err.Error()}
+	}
+	response, err := database.Do(ctx, r)
+	if err != nil {
+		return false, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, MaxMessageBytes))
+	if err != nil {
+		return false, err
+	}
+	var result struct {
+		migrateResponse
+		OperationError
+	}
+	switch err := json.Unmarshal(ParseMessage(body).JSON, &result); {
+	case err != nil:
+		return false, fmt.Errorf("builtin: decode the result of a migration: %w", err)
+	case response.StatusCode == http.StatusServiceUnavailable:
+		return false, fmt.Errorf("%w: %s", actor.ErrRejected, result.Message)
+	case response.StatusCode != http.StatusOK:
+		return false, &result.OperationError
+	}
+	return result.Applied, nil
+}
+
+// migrate records a migration in the transaction that applies it. The table has Wrangler's schema,
+// so that a database that was imported from Cloudflare keeps its history.
+func (d *d1Database) migrate(ctx context.Context, x *exchange) error {
+	var request migrateRequest
+	if err := x.decode(&request); err != nil {
+		return err
+	}
+	table := `"` + strings.ReplaceAll(request.Table, `"`, `""`) + `"`
+	_, err := d.db.Exec(ctx, `CREATE TABLE IF NOT EXISTS `+table+
+		` (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE, applied_at TIMESTAMP DEFAULT CURRENT_TIMESTAMP NOT NULL)`)
+	if err != nil {
+		return err
+	}
+	_, done, err := sqlite.First[int](ctx, d.db, `SELECT 1 FROM `+table+` WHERE name = ?`, request.Name)
+	if err != nil {
+		return err
+	}
+	if done {
+		return x.respond(migrateResponse{}, nil)
+	}
+	statements := splitStatements(request.SQL)
+	err = d.runAll(ctx, statements, func([][]any, []string, d1Meta) error { return nil })
+	if failed, ok := errors.AsType[*OperationError](err); ok && failed.Statement > 0 {
+		failed.Message = fmt.Sprintf("%s, in the statement %.80q", failed.Message, statements[failed.Statement-1].SQL)
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := d.db.Exec(ctx, `INSERT INTO `+table+` (name) VALUES (?)`, request.Name); err != nil {
+		return err
+	}
+	return x.respond(migrateResponse{Applied: true}, nil)
+}
+
+// sqlToken matches a comment, a quoted string or name, a word, or any other visible character.
+var sqlToken = regexp.MustCompile(`--[^\n]*|/\*(?s:.*?)(?:\*/|$)|'[^']*'|"[^"]*"|` + "`[^`]*`" + `|\[[^\]]*\]|[\w$]+|\S`)
+
+// splitStatements splits a script, which as a whole may exceed sqlite.MaxStatementBytes. It drops
+// BEGIN and COMMIT, because the script runs in one transaction anyway.
+func splitStatements(script string) (statements []d1Statement) {
+	var (
+		start    int
+		first    []string  // the statement's first two tokens
+		previous [2]string // the two tokens before the current one
+	)
+	end := func(at int) {
+		if len(first) > 0 && first[0] != "BEGIN" && first[0] != "COMMIT" && first[0] != "END" {
+			statements = append(statements, d1Statement{SQL: script[start:at]})
+		}
+		first = first[:0]
+	}
+	for at := 0; ; {
+		match := sqlToken.FindStringIndex(script[at:])
+		if match == nil {
+			end(len(script))
+			return statements
+		}
+		from := at + match[0]
+		at += match[1]
+		token := strings.ToUpper(script[from:at])
+		// The body of a trigger has semicolons, and ends with "; END".
+		inTrigger := len(first) > 1 && first[0] == "CREATE" && first[1] == "TRIGGER" && previous != [2]string{";", "END"}
+		switch {
+		case strings.HasPrefix(token, "--"), strings.HasPrefix(token, "/*"):
+			continue
+		case token == ";" && !inTrigger:
+			end(from)
+		case len(first) == 0:
+			start, first = from, append(first, token)
+		case len(first) == 1:
+			first = append(first, token)
+		}
+		previous = [2]string{previous[1], token}
+	}
+}

@@ -1,0 +1,66 @@
+package project
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+// buildFiles builds a project that has the given settings and files, and an empty main module.
+func buildFiles(t *testing.T, settings string, files map[string]string, options Options) (*BuildResult, error) {
+	t.Helper()
+	dir := t.TempDir()
+	all := map[string]string{
+		"wrangler.json": `{"name": "app", "main": "index.js", "compatibility_date": "2026-12-01", ` + settings + `}`, "index.js": "export {}",
+	}
+	for _, group := range []map[string]string{all, files} {
+		for name, text := range group {
+			file := filepath.Join(dir, name)
+			if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	p, err := Read(dir, options)
+	if err != nil {
+		return nil, err
+	}
+	return p.Build(t.Context())
+}
+
+func TestStores(t *testing.T) {
+	built, err := buildFiles(t, `"kv_namespaces": [{"binding": "A", "id": "1f", "preview_id": "2f"}, {"binding": "B"}],
+		"d1_databases": [
+			{"binding": "C", "database_id": "3f", "database_name": "c"},
+			{"binding": "D", "database_name": "d", "migrations_dir": "sql", "migrations_table": "history"}
+		]`,
+		map[string]string{"migrations/10_b.sql": "b", "migrations/9_a.sql": "\ufeffa", "migrations/notes.txt": "", "sql/x.sql": "x"}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []bundle.Store{
+		{Binding: "A", Kind: bundle.StoreKV, ID: "1f"},
+		{Binding: "B", Kind: bundle.StoreKV, ID: "app.B"},
+		{
+			Binding: "C", Kind: bundle.StoreD1, ID: "3f", MigrationsTable: "d1_migrations",
+			Migrations: []bundle.SQLMigration{{Name: "9_a.sql", SQL: "a"}, {Name: "10_b.sql", SQL: "b"}},
+		},
+		{Binding: "D", Kind: bundle.StoreD1, ID: "d", MigrationsTable: "history", Migrations: []bundle.SQLMigration{{Name: "x.sql", SQL: "x"}}},
+	}
+	if !reflect.DeepEqual(built.Bundle.Stores, want) {
+		t.Errorf("Stores = %+v, want %+v", built.Bundle.Stores, want)
+	}
+	if !slices.ContainsFunc(built.Files, func(file string) bool { return filepath.Base(file) == "x.sql" }) {
+		t.Errorf("a change of a migration does not cause a rebuild: the inputs are %q", built.Files)
+	}
+	if _, err := buildFiles(t, `"kv_namespaces": [{"binding": "A"}], "d1_databases": [{"binding": "A"}]`, nil, Options{}); err == nil {
+		t.Error("two bindings with one name were built")
+	}
+}
