@@ -52,6 +52,8 @@ type ScriptHost struct {
 	reserved  atomic.Pointer[[]routeReservation] // for deployed projects that failed to load
 	reloaded  chan struct{}                      // closed once all objects have stopped running replaced releases; guarded by mu
 	retiring  sync.WaitGroup                     // goroutines that reload objects and close old releases
+	activated chan struct{}                      // signals a change of active to cronHost.keepSynced
+	crons     sync.WaitGroup                     // cronHost.keepSynced and the running scheduled handlers
 	ctx       context.Context
 	cancel    context.CancelFunc
 }
@@ -111,9 +113,11 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	h := &ScriptHost{
 		runtime: js.New(js.Config{Log: config.Log, ShowErrors: options.Development, Fetch: outbound.New(fetch)}),
 		log:     config.Log, goClasses: maps.Clone(config.Classes), reloadTimeout: options.ReloadTimeout,
-		ready: make(chan struct{}), reloaded: make(chan struct{}),
+		ready: make(chan struct{}), reloaded: make(chan struct{}), activated: make(chan struct{}, 1),
 	}
-	h.systemClasses = map[string]actor.Class{builtin.KVClassName: builtin.KVClass(), builtin.D1ClassName: builtin.D1Class()}
+	h.systemClasses = map[string]actor.Class{
+		builtin.KVClassName: builtin.KVClass(), builtin.D1ClassName: builtin.D1Class(), builtin.CronClassName: builtin.CronClass(cronHost{h}),
+	}
 	close(h.reloaded)
 	h.active.Store(new([]runningReleases))
 	h.reserved.Store(new([]routeReservation))
@@ -127,10 +131,30 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 func (h *ScriptHost) Attach(node *holdfast.Node) error {
 	h.node = node
 	h.runtime.LimitHeaps(node.HeapLimit(), node.AddHeapBytes)
+	h.crons.Go(cronHost{h}.keepSynced)
 	return node.SetClasses(h.systemClasses)
 }
 
 func (h *ScriptHost) markReady() { h.readyOnce.Do(func() { close(h.ready) }) }
+
+// release returns the running release of a project for a rollout key, or nil.
+func (h *ScriptHost) release(project string, key []byte) *loadedRelease {
+	for _, r := range *h.active.Load() {
+		if r.release.bundle.Script == project {
+			return r.releaseFor(key)
+		}
+	}
+	return nil
+}
+
+// acquire is like release, but also counts a request. The caller must call requests.Done.
+func (h *ScriptHost) acquire(project string, key []byte) *loadedRelease {
+	for {
+		if r := h.release(project, key); r == nil || r.beginRequest() { // a release is closed only after it was replaced
+			return r
+		}
+	}
+}
 
 // load evaluates a bundle. The error includes the script's exception.
 func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[string]string) (*loadedRelease, error) {
@@ -187,6 +211,10 @@ func (h *ScriptHost) activate(next []runningReleases) error {
 	}
 	h.active.Store(&next)
 	h.markReady()
+	select {
+	case h.activated <- struct{}{}:
+	default:
+	}
 	before, reloaded := h.reloaded, make(chan struct{})
 	h.reloaded = reloaded
 	h.retiring.Go(func() {
@@ -260,6 +288,7 @@ func (h *ScriptHost) retire(last, next []runningReleases) {
 func (h *ScriptHost) Close() {
 	h.markReady()
 	h.cancel()
+	h.crons.Wait()
 	h.runtime.Close()
 	h.retiring.Wait()
 }

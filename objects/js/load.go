@@ -76,6 +76,7 @@ func (v *vm) loadPrelude() (engine.Value, error) {
 	for name, place := range map[string]*engine.Value{
 		"construct": &v.classes.construct, "serve": &v.classes.serve, "toJSON": &v.classes.toJSON, "parseJSON": &v.classes.parseJSON,
 		"namespace": &v.classes.namespace, "files": &v.classes.files, "rpc": &v.classes.rpc, "store": &v.classes.store,
+		"scheduled": &v.classes.scheduled,
 	} {
 		if *place, err = made.Get(name); err != nil {
 			return engine.Undefined(), err

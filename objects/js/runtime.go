@@ -93,6 +93,8 @@ var (
 	stubsSource string
 	//go:embed stores.js
 	storesSource string
+	//go:embed entrypoints.js
+	entrypointsSource string
 )
 
 // compile compiles the preludes of this package and of package web, unless that was already done.
@@ -103,7 +105,8 @@ func (rt *Runtime) compile() error {
 		return nil
 	}
 	var err error
-	if rt.prelude, err = engine.Compile("holdfast:objects", preludeSource+stateSource+stubsSource+storesSource); err != nil {
+	source := preludeSource + stateSource + stubsSource + storesSource + entrypointsSource
+	if rt.prelude, err = engine.Compile("holdfast:objects", source); err != nil {
 		return fmt.Errorf("js: compile the prelude: %w", err)
 	}
 	rt.web, err = web.Compile()

@@ -38,7 +38,7 @@ type vm struct {
 }
 
 type preludeEntryPoints struct {
-	construct, serve, namespace, files, rpc, toJSON, parseJSON, store engine.Value
+	construct, serve, namespace, files, rpc, toJSON, parseJSON, store, scheduled engine.Value
 
 	context, stub *engine.ObjectTemplate
 }

@@ -53,20 +53,15 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	if err != nil {
 		return err
 	}
-	c := &workerRequest{objects: objects, keyed: keyed, open: 1} // the first turn counts as pending work
-	c.own.turnOwner = c
-	c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(r.Context()))
-	s.background.Add(1)
-	if err := s.join(s.workerSlot(), c, &c.vm); err != nil {
-		c.cancel()
-		s.background.Done()
+	c, err := s.newWorkerRequest(r.Context(), objects, keyed)
+	if err != nil {
 		return err
 	}
 	client, cancelClient := context.WithCancelCause(r.Context())
 	defer func() {
 		left := client.Err() != nil
 		cancelClient(web.ErrResponded)
-		c.linger(left)
+		c.linger(waitUntilTimeout, left)
 	}()
 	response, err := c.respond(incoming(client, r, setClientHeaders(r), body))
 	if err != nil {
@@ -83,6 +78,21 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 		panic(http.ErrAbortHandler)
 	}
 	return nil
+}
+
+// newWorkerRequest assigns a VM to a new request, which has the values of ctx but outlasts it. The
+// caller must call handle and then linger.
+func (s *Script) newWorkerRequest(ctx context.Context, objects ObjectResolver, keyed *idempotencyKeyDeriver) (*workerRequest, error) {
+	c := &workerRequest{objects: objects, keyed: keyed, open: 1} // the first turn counts as pending work
+	c.own.turnOwner = c
+	c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	s.background.Add(1)
+	if err := s.join(s.workerSlot(), c, &c.vm); err != nil {
+		c.cancel()
+		s.background.Done()
+		return nil, err
+	}
+	return c, nil
 }
 
 // workerSlot chooses the VM for a Worker request. It prefers the first idle VM, for CPU cache
@@ -104,53 +114,63 @@ func (s *Script) workerSlot() (slot *atomic.Pointer[vm]) {
 	return slot
 }
 
-// respond runs the handler and waits for its response.
-func (c *workerRequest) respond(request *web.Request) (*web.Response, error) {
-	var response *web.Response
+// A workerHandler calls JavaScript in the first turn of a Worker request. It borrows about, the
+// handler's ctx argument.
+type workerHandler func(about engine.Value, settled handlerDoneFunc) error
+
+// handle starts a handler and waits until it has finished or left is closed. consume receives the
+// handler's result, in the turn in which the handler finishes.
+func (c *workerRequest) handle(left <-chan struct{}, event string, start workerHandler, consume func(engine.Value) error) error {
 	err := c.vm.do(c.ctx, c, func() error {
-		c.usage = resourceUsage{turnOwnerID: c.vm.nextTurnOwnerID(), event: fetchMethod}
-		return c.fetch(request, func(value engine.Value, err error) {
+		c.usage = resourceUsage{turnOwnerID: c.vm.nextTurnOwnerID(), event: event}
+		about, err := c.vm.classes.context.New(engine.Number(float64(c.usage.turnOwnerID)))
+		if err != nil {
+			return err
+		}
+		defer about.Free()
+		return start(about, func(value engine.Value, err error) {
 			if err == nil {
-				response, err = c.vm.web.ReadResponse(value)
-			}
-			if err == nil {
-				response.Socket.Free() // not needed: the object that returned status 101 has already accepted the socket
+				err = consume(value)
 			}
 			c.result.settle(err)
 		})
 	})
 	if err != nil {
 		c.fail(err)
-		return nil, err
+		return err
 	}
 	c.count(-1, 0)
 	done := make(chan struct{})
 	c.result.notify(func() { close(done) })
 	select {
 	case <-done:
-	case <-request.Context.Done():
-		return nil, actor.ErrCallerLeft
+		return c.result.err
+	case <-left:
+		return actor.ErrCallerLeft
 	}
-	if c.result.err != nil {
-		return nil, c.result.err
-	}
-	return response, nil
 }
 
-// fetch calls the fetch method of the script's default export. It runs in a turn.
-func (c *workerRequest) fetch(incoming *web.Request, settled handlerDoneFunc) error {
+// respond calls the fetch method of the script's default export and waits for its response.
+func (c *workerRequest) respond(incoming *web.Request) (*web.Response, error) {
 	v := c.vm
-	about, err := v.classes.context.New(engine.Number(float64(c.usage.turnOwnerID)))
-	if err != nil {
+	var response *web.Response
+	err := c.handle(incoming.Context.Done(), fetchMethod, func(about engine.Value, settled handlerDoneFunc) error {
+		request, err := v.web.NewRequest(incoming)
+		if err != nil {
+			return err
+		}
+		defer request.Free()
+		return v.call(v.classes.serve, engine.Undefined(), []engine.Value{v.exports, request, v.env, about}, settled)
+	}, func(value engine.Value) (err error) {
+		if response, err = v.web.ReadResponse(value); err == nil {
+			response.Socket.Free() // not needed: the object that returned status 101 has already accepted the socket
+		}
 		return err
-	}
-	defer about.Free()
-	request, err := v.web.NewRequest(incoming)
+	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer request.Free()
-	return v.call(v.classes.serve, engine.Undefined(), []engine.Value{v.exports, request, v.env, about}, settled)
+	return response, nil
 }
 
 // setClientHeaders overwrites the client address headers, so that clients cannot forge them, and

@@ -71,12 +71,11 @@ func (c *workerRequest) checkHung() {
 	}
 }
 
-// linger is called after the response. It ends the request once pending work finishes or times out.
-func (c *workerRequest) linger(clientLeft bool) {
+// linger is called after the response. It ends the request once pending work finishes, or after limit.
+func (c *workerRequest) linger(limit time.Duration, clientLeft bool) {
 	c.mu.Lock()
 	busy := c.open+c.held > 0 && !c.ended
 	if busy {
-		limit := waitUntilTimeout
 		if clientLeft && c.held == 0 {
 			limit = disconnectGrace
 		}

@@ -41,6 +41,8 @@ type Bundle struct {
 	// Routes are URL patterns, such as example.com/chat/*, that select the Worker's requests. If
 	// there are none, the Worker receives every request.
 	Routes []string `json:"routes,omitempty"`
+	// Crons are the cron expressions on which the Worker's scheduled handler runs; see NextCron.
+	Crons []string `json:"crons,omitempty"`
 	// CPUMillis limits the execution time of an event. Zero means the node's default.
 	CPUMillis int `json:"cpuMillis,omitempty"`
 }
@@ -239,7 +241,7 @@ func (a *Assets) check() error {
 // Validate checks names, modules, bindings and settings, and returns all errors joined. It does not
 // parse the code.
 func (b *Bundle) Validate() error {
-	errs := []error{checkName("script", b.Script), b.checkModules(), b.checkBindings(), b.Assets.check()}
+	errs := []error{checkName("script", b.Script), b.checkModules(), b.checkBindings(), b.Assets.check(), b.checkCrons()}
 	if _, err := time.Parse(time.DateOnly, b.CompatibilityDate); err != nil {
 		errs = append(errs, fmt.Errorf("invalid compatibility date %q: want YYYY-MM-DD", b.CompatibilityDate))
 	}

@@ -114,6 +114,11 @@ func (p *Project) validate(d *configFile) error {
 			errs = append(errs, d.errorAt(fmt.Sprintf("migrations.%d.transferred_classes", i), "classes cannot move between scripts"))
 		}
 	}
+	for i, expression := range s.Triggers.Crons {
+		if _, err := bundle.NextCron(expression, time.Now()); err != nil {
+			errs = append(errs, d.errorAt(fmt.Sprintf("triggers.crons.%d", i), "%v", err))
+		}
+	}
 	for i, b := range s.DurableObjects.Bindings {
 		if b.Name == "" || b.ClassName == "" {
 			errs = append(errs, d.errorAt(fmt.Sprintf("durable_objects.bindings.%d", i), "a binding needs name and class_name"))
@@ -165,6 +170,7 @@ func (p *Project) varFiles() []string {
 func (p *Project) applySettings(b *bundle.Bundle) {
 	s := &p.settings
 	b.Script, b.CompatibilityDate, b.Flags, b.Vars, b.CPUMillis = s.Name, s.CompatibilityDate, p.flags, p.vars, s.Limits.CPUMillis
+	b.Crons = append(b.Crons, s.Triggers.Crons...)
 	for _, o := range s.DurableObjects.Bindings {
 		script := o.ScriptName
 		if o.Environment != "" && script != "" {

@@ -24,6 +24,7 @@ type settings struct {
 	Vars                  map[string]json.RawMessage `json:"vars"`
 	Routes                routeList                  `json:"routes"`
 	Route                 route                      `json:"route"`
+	Triggers              triggers                   `json:"triggers"`
 	Limits                limits                     `json:"limits"`
 	Build                 buildCommand               `json:"build"`
 	Rules                 []moduleRule               `json:"rules"`
@@ -86,6 +87,10 @@ type migration struct {
 type classRename struct {
 	From string `json:"from"`
 	To   string `json:"to"`
+}
+
+type triggers struct {
+	Crons []string `json:"crons"`
 }
 
 type limits struct {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
@@ -62,5 +63,16 @@ func TestStores(t *testing.T) {
 	}
 	if _, err := buildFiles(t, `"kv_namespaces": [{"binding": "A"}], "d1_databases": [{"binding": "A"}]`, nil, Options{}); err == nil {
 		t.Error("two bindings with one name were built")
+	}
+}
+
+func TestTriggers(t *testing.T) {
+	built, err := buildFiles(t, `"triggers": {"crons": ["0 * * * MON"]}`, nil, Options{})
+	if err != nil || !slices.Equal(built.Bundle.Crons, []string{"0 * * * MON"}) {
+		t.Errorf("Build() = %+v, %v, want one trigger", built, err)
+	}
+	const want = `wrangler.json:1: triggers.crons.0: cron expression "0 * * * 0": invalid day of week "0": want 1 (Sunday) to 7`
+	if _, err := buildFiles(t, `"triggers": {"crons": ["0 * * * 0"]}`, nil, Options{}); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("the error is %v, want %s", err, want)
 	}
 }
