@@ -169,9 +169,10 @@ func (c *Controller) checkBundle(ctx context.Context, b *bundle.Bundle) error {
 	defer r.script.Close()
 	for _, running := range *c.host.active.Load() {
 		other := running.release
-		if other.bundle.Script != b.Script && other.script.HasWorker() && r.script.HasWorker() && len(other.routes) == 0 && len(r.routes) == 0 {
+		if other.bundle.Script != b.Script && other.servesRequests() && r.servesRequests() && len(other.routes) == 0 && len(r.routes) == 0 {
 			return adminError(http.StatusConflict, "no_routes",
-				"Project %s already gets all requests. Add 'routes' to the Wrangler configuration of %s.",
+				"Project %s already gets all requests. Add 'routes' to the Wrangler configuration of %s. "+
+					"If only bindings and cron triggers call one of the two, set its 'workers_dev' to false.",
 				other.bundle.Script, b.Script)
 		}
 	}
@@ -283,6 +284,10 @@ func (c *Controller) checkTransition(ctx context.Context, p *Project, version st
 	next, err := c.registry.fetch(ctx, version)
 	if err != nil {
 		return err
+	}
+	if percent < 100 && next.Private != current.Private {
+		return adminError(http.StatusConflict, "percent",
+			"A gradual rollout cannot change whether clients reach the project. Deploy this version without --percent.")
 	}
 	if percent < 100 && !maps.Equal(next.IDNames(), current.IDNames()) {
 		return adminError(http.StatusConflict, "migrations",

@@ -108,8 +108,8 @@ func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]
 			r = last[name]
 			if failed, ok := errors.AsType[*loadError](err); ok {
 				rc.loadFailed.Store(true)
-				if r.release == nil {
-					reserved = append(reserved, failed.reservation)
+				if r.release == nil && failed.reservation != nil {
+					reserved = append(reserved, *failed.reservation)
 				}
 			} else if len(last) == 0 {
 				return nil, errors.Join(errs...) // stay unready: this project's routes are unknown, so another project could get its requests
@@ -206,7 +206,11 @@ func (rc *reconciler) load(ctx context.Context, p *Project, version string) (*lo
 	}
 	r, err := rc.registry.loadBundle(ctx, p, b)
 	if err != nil {
-		return nil, &loadError{err, routeReservation{newRoutes(b.Routes), b.Classes()}}
+		failed := &loadError{error: err}
+		if !b.Private {
+			failed.reservation = &routeReservation{newRoutes(b.Routes), b.Classes()}
+		}
+		return nil, failed
 	}
 	rc.loaded[e] = r
 	return r, nil
@@ -216,7 +220,7 @@ func (rc *reconciler) load(ctx context.Context, p *Project, version string) (*lo
 type loadError struct {
 	error
 
-	reservation routeReservation
+	reservation *routeReservation // nil for a private project
 }
 
 // Unwrap returns the cause.

@@ -49,7 +49,7 @@ func (h *ScriptHost) route(r *http.Request) http.Handler {
 // exposesClass reports whether a project without a Worker has the class.
 func (h *ScriptHost) exposesClass(class string) bool {
 	return slices.ContainsFunc(*h.active.Load(), func(r runningReleases) bool {
-		return !r.release.script.HasWorker() && slices.Contains(r.release.bundle.Classes(), class)
+		return r.release.exposesClasses() && slices.Contains(r.release.bundle.Classes(), class)
 	})
 }
 
@@ -88,7 +88,7 @@ func writeError(w http.ResponseWriter, r *http.Request, status int, code, messag
 func (h *ScriptHost) match(r *http.Request) (best runningReleases, length int) {
 	length = -1
 	for _, candidate := range *h.active.Load() {
-		if n := candidate.release.routes.match(r); candidate.release.script.HasWorker() && n > length {
+		if n := candidate.release.routes.match(r); candidate.release.servesRequests() && n > length {
 			best, length = candidate, n
 		}
 	}
@@ -103,8 +103,10 @@ func rolloutKey(r *http.Request) []byte {
 	if key := r.Header.Get(versionKeyHeader); key != "" {
 		return []byte(key)
 	}
-	return binary.BigEndian.AppendUint64(nil, rand.Uint64())
+	return randomRolloutKey()
 }
+
+func randomRolloutKey() []byte { return binary.BigEndian.AppendUint64(nil, rand.Uint64()) }
 
 func (h *ScriptHost) serveWorker(w http.ResponseWriter, r *http.Request, key []byte) {
 	for {

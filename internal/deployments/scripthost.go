@@ -70,6 +70,12 @@ type loadedRelease struct {
 	requests sync.WaitGroup // counts running Worker requests; hold mu to call Add
 }
 
+// servesRequests reports whether clients reach the release through its Worker.
+func (r *loadedRelease) servesRequests() bool { return r.script.HasWorker() && !r.bundle.Private }
+
+// exposesClasses reports whether clients reach the release's objects directly.
+func (r *loadedRelease) exposesClasses() bool { return !r.script.HasWorker() && !r.bundle.Private }
+
 // beginRequest counts a Worker request, unless the release is closed.
 func (r *loadedRelease) beginRequest() bool {
 	r.mu.Lock()
@@ -162,7 +168,9 @@ func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[str
 	if err != nil {
 		return nil, err
 	}
-	script, err := h.runtime.Load(ctx, b, js.LoadOptions{Name: qualifiedClassName, IDNames: b.IDNames(), Secrets: secrets, Version: hash[:12]})
+	script, err := h.runtime.Load(ctx, b, js.LoadOptions{
+		Name: qualifiedClassName, IDNames: b.IDNames(), Secrets: secrets, Version: hash[:12], Services: serviceResolver{h},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -236,7 +244,7 @@ func (h *ScriptHost) activate(next []runningReleases) error {
 // warnShadowed logs the classes that clients cannot reach because a Go class has the same name.
 func (h *ScriptHost) warnShadowed(r *loadedRelease) {
 	for _, class := range r.bundle.Classes() {
-		if _, taken := h.goClasses[class]; taken && !r.script.HasWorker() {
+		if _, taken := h.goClasses[class]; taken && r.exposesClasses() {
 			h.log.Warn("a Go class shadows this JavaScript class; rename it or add a Worker",
 				"script", r.bundle.Script, "name", class)
 		}

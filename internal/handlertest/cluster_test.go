@@ -234,6 +234,7 @@ func newBundle(name string, classes []string, files ...string) *bundle.Bundle {
 
 // withBindings adds the bindings that programs call.
 func withBindings(b *bundle.Bundle) *bundle.Bundle {
+	b.Services = []bundle.Service{{Binding: "SERVICE", Script: b.Script, Entrypoint: "Recorder"}}
 	b.Stores = []bundle.Store{
 		{Binding: "KV", Kind: bundle.StoreKV, ID: b.Script},
 		{

@@ -109,6 +109,8 @@ type binding string
 const (
 	bindingKV binding = "kv" // a call puts a key
 	bindingD1 binding = "d1" // a call inserts a row
+
+	bindingService binding = "service" // a call goes to a service, which calls the peer object
 )
 
 // A command is what an operator does to a program's object under faultOperator.
@@ -178,7 +180,7 @@ func generate(seed uint64) program {
 		p.Handlers = append(p.Handlers, h)
 	}
 	if p.Target != targetGo && r.IntN(2) == 0 {
-		p.Via = pick(r, bindingKV, bindingD1)
+		p.Via = pick(r, bindingKV, bindingD1, bindingService)
 	}
 	return p
 }

@@ -21,6 +21,9 @@ type idempotencyKeyDeriver struct {
 	key    *idempotency.Key
 	counts map[string]int // calls so far, by object and method; used only in turns
 
+	parent *idempotencyKeyDeriver // that of the calling Worker, if the request is a service call
+	prefix string                 // identifies the service call within the client's request
+
 	mu      sync.Mutex // guards failure
 	failure error      // the first call error that should be reported to the client
 }
@@ -45,16 +48,29 @@ func newIdempotencyKeyDeriver(r *http.Request) (*idempotencyKeyDeriver, error) {
 // assignKey sets the idempotency key of a call. Calls are numbered separately for each object and
 // method. A call therefore keeps its key if a retry skips or reorders unrelated calls.
 func (c *idempotencyKeyDeriver) assignKey(object actor.ID, method string, r *http.Request) {
-	name := object.String() + "/" + method
-	c.counts[name]++
 	if r.Header == nil {
 		r.Header = make(http.Header)
 	}
-	c.key.Derive(r, name+"/"+strconv.Itoa(c.counts[name]))
+	c.key.Derive(r, c.next(object.String()+"/"+method))
+}
+
+// next returns a name for the next call of a kind. It is unique within the client's request.
+func (c *idempotencyKeyDeriver) next(kind string) string {
+	c.counts[kind]++
+	return c.prefix + kind + "/" + strconv.Itoa(c.counts[kind])
+}
+
+// nested returns the deriver for the callee of a service call.
+func (c *idempotencyKeyDeriver) nested(kind string) *idempotencyKeyDeriver {
+	return &idempotencyKeyDeriver{key: c.key, counts: make(map[string]int), parent: c, prefix: c.next(strconv.Quote(kind)) + "/"}
 }
 
 // observe remembers the first call error that should be reported to the client.
 func (c *idempotencyKeyDeriver) observe(err error) {
+	if c.parent != nil {
+		c.parent.observe(err)
+		return
+	}
 	is := func(target error) bool { return errors.Is(err, target) }
 	switch {
 	case slices.ContainsFunc([]error{

@@ -77,6 +77,7 @@ func (v *vm) loadPrelude() (engine.Value, error) {
 		"construct": &v.classes.construct, "serve": &v.classes.serve, "toJSON": &v.classes.toJSON, "parseJSON": &v.classes.parseJSON,
 		"namespace": &v.classes.namespace, "files": &v.classes.files, "rpc": &v.classes.rpc, "store": &v.classes.store,
 		"scheduled": &v.classes.scheduled,
+		"service":   &v.classes.service, "serviceFetch": &v.classes.serviceFetch, "serviceRPC": &v.classes.serviceRPC,
 	} {
 		if *place, err = made.Get(name); err != nil {
 			return engine.Undefined(), err
@@ -135,7 +136,7 @@ func (v *vm) makeEnv() error {
 		}
 		v.env.Set(b.Assets.Binding, files)
 	}
-	return v.bindStores()
+	return errors.Join(v.bindStores(), v.bindServices())
 }
 
 // variable parses a JSON value and freezes it, because all objects of the VM share it.

@@ -385,5 +385,5 @@ export default function (host) {
 		host.opaque(type.prototype, type.name);
 	}
 	let stores; // defined on first use, so that a script without stores does not pay for them
-	return { ...stubs, ...state, ...entrypointFunctions(), store: (kind, call) => new (stores ??= storeClasses())[kind](call) };
+	return { ...stubs, ...state, ...entrypointFunctions(state), store: (kind, call) => new (stores ??= storeClasses())[kind](call) };
 }

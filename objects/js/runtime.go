@@ -78,7 +78,9 @@ func (rt *Runtime) Close() {
 	rt.scripts = nil
 	rt.mu.Unlock()
 	for script := range scripts {
-		script.abort()
+		script.abort() // all of them first, because their requests can wait for each other
+	}
+	for script := range scripts {
 		script.Close()
 	}
 }

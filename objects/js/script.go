@@ -30,6 +30,8 @@ type LoadOptions struct {
 	Version string
 	// Secrets are added to env.
 	Secrets map[string]string
+	// Services resolves service bindings. If it is nil, their calls fail.
+	Services ServiceResolver
 }
 
 // Script is a bundle that runs on this node.
@@ -48,6 +50,9 @@ type Script struct {
 	objects    []atomic.Pointer[vm] // the VMs for new activations, indexed by a hash of the object ID
 	workers    []atomic.Pointer[vm] // the VMs for Worker requests
 	background sync.WaitGroup       // counts running Worker requests and VMs that are closing
+
+	closeMu sync.Mutex // guards noSpawn; unlike mu, it is never held for long
+	noSpawn bool       // see spawn
 
 	mu     sync.Mutex // guards the following fields; held while a VM is made
 	all    []*vm      // the open VMs
@@ -114,7 +119,7 @@ func (s *Script) Classes() map[string]actor.Class {
 	classes := make(map[string]actor.Class, len(s.classes))
 	for name, c := range s.classes {
 		class := c.actorClass(s.options.IDNames[name])
-		if !s.worker { // an alias would let clients bypass the Worker
+		if !s.worker && !s.bundle.Private { // an alias would let clients bypass the Worker
 			class.Alias = name
 		}
 		classes[s.nodeName("", name)] = class
@@ -145,6 +150,9 @@ func (s *Script) Files(r *http.Request) http.Handler {
 // Close waits for the Worker's waitUntil promises and closes all VMs. The script must have no
 // activation and no request in progress.
 func (s *Script) Close() {
+	s.closeMu.Lock()
+	s.noSpawn = true
+	s.closeMu.Unlock()
 	s.mu.Lock()
 	all := s.all
 	s.closed = true

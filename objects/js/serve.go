@@ -24,6 +24,7 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	caller, leave := context.WithCancelCause(context.Background())
 	defer leave(web.ErrResponded)
 	host.WhenCallerLeaves(w, func() { leave(actor.ErrCallerLeft) })
+	r = receiveServiceDepth(r)
 	s := o.class.script
 	method := requestmeta.RPCOf(r)
 	scheme, fetches := fetchScheme(method)
@@ -39,13 +40,13 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	case fetches:
 		if err := o.fetch(caller, w, r, scheme); err != nil {
-			o.failStub(w, r, fetchMethod, err)
+			s.failStub(w, o.origin().in(tracing.SpanOf(r.Context())), fetchMethod, err)
 		}
 	case r.Header.Get("Content-Type") == typeJSON:
 		o.serveTyped(w, r, method)
 	default:
 		if err := o.serveRPC(caller, w, r, method); err != nil {
-			o.failStub(w, r, method, err)
+			s.failStub(w, o.origin().in(tracing.SpanOf(r.Context())), method, err)
 		}
 	}
 }

@@ -39,6 +39,8 @@ type stub struct {
 	target callee
 	native bool  // the class is written in Go
 	broken error // set when a call gets no response; later calls then fail, so that none takes effect out of order
+
+	service *serviceCall // if not nil, the stub makes this one call and has no target
 }
 
 // newStub returns a DurableObjectStub. Its arguments are a class number and an object name or ID.
@@ -76,6 +78,7 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	if err != nil {
 		return engine.Undefined(), err
 	}
+	v.turn.scope.sendServiceDepth(r)
 	if c, ok := s.owner.(*workerRequest); ok && c.keyed != nil {
 		c.keyed.assignKey(s.target.ID(), name, r)
 	}
@@ -104,11 +107,18 @@ func (s *stub) start(r *http.Request, read func(callResult) (engine.Value, error
 	if s.broken != nil {
 		_ = r.Body.Close()
 		settle(callResult{err: s.broken})
-	} else if err := s.owner.call(v.turn.ctx, s.target, r, settle); err != nil {
+	} else if err := s.send(r, settle); err != nil {
 		free([]engine.Value{promise, resolve, reject})
 		return engine.Undefined(), hostError(err)
 	}
 	return promise, nil
+}
+
+func (s *stub) send(r *http.Request, settle func(callResult)) error {
+	if s.service != nil {
+		return s.service.send(r, settle)
+	}
+	return s.owner.call(s.vm.turn.ctx, s.target, r, settle)
 }
 
 // outcome returns the value that settles a call's promise. If ok is false, the promise is rejected.
@@ -411,13 +421,13 @@ func (e *remoteError) value(vm *engine.VM) engine.Value {
 }
 
 // failStub responds to a stub with the exception of a handler.
-func (o *object) failStub(w http.ResponseWriter, r *http.Request, method string, err error) {
+func (s *Script) failStub(w http.ResponseWriter, from LogSource, method string, err error) {
 	thrown := thrownOf(err)
 	remote := remoteError{Name: thrown.Name, Message: thrown.Message, Overloaded: errors.Is(err, ErrBusy)}
 	status := http.StatusServiceUnavailable // a 503 releases the idempotency key, so that a retry runs the handler
 	if !remote.Overloaded {
 		status = http.StatusInternalServerError
-		o.class.script.report(o.origin().in(tracing.SpanOf(r.Context())), method, err)
+		s.report(from, method, err)
 	}
 	body, _ := json.Marshal(remote) // cannot fail
 	w.Header().Set(headerResult, resultException)

@@ -49,6 +49,8 @@ type continuationScope struct {
 	invocation  host.InvocationScope // zero for a Worker request
 	transaction *exclusiveRegion     // the transaction whose callback the code belongs to, or nil
 	closed      actor.Socket         // see closedSocketKey; usually nil
+
+	serviceDepth int // the number of nested service calls that led to the code
 }
 
 // checkTransaction returns an exception if the running code belongs to an abandoned transaction.
@@ -90,7 +92,8 @@ func (t *turn) enter(s *continuationScope) {
 	if o, ok := t.turnOwner.(*object); ok && s != t.scope {
 		s.invocation.Enter(t.ctx)
 		if now := o.state.Scope(t.ctx); now != s.invocation { // the turn is in another critical section
-			s = &continuationScope{turnOwner: o, invocation: now, transaction: s.transaction, closed: s.closed}
+			moved := *s
+			moved.invocation, s = now, &moved
 		}
 	}
 	t.scope = s
@@ -106,7 +109,7 @@ func (t *turn) setScope(s *continuationScope) {
 
 // scope implements turnOwner.
 func (o *object) scope(ctx context.Context) *continuationScope {
-	return &continuationScope{turnOwner: o, invocation: o.state.Scope(ctx), closed: closedSocketOf(ctx)}
+	return &continuationScope{turnOwner: o, invocation: o.state.Scope(ctx), closed: closedSocketOf(ctx), serviceDepth: serviceDepthOf(ctx)}
 }
 
 // postpone implements turnOwner. If the activation has ended, its continuations are discarded,

@@ -38,7 +38,9 @@ type vm struct {
 }
 
 type preludeEntryPoints struct {
-	construct, serve, namespace, files, rpc, toJSON, parseJSON, store, scheduled engine.Value
+	construct, serve, namespace, files, rpc, toJSON, parseJSON engine.Value
+
+	store, scheduled, service, serviceFetch, serviceRPC engine.Value
 
 	context, stub *engine.ObjectTemplate
 }

@@ -162,15 +162,22 @@ func (c *workerRequest) respond(incoming *web.Request) (*web.Response, error) {
 		defer request.Free()
 		return v.call(v.classes.serve, engine.Undefined(), []engine.Value{v.exports, request, v.env, about}, settled)
 	}, func(value engine.Value) (err error) {
-		if response, err = v.web.ReadResponse(value); err == nil {
-			response.Socket.Free() // not needed: the object that returned status 101 has already accepted the socket
-		}
+		response, err = c.readResponse(value)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	return response, nil
+}
+
+// readResponse converts the result of a fetch handler. It runs in a turn.
+func (c *workerRequest) readResponse(value engine.Value) (*web.Response, error) {
+	response, err := c.vm.web.ReadResponse(value)
+	if err == nil {
+		response.Socket.Free() // not needed: the object that returned status 101 has already accepted the socket
+	}
+	return response, err
 }
 
 // setClientHeaders overwrites the client address headers, so that clients cannot forge them, and

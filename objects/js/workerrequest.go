@@ -27,6 +27,7 @@ type workerRequest struct {
 	objects ObjectResolver
 	own     continuationScope
 	keyed   *idempotencyKeyDeriver // nil if the request has no idempotency key
+	service *serviceCall           // nil unless a service binding made the request
 	ctx     context.Context        // ends with the request
 	cancel  context.CancelFunc
 

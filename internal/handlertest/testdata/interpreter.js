@@ -1,6 +1,6 @@
 // Runs generated handlers on Holdfast and on workerd. program_test.go defines the steps, and
 // interpreter_test.go the routes and the storage layout.
-import { DurableObject } from "cloudflare:workers";
+import { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
 
 const manyKeys = 200;
 const burstFrames = 3500;
@@ -8,6 +8,16 @@ const rollback = new Error("rollback");
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 let globalTimer;
+
+export class Recorder extends WorkerEntrypoint {
+  record(peer, output) {
+    return this.env.Interpreter.getByName(peer).record(output);
+  }
+
+  async fetch(request) {
+    return new Response(await this.record(new URL(request.url).hostname, await request.text()));
+  }
+}
 
 export class Interpreter extends DurableObject {
   storage = this.ctx.storage;
@@ -206,6 +216,8 @@ export class Interpreter extends DurableObject {
     try {
       if (job.via === "kv") await this.env.KV.put(`${job.peer}/${crypto.randomUUID()}`, body);
       else if (job.via === "d1") await this.env.DB.prepare("INSERT INTO calls VALUES (?, ?)").bind(job.peer, body).run();
+      else if (job.via && job.rpc) await this.env.SERVICE.record(job.peer, body);
+      else if (job.via) await this.env.SERVICE.fetch(`http://${job.peer}/`, { method: "POST", body });
       else if (job.rpc) await peer.record(body);
       else if (!(await peer.fetch("http://peer/record", { method: "POST", body })).ok) return;
       this.effects.push(tag);

@@ -32,6 +32,8 @@ type Bundle struct {
 	Objects []Binding `json:"objects,omitempty"`
 	// Stores are the bindings to KV namespaces and D1 databases.
 	Stores []Store `json:"stores,omitempty"`
+	// Services are the bindings to Workers.
+	Services []Service `json:"services,omitempty"`
 	// Vars holds the variables that the script sees in env, as JSON values.
 	Vars map[string]json.RawMessage `json:"vars,omitempty"`
 	// Assets are the static files served with the script, or nil.
@@ -41,6 +43,9 @@ type Bundle struct {
 	// Routes are URL patterns, such as example.com/chat/*, that select the Worker's requests. If
 	// there are none, the Worker receives every request.
 	Routes []string `json:"routes,omitempty"`
+	// Private keeps clients from the Worker, the static files and the classes. Only bindings and cron
+	// triggers reach them.
+	Private bool `json:"private,omitempty"`
 	// Crons are the cron expressions on which the Worker's scheduled handler runs; see NextCron.
 	Crons []string `json:"crons,omitempty"`
 	// CPUMillis limits the execution time of an event. Zero means the node's default.
@@ -294,6 +299,10 @@ func (b *Bundle) checkBindings() error {
 		errs = append(errs, checkIdentifier("binding", o.Name), checkIdentifier("class", o.Class))
 	}
 	for _, s := range b.Stores {
+		declare(s.Binding)
+		errs = append(errs, s.check())
+	}
+	for _, s := range b.Services {
 		declare(s.Binding)
 		errs = append(errs, s.check())
 	}

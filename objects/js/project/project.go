@@ -114,6 +114,9 @@ func (p *Project) validate(d *configFile) error {
 			errs = append(errs, d.errorAt(fmt.Sprintf("migrations.%d.transferred_classes", i), "classes cannot move between scripts"))
 		}
 	}
+	if p.private() {
+		p.warnings = append(p.warnings, d.errorAt("workers_dev", "is false and there are no routes, so clients cannot reach the project").Error())
+	}
 	for i, expression := range s.Triggers.Crons {
 		if _, err := bundle.NextCron(expression, time.Now()); err != nil {
 			errs = append(errs, d.errorAt(fmt.Sprintf("triggers.crons.%d", i), "%v", err))
@@ -167,6 +170,12 @@ func (p *Project) varFiles() []string {
 	return []string{".dev.vars." + p.options.Environment, ".dev.vars", ".env." + p.options.Environment, ".env"}
 }
 
+// private reports whether the project would have no public URL on Cloudflare.
+func (p *Project) private() bool {
+	s := &p.settings
+	return s.WorkersDev != nil && !*s.WorkersDev && len(s.Routes) == 0 && s.Route.Pattern == "" && !p.options.Development
+}
+
 func (p *Project) applySettings(b *bundle.Bundle) {
 	s := &p.settings
 	b.Script, b.CompatibilityDate, b.Flags, b.Vars, b.CPUMillis = s.Name, s.CompatibilityDate, p.flags, p.vars, s.Limits.CPUMillis
@@ -178,6 +187,15 @@ func (p *Project) applySettings(b *bundle.Bundle) {
 		}
 		b.Objects = append(b.Objects, bundle.Binding{Name: o.Name, Class: o.ClassName, Script: script, OwnVM: o.VM == "object"})
 	}
+	for _, service := range s.Services {
+		script := service.Service
+		if service.Environment != "" && service.Environment != "production" { // Cloudflare's name for the top level
+			script += "-" + service.Environment
+		}
+		b.Services = append(b.Services,
+			bundle.Service{Binding: service.Binding, Script: script, Entrypoint: service.Entrypoint, Props: service.Props})
+	}
+	b.Private = p.private()
 	for _, m := range s.Migrations {
 		step := bundle.Migration{Tag: m.Tag, New: append(m.NewClasses, m.NewSQLiteClasses...), Deleted: m.DeletedClasses}
 		for _, r := range m.RenamedClasses {

@@ -19,6 +19,8 @@ type settings struct {
 	DurableObjects        durableObjectSettings      `json:"durable_objects"`
 	KVNamespaces          []kvBinding                `json:"kv_namespaces"`
 	D1Databases           []d1Binding                `json:"d1_databases"`
+	Services              []serviceBinding           `json:"services"`
+	WorkersDev            *bool                      `json:"workers_dev"`
 	Assets                *assetSettings             `json:"assets"`
 	Migrations            []migration                `json:"migrations"`
 	Vars                  map[string]json.RawMessage `json:"vars"`
@@ -51,6 +53,18 @@ type binding struct {
 	ScriptName  string `json:"script_name"`
 	Environment string `json:"environment"`
 	VM          string `json:"vm"` // a Holdfast extension: "object" or "shared"
+}
+
+type serviceBinding struct {
+	Binding     string          `json:"binding"`
+	Service     string          `json:"service"`
+	Environment string          `json:"environment"`
+	Entrypoint  string          `json:"entrypoint"`
+	Props       json.RawMessage `json:"props"`
+
+	// These keys concern Wrangler's previews, and are ignored.
+	Remote             bool `json:"remote"`
+	ExperimentalRemote bool `json:"experimental_remote"`
 }
 
 type assetSettings struct {

@@ -76,3 +76,24 @@ func TestTriggers(t *testing.T) {
 		t.Errorf("the error is %v, want %s", err, want)
 	}
 }
+
+func TestServices(t *testing.T) {
+	built, err := buildFiles(t, `"services": [{"binding": "A", "service": "api", "environment": "test", "entrypoint": "E", "props": {"n": 1}}]`, nil, Options{})
+	want := []bundle.Service{{Binding: "A", Script: "api-test", Entrypoint: "E", Props: []byte(`{"n":1}`)}}
+	if err != nil || !reflect.DeepEqual(built.Bundle.Services, want) {
+		t.Errorf("Build() = %+v, %v, want the services %+v", built, err, want)
+	}
+	for _, test := range []struct {
+		settings             string
+		development, private bool
+	}{
+		{`"workers_dev": false`, false, true},
+		{`"workers_dev": false`, true, false},
+		{`"workers_dev": false, "route": "example.com/*"`, false, false},
+		{`"workers_dev": true`, false, false},
+	} {
+		if built, err := buildFiles(t, test.settings, nil, Options{Development: test.development}); err != nil || built.Bundle.Private != test.private {
+			t.Errorf("%+v: Build() = %+v, %v", test, built, err)
+		}
+	}
+}

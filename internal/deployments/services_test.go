@@ -1,0 +1,109 @@
+package deployments
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+// backend returns a private project whose entrypoint API is bound as API and has a class Counter.
+func backend(version string) *bundle.Bundle {
+	b := newProject("backend", `
+		import { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
+		export class Counter extends DurableObject {
+			add() { const n = (this.ctx.storage.kv.get("n") ?? 0) + 1; this.ctx.storage.kv.put("n", n); return n }
+			async bounce(depth) { await scheduler.wait(1); return this.env.API.bounce(depth) }
+			fetch() {
+				const [client, server] = Object.values(new WebSocketPair());
+				this.ctx.acceptWebSocket(server);
+				return new Response(null, { status: 101, webSocket: client });
+			}
+			webSocketMessage(socket, message) { socket.send("got " + message) }
+		}
+		export class API extends WorkerEntrypoint {
+			version() { return "`+version+`" }
+			add(name) { return this.env.COUNTER.getByName(name).add() }
+			addLater(name) { this.ctx.waitUntil(scheduler.wait(1000).then(() => this.add(name))) }
+			loop(depth) { return this.env.API.loop(depth + 1).catch(() => depth) }
+			bounce(depth) { return this.env.COUNTER.getByName("bounce").bounce(depth + 1).catch(() => depth) }
+			async fork() { return 1 + await this.env.API.fork().catch(() => 0) + await this.env.API.fork().catch(() => 0) }
+			spin() { for (;;) this.big = [this.big, new ArrayBuffer(16 << 20)] }
+			fetch(request) {
+				if (request.url.endsWith("/wait")) return scheduler.wait(3600000);
+				return this.env.COUNTER.getByName("room").fetch(request);
+			}
+		}`)
+	b.Objects, b.Private = []bundle.Binding{{Name: "COUNTER", Class: "Counter"}}, true
+	b.Services = []bundle.Service{{Binding: "API", Script: "backend", Entrypoint: "API"}}
+	return b
+}
+
+func TestServiceBindings(t *testing.T) {
+	runCluster(t, "a b c", func(t *testing.T, c *testCluster) {
+		front := newProject("front", strings.Replace(evalWorker, "try {", `if (request.headers.has("Upgrade")) return env.API.fetch(request); try {`, 1))
+		front.Services = append(backend("").Services,
+			bundle.Service{Binding: "OBJECT", Script: "backend", Entrypoint: "Counter"}, bundle.Service{Binding: "DEFAULT", Script: "backend"})
+		c.deploy(front)
+		c.expect(`env.API.version().catch((e) => [e.retryable, e.message])`, `[true,"The service \"backend\" is not running`)
+
+		c.deploy(backend("one"))
+		c.expect(`env.API.version()`, `"one"`)
+		c.deploy(backend("two"))
+		c.expect(`env.API.version()`, `"two"`)
+		c.expect(`env.OBJECT.add()`, `does not export "Counter" as a class that extends WorkerEntrypoint`)
+		c.expect(`env.DEFAULT.fetch("http://any/")`, `does not export "default"`)
+		c.expect(`env.API.fetch("http://any/wait", { signal: AbortSignal.timeout(10) }).catch((e) => e.name)`, `"AbortError"`)
+		c.expect(`env.API.spin()`, "exceeded its memory limit")
+
+		c.expect(`[await env.API.loop(1)]`, "[32]")
+		c.expect(`[await env.API.bounce(1)]`, "[32]")
+		c.expect(`[await env.API.fork()]`, "[1001]")
+
+		c.expect(`env.API.addLater("later")`, "null")
+		time.Sleep(2 * time.Second)
+		c.expect(`[await env.API.add("later")]`, "[2]")
+
+		// A client's key covers the object calls of the service, also after a failover.
+		const twice = `[await env.API.add("keyed"), await env.API.add("keyed")]`
+		for i := range 2 {
+			if _, got := c.eval("key", twice); got != "[1,2]" {
+				t.Errorf("attempt %d: %s = %s, want [1,2]", i+1, twice, got)
+			}
+			if i == 0 {
+				c.killOwner("backend/Counter", "keyed")
+				c.check(c.Eventually("new owners", c.Timeout(), c.Owned))
+			}
+		}
+
+		socket, _, err := (&websocket.Dialer{NetDialContext: c.Dial}).Dial("ws"+strings.TrimPrefix(c.entry.URL(), "http"), nil)
+		c.check(err)
+		defer socket.Close()
+		c.check(socket.WriteMessage(websocket.TextMessage, []byte("hello")))
+		if _, got, err := socket.ReadMessage(); err != nil || string(got) != "got hello" {
+			t.Errorf("a socket through the service received %q, %v", got, err)
+		}
+	})
+}
+
+func TestPrivateProjectServesNoClients(t *testing.T) {
+	runCluster(t, "a", func(t *testing.T, c *testCluster) {
+		worker := newProject("worker", evalWorker)
+		worker.Private = true
+		c.deploy(worker)
+		c.deploy(backend(""))
+		for _, path := range []string{"/any?1", "/objects/Counter/a"} {
+			if status, body := c.send(http.MethodPost, c.entry.URL()+path, "", nil); status != http.StatusNotFound {
+				t.Errorf("POST %s = %d %s, want 404", path, status, body)
+			}
+		}
+		c.deploy(newProject("public", evalWorker))
+		worker.Modules[0].Body = []byte(evalWorker + "\n")
+		c.deploy(worker)
+		c.expect("[1]", "[1]")
+	})
+}
