@@ -62,7 +62,7 @@ type Config struct {
 	// [admin.ParseTokens]. It is reloaded on change.
 	AdminTokensFile string
 	// AdminHandlers adds endpoints to the admin API, keyed by [http.ServeMux] pattern, such as
-	// "POST /projects/{name}/deploy". Each must declare the role that it requires.
+	// "POST /projects/{name}/deploy", and served under /api/v1. Each must declare the role that it requires.
 	AdminHandlers map[string]admin.Operation
 	// AuditLog, if set, receives one JSON line per Write before and after each admin request that
 	// changes the cluster or accesses data. If the first Write fails, the request is rejected.

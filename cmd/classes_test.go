@@ -39,7 +39,7 @@ func TestDeleteClass(t *testing.T) {
 	if want := "Visits: deleted all 87 objects.\n"; code != 0 || stdout != want {
 		t.Errorf("classes delete = %d, %q, %q; want %q", code, stdout, stderr, want)
 	}
-	if want := []string{"POST /classes/Visits/delete?objects=87", "POST /classes/Visits/delete?objects=7"}; !slices.Equal(node.requests, want) {
+	if want := []string{"POST /api/v1/classes/Visits/delete?objects=87", "POST /api/v1/classes/Visits/delete?objects=7"}; !slices.Equal(node.requests, want) {
 		t.Errorf("requests = %q, want %q", node.requests, want)
 	}
 	for _, args := range [][]string{{"Visits"}, {"--objects", "3"}, {"Visits", "--objects", "-3"}} {

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -49,7 +51,7 @@ Without arguments, list the quarantined and damaged objects in the shards that t
 			return node.Print(q, quarantineTable(q).Write)
 		}
 		var done admin.ObjectRef
-		if err := node.Call(ctx, http.MethodPost, objectPath(args, *id, "clear-quarantine"), &done); err != nil {
+		if err := node.Call(ctx, http.MethodPost, addressOf(args, *id).path("/clear-quarantine"), &done); err != nil {
 			return err
 		}
 		return node.Printf(done, "%s %s has no strikes now and will handle the next request.\n", done.Class, nameOrID(done))
@@ -91,7 +93,7 @@ to legitimate clients and duplicates are harmless. Keys expire after --idempoten
 	}
 	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
 		var done admin.ObjectRef
-		if err := node.Call(ctx, http.MethodPost, objectPath(args, *id, "clear-idempotency-keys"), &done); err != nil {
+		if err := node.Call(ctx, http.MethodPost, addressOf(args, *id).path("/clear-idempotency-keys"), &done); err != nil {
 			return err
 		}
 		return node.Printf(done,
@@ -99,11 +101,27 @@ to legitimate clients and duplicates are harmless. Keys expire after --idempoten
 	})
 }
 
-// objectPath returns the admin API path of an action on an object. args[0] is the class. If id is
-// empty, args[1] is the object's name.
-func objectPath(args []string, id, action string) string {
+// objectAddress identifies an object in the admin API.
+type objectAddress struct {
+	class, name, id string
+}
+
+// addressOf returns the address in the arguments CLASS NAME, or in CLASS and the value of --id.
+func addressOf(args []string, id string) objectAddress {
 	if id != "" {
-		return "/ids/" + url.PathEscape(args[0]) + "/" + url.PathEscape(id) + "/" + action
+		return objectAddress{class: args[0], id: id}
 	}
-	return "/objects/" + url.PathEscape(args[0]) + "/" + url.PathEscape(args[1]) + "/" + action
+	return objectAddress{class: args[0], name: args[1]}
+}
+
+// path returns the path and query of an endpoint under /object. query alternates names and values.
+func (o objectAddress) path(endpoint string, query ...any) string {
+	values := url.Values{"class": {o.class}, "name": {o.name}}
+	if o.id != "" {
+		values = url.Values{"class": {o.class}, "id": {o.id}}
+	}
+	for pair := range slices.Chunk(query, 2) {
+		values.Set(fmt.Sprint(pair[0]), fmt.Sprint(pair[1]))
+	}
+	return "/object" + endpoint + "?" + values.Encode()
 }

@@ -20,15 +20,15 @@ func TestUnquarantine(t *testing.T) {
 		response   any
 		path, want string
 	}{
-		"":              {view, "GET /quarantine", "a/b"},
-		" -o json":      {view, "GET /quarantine", `"until": "1970-01-01T00:00:00Z"`},
-		" ChatRoom a/b": {done, "POST /objects/ChatRoom/a%2Fb/clear-quarantine", "ChatRoom a/b has no strikes"},
+		"":              {view, "GET /api/v1/quarantine", "a/b"},
+		" -o json":      {view, "GET /api/v1/quarantine", `"until": "1970-01-01T00:00:00Z"`},
+		" ChatRoom a/b": {done, "POST /api/v1/object/clear-quarantine?class=ChatRoom&name=a%2Fb", "ChatRoom a/b has no strikes"},
 		" ChatRoom --id c0ffee": {
 			admin.ObjectRef{Class: "ChatRoom", ID: "c0ffee"},
-			"POST /ids/ChatRoom/c0ffee/clear-quarantine", "ChatRoom c0ffee has no strikes",
+			"POST /api/v1/object/clear-quarantine?class=ChatRoom&id=c0ffee", "ChatRoom c0ffee has no strikes",
 		},
-		" ChatRoom a/b -o json":    {done, "POST /objects/ChatRoom/a%2Fb/clear-quarantine", `"id": "c0ffee"`},
-		" ChatRoom größe --id=":    {done, "POST /objects/ChatRoom/gr%C3%B6%C3%9Fe/clear-quarantine", "no strikes"},
+		" ChatRoom a/b -o json":    {done, "POST /api/v1/object/clear-quarantine?class=ChatRoom&name=a%2Fb", `"id": "c0ffee"`},
+		" ChatRoom größe --id=":    {done, "POST /api/v1/object/clear-quarantine?class=ChatRoom&name=gr%C3%B6%C3%9Fe", "no strikes"},
 		" ChatRoom a/b -o table -": {nil, "", ""},
 	} {
 		node := newFakeNode(t, http.StatusOK, tc.response)
@@ -70,8 +70,8 @@ func TestStatusReportsStalls(t *testing.T) {
 func TestClearIdempotencyKeys(t *testing.T) {
 	done := admin.ObjectRef{Class: "Counter", Name: "a/b", ID: "c0ffee"}
 	for args, path := range map[string]string{
-		"Counter a/b":         "POST /objects/Counter/a%2Fb/clear-idempotency-keys",
-		"Counter --id c0ffee": "POST /ids/Counter/c0ffee/clear-idempotency-keys",
+		"Counter a/b":         "POST /api/v1/object/clear-idempotency-keys?class=Counter&name=a%2Fb",
+		"Counter --id c0ffee": "POST /api/v1/object/clear-idempotency-keys?class=Counter&id=c0ffee",
 		"":                    "",
 		"Counter":             "",
 		"Counter a --id c0":   "",

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -148,12 +147,13 @@ The object is first rebuilt in the temporary directory (TMPDIR), which needs roo
 			return err
 		}
 		defer from.Close()
+		object := addressOf(args[1:], *id)
 		var result struct {
 			*archive.Point
 
 			Object admin.ObjectLocation `json:"object"`
 		}
-		if err := client.Call(ctx, http.MethodGet, objectPath(args[1:], *id, "location"), &result.Object); err != nil {
+		if err := client.Call(ctx, http.MethodGet, object.path("/location", "missing", "ok"), &result.Object); err != nil {
 			return err
 		}
 		selection.Object = new(actor.ID)
@@ -164,7 +164,7 @@ The object is first rebuilt in the temporary directory (TMPDIR), which needs roo
 			return err
 		}
 		err = withExportedObject(ctx, s, from, result.Point, *selection.Object, func(stream io.Reader, size int64) error {
-			response, err := client.Stream(ctx, objectPath(args[1:], *id, "restore")+"?replace="+strconv.FormatBool(*replace), stream, size)
+			response, err := client.Stream(ctx, object.path("/import", "replace", *replace), stream, size)
 			if err != nil {
 				return err
 			}

@@ -42,10 +42,10 @@ any object. Reads see all acknowledged writes, and neither activate nor block th
 	return cmd
 }
 
-// databaseCommand is like AdminCommand, for commands of the form "verb CLASS NAME ARGS...". It calls
-// run with the database's API path and the remaining arguments.
-func databaseCommand(s IOStreams, cmd *cobra.Command,
-	run func(ctx context.Context, node *AdminClient, database string, args []string) error,
+// objectCommand is like AdminCommand, for commands of the form "verb CLASS NAME ARGS...". It calls
+// run with the object's address and the remaining arguments.
+func objectCommand(s IOStreams, cmd *cobra.Command,
+	run func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error,
 ) *cobra.Command {
 	id := cmd.Flags().String("id", "", "object ID, instead of NAME")
 	wanted := strings.Fields(cmd.Use)[1:]
@@ -53,10 +53,10 @@ func databaseCommand(s IOStreams, cmd *cobra.Command,
 		if len(args) == len(wanted) && *id == "" || len(args) == len(wanted)-1 && *id != "" {
 			return nil
 		}
-		return command.Usage(fmt.Errorf("sql %s requires %s; --id can replace NAME", cmd.Name(), strings.Join(wanted, " ")))
+		return command.Usage(fmt.Errorf("%s %s requires %s; --id can replace NAME", cmd.Parent().Name(), cmd.Name(), strings.Join(wanted, " ")))
 	}
 	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
-		return run(ctx, node, objectPath(args, *id, "sql"), args[len(args)-len(wanted[2:]):])
+		return run(ctx, node, addressOf(args, *id), args[len(args)-len(wanted[2:]):])
 	})
 }
 
@@ -66,9 +66,9 @@ func newSQLTablesCommand(s IOStreams) *cobra.Command {
 		Short:   "List the tables, indexes, views and triggers of an object",
 		Example: `  holdfast sql tables Club chess`,
 	}
-	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, _ []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, _ []string) error {
 		var schema inspect.Schema
-		if err := node.Call(ctx, http.MethodPost, database+"/tables", &schema); err != nil {
+		if err := node.Call(ctx, http.MethodPost, object.path("/sql/tables"), &schema); err != nil {
 			return err
 		}
 		table := texttable.Table{{"NAME", "TYPE", "ROWS", "DEFINITION"}}
@@ -93,8 +93,8 @@ func newSQLQueryCommand(s IOStreams) *cobra.Command {
 		Example: `  holdfast sql query Club chess 'SELECT * FROM scores ORDER BY points DESC' --limit 10`,
 	}
 	limit := cmd.Flags().Int("limit", inspect.DefaultRows, fmt.Sprintf("rows to show, at most %d", inspect.MaxRows))
-	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, args []string) error {
-		result, err := queryDatabase(ctx, node, database, args[0], *limit)
+	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
+		result, err := queryDatabase(ctx, node, object, args[0], *limit)
 		if err != nil {
 			return err
 		}
@@ -118,8 +118,8 @@ func newSQLPlanCommand(s IOStreams) *cobra.Command {
 		Short:   "Show the query plan of a statement",
 		Example: `  holdfast sql plan Club chess "SELECT * FROM games WHERE player = 'ann'"`,
 	}
-	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, args []string) error {
-		plan, err := queryDatabase(ctx, node, database, "EXPLAIN QUERY PLAN "+args[0], inspect.MaxRows)
+	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
+		plan, err := queryDatabase(ctx, node, object, "EXPLAIN QUERY PLAN "+args[0], inspect.MaxRows)
 		if err != nil {
 			return err
 		}
@@ -137,8 +137,8 @@ func newSQLPlanCommand(s IOStreams) *cobra.Command {
 	})
 }
 
-func queryDatabase(ctx context.Context, node *AdminClient, database, query string, limit int) (rows inspect.QueryResult, err error) {
-	err = node.Send(ctx, http.MethodPost, database+"/query?limit="+strconv.Itoa(limit), []byte(query), &rows)
+func queryDatabase(ctx context.Context, node *AdminClient, object objectAddress, query string, limit int) (rows inspect.QueryResult, err error) {
+	err = node.Send(ctx, http.MethodPost, object.path("/sql/query", "limit", limit), []byte(query), &rows)
 	return rows, err
 }
 
@@ -232,8 +232,8 @@ running. Its key-value data and alarm are not exported.`,
 		Example: `  holdfast sql export Club chess chess.sqlite`,
 	}
 	private := cmd.Flags().Bool("include-private", false, "allow exporting private tables; the node logs this")
-	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, args []string) error {
-		content, err := node.Stream(ctx, fmt.Sprintf("%s/export?include-private=%t", database, *private), nil, 0)
+	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
+		content, err := node.Stream(ctx, object.path("/sql/export", "include-private", *private), nil, 0)
 		if err != nil {
 			return err
 		}
@@ -263,7 +263,7 @@ stay. The import is atomic: if it is interrupted, the old database is unchanged.
 		Example: `  holdfast sql import Club chess chess.sqlite --replace`,
 	}
 	replace := cmd.Flags().Bool("replace", false, "overwrite the object's existing database")
-	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, args []string) (err error) {
+	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) (err error) {
 		dir, err := os.MkdirTemp("", "holdfast-import-")
 		if err != nil {
 			return fmt.Errorf("create a temporary copy of %s: %w; set TMPDIR", args[0], err)
@@ -273,7 +273,7 @@ stay. The import is atomic: if it is interrupted, the old database is unchanged.
 		if err := sqlite.Convert(ctx, args[0], converted); err != nil {
 			return err
 		}
-		size, err := upload(ctx, node, fmt.Sprintf("%s/import?replace=%t", database, *replace), converted)
+		size, err := upload(ctx, node, object.path("/sql/import", "replace", *replace), converted)
 		if err != nil {
 			return err
 		}

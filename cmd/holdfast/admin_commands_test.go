@@ -150,7 +150,7 @@ func TestAdminCommandsStandalone(t *testing.T) {
 	client := newClient(t, nil)
 	post(t, client, p.url+"/objects/Counter/a/increment")
 	var v admin.NodeStatus
-	if err := json.Unmarshal([]byte(get(t, client, p.adminURL+"/node")),
+	if err := json.Unmarshal([]byte(get(t, client, p.adminURL+"/api/v1/node")),
 		&v); err != nil || v.Name != "solo" || v.Ready != "ok" || v.Live != "ok" || v.Objects != 1 || len(v.Replicas) != 32 ||
 		v.Replicas[31].Ownership == 0 {
 		t.Errorf("GET /node = %+v, %v", v, err)

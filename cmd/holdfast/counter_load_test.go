@@ -149,7 +149,7 @@ func awaitSettled(t *testing.T, client *http.Client, asker *nodeProcess, nodes i
 	defer again.Stop()
 	for {
 		var seen cluster.Overview
-		err := fetch(ctx, client, asker.adminURL+"/cluster", &seen)
+		err := fetch(ctx, client, asker.adminURL+"/api/v1/cluster", &seen)
 		if err == nil && seen.State == cluster.ConditionOK && len(seen.Nodes) == nodes {
 			owned := make(map[string][]int)
 			for _, s := range seen.Shards {

@@ -53,6 +53,8 @@ type recordedExchange struct {
 	Response                           string
 }
 
+const notesQuery = "/api/v1/object/sql/query?class=notes/Notes&name=second"
+
 // forwardedWrite has an idempotency key that the Worker passes on to an object.
 func forwardedWrite() recordedExchange {
 	return recordedExchange{Method: "POST", Path: "/second/fetch", IdempotencyKey: "forwarded"}
@@ -71,6 +73,7 @@ func (e recordedExchange) try(t *testing.T, client *http.Client, url, adminURL s
 	t.Helper()
 	if e.Admin {
 		url = adminURL
+		e.Path = strings.Replace(e.Path, "/objects/notes%2FNotes/second/sql/query", notesQuery, 1) // as older archives have it
 	}
 	request, err := http.NewRequestWithContext(t.Context(), e.Method, url+e.Path, strings.NewReader(e.Body))
 	if err != nil {
@@ -270,7 +273,7 @@ func writeArchive(t *testing.T, kind string, nodes int) {
 			} {
 				record(recordedExchange{Method: "GET", Path: path})
 			}
-			record(recordedExchange{Method: "POST", Path: "/objects/notes%2FNotes/second/sql/query", Body: "SELECT id, text FROM notes", Admin: true})
+			record(recordedExchange{Method: "POST", Path: notesQuery, Body: "SELECT id, text FROM notes", Admin: true})
 		}
 		for _, node := range c.nodes {
 			node.stop(t, signal)

@@ -137,7 +137,7 @@ func (d *recoveryDrill) settle(nodes int) {
 	d.t.Helper()
 	await(d.t, "a settled cluster", func() error {
 		var o cluster.Overview
-		err := fetch(d.t.Context(), d.client, "http://"+d.flag(0, "--admin")+"/cluster", &o)
+		err := fetch(d.t.Context(), d.client, "http://"+d.flag(0, "--admin")+"/api/v1/cluster", &o)
 		moving := func(s cluster.ShardOverview) bool {
 			behind := func(r cluster.ReplicaOverview) bool { return r.Lag == nil || *r.Lag > 0 }
 			return len(s.Wanted) != nodes || s.Owner != s.Wanted[0] || slices.ContainsFunc(s.Replicas, behind)

@@ -109,7 +109,7 @@ func (c *jsCluster) deploy(b *bundle.Bundle, after int) error {
 	c.check(err)
 	packed, err := b.Pack()
 	c.check(err)
-	adminURL := c.Node("a").AdminURL()
+	adminURL := c.Node("a").AdminURL() + "/api/v1"
 	_, err = c.request("PUT", adminURL+"/bundles/"+version+"/0?of=1", packed)
 	for _, step := range []string{"version", "trial", "deploy"} {
 		if err == nil {

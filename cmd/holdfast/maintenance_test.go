@@ -69,7 +69,7 @@ func TestGrowAndShrink(t *testing.T) {
 	for _, i := range []int{4, 3} {
 		l.avoidNode(i)
 		name := fmt.Sprintf("node-%d", i+1)
-		if _, err := tryHTTP(t.Context(), l.client, http.MethodPost, c.nodes[0].adminURL+"/nodes/"+name+"/decommission", ""); err != nil {
+		if _, err := tryHTTP(t.Context(), l.client, http.MethodPost, c.nodes[0].adminURL+"/api/v1/nodes/"+name+"/decommission", ""); err != nil {
 			t.Fatal(err)
 		}
 		l.settled(i, -1)

@@ -125,7 +125,7 @@ func (b *quarantineTest) run() error {
 		return fmt.Errorf("the owner lists %+v, want Crasher x with 2 strikes", view.Objects)
 	}
 	var done admin.ObjectRef
-	if err := b.admin(http.MethodPost, other, "/objects/Crasher/x/clear-quarantine", &done); err != nil {
+	if err := b.admin(http.MethodPost, other, "/object/clear-quarantine?class=Crasher&name=x", &done); err != nil {
 		return err
 	}
 	if done.ID != id.String() {
@@ -244,7 +244,7 @@ func (b *quarantineTest) call(gateway, path string) (http.Header, error) {
 }
 
 func (b *quarantineTest) admin(method, node, path string, into any) error {
-	_, err := b.request(method, "http://"+node+":81"+path, into)
+	_, err := b.request(method, "http://"+node+":81/api/v1"+path, into)
 	return err
 }
 

@@ -42,17 +42,17 @@ func TestSQLOperationsReachTheOwner(t *testing.T) {
 	t.Parallel()
 	tableCluster(t, func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {
 		t.Helper()
-		client, database := c.Client(), follower.AdminURL()+"/objects/Table/x/sql/"
-		file, err := tryHTTP(t.Context(), client, http.MethodPost, database+"export", "")
+		client, database := c.Client(), follower.AdminURL()+"/api/v1/object/sql/"
+		file, err := tryHTTP(t.Context(), client, http.MethodPost, database+"export?class=Table&name=x", "")
 		if err != nil {
 			t.Fatal(err)
 		}
 		post(t, client, follower.URL()+"/objects/Table/x/?dropped")
-		_, err = tryHTTP(t.Context(), client, http.MethodPost, database+"import", string(file))
+		_, err = tryHTTP(t.Context(), client, http.MethodPost, database+"import?class=Table&name=x", string(file))
 		if !strings.Contains(fmt.Sprint(err), "--replace") {
 			t.Errorf("an import over a database = %v, want the owner's rejection", err)
 		}
-		slow, _ := http.NewRequest(http.MethodPost, database+"import?replace=true", slowReader{bytes.NewReader(file)})
+		slow, _ := http.NewRequest(http.MethodPost, database+"import?class=Table&name=x&replace=true", slowReader{bytes.NewReader(file)})
 		slow.ContentLength = int64(len(file))
 		if _, err := tryRequest(client, slow); err != nil {
 			t.Fatal(err)
@@ -61,7 +61,7 @@ func TestSQLOperationsReachTheOwner(t *testing.T) {
 		time.Sleep(electionTimeout)
 		post(t, client, follower.URL()+"/objects/Table/x/?second")
 		for _, name := range c.Up() {
-			url := c.Node(name).AdminURL() + "/objects/Table/x/sql/query"
+			url := c.Node(name).AdminURL() + "/api/v1/object/sql/query?class=Table&name=x"
 			if rows, err := tryHTTP(t.Context(), client, http.MethodPost, url, "SELECT call FROM rows"); !bytes.Contains(rows, []byte(`[["first"],["second"]]`)) {
 				t.Errorf("after an import and a failover node %s gives %s, %v", name, rows, err)
 			}
@@ -78,14 +78,14 @@ func TestSQLDamageStopsTheReplica(t *testing.T) {
 		client, object := c.Client(), c.Any().Object("Table", "x").ID()
 		damagePage(t, follower, object, 2)
 		for _, name := range c.Names() {
-			found := post(t, client, c.Node(name).AdminURL()+"/sql/check")
+			found := post(t, client, c.Node(name).AdminURL()+"/api/v1/sql/check")
 			if sound := strings.Contains(found, `"problem":""`); sound == (name == follower.Name()) || !strings.Contains(found, object.String()) {
 				t.Errorf("with damage on %s, the check of %s = %s", follower.Name(), name, found)
 			}
 		}
 		post(t, client, follower.URL()+"/objects/Table/x/?second")
 		err := c.Eventually("a stopped replica", c.Timeout(), func() error {
-			status, err := tryHTTP(t.Context(), client, http.MethodGet, follower.AdminURL()+"/node", "")
+			status, err := tryHTTP(t.Context(), client, http.MethodGet, follower.AdminURL()+"/api/v1/node", "")
 			if !bytes.Contains(status, []byte(object.String())) || !bytes.Contains(status, []byte("page 2")) {
 				return fmt.Errorf("the status names no object and page: %s, %w", status, err)
 			}

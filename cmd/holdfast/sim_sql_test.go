@@ -114,10 +114,10 @@ func TestSQLBadPatchDamagesOnlyItsObject(t *testing.T) {
 			post(t, client, fmt.Sprintf("%s/objects/Table/other%d/", owner.URL(), i))
 		}
 		expect(http.MethodGet, owner.AdminURL()+"/metrics", "", "holdfast_damaged_objects 1")
-		expect(http.MethodGet, owner.AdminURL()+"/quarantine", "", `"damaged"`)
-		post(t, client, owner.AdminURL()+object+"clear-quarantine")
+		expect(http.MethodGet, owner.AdminURL()+"/api/v1/quarantine", "", `"damaged"`)
+		post(t, client, owner.AdminURL()+"/api/v1/object/clear-quarantine?class=Table&name=x")
 		post(t, client, owner.URL()+object+"?second")
-		expect(http.MethodPost, owner.AdminURL()+object+"sql/query", "SELECT call FROM rows", `[["first"],["second"]]`)
+		expect(http.MethodPost, owner.AdminURL()+"/api/v1/object/sql/query?class=Table&name=x", "SELECT call FROM rows", `[["first"],["second"]]`)
 	})
 }
 

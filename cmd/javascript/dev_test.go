@@ -194,7 +194,7 @@ func TestDevServesAdminAPI(t *testing.T) {
 	_, output := startDev(t, dir, "--admin", "127.0.0.1:0")
 	admin := strings.Fields(output.Text())[2]
 	expectLine(t, output, "clicks runs")
-	if got := get(t, "http://"+admin+"/classes"); !strings.Contains(got, "clicks/Counter") {
+	if got := get(t, "http://"+admin+"/api/v1/classes"); !strings.Contains(got, "clicks/Counter") {
 		t.Errorf("GET /classes at the printed address %s = %s, want the project's class", admin, got)
 	}
 }

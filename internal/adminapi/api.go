@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/backup"
+	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -25,66 +26,82 @@ type API struct {
 
 	// The admin listener starts before these components exist. They are set before Health.Opened
 	// is called, and handlers read them only afterwards.
-	Cluster *cluster.Node
-	Host    *host.Host
-	Objects *objectclient.Client
-	Owners  OwnerForwarder
-	Classes *peers.ClassDirectory
-	SQL     *inspect.Service
-	Backup  *backup.Service
+	Cluster   *cluster.Node
+	Host      *host.Host
+	Objects   *objectclient.Client
+	Owners    OwnerForwarder
+	Classes   *peers.ClassDirectory
+	Inspector *inspect.Service
+	Backup    *backup.Service
 }
 
 // Handlers returns the built-in endpoints together with those in extra, keyed by [http.ServeMux]
-// pattern.
+// pattern without [admin.Prefix].
 func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operation {
 	const read, operate, data = admin.RoleRead, admin.RoleOperate, admin.RoleData
+	subject := admin.Parameter{Name: "subject", Description: "the subject of the credentials", Required: true}
 	handlers := map[string]admin.Operation{
-		"GET /cluster":                    {Role: read, Do: func(r *http.Request) (any, error) { return a.Cluster.Overview(r.Context()), nil }},
-		"POST /nodes/{name}/decommission": {Role: operate, Do: a.handleDecommission},
-		"POST /nodes/{name}/recommission": {Role: operate, Do: func(r *http.Request) (any, error) {
+		"GET /cluster": admin.JSON(read, "Show the nodes and shards", func(r *http.Request) (cluster.Overview, error) {
+			return a.Cluster.Overview(r.Context()), nil
+		}),
+		"POST /nodes/{name}/decommission": admin.JSON(operate, "Move all data off a node", a.handleDecommission,
+			admin.Parameter{Name: "force", Description: "true to override the safety checks"}),
+		"POST /nodes/{name}/recommission": admin.JSON(operate, "Cancel a decommission", func(r *http.Request) (admin.DecommissionStatus, error) {
 			return a.Recommission(r.Context(), r.PathValue("name"))
-		}},
-		"POST /shards/{shard}/recover": {Role: operate, Do: a.handleRecoverShard},
-		"POST /shards/{shard}/verify":  {Role: operate, Do: a.handleVerifyShard},
-		"POST /drain": {Role: operate, Do: func(r *http.Request) (any, error) {
+		}),
+		"POST /shards/{shard}/recover": admin.JSON(operate, "Restart a shard that has lost its quorum", a.handleRecoverShard,
+			admin.Parameter{Name: "source", Description: "the number of the replica to restart from, or 0 for none", Required: true}),
+		"POST /shards/{shard}/verify": {
+			Role: operate, Summary: "Compare the replicas of a shard", Response: cluster.Verification{}, Do: a.handleVerifyShard,
+		},
+		"POST /drain": admin.JSON(operate, "Hand over this node's shards", func(r *http.Request) (admin.DrainStatus, error) {
 			// The drain continues if the client disconnects.
 			return admin.DrainStatus{Draining: true}, a.Drain(context.WithoutCancel(r.Context()))
-		}},
-		"GET /quarantine":              {Role: read, Do: func(*http.Request) (any, error) { return a.Quarantine() }},
-		"GET /classes":                 {Role: read, Do: func(r *http.Request) (any, error) { return a.Classes.List(r.Context()) }},
-		"POST /classes/{class}/delete": {Role: operate | data, Do: func(r *http.Request) (any, error) { return a.Classes.Delete(r) }},
-		"POST /sql/check":              {Role: operate, Do: func(*http.Request) (any, error) { return a.SQL.Check(), nil }},
+		}),
+		"GET /quarantine": admin.JSON(read, "List this node's quarantined objects", func(*http.Request) (admin.QuarantineList, error) {
+			return a.Quarantine()
+		}),
+		"GET /classes": admin.JSON(read, "List the classes and count their objects", func(r *http.Request) (peers.ClassList, error) {
+			return a.Classes.List(r.Context())
+		}),
+		"POST /classes/{class}/delete": {
+			Role: operate | data, Summary: "Delete the objects of a removed class", Response: peers.ClassDeletionProgress{},
+			Query: []admin.Parameter{{Name: "objects", Description: "the current number of objects, as a confirmation", Required: true}},
+			Do:    func(r *http.Request) (any, error) { return a.Classes.Delete(r) },
+		},
+		"POST /sql/check": {
+			Role: operate, Summary: "Check this node's SQL databases", Produces: "application/jsonl", Response: inspect.IntegrityCheckResult{},
+			Do: func(*http.Request) (any, error) { return a.Inspector.Check(), nil },
+		},
 
-		"GET /revocations": {Role: read, Do: func(*http.Request) (any, error) { return a.Revocations() }},
-		"POST /revocations": {Role: operate, Do: func(r *http.Request) (any, error) {
+		"GET /revocations": admin.JSON(read, "List the revoked subjects", func(*http.Request) (auth.Revocations, error) {
+			return a.Revocations()
+		}),
+		"POST /revocations": admin.JSON(operate, "Revoke a subject's credentials", func(r *http.Request) (auth.Revocation, error) {
 			return a.Revoke(r.Context(), r.URL.Query().Get("subject"))
-		}},
-		"DELETE /revocations": {Role: operate, Do: func(r *http.Request) (any, error) {
+		}, subject),
+		"DELETE /revocations": admin.JSON(operate, "Undo a revocation", func(r *http.Request) (struct{}, error) {
 			return struct{}{}, a.UndoRevocation(r.Context(), r.URL.Query().Get("subject"))
-		}},
+		}, subject),
 
-		"GET /objects/{class}/{name}/location": {Role: read, Do: a.handleLocation},
-		"GET /ids/{class}/{id}/location":       {Role: read, Do: a.handleLocation},
-
-		"POST " + backup.ClusterPath:           {Role: data, Do: func(r *http.Request) (any, error) { return a.Backup.Cluster(r.Context()) }},
-		"POST " + backup.ShardPath + "{shard}": {Role: data, Do: func(r *http.Request) (any, error) { return a.Backup.ServeShard(r) }},
+		"POST " + backup.ClusterPath: admin.JSON(data, "Describe the cluster for a backup", func(r *http.Request) (archive.ClusterInfo, error) {
+			return a.Backup.Cluster(r.Context())
+		}),
+		"POST " + backup.ShardPath + "{shard}": {
+			Role: data, Summary: "Stream a shard for a backup", Produces: binaryType,
+			Query: []admin.Parameter{{Name: "cluster", Description: "the history ID of the cluster", Required: true}},
+			Do:    func(r *http.Request) (any, error) { return a.Backup.ServeShard(r) },
+		},
 	}
-	for action, handler := range map[string]admin.Operation{
-		"clear-quarantine": {Role: operate, Do: func(r *http.Request) (any, error) { return a.ClearQuarantine(r.Context(), a.object(r)) }},
-		"clear-idempotency-keys": {Role: operate, Do: func(r *http.Request) (any, error) {
-			return a.ClearIdempotencyKeys(r.Context(), a.object(r))
-		}},
-		"sql/{operation}": {Role: data, Do: func(r *http.Request) (any, error) { return a.inspect(r, r.PathValue("operation")) }},
-		"restore":         {Role: data, Do: func(r *http.Request) (any, error) { return a.inspect(r, inspect.RestoreOperation) }},
-	} {
-		handlers["POST /objects/{class}/{name}/"+action] = handler
-		handlers["POST /ids/{class}/{id}/"+action] = handler
-	}
+	maps.Copy(handlers, a.objectHandlers())
 	maps.Copy(handlers, extra)
 	for pattern, handler := range handlers {
-		handlers[pattern] = admin.Operation{Role: handler.Role, Do: a.requireOpen(handler.Do)}
+		handler.Do = a.requireOpen(handler.Do)
+		handlers[pattern] = handler
 	}
-	handlers["GET /node"] = admin.Operation{Role: read, Do: func(r *http.Request) (any, error) { return a.Status(r.Context()), nil }}
+	handlers["GET /node"] = admin.JSON(read, "Show this node", func(r *http.Request) (admin.NodeStatus, error) {
+		return a.Status(r.Context()), nil
+	})
 	return handlers
 }
 

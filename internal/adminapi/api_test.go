@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// Every endpoint declares a role, and has a row with that role in the operations guide.
+// Every endpoint declares a role and a summary, and has a row with that role in the operations guide.
 func TestEndpointsAreDocumented(t *testing.T) {
 	text, err := os.ReadFile("../../docs/operations/operating.md")
 	if err != nil {
@@ -21,6 +21,9 @@ func TestEndpointsAreDocumented(t *testing.T) {
 	for pattern, operation := range new(API).Handlers(nil) {
 		if operation.Role == 0 || operation.Role == admin.RoleRead && !strings.HasPrefix(pattern, "GET ") {
 			t.Errorf("%s has the role %q, want a role, and more than read for a method other than GET", pattern, operation.Role)
+		}
+		if operation.Summary == "" {
+			t.Errorf("%s has no summary for the OpenAPI document", pattern)
 		}
 		row := regexp.MustCompile("(?m)^\\|[^|]*`" + regexp.QuoteMeta(pattern) + "`[^|]*\\| " + operation.Role.String() + " \\|")
 		if !row.Match(text) {

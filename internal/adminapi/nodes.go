@@ -51,12 +51,14 @@ func probeResult(err error) string {
 	return "ok"
 }
 
-func (a *API) handleDecommission(r *http.Request) (any, error) {
+func (a *API) handleDecommission(r *http.Request) (admin.DecommissionStatus, error) {
 	force := false
 	if text := r.URL.Query().Get("force"); text != "" {
 		var err error
 		if force, err = strconv.ParseBool(text); err != nil {
-			return nil, &admin.Error{Status: http.StatusBadRequest, Code: "bad_force", Message: "force must be true or false."}
+			return admin.DecommissionStatus{}, &admin.Error{
+				Status: http.StatusBadRequest, Code: "bad_force", Message: "force must be true or false.",
+			}
 		}
 	}
 	return a.Decommission(r.Context(), r.PathValue("name"), force)

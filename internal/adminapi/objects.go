@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/inspect"
 )
 
 // OwnerForwarder runs an admin operation on the node that owns an object. It is implemented by the
@@ -19,11 +20,68 @@ type OwnerForwarder interface {
 	ClearIdempotencyKeys(ctx context.Context, target record.Target) error
 }
 
-func (a *API) object(r *http.Request) *objectclient.Object {
-	if id := r.PathValue("id"); id != "" {
-		return a.Objects.ObjectByID(r.PathValue("class"), id)
+const (
+	binaryType = "application/octet-stream"
+	sqliteType = "application/vnd.sqlite3"
+)
+
+// objectHandlers returns the endpoints for objects. They take the object from the query, because
+// a class name can contain a slash, and clients remove an object named ".." from a path.
+func (a *API) objectHandlers() map[string]admin.Operation {
+	const read, operate, data = admin.RoleRead, admin.RoleOperate, admin.RoleData
+	limit := admin.Parameter{Name: "limit", Description: "the maximum number of results"}
+	replace := admin.Parameter{Name: "replace", Description: "true to overwrite existing data"}
+	private := admin.Parameter{Name: "include-private", Description: "true to allow the export of private tables"}
+	handlers := map[string]admin.Operation{
+		"GET /object/location": admin.JSON(read, "Show an object's shard and owner", a.handleLocation),
+		"POST /object/clear-quarantine": admin.JSON(operate, "Release an object from quarantine", func(r *http.Request) (admin.ObjectRef, error) {
+			return a.ClearQuarantine(r.Context(), a.object(r))
+		}),
+		"POST /object/clear-idempotency-keys": admin.JSON(operate, "Delete an object's idempotency keys",
+			func(r *http.Request) (admin.ObjectRef, error) {
+				return a.ClearIdempotencyKeys(r.Context(), a.object(r))
+			}),
+		"POST /object/import": {
+			Role: data, Summary: "Replace an object's storage", Do: a.atOwner(inspect.OpImport),
+			Query: []admin.Parameter{replace}, Consumes: binaryType, Response: inspect.ImportResult{},
+		},
+		"POST /object/sql/tables": {
+			Role: data, Summary: "List an object's SQL tables", Do: a.atOwner(inspect.OpSQLTables), Response: inspect.Schema{},
+		},
+		"POST /object/sql/query": {
+			Role: data, Summary: "Run a read-only SQL statement", Do: a.atOwner(inspect.OpSQLQuery),
+			Query: []admin.Parameter{limit}, Consumes: "text/plain", Response: inspect.QueryResult{},
+		},
+		"POST /object/sql/export": {
+			Role: data, Summary: "Export an object's SQL database", Do: a.atOwner(inspect.OpSQLExport),
+			Query: []admin.Parameter{private}, Produces: sqliteType,
+		},
+		"POST /object/sql/import": {
+			Role: data, Summary: "Replace an object's SQL database", Do: a.atOwner(inspect.OpSQLImport),
+			Query: []admin.Parameter{replace}, Consumes: sqliteType, Response: inspect.ImportResult{},
+		},
 	}
-	return a.Objects.Object(r.PathValue("class"), r.PathValue("name"))
+	class := admin.Parameter{Name: "class", Description: "the name of the class, such as Counter or arena/Room", Required: true}
+	for pattern, handler := range handlers {
+		handler.Query = append([]admin.Parameter{
+			class, {Name: "name", Description: "the name of the object"}, {Name: "id", Description: "the ID of the object, instead of its name"},
+		}, handler.Query...)
+		handlers[pattern] = handler
+	}
+	return handlers
+}
+
+// object returns the object that a request's query names.
+func (a *API) object(r *http.Request) *objectclient.Object {
+	query := r.URL.Query()
+	if !query.Has("id") {
+		return a.Objects.Object(query.Get("class"), query.Get("name"))
+	}
+	o := a.Objects.ObjectByID(query.Get("class"), query.Get("id"))
+	if o.Err == nil && query.Get("name") != "" && a.Objects.Object(o.Class, query.Get("name")).Target.ID != o.Target.ID {
+		o.Err = actor.ErrBadName
+	}
+	return o
 }
 
 // Location returns an object's shard and owner.
@@ -85,17 +143,19 @@ func (a *API) ClearIdempotencyKeys(ctx context.Context, o *objectclient.Object) 
 	return objectRef(o), nil
 }
 
-func (a *API) handleLocation(r *http.Request) (any, error) {
+func (a *API) handleLocation(r *http.Request) (admin.ObjectLocation, error) {
 	return a.Location(r.Context(), a.object(r))
 }
 
-// inspect runs an operation of package inspect on the request's object.
-func (a *API) inspect(r *http.Request, operation string) (any, error) {
-	o := a.object(r)
-	if o.Err != nil {
-		return nil, invalidObject(o)
+// atOwner returns a handler that runs an operation on the owner of the request's object.
+func (a *API) atOwner(operation inspect.Operation) admin.OperationFunc {
+	return func(r *http.Request) (any, error) {
+		o := a.object(r)
+		if o.Err != nil {
+			return nil, invalidObject(o)
+		}
+		return a.Inspector.Object(o.Target, operation), nil
 	}
-	return a.SQL.Object(o.Target, operation), nil
 }
 
 func objectRef(o *objectclient.Object) admin.ObjectRef {

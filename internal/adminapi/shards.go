@@ -21,26 +21,26 @@ func (a *API) shard(r *http.Request) (placement.ShardID, error) {
 	return placement.ShardID(shard), nil
 }
 
-func (a *API) handleRecoverShard(r *http.Request) (any, error) {
+func (a *API) handleRecoverShard(r *http.Request) (none struct{}, _ error) {
 	shard, err := a.shard(r)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	source, err := strconv.ParseUint(r.URL.Query().Get("source"), 10, 64)
 	if err != nil {
-		return nil, &admin.Error{
+		return none, &admin.Error{
 			Status: http.StatusBadRequest, Code: "bad_source",
 			Message: "source must be the number of the replica to restart from, or 0 to restart the shard empty.",
 		}
 	}
 	err = a.Cluster.RecoverShard(r.Context(), shard, source)
 	if rejected, ok := errors.AsType[*cluster.RecoveryError](err); ok {
-		return nil, &admin.Error{Status: http.StatusConflict, Code: "rejected", Message: "Rejected: " + rejected.Reason + ".", Err: err}
+		return none, &admin.Error{Status: http.StatusConflict, Code: "rejected", Message: "Rejected: " + rejected.Reason + ".", Err: err}
 	}
 	if err != nil {
-		return nil, noControlLeader(err)
+		return none, noControlLeader(err)
 	}
-	return struct{}{}, nil
+	return none, nil
 }
 
 func (a *API) handleVerifyShard(r *http.Request) (any, error) {

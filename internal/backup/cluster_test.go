@@ -61,7 +61,7 @@ func TestFullBackup(t *testing.T) {
 			t.Fatal(err)
 		}
 		before, attempts := load.acknowledged(), 0
-		source := adminSource{c: c, url: c.Node(via).AdminURL(), wrap: func(shard int, stream io.ReadCloser) io.ReadCloser {
+		source := adminSource{c: c, url: c.Node(via).AdminURL() + "/api/v1", wrap: func(shard int, stream io.ReadCloser) io.ReadCloser {
 			if placement.ShardID(shard) != clustertest.ShardOf(object) {
 				return stream
 			}
@@ -127,7 +127,7 @@ func TestIsolatedOwnerServesNoSnapshot(t *testing.T) {
 		if _, err := node.Ownership(0); err != nil {
 			t.Fatalf("the owner stepped down as soon as its lease ended: %v", err)
 		}
-		if _, err := c.try(http.MethodPost, owner.AdminURL()+backup.ShardPath+"0?cluster="+id, nil); err == nil {
+		if _, err := c.try(http.MethodPost, owner.AdminURL()+"/api/v1"+backup.ShardPath+"0?cluster="+id, nil); err == nil {
 			t.Error("an owner without a lease or a quorum served a snapshot")
 		}
 	})
@@ -402,7 +402,7 @@ func TestRetention(t *testing.T) {
 		})
 		defer c.Close()
 		first := c.writeAll()
-		manual, err := openArchive(t, location).Create(t.Context(), adminSource{c: c, url: c.Node("a").AdminURL()}, false, nil)
+		manual, err := openArchive(t, location).Create(t.Context(), adminSource{c: c, url: c.Node("a").AdminURL() + "/api/v1"}, false, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -456,7 +456,7 @@ func TestRestoreObject(t *testing.T) {
 		}
 		owner := c.Owner("Journal", fmt.Sprint(victim))
 		via := c.Node(slices.DeleteFunc(c.Names(), func(name string) bool { return name == owner.Name() })[0])
-		url := fmt.Sprintf("%s/objects/Journal/%d/restore", via.AdminURL(), victim)
+		url := fmt.Sprintf("%s/api/v1/object/import?class=Journal&name=%d", via.AdminURL(), victim)
 		// paused delivers the stream except for its end, by which time a batch is staged.
 		paused := func(pause func()) io.Reader {
 			cut := stream.Len() - 20
@@ -468,9 +468,9 @@ func TestRestoreObject(t *testing.T) {
 			body            io.Reader
 		}{
 			{"without replace", url, "--replace", bytes.NewReader(stream.Bytes())},
-			{"truncated", url + "?replace=true", "truncated", bytes.NewReader(stream.Bytes()[:stream.Len()-1])},
-			{"another object", via.AdminURL() + "/objects/Journal/0/restore", "belongs to object", bytes.NewReader(stream.Bytes())},
-			{"owner killed", url + "?replace=true", "", paused(func() { time.Sleep(time.Second); owner.Kill() })},
+			{"truncated", url + "&replace=true", "truncated", bytes.NewReader(stream.Bytes()[:stream.Len()-1])},
+			{"another object", via.AdminURL() + "/api/v1/object/import?class=Journal&name=0", "belongs to object", bytes.NewReader(stream.Bytes())},
+			{"owner killed", url + "&replace=true", "", paused(func() { time.Sleep(time.Second); owner.Kill() })},
 		} {
 			if _, err := c.try(http.MethodPost, failure.url, failure.body); err == nil || !strings.Contains(err.Error(), failure.want) {
 				t.Errorf("%s: the restore gives %v, want %q", failure.name, err, failure.want)
@@ -481,7 +481,7 @@ func TestRestoreObject(t *testing.T) {
 			}
 		}
 		var others [objects]int
-		text, err := c.try(http.MethodPost, url+"?replace=true", paused(func() {
+		text, err := c.try(http.MethodPost, url+"&replace=true", paused(func() {
 			time.Sleep(time.Second)
 			others = c.writeAll()
 		}))
@@ -567,7 +567,7 @@ func TestOldNodesAreRefused(t *testing.T) {
 		}
 		defer response.Body.Close()
 		defer socket.Close()
-		if _, err := openArchive(t, location).Create(t.Context(), adminSource{c: c, url: c.Node("a").AdminURL()}, false, nil); err != nil {
+		if _, err := openArchive(t, location).Create(t.Context(), adminSource{c: c, url: c.Node("a").AdminURL() + "/api/v1"}, false, nil); err != nil {
 			t.Fatal(err)
 		}
 		for _, name := range c.Names() {

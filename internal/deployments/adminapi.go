@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -23,23 +24,59 @@ import (
 func (c *Controller) adminHandlers() map[string]admin.Operation {
 	// Deployed code can read and write the data of every object.
 	const read, data, deploy = admin.RoleRead, admin.RoleData, admin.RoleOperate | admin.RoleData
-	return map[string]admin.Operation{
-		"PUT /bundles/{version}/{part}":    {Role: deploy, Do: c.whenReady(c.putBundlePart)},
-		"GET /projects":                    {Role: read, Do: c.whenReady(func(*http.Request) (any, error) { return c.registry.names(), nil })},
-		"GET /projects/{project}":          {Role: read, Do: c.whenReady(c.getProject)},
-		"POST /projects/{project}/version": {Role: deploy, Do: c.whenReady(c.createVersion)},
-		"POST /projects/{project}/trial":   {Role: deploy, Do: c.whenReady(c.startTrial)},
-		"GET /projects/{project}/trial":    {Role: read, Do: c.whenReady(c.getTrial)},
-		"POST /projects/{project}/deploy":  {Role: deploy, Do: c.whenReady(c.deploy)},
+	version := admin.Parameter{Name: "version", Description: "the ID of the version", Required: true}
+	handlers := map[string]admin.Operation{
+		"PUT /bundles/{version}/{part}": {
+			Role: deploy, Summary: "Upload a part of a bundle", Do: c.putBundlePart, Consumes: "application/octet-stream",
+			Query: []admin.Parameter{{Name: "of", Description: "the number of parts", Required: true}}, Response: struct{}{},
+		},
+		"GET /projects": admin.JSON(read, "List the projects", func(*http.Request) ([]string, error) {
+			return c.registry.names(), nil
+		}),
+		"GET /projects/{project}": {Role: read, Summary: "Show a project and its versions", Do: c.getProject, Response: Project{}},
+		"POST /projects/{project}/version": {
+			Role: deploy, Summary: "Add an uploaded bundle as a version", Do: c.createVersion, Response: Version{},
+			Query: []admin.Parameter{version, {Name: "message", Description: "a description of the version"}},
+		},
+		"POST /projects/{project}/trial": {
+			Role: deploy, Summary: "Test-load a version on all nodes", Do: c.startTrial, Response: TrialLoadRequest{},
+			Query: []admin.Parameter{version},
+		},
+		"GET /projects/{project}/trial": {Role: read, Summary: "Show the results of a test load", Do: c.getTrial, Response: TrialLoadStatus{}},
+		"POST /projects/{project}/deploy": {
+			Role: deploy, Summary: "Deploy a version", Do: c.deploy, Response: Deployment{},
+			Query: []admin.Parameter{
+				version,
+				{Name: "after", Description: "the number of the current deployment", Required: true},
+				{Name: "percent", Description: "the share of objects that run the version; default 100"},
+			},
+		},
 
-		"POST /projects/{project}/log":             {Role: data, Do: c.whenReady(c.tail.subscribe)},
-		"GET /projects/{project}/log/{session}":    {Role: data, Do: c.whenReady(c.tail.poll)},
-		"DELETE /projects/{project}/log/{session}": {Role: data, Do: c.whenReady(c.tail.unsubscribe)},
+		"POST /projects/{project}/log": {
+			Role: data, Summary: "Subscribe to a project's log", Do: c.tail.subscribe, Response: "",
+			Query: []admin.Parameter{
+				{Name: "class", Description: "selects one class"},
+				{Name: "name", Description: "selects one object of the class by its name"},
+				{Name: "object", Description: "selects one object by its ID"},
+			},
+		},
+		"GET /projects/{project}/log/{session}": {
+			Role: data, Summary: "Wait for new log entries", Do: c.tail.poll, Response: LogPage{},
+			Query: []admin.Parameter{{Name: "from", Description: "0, or the next field of the previous response", Required: true}},
+		},
+		"DELETE /projects/{project}/log/{session}": {Role: data, Summary: "End a subscription to a log", Do: c.tail.unsubscribe},
 
-		"GET /projects/{project}/secrets":           {Role: read, Do: c.whenReady(c.listSecrets)},
-		"PUT /projects/{project}/secrets/{name}":    {Role: deploy, Do: c.whenReady(c.changeSecret)},
-		"DELETE /projects/{project}/secrets/{name}": {Role: deploy, Do: c.whenReady(c.changeSecret)},
+		"GET /projects/{project}/secrets": {Role: read, Summary: "List the names of the secrets", Do: c.listSecrets, Response: []string{}},
+		"PUT /projects/{project}/secrets/{name}": {
+			Role: deploy, Summary: "Set a secret", Do: c.changeSecret, Consumes: "text/plain", Response: SecretResponse{},
+		},
+		"DELETE /projects/{project}/secrets/{name}": {Role: deploy, Summary: "Delete a secret", Do: c.changeSecret, Response: SecretResponse{}},
 	}
+	for pattern, handler := range handlers {
+		handler.Do = c.whenReady(handler.Do)
+		handlers[pattern] = handler
+	}
+	return handlers
 }
 
 // whenReady rejects requests while the node is loading its projects, and translates errors.
@@ -385,15 +422,16 @@ func (h *ScriptHost) inspectHandlers(
 		}
 		return b.Sources(), nil
 	}
+	version := admin.Parameter{Name: "version", Description: "a prefix of the version's ID; default: the running version"}
 	return map[string]admin.Operation{
-		"GET /projects/{project}/errors": {Role: admin.RoleData, Do: func(r *http.Request) (any, error) {
+		"GET /projects/{project}/errors": admin.JSON(admin.RoleData, "List recent errors", func(r *http.Request) ([]js.UncaughtError, error) {
 			return h.runtime.Failures(r.PathValue("project")), nil
-		}},
-		"GET /projects/{project}/sources": {Role: admin.RoleData, Do: func(r *http.Request) (any, error) {
+		}),
+		"GET /projects/{project}/sources": admin.JSON(admin.RoleData, "List the source files", func(r *http.Request) ([]string, error) {
 			all, err := sources(r)
 			return slices.Sorted(maps.Keys(all)), err
-		}},
-		"GET /projects/{project}/source": {Role: admin.RoleData, Do: func(r *http.Request) (any, error) {
+		}, version),
+		"GET /projects/{project}/source": admin.JSON(admin.RoleData, "Show a source file", func(r *http.Request) (map[string]string, error) {
 			all, err := sources(r)
 			if err != nil {
 				return nil, err
@@ -404,6 +442,6 @@ func (h *ScriptHost) inspectHandlers(
 				return nil, adminError(http.StatusNotFound, "no_file", "The project has no file %q. GET its /sources for a list.", file)
 			}
 			return map[string]string{"file": file, "text": text}, nil
-		}},
+		}, version, admin.Parameter{Name: "file", Description: "the name of the file", Required: true}),
 	}
 }

@@ -193,7 +193,7 @@ func (c *testCluster) prepare(f fault, clients []*client) (inject func()) {
 	case faultStop:
 		return c.owner.Stop
 	case faultDrain:
-		return func() { c.mustDo(http.MethodPost, c.owner.AdminURL()+"/drain", nil) }
+		return func() { c.mustDo(http.MethodPost, c.owner.AdminURL()+"/api/v1/drain", nil) }
 	case faultResume:
 		return func() {
 			forEach(clients, func(_ int, cl *client) { cl.resume(c.t.Context(), c.gateway.URL()+cl.program.Target.path()) })
@@ -250,7 +250,7 @@ func (c *testCluster) upload(b *bundle.Bundle) (deploy func()) {
 	after := c.deployments[b.Script]
 	c.deployments[b.Script]++
 	b.Vars = map[string]json.RawMessage{"DEPLOYMENT": marshal(after)}
-	version, admin := must(b.Hash()), c.gateway.AdminURL()
+	version, admin := must(b.Hash()), c.gateway.AdminURL()+"/api/v1"
 	c.mustDo(http.MethodPut, admin+"/bundles/"+version+"/0?of=1", must(b.Pack()))
 	post := func(action string) {
 		c.mustDo(http.MethodPost, fmt.Sprintf("%s/projects/%s/%s?version=%s&after=%d", admin, b.Script, action, version, after), nil)
@@ -279,9 +279,9 @@ func newLargeDatabase(ctx context.Context, state actor.State) (http.Handler, err
 
 // prepareCommands prepares faultOperator.
 func (c *testCluster) prepareCommands(clients []*client) (inject func()) {
-	admin := c.gateway.AdminURL()
+	admin := c.gateway.AdminURL() + "/api/v1"
 	c.mustDo(http.MethodPost, c.gateway.URL()+"/objects/Large/export", nil)
-	database := []byte(c.mustDo(http.MethodPost, admin+"/objects/Large/export/sql/export", nil))
+	database := []byte(c.mustDo(http.MethodPost, admin+"/object/sql/export?class=Large&name=export", nil))
 
 	const tickers = 4
 	project := newBundle("ticker", []string{"Idle", "Ticker"}, "ticker.js")
@@ -307,11 +307,11 @@ func (c *testCluster) prepareCommands(clients []*client) (inject func()) {
 
 func (c *testCluster) runCommand(cl *client, database []byte) {
 	ctx := c.t.Context()
-	object := c.gateway.AdminURL() + "/objects/" + url.PathEscape(cl.program.Target.class()) + "/" + cl.name
+	object, query := c.gateway.AdminURL()+"/api/v1/object", "?class="+cl.program.Target.class()+"&name="+cl.name
 	post := func(path, body string) response {
 		var r response
 		poll(func() bool {
-			r = do(ctx, c.http, http.MethodPost, object+path, "", []byte(body))
+			r = do(ctx, c.http, http.MethodPost, object+path+query, "", []byte(body))
 			return !r.rejected() && r.Status != http.StatusTooManyRequests
 		})
 		if r.Status != http.StatusOK && !strings.Contains(r.Body, "no_database") {
@@ -329,7 +329,7 @@ func (c *testCluster) runCommand(cl *client, database []byte) {
 	case commandUnquarantine:
 		post("/clear-quarantine", "")
 	case commandImport:
-		request := must(http.NewRequestWithContext(ctx, http.MethodPost, object+"/sql/import?replace=true", bytes.NewReader(database[:5<<20])))
+		request := must(http.NewRequestWithContext(ctx, http.MethodPost, object+"/sql/import"+query+"&replace=true", bytes.NewReader(database[:5<<20])))
 		request.ContentLength = int64(len(database))
 		if r, err := c.http.Do(request); err == nil {
 			r.Body.Close()

@@ -513,7 +513,7 @@ func TestRevocationIsClusterWideAndDurable(t *testing.T) {
 			sockets = append(sockets, c.dial(node, alice, sessionKey+node))
 		}
 		bob, began := c.dial("a", c.user("bob")), time.Now()
-		if got, _ := c.send(c.Node("b").AdminURL(), "", "POST /revocations?subject=alice"); !strings.Contains(got, `"alice"`) {
+		if got, _ := c.send(c.Node("b").AdminURL(), "", "POST /api/v1/revocations?subject=alice"); !strings.Contains(got, `"alice"`) {
 			t.Fatalf("revoke: %s", got)
 		}
 		for _, s := range sockets {
@@ -546,7 +546,7 @@ func TestRevocationIsClusterWideAndDurable(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		c.expect("a", c.user("alice"), "GET /objects/Room/r/who", "[alice]")
-		c.send(c.Node("c").AdminURL(), "", "DELETE /revocations?subject=alice")
+		c.send(c.Node("c").AdminURL(), "", "DELETE /api/v1/revocations?subject=alice")
 		time.Sleep(time.Second)
 		c.expect("a", alice, "GET /objects/Room/r/who", "[alice]")
 	})

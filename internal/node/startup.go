@@ -288,7 +288,7 @@ func (n *nodeBuilder) openServer() (err error) {
 		n.api.Owners = n.peers.objects
 	}
 	n.api.Classes = peers.NewClassDirectory(rpc, n.host.Classes(), clusterMembers(n.cluster))
-	n.api.SQL = inspect.New(inspect.Config{
+	n.api.Inspector = inspect.New(inspect.Config{
 		Host: n.host, Store: n.store, Shards: n.cluster.Shards(), Owners: owners, Peers: rpc, Log: n.log, Context: n.objects.Context,
 	})
 	n.backup.Attach(n.cluster, n.store, rpc)

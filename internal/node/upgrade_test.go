@@ -139,7 +139,7 @@ func TestRollingClassUpgrade(t *testing.T) {
 		}; !maps.Equal(objects, want) || len(list.Unreachable) > 0 || list.Uncounted > 0 {
 			t.Errorf("Classes() = %+v, want objects and nodes %v", list, want)
 		}
-		if status, response := send("a", "POST", c.Node("a").AdminURL()+"/classes/Old/delete?objects=4",
+		if status, response := send("a", "POST", c.Node("a").AdminURL()+"/api/v1/classes/Old/delete?objects=4",
 			""); status != http.StatusOK || !strings.Contains(response, `"deleted": 4`) {
 			t.Errorf("the deletion of the remaining objects = %d %s, want 4", status, response)
 		}

@@ -6,16 +6,55 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Operation is an admin endpoint.
+// Prefix is the path under which all operations are served. Its version changes only with an
+// incompatible change of the API.
+const Prefix = "/api/v1"
+
+// Operation is an admin endpoint. Fields other than Role and Do serve only the OpenAPI document.
 type Operation struct {
 	// Role is the role that a token needs, or several roles that it needs together. It is required.
 	Role Role
 	Do   OperationFunc
+
+	Summary  string
+	Query    []Parameter
+	Consumes string // media type of the request's body; empty if there is none
+	Produces string // media type of the response; empty means JSON
+	Response any    // a value of the response's type, or of each element of a stream; may be nil
+}
+
+// Parameter describes a query parameter.
+type Parameter struct {
+	Name        string
+	Description string
+	Required    bool
+}
+
+// JSON returns an operation that responds with the result of do. The OpenAPI document takes the
+// schema of the response from T.
+func JSON[T any](role Role, summary string, do func(*http.Request) (T, error), query ...Parameter) Operation {
+	var response T
+	return Operation{Role: role, Summary: summary, Query: query, Response: response, Do: func(r *http.Request) (any, error) { return do(r) }}
+}
+
+// prefixed inserts Prefix into an [http.ServeMux] pattern.
+func prefixed(pattern string) string { return strings.Replace(pattern, "/", Prefix+"/", 1) }
+
+// deprecatedSince is the value of the Deprecation header (RFC 9745) of paths without Prefix.
+const deprecatedSince = "@1798243200"
+
+// deprecated marks the responses of h as deprecated.
+func deprecated(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Deprecation", deprecatedSince)
+		h.ServeHTTP(w, r)
+	})
 }
 
 // OperationFunc handles an admin request. Its result is sent as JSON, unless it is a [StreamingResult].
@@ -107,7 +146,7 @@ func jsonNotFound(mux *http.ServeMux, auth *authenticator) http.Handler {
 		miss.ServeHTTP(recorder, r)
 		err := &Error{
 			Status: http.StatusNotFound, Code: "not_found",
-			Message: "No such admin endpoint. Objects are served on the public listener.",
+			Message: "No such admin endpoint; see " + Prefix + "/openapi.json. Objects are served on the public listener.",
 		}
 		if recorder.status == http.StatusMethodNotAllowed {
 			err = &Error{

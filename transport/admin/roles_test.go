@@ -54,8 +54,8 @@ func newRoleServer(t *testing.T, audit io.Writer, tokenLines string) *roleServer
 	server, err := New(Config{
 		Tokens: tokens, Audit: audit, Node: func() string { return "n1" }, AuditFailed: func() { s.failed++ },
 		Operations: map[string]Operation{
-			"GET /read": {RoleRead, do}, "GET /operate": {RoleOperate, do}, "GET /data": {RoleData, do},
-			"GET /both": {RoleOperate | RoleData, do},
+			"GET /read": {Role: RoleRead, Do: do}, "GET /operate": {Role: RoleOperate, Do: do}, "GET /data": {Role: RoleData, Do: do},
+			"GET /both": {Role: RoleOperate | RoleData, Do: do},
 		},
 	}, slog.New(slog.DiscardHandler))
 	if err != nil {

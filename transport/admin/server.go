@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/pprof"
@@ -37,7 +38,7 @@ type HealthChecks struct {
 type Config struct {
 	Health  HealthChecks
 	Metrics prometheus.Gatherer
-	// Operations maps http.ServeMux patterns, such as "POST /drain", to endpoints.
+	// Operations maps http.ServeMux patterns, such as "POST /drain", to the endpoints under Prefix.
 	Operations map[string]Operation
 	// Token is a bearer token with all roles, and Tokens are named tokens. Without either, operations
 	// and profiles are served only on loopback.
@@ -75,11 +76,18 @@ func New(cfg Config, log *slog.Logger) (*Server, error) {
 		MaxRequestsInFlight: maxScrapes,
 	}))
 	auth := newAuthenticator(&cfg, log)
-	for pattern, operation := range cfg.Operations {
+	operations := make(map[string]Operation)
+	maps.Copy(operations, cfg.Operations)
+	operations["GET /openapi.json"] = JSON(RoleRead, "Describe this API", func(*http.Request) (map[string]any, error) {
+		return OpenAPI(operations), nil
+	})
+	for pattern, operation := range operations {
 		if operation.Role == 0 {
 			return nil, fmt.Errorf("transport: admin endpoint %q declares no role", pattern)
 		}
-		mux.Handle(pattern, auth.protect(operation.Role, Handler(operation.Do, log)))
+		handler := auth.protect(operation.Role, Handler(operation.Do, log))
+		mux.Handle(prefixed(pattern), handler)
+		mux.Handle(pattern, deprecated(handler)) // for the commands of an older release, as in the hooks of a Helm rollback
 	}
 	for path, profile := range map[string]http.HandlerFunc{
 		"":        pprof.Index, // also serves the named profiles

@@ -44,12 +44,12 @@ func newTestServer(t *testing.T, where network, token string) *testServer {
 		},
 		Metrics: registry, Token: token,
 		Operations: map[string]Operation{
-			"GET /show":          {RoleRead, func(*http.Request) (any, error) { return map[string]int{"answer": 42}, nil }},
-			"POST /do/{name}/it": {RoleOperate, func(r *http.Request) (any, error) { return r.PathValue("name"), nil }},
-			"POST /reject": {RoleOperate, func(*http.Request) (any, error) {
+			"GET /show":          {Role: RoleRead, Do: func(*http.Request) (any, error) { return map[string]int{"answer": 42}, nil }},
+			"POST /do/{name}/it": {Role: RoleOperate, Do: func(r *http.Request) (any, error) { return r.PathValue("name"), nil }},
+			"POST /reject": {Role: RoleOperate, Do: func(*http.Request) (any, error) {
 				return nil, &Error{Status: http.StatusServiceUnavailable, Code: "later", Message: "Try again.", Err: errors.New("detail for the log")}
 			}},
-			"POST /fail": {RoleOperate, func(*http.Request) (any, error) { return nil, errors.New("detail for the log") }},
+			"POST /fail": {Role: RoleOperate, Do: func(*http.Request) (any, error) { return nil, errors.New("detail for the log") }},
 		},
 	}, slog.New(slog.NewTextHandler(s.log, nil)))
 	if err != nil {

@@ -27,8 +27,19 @@ import (
 const (
 	// maxRunning limits concurrent operations per node.
 	maxRunning = 4
-	// peerPath is the path prefix of forwarded operations.
-	peerPath = "/sql/"
+)
+
+// Operation is an operation on one object. Its value is the path to which a node forwards it, and
+// is part of the peer protocol.
+type Operation string
+
+// The operations.
+const (
+	OpImport    Operation = "/sql/restore" // see [host.Host.RestoreObject]
+	OpSQLTables Operation = "/sql/tables"
+	OpSQLQuery  Operation = "/sql/query"
+	OpSQLExport Operation = "/sql/export"
+	OpSQLImport Operation = "/sql/import"
 )
 
 // Config configures a Service.
@@ -54,17 +65,16 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, running: make(chan struct{}, maxRunning)}
 	if cfg.Peers != nil {
-		cfg.Peers.Handle("POST "+peerPath+"{operation}", admin.Handler(func(r *http.Request) (any, error) {
+		cfg.Peers.Handle("POST /sql/{operation}", admin.Handler(func(r *http.Request) (any, error) {
 			target, err := peers.TargetOf(r, cfg.Host)
-			return s.local(target, r.PathValue("operation")), err
+			return s.local(target, Operation(r.URL.Path)), err
 		}, cfg.Log))
 	}
 	return s
 }
 
-// Object runs an operation on the object's owner: "tables", "query", "export", "import" or
-// [RestoreOperation].
-func (s *Service) Object(target record.Target, operation string) admin.StreamingResult {
+// Object runs an operation on the object's owner.
+func (s *Service) Object(target record.Target, operation Operation) admin.StreamingResult {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		owner, err := s.owner(r.Context(), target.ID)
 		switch {
@@ -75,7 +85,7 @@ func (s *Service) Object(target record.Target, operation string) admin.Streaming
 		}
 		ctx, cancel := s.cfg.Context(r.Context())
 		defer cancel()
-		response, err := s.cfg.Peers.Forward(r.WithContext(ctx), owner.Node, peerPath+operation, target)
+		response, err := s.cfg.Peers.Forward(r.WithContext(ctx), owner.Node, string(operation), target)
 		if err != nil {
 			return unavailable(err)
 		}

@@ -56,7 +56,9 @@ const usedPorts = new Set()
 export function ownerOf(nodes, object) {
   return until(`${object} has an owner`, async () => {
     const running = nodes.filter((node) => node.running)
-    const { owner } = await (await fetch(`${running[0].adminURL}/objects/${object}/location`)).json()
+    const slash = object.indexOf("/")
+    const query = `missing=ok&class=${object.slice(0, slash)}&name=${object.slice(slash + 1)}`
+    const { owner } = await (await fetch(`${running[0].adminURL}/api/v1/object/location?${query}`)).json()
     return running.find((node) => node.name === owner)
   })
 }
@@ -64,7 +66,7 @@ export function ownerOf(nodes, object) {
 /** Waits until every node finds all replicas of all shards healthy. */
 export function healthy(nodes) {
   return Promise.all(nodes.map((node) =>
-    until(`${node.name} finds the cluster healthy`, async () => (await (await fetch(`${node.adminURL}/cluster`)).json()).state === "ok")))
+    until(`${node.name} finds the cluster healthy`, async () => (await (await fetch(`${node.adminURL}/api/v1/cluster`)).json()).state === "ok")))
 }
 
 /** One node. It keeps its addresses and its data across restarts. */

@@ -76,7 +76,7 @@ test("a page on another origin signs in with OpenID Connect and uses a socket ov
 
   await t.test("the identity survives a failover", async () => {
     const owner = await until("the room has an owner", async () => {
-      const location = await (await fetch(`${nodes[0].adminURL}/objects/ChatRoom/alice/location`)).json()
+      const location = await (await fetch(`${nodes[0].adminURL}/api/v1/object/location?missing=ok&class=ChatRoom&name=alice`)).json()
       return nodes.find((node) => node.name === location.owner)
     })
     await owner.kill()
@@ -99,7 +99,7 @@ test("a page on another origin signs in with OpenID Connect and uses a socket ov
 
   await t.test("a revocation disconnects the user from every node", async () => {
     await until("the revocation is stored", async () => {
-      const response = await fetch(`${running()[0].adminURL}/revocations?subject=alice`, { method: "POST" })
+      const response = await fetch(`${running()[0].adminURL}/api/v1/revocations?subject=alice`, { method: "POST" })
       return response.ok
     })
     for (const node of running()) {

@@ -10,10 +10,12 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/inspect"
 )
 
@@ -37,13 +39,15 @@ func (e *ResponseError) Error() string {
 	return fmt.Sprintf("%s (%s, status %d, id %s)", e.Message, e.Code, e.Status, e.ID)
 }
 
-// Client sends requests to one node's admin listener.
+// Client sends requests to one node's admin listener. Paths of the API are relative to [admin.Prefix].
 type Client struct {
 	Address string // host and port
 
 	url   string // scheme and address
 	token string
 	http  *http.Client
+
+	unversioned atomic.Bool // the node has served the API only without its prefix
 }
 
 // New returns a client for an admin address. token may be empty.
@@ -66,17 +70,55 @@ func (c *Client) Overview(ctx context.Context) (cluster.Overview, error) {
 	return o, c.Call(ctx, http.MethodGet, "/cluster", &o)
 }
 
-// Do sends a request without a body and returns the raw response.
+// Do sends a request without a body to a path outside the API, such as /metrics, and returns the
+// raw response.
 func (c *Client) Do(ctx context.Context, method, path string) (*http.Response, error) {
-	return c.send(ctx, method, path, nil)
-}
-
-func (c *Client) send(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, c.url+path, http.NoBody)
 	if err != nil {
 		return nil, fmt.Errorf("request to %s: %w", c.Address, err)
 	}
 	return c.do(c.http, request)
+}
+
+// operation sends a request to the API and returns the body of a successful response.
+//
+// Releases before the API had a version serve it without the prefix. A newer command meets them
+// during a rolling upgrade, so it repeats a request for which the node has no endpoint.
+func (c *Client) operation(client *http.Client, request *http.Request) (io.ReadCloser, error) {
+	if c.unversioned.Load() {
+		return c.success(client, request)
+	}
+	versioned := request.Clone(request.Context())
+	versioned.URL.Path, versioned.URL.RawPath = admin.Prefix+request.URL.Path, admin.Prefix+request.URL.EscapedPath()
+	body, err := c.success(client, versioned)
+	if !HasCode(err, "not_found") || request.Body != nil && request.GetBody == nil {
+		return body, err
+	}
+	if request.GetBody != nil {
+		if request.Body, err = request.GetBody(); err != nil {
+			return nil, err
+		}
+	}
+	if body, err = c.success(client, request); err == nil {
+		c.unversioned.Store(true) // a node counts requests for unknown paths as failed logins
+	}
+	return body, err
+}
+
+func (c *Client) success(client *http.Client, request *http.Request) (io.ReadCloser, error) {
+	response, err := c.do(client, request)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode == http.StatusOK {
+		return response.Body, nil
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
+	if err != nil {
+		return nil, fmt.Errorf("read response from %s: %w", c.Address, err)
+	}
+	return nil, c.responseError(response.StatusCode, body)
 }
 
 func (c *Client) do(client *http.Client, request *http.Request) (*http.Response, error) {
@@ -105,17 +147,18 @@ func (c *Client) Call(ctx context.Context, method, path string, into any) error 
 
 // Send is like Call, with a request body.
 func (c *Client) Send(ctx context.Context, method, path string, sent []byte, into any) error {
-	response, err := c.send(ctx, method, path, sent)
+	request, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(sent))
+	if err != nil {
+		return fmt.Errorf("request to %s: %w", c.Address, err)
+	}
+	response, err := c.operation(c.http, request)
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
+	defer response.Close()
+	body, err := io.ReadAll(io.LimitReader(response, maxResponseBytes))
 	if err != nil {
 		return fmt.Errorf("read response from %s: %w", c.Address, err)
-	}
-	if response.StatusCode != http.StatusOK {
-		return c.responseError(response.StatusCode, body)
 	}
 	if err := json.Unmarshal(body, into); err != nil {
 		return fmt.Errorf("the server at %s is not a compatible Holdfast node: %w", c.Address, err)
@@ -165,24 +208,21 @@ func (c *Client) Stream(ctx context.Context, path string, sent io.Reader, size i
 	if request.ContentLength = size; size > 0 {
 		request.Header.Set("Expect", "100-continue") // let the node reject the request before the upload, so that its error is not lost
 	}
-	response, err := c.do(&http.Client{Transport: c.http.Transport}, request)
-	if err != nil {
-		return nil, err
-	}
-	if response.StatusCode == http.StatusOK {
-		return response.Body, nil
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
-	return nil, errors.Join(c.responseError(response.StatusCode, body), err)
+	return c.operation(&http.Client{Transport: c.http.Transport}, request)
 }
 
 func (c *Client) responseError(status int, body []byte) error {
 	err := ParseError("the server at "+c.Address+" (--admin)", status, body)
-	if result, ok := errors.AsType[*ResponseError](err); ok && result.Code == "not_found" {
-		return fmt.Errorf("%w; check that --admin is the node's admin address", err)
+	if HasCode(err, "not_found") {
+		return fmt.Errorf("%w; check that --admin is the node's admin address, and that the node is not older than this command", err)
 	}
 	return err
+}
+
+// HasCode reports whether err is an error response with the given code.
+func HasCode(err error, code string) bool {
+	response, ok := errors.AsType[*ResponseError](err)
+	return ok && response.Code == code
 }
 
 // WithoutURL strips the url.Error wrapper, for messages that already name the address.

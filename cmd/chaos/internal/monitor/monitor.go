@@ -84,7 +84,7 @@ func (m *Monitor) OwnerOf(ctx context.Context, class, name string) (string, erro
 	for {
 		var place struct{ Owner string }
 		err := m.tryEach(ctx, func(ctx context.Context, node *adminclient.Client) error {
-			return node.Call(ctx, http.MethodGet, "/objects/"+url.PathEscape(class)+"/"+url.PathEscape(name)+"/location", &place)
+			return node.Call(ctx, http.MethodGet, "/object/location?missing=ok&class="+url.QueryEscape(class)+"&name="+url.QueryEscape(name), &place)
 		})
 		if err != nil || place.Owner != "" {
 			return place.Owner, err

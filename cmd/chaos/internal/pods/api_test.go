@@ -121,7 +121,7 @@ func (w *fakeKubernetes) serveAPI(out http.ResponseWriter, r *http.Request) {
 func (w *fakeKubernetes) serveNode(out http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if node, ok := strings.CutSuffix(strings.TrimPrefix(r.URL.Path, "/nodes/"), "/decommission"); ok {
+	if node, ok := strings.CutSuffix(strings.TrimPrefix(r.URL.Path, "/api/v1/nodes/"), "/decommission"); ok {
 		w.log = append(w.log, "decommission "+node)
 		w.left[node] = true
 	}

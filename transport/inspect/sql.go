@@ -32,21 +32,21 @@ type ImportResult struct {
 type readOperation func(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error
 
 // local runs an operation on an object that this node owns.
-func (s *Service) local(target record.Target, operation string) admin.StreamingResult {
+func (s *Service) local(target record.Target, operation Operation) admin.StreamingResult {
 	return s.limit(func(w http.ResponseWriter, r *http.Request) error {
 		switch operation {
-		case "tables":
+		case OpSQLTables:
 			return s.read(w, r, target, tables)
-		case "query":
+		case OpSQLQuery:
 			return s.read(w, r, target, query)
-		case "export":
+		case OpSQLExport:
 			return s.read(w, r, target, export)
-		case "import":
+		case OpSQLImport:
 			return s.importFile(w, r, target)
-		case RestoreOperation:
+		case OpImport:
 			return s.restore(w, r, target)
 		default:
-			return errorResponse(http.StatusNotFound, "not_found", "Unknown operation %q. Use tables, query, export or import.", operation)
+			return errorResponse(http.StatusNotFound, "not_found", "Unknown operation %q.", operation)
 		}
 	})
 }
@@ -108,10 +108,6 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 	}
 	return writeJSON(w, ImportResult{Bytes: r.ContentLength})
 }
-
-// RestoreOperation replaces an object's storage with the object stream in the request's body; see
-// [host.Host.RestoreObject].
-const RestoreOperation = "restore"
 
 func (s *Service) restore(w http.ResponseWriter, r *http.Request, target record.Target) error {
 	switch err := s.cfg.Host.RestoreObject(r.Context(), target, r.URL.Query().Get("replace") == "true", r.Body); {
