@@ -292,6 +292,10 @@ bench-cluster: ## measure three nodes against their targets (needs etcd; ARGS='-
 bench-auth: ## compare the throughput with and without JWT authentication
 	$(GO) run ./cmd/holdfast-bench auth -rounds 15 -slice 1s
 
+.PHONY: bench-list
+bench-list: ## compare the cost of a page of the object list with 1 million objects and with 1,000
+	$(GO) test -count=1 -run=TestListCost ./internal/node -list-objects=1000000 -v
+
 .PHONY: bench-idle
 bench-idle: ## measure the CPU and memory of an idle cluster
 	$(GO) run ./cmd/holdfast-bench idle

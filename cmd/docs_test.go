@@ -44,6 +44,7 @@ func TestCommandsInPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	line := regexp.MustCompile(`(?m)^(?:    |\$ )(?:.* /)?holdfast ((?:.*\\\n)*.*)$`)
+	word := regexp.MustCompile(`'[^']*'|\S+`)
 	seen := 0
 	for _, page := range append(pages, "../README.md", "../deploy/README.md") {
 		text, err := os.ReadFile(page)
@@ -55,7 +56,7 @@ func TestCommandsInPages(t *testing.T) {
 			root := cmd.NewRootCommand(silent(), cmd.Program{Name: "holdfast", Extend: javascript.Extend})
 			own, _, _ := strings.Cut(strings.TrimSuffix(match[1], " &"), " < ") // drop shell syntax
 			own, _, _ = strings.Cut(own, " > ")
-			command, args, err := root.Find(strings.Fields(strings.ReplaceAll(own, "\\\n", "")))
+			command, args, err := root.Find(word.FindAllString(strings.ReplaceAll(own, "\\\n", ""), -1))
 			if err == nil {
 				err = command.ParseFlags(args)
 			}

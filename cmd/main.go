@@ -47,7 +47,7 @@ type Program struct {
 
 // Extension adds commands, flags and behavior to a Program.
 type Extension interface {
-	// Commands returns the additional commands.
+	// Commands returns the additional commands. The help lists each under its GroupID, if it has one.
 	Commands() []*cobra.Command
 	// AddFlags adds flags to the serve command. Each can also be set by an environment variable.
 	AddFlags(flags *pflag.FlagSet)
@@ -130,16 +130,22 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	root.SilenceUsage = true
 	root.SuggestionsMinimumDistance = 2
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return command.Usage(err) })
-	root.AddCommand(newServeCommand(s, p), newMakeSecretCommand(s), newAdminTokenCommand(s), newNewCommand(s, p), newVersionCommand(s, p))
-	root.AddCommand(
-		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newDrainCommand(s),
-		newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s), newRecoverCommand(s), newVerifyCommand(s),
-		newUnquarantineCommand(s), newClearKeysCommand(s), newClassesCommand(s), newCheckCommand(s), newSQLCommand(s),
-		newBackupCommand(s), newRestoreCommand(s), newTokenCommand(s), newAPIKeyCommand(s), newRevokeCommand(s),
-	)
+	addGroup(root, "Running a node", newServeCommand(s, p), newNewCommand(s, p))
+	addGroup(root, "Cluster state",
+		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newCheckCommand(s), newVerifyCommand(s))
+	addGroup(root, "Cluster changes",
+		newDrainCommand(s), newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s), newRecoverCommand(s))
+	addGroup(root, "Objects", newObjectsCommand(s), newTopCommand(s), newClassesCommand(s), newSQLCommand(s))
+	addGroup(root, "Backups", newBackupCommand(s), newRestoreCommand(s))
+	addGroup(root, "Credentials",
+		newTokenCommand(s), newAPIKeyCommand(s), newRevokeCommand(s), newAdminTokenCommand(s), newMakeSecretCommand(s))
+	root.AddCommand(newVersionCommand(s, p))
 	if p.Extend != nil {
-		root.AddCommand(p.Extend(p, s).Commands()...)
+		for _, extra := range p.Extend(p, s).Commands() {
+			addGroup(root, extra.GroupID, extra)
+		}
 	}
+	root.SetUsageFunc(writeUsage)
 	setProgramName(root, p.Name)
 	return root
 }

@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
-	"net/url"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,9 +27,9 @@ A damaged object, one of whose writes could not be applied, resumes from its las
 write. Check its database first; see HoldfastDamagedObjects in docs/operations/runbook.md.
 
 Without arguments, list the quarantined and damaged objects in the shards that the node owns.`,
-		Example: `  holdfast unquarantine
-  holdfast unquarantine ChatRoom lobby
-  holdfast unquarantine ChatRoom --id 3f0c...`,
+		Example: `  holdfast objects unquarantine
+  holdfast objects unquarantine ChatRoom lobby
+  holdfast objects unquarantine ChatRoom --id 3f0c...`,
 	}
 	id := cmd.Flags().String("id", "", "object ID, instead of NAME")
 	cmd.Args = func(_ *cobra.Command, args []string) error {
@@ -40,7 +37,7 @@ Without arguments, list the quarantined and damaged objects in the shards that t
 		case len(args) == 2 && *id == "", len(args) == 1 && *id != "", len(args) == 0 && *id == "":
 			return nil
 		}
-		return command.Usage(errors.New("unquarantine requires CLASS and either NAME or --id, or no arguments"))
+		return command.Usage(errors.New("objects unquarantine requires CLASS and either NAME or --id, or no arguments"))
 	}
 	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
 		if len(args) == 0 {
@@ -58,7 +55,7 @@ Without arguments, list the quarantined and damaged objects in the shards that t
 	})
 }
 
-func nameOrID(o admin.ObjectRef) string { return cmp.Or(o.Name, o.ID) }
+func nameOrID(o admin.ObjectRef) string { return printable(cmp.Or(o.Name, o.ID)) }
 
 func quarantineTable(q admin.QuarantineList) (t texttable.Table) {
 	t.Add("CLASS", "NAME", "ID", "STRIKES", "UNTIL")
@@ -67,7 +64,7 @@ func quarantineTable(q admin.QuarantineList) (t texttable.Table) {
 		if o.Damaged {
 			until = "repaired (damaged)"
 		}
-		t.Add(o.Class, o.Name, o.ID, o.Strikes, until)
+		t.Add(o.Class, printable(o.Name), o.ID, o.Strikes, until)
 	}
 	return t
 }
@@ -81,47 +78,15 @@ func newClearKeysCommand(s IOStreams) *cobra.Command {
 A request that is retried with one of these keys RUNS AGAIN, so the exactly-once guarantee
 is lost for it. Use this command only if the object returns 429 too_many_idempotency_keys
 to legitimate clients and duplicates are harmless. Keys expire after --idempotency-ttl.`,
-		Example: `  holdfast clear-idempotency-keys Counter clicks
-  holdfast clear-idempotency-keys Counter --id 3f0c...`,
+		Example: `  holdfast objects clear-idempotency-keys Counter clicks
+  holdfast objects clear-idempotency-keys Counter --id 3f0c...`,
 	}
-	id := cmd.Flags().String("id", "", "object ID, instead of NAME")
-	cmd.Args = func(_ *cobra.Command, args []string) error {
-		if len(args) == 2 && *id == "" || len(args) == 1 && *id != "" {
-			return nil
-		}
-		return command.Usage(errors.New("clear-idempotency-keys requires CLASS and either NAME or --id"))
-	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, _ []string) error {
 		var done admin.ObjectRef
-		if err := node.Call(ctx, http.MethodPost, addressOf(args, *id).path("/clear-idempotency-keys"), &done); err != nil {
+		if err := node.Call(ctx, http.MethodPost, object.path("/clear-idempotency-keys"), &done); err != nil {
 			return err
 		}
 		return node.Printf(done,
 			"Cleared the idempotency keys of %s %s. A request retried with one of them runs again.\n", done.Class, nameOrID(done))
 	})
-}
-
-// objectAddress identifies an object in the admin API.
-type objectAddress struct {
-	class, name, id string
-}
-
-// addressOf returns the address in the arguments CLASS NAME, or in CLASS and the value of --id.
-func addressOf(args []string, id string) objectAddress {
-	if id != "" {
-		return objectAddress{class: args[0], id: id}
-	}
-	return objectAddress{class: args[0], name: args[1]}
-}
-
-// path returns the path and query of an endpoint under /object. query alternates names and values.
-func (o objectAddress) path(endpoint string, query ...any) string {
-	values := url.Values{"class": {o.class}, "name": {o.name}}
-	if o.id != "" {
-		values = url.Values{"class": {o.class}, "id": {o.id}}
-	}
-	for pair := range slices.Chunk(query, 2) {
-		values.Set(fmt.Sprint(pair[0]), fmt.Sprint(pair[1]))
-	}
-	return "/object" + endpoint + "?" + values.Encode()
 }

@@ -32,7 +32,7 @@ func TestUnquarantine(t *testing.T) {
 		" ChatRoom a/b -o table -": {nil, "", ""},
 	} {
 		node := newFakeNode(t, http.StatusOK, tc.response)
-		code, stdout, stderr := runCommand(t, nil, append([]string{"unquarantine", "--admin", node.address()}, strings.Fields(args)...)...)
+		code, stdout, stderr := runCommand(t, nil, append([]string{"objects", "unquarantine", "--admin", node.address()}, strings.Fields(args)...)...)
 		if tc.path == "" {
 			if code != exitUsage {
 				t.Errorf("unquarantine%s = %d, %q, want %d", args, code, stderr, exitUsage)
@@ -45,7 +45,7 @@ func TestUnquarantine(t *testing.T) {
 	}
 	for _, args := range [][]string{{"ChatRoom"}, {"ChatRoom", "a", "--id", "c0ffee"}, {"--id", "c0ffee"}} {
 		if code, _, stderr := runCommand(t, nil,
-			append([]string{"unquarantine"}, args...)...); code != exitUsage || !strings.Contains(stderr, "CLASS") {
+			append([]string{"objects", "unquarantine"}, args...)...); code != exitUsage || !strings.Contains(stderr, "CLASS") {
 			t.Errorf("unquarantine %q = %d, %q, want %d and a usage message", args, code, stderr, exitUsage)
 		}
 	}
@@ -78,7 +78,7 @@ func TestClearIdempotencyKeys(t *testing.T) {
 	} {
 		node := newFakeNode(t, http.StatusOK, done)
 		code, stdout, stderr := runCommand(t, nil,
-			append([]string{"clear-idempotency-keys", "--admin", node.address()}, strings.Fields(args)...)...)
+			append([]string{"objects", "clear-idempotency-keys", "--admin", node.address()}, strings.Fields(args)...)...)
 		switch {
 		case path == "" && code != exitUsage:
 			t.Errorf("clear-idempotency-keys %s = %d, %q, want %d", args, code, stderr, exitUsage)
@@ -86,7 +86,7 @@ func TestClearIdempotencyKeys(t *testing.T) {
 			t.Errorf("clear-idempotency-keys %s = %d, %q, %q after %q, want %q", args, code, stdout, stderr, node.requests, path)
 		}
 	}
-	if _, help, _ := runCommand(t, nil, "clear-idempotency-keys", "--help"); !strings.Contains(help, "RUNS AGAIN") {
+	if _, help, _ := runCommand(t, nil, "objects", "clear-idempotency-keys", "--help"); !strings.Contains(help, "RUNS AGAIN") {
 		t.Errorf("the help does not say what happens to repeated calls:\n%s", help)
 	}
 }

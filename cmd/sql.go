@@ -42,24 +42,6 @@ any object. Reads see all acknowledged writes, and neither activate nor block th
 	return cmd
 }
 
-// objectCommand is like AdminCommand, for commands of the form "verb CLASS NAME ARGS...". It calls
-// run with the object's address and the remaining arguments.
-func objectCommand(s IOStreams, cmd *cobra.Command,
-	run func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error,
-) *cobra.Command {
-	id := cmd.Flags().String("id", "", "object ID, instead of NAME")
-	wanted := strings.Fields(cmd.Use)[1:]
-	cmd.Args = func(_ *cobra.Command, args []string) error {
-		if len(args) == len(wanted) && *id == "" || len(args) == len(wanted)-1 && *id != "" {
-			return nil
-		}
-		return command.Usage(fmt.Errorf("%s %s requires %s; --id can replace NAME", cmd.Parent().Name(), cmd.Name(), strings.Join(wanted, " ")))
-	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
-		return run(ctx, node, addressOf(args, *id), args[len(args)-len(wanted[2:]):])
-	})
-}
-
 func newSQLTablesCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "tables CLASS NAME",
@@ -137,8 +119,9 @@ func newSQLPlanCommand(s IOStreams) *cobra.Command {
 	})
 }
 
-func queryDatabase(ctx context.Context, node *AdminClient, object objectAddress, query string, limit int) (rows inspect.QueryResult, err error) {
-	err = node.Send(ctx, http.MethodPost, object.path("/sql/query", "limit", limit), []byte(query), &rows)
+func queryDatabase(ctx context.Context, node *AdminClient, object objectAddress, query string, limit int) (inspect.QueryResult, error) {
+	var rows inspect.QueryResult
+	err := node.Send(ctx, http.MethodPost, object.path("/sql/query", "limit", limit), []byte(query), &rows)
 	return rows, err
 }
 
@@ -233,18 +216,9 @@ running. Its key-value data and alarm are not exported.`,
 	}
 	private := cmd.Flags().Bool("include-private", false, "allow exporting private tables; the node logs this")
 	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
-		content, err := node.Stream(ctx, object.path("/sql/export", "include-private", *private), nil, 0)
+		size, err := download(ctx, node, object.path("/sql/export", "include-private", *private), args[0])
 		if err != nil {
 			return err
-		}
-		defer content.Close()
-		file, err := os.OpenFile(args[0], os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err != nil {
-			return fmt.Errorf("create export file: %w", err)
-		}
-		size, err := io.Copy(file, content)
-		if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-			return errors.Join(fmt.Errorf("the export was interrupted after %d bytes: %w; try again", size, err), os.Remove(args[0]))
 		}
 		return node.Printf(inspect.ImportResult{Bytes: size}, "Exported %d bytes to %s.\n", size, args[0])
 	})
@@ -279,6 +253,24 @@ stay. The import is atomic: if it is interrupted, the old database is unchanged.
 		}
 		return node.Printf(inspect.ImportResult{Bytes: size}, "Imported %d bytes from %s.\n", size, args[0])
 	})
+}
+
+// download writes the response of an endpoint to a new file.
+func download(ctx context.Context, node *AdminClient, path, name string) (size int64, err error) {
+	content, err := node.Stream(ctx, path, nil, 0)
+	if err != nil {
+		return 0, err
+	}
+	defer content.Close()
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return 0, fmt.Errorf("create export file: %w", err)
+	}
+	size, err = io.Copy(file, content)
+	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return 0, errors.Join(fmt.Errorf("the export was interrupted after %d bytes: %w; try again", size, err), os.Remove(name))
+	}
+	return size, nil
 }
 
 func upload(ctx context.Context, node *AdminClient, path, name string) (size int64, err error) {

@@ -60,7 +60,8 @@ func newActivation(h *Host, t record.Target, class *registeredClass, ownership u
 }
 
 func (act *activation) log() *slog.Logger {
-	return act.host.log.With("class", act.class.name, "object", act.target.ID.String())
+	recorder := errorRecorder{next: act.host.log.Handler(), errors: &act.host.recentErrors, object: act.target.ID}
+	return slog.New(recorder).With("class", act.class.name, "object", act.target.ID.String())
 }
 
 // fault logs a failure of the object's code and returns the error for its caller.

@@ -207,7 +207,7 @@ func (act *activation) closeLocked() (queued []*event, dialled []*ClientSocket) 
 // close event of a lost socket is dropped because the next activation recreates it.
 func (ev *event) endsWith(cause error) bool {
 	return ev.kind == events.Task || ev.kind == events.Deactivate || ev.source.socket != nil ||
-		ev.kind == events.ClearQuarantine && errors.Is(cause, errCleared)
+		ev.kind == events.ClearQuarantine && errors.Is(cause, errCleared) || ev.needsRecord() && errors.Is(cause, errDeleted)
 }
 
 // fence ends the activation after a failed commit or a loss of ownership. It drops the outputs that

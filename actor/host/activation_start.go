@@ -23,6 +23,9 @@ type activationStartup struct {
 	prev     *activation     // the previous activation, or nil
 	clears   bool            // started only to clear a quarantine
 	unlocked <-chan struct{} // closed when the adminWriteLock is released; nil if there is no lock
+	// mayBeDeleted is set if the activation follows an administrative write, directly or after
+	// activations that did not start.
+	mayBeDeleted bool
 }
 
 // newStartup gives the input gate to the start event and queues the waiting events. The caller
@@ -90,6 +93,9 @@ func (s *activationStartup) prepare() error {
 	if err != nil {
 		return act.fault("could not read an object's state", err.Error(), "")
 	}
+	if s.mayBeDeleted && s.unwanted() {
+		return errDeleted
+	}
 	if act.hasQuota() {
 		return s.measure()
 	}
@@ -108,10 +114,14 @@ func (s *activationStartup) awaitPredecessors() error {
 	act.mu.Unlock()
 	if s.prev != nil {
 		<-s.prev.lifecycle.settled
+		s.prev.mu.Lock()
+		s.mayBeDeleted = s.prev.object == nil
+		s.prev.mu.Unlock()
 		s.prev = nil
 		act.releaseHold()
 	}
 	if s.unlocked != nil {
+		s.mayBeDeleted = true
 		select {
 		case <-s.unlocked:
 		case <-act.lifecycle.done:
@@ -183,6 +193,9 @@ func (s *activationStartup) load() error {
 		return err
 	}
 	if !ok {
+		act.mu.Lock()
+		act.writes.Frames.StartAfter(act.host.frameFloor.number.Load())
+		act.mu.Unlock()
 		s.restoreSockets(nil)
 		return nil
 	}
@@ -215,6 +228,9 @@ func (s *activationStartup) load() error {
 		act.name = object.Name
 	}
 	act.writes.Load(object, empty, parts, acknowledged)
+	if object.Frame == 0 {
+		act.writes.Frames.StartAfter(act.host.frameFloor.number.Load())
+	}
 	abandoned := object.Staged && !act.lifecycle.ended // an import was interrupted by a failover
 	if abandoned {
 		act.lifecycle.hold()

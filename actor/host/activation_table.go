@@ -25,6 +25,7 @@ type activationTable struct {
 	classes    map[*registeredClass]struct{} // classes that may have activations
 	locks      map[actor.ID]chan struct{}    // see adminWriteLock; closed on release
 	hibernated hibernatedSet
+	hot        hotObjects
 	usedBytes  int64 // sum of Class.MemoryBytes
 	closed     bool  // new activations are rejected
 }
@@ -121,6 +122,7 @@ func (a *activationTable) unlistLocked(act *activation) {
 func (a *activationTable) touch(act *activation, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.hot.count(&act.target, now)
 	if act.lru.prev != nil {
 		act.lru.used = now
 		act.class.lru.pushBack(&act.lru)

@@ -28,7 +28,12 @@ type adminWriteLock struct {
 	host      *Host
 	object    actor.ID
 	ownership uint64
+	wasActive bool         // taking the lock has ended an activation
 	refs      atomic.Int32 // one for the lock holder, plus one per uncommitted batch
+
+	// committed, if set before a batch is proposed, is called when that batch has committed, even if
+	// the lock holder has stopped waiting. It is called before the object is unlocked, and must not block.
+	committed func()
 }
 
 // lockObject ends the object's activation and returns the lock, which the caller must release. If
@@ -41,6 +46,8 @@ func (h *Host) lockObject(ctx context.Context, object actor.ID, graceful bool) (
 	l := &adminWriteLock{host: h, object: object}
 	l.refs.Store(1)
 	if act != nil {
+		ended, _ := act.hasEnded()
+		l.wasActive = !ended
 		err = act.endForOperator(ctx, graceful)
 	}
 	if err == nil {
@@ -80,12 +87,15 @@ func (l *adminWriteLock) release() {
 
 func (l *adminWriteLock) propose(b *record.Batch) <-chan error {
 	b.Object = l.object
-	h, outcome := l.host, make(chan error, 1)
+	h, outcome, committed := l.host, make(chan error, 1), l.committed
 	data := h.committer.encode(b)
 	l.refs.Add(1)
 	h.budget.Add(membudget.Objects, int64(len(data)))
 	h.committer.Commit(l.object, l.ownership, data, func(err error) {
 		h.budget.Add(membudget.Objects, -int64(len(data)))
+		if err == nil && committed != nil {
+			committed()
+		}
 		l.release()
 		outcome <- err
 	})

@@ -201,20 +201,13 @@ func (c *registeredClass) setDefaults(cfg *Config) {
 	c.MemoryBytes = cmp.Or(c.MemoryBytes, actor.DefaultObjectBytes)
 }
 
-// CountObjects counts the stored objects in the shards that this node owns. It returns the counts
+// CountObjects counts the objects with data in the shards that this node owns. It returns the counts
 // keyed by Class.IDName, and the number of shards scanned.
 func (t *ClassRegistry) CountObjects(ctx context.Context) (objects map[string]int, shards int, err error) {
 	objects = make(map[string]int)
 	owned := t.owned()
 	for _, shard := range owned {
-		err := t.store.Objects(shard, actor.ID{}, func(_ actor.ID, record store.ObjectRecord) bool {
-			objects[record.Class]++
-			return ctx.Err() == nil
-		})
-		if err == nil && ctx.Err() != nil {
-			err = fmt.Errorf("actor: count objects: %w", context.Cause(ctx))
-		}
-		if err != nil {
+		if err := t.store.CountObjects(ctx, shard, objects); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -308,19 +301,9 @@ func (t *ClassRegistry) deleteObject(ctx context.Context, idName string, id acto
 	if _, restored := t.current.Load().byIDName[idName]; restored { // a deployment has restored the class meanwhile
 		return false, ErrClassServed
 	}
-	if _, existed, err = t.store.Object(id); !existed {
-		return false, err
+	empty, err := t.store.Empty(id) // CountObjects does not count an empty object either
+	if err == nil {
+		_, err = lock.deleteObject(ctx)
 	}
-	sockets, err := t.store.Sockets(id)
-	if err != nil {
-		return true, err
-	}
-	b := &record.Batch{Wipe: true, Auto: &record.AutoReplyChange{}, Quarantine: &record.QuarantineState{}, DeleteIfEmpty: true}
-	if t.committer.hasAdmin() {
-		b.Admin = record.AdminRepair
-	}
-	for i := range sockets {
-		b.Sockets = append(b.Sockets, record.SocketChange{Op: record.SocketClosed, Socket: sockets[i].Socket})
-	}
-	return true, lock.commit(ctx, b)
+	return !empty, err
 }

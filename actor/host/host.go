@@ -85,6 +85,9 @@ type Host struct {
 	callOrder   *callorder.Sequencer
 	throttle    *largeEventThrottle
 	work        *workTracker
+
+	recentErrors recentErrors
+	frameFloor   frameFloor
 }
 
 func (c *Config) setDefaults() {

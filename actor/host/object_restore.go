@@ -34,7 +34,8 @@ var errStagedLevel = errors.New("actor: this operation needs feature level 7; up
 // RestoreObject atomically replaces an object's keys, SQL database, alarm and class version with the
 // content of an object stream (see [store.Store.ExportObject]), and repairs the object if it is
 // damaged. Its sockets and idempotency records are kept. If RestoreObject fails, the object is
-// unchanged. If the outcome is unknown, the object has either all old or all new data.
+// unchanged. If the outcome is unknown, the object has either all old or all new data. The stream must
+// be of the same object, or of the object with the same class and name in another cluster.
 //
 // The object is stopped meanwhile and restarts afterwards, so reads of content must not block
 // indefinitely. Unless replace is set, an object that has a key, a page or an alarm gets ErrHasData.
@@ -71,7 +72,7 @@ func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace 
 	switch {
 	case err != nil:
 		return err
-	case object.ID != target.ID:
+	case object.ID != target.ID && (target.Name == "" || object.Record.Name != target.Name || object.Record.Class != target.Class):
 		return fmt.Errorf("actor: restore object %s: the data belongs to object %s", target.ID, object.ID)
 	case object.Record.Version > class.Version:
 		return &StorageVersionError{Stored: object.Record.Version, Known: class.Version}

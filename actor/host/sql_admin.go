@@ -28,30 +28,6 @@ func (h *Host) Databases() SQLAdmin { return SQLAdmin{h} }
 // Pool is [SQLPageStore.Pool].
 func (d SQLAdmin) Pool() *compute.Pool { return d.host.conns.pool }
 
-// Snapshot returns an object's committed pages, including every acknowledged write, and the private
-// tables of its class. It neither activates nor blocks the object. The caller must close the
-// snapshot.
-func (d SQLAdmin) Snapshot(ctx context.Context, target record.Target) (pages *store.PageSnapshot, private []string, err error) {
-	ownership, class, err := d.host.admit(target)
-	if err != nil {
-		return nil, nil, err
-	}
-	if pages, err = d.host.store.SnapshotPages(target.ID); err != nil {
-		return nil, nil, err
-	}
-	proved := make(chan error, 1)
-	d.host.committer.Prove(target.ID, ownership, func(err error) { proved <- err })
-	select {
-	case err = <-proved:
-	case <-ctx.Done():
-		err = context.Cause(ctx)
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, pages.Close())
-	}
-	return pages, class.PrivateTables, nil
-}
-
 // Import atomically replaces the object's pages, and repairs the object if it is damaged. It writes the
 // new pages to the inactive page bank, and then switches banks in one final batch. If Import fails, the
 // object keeps its old pages. If the outcome is unknown, it has either all old or all new pages.

@@ -118,6 +118,9 @@ func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 	if err := a.out.Set(a.key, a.value, nil); err != nil {
 		return err
 	}
+	if err := markIndexed(a.out, a.shard, index); err != nil {
+		return err
+	}
 	if err := a.out.Commit(pebble.NoSync); err != nil {
 		return err
 	}

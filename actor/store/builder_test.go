@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -28,7 +29,7 @@ func newTestBuilder(tb testing.TB, shards int) *Builder {
 // objectRecords returns a store's records without their shards, positions and quarantine states.
 func objectRecords(tb testing.TB, s *Store) (records []string) {
 	tb.Helper()
-	it, err := s.db.NewIter(nil)
+	it, err := s.db.NewIter(&pebble.IterOptions{UpperBound: []byte(localPrefix)})
 	if err != nil {
 		tb.Fatal(err)
 	}

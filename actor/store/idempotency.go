@@ -227,6 +227,23 @@ func (s *Store) IdempotencyDeletions(id actor.ID) (all []record.IdempotencyChang
 	return all, err
 }
 
+// ResponseDeletions returns the changes that delete the responses in an object's idempotency records.
+// The records remain, as for requests that have only started.
+func (s *Store) ResponseDeletions(id actor.ID) (all []record.IdempotencyChange, err error) {
+	prefix := appendObjectKey(nil, s.shardOf(id), kindIdempotency, id)
+	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), 0), UpperBound: prefixEnd(prefix)} // skip the totals
+	err = s.scan(span, false, func(key, value []byte) (bool, error) {
+		k, err := decodeIdempotencyRecord(value)
+		if k.Response != nil {
+			all = append(all, record.IdempotencyChange{
+				Op: record.IdempotencyStarted, Key: string(key[len(prefix):]), Expires: k.Expires, Client: k.Client, Fingerprint: k.Fingerprint,
+			})
+		}
+		return true, err
+	})
+	return all, err
+}
+
 // clientKeyBytes is the length of the key under which a client's totals are stored. The keys of the
 // client's expiry index start with the same bytes.
 const clientKeyBytes = objectKeyBytes + len(record.ClientID{})

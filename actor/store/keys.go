@@ -67,7 +67,7 @@ const (
 	pageKeyBytes   = objectKeyBytes + 4
 )
 
-// maxShard reserves the prefix 0xffff for data outside any shard.
+// maxShard reserves the prefix 0xffff for the name index, which is outside any shard.
 const maxShard = math.MaxUint16 - 1
 
 func appendKindKey(dst []byte, shard uint32, kind byte) []byte {

@@ -246,6 +246,9 @@ func checkStore(s *Store, m *storeModel) error {
 			return fmt.Errorf("object %v: %w", id, err)
 		}
 	}
+	if err := checkNameIndex(s); err != nil {
+		return err
+	}
 	records, err := rawRecords(s, nil, nil)
 	if err == nil && len(records) != m.records() {
 		err = fmt.Errorf("the database has %d records, want %d", len(records), m.records())
@@ -421,8 +424,12 @@ func rawOutbox(s *Store, id actor.ID) (map[uint64]string, error) {
 	return outbox, err
 }
 
-// rawRecords returns the contents of the Pebble database as "key=value".
+// rawRecords returns the contents of the Pebble database as "key=value". If to is nil, it stops
+// before the name index.
 func rawRecords(s *Store, from, to []byte) ([]string, error) {
+	if to == nil {
+		to = []byte(localPrefix)
+	}
 	var records []string
 	err := s.scan(pebble.IterOptions{LowerBound: from, UpperBound: to}, false, func(key, value []byte) (bool, error) {
 		records = append(records, fmt.Sprintf("%x=%x", key, value))

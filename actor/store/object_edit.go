@@ -22,6 +22,8 @@ type objectEdit struct {
 	exists bool // a record exists now
 	dirty  bool
 
+	indexed indexEntry // of the stored record
+
 	alarm       alarmEdit
 	pages       pagesEdit
 	sockets     map[actor.SocketID]*socketEdit
@@ -42,6 +44,7 @@ func (e *objectEdit) load(a *applier) error {
 	}
 	e.stored, e.exists = true, true
 	e.record, err = decodeObject(data)
+	e.indexed = indexEntry{e.record.Class, e.record.Name}
 	return errors.Join(err, closer.Close())
 }
 
@@ -188,6 +191,9 @@ func (e *objectEdit) flush(a *applier) error {
 		return err
 	}
 	if err := e.alarm.flush(a, e.id); err != nil {
+		return err
+	}
+	if err := e.flushName(a); err != nil {
 		return err
 	}
 	switch {

@@ -19,38 +19,33 @@ import (
 // ErrNoObject means that an object has no stored data.
 var ErrNoObject = errors.New("actor: the object has no stored data")
 
-// ExportObject writes an object stream from a consistent view of the store. If the object has no
-// record, it returns ErrNoObject and writes nothing.
-func (s *Store) ExportObject(id actor.ID, out io.Writer) (err error) {
-	if err := s.acquire(); err != nil {
+// ExportObject is [ObjectSnapshot.Export] for the object's current state.
+func (s *Store) ExportObject(id actor.ID, out io.Writer) error {
+	p, err := s.SnapshotObject(id)
+	if err != nil {
 		return err
 	}
-	defer s.refs.Done()
-	at, shard := s.db.NewSnapshot(), s.shardOf(id)
-	defer func() { err = errors.Join(err, at.Close()) }()
-	recordKey := appendObjectKey(nil, shard, kindObject, id)
-	data, ok, err := getCopy(at, recordKey)
-	if err != nil {
-		return s.wrapError("export an object", err)
-	}
-	if !ok {
+	return errors.Join(p.Export(out), p.Close())
+}
+
+// Export writes an object stream. If the object has no record, it returns ErrNoObject and writes
+// nothing.
+func (p *ObjectSnapshot) Export(out io.Writer) error {
+	if !p.hasRecord {
 		return ErrNoObject
 	}
-	stored, err := decodeObject(data)
-	if err != nil {
-		return err
-	}
+	stored := &p.record
 	w, err := newStreamWriter(out)
 	for _, kind := range []byte{kindAlarm, kindPage, kindKey} {
 		if err == nil {
-			err = exportKind(at, appendObjectKey(nil, shard, kind, id), stored.Bank, w)
+			err = exportKind(p.at, p.key(kind), stored.Bank, w)
 		}
 	}
 	if err != nil {
-		return s.wrapError("export an object", err)
+		return p.store.wrapError("export an object", err)
 	}
 	exported := objectRecord{ObjectRecord: ObjectRecord{Class: stored.Class, Name: stored.Name, Version: stored.Version}}
-	if err := w.record(recordKey[shardKeyBytes:], appendObject(nil, &exported)); err != nil {
+	if err := w.record(p.key(kindObject)[shardKeyBytes:], appendObject(nil, &exported)); err != nil {
 		return err
 	}
 	return w.end(1) // the format requires a log index

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -106,7 +107,11 @@ func (s *Store) scan(span pebble.IterOptions, reverse bool, visit func(key, valu
 		return err
 	}
 	defer s.refs.Done()
-	it, err := s.db.NewIter(&span)
+	return s.scanFrom(s.db, span, reverse, visit)
+}
+
+func (s *Store) scanFrom(from pebble.Reader, span pebble.IterOptions, reverse bool, visit func(key, value []byte) (bool, error)) error {
+	it, err := from.NewIter(&span)
 	if err != nil {
 		return s.wrapError("scan", err)
 	}
@@ -132,17 +137,20 @@ func (s *Store) scan(span pebble.IterOptions, reverse bool, visit func(key, valu
 
 // Empty reports whether an object has no key, no page, no alarm and no open socket.
 func (s *Store) Empty(id actor.ID) (bool, error) {
-	empty := true
-	found := func(_, _ []byte) (bool, error) { empty = false; return false, nil }
-	shard := s.shardOf(id)
-	for _, kind := range []byte{kindKey, kindPage, kindAlarm, kindSocket} {
-		prefix := appendObjectKey(nil, shard, kind, id)
-		span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
-		if err := s.scan(span, false, found); err != nil || !empty {
-			return false, err
-		}
+	if err := s.acquire(); err != nil {
+		return false, err
 	}
-	return true, nil
+	defer s.refs.Done()
+	return s.empty(s.db, id)
+}
+
+func (s *Store) empty(from pebble.Reader, id actor.ID) (bool, error) {
+	data := dataProbe{from: from}
+	found, err := data.has(s.shardOf(id), id)
+	if err := errors.Join(err, data.close()); err != nil {
+		return false, s.wrapError("scan", err)
+	}
+	return !found, nil
 }
 
 // Sockets returns the open sockets of an object, the oldest first.
@@ -249,6 +257,28 @@ func (s *Store) Objects(shard uint32, from actor.ID, visit func(actor.ID, Object
 	})
 }
 
+// CountObjects adds the shard's objects that are not [Store.Empty] to counts, which is keyed by class.
+func (s *Store) CountObjects(ctx context.Context, shard uint32, counts map[string]int) error {
+	if err := s.acquire(); err != nil {
+		return err
+	}
+	defer s.refs.Done()
+	data := dataProbe{from: s.db}
+	var failure error
+	err := s.Objects(shard, actor.ID{}, func(id actor.ID, o ObjectRecord) bool {
+		var found bool
+		if found, failure = data.has(shard, id); found {
+			counts[o.Class]++
+		}
+		failure = cmp.Or(failure, ctx.Err())
+		return failure == nil
+	})
+	if failure = errors.Join(failure, data.close()); failure != nil {
+		return s.wrapError("count objects", failure)
+	}
+	return err
+}
+
 // Position returns the shard's last applied log index and the header stored with it, or 0 and nil
 // for a new shard.
 func (s *Store) Position(shard uint32) (index uint64, header []byte, err error) {
@@ -259,10 +289,10 @@ func (s *Store) Position(shard uint32) (index uint64, header []byte, err error) 
 	return decodePosition(data)
 }
 
-// KeyCount counts all keys except log positions. It scans the whole store and is meant for leak
-// checks in tests.
+// KeyCount counts the keys of all shards except log positions. It scans the whole store and is meant
+// for leak checks in tests.
 func (s *Store) KeyCount() (n int, err error) {
-	err = s.scan(pebble.IterOptions{}, false, func(key, _ []byte) (bool, error) {
+	err = s.scan(pebble.IterOptions{UpperBound: []byte(localPrefix)}, false, func(key, _ []byte) (bool, error) {
 		if key[kindKeyBytes-1] != kindPosition {
 			n++
 		}

@@ -47,8 +47,7 @@ func (s *Store) Clear(shard uint32) error {
 	a, err := s.applier(shard)
 	if err == nil {
 		a.reset()
-		span := shardSpan(shard)
-		err = s.db.DeleteRange(span.LowerBound, span.UpperBound, pebble.Sync)
+		err = s.deleteShard(shard, pebble.Sync)
 	}
 	if err != nil {
 		return s.wrapError(fmt.Sprintf("clear shard %d", shard), err)
@@ -80,8 +79,7 @@ func (r *restorer) run(content io.Reader) error {
 		return err
 	}
 	db := r.store.db
-	span := shardSpan(r.shard)
-	if err := db.DeleteRange(span.LowerBound, span.UpperBound, pebble.NoSync); err != nil {
+	if err := r.store.deleteShard(r.shard, pebble.NoSync); err != nil {
 		return err
 	}
 	r.out = db.NewBatch()
@@ -122,7 +120,10 @@ func (r *restorer) finish(index uint64) error {
 	if err := r.out.Set(appendKindKey(nil, r.shard, kindPosition), r.position, nil); err != nil {
 		return err
 	}
-	return r.out.Commit(pebble.Sync)
+	if err := r.out.Commit(pebble.Sync); err != nil {
+		return err
+	}
+	return r.store.rebuildNames(r.shard, index)
 }
 
 func (r *restorer) record(key, value []byte) error {

@@ -91,7 +91,7 @@ func Open(cfg Config) (*Store, error) {
 		}
 		return nil, errors.Join(fmt.Errorf("actor: open state store %s: %w", cfg.Dir, err), lock.Close())
 	}
-	return &Store{
+	s := &Store{
 		dir:      cfg.Dir,
 		db:       db,
 		lock:     lock,
@@ -100,7 +100,11 @@ func Open(cfg Config) (*Store, error) {
 		log:      cfg.Log,
 		skips:    skippedBatches{last: make(map[actor.ID]uint64)},
 		appliers: make(map[uint32]*applier),
-	}, nil
+	}
+	if err := s.repairNameIndex(); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
 }
 
 func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {

@@ -1,77 +1,19 @@
 package main
 
 import (
-	"bytes"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
-	"syscall"
 	"testing"
-
-	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
 // The commands of the backup guide run in a shell and print what the guide shows.
 func TestBackupGuide(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts real processes")
+	g := newGuideShell(t, `\d{8}T\d{6}Z-\w+|\d{4}-\d\d-\d\dT[\d:]+Z|[\d.]+ KiB`)
+	for _, step := range guideSteps(t, "../../docs/operations/backup.md") {
+		g.run(step)
 	}
-	path, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir, client := t.TempDir(), newClient(t, nil)
-	environment := append(os.Environ(), "PATH="+filepath.Dir(path)+":"+os.Getenv("PATH"))
-	shell := func(line string, variables ...string) *exec.Cmd {
-		cmd := exec.Command("sh", "-c", line)
-		cmd.Dir, cmd.Env = dir, slices.Concat(environment, variables)
-		return cmd
-	}
-	varying := regexp.MustCompile(`\d{8}T\d{6}Z-\w+|\d{4}-\d\d-\d\dT[\d:]+Z|[\d.]+ KiB`)
-	assignment := regexp.MustCompile(`^(\w+)=\$\((.*)\)$`)
-	var node *nodeProcess
-	steps := strings.Split("\n"+strings.Join(doctest.Blocks(t, "../../docs/operations/backup.md", "console"), ""), "\n$ ")[1:]
-	for _, step := range steps {
-		line, want, _ := strings.Cut(step, "\n")
-		switch assigned := assignment.FindStringSubmatch(line); {
-		case assigned != nil:
-			value, err := shell(assigned[2]).Output()
-			if err != nil {
-				t.Fatalf("%s: %v", line, err)
-			}
-			environment = append(environment, assigned[1]+"="+strings.TrimSpace(string(value)))
-		case strings.HasSuffix(line, " &"):
-			serve := shell("exec "+strings.TrimSuffix(line, " &"), "HOLDFAST_HTTP=127.0.0.1:0", "HOLDFAST_ADMIN=127.0.0.1:0")
-			if node, err = runProcess(t, serve); err != nil {
-				t.Fatalf("%s: %v", line, err)
-			}
-			environment = append(environment, "HOLDFAST_ADMIN="+node.adminURL)
-		case line == "kill %1":
-			node.stop(t, syscall.SIGTERM)
-		case strings.HasPrefix(line, "curl "):
-			doctest.Check(t, client, strings.NewReplacer("http://127.0.0.1:8080", node.url), step)
-		default:
-			var got []byte
-			await(t, line, func() (err error) { // a command fails until the backup has caught up
-				cmd, stderr := shell(line), new(bytes.Buffer)
-				cmd.Stderr = stderr
-				if got, err = cmd.Output(); err != nil {
-					return fmt.Errorf("%w: %s", err, stderr)
-				}
-				return nil
-			})
-			if varying.ReplaceAllString(strings.TrimSpace(string(got)), "") != varying.ReplaceAllString(strings.TrimSpace(want), "") {
-				t.Errorf("%s prints\n%s\nthe guide has\n%s", line, got, want)
-			}
-		}
-	}
-	if len(steps) < 10 {
-		t.Fatalf("the guide has %d commands", len(steps))
-	}
+	dir, shell := g.dir, g.shell
 
 	// What the guide says is refused changes nothing.
 	parts, _ := filepath.Glob(dir + "/manual/*/full/*/shard031-*")

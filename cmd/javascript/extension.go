@@ -33,10 +33,14 @@ type extension struct {
 
 // Commands implements cmd.Extension.
 func (e *extension) Commands() []*cobra.Command {
-	return []*cobra.Command{
+	commands := []*cobra.Command{
 		newBuildCommand(e.streams), newDevCommand(e.program, e.streams), newDeployCommand(e.streams),
 		newVersionsCommand(e.streams), newRollbackCommand(e.streams), newSecretCommand(e.streams), newTailCommand(e.streams),
 	}
+	for _, c := range commands {
+		c.GroupID = "JavaScript"
+	}
+	return commands
 }
 
 // AddFlags implements cmd.Extension.

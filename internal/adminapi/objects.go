@@ -30,10 +30,32 @@ const (
 func (a *API) objectHandlers() map[string]admin.Operation {
 	const read, operate, data = admin.RoleRead, admin.RoleOperate, admin.RoleData
 	limit := admin.Parameter{Name: "limit", Description: "the maximum number of results"}
+	cursor := admin.Parameter{Name: "cursor", Description: "the next field of the previous page"}
 	replace := admin.Parameter{Name: "replace", Description: "true to overwrite existing data"}
 	private := admin.Parameter{Name: "include-private", Description: "true to allow the export of private tables"}
 	handlers := map[string]admin.Operation{
-		"GET /object/location": admin.JSON(read, "Show an object's shard and owner", a.handleLocation),
+		"GET /object": {Role: read, Summary: "Show an object", Do: a.atOwner(inspect.OpShow), Response: inspect.ObjectStatus{}},
+		"GET /object/location": admin.JSON(read, "Show an object's shard and owner", a.handleLocation,
+			admin.Parameter{Name: "missing", Description: "ok to show where an object that does not exist would be"}),
+		"GET /object/errors": {
+			Role: data, Summary: "List an object's recent errors", Do: a.atOwner(inspect.OpErrors), Response: inspect.ErrorList{},
+		},
+		"GET /object/keys": {
+			Role: data, Summary: "List an object's keys and values", Do: a.atOwner(inspect.OpKeys),
+			Query: []admin.Parameter{{Name: "prefix", Description: "a prefix of the keys"}, limit, cursor}, Response: inspect.KeyList{},
+		},
+		"GET /object/value": {
+			Role: data, Summary: "Show the value of a key", Do: a.atOwner(inspect.OpValue),
+			Query: []admin.Parameter{{Name: "key", Description: "the key", Required: true}}, Response: inspect.Entry{},
+		},
+		"DELETE /object": {Role: operate | data, Summary: "Delete an object", Do: a.atOwner(inspect.OpDelete), Response: admin.ObjectRef{}},
+		"POST /object/evict": {
+			Role: operate, Summary: "Remove an object from memory", Do: a.atOwner(inspect.OpEvict), Response: inspect.Eviction{},
+		},
+		"POST /object/export": {
+			Role: data, Summary: "Export an object's storage", Do: a.atOwner(inspect.OpExport),
+			Query: []admin.Parameter{private}, Produces: binaryType,
+		},
 		"POST /object/clear-quarantine": admin.JSON(operate, "Release an object from quarantine", func(r *http.Request) (admin.ObjectRef, error) {
 			return a.ClearQuarantine(r.Context(), a.object(r))
 		}),
@@ -68,6 +90,12 @@ func (a *API) objectHandlers() map[string]admin.Operation {
 		}, handler.Query...)
 		handlers[pattern] = handler
 	}
+	handlers["GET /objects"] = admin.JSON(read, "List the objects of a class", func(r *http.Request) (inspect.ObjectList, error) {
+		return a.Inspector.List(r, r.URL.Query().Get("class"))
+	}, class, admin.Parameter{Name: "prefix", Description: "a prefix of the names"}, limit, cursor)
+	handlers["GET /top"] = admin.JSON(read, "List the busiest objects", func(r *http.Request) (inspect.TopList, error) {
+		return a.Inspector.Top(r)
+	}, limit)
 	return handlers
 }
 
@@ -144,7 +172,11 @@ func (a *API) ClearIdempotencyKeys(ctx context.Context, o *objectclient.Object) 
 }
 
 func (a *API) handleLocation(r *http.Request) (admin.ObjectLocation, error) {
-	return a.Location(r.Context(), a.object(r))
+	o := a.object(r)
+	if o.Err == nil && r.URL.Query().Get("missing") != "ok" && a.Inspector.Missing(r.Context(), o.Target) {
+		return admin.ObjectLocation{}, inspect.NoObject()
+	}
+	return a.Location(r.Context(), o)
 }
 
 // atOwner returns a handler that runs an operation on the owner of the request's object.

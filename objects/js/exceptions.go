@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
@@ -100,6 +101,8 @@ type LogSource struct {
 	Class   string `json:"class,omitempty"` // the node's name for the class; empty for the Worker
 	Object  string `json:"object,omitempty"`
 	TraceID string `json:"trace_id,omitempty"`
+
+	state *host.State // nil for the Worker
 }
 
 // in returns the source with the trace ID of span, which may be nil.
@@ -145,6 +148,10 @@ func (s *Script) report(from LogSource, event string, err error) UncaughtError {
 	f := UncaughtError{
 		LogSource: from, ID: hex.EncodeToString(id), Time: time.Now(), Event: truncate(event, maxLineBytes),
 		Message: truncate(thrownOf(err).Error(), maxFailureBytes), Stack: truncate(s.stacks.describe(err), maxFailureBytes),
+	}
+	if from.state != nil {
+		from.state.RecordError(f.Event, "fault="+f.ID+" error="+f.Message)
+		f.state = nil // the history must not keep the activation in memory
 	}
 	rt := s.runtime
 	rt.log(from, f.Event).Error("uncaught exception", "fault", f.ID, "error", f.Stack)

@@ -93,7 +93,7 @@ func (o *object) suspend(ctx context.Context, wait func()) error {
 func (o *object) origin() LogSource {
 	s := o.class.script
 	from := s.origin()
-	from.Class, from.Object = s.targets[o.class.number].name, o.state.ID().String()
+	from.Class, from.Object, from.state = s.targets[o.class.number].name, o.state.ID().String(), o.state
 	return from
 }
 

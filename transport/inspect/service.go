@@ -25,8 +25,9 @@ import (
 )
 
 const (
-	// maxRunning limits concurrent operations per node.
-	maxRunning = 4
+	// Limits on the concurrent operations of a node. Those that run SQL or transfer a whole object are heavy.
+	maxHeavy = 4
+	maxLight = 16
 )
 
 // Operation is an operation on one object. Its value is the path to which a node forwards it, and
@@ -35,6 +36,13 @@ type Operation string
 
 // The operations.
 const (
+	OpShow      Operation = "/object/show"
+	OpErrors    Operation = "/object/errors"
+	OpKeys      Operation = "/object/keys"
+	OpValue     Operation = "/object/value"
+	OpEvict     Operation = "/object/evict"
+	OpDelete    Operation = "/object/delete"
+	OpExport    Operation = "/object/export"
 	OpImport    Operation = "/sql/restore" // see [host.Host.RestoreObject]
 	OpSQLTables Operation = "/sql/tables"
 	OpSQLQuery  Operation = "/sql/query"
@@ -44,12 +52,12 @@ const (
 
 // Config configures a Service.
 type Config struct {
-	Host   *host.Host
-	Store  *store.Store
-	Shards int
-	Owners link.OwnerResolver
-	Peers  *peers.AdminRPC // nil on a single node
-	Log    *slog.Logger
+	Host    *host.Host
+	Store   *store.Store
+	Members peers.MembershipView
+	Owners  link.OwnerResolver
+	Peers   *peers.AdminRPC // nil on a single node
+	Log     *slog.Logger
 	// Context returns a child context that is canceled at shutdown. Operations must stop then,
 	// because the Store cannot close while their snapshots are open.
 	Context func(context.Context) (context.Context, context.CancelFunc)
@@ -57,20 +65,71 @@ type Config struct {
 
 // Service runs the operations of one node.
 type Service struct {
-	cfg     Config
-	running chan struct{} // semaphore
+	cfg          Config
+	heavy, light chan struct{} // semaphores
 }
 
-// New returns a service and registers its peer handler. Call it before Peers.Serve.
+// New returns a service and registers its peer handlers. Call it before Peers.Serve.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, running: make(chan struct{}, maxRunning)}
-	if cfg.Peers != nil {
-		cfg.Peers.Handle("POST /sql/{operation}", admin.Handler(func(r *http.Request) (any, error) {
-			target, err := peers.TargetOf(r, cfg.Host)
-			return s.local(target, Operation(r.URL.Path)), err
-		}, cfg.Log))
+	s := &Service{cfg: cfg, heavy: make(chan struct{}, maxHeavy), light: make(chan struct{}, maxLight)}
+	if cfg.Peers == nil {
+		return s
 	}
+	forwarded := admin.Handler(func(r *http.Request) (any, error) {
+		target, err := peers.TargetOf(r, cfg.Host)
+		return s.local(target, Operation(r.URL.Path)), err
+	}, cfg.Log)
+	cfg.Peers.Handle("POST /sql/{operation}", forwarded)
+	cfg.Peers.Handle("/object/{operation}", forwarded)
+	handleQuery(s, listPath, s.listLocal)
+	handleQuery(s, topPath, s.topLocal)
+	handleQuery(s, existsPath, s.existsLocal)
 	return s
+}
+
+// local runs an operation on an object that this node owns.
+func (s *Service) local(target record.Target, operation Operation) admin.StreamingResult {
+	read := func(slots chan struct{}, do readOperation) admin.StreamingResult {
+		return s.limit(slots, func(w http.ResponseWriter, r *http.Request) error {
+			return s.withView(r.Context(), target, func(v view) error { return do(w, r, v) })
+		})
+	}
+	write := func(slots chan struct{}, do func(http.ResponseWriter, *http.Request, record.Target) error) admin.StreamingResult {
+		return s.limit(slots, func(w http.ResponseWriter, r *http.Request) error { return do(w, r, target) })
+	}
+	switch operation {
+	case OpShow:
+		return read(s.light, existing(s.show))
+	case OpErrors:
+		return read(s.light, s.listErrors)
+	case OpKeys:
+		return read(s.light, existing(listKeys))
+	case OpValue:
+		return read(s.light, existing(getValue))
+	case OpEvict:
+		return read(s.light, existing(s.evict))
+	case OpDelete:
+		return write(s.light, s.deleteObject)
+	case OpExport:
+		return read(s.heavy, exportObject)
+	case OpImport:
+		return write(s.heavy, s.importObject)
+	case OpSQLTables:
+		return read(s.heavy, s.onDatabase(tables))
+	case OpSQLQuery:
+		return read(s.heavy, s.onDatabase(query))
+	case OpSQLExport:
+		return read(s.heavy, s.onDatabase(export))
+	case OpSQLImport:
+		return write(s.heavy, s.importFile)
+	default:
+		return func(http.ResponseWriter, *http.Request) error { return olderOwner() }
+	}
+}
+
+func olderOwner() error {
+	return errorResponse(http.StatusServiceUnavailable, "unavailable",
+		"The object's owner runs an older release that lacks this operation. Try again when the upgrade is complete.")
 }
 
 // Object runs an operation on the object's owner.
@@ -86,10 +145,16 @@ func (s *Service) Object(target record.Target, operation Operation) admin.Stream
 		ctx, cancel := s.cfg.Context(r.Context())
 		defer cancel()
 		response, err := s.cfg.Peers.Forward(r.WithContext(ctx), owner.Node, string(operation), target)
-		if err != nil {
+		switch {
+		case err != nil && operation == OpDelete:
+			return deletionUnknown(err)
+		case err != nil:
 			return unavailable(err)
 		}
 		defer response.Body.Close()
+		if response.StatusCode == http.StatusNotFound && response.Header.Get("Content-Type") != "application/json" {
+			return olderOwner()
+		}
 		w.Header().Set("Content-Type", response.Header.Get("Content-Type"))
 		w.WriteHeader(response.StatusCode)
 		_, err = io.Copy(w, response.Body)
@@ -117,13 +182,13 @@ func (s *Service) owner(ctx context.Context, object actor.ID) (link.ShardOwner, 
 }
 
 // limit applies the concurrency limit and cancels the operation at shutdown.
-func (s *Service) limit(operation admin.StreamingResult) admin.StreamingResult {
+func (s *Service) limit(slots chan struct{}, operation admin.StreamingResult) admin.StreamingResult {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		select {
-		case s.running <- struct{}{}:
-			defer func() { <-s.running }()
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
 		default:
-			return errorResponse(http.StatusTooManyRequests, "busy", "The node is already running %d SQL commands. Try again later.", maxRunning)
+			return errorResponse(http.StatusTooManyRequests, "busy", "The node is already running %d such commands. Try again later.", cap(slots))
 		}
 		ctx, cancel := s.cfg.Context(r.Context())
 		defer cancel()
@@ -157,9 +222,9 @@ type IntegrityCheckResult struct {
 
 // Check verifies this node's replica of every database, and streams one [IntegrityCheckResult] per line.
 func (s *Service) Check() admin.StreamingResult {
-	return s.limit(func(w http.ResponseWriter, r *http.Request) error {
+	return s.limit(s.heavy, func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", "application/jsonl")
-		for shard := range uint32(s.cfg.Shards) {
+		for shard := range uint32(s.cfg.Members.Shards) {
 			if err := s.checkShard(r.Context(), shard, json.NewEncoder(w)); err != nil {
 				return err
 			}
@@ -199,7 +264,7 @@ func (s *Service) checkShard(ctx context.Context, shard uint32, lines *json.Enco
 
 // checkObject returns the size and the checksum of an object's database, or 0 if it has none.
 func (s *Service) checkObject(ctx context.Context, object actor.ID) (size int64, sum string, err error) {
-	pages, err := s.cfg.Store.SnapshotPages(object)
+	pages, err := s.cfg.Store.SnapshotObject(object)
 	if err != nil {
 		return 0, "", err
 	}

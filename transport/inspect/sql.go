@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
-	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // Schema is the response to the tables operation. Its JSON encoding is stable.
@@ -29,43 +28,26 @@ type ImportResult struct {
 	Bytes int64 `json:"bytes"`
 }
 
-type readOperation func(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error
+// sqlOperation responds to a request from a snapshot of a database that has the given size.
+type sqlOperation func(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error
 
-// local runs an operation on an object that this node owns.
-func (s *Service) local(target record.Target, operation Operation) admin.StreamingResult {
-	return s.limit(func(w http.ResponseWriter, r *http.Request) error {
-		switch operation {
-		case OpSQLTables:
-			return s.read(w, r, target, tables)
-		case OpSQLQuery:
-			return s.read(w, r, target, query)
-		case OpSQLExport:
-			return s.read(w, r, target, export)
-		case OpSQLImport:
-			return s.importFile(w, r, target)
-		case OpImport:
-			return s.restore(w, r, target)
-		default:
-			return errorResponse(http.StatusNotFound, "not_found", "Unknown operation %q.", operation)
-		}
-	})
+func (s *Service) database(v view) sqlite.Snapshot {
+	return sqlite.Snapshot{Page: v.Page, Pool: s.pool(), Private: v.PrivateTables}
 }
 
-func (s *Service) read(w http.ResponseWriter, r *http.Request, target record.Target, operation readOperation) (err error) {
-	pages, private, err := s.cfg.Host.Databases().Snapshot(r.Context(), target)
-	if err != nil {
-		return unavailable(err)
+// onDatabase runs an operation on the object's database, which must exist.
+func (s *Service) onDatabase(operation sqlOperation) readOperation {
+	return func(w http.ResponseWriter, r *http.Request, v view) error {
+		db := s.database(v)
+		size, err := db.Size()
+		if err != nil {
+			return sqlError(err)
+		}
+		if size == 0 {
+			return errorResponse(http.StatusNotFound, "no_database", "The object has no SQL database. Check its class and name.")
+		}
+		return operation(w, r, db, size)
 	}
-	defer func() { err = errors.Join(err, pages.Close()) }()
-	db := sqlite.Snapshot{Page: pages.Page, Pool: s.pool(), Private: private}
-	size, err := db.Size()
-	if err != nil {
-		return sqlError(err)
-	}
-	if size == 0 {
-		return errorResponse(http.StatusNotFound, "no_database", "The object has no SQL database. Check its class and name.")
-	}
-	return operation(w, r, db, size)
 }
 
 func tables(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error {
@@ -76,13 +58,21 @@ func tables(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int
 	return writeJSON(w, Schema{Bytes: size, Tables: all})
 }
 
-func export(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, _ int64) error {
-	if len(db.Private) > 0 && r.URL.Query().Get("include-private") != "true" {
+// checkPrivate rejects an export that would contain private tables, unless the request allows them.
+func checkPrivate(r *http.Request, private []string) error {
+	if len(private) > 0 && r.URL.Query().Get("include-private") != "true" {
 		return errorResponse(http.StatusForbidden, "private",
-			"The file would contain the private tables %q. If that is intended, add --include-private, which the node logs.", db.Private)
+			"The file would contain the private tables %q. If that is intended, add --include-private, which the node logs.", private)
+	}
+	return nil
+}
+
+func export(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, _ int64) error {
+	if err := checkPrivate(r, db.Private); err != nil {
+		return err
 	}
 	w.Header().Set("Content-Type", "application/vnd.sqlite3")
-	out := bufio.NewWriterSize(w, 256<<10) // each write becomes an HTTP chunk
+	out := bufio.NewWriterSize(w, exportBufferBytes)
 	if err := db.Export(r.Context(), out); err != nil {
 		return err
 	}
@@ -105,22 +95,6 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 			"The import was interrupted: %v. The object has either its old database or all of the new one; check before you retry.", err)
 	case err != nil:
 		return errorResponse(http.StatusServiceUnavailable, "not_imported", "The import failed: %v. The object's database is unchanged.", err)
-	}
-	return writeJSON(w, ImportResult{Bytes: r.ContentLength})
-}
-
-func (s *Service) restore(w http.ResponseWriter, r *http.Request, target record.Target) error {
-	switch err := s.cfg.Host.RestoreObject(r.Context(), target, r.URL.Query().Get("replace") == "true", r.Body); {
-	case errors.Is(err, host.ErrHasData):
-		return errorResponse(http.StatusConflict, "exists", "The object has data. To overwrite it, add --replace.")
-	case errors.Is(err, host.ErrRestoreTooLarge):
-		return errorResponse(http.StatusRequestEntityTooLarge, "too_large",
-			"%v. The object is unchanged. Restore the backup into a new cluster instead.", err)
-	case errors.Is(err, actor.ErrOutcomeUnknown):
-		return errorResponse(http.StatusServiceUnavailable, "not_restored",
-			"The restore was interrupted: %v. The object has either its old data or all of the restored data; check before you retry.", err)
-	case err != nil:
-		return errorResponse(http.StatusServiceUnavailable, "not_restored", "The restore failed: %v. The object is unchanged.", err)
 	}
 	return writeJSON(w, ImportResult{Bytes: r.ContentLength})
 }

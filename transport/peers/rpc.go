@@ -26,12 +26,15 @@ const (
 	// forwardTimeout limits the wait for response headers after the request has been sent.
 	forwardTimeout   = 2 * time.Minute
 	maxResponseBytes = 16 << 20
+	// pollIdleTimeout is below requestTimeout, after which the server closes an idle connection.
+	pollIdleTimeout = 4 * time.Second
 )
 
-// AdminRPC is the HTTP client and server for admin requests between nodes. Admin requests are rare,
-// so each one uses a new connection.
+// AdminRPC is the HTTP client and server for admin requests between nodes. Most admin requests
+// are rare, so each one uses a new connection. The exception is Poll.
 type AdminRPC struct {
 	client   *http.Transport
+	poller   *http.Transport // keeps its connections open
 	server   *http.Server
 	incoming *link.Listener
 	mux      *http.ServeMux
@@ -50,6 +53,7 @@ func NewRPC(dial func(ctx context.Context, node string) (net.Conn, error), log *
 			return dial(ctx, node)
 		},
 	}
+	l.poller = &http.Transport{DialContext: l.client.DialContext, IdleConnTimeout: pollIdleTimeout}
 	l.server = &http.Server{
 		Handler: l.mux, ReadTimeout: requestTimeout, WriteTimeout: responseTimeout,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
@@ -70,6 +74,7 @@ func (l *AdminRPC) Serve() error {
 
 // Shutdown waits for the requests in flight, and aborts them when ctx is done.
 func (l *AdminRPC) Shutdown(ctx context.Context) error {
+	l.poller.CloseIdleConnections()
 	if err := l.server.Shutdown(ctx); err != nil {
 		return errors.Join(fmt.Errorf("transport: wait for peer RPCs to finish: %w", err), l.server.Close())
 	}
@@ -98,14 +103,29 @@ func (l *AdminRPC) Forward(r *http.Request, node, path string, target record.Tar
 	return resp, nil
 }
 
+// HandlePoll registers a handler for requests sent by Poll. Its result is sent as JSON.
+func (l *AdminRPC) HandlePoll(path string, do func(r *http.Request) (any, error)) {
+	l.mux.Handle("GET "+path, jsonHandler(do))
+}
+
+// Poll gets a path from node, and decodes the JSON response. It is for frequent requests that change
+// nothing: it reuses connections, and repeats the request if a reused connection turns out to be closed.
+func (l *AdminRPC) Poll(ctx context.Context, node, path string, into any) error {
+	return roundTrip(ctx, l.poller, node, http.MethodGet, path, nil, into)
+}
+
 // call sends a request to node. If into is not nil, it receives the decoded JSON response.
 func (l *AdminRPC) call(ctx context.Context, node, method, path string, header http.Header, into any) error {
+	return roundTrip(ctx, l.client, node, method, path, header, into)
+}
+
+func roundTrip(ctx context.Context, client *http.Transport, node, method, path string, header http.Header, into any) error {
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+net.JoinHostPort(node, "0")+path, http.NoBody)
 	if err != nil {
 		return fmt.Errorf("transport: create request to node %q for %s: %w", node, path, err)
 	}
 	maps.Copy(r.Header, header)
-	resp, err := l.client.RoundTrip(r)
+	resp, err := client.RoundTrip(r)
 	if err != nil {
 		return fmt.Errorf("%w: connection to node %s failed: %w", actor.ErrOutcomeUnknown, node, err)
 	}
@@ -119,7 +139,11 @@ func (l *AdminRPC) call(ctx context.Context, node, method, path string, header h
 	if into == nil {
 		return nil
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponseBytes)).Decode(into); err != nil {
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // a connection is reused only after the end of the body
+	if err == nil {
+		err = json.Unmarshal(body, into)
+	}
+	if err != nil {
 		return fmt.Errorf("%w: transport: read response from node %s for %s: %w", actor.ErrOutcomeUnknown, node, path, err)
 	}
 	return nil

@@ -81,10 +81,12 @@ func (r *RetainedFrames) Gateways() []uint64 { return r.outbox.Gateways() }
 
 // load initializes the outbox from stored state. last is the last sequence number assigned.
 func (r *RetainedFrames) load(last uint64, parts []*outbox.BatchFrames, acknowledged []record.GatewayAck) {
-	r.outbox.Last = last
-	r.outbox.Released = last
+	r.StartAfter(last)
 	r.charge(func() { r.outbox.Load(parts, acknowledged) })
 }
+
+// StartAfter sets the number after which frames are numbered. It must be called before the first frame.
+func (r *RetainedFrames) StartAfter(last uint64) { r.outbox.Last, r.outbox.Released = last, last }
 
 // Close returns the outbox's memory to the budget.
 func (r *RetainedFrames) Close() {

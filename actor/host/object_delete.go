@@ -1,0 +1,131 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/store"
+)
+
+// The close status of a deleted object's sockets. The code tells clients not to reconnect, which
+// would create the object again.
+const (
+	closeDeleted       = 1000
+	closeDeletedReason = "the object was deleted"
+)
+
+// errDeleted ends an activation that was started for the sockets or the alarm of an object that has
+// been deleted since.
+var errDeleted = fmt.Errorf("%w: the object was deleted", errLocked)
+
+// DeleteObject atomically deletes an object's keys, SQL database, alarm, sockets, retained frames and
+// quarantine state, and closes the sockets. Running handlers first get 10 s to finish. A request that
+// is still queued runs afterwards, on a new and empty object.
+//
+// The object's idempotency keys stay until they expire, so that a retry does not repeat a request,
+// but their stored responses are deleted. DeleteObject returns [store.ErrNoObject] if there was
+// nothing to delete. If the outcome is unknown, the object is either unchanged or deleted.
+func (h *Host) DeleteObject(ctx context.Context, object actor.ID) error {
+	lock, err := h.lockObject(ctx, object, true)
+	if err != nil {
+		return err
+	}
+	defer lock.release()
+	found, err := lock.deleteObject(ctx)
+	if err == nil && !found && !lock.wasActive {
+		return store.ErrNoObject
+	}
+	return err
+}
+
+// deleteObject deletes the locked object, and reports whether anything of it was stored.
+func (l *adminWriteLock) deleteObject(ctx context.Context) (found bool, err error) {
+	h := l.host
+	var stored store.ObjectRecord
+	var sockets []store.Socket
+	b := &record.Batch{Wipe: true, Auto: &record.AutoReplyChange{}, Quarantine: &record.QuarantineState{}, DeleteIfEmpty: true}
+	err = h.ReadCommitted(ctx, []actor.ID{l.object}, func() (err error) {
+		if stored, found, err = h.store.Object(l.object); err != nil {
+			return err
+		}
+		if sockets, err = h.store.Sockets(l.object); err != nil {
+			return err
+		}
+		if b.Idempotency, err = h.store.ResponseDeletions(l.object); err != nil {
+			return err
+		}
+		quarantine, quarantineErr := h.store.QuarantineState(l.object)
+		damaged, damageErr := h.store.Damaged(l.object)
+		found = found || len(b.Idempotency) > 0 || quarantine != record.QuarantineState{} || damaged
+		return errors.Join(quarantineErr, damageErr)
+	})
+	if err != nil {
+		return false, err
+	}
+	forget := func() {
+		h.quarantines.Forget(l.object)
+		h.recentErrors.forget(l.object)
+	}
+	if !found {
+		forget()
+		return false, nil
+	}
+	if stored.Staged {
+		if err := l.commit(ctx, &record.Batch{Admin: record.AdminDiscard}); err != nil {
+			return true, err
+		}
+	}
+	if h.committer.hasAdmin() {
+		b.Admin = record.AdminRepair
+	}
+	for i := range sockets {
+		b.Sockets = append(b.Sockets, record.SocketChange{Op: record.SocketClosed, Socket: sockets[i].Socket})
+	}
+	h.frameFloor.raise(stored.Frame)
+	l.committed = func() {
+		forget()
+		h.sockets.undelivered.take(l.object)
+		h.keys.timer.ScheduleNow(h.activations.shardOf(l.object)) // the batch may have rewritten a record that the sweeper just deleted
+		for i := range sockets {
+			conn := sockets[i].Conn
+			h.gateways.Deliver(conn.Gateway(), l.object,
+				record.Frame{Kind: record.FrameClose, Socket: conn, Code: closeDeleted, Reason: closeDeletedReason})
+		}
+	}
+	return true, l.commit(ctx, b)
+}
+
+// frameFloor is the number after which a new object starts to number its retained frames. It is the
+// highest number that any object deleted on this node has used. A gateway remembers that number for
+// as long as it has a socket or a handshake for the object, and drops lower ones as duplicates.
+type frameFloor struct {
+	number atomic.Uint64
+}
+
+func (f *frameFloor) raise(to uint64) {
+	for {
+		if old := f.number.Load(); old >= to || f.number.CompareAndSwap(old, to) {
+			return
+		}
+	}
+}
+
+// needsRecord reports whether the event is meaningless for an object that has no record.
+func (ev *event) needsRecord() bool {
+	return ev.kind == events.Message || ev.kind == events.Close || ev.kind == events.Alarm
+}
+
+// unwanted reports whether the object has no record and no queued event that could create it. After a
+// deletion, running the constructor for a leftover message or alarm would bring the object back.
+func (s *activationStartup) unwanted() bool {
+	act := s.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	return !act.writes.HasRecord() && !slices.ContainsFunc(act.gate.mailbox.waiting.all(), func(ev *event) bool { return !ev.needsRecord() })
+}

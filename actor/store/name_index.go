@@ -1,0 +1,249 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// The name index orders the object records of each shard by class and name. It is derived from the
+// records and local to the store: it lies outside all shards, so no snapshot, backup or comparison
+// of replicas includes it, and it needs no feature level. Its keys start with localPrefix:
+//
+//	'n' shard (2) class (with its length) name 0x00 object (32)   no value
+//	'p' shard (2)                                                 the log index up to which it is complete
+//
+// A release that does not know the index advances a shard's position without it. Open rebuilds the
+// index of each shard whose two log indexes differ.
+const (
+	localPrefix = "\xff\xff"
+
+	localNames    byte = 'n'
+	localPosition byte = 'p'
+
+	// nameSuffixBytes is the length of what follows the name in a key.
+	nameSuffixBytes = 1 + len(actor.ID{})
+)
+
+func appendLocalKey(dst []byte, kind byte, shard uint32) []byte {
+	return binary.BigEndian.AppendUint16(append(append(dst, localPrefix...), kind), uint16(shard))
+}
+
+func appendClassKey(dst []byte, shard uint32, class string) []byte {
+	return record.AppendText(appendLocalKey(dst, localNames, shard), class)
+}
+
+// indexEntry is the part of an object record that determines its key in the name index.
+type indexEntry struct {
+	class, name string
+}
+
+func (e indexEntry) appendKey(dst []byte, shard uint32, id actor.ID) []byte {
+	return append(append(append(appendClassKey(dst, shard, e.class), e.name...), 0), id[:]...)
+}
+
+// flushName updates the object's entry in the name index.
+func (e *objectEdit) flushName(a *applier) error {
+	now := indexEntry{e.record.Class, e.record.Name}
+	if e.stored == e.exists && now == e.indexed {
+		return nil
+	}
+	if e.stored {
+		a.key = e.indexed.appendKey(a.key[:0], a.shard, e.id)
+		if err := a.out.Delete(a.key, nil); err != nil {
+			return err
+		}
+	}
+	if !e.exists {
+		return nil
+	}
+	a.key = now.appendKey(a.key[:0], a.shard, e.id)
+	return a.out.Set(a.key, nil, nil)
+}
+
+// markIndexed records that the shard's name index is complete up to a log index.
+func markIndexed(out *pebble.Batch, shard uint32, index uint64) error {
+	var key, value [binary.MaxVarintLen64]byte
+	return out.Set(appendLocalKey(key[:0], localPosition, shard), binary.AppendUvarint(value[:0], index), nil)
+}
+
+// deleteShard deletes all data of a shard, and its name index.
+func (s *Store) deleteShard(shard uint32, durability *pebble.WriteOptions) error {
+	out, span := s.db.NewBatch(), shardSpan(shard)
+	err := errors.Join(out.DeleteRange(span.LowerBound, span.UpperBound, nil), deleteNames(out, shard))
+	if err == nil {
+		err = out.Commit(durability)
+	}
+	return errors.Join(err, out.Close())
+}
+
+func deleteNames(out *pebble.Batch, shard uint32) error {
+	names := appendLocalKey(nil, localNames, shard)
+	return errors.Join(out.DeleteRange(names, prefixEnd(names), nil), out.Delete(appendLocalKey(nil, localPosition, shard), nil))
+}
+
+// repairNameIndex rebuilds the name index of each shard for which it is out of date.
+func (s *Store) repairNameIndex() error {
+	for from := uint32(0); from <= maxShard; {
+		shard, found := uint32(0), false
+		rest := pebble.IterOptions{LowerBound: shardSpan(from).LowerBound, UpperBound: []byte(localPrefix)}
+		err := s.scan(rest, false, func(key, _ []byte) (bool, error) {
+			shard, found = uint32(binary.BigEndian.Uint16(key)), true
+			return false, nil
+		})
+		if err != nil || !found {
+			return err
+		}
+		index, _, err := s.Position(shard)
+		if err != nil {
+			return err
+		}
+		indexed, _, err := s.get(appendLocalKey(nil, localPosition, shard))
+		if err == nil && index != 0 && !bytes.Equal(indexed, binary.AppendUvarint(nil, index)) {
+			err = s.rebuildNames(shard, index)
+		}
+		if err != nil {
+			return err
+		}
+		from = shard + 1
+	}
+	return nil
+}
+
+// rebuildNames replaces the name index of a shard that is at the given log index and is not being
+// applied. It does not sync, because Open repeats an incomplete rebuild.
+func (s *Store) rebuildNames(shard uint32, index uint64) error {
+	out := s.db.NewBatch()
+	defer func() { out.Close() }() //nolint:errcheck // only releases memory
+	if err := deleteNames(out, shard); err != nil {
+		return err
+	}
+	var scratch []byte
+	records := appendKindKey(nil, shard, kindObject)
+	err := s.scan(pebble.IterOptions{LowerBound: records, UpperBound: prefixEnd(records)}, false, func(key, value []byte) (bool, error) {
+		o, err := decodeObject(value)
+		if err != nil || len(key) != objectKeyBytes {
+			return true, nil //nolint:nilerr // one corrupt record must not keep the node from starting; reading it reports the error
+		}
+		scratch = indexEntry{o.Class, o.Name}.appendKey(scratch[:0], shard, actor.ID(key[kindKeyBytes:]))
+		if err := out.Set(scratch, nil, nil); err != nil || out.Len() < restoreBatchBytes {
+			return true, err
+		}
+		err = errors.Join(out.Commit(pebble.NoSync), out.Close())
+		out = s.db.NewBatch()
+		return true, err
+	})
+	if err == nil {
+		err = markIndexed(out, shard, index)
+	}
+	if err != nil {
+		return err
+	}
+	return out.Commit(pebble.NoSync)
+}
+
+// ListedObject is an object in the result of [Store.ListObjects].
+type ListedObject struct {
+	Name string // empty if the object is unnamed or its name is unknown
+	ID   actor.ID
+}
+
+// SortKey returns the string by which objects are ordered: the name, a zero byte and the ID.
+func (o ListedObject) SortKey() string { return o.Name + "\x00" + string(o.ID[:]) }
+
+// ObjectQuery selects the objects of one class.
+type ObjectQuery struct {
+	Class  string // Class.IDName
+	Prefix string // of the name
+	After  string // selects greater sort keys
+	Limit  int
+}
+
+// ListObjects returns the first objects of the given shards that match the query and are not
+// [Store.Empty], ordered by sort key. Its cost depends on the number of shards and the limit, but not
+// on the number of objects.
+func (s *Store) ListObjects(shards []uint32, q ObjectQuery) (_ []ListedObject, err error) {
+	if err := s.acquire(); err != nil {
+		return nil, err
+	}
+	defer s.refs.Done()
+	at := s.db.NewSnapshot()
+	names, data := nameMerger{classKeyBytes: len(appendClassKey(nil, 0, q.Class))}, dataProbe{from: at}
+	defer func() {
+		if err = errors.Join(err, names.close(), data.close(), at.Close()); err != nil {
+			err = s.wrapError("list objects", err)
+		}
+	}()
+	for _, shard := range shards {
+		class := slices.Clip(appendClassKey(nil, shard, q.Class))
+		matches := append(class, q.Prefix...)
+		it, err := at.NewIter(&pebble.IterOptions{LowerBound: matches, UpperBound: prefixEnd(matches)})
+		if err != nil {
+			return nil, err
+		}
+		names.all = append(names.all, it)
+		if it.SeekGE(append(append(class, q.After...), 0)) {
+			names.push(it)
+		}
+	}
+	var found []ListedObject
+	for len(found) < q.Limit && len(names.sorted) > 0 {
+		o, err := names.pop()
+		if err != nil {
+			return nil, err
+		}
+		hasData, err := data.has(s.shardOf(o.ID), o.ID)
+		if err != nil {
+			return nil, err
+		}
+		if hasData && strings.HasPrefix(o.Name, q.Prefix) { // a prefix with a zero byte can match past the name
+			found = append(found, o)
+		}
+	}
+	return found, nil
+}
+
+// nameMerger merges the name indexes of several shards for one class.
+type nameMerger struct {
+	classKeyBytes int
+	all           []*pebble.Iterator
+	sorted        []*pebble.Iterator // those that are not exhausted, by descending sort key
+}
+
+func (m *nameMerger) push(it *pebble.Iterator) {
+	i, _ := slices.BinarySearchFunc(m.sorted, it.Key()[m.classKeyBytes:], func(other *pebble.Iterator, key []byte) int {
+		return bytes.Compare(key, other.Key()[m.classKeyBytes:])
+	})
+	m.sorted = slices.Insert(m.sorted, i, it)
+}
+
+func (m *nameMerger) pop() (ListedObject, error) {
+	it := m.sorted[len(m.sorted)-1]
+	m.sorted = m.sorted[:len(m.sorted)-1]
+	key := it.Key()[m.classKeyBytes:]
+	end := len(key) - nameSuffixBytes
+	if end < 0 {
+		return ListedObject{}, fmt.Errorf("%w: name index key %x", record.ErrCorrupt, it.Key())
+	}
+	o := ListedObject{Name: string(key[:end]), ID: actor.ID(key[end+1:])}
+	if it.Next() {
+		m.push(it)
+	}
+	return o, nil
+}
+
+// close also returns the errors that have ended an iterator early.
+func (m *nameMerger) close() (err error) {
+	for _, it := range m.all {
+		err = errors.Join(err, it.Close())
+	}
+	return err
+}
