@@ -266,6 +266,11 @@ attacks: ## run denial-of-service attacks against a cluster under load, each for
 suite-js: ## run the conformance suite on the TypeScript classes (or on UPSTREAM=DIR), on three simulated nodes
 	$(GO) test -count=1 -run=TestJavaScriptSuiteOnCluster ./cmd/holdfast -deployed -upstream=$(abspath $(UPSTREAM))
 
+.PHONY: node-workerd
+node-workerd: npm-packages ## run the cases for Node.js modules on Holdfast and on workerd; needs npm
+	npm install --prefix bin/workerd --no-audit --no-fund --ignore-scripts workerd@1.20261211.1
+	$(GO) test -count=1 -run=TestNodeCases ./cmd/javascript -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
+
 .PHONY: wpt
 wpt: ## run web-platform-tests from the directory WPT
 	$(GO) test -count=1 -run=TestWPT ./objects/js/internal/web -wpt='$(abspath $(or $(WPT),wpt))'

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
-	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
 
@@ -51,7 +50,7 @@ func newBuildCommand(s cmd.IOStreams) *cobra.Command {
 }
 
 // buildProject bundles the project in dir, prints its warnings and returns the version ID.
-func buildProject(ctx context.Context, dir string, options project.Options, notes io.Writer) (*bundle.Bundle, string, error) {
+func buildProject(ctx context.Context, dir string, options project.Options, notes io.Writer) (*project.BuildResult, string, error) {
 	p, err := project.Read(dir, options)
 	if err != nil {
 		return nil, "", err
@@ -64,14 +63,15 @@ func buildProject(ctx context.Context, dir string, options project.Options, note
 		printf(notes, "note: %s\n", note)
 	}
 	version, err := built.Bundle.Hash()
-	return built.Bundle, version, err
+	return built, version, err
 }
 
 func build(ctx context.Context, out io.Writer, dir, output string, options project.Options) error {
-	b, version, err := buildProject(ctx, dir, options, out)
+	built, version, err := buildProject(ctx, dir, options, out)
 	if err != nil {
 		return err
 	}
+	b := built.Bundle
 	if err := deployments.Validate(ctx, b); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,6 +35,8 @@ type deployCommand struct {
 	percent     int
 	versionOnly bool
 	dryRun      bool
+
+	allowUnsupported bool
 }
 
 func newDeployCommand(s cmd.IOStreams) *cobra.Command {
@@ -52,6 +55,8 @@ func newDeployCommand(s cmd.IOStreams) *cobra.Command {
 	flags.IntVar(&d.percent, "percent", 100, "percentage of objects and Worker requests that get this version (gradual rollout)")
 	flags.BoolVar(&d.versionOnly, "version-only", false, "upload the version without deploying it")
 	flags.BoolVar(&d.dryRun, "dry-run", false, "build and validate locally without contacting a node")
+	flags.BoolVar(&d.allowUnsupported, "allow-unsupported", false,
+		"deploy despite unknown keys and unsupported bindings, which throw when they are used")
 	return cmd.AdminCommand(s, c, func(ctx context.Context, node *cmd.AdminClient, args []string) error {
 		var dir string
 		dir, d.options.Main = projectPath(args)
@@ -66,10 +71,15 @@ func (d *deployCommand) run(ctx context.Context, node *cmd.AdminClient, dir stri
 	if err := command.CheckRange("percent", d.percent, 1, 100); err != nil {
 		return command.Usage(err)
 	}
-	b, version, err := buildProject(ctx, dir, d.options, d.streams.Stderr)
+	built, version, err := buildProject(ctx, dir, d.options, d.streams.Stderr)
 	if err != nil {
 		return err
 	}
+	if len(built.Unsupported) > 0 && !d.allowUnsupported {
+		return fmt.Errorf("the project has unknown keys or needs unsupported features; remove them, or deploy with --allow-unsupported:\n%s",
+			strings.Join(built.Unsupported, "\n"))
+	}
+	b := built.Bundle
 	if d.dryRun {
 		if err := deployments.Validate(ctx, b); err != nil {
 			return err

@@ -1,9 +1,18 @@
 package javascript
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/evanw/esbuild/pkg/api"
 )
 
 // An AsyncLocalStorage value stays available across every await in its call chain. Other call chains
@@ -39,22 +48,89 @@ export default {
 	}
 }
 
-func TestNodeCompat(t *testing.T) {
+var workerdFlag = flag.String("workerd", "", "path of workerd, for TestNodeCasesOnWorkerd")
+
+// nodeProgram has cases for the Node.js modules, and workerd's results for them.
+const nodeProgram = "testdata/programs/node"
+
+func TestNodeCases(t *testing.T) { checkNodeCases(t, startProgram(t, "node"), false) }
+
+// TestNodeCasesOnWorkerd checks that the results that TestNodeCases expects are those of workerd.
+func TestNodeCasesOnWorkerd(t *testing.T) {
+	if *workerdFlag == "" {
+		t.Skip("needs -workerd; run make node-workerd")
+	}
 	dir := t.TempDir()
-	linkPackages(t, dir)
-	writeProject(t, dir, `import { EventEmitter } from "node:events"
-import { Buffer as Imported } from "node:buffer"
-export class Counter {}
-export default { fetch: () => new Promise((resolve) => {
-	new EventEmitter().on("x", resolve).emit("x", Response.json([Buffer.from(process.env.WORD).toString("base64"), Buffer === Imported]))
-}) }`)
-	file := "compatibility_flags = [\"nodejs_compat\"]\nvars = { WORD = \"hi\" }\n" + wranglerFile
-	if err := os.WriteFile(filepath.Join(dir, "wrangler.toml"), []byte(file), 0o644); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(nodeProgram)); err != nil {
 		t.Fatal(err)
 	}
+	built := api.Build(api.BuildOptions{
+		EntryPoints: []string{nodeProgram + "/src/index.js"}, Outfile: filepath.Join(dir, "bundle.js"), Bundle: true, Write: true,
+		Format: api.FormatESModule, Conditions: []string{"workerd", "worker", "browser"}, Platform: api.PlatformNeutral,
+		MainFields: []string{"browser", "module", "main"}, External: []string{"node:*", "buffer", "crypto", "stream", "util"},
+		Banner: map[string]string{"js": `import { createRequire as newRequire } from "node:module"; const require = newRequire("/");`},
+	})
+	if len(built.Errors) > 0 {
+		t.Fatal(api.FormatMessages(built.Errors, api.FormatMessagesOptions{}))
+	}
+	workerd := exec.CommandContext(t.Context(), *workerdFlag, "serve", "--control-fd=1", filepath.Join(dir, "workerd.capnp"))
+	workerd.Stderr = os.Stderr
+	control, err := workerd.StdoutPipe()
+	if err == nil {
+		err = workerd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = workerd.Wait() }) // the end of the test's context kills it
+	var listening struct{ Port int }
+	if err := json.NewDecoder(control).Decode(&listening); err != nil {
+		t.Fatalf("workerd did not report its port: %v", err)
+	}
+	checkNodeCases(t, fmt.Sprint("http://127.0.0.1:", listening.Port), true)
+}
+
+// checkNodeCases runs the cases. Those whose names begin with "node" expect the results of Node.js,
+// from which workerd differs.
+func checkNodeCases(t *testing.T, address string, onWorkerd bool) {
+	t.Helper()
+	expected, err := os.ReadFile(nodeProgram + "/expected.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got, want map[string]json.RawMessage
+	response := get(t, address)
+	if err := errors.Join(json.Unmarshal([]byte(response), &got), json.Unmarshal(expected, &want)); err != nil {
+		t.Fatalf("%v; the response is %s", err, response)
+	}
+	if len(got) != len(want) {
+		t.Errorf("%d cases ran, want %d", len(got), len(want))
+	}
+	for name := range got {
+		if !bytes.Equal(got[name], want[name]) && !(onWorkerd && strings.HasPrefix(name, "node")) {
+			t.Errorf("%q: %s\nwant %s", name, got[name], want[name])
+		}
+	}
+}
+
+// Wrangler installs unenv but not readable-stream, which jsonwebtoken must therefore not need.
+func TestJSONWebTokenWithoutStreamPolyfill(t *testing.T) {
+	dir := t.TempDir()
+	linkPackages(t, dir)
+	writeProject(t, dir, `import jwt from "jsonwebtoken"
+import { Readable } from "node:stream"
+export class Counter {}
+export default { async fetch() {
+	const token = await new Promise((resolve) => jwt.sign({ sub: "ada" }, "secret", (_, token) => resolve(token)))
+	try { Readable.from([]) } catch (error) { return new Response(jwt.verify(token, "secret").sub + ": " + error.message) }
+} }`)
+	writeConfig(t, dir, "compatibility_flags = ['nodejs_compat']\nalias = { readable-stream = 'not-installed' }\n"+wranglerFile)
 	address, output := startDev(t, dir)
 	expectLine(t, output, "clicks runs")
-	expectResponse(t, "GET", address, "", `["aGk=",true]`)
+	want := "ada: node:stream.Readable.from is not available in Holdfast: run 'npm install readable-stream' in the project"
+	if got := get(t, address); !strings.HasPrefix(got, want) {
+		t.Errorf("the response is %q, want %q", got, want)
+	}
 }
 
 // Importing node:async_hooks must not change how async functions are compiled: libraries compare

@@ -111,3 +111,19 @@ export default { fetch() { return new Response(new Date(0).getHours() + " " + ne
 		t.Error(err)
 	}
 }
+
+// OAuth providers and McpAgent pass the caller's identity in ctx.props.
+func TestPropsBelongToOneRequest(t *testing.T) {
+	dir := t.TempDir()
+	writeProject(t, dir, `export class Counter {}
+export default { fetch(request, env, ctx) {
+	ctx.props.n = (ctx.props.n ?? 0) + 1
+	ctx.props = { ...ctx.props, user: "ada" }
+	return Response.json(ctx.props)
+} }`)
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	for range 2 {
+		expectResponse(t, "GET", address, "", `{"n":1,"user":"ada"}`)
+	}
+}

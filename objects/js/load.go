@@ -154,7 +154,7 @@ func (v *vm) namespace(script, class string) (engine.Value, error) {
 // provide registers cloudflare:workers and the bundle's text and data modules.
 func (v *vm) provide(classes engine.Value) error {
 	runtime := map[string]engine.Value{"env": v.env.Dup()}
-	for _, name := range []string{"DurableObject", "WorkerEntrypoint", "RpcTarget", "waitUntil", "exports"} {
+	for _, name := range []string{"DurableObject", "WorkerEntrypoint", "WorkflowEntrypoint", "RpcTarget", "waitUntil", "exports"} {
 		value, err := classes.Get(name)
 		if err != nil {
 			return err

@@ -115,6 +115,9 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		}
 	}
 
+	// Workflows never run. The class exists so that a program that defines one can load.
+	class WorkflowEntrypoint {}
+
 	class RpcTarget {}
 	host.opaque(RpcTarget.prototype, "RpcTarget");
 
@@ -145,8 +148,13 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 			return own;
 		}
 
+		// Libraries store their own values in props. The property is created on first use.
 		get props() {
-			return {};
+			return (this.props = {});
+		}
+
+		set props(value) {
+			Object.defineProperty(this, "props", { value, writable: true, enumerable: true, configurable: true });
 		}
 	}
 
@@ -170,6 +178,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 
 	return {
 		DurableObject, DurableObjectState, WorkerEntrypoint, RpcTarget,
+		WorkflowEntrypoint,
 		waitUntil: (promise) => keep(undefined, promise),
 		files: () => new Fetcher(),
 		exports: own,

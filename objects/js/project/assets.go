@@ -32,7 +32,14 @@ func (p *Project) collectAssets(built *BuildResult) error {
 			"assets.directory is not set, so no static files are served; if a build tool generates them, run that tool first")
 		return nil
 	}
-	return p.addAssets(built, filepath.Join(p.dir, filepath.FromSlash(s.Directory)))
+	root := filepath.Join(p.dir, filepath.FromSlash(s.Directory))
+	if _, err := os.Stat(root); errors.Is(err, os.ErrNotExist) && p.options.Development {
+		built.Warnings = append(built.Warnings,
+			"assets.directory "+s.Directory+" does not exist, so no static files are served; if a build tool generates them, run that tool")
+		built.Files = append(built.Files, root)
+		return nil
+	}
+	return p.addAssets(built, root)
 }
 
 func (p *Project) addAssets(built *BuildResult, root string) error {

@@ -28,6 +28,9 @@ type BuildResult struct {
 	Bundle *bundle.Bundle
 	// Warnings are messages to show to the user.
 	Warnings []string
+	// Unsupported repeats those warnings of the project and the build that concern unknown keys,
+	// unsupported features and WebAssembly. The program runs, but may fail when it uses them.
+	Unsupported []string
 	// Files are the absolute, sorted paths of the build's inputs. A change to any of them requires
 	// a rebuild.
 	Files []string
@@ -43,18 +46,12 @@ func (p *Project) Build(ctx context.Context) (*BuildResult, error) {
 	if err := p.runCommand(ctx); err != nil {
 		return nil, err
 	}
-	built := &BuildResult{Bundle: &bundle.Bundle{Main: mainModule}, Files: []string{p.file}}
+	built := &BuildResult{Bundle: &bundle.Bundle{}, Files: []string{p.file}, Unsupported: slices.Clone(p.report.unsupported)}
 	p.applySettings(built.Bundle)
 	for _, name := range p.varFiles() {
 		built.Files = append(built.Files, filepath.Join(p.dir, name))
 	}
-	var err error
-	if p.settings.NoBundle {
-		err = p.collectModules(built)
-	} else {
-		err = p.bundle(built)
-	}
-	if err != nil {
+	if err := p.addModules(built); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(p.collectAssets(built), p.collectStores(built)); err != nil {
@@ -67,6 +64,29 @@ func (p *Project) Build(ctx context.Context) (*BuildResult, error) {
 		return nil, fmt.Errorf("project: %w", err)
 	}
 	return built, nil
+}
+
+// addModules adds the project's code to the bundle. Even with no_bundle, sources that import
+// built-in modules are bundled, because the runtime does not have these modules.
+func (p *Project) addModules(built *BuildResult) error {
+	b := built.Bundle
+	if !p.settings.NoBundle {
+		return p.bundle(built)
+	}
+	if err := p.collectModules(built); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(b.Modules, importsBuiltin) {
+		b.Modules = nil
+		return p.bundle(built)
+	}
+	statement := p.addPlaceholders(b)
+	for i, m := range b.Modules {
+		if m.Name == b.Main {
+			b.Modules[i].Body = append([]byte(statement), m.Body...) // line numbers stay the same
+		}
+	}
+	return nil
 }
 
 func (p *Project) runCommand(ctx context.Context) error {
@@ -100,8 +120,10 @@ func (p *Project) binDirs() []string {
 func (p *Project) bundle(built *BuildResult) error {
 	imports := &importResolver{project: p, built: built}
 	options := p.buildOptions(imports)
+	built.Bundle.Main = mainModule
+	options.Banner = map[string]string{"js": p.addPlaceholders(built.Bundle)}
 	if built.Bundle.HasFlag("nodejs_compat") {
-		options.Inject = []string{nodeGlobals}
+		options.Inject = []string{ownPrefix + "globals"}
 	}
 	result := api.Build(options)
 	if err := buildError(result.Errors); err != nil {
@@ -115,7 +137,7 @@ func (p *Project) bundle(built *BuildResult) error {
 		}
 		built.Bundle.Modules = append(built.Bundle.Modules, bundle.Module{Name: mainModule, Kind: bundle.ModuleJS, Body: file.Contents})
 	}
-	var meta metafile
+	var meta struct{ Inputs map[string]json.RawMessage }
 	if err := json.Unmarshal([]byte(result.Metafile), &meta); err != nil {
 		return fmt.Errorf("project: parse esbuild metafile: %w", err)
 	}
@@ -125,23 +147,8 @@ func (p *Project) bundle(built *BuildResult) error {
 		}
 	}
 	slices.SortFunc(built.Bundle.Modules, func(a, b bundle.Module) int { return strings.Compare(a.Name, b.Name) })
-	return meta.checkBuffer()
-}
-
-// metafile is esbuild's report of the files that a build has read and written.
-type metafile struct {
-	Inputs  map[string]json.RawMessage
-	Outputs map[string]struct {
-		Inputs map[string]struct{ BytesInOutput int }
-	}
-}
-
-// checkBuffer returns an error if the output uses the global Buffer without its polyfill.
-func (m *metafile) checkBuffer() error {
-	if m.Outputs[mainModule].Inputs[unsupportedNamespace+":"+bufferPlaceholder].BytesInOutput == 0 {
-		return nil
-	}
-	return buildError([]api.Message{polyfillNotInstalled("The global Buffer", "buffer")})
+	imports.checkGlobalBuffer()
+	return nil
 }
 
 func (p *Project) buildOptions(imports *importResolver) api.BuildOptions {
@@ -162,7 +169,7 @@ func (p *Project) buildOptions(imports *importResolver) api.BuildOptions {
 		Define:    define, Alias: s.Alias, Tsconfig: s.TSConfig, JSXFactory: s.JSXFactory, JSXFragment: s.JSXFragment,
 		MinifySyntax: s.Minify, MinifyWhitespace: s.Minify, MinifyIdentifiers: s.Minify,
 		Loader:   map[string]api.Loader{".js": api.LoaderJSX, ".mjs": api.LoaderJSX, ".cjs": api.LoaderJSX},
-		External: []string{"holdfast:async-context"}, // provided by the runtime
+		External: []string{"holdfast:async-context", "holdfast:node"}, // provided by the runtime
 		Plugins:  []api.Plugin{imports.plugin()},
 	}
 }
@@ -219,7 +226,7 @@ func (p *Project) collectModules(built *BuildResult) error {
 			return fmt.Errorf("project: %w", err)
 		}
 		kind, err := p.moduleKind(filepath.ToSlash(name))
-		if err != nil {
+		if err != nil && !errors.Is(err, errWebAssembly) {
 			return fmt.Errorf("project: %w", err)
 		}
 		if kind == "" && slices.Contains([]string{".js", ".mjs"}, filepath.Ext(name)) {

@@ -3,7 +3,6 @@ package project
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"maps"
 	"reflect"
 	"slices"
@@ -15,7 +14,15 @@ import (
 func ignoredKeys() []string {
 	return []string{
 		"account_id", "cache", "compliance_region", "dependencies_instrumentation", "dev", "first_party_worker", "keep_vars",
-		"logpush", "observability", "placement", "preview_urls", "secrets", "send_metrics", "upload_source_maps", "workers_dev",
+		"logpush", "observability", "placement", "preview_urls", "secrets", "send_metrics", "upload_source_maps",
+	}
+}
+
+// obsoleteKeys returns the keys that only earlier versions of Wrangler read. They produce a warning.
+func obsoleteKeys() []string {
+	return []string{
+		"assets.experimental_serve_directly", "assets.serve_directly", "build.upload", "legacy_env", "miniflare", "node_compat", "type",
+		"usage_model", "webpack_config", "zone_id",
 	}
 }
 
@@ -24,117 +31,106 @@ func silentKeys() []string {
 	return []string{"$schema", "configPath", "definedEnvironments", "python_modules", "topLevelName", "userConfigPath"}
 }
 
-// unsupportedKeys maps each key that needs an unsupported feature to advice for the user.
-func unsupportedKeys() map[string]string {
-	const store = "use a durable object and its storage: see docs/guides/javascript.md"
-	return map[string]string{
-		"ai":                        "call a model with fetch",
-		"analytics_engine_datasets": "aggregate in a durable object, or write logs",
-		"browser":                   "call a browser service with fetch",
-		"containers":                "run the containers separately and call them with fetch",
-		"d1_databases":              store,
-		"dispatch_namespaces":       "deploy each script as its own project",
-		"hyperdrive":                "put an HTTP service in front of the database and call it with fetch",
-		"images":                    "call an image service with fetch",
-		"kv_namespaces":             store,
-		"mtls_certificates":         "call the service through a proxy that holds the certificate",
-		"pipelines":                 "write logs, or call a service with fetch",
-		"queues":                    store,
-		"r2_buckets":                "call an object store with fetch",
-		"secrets_store_secrets":     "use 'holdfast secret put'",
-		"send_email":                "call a mail service with fetch",
-		"services":                  "bind a class of the other script, or call it with fetch",
-		"site":                      "use assets.directory",
-		"tail_consumers":            "use 'holdfast tail'",
-		"text_blobs":                "import the file: a rule of type Text makes it a string",
-		"data_blobs":                "import the file: a rule of type Data makes it an ArrayBuffer",
-		"triggers":                  "use a durable object alarm that reschedules itself",
-		"unsafe":                    "remove it: it is specific to Cloudflare",
-		"vectorize":                 "call a vector database with fetch",
-		"vpc_services":              "call the service with fetch, and add its address to --js-fetch-allow",
-		"wasm_modules":              "use a JavaScript version of the WebAssembly module",
-		"worker_loaders":            "deploy the code as a script instead of loading it at run time",
-		"workflows":                 "use a durable object with an alarm: see docs/guides/javascript.md",
-	}
-}
-
 // nonInheritedKeys are the keys that an environment does not inherit from the top level.
-func nonInheritedKeys() []string { return []string{"define", "durable_objects", "vars"} }
-
-// checkKeys returns an error for each unknown or unsupported key, and a warning for each ignored
-// key.
-func (d *configFile) checkKeys() (warnings []string, err error) {
-	var errs []error
-	for _, section := range d.sections() {
-		known := fieldsOf(reflect.TypeFor[settings]())
-		for _, key := range slices.Sorted(maps.Keys(section.keys)) {
-			path := joinKey(section.path, key)
-			switch advice := unsupportedKeys()[key]; {
-			case key == "env" && section.path == "":
-			case known[key] != nil:
-				errs = append(errs, d.checkNested(path, section.keys[key], known[key]))
-			case slices.Contains(silentKeys(), key):
-			case slices.Contains(ignoredKeys(), key):
-				warnings = append(warnings, d.errorAt(path, "has no effect here").Error())
-			case advice != "" && !isEmpty(section.keys[key]):
-				errs = append(errs, d.errorAt(path, "not supported by Holdfast; %s", advice))
-			case isEmpty(section.keys[key]) && suggestKey(key, known) == "": // build tools write empty values for unused keys
-			default:
-				errs = append(errs, d.errorAt(path, "unknown key%s", suggestKey(key, known)))
-			}
+func nonInheritedKeys() []string {
+	keys := []string{
+		"containers", "d1_databases", "define", "durable_objects", "kv_namespaces", "services", "streaming_tail_consumers",
+		"tail_consumers", "vars",
+	}
+	for key, feature := range unsupportedFeatures() {
+		if feature.nameField != "" && feature.nameField != namesAreKeys {
+			keys = append(keys, key)
 		}
 	}
-	return warnings, errors.Join(errs...)
+	return keys
 }
 
-// configSection is a table that can hold any setting: the top level or an environment.
-type configSection struct {
-	path string
-	keys map[string]any
+// keyReport describes the keys of a configuration that Holdfast does not apply.
+type keyReport struct {
+	harmless    []string          // messages about keys whose absence does not affect the program
+	unsupported []string          // messages about unknown keys and unsupported features
+	bindings    map[string]string // the names of unsupported bindings, with the reason for each
 }
 
-func (d *configFile) sections() []configSection {
-	sections := []configSection{{"", d.root}}
-	environments, _ := d.root["env"].(map[string]any)
-	for _, name := range slices.Sorted(maps.Keys(environments)) {
-		if keys, ok := environments[name].(map[string]any); ok {
-			sections = append(sections, configSection{joinKey("env", name), keys})
+// checkKeys reports on the keys that are in effect in an environment.
+func (d *configFile) checkKeys(environment string, keys map[string]any) keyReport {
+	r := keyReport{bindings: make(map[string]string)}
+	known := fieldsOf(reflect.TypeFor[settings]())
+	own, _ := d.environments()[environment].(map[string]any)
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		c := keyChecker{file: d, report: &r}
+		if _, ok := own[key]; ok {
+			c.section = joinKey("env", environment)
+		}
+		switch feature, listed := unsupportedFeatures()[key]; {
+		case known[key] != nil:
+			c.checkNested(key, keys[key], known[key])
+		case slices.Contains(silentKeys(), key):
+		case slices.Contains(ignoredKeys(), key):
+			r.harmless = append(r.harmless, c.message(key, "has no effect here"))
+		case isEmpty(keys[key]) && (listed || suggestKey(key, known) == ""): // build tools write empty values for unused keys
+		case listed:
+			c.reportFeature(key, keys[key], feature)
+		default:
+			c.reportUnknown("", key, known)
 		}
 	}
-	return sections
+	return r
 }
 
-// checkNested reports unknown keys in tables that are decoded into structs.
-func (d *configFile) checkNested(path string, value any, typ reflect.Type) error {
+// keyChecker adds the keys of one section of a file to a report. Key paths are relative to the
+// section.
+type keyChecker struct {
+	file    *configFile
+	section string // empty for the top level
+	report  *keyReport
+}
+
+func (c keyChecker) message(path, text string) string {
+	return c.file.errorAt(joinKey(c.section, path), "%s", text).Error()
+}
+
+func (c keyChecker) reportFeature(key string, value any, feature unsupportedFeature) {
+	text := "not supported by Holdfast"
+	for _, name := range feature.bindingNames(value) {
+		c.report.bindings[name] = key + " is not supported; " + feature.advice
+		text += ", using env." + name + " will throw"
+	}
+	c.report.unsupported = append(c.report.unsupported, c.message(key, text+"; "+feature.advice))
+}
+
+func (c keyChecker) reportUnknown(parent, key string, known map[string]reflect.Type) {
+	if path := joinKey(parent, key); slices.Contains(obsoleteKeys(), path) {
+		c.report.harmless = append(c.report.harmless, c.message(path, "is obsolete and has no effect"))
+	} else {
+		c.report.unsupported = append(c.report.unsupported, c.message(path, "unknown key"+suggestKey(key, known)))
+	}
+}
+
+// checkNested reports unknown keys in tables that are decoded into structs. Type errors are reported
+// when the settings are decoded.
+func (c keyChecker) checkNested(path string, value any, typ reflect.Type) {
+	if typ.Kind() == reflect.Pointer {
+		typ = typ.Elem()
+	}
 	if reflect.PointerTo(typ).Implements(reflect.TypeFor[json.Unmarshaler]()) {
-		return nil // the type accepts several representations
+		return // the type accepts several representations
 	}
-	switch v := value.(type) {
-	case []any:
-		if typ.Kind() != reflect.Slice {
-			return nil // type errors are reported when the settings are decoded
+	if list, ok := value.([]any); ok && typ.Kind() == reflect.Slice {
+		for i, element := range list {
+			c.checkNested(joinKey(path, strconv.Itoa(i)), element, typ.Elem())
 		}
-		var errs []error
-		for i, element := range v {
-			errs = append(errs, d.checkNested(joinKey(path, strconv.Itoa(i)), element, typ.Elem()))
-		}
-		return errors.Join(errs...)
-	case map[string]any:
-		if typ.Kind() != reflect.Struct {
-			return nil
-		}
-		var errs []error
+	}
+	if table, ok := value.(map[string]any); ok && typ.Kind() == reflect.Struct {
 		known := fieldsOf(typ)
-		for _, key := range slices.Sorted(maps.Keys(v)) {
+		for _, key := range slices.Sorted(maps.Keys(table)) {
 			if known[key] == nil {
-				errs = append(errs, d.errorAt(joinKey(path, key), "unknown key%s", suggestKey(key, known)))
-				continue
+				c.reportUnknown(path, key, known)
+			} else {
+				c.checkNested(joinKey(path, key), table[key], known[key])
 			}
-			errs = append(errs, d.checkNested(joinKey(path, key), v[key], known[key]))
 		}
-		return errors.Join(errs...)
 	}
-	return nil
 }
 
 // fieldsOf maps the JSON names of a struct's fields to their types.

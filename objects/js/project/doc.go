@@ -7,6 +7,7 @@
 //	if err != nil { ... } // each error has a file, line and key
 //	result, err := p.Build(ctx)
 //
-// A setting that needs an unsupported feature is an error. A setting that has no effect on a
-// self-hosted node produces a warning.
+// A project builds whenever possible. An unsupported binding or module produces a warning, and is
+// replaced with a placeholder that throws when it is used. [BuildResult.Unsupported] lets the caller
+// refuse such a build.
 package project

@@ -2,12 +2,13 @@ package project
 
 import (
 	"crypto/sha256"
-	"embed"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -34,6 +35,8 @@ func defaultRules() []moduleRule {
 	}
 }
 
+var errWebAssembly = errors.New("WebAssembly is not supported")
+
 // moduleKind returns the kind of module for a file, or "" for source code that esbuild bundles.
 func (p *Project) moduleKind(file string) (bundle.ModuleKind, error) {
 	for _, r := range append(slices.Clone(p.settings.Rules), defaultRules()...) {
@@ -48,7 +51,7 @@ func (p *Project) moduleKind(file string) (bundle.ModuleKind, error) {
 		case "ESModule", "CommonJS":
 			return "", nil
 		case "CompiledWasm":
-			return "", fmt.Errorf("%s: WebAssembly is not supported", file)
+			return "", errWebAssembly
 		default:
 			return "", fmt.Errorf("%s: rules: unknown type %q", file, r.Type)
 		}
@@ -65,24 +68,20 @@ const unsupportedNamespace = "missing"
 type importResolver struct {
 	project *Project
 
-	mu    sync.Mutex // esbuild resolves imports concurrently
-	built *BuildResult
+	mu       sync.Mutex // esbuild resolves imports concurrently
+	built    *BuildResult
+	noBuffer bool // the global Buffer is undefined, because its polyfill is not installed
 }
 
 func (i *importResolver) plugin() api.Plugin {
 	return api.Plugin{Name: "holdfast", Setup: func(build api.PluginBuild) {
 		build.OnResolve(api.OnResolveOptions{Filter: `^cloudflare:`}, i.resolveCloudflare)
-		build.OnResolve(api.OnResolveOptions{Filter: "^" + nodeGlobals + "$"}, resolveGlobals)
-		builtins := api.OnResolveOptions{Filter: `^node:|^[a-z_]+(/promises)?$`}
-		build.OnResolve(builtins, func(args api.OnResolveArgs) (api.OnResolveResult, error) {
-			return i.resolveNode(build, args), nil
-		})
+		i.setupNode(build)
 		files := api.OnResolveOptions{Filter: `\.[A-Za-z0-9]+(\?module|\?raw)?$`}
 		build.OnResolve(files, func(args api.OnResolveArgs) (api.OnResolveResult, error) {
 			return i.resolveFile(build, args)
 		})
 		build.OnLoad(api.OnLoadOptions{Filter: `.*`, Namespace: unsupportedNamespace}, loadUnsupported)
-		build.OnLoad(api.OnLoadOptions{Filter: `.*`, Namespace: builtinNamespace}, loadBuiltin)
 	}}
 }
 
@@ -95,57 +94,55 @@ func (i *importResolver) resolveCloudflare(args api.OnResolveArgs) (api.OnResolv
 	return i.resolveUnsupported(args), nil
 }
 
-// resolveNode resolves Node.js built-in modules. If the import has no "node:" prefix and an npm
-// package of the same name is installed, that package is used instead.
-func (i *importResolver) resolveNode(build api.PluginBuild, args api.OnResolveArgs) api.OnResolveResult {
-	name := strings.TrimPrefix(args.Path, "node:")
-	if !slices.Contains(nodeModules(), name) || (name == args.Path && i.installed(args.ResolveDir, name)) {
-		return api.OnResolveResult{}
-	}
-	if hasPolyfill(name) {
-		return i.resolvePolyfill(build, args, name)
-	}
-	if _, ok := nodeSource(name); ok {
-		return api.OnResolveResult{Path: "node:" + name, Namespace: builtinNamespace}
-	}
-	return i.resolveUnsupported(args)
-}
-
-func (i *importResolver) installed(from, name string) bool {
-	for dir := from; ; dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "node_modules", name)); err == nil {
-			return true
-		}
-		if dir == filepath.Dir(dir) {
-			return false
-		}
-	}
-}
-
-func (i *importResolver) resolveUnsupported(args api.OnResolveArgs) api.OnResolveResult {
+// placeholder replaces an import with a module that throws when it is used, and adds a warning.
+func (i *importResolver) placeholder(args api.OnResolveArgs, name, problem string) api.OnResolveResult {
 	importer, err := filepath.Rel(i.project.dir, args.Importer)
 	if err != nil {
 		importer = args.Importer
 	}
-	warning := fmt.Sprintf("%s imports %s, which Holdfast does not support: its first use will throw", filepath.ToSlash(importer), args.Path)
+	warning := fmt.Sprintf("%s imports %s, which %s", filepath.ToSlash(importer), name, problem)
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if !slices.Contains(i.built.Warnings, warning) {
 		i.built.Warnings = append(i.built.Warnings, warning)
+		if isWebAssembly(name) {
+			i.built.Unsupported = append(i.built.Unsupported, warning)
+		}
 	}
-	return api.OnResolveResult{Path: args.Path, Namespace: unsupportedNamespace}
+	return api.OnResolveResult{Path: name, Namespace: unsupportedNamespace}
 }
 
-// loadUnsupported returns a module that throws on any property access. It is CommonJS, so that
-// esbuild does not check the imported names. The Proxy that throws is the prototype of the exports
-// object, because esbuild copies that object but keeps its prototype.
+func (i *importResolver) resolveUnsupported(args api.OnResolveArgs) api.OnResolveResult {
+	return i.placeholder(args, args.Path, "Holdfast does not support: its first use will throw")
+}
+
+// loadUnsupported returns a placeholder for a module. It is CommonJS, so that esbuild does not check
+// the imported names.
 func loadUnsupported(args api.OnLoadArgs) (api.OnLoadResult, error) {
-	source := fmt.Sprintf(`const name = %q;
-module.exports = Object.create(new Proxy({}, { get(_, key) {
-	if (typeof key === "symbol" || key === "__esModule" || key === "then") return undefined;
-	throw new Error(name + " is not available in Holdfast, and this code uses its " + key + ": see docs/reference/compatibility.md");
-} }));`, args.Path)
+	reason := "the module is not supported"
+	if advice := installAdvice(strings.TrimPrefix(args.Path, "node:")); advice != "" {
+		reason = advice
+	}
+	source := unavailableSource + fmt.Sprintf("module.exports = unavailable(%q, %q);", args.Path, reason)
 	return api.OnLoadResult{Contents: &source, Loader: api.LoaderJS}, nil
+}
+
+func isWebAssembly(specifier string) bool {
+	return path.Ext(strings.TrimSuffix(specifier, "?module")) == ".wasm"
+}
+
+// importsBuiltin reports whether a module appears to import something that only importResolver can
+// provide.
+func importsBuiltin(m bundle.Module) bool {
+	if m.Kind != bundle.ModuleJS {
+		return false
+	}
+	imports := regexp.MustCompile(`(?:from|import) ?\(?["']([^"'\s]+)["']`).FindAllSubmatch(m.Body, -1)
+	return slices.ContainsFunc(imports, func(match [][]byte) bool {
+		name := string(match[1])
+		return slices.Contains(nodeModules(), strings.TrimPrefix(name, "node:")) || isWebAssembly(name) ||
+			strings.HasPrefix(name, "cloudflare:") && name != "cloudflare:workers"
+	})
 }
 
 // resolveFile adds an imported text or data file to the bundle as a separate module.
@@ -157,7 +154,11 @@ func (i *importResolver) resolveFile(build api.PluginBuild, args api.OnResolveAr
 	kind := bundle.ModuleText
 	if !raw {
 		var err error
-		if kind, err = i.project.moduleKind(strings.TrimPrefix(path.Clean(name), "../")); err != nil || kind == "" {
+		kind, err = i.project.moduleKind(strings.TrimPrefix(path.Clean(name), "../"))
+		if errors.Is(err, errWebAssembly) {
+			return i.resolveUnsupported(args), nil
+		}
+		if err != nil || kind == "" {
 			return api.OnResolveResult{}, err
 		}
 	}
@@ -181,66 +182,4 @@ func (i *importResolver) resolveFile(build api.PluginBuild, args api.OnResolveAr
 		*modules = append(*modules, bundle.Module{Name: name, Kind: kind, Body: body})
 	}
 	return api.OnResolveResult{Path: name, External: true}, nil
-}
-
-func nodeModules() []string {
-	return []string{
-		"assert", "assert/strict", "async_hooks", "buffer", "child_process", "cluster", "console", "constants", "crypto", "dgram",
-		"diagnostics_channel", "dns", "dns/promises", "domain", "events", "fs", "fs/promises", "http", "http2", "https", "inspector",
-		"module", "net", "os", "path", "path/posix", "path/win32", "perf_hooks", "process", "punycode", "querystring", "readline",
-		"readline/promises", "repl", "sqlite", "stream", "stream/promises", "stream/web", "string_decoder", "sys", "test", "timers",
-		"timers/promises", "tls", "trace_events", "tty", "url", "util", "util/types", "v8", "vm", "wasi", "worker_threads", "zlib",
-	}
-}
-
-// nodeFiles holds the Node.js modules that Holdfast implements itself.
-//
-//go:embed node
-var nodeFiles embed.FS
-
-const (
-	// builtinNamespace is the esbuild namespace of the modules in nodeFiles.
-	builtinNamespace = "node"
-	// nodeGlobals is the injected module that defines the globals of nodejs_compat.
-	nodeGlobals = "holdfast:globals"
-	// bufferPlaceholder replaces the global Buffer if its npm package is not installed. Whether the
-	// sources use the global is known only after tree shaking; see metafile.checkBuffer.
-	bufferPlaceholder = "buffer-placeholder"
-)
-
-// nodeSource returns the source of a module in nodeFiles. The name has no "node:" prefix.
-func nodeSource(name string) (string, bool) {
-	source, err := nodeFiles.ReadFile("node/" + name + ".js")
-	return string(source), err == nil
-}
-
-func resolveGlobals(api.OnResolveArgs) (api.OnResolveResult, error) {
-	return api.OnResolveResult{Path: "node:globals", Namespace: builtinNamespace, SideEffects: api.SideEffectsFalse}, nil
-}
-
-func loadBuiltin(args api.OnLoadArgs) (api.OnLoadResult, error) {
-	source, _ := nodeSource(strings.TrimPrefix(args.Path, "node:")) // only existing modules are resolved
-	return api.OnLoadResult{Contents: &source, Loader: api.LoaderJS}, nil
-}
-
-// hasPolyfill reports whether a Node.js module is provided by the npm package of the same name.
-func hasPolyfill(name string) bool { return name == "buffer" || name == "events" }
-
-// resolvePolyfill resolves a Node.js module to its npm package. The search starts in the project's
-// directory, not the importer's, so that all importers share one copy.
-func (i *importResolver) resolvePolyfill(build api.PluginBuild, args api.OnResolveArgs, name string) api.OnResolveResult {
-	// The trailing slash selects the package instead of the built-in module.
-	found := build.Resolve(name+"/", api.ResolveOptions{ResolveDir: i.project.dir, Kind: args.Kind})
-	switch {
-	case len(found.Errors) == 0:
-		return api.OnResolveResult{Path: found.Path, SideEffects: api.SideEffectsFalse}
-	case args.Namespace == builtinNamespace:
-		return api.OnResolveResult{Path: bufferPlaceholder, Namespace: unsupportedNamespace, SideEffects: api.SideEffectsFalse}
-	default:
-		return api.OnResolveResult{Errors: []api.Message{polyfillNotInstalled("The module "+args.Path, name)}}
-	}
-}
-
-func polyfillNotInstalled(feature, name string) api.Message {
-	return api.Message{Text: fmt.Sprintf(`%s needs a polyfill that is not installed: run "npm install %s" in the project`, feature, name)}
 }

@@ -1,46 +1,60 @@
 package project
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
 
 func TestPolyfillsComeFromProject(t *testing.T) {
-	for _, tc := range []struct{ source, needs string }{
-		{`export { EventEmitter } from "node:events"`, "events"},
-		{`export default require("events")`, "events"},
-		{`export { Buffer } from "node:buffer"`, "buffer"},
-		{`export default Buffer.from("a")`, "buffer"},
-		{`export default process.env.NAME`, ""},
-		{`function unused() { return Buffer }; export default {}`, ""},
-		{`export default {}`, ""},
+	for _, tc := range []struct{ source, file, advice string }{
+		{`export { EventEmitter } from "node:events"`, "unenv/node/events.js", "npm install unenv@"},
+		{`export default require("events")`, "events/index.js", "npm install unenv@"},
+		{`export { join } from "path"`, "unenv/node/path.js", "src/index.ts imports node:path, which needs a polyfill"},
+		{`export default Buffer.from("a")`, "buffer/index.js", "the global Buffer needs a polyfill"},
+		{`export { Readable } from "node:stream"`, "readable-stream/index.js", "npm install readable-stream"},
 	} {
-		files := map[string]string{"wrangler.toml": baseConfig + "compatibility_flags = ['nodejs_compat']", "src/index.ts": tc.source}
-		build := func() (*BuildResult, error) {
-			p, err := Read(writeFiles(t, files), Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			return p.Build(t.Context())
+		files := map[string]string{"wrangler.toml": baseConfig, "src/index.ts": tc.source}
+		if built := mustBuild(t, files, Options{}); !mentions(built.Warnings, tc.advice) {
+			t.Errorf("%s: warnings without packages = %q, want %q", tc.source, built.Warnings, tc.advice)
 		}
-		_, err := build()
-		if tc.needs == "" && err != nil {
-			t.Errorf("%s: Build() without packages = %v", tc.source, err)
+		files["node_modules/"+tc.file] = `exports.name = "the installed polyfill"`
+		built := mustBuild(t, files, Options{})
+		if !strings.Contains(moduleText(built.Bundle, mainModule), "the installed polyfill") || mentions(built.Warnings, tc.advice) {
+			t.Errorf("%s: the bundle does not use %s; warnings = %q", tc.source, tc.file, built.Warnings)
 		}
-		if want := "npm install " + tc.needs; tc.needs != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%s: Build() without packages = %v, want %q", tc.source, err, want)
-		}
+	}
+}
 
-		files["node_modules/buffer/index.js"] = `exports.Buffer = "installed buffer"`
-		files["node_modules/events/index.js"] = `exports.EventEmitter = "installed events"`
-		built, err := build()
-		if err != nil {
-			t.Fatalf("%s: %v", tc.source, err)
-		}
-		for _, name := range []string{"buffer", "events"} {
-			if got := strings.Contains(string(built.Bundle.Modules[0].Body), "installed "+name); got != (name == tc.needs) {
-				t.Errorf("%s: bundle contains package %s = %t", tc.source, name, got)
-			}
+// With pnpm, only the project's direct dependencies are in its node_modules.
+func TestPolyfillsComeFromWrangler(t *testing.T) {
+	dir := writeFiles(t, map[string]string{
+		"wrangler.toml": baseConfig, "src/index.ts": `export { join } from "node:path"`,
+		"node_modules/.pnpm/node_modules/wrangler/package.json": "{}",
+		"node_modules/.pnpm/node_modules/unenv/node/path.js":    `exports.name = "the installed polyfill"`,
+	})
+	if err := os.Symlink(".pnpm/node_modules/wrangler", filepath.Join(dir, "node_modules", "wrangler")); err != nil {
+		t.Fatal(err)
+	}
+	p, err := Read(dir, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	built, err := p.Build(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(moduleText(built.Bundle, mainModule), "the installed polyfill") {
+		t.Errorf("the bundle lacks Wrangler's polyfill; warnings = %q", built.Warnings)
+	}
+}
+
+func TestPackageNamedLikeNodeModule(t *testing.T) {
+	for config, want := range map[string]bool{baseConfig: false, baseConfig + "compatibility_flags = ['no_nodejs_compat']\n": true} {
+		files := map[string]string{"wrangler.toml": config, "src/index.ts": `import "timers"`, "node_modules/timers/index.js": `f("the package")`}
+		if got := strings.Contains(moduleText(mustBuild(t, files, Options{}).Bundle, mainModule), "the package"); got != want {
+			t.Errorf("with\n%sthe bundle has the package = %t, want %t", config, got, want)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +23,8 @@ type Options struct {
 	Environment string
 	// Main, if set, overrides the main module. It is relative to the project directory.
 	Main string
-	// Development builds for local use, which adds the variables in .dev.vars.
+	// Development builds for local use. It adds the variables in .dev.vars, omits the routes so that
+	// the Worker receives every request, and tolerates a missing assets directory.
 	Development bool
 	// Output receives the output of the project's build command. If nil, the output is discarded.
 	Output io.Writer
@@ -34,6 +36,7 @@ type Project struct {
 	file     string
 	options  Options
 	settings settings
+	report   keyReport
 	flags    []string
 	vars     map[string]json.RawMessage
 	warnings []string
@@ -53,14 +56,16 @@ func Read(dir string, options Options) (*Project, error) {
 	if err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
-	p := &Project{dir: dir, file: d.file, options: options}
-	if p.warnings, err = d.checkKeys(); err != nil {
+	keys, err := d.keysFor(options.Environment)
+	if err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
+	p := &Project{dir: dir, file: d.file, options: options, report: d.checkKeys(options.Environment, keys)}
+	p.warnings = slices.Concat(p.report.harmless, p.report.unsupported)
 	if dir != from {
 		p.warnings = append(p.warnings, "using the output of the last build, configured by "+d.file)
 	}
-	if p.settings, err = d.settingsFor(options.Environment); err != nil {
+	if p.settings, err = d.decodeSettings(keys); err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
 	p.settings.Main = cmp.Or(options.Main, p.settings.Main)
@@ -204,7 +209,7 @@ func (p *Project) applySettings(b *bundle.Bundle) {
 		b.Migrations = append(b.Migrations, step)
 	}
 	for _, r := range append(s.Routes, s.Route) {
-		if r.Pattern != "" {
+		if r.Pattern != "" && !p.options.Development {
 			b.Routes = append(b.Routes, strings.TrimPrefix(strings.TrimPrefix(r.Pattern, "https://"), "http://"))
 		}
 	}

@@ -121,24 +121,15 @@ func TestEnvironment(t *testing.T) {
 
 func TestConfigErrorsHaveLineNumbers(t *testing.T) {
 	for want, text := range map[string]string{
-		"wrangler.toml:3: durable_object: unknown key; did you mean durable_objects?":     "name = 'a'\n\n[durable_object]\n",
-		"wrangler.toml:3: durable_objects.bindings.1.class: unknown key; did you mean cl": "[[durable_objects.bindings]]\n[[durable_objects.bindings]]\nclass = 'A'\n",
-		"wrangler.toml:2: env.live.queues: not supported by Holdfast":                     "\n[env.live.queues]\nconsumers = 1\n",
-		"wrangler.toml: main: is missing":                                                 "name = 'a'\ncompatibility_date = '2026-01-01'\n",
-		"wrangler.toml:2: name: got number, want string":                                  "\nname = 7\n",
-		"wrangler.toml:3:": "name = 'a'\n\nx = = 1\n",
+		"wrangler.toml: main: is missing":                                  "name = 'a'\ncompatibility_date = '2026-01-01'\n",
+		"wrangler.toml:2: name: got number, want string":                   "\nname = 7\n",
+		"wrangler.toml:3:":                                                 "name = 'a'\n\nx = = 1\n",
 		"wrangler.toml:4: migrations.0.tag: is missing":                    "name='a'\nmain='a.js'\ncompatibility_date='2026-01-01'\n[[migrations]]\nnew_classes=['A']\n",
 		"wrangler.toml:3: compatibility_date: \"yesterday\" is not a date": "name='a'\nmain='a.js'\ncompatibility_date='yesterday'\n",
 	} {
 		_, err := Read(writeFiles(t, map[string]string{"wrangler.toml": text}), Options{})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Read() of %q = %v, want %q", text, err, want)
-		}
-	}
-	_, err := Read(writeFiles(t, map[string]string{"wrangler.json": "{\n \"name\": \"a\",\n \"nam\": 1,\n \"limits\": {\"cpu\": 1}\n}"}), Options{})
-	for _, want := range []string{"wrangler.json:3: nam: unknown key; did you mean name?", "wrangler.json:4: limits.cpu: unknown key"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("Read() = %v, want %q", err, want)
 		}
 	}
 	if _, err := Read(t.TempDir(), Options{}); err == nil || !strings.Contains(err.Error(), "is not a Wrangler project") {
@@ -209,9 +200,8 @@ func TestBuildErrorShowsSource(t *testing.T) {
 
 func TestBuildErrors(t *testing.T) {
 	for want, files := range map[string]map[string]string{
-		"WebAssembly is not supported": {"wrangler.toml": baseConfig, "src/index.ts": "import m from './m.wasm'; m()", "src/m.wasm": ""},
-		`Could not resolve "left"`:     {"wrangler.toml": baseConfig, "src/index.ts": "import 'left'"},
-		"exit status 3":                {"wrangler.toml": baseConfig + "[build]\ncommand = 'exit 3'\n", "src/index.ts": ""},
+		`Could not resolve "left"`: {"wrangler.toml": baseConfig, "src/index.ts": "import 'left'"},
+		"exit status 3":            {"wrangler.toml": baseConfig + "[build]\ncommand = 'exit 3'\n", "src/index.ts": ""},
 	} {
 		p, err := Read(writeFiles(t, files), Options{})
 		if err != nil {

@@ -140,24 +140,35 @@ func (r *route) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// settingsFor returns the settings of an environment, or of the top level if the name is empty.
-func (d *configFile) settingsFor(environment string) (settings, error) {
+// environments returns the sections under the key "env".
+func (d *configFile) environments() map[string]any {
+	environments, _ := d.root["env"].(map[string]any)
+	return environments
+}
+
+// keysFor returns the keys in effect in an environment, or at the top level if the name is empty.
+func (d *configFile) keysFor(environment string) (map[string]any, error) {
 	keys := maps.Clone(d.root)
 	delete(keys, "env")
-	if environment != "" {
-		environments, _ := d.root["env"].(map[string]any)
-		own, ok := environments[environment].(map[string]any)
-		if !ok {
-			return settings{}, fmt.Errorf("%s has no environment %q; it has %s", d.file, environment, environmentNames(environments))
-		}
-		for _, key := range nonInheritedKeys() {
-			delete(keys, key)
-		}
-		maps.Copy(keys, own)
-		if _, named := own["name"]; !named {
-			keys["name"] = fmt.Sprint(d.root["name"], "-", environment)
-		}
+	if environment == "" {
+		return keys, nil
 	}
+	own, ok := d.environments()[environment].(map[string]any)
+	if !ok {
+		return nil, fmt.Errorf("%s has no environment %q; it has %s", d.file, environment, environmentNames(d.environments()))
+	}
+	for _, key := range nonInheritedKeys() {
+		delete(keys, key)
+	}
+	maps.Copy(keys, own)
+	if _, named := own["name"]; !named {
+		keys["name"] = fmt.Sprint(d.root["name"], "-", environment)
+	}
+	return keys, nil
+}
+
+// decodeSettings decodes the result of keysFor.
+func (d *configFile) decodeSettings(keys map[string]any) (settings, error) {
 	data, err := json.Marshal(keys)
 	if err != nil {
 		return settings{}, fmt.Errorf("%s: %w", d.file, err)
@@ -194,7 +205,7 @@ func compatFlags() []compatFlag {
 		{on: "delete_all_deletes_alarm", off: "delete_all_preserves_alarm", since: "2026-02-24"},
 		{on: "websocket_standard_binary_type", off: "no_websocket_standard_binary_type", since: "2026-03-17"},
 		{on: "web_socket_auto_reply_to_close", off: "web_socket_manual_reply_to_close", since: "2026-04-07"},
-		{on: "nodejs_compat", off: "no_nodejs_compat"},
+		{on: "nodejs_compat", off: "no_nodejs_compat", since: "2026-08-04"},
 	}
 }
 
@@ -204,7 +215,10 @@ func enabledFlags(date string, named []string) (enabled, warnings []string, err 
 	if err != nil {
 		return nil, nil, fmt.Errorf("%q is not a date in the format YYYY-MM-DD", date)
 	}
-	known := make(map[string]bool)
+	known := map[string]bool{"nodejs_compat_v2": true}
+	if slices.Contains(named, "nodejs_compat_v2") {
+		named = append(slices.Clone(named), "nodejs_compat")
+	}
 	for _, f := range compatFlags() {
 		known[f.on], known[f.off] = true, true
 		on := f.since != "" && date >= f.since

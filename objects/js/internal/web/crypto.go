@@ -56,7 +56,7 @@ func (a cryptoAPI) functions() map[string]engine.HostFunction {
 			if err != nil {
 				return engine.Undefined(), err
 			}
-			data, err := webcrypto.Export(arg(args, 0).Text(), algorithm, a.keyOf(arg(args, 2)))
+			data, err := webcrypto.Export(arg(args, 0).Text(), algorithm, keyOf(arg(args, 2)))
 			if err != nil {
 				return engine.Undefined(), cryptoError(err)
 			}
@@ -113,7 +113,7 @@ func (a cryptoAPI) withKey(f func(webcrypto.Algorithm, *webcrypto.Key, []byte) (
 		if err != nil {
 			return engine.Undefined(), err
 		}
-		key, data := a.keyOf(arg(args, 1)), dataOf(arg(args, 2))
+		key, data := keyOf(arg(args, 1)), dataOf(arg(args, 2))
 		return a.compute(len(data) > maxInlineBytes, func() ([]byte, error) { return f(algorithm, key, data) })
 	}
 }
@@ -123,7 +123,7 @@ func (a cryptoAPI) verify(_ engine.Value, args []engine.Value) (engine.Value, er
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	key, data, signature := a.keyOf(arg(args, 1)), dataOf(arg(args, 2)), dataOf(arg(args, 3))
+	key, data, signature := keyOf(arg(args, 1)), dataOf(arg(args, 2)), dataOf(arg(args, 3))
 	return a.computeValue(len(data) > maxInlineBytes, func() (func() engine.Value, error) {
 		ok, err := webcrypto.Verify(algorithm, key, signature, data)
 		return func() engine.Value { return engine.Bool(ok) }, err
@@ -143,7 +143,7 @@ func (a cryptoAPI) derive(_ engine.Value, args []engine.Value) (engine.Value, er
 			Name: "NotSupportedError", Message: "PBKDF2 with more than 10,000,000 iterations is not supported.",
 		}
 	}
-	key, length := a.keyOf(arg(args, 1)), int(arg(args, 2).Int())
+	key, length := keyOf(arg(args, 1)), int(arg(args, 2).Int())
 	return a.compute(algorithm.Iterations > maxInlineIterations || length > 8*maxInlineBytes, func() ([]byte, error) {
 		return webcrypto.DeriveBits(algorithm, key, length)
 	})
@@ -168,13 +168,14 @@ func (a cryptoAPI) generateKey(_ engine.Value, args []engine.Value) (engine.Valu
 
 // keyValue returns [handle, kind, bits], from which the prelude creates a CryptoKey.
 func (a cryptoAPI) keyValue(key *webcrypto.Key) engine.Value {
-	handle := a.vm.Handle(key, func(engine.Value, []engine.Value) (engine.Value, error) {
-		return engine.Undefined(), nil
-	})
-	return a.vm.Array(handle, a.vm.String(key.Kind), engine.Number(float64(key.Bits)))
+	return a.vm.Array(keyHandle(a.vm, key), a.vm.String(key.Kind), engine.Number(float64(key.Bits)))
 }
 
-func (a cryptoAPI) keyOf(handle engine.Value) *webcrypto.Key {
+func keyHandle(vm *engine.VM, key *webcrypto.Key) engine.Value {
+	return vm.Handle(key, func(engine.Value, []engine.Value) (engine.Value, error) { return engine.Undefined(), nil })
+}
+
+func keyOf(handle engine.Value) *webcrypto.Key {
 	key, _ := handle.HandleData().(*webcrypto.Key)
 	if key == nil {
 		return &webcrypto.Key{} // every algorithm rejects an empty key
@@ -195,7 +196,7 @@ func (a cryptoAPI) algorithm(v engine.Value) (webcrypto.Algorithm, error) {
 		"length":     func(v engine.Value) { result.Length = int(v.Int()) },
 		"iterations": func(v engine.Value) { result.Iterations = int(v.Int()) },
 		"saltLength": func(v engine.Value) { result.SaltLength = int(v.Int()) },
-		"public":     func(v engine.Value) { result.Public = a.keyOf(v) },
+		"public":     func(v engine.Value) { result.Public = keyOf(v) },
 	} {
 		value, err := v.Get(name)
 		if err != nil {

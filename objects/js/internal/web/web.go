@@ -58,6 +58,9 @@ func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
 		}
 	}
 	vm.SetErrorFactory(a.functions["newError"])
+	if err := a.provideNode(); err != nil {
+		return nil, fmt.Errorf("web: install: %w", err)
+	}
 	return a, a.initTemplates()
 }
 
@@ -65,7 +68,7 @@ func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
 func functionNames() []string {
 	return []string{
 		"sample", "responseOf", "streamOf", "readStream", "headersOf", "headerText", "readRequest", "readResponse", "onAbort",
-		"newSocket", "linkOf", "dispatchSocket", "newError", "inspect",
+		"newSocket", "linkOf", "dispatchSocket", "newError", "inspect", "format",
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package webcrypto implements the operations of the Web Cryptography API with Go's standard
-// library, independently of the JavaScript engine. The caller enforces key usages and
+// Package webcrypto implements the operations of the Web Cryptography API and of node:crypto with
+// Go's libraries, independently of the JavaScript engine. The caller enforces key usages and
 // extractability.
 package webcrypto

@@ -19,6 +19,8 @@ func hashOf(name string) (crypto.Hash, func() hash.Hash, error) {
 	switch strings.ToUpper(name) {
 	case "SHA-1":
 		return crypto.SHA1, sha1.New, nil
+	case "SHA-224": // only node:crypto asks for it
+		return crypto.SHA224, sha256.New224, nil
 	case "SHA-256":
 		return crypto.SHA256, sha256.New, nil
 	case "SHA-384":
@@ -42,7 +44,8 @@ func Digest(name string, data []byte) ([]byte, error) {
 	return h.Sum(nil), nil
 }
 
-func mac(name string, key, data []byte) ([]byte, error) {
+// HMAC returns the message authentication code of data, using the named hash.
+func HMAC(name string, key, data []byte) ([]byte, error) {
 	_, hash, err := hashOf(name)
 	if err != nil {
 		return nil, err

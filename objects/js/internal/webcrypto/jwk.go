@@ -149,7 +149,7 @@ func (j *jsonWebKey) setPoint(key *Key) error {
 	if err != nil {
 		return err
 	}
-	switch public := key.public().material.(type) {
+	switch public := key.Public().material.(type) {
 	case *ecdsa.PublicKey:
 		point, err := public.Bytes()
 		if err != nil {

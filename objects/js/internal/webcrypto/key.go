@@ -37,7 +37,8 @@ func newKey(material any) *Key {
 	return nil
 }
 
-func (k *Key) public() *Key {
+// Public returns the public key of a private key, and otherwise k.
+func (k *Key) Public() *Key {
 	switch private := k.material.(type) {
 	case *rsa.PrivateKey:
 		return newKey(&private.PublicKey)
@@ -97,7 +98,7 @@ func Generate(a Algorithm) (key, public *Key, err error) {
 		return nil, nil, errOperation(err.Error())
 	}
 	key = newKey(private)
-	return key, key.public(), nil
+	return key, key.Public(), nil
 }
 
 func generateSecret(a Algorithm, bits int) (key, public *Key, err error) {

@@ -18,7 +18,7 @@ func Sign(a Algorithm, key *Key, data []byte) ([]byte, error) {
 	var err error
 	switch private := key.material.(type) {
 	case []byte:
-		return mac(a.Hash, private, data)
+		return HMAC(a.Hash, private, data)
 	case ed25519.PrivateKey:
 		return ed25519.Sign(private, data), nil
 	case *rsa.PrivateKey:
@@ -75,7 +75,7 @@ func pssOptions(a Algorithm) (*rsa.PSSOptions, error) {
 func Verify(a Algorithm, key *Key, signature, data []byte) (bool, error) {
 	switch public := key.material.(type) {
 	case []byte:
-		want, err := mac(a.Hash, public, data)
+		want, err := HMAC(a.Hash, public, data)
 		return hmac.Equal(want, signature), err
 	case ed25519.PublicKey:
 		return ed25519.Verify(public, data, signature), nil

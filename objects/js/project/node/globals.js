@@ -1,10 +1,5 @@
-// The globals of the nodejs_compat flag. esbuild injects each one into the sources that use it.
-import { env } from "cloudflare:workers";
-export { Buffer } from "node:buffer";
-export { variables as "process.env" };
+// The globals of the nodejs_compat flag. This module runs before the project's code.
+import process from "node:process";
 
-const variables = /* @__PURE__ */ stringBindings();
-
-function stringBindings() {
-	return Object.fromEntries(Object.entries(env).filter(([, value]) => typeof value === "string"));
-}
+globalThis.global ??= globalThis;
+globalThis.process ??= process;

@@ -41,6 +41,7 @@ export function install(functions) {
 		linkOf: shared.linkOf,
 		dispatchSocket,
 		newError: (message, name) => new DOMException(message, name),
-		inspect: (value) => inspect(value),
+		inspect,
+		format,
 	});
 }

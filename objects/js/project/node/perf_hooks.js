@@ -1,0 +1,2 @@
+// node:perf_hooks, without observers and histograms.
+module.exports = { performance };
