@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/health"
@@ -23,6 +24,7 @@ type API struct {
 	Health   *health.Monitor
 	HandOver func(context.Context) error // transfers the node's shards to its peers
 	Auth     *auth.Service               // nil if authentication is disabled
+	Activity *activity.Service
 
 	// The admin listener starts before these components exist. They are set before Health.Opened
 	// is called, and handlers read them only afterwards.
@@ -74,6 +76,13 @@ func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operat
 			Do: func(*http.Request) (any, error) { return a.Inspector.Check(), nil },
 		},
 
+		"GET /activity": admin.JSON(read, "Show the recent traffic and events of all nodes", a.Activity.Report,
+			admin.Parameter{Name: "seconds", Description: "how far to look back, from 1 to 300; by default, all that the nodes retain"}),
+		"GET /logs": {
+			Role: data, Summary: "Stream the logs of all nodes for a minute", Produces: "application/jsonl", Response: activity.LogPage{},
+			Do: func(*http.Request) (any, error) { return admin.StreamingResult(a.Activity.StreamLogs), nil },
+		},
+
 		"GET /revocations": admin.JSON(read, "List the revoked subjects", func(*http.Request) (auth.Revocations, error) {
 			return a.Revocations()
 		}),
@@ -101,6 +110,9 @@ func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operat
 	}
 	handlers["GET /node"] = admin.JSON(read, "Show this node", func(r *http.Request) (admin.NodeStatus, error) {
 		return a.Status(r.Context()), nil
+	})
+	handlers["GET /whoami"] = admin.JSON(read, "Show the name and roles of the token", func(r *http.Request) (admin.Caller, error) {
+		return admin.CallerOf(r), nil
 	})
 	return handlers
 }

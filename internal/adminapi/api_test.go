@@ -32,7 +32,7 @@ func TestEndpointsAreDocumented(t *testing.T) {
 	}
 }
 
-// While a node waits for its peers, only GET /node succeeds.
+// While a node waits for its peers, only GET /node and GET /whoami succeed.
 func TestEndpointsDuringStartup(t *testing.T) {
 	api := &API{Health: health.NewMonitor(nil, slog.New(slog.DiscardHandler))}
 	for pattern, operation := range api.Handlers(nil) {
@@ -46,8 +46,8 @@ func TestEndpointsDuringStartup(t *testing.T) {
 			if v, ok := response.(admin.NodeStatus); !ok || err != nil || v.Live != "ok" || !strings.Contains(v.Ready, "starting") {
 				t.Errorf("%s while the node starts = %+v, %v", pattern, response, err)
 			}
-		} else if err == nil || !strings.Contains(err.Error(), "starting") {
-			t.Errorf("%s while the node starts = %+v, %v, want a starting error", pattern, response, err)
+		} else if rejected := err != nil && strings.Contains(err.Error(), "starting"); rejected == (pattern == "GET /whoami") {
+			t.Errorf("%s while the node starts = %+v, %v", pattern, response, err)
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
@@ -116,6 +117,7 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	if !options.Development {
 		fetch.IsSelf = ownAddresses(config, options.FetchAllow)
 	}
+	config.Log, _ = activity.CaptureLog(cmp.Or(config.Log, slog.Default())) // the node serves the output of scripts with its own log
 	h := &ScriptHost{
 		runtime: js.New(js.Config{Log: config.Log, ShowErrors: options.Development, Fetch: outbound.New(fetch)}),
 		log:     config.Log, goClasses: maps.Clone(config.Classes), reloadTimeout: options.ReloadTimeout,

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/internal/adminapi"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/health"
@@ -36,6 +37,7 @@ type Node struct {
 	budget      *membudget.Budget
 	health      *health.Monitor
 	metrics     *metrics.Registry
+	activity    *activity.Service
 	api         *adminapi.API
 	stopTimeout time.Duration
 
@@ -64,6 +66,8 @@ type Node struct {
 // Start starts a node and returns once it serves clients. On error it releases everything,
 // including the listeners in cfg.Platform.
 func Start(ctx context.Context, cfg *Config) (*Node, error) {
+	var logs *activity.LogBuffer
+	cfg.Log, logs = activity.CaptureLog(cfg.Log)
 	cfg.Limits.ProcessBytes = cmp.Or(cfg.Limits.ProcessBytes, health.RuntimeMemoryLimit())
 	if err := cfg.allocateResources(openFileLimit()); err != nil {
 		return nil, errors.Join(err, cfg.Platform.CloseListeners())
@@ -87,7 +91,8 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 		drain = n.handOver
 	}
 	n.health = health.NewMonitor(drain, n.log)
-	n.api = &adminapi.API{Version: cfg.Version, Health: n.health, HandOver: n.handOver}
+	n.activity = activity.New(logs)
+	n.api = &adminapi.API{Version: cfg.Version, Health: n.health, HandOver: n.handOver, Activity: n.activity}
 	n.metrics = metrics.New(metrics.Config{
 		Version: cfg.Version, Revision: cfg.Revision, GoVersion: cfg.GoVersion, Classes: slices.Sorted(maps.Keys(cfg.Classes)),
 		External: cfg.Metrics, Health: n.health, MemoryLimit: cfg.Limits.ProcessBytes, Certificate: cfg.Cluster.certificate(),

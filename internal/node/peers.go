@@ -65,11 +65,17 @@ func (d peerDirectory) Alive() (names []string) {
 // publicURL returns the URL at which backends reach this node's public listener, or "" if there is
 // none.
 func publicURL(cfg *ClusterConfig, scheme string, public net.Listener) string {
-	if cfg.AdvertiseURL != "" || public == nil {
+	if cfg.AdvertiseURL != "" {
 		return cfg.AdvertiseURL
 	}
-	tcp, ok := public.Addr().(*net.TCPAddr)
-	if !ok {
+	return listenerURL(cfg, scheme, public)
+}
+
+// listenerURL returns the URL of a listener. It returns "" if l is nil, or on a standalone node,
+// which advertises no address.
+func listenerURL(cfg *ClusterConfig, scheme string, l net.Listener) string {
+	tcp, ok := addressOf(l).(*net.TCPAddr)
+	if !ok || cfg == nil {
 		return ""
 	}
 	host := tcp.IP.String()

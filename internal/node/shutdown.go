@@ -72,6 +72,7 @@ func (n *Node) finishRequests(ctx context.Context) (left time.Duration, err erro
 // closeComponents closes the components in reverse start order.
 func (n *Node) closeComponents(ctx context.Context) error {
 	var errs []error
+	n.activity.Close()
 	if n.auth != nil {
 		n.auth.Close()
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/metrics"
@@ -133,6 +134,7 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	events.HandoverDone = func(shard placement.ShardID) { n.host.Shards().Stay(uint32(shard)) }
 	events.BeforeHandover = func(shard placement.ShardID) { n.host.Shards().Yield(uint32(shard)) }
 	n.backup.Observe(&events.Events)
+	n.activity.ObserveCluster(&events)
 	events.Failed = func(err error) { n.servers.failed <- err }
 	network, err := n.openLink()
 	if err != nil {
@@ -254,6 +256,7 @@ func (n *nodeBuilder) openServer() (err error) {
 	sockets.Budget, public.Budget = n.budget, n.budget
 	sockets.Sequenced = func() bool { return n.cluster.FeatureLevel() >= record.SequencedLevel }
 	sockets.Events, public.Events = m.GatewayEvents(), m.ServerEvents()
+	n.activity.ObserveClients(&public.Events, &sockets.Events)
 	public.TLS = reload.ServerTLS(n.files.httpCertificate)
 	n.admission = admission.New(admission.Config{Events: m.AdmissionEvents()})
 	n.gateway, err = gateway.New(start, sockets, n.log)
@@ -293,6 +296,10 @@ func (n *nodeBuilder) openServer() (err error) {
 	})
 	n.backup.Attach(n.cluster, n.store, rpc)
 	n.api.Backup = n.backup
+	n.activity.Attach(activity.Sources{
+		Version: cfg.Version, AdminURL: listenerURL(cfg.Cluster, cfg.AdminTLS.scheme(), n.servers.listeners.admin),
+		Objects: func() int { return n.host.Stats().Activations }, Backup: n.backup.Stats, Members: clusterMembers(n.cluster), Peers: rpc,
+	})
 	if n.peers != nil { // all RPC handlers are registered by now
 		n.servers.run(rpc.Serve)
 		n.peers.link.Handle(link.ProtocolAdmin, rpc.Accept)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
@@ -56,6 +57,7 @@ func (a *authenticator) protect(required Role, h http.Handler) http.Handler {
 			return
 		}
 		w.Header().Set("Cache-Control", "no-store")
+		r = r.WithContext(context.WithValue(r.Context(), operatorKey{}, who))
 		switch {
 		case !who.has(required):
 			a.deny(w, r, who, required)

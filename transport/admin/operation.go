@@ -223,4 +223,7 @@ func (t *deadlineReadWriter) Write(p []byte) (int, error) {
 	return t.ResponseWriter.Write(p)
 }
 
+// Unwrap lets http.ResponseController flush the response.
+func (t *deadlineReadWriter) Unwrap() http.ResponseWriter { return t.ResponseWriter }
+
 func (t *deadlineReadWriter) allowWrite() { _ = t.conn.SetWriteDeadline(time.Now().Add(streamTimeout)) }

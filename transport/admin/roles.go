@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 )
@@ -55,3 +56,17 @@ type operator struct {
 }
 
 func (o operator) has(required Role) bool { return (o.role|RoleRead)&required == required }
+
+type operatorKey struct{}
+
+// Caller is the response to GET /whoami.
+type Caller struct {
+	Name  string   `json:"name"`  // as in the audit log
+	Roles []string `json:"roles"` // always includes "read"
+}
+
+// CallerOf returns the authenticated sender of a request for an Operation.
+func CallerOf(r *http.Request) Caller {
+	who, _ := r.Context().Value(operatorKey{}).(operator)
+	return Caller{Name: who.name, Roles: strings.Split((who.role | RoleRead).String(), ",")}
+}
