@@ -95,9 +95,10 @@ browser: build browser-tools ## run the browser tests on real nodes, with screen
 	cd cmd/holdfast/browser && node --test --test-concurrency=1 --test-reporter=spec $(BROWSER_TESTS)
 
 .PHONY: recording
-recording: build browser-tools ## record the arena during a failover for the README (installs img2webp)
+recording: build browser-tools ## record the arena and the console during a failover for the README (installs img2webp)
 	.ci/need img2webp
 	cd cmd/holdfast/browser && node record.js ../../../docs/arena.webp
+	cd cmd/holdfast/browser && node record-console.js ../../../docs/console.webp
 
 .PHONY: browser-tools
 browser-tools:

@@ -61,7 +61,7 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 	}
 	for i := range s.Nodes {
 		common = append(common, "--join", addToPort(gossip, i))
-		printf(s.Stdout, "node %d  http://%s  admin %s\n", i+1, addToPort(s.HTTPAddr, i), addToPort(admin, i))
+		printf(s.Stdout, "node %d  http://%s  admin %s  console http://%[3]s/\n", i+1, addToPort(s.HTTPAddr, i), addToPort(admin, i))
 	}
 	lc.newCommand = func(number int) *exec.Cmd {
 		name, i := strconv.Itoa(number), number-1

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
 	"github.com/holdfast-dev/holdfast/internal/traceexport"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
@@ -109,14 +110,16 @@ func (s *Server) prepareDataDir() (string, error) {
 const singleNodeShards = 4
 
 func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.Prefix) error {
+	terminal := NewConsoleLogger(s.Stderr)
+	log, logs := activity.CaptureLog(terminal)
 	config := holdfast.Config{
 		Dir: filepath.Join(data, "node"), Name: "dev", Classes: s.Classes, Shards: singleNodeShards,
-		HTTPAddr: s.HTTPAddr, AdminAddr: s.adminAddr(), Log: NewConsoleLogger(s.Stderr), Auth: &holdfast.AuthConfig{Disabled: true},
+		HTTPAddr: s.HTTPAddr, AdminAddr: s.adminAddr(), Log: log, Auth: &holdfast.AuthConfig{Disabled: true},
 	}
 	defer traceexport.Configure(&config, os.LookupEnv, config.Log)()
 	host := deployments.NewScriptHost(&config, deployments.ScriptHostOptions{FetchAllow: allow, Development: true})
 	defer host.Close()
-	config.Log = warningsOnly(config.Log) // affects only the node; the script host already has the unfiltered logger
+	config.Log = logs.Wrap(warningsOnly(terminal)) // affects only the node; the script host already has the unfiltered logger
 	node, err := holdfast.Start(ctx, config)
 	if err != nil {
 		return fmt.Errorf("start a node with --http %s --admin %s: %w", config.HTTPAddr, config.AdminAddr, err)
@@ -124,7 +127,7 @@ func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.P
 	if err := host.Attach(node); err != nil {
 		return errors.Join(err, node.Close())
 	}
-	printf(s.Stdout, "http://%s  admin %s  (Ctrl-C to stop)\n", node.HTTPAddr(), node.AdminAddr())
+	printf(s.Stdout, "http://%s  admin %s  console http://%[2]s/  (Ctrl-C to stop)\n", node.HTTPAddr(), node.AdminAddr())
 	s.watch(ctx, host)
 	return node.Close()
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/holdfast-dev/holdfast/transport/admin/console"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/reload"
 )
@@ -68,6 +69,9 @@ func New(cfg Config, log *slog.Logger) (*Server, error) {
 		cfg.Audit, cfg.Node = io.Discard, func() string { return "" }
 	}
 	mux := http.NewServeMux()
+	if err := console.Register(mux); err != nil {
+		return nil, err
+	}
 	mux.HandleFunc("GET /livez", healthHandler(cfg.Health.Live))
 	mux.HandleFunc("GET /readyz", healthHandler(cfg.Health.Ready))
 	mux.HandleFunc("GET /startupz", healthHandler(cfg.Health.Started))
@@ -96,7 +100,7 @@ func New(cfg Config, log *slog.Logger) (*Server, error) {
 		mux.Handle("GET /debug/pprof/"+path, auth.protect(RoleData, profile))
 	}
 	return &Server{tls: cfg.TLS, http: &http.Server{
-		Handler:           limitRequests(auth.sameOrigin(jsonNotFound(mux, auth))),
+		Handler:           limitRequests(inertResponses(auth.sameOrigin(jsonNotFound(mux, auth)))),
 		ConnContext:       withConn,
 		BaseContext:       func(l net.Listener) context.Context { return connlimit.WithListener(context.Background(), l.Addr()) },
 		ReadHeaderTimeout: readTimeout,
@@ -127,6 +131,18 @@ func (a *Server) Shutdown(ctx context.Context) error {
 		return errors.Join(fmt.Errorf("transport: wait for admin requests to finish: %w", err), a.http.Close())
 	}
 	return nil
+}
+
+// inertResponses keeps browsers from running, framing or embedding a response. Responses can contain
+// the data of objects, and share their origin with the console, which holds a token. The console's
+// own files replace the policy.
+func inertResponses(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
+		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		h.ServeHTTP(w, r)
+	})
 }
 
 func healthHandler(check func(ctx context.Context) error) http.HandlerFunc {

@@ -114,7 +114,8 @@ func TestAdmin(t *testing.T) {
 		{"POST", "/fail", 500, `"code": "internal"`},
 		{"POST", "/livez", 405, `supports GET, HEAD only`},
 		{"GET", "/reject", 405, `supports POST only`},
-		{"GET", "/", 404, `"code": "not_found"`},
+		{"GET", "/", 200, "<title>Holdfast"},
+		{"GET", "/objects/Counter/a", 404, `"code": "not_found"`},
 		{"GET", "/debug/pprof/", 200, "goroutine"},
 		{"GET", "/debug/pprof/heap?debug=1", 200, "heap profile"},
 		{"GET", "/debug/pprof/cmdline", 200, "admin.test"},
@@ -123,6 +124,10 @@ func TestAdmin(t *testing.T) {
 		resp, body := s.call(tc.method, tc.path)
 		if resp.StatusCode != tc.status || !strings.Contains(body, tc.want) {
 			t.Errorf("%s %s = %d %q, want %d %q", tc.method, tc.path, resp.StatusCode, body, tc.status, tc.want)
+		}
+		if h := resp.Header; !strings.HasPrefix(h.Get("Content-Security-Policy"), "default-src 'none'") ||
+			h.Get("X-Content-Type-Options") != "nosniff" {
+			t.Errorf("%s %s has the headers %v, with which a browser may run the response", tc.method, tc.path, h)
 		}
 		if strings.Contains(body, "detail for the log") {
 			t.Errorf("%s %s = %q: the response leaks internal details", tc.method, tc.path, body)

@@ -10,7 +10,7 @@ import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 
-const binary = process.env.HOLDFAST_BINARY ?? fileURLToPath(new URL("../../../bin/holdfast", import.meta.url))
+export const binary = process.env.HOLDFAST_BINARY ?? fileURLToPath(new URL("../../../bin/holdfast", import.meta.url))
 
 /** How long any wait may take, in milliseconds. Only a failing test waits that long. */
 export const deadline = 120_000

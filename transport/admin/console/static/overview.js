@@ -1,0 +1,176 @@
+// The overview page: nodes, shards, traffic, hot objects and events.
+
+import { repeat } from "./api.js"
+import { chart } from "./chart.js"
+import { condition, Freshness, nodeState } from "./cluster.js"
+import { h, render } from "./dom.js"
+import { eventList } from "./events.js"
+import { count, duration, latency, plural, rate, unknown, words } from "./format.js"
+import { card, empty, numeric, objectLink, pill, table } from "./widgets.js"
+
+/** Figures are averages of this many seconds. */
+const averaged = 5
+
+const figure = (label, value, detail, tone = "") => h(`div.card.figure.${tone}`, {}, h("dt", {}, label), h("dd.value", {}, value), h("dd.soft", {}, detail))
+
+/** Old figures must not appear next to current ones. If everything is stale, the banner says so. */
+const hasTraffic = (cluster) => cluster.stale || !cluster.historyFreshness.stale
+
+const versions = ({ history }) => [...new Set(history.current.map(({ version }) => version))]
+
+function backupFigure(cluster) {
+  const { history, now } = cluster
+  const current = hasTraffic(cluster) ? history.current.map(({ backup }) => backup) : []
+  const [interval, rpo, lag] = ["interval_seconds", "rpo_seconds", "lag_seconds"].map((field) => Math.max(0, ...current.map((b) => b[field])))
+  if (current.length === 0) return figure("Last backup", unknown, "")
+  if (interval === 0) return figure("Last backup", "Off", "No backups are scheduled")
+  const behind = cluster.overview.shards.every(({ owner }) => owner) ? `${duration(lag * 1000)} behind` : "lag unknown" // only owners know it
+  const detail = rpo > 0 ? `Continuous, ${behind}` : `Every ${duration(interval * 1000)}`
+  if (!history.lastBackup) return figure("Last backup", "Unknown", detail, "warning")
+  const age = now - history.lastBackup
+  return figure("Last backup", `${duration(age)} ago`, detail, age > 2000 * interval || lag > rpo + 60 ? "warning" : "") // as in the alerts
+}
+
+function figures(cluster) {
+  const { overview: { nodes, shards }, history } = cluster
+  const members = nodes.filter(({ state }) => state !== "left")
+  const up = members.filter(({ responded }) => responded).length
+  const owned = shards.filter(({ owner }) => owner).length
+  const reduced = shards.filter(({ state }) => state === "reduced").length
+  const zones = new Set(members.map(({ zone }) => zone).filter(Boolean)).size
+  const traffic = history.traffic(history.last, hasTraffic(cluster) ? averaged : 0)
+  const fraction = (part, whole) => [count(part), h("small", {}, ` / ${count(whole)}`)]
+  return [
+    figure("Nodes up", fraction(up, members.length), zones ? `In ${plural(zones, "zone")}` : "No zones", up < members.length ? "bad" : ""),
+    figure("Shards with an owner", fraction(owned, shards.length),
+      owned < shards.length ? `${count(shards.length - owned)} without a confirmed owner` : reduced ? `${count(reduced)} miss a replica` : "All available",
+      owned < shards.length ? "bad" : ""),
+    figure("Requests per second", rate(traffic.requests), `${rate(traffic.errors)} errors · ${rate(traffic.messages)} messages`),
+    figure("Latency, p99", latency(traffic.p99), `Median ${latency(traffic.p50)}`),
+    backupFigure(cluster),
+  ]
+}
+
+function nodeTable(cluster) {
+  const { overview, history } = cluster
+  const columns = ["Node", "Zone", "State", numeric("Shards"), numeric("In memory"), numeric("Req/s")]
+  return table("All nodes", columns, overview.nodes.toSorted((a, b) => a.zone.localeCompare(b.zone)).map((node) => {
+    const report = node.responded && hasTraffic(cluster) && !history.unreachable.includes(node.name) && history.reports.get(node.name)
+    const [tone, label] = nodeState(node)
+    const uptime = report && `up ${duration(Date.parse(report.time) - Date.parse(report.started))}`
+    const notes = [report && versions(cluster).length > 1 && report.version, uptime, node.leads_control && "control leader"].filter(Boolean).join(" · ")
+    return [
+      [h(`b.${cluster.color(node.name)}`, {}, h("i.swatch"), node.name), h("small.note", { title: notes }, notes || node.address)],
+      node.zone || unknown,
+      cluster.stale ? pill("neutral", `Was ${label.toLowerCase()}`) : pill(tone, label),
+      count(node.owned),
+      report ? count(report.objects) : unknown,
+      report ? rate(history.traffic(history.last, averaged, node.name).requests) : unknown,
+    ]
+  }))
+}
+
+/** Radio buttons make the map one tab stop, with the arrow keys moving between shards. */
+function shardMap(cluster) {
+  return cluster.overview.shards.map(({ shard, owner, state }) => {
+    const description = `Shard ${shard}, ${owner ? `owned by ${owner}` : "no owner"}: ${condition(state)[1]}`
+    return h(`label.shard.${cluster.color(owner)}.${condition(state)[0]}`, { title: description },
+      h("input", { type: "radio", name: "shard", value: shard, "aria-label": description }),
+      h("b", {}, shard), h("small", {}, owner || "none"))
+  })
+}
+
+function shardDetails(cluster, shard) {
+  if (!shard) return h("p.soft", {}, "Colored by owner. Select a shard to see its replicas.")
+  const trouble = ({ stopped, stalled, applied, healthy, lag }) =>
+    stopped ? `stopped: ${stopped}` : stalled ? "stalled" : applied === null || healthy === false ? "unreachable" : lag ? `${count(lag)} behind` : null
+  return [
+    h("p", {}, h("b", {}, `Shard ${shard.shard}`), ` · ${condition(shard.state)[1]}`, shard.owner ? ` · term ${shard.term}` : null,
+      shard.step && ` · ${words(shard.step.step)} ${shard.step.node}`),
+    h("ul", {}, shard.replicas.map((replica) => h(`li.${cluster.color(replica.node)}`, {}, h("i.swatch"), replica.node, " ",
+      h("span.soft", {}, [replica.node === shard.owner ? "owner" : words(replica.role), trouble(replica)].filter(Boolean).join(", "))))),
+  ]
+}
+
+function hotObjects(cluster, top) {
+  if (!top) return empty("No data yet.")
+  if (top.objects.length === 0) return empty("No object has handled an event recently.")
+  return table("Busiest objects", ["Object", "Class", "Node", numeric("Queued"), numeric("Events/s")], top.objects.map((object) => [
+    objectLink(object),
+    object.class,
+    h(`span.${cluster.color(object.node)}`, {}, h("i.swatch"), object.node),
+    count(object.queued),
+    [rate(object.events_per_second), h("svg.bar", { "aria-hidden": "true" },
+      h("rect", { height: "100%", rx: 2, width: `${(100 * object.events_per_second) / (top.objects[0].events_per_second || 1)}%` }))],
+  ]))
+}
+
+/** Says why a card's data is incomplete, or returns false. */
+function caveat(stale, unreachable = []) {
+  if (stale) return pill("neutral", "Stale")
+  return unreachable.length > 0 && `Without ${unreachable.length > 2 ? plural(unreachable.length, "node") : unreachable.join(" and ")}`
+}
+
+export function overviewPage({ cluster, signal }) {
+  const topFreshness = new Freshness(6000)
+  let top = null
+
+  const parts = Object.fromEntries(["nodes", "details", "hot", "events"].map((name) => [name, h(`div.${name}-body`)]))
+  const notes = Object.fromEntries(["nodes", "rate", "latency", "hot", "events"].map((name) => [name, h("span.soft")]))
+  const summary = h("dl.figures")
+  const map = h("div.shards", { role: "radiogroup", "aria-label": "Shards by owner", onchange: draw })
+  const range = h("select", { "aria-label": "Time range of the charts", onchange: draw },
+    h("option", { value: 60 }, "1 minute"), h("option", { value: 300 }, "5 minutes"))
+  const rates = chart({
+    label: "Requests, errors and socket messages per second", format: rate, minimum: 2,
+    series: [
+      { field: "requests", label: "Requests", color: "primary", filled: true },
+      { field: "messages", label: "Socket messages", color: "secondary", sparse: true },
+      { field: "errors", label: "Errors", color: "alarm", sparse: true },
+    ],
+  })
+  const latencies = chart({
+    label: "Median and 99th percentile of the request latency", format: latency, minimum: 0.001,
+    series: [{ field: "p50", label: "Median", color: "primary", filled: true }, { field: "p99", label: "p99", color: "secondary" }],
+  })
+
+  function draw() {
+    const { overview, history, historyFreshness } = cluster
+    if (!overview) return
+    const events = history.events()
+    render(summary, figures(cluster))
+    render(parts.nodes, nodeTable(cluster))
+    render(notes.nodes, caveat(cluster.stale) || `As seen by ${overview.seen_by}`, versions(cluster).length === 1 && ` · version ${versions(cluster)}`)
+    map.classList.toggle("dense", overview.shards.length > 32)
+    render(map, shardMap(cluster))
+    render(parts.details, shardDetails(cluster, overview.shards[map.querySelector(":checked")?.value]))
+    render(parts.hot, hotObjects(cluster, top))
+    render(notes.hot, caveat(cluster.stale || topFreshness.stale, top?.unreachable ?? []))
+    render(parts.events, eventList(cluster, events))
+    for (const note of [notes.rate, notes.latency, notes.events]) render(note, caveat(cluster.stale || historyFreshness.stale, history.unreachable))
+    if (!history.last) return
+    const seconds = Array.from({ length: Number(range.value) }, (_, i) => history.last - range.value + 1 + i)
+    const points = seconds.map((second) => ({ second, ...history.traffic(second, 1) }))
+    const marks = new Set(events.filter(({ kind }) => kind === "ownership_acquired").map(({ time }) => Math.floor(time / 1000)))
+    for (const { update } of [rates, latencies]) update(points, [...marks])
+  }
+
+  cluster.addEventListener("change", draw, { signal })
+  repeat(signal, async () => {
+    top = (await topFreshness.get("/top", { query: { limit: 6 }, signal })) ?? top
+    draw()
+    return 3000
+  })
+  draw()
+
+  return {
+    element: h("div.overview", {},
+      summary,
+      card("nodes", "Nodes", notes.nodes, parts.nodes),
+      card("shards", "Shards", null, map, parts.details),
+      card("rate", "Traffic per second", [notes.rate, range], rates.element),
+      card("events", "Events", notes.events, parts.events),
+      card("latency", "Request latency", notes.latency, latencies.element),
+      card("hot", "Hot objects", notes.hot, parts.hot)),
+  }
+}
