@@ -26,7 +26,7 @@ func (h *ScriptHost) migrateDatabases(ctx context.Context, b *bundle.Bundle) err
 	for _, store := range b.Stores {
 		for _, m := range store.Migrations {
 			ctx, cancel := context.WithTimeout(ctx, migrationTimeout)
-			applied, err := builtin.Migrate(ctx, h.node.Object(builtin.D1ClassName, store.ID), store.MigrationsTable, m)
+			result, err := builtin.Migrate(ctx, h.node.Object(builtin.D1ClassName, store.ID), store.MigrationsTable, m)
 			cancel()
 			if err != nil {
 				kind := errDatabaseUnavailable
@@ -35,7 +35,11 @@ func (h *ScriptHost) migrateDatabases(ctx context.Context, b *bundle.Bundle) err
 				}
 				return fmt.Errorf("apply %s to %s: %w: %w", m.Name, store.Binding, kind, err)
 			}
-			if applied {
+			if result.Edited {
+				h.log.Warn("a D1 migration was edited after it was applied; the change is ignored, so put it in a new file",
+					"script", b.Script, "database", store.ID, "migration", m.Name)
+			}
+			if result.Applied {
 				h.log.Info("D1 migration applied", "script", b.Script, "database", store.ID, "migration", m.Name)
 			}
 		}

@@ -67,10 +67,12 @@ func TestD1Migration(t *testing.T) {
 		t.Error("a lost migration got a response")
 	}
 	expect(t, d1, "migrate", migrate("1", "BEGIN TRANSACTION; CREATE TABLE t (v); "+rows+" COMMIT; -- done"), `"applied":true`)
-	expect(t, d1, "migrate", migrate("1", rows), `"applied":false`)
+	expect(t, d1, "migrate", migrate("1", rows), `{"edited":true}`)
 	expect(t, d1, "migrate", migrate("2", "DELETE FROM t; DROP TABLE u"), `no such table: u: SQLITE_ERROR, in the statement \"DROP TABLE u\"`)
 	expect(t, d1, "query", `{"statements":[{"sql":"SELECT count(*) FROM t"}]}`, `"rows":[[150]]`)
-	expect(t, d1, "migrate", migrate("2", ""), `"applied":true`)
+	expect(t, d1, "migrate", migrate("2", "-- not written yet"), `{}`)
+	expect(t, d1, "migrate", migrate("2", "DELETE FROM t"), `{"applied":true}`)
+	expect(t, d1, "migrate", migrate("2", "DELETE FROM t"), `{}`)
 }
 
 // A violation of a deferred constraint is found only when the transaction ends.

@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,41 +22,44 @@ type migrateRequest struct {
 	Table string `json:"table"`
 }
 
-type migrateResponse struct {
-	Applied bool `json:"applied"`
+// MigrationResult says what [Migrate] has done. It is zero if there was nothing to do.
+type MigrationResult struct {
+	Applied bool `json:"applied,omitempty"`
+	// Edited reports that a different text was applied under the migration's name.
+	Edited bool `json:"edited,omitempty"`
 }
 
-// Migrate applies a migration to a D1 database, unless the named table already lists it, and
-// reports whether it did. It is safe to call again or concurrently. An [*OperationError] means that
-// the migration has failed and changed nothing.
-func Migrate(ctx context.Context, database actor.Caller, table string, m bundle.SQLMigration) (applied bool, err error) {
+// Migrate applies a migration to a D1 database, unless the named table already lists it. It is
+// safe to call again or concurrently. An [*OperationError] means that the migration has failed and
+// changed nothing.
+func Migrate(ctx context.Context, database actor.Caller, table string, m bundle.SQLMigration) (MigrationResult, error) {
 	text, _ := json.Marshal(migrateRequest{m, table}) // cannot fail
 	r, err := NewRequest(ctx, "object", "migrate", Message{JSON: text})
 	if err != nil {
-		return false, &OperationError{Status: http.StatusRequestEntityTooLarge, Message: err.Error()}
+		return MigrationResult{}, &OperationError{Status: http.StatusRequestEntityTooLarge, Message: err.Error()}
 	}
 	response, err := database.Do(ctx, r)
 	if err != nil {
-		return false, err
+		return MigrationResult{}, err
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, MaxMessageBytes))
 	if err != nil {
-		return false, err
+		return MigrationResult{}, err
 	}
 	var result struct {
-		migrateResponse
+		MigrationResult
 		OperationError
 	}
 	switch err := json.Unmarshal(ParseMessage(body).JSON, &result); {
 	case err != nil:
-		return false, fmt.Errorf("builtin: decode the result of a migration: %w", err)
+		return MigrationResult{}, fmt.Errorf("builtin: decode the result of a migration: %w", err)
 	case response.StatusCode == http.StatusServiceUnavailable:
-		return false, fmt.Errorf("%w: %s", actor.ErrRejected, result.Message)
+		return MigrationResult{}, fmt.Errorf("%w: %s", actor.ErrRejected, result.Message)
 	case response.StatusCode != http.StatusOK:
-		return false, &result.OperationError
+		return MigrationResult{}, &result.OperationError
 	}
-	return result.Applied, nil
+	return result.MigrationResult, nil
 }
 
 // migrate records a migration in the transaction that applies it. The table has Wrangler's schema,
@@ -65,6 +69,11 @@ func (d *d1Database) migrate(ctx context.Context, x *exchange) error {
 	if err := x.decode(&request); err != nil {
 		return err
 	}
+	statements := splitStatements(request.SQL)
+	if len(statements) == 0 { // not recorded, because `holdfast dev` sees a new file before it is written
+		return x.respond(MigrationResult{}, nil)
+	}
+	hashKey, hash := "migration/"+request.Table+"/"+request.Name, fmt.Sprintf("%x", sha256.Sum256([]byte(request.SQL)))
 	table := `"` + strings.ReplaceAll(request.Table, `"`, `""`) + `"`
 	_, err := d.db.Exec(ctx, `CREATE TABLE IF NOT EXISTS `+table+
 		` (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE, applied_at TIMESTAMP DEFAULT CURRENT_TIMESTAMP NOT NULL)`)
@@ -76,9 +85,12 @@ func (d *d1Database) migrate(ctx context.Context, x *exchange) error {
 		return err
 	}
 	if done {
-		return x.respond(migrateResponse{}, nil)
+		applied, known, err := actor.Get[string](ctx, d.storage, hashKey)
+		if err != nil {
+			return err
+		}
+		return x.respond(MigrationResult{Edited: known && applied != hash}, nil)
 	}
-	statements := splitStatements(request.SQL)
 	err = d.runAll(ctx, statements, func([][]any, []string, d1Meta) error { return nil })
 	if failed, ok := errors.AsType[*OperationError](err); ok && failed.Statement > 0 {
 		failed.Message = fmt.Sprintf("%s, in the statement %.80q", failed.Message, statements[failed.Statement-1].SQL)
@@ -89,7 +101,10 @@ func (d *d1Database) migrate(ctx context.Context, x *exchange) error {
 	if _, err := d.db.Exec(ctx, `INSERT INTO `+table+` (name) VALUES (?)`, request.Name); err != nil {
 		return err
 	}
-	return x.respond(migrateResponse{Applied: true}, nil)
+	if err := actor.Put(ctx, d.storage, hashKey, hash); err != nil {
+		return err
+	}
+	return x.respond(MigrationResult{Applied: true}, nil)
 }
 
 // sqlToken matches a comment, a quoted string or name, a word, or any other visible character.
