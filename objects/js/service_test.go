@@ -1,0 +1,56 @@
+package js
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/objects/js/builtin"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+// countingServices resolves every service to one script.
+type countingServices struct {
+	script *Script
+	calls  atomic.Int64
+}
+
+func (s *countingServices) Service(string) (*Script, ObjectResolver, func()) {
+	s.calls.Add(1)
+	return s.script, nil, func() {}
+}
+
+func TestBindingsPassTheOutputGate(t *testing.T) {
+	for _, call := range []string{`SERVICE.fetch("http://any/")`, `SERVICE.method(1)`, `KV.put("k", "v")`, `DB.exec("DELETE FROM t")`} {
+		synctest.Test(t, func(t *testing.T) {
+			b := bundleOf(`export default { fetch: () => new Response(), method() {} };`+
+				classWithFetch(`this.storage.put("k", Math.random()); await this.env.`+call+`; return new Response("done")`), "Thing")
+			b.Services = []bundle.Service{{Binding: "SERVICE", Script: b.Script}}
+			b.Stores = []bundle.Store{{Binding: "KV", Kind: bundle.StoreKV, ID: "kv"}, {Binding: "DB", Kind: bundle.StoreD1, ID: "db"}}
+			callee := &countingServices{script: loadBundle(t, Config{}, b)}
+			callee.script.options.Services = callee
+			store := actor.Class{New: func(context.Context, actor.State) (http.Handler, error) {
+				return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+					callee.calls.Add(1)
+					io.WriteString(w, "{}")
+				}), nil
+			}}
+			o := actortest.NewObject(t, callee.script.Classes()["Thing"],
+				map[string]actor.Class{builtin.KVClassName: store, builtin.D1ClassName: store})
+			expectResponse(t, o, "/", "done")
+			o.LoseNextBatch()
+			if _, _, err := o.Call(http.MethodPost, "/", ""); err == nil {
+				t.Errorf("%s: a request whose write was lost got a response", call)
+			}
+			synctest.Wait()
+			if got := callee.calls.Load(); got != 1 {
+				t.Errorf("%s arrived %d times, want only the call after the committed write", call, got)
+			}
+		})
+	}
+}
