@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // testCluster is a cluster of controllers in virtual time.
@@ -104,7 +105,7 @@ func (c *testCluster) tryDeploy(b *bundle.Bundle) error {
 		{http.MethodPost, "/projects/" + b.Script + "/version" + query, nil},
 		{http.MethodPost, "/projects/" + b.Script + "/deploy" + query, nil},
 	} {
-		if status, body := c.send(step.method, c.entry.AdminURL()+step.path, "", step.body); status != http.StatusOK {
+		if status, body := c.send(step.method, c.entry.AdminURL()+admin.Prefix+step.path, "", step.body); status != http.StatusOK {
 			return fmt.Errorf("%s %s: %d %s", step.method, step.path, status, body)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
@@ -40,16 +41,17 @@ func TestBindingsPassTheOutputGate(t *testing.T) {
 					io.WriteString(w, "{}")
 				}), nil
 			}}
-			o := actortest.NewObject(t, callee.script.Classes()["Thing"],
-				map[string]actor.Class{builtin.KVClassName: store, builtin.D1ClassName: store})
-			expectResponse(t, o, "/", "done")
-			o.LoseNextBatch()
-			if _, _, err := o.Call(http.MethodPost, "/", ""); err == nil {
-				t.Errorf("%s: a request whose write was lost got a response", call)
+			node := actortest.New(t, host.Config{Classes: callee.script.Classes()})
+			if err := node.Host.Classes().Set(map[string]actor.Class{builtin.KVClassName: store, builtin.D1ClassName: store}); err != nil {
+				t.Fatal(err)
 			}
+			node.Committer.Hold()
+			request := node.StartCall(node.Target("Thing", "a"), http.MethodPost, "/", "")
 			synctest.Wait()
-			if got := callee.calls.Load(); got != 1 {
-				t.Errorf("%s arrived %d times, want only the call after the committed write", call, got)
+			early := callee.calls.Load()
+			node.Committer.Release()
+			if _, body, err := request.Wait(); err != nil || body != "done" || early != 0 || callee.calls.Load() != 1 {
+				t.Errorf("%s = %q, %v after %d calls, of which %d preceded the commit", call, body, err, callee.calls.Load(), early)
 			}
 		})
 	}
