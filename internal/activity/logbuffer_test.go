@@ -16,7 +16,8 @@ func TestLogBufferRecordsWhatIsLogged(t *testing.T) {
 		t.Error("CaptureLog of a capturing logger returned a second buffer")
 	}
 	log.Debug("detail")
-	log.With("shard", 3).WithGroup("peer").With("name", "n2").Warn("peer down", slog.Group("dial", "error", errors.New("refused")))
+	dial := slog.GroupValue(slog.Any("error", errors.New("refused")))
+	log.With("shard", 3).WithGroup("peer").With("name", "n2").Warn("peer down", "dial", dial)
 	entries := buffer.after(0)
 	want := []Attribute{{"shard", "3"}, {"peer.name", "n2"}, {"peer.dial.error", "refused"}}
 	if len(entries) != 1 || entries[0].Level != "WARN" || entries[0].Message != "peer down" || !slices.Equal(entries[0].Attributes, want) {
@@ -64,7 +65,7 @@ func TestLogBufferIsBounded(t *testing.T) {
 	}
 
 	log.Info("large", "first", strings.Repeat("x", 1<<20), "second", 2)
-	log.LogAttrs(t.Context(), slog.LevelInfo, "many", slices.Repeat([]slog.Attr{slog.String("k", "")}, 1000)...)
+	log.Info("many", "group", slog.GroupValue(slices.Repeat([]slog.Attr{slog.String("k", "")}, 1000)...))
 	for _, e := range buffer.after(total) {
 		size := len(e.Message)
 		for _, a := range e.Attributes {
