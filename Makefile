@@ -272,6 +272,16 @@ node-workerd: npm-packages ## run the cases for Node.js modules on Holdfast and 
 	npm install --prefix bin/workerd --no-audit --no-fund --ignore-scripts workerd@1.20261211.1
 	$(GO) test -count=1 -run=TestNodeCases ./cmd/javascript -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
 
+.PHONY: cases-workerd
+cases-workerd: ## run the cases for WebSockets and RPC on Holdfast and on workerd; needs npm
+	npm install --prefix bin/workerd --no-audit --no-fund --ignore-scripts workerd@1.20261211.1
+	$(GO) test -count=1 -run=TestCases ./cmd/javascript -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
+
+.PHONY: protocols
+protocols: ## call an McpAgent and a Cap'n Web server on three processes with the official clients; needs npm
+	cd cmd/holdfast/testdata/protocols && npm ci --no-audit --no-fund --ignore-scripts
+	$(GO) test -count=1 -run=TestProtocolLibraries ./cmd/holdfast -protocols
+
 .PHONY: wpt
 wpt: ## run web-platform-tests from the directory WPT
 	$(GO) test -count=1 -run=TestWPT ./objects/js/internal/web -wpt='$(abspath $(or $(WPT),wpt))'

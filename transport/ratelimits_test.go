@@ -59,7 +59,13 @@ func newLimitedServer(t *testing.T, cfg ServerConfig, authenticate bool) *limite
 		if r.URL.Path != "/worker" {
 			return nil
 		}
-		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if handshake := record.HandshakeOf(r.Context()); handshake == nil {
+				w.WriteHeader(http.StatusOK)
+			} else if _, err := handshake.Accept(""); err == nil {
+				w.WriteHeader(http.StatusSwitchingProtocols)
+			}
+		})
 	}
 	x.testServer = newTestServer(t, s, memory, cfg, gateway.Config{}, MetricHooks{RateLimited: count})
 	return x
@@ -204,8 +210,8 @@ func TestSocketLimit(t *testing.T) {
 			response.Body.Close()
 			synctest.Wait()
 		}
-		first := x.open(t, "/objects/ChatRoom/a", asUser("alice"))
-		wantStatus("declines", http.StatusOK) // and leaves its slot free
+		first := x.open(t, "/worker", asUser("alice")) // a socket that a Worker serves counts too
+		wantStatus("declines", http.StatusOK)          // and leaves its slot free
 		wantStatus("b", http.StatusSwitchingProtocols)
 		wantStatus("c", http.StatusTooManyRequests)
 		x.open(t, "/objects/ChatRoom/c", asUser("bob"))

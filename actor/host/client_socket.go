@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
@@ -222,6 +223,8 @@ func (c *ClientSocket) enqueue(m actor.Message) {
 	c.mu.Lock()
 	if auto := c.auto; auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
 		c.mu.Unlock()
+		// A notice never blocks, and a lost one is replaced by the next.
+		_ = c.act.host.network.Message(context.Background(), c.object, c.id, record.AutoReplyNumber, record.AutoReplyNotice(time.Now()))
 		c.receive(actor.Message{Kind: actor.Text, Data: []byte(auto.Reply)})
 		return
 	}

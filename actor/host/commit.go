@@ -43,6 +43,11 @@ func (act *activation) sealFor(ctx context.Context) (*event, error) {
 // holds the input gate calls seal, so batches are submitted in order.
 func (act *activation) seal(ev *event) {
 	act.mu.Lock()
+	if t := act.gate.mailbox.suspendedTransaction(); t != nil { // the event that ends the transaction seals the batch
+		t.adoptWritersLocked(ev)
+		act.flushAndUnlock()
+		return
+	}
 	ev.enforceDeferredLocked()
 	if act.lifecycle.ended {
 		act.mu.Unlock()

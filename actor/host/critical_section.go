@@ -45,6 +45,8 @@ type criticalSectionRoot struct {
 	stage  drainStage   // which events are held back because the activation is about to end
 	hook   *hookRun     // nil until the hook is about to run
 	object http.Handler // the constructed object, until the constructor's sections end
+
+	suspended *SuspendedTransaction // non-nil while a transaction waits for an event of its section
 }
 
 func (s *criticalSectionRoot) allows(ev *event) bool {
@@ -106,6 +108,13 @@ func (m *mailbox) endSection(s *criticalSection) (started http.Handler) {
 	}
 	m.requeue()
 	return started
+}
+
+func (m *mailbox) suspendedTransaction() *SuspendedTransaction {
+	if m.sections == nil {
+		return nil
+	}
+	return m.sections.suspended
 }
 
 func (m *mailbox) hookRun() *hookRun {

@@ -21,6 +21,8 @@ type GatewayAPI struct {
 	gateways    *gateways.Registry
 	undelivered *undeliveredCloses
 	objects     *dialledSocketGateway
+
+	autoReplies autoReplyTimes
 }
 
 // AddGateway registers a gateway under its start number, replacing any previous one.
@@ -89,6 +91,12 @@ func (s *GatewayAPI) Take(ctx context.Context, a record.InboundMessage) error {
 	h := s.host
 	if h.work.isClosing() {
 		return actor.ErrClosing
+	}
+	if a.Number == record.AutoReplyNumber {
+		if at, ok := record.AutoReplyTime(a.Message); ok {
+			s.autoReplies.set(a.Socket, at)
+		}
+		return nil
 	}
 	hold := a.Hold
 	if hold == nil && a.Socket.Gateway() == s.objects.start { // client gateways do their own accounting
@@ -328,6 +336,7 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 
 func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.CloseInfo, cause error) {
 	act := ev.act
+	defer act.host.sockets.autoReplies.forget(id)
 	act.mu.Lock()
 	socket := act.sockets.byConn[id]
 	if socket == nil {

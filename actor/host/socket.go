@@ -273,6 +273,7 @@ func (s *Socket) Close(ctx context.Context, code int, reason string) error {
 			return actor.ErrBatchTooLarge
 		}
 		s.removeLocked()
+		s.act.host.sockets.autoReplies.forget(s.conn)
 		s.act.sendFrameLocked(ev, s.conn.Gateway(), record.Frame{Kind: record.FrameClose, Socket: s.conn, Code: code, Reason: reason})
 		return nil
 	})

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -14,12 +15,12 @@ type Transaction struct {
 	*Storage
 
 	// Immutable.
-	ev        *event
 	outer     *Transaction // nil at the top level
 	savepoint writebuffer.Savepoint
 	checks    bool // Commit checks deferred constraints; true for an outermost transaction that began with no check pending
 
 	// Guarded by act.mu.
+	ev    *event // changes if the transaction is suspended and resumed
 	ended bool
 	undo  func() // see SQLPageStore.OnRollback
 }
@@ -87,6 +88,61 @@ func (t *Transaction) endLocked(keep bool) {
 		t.undo()
 	case t.outer != nil && t.outer.undo == nil:
 		t.outer.undo = t.undo
+	}
+}
+
+// SuspendedTransaction is a transaction that stays open between two events.
+type SuspendedTransaction struct {
+	act     *activation
+	effects eventBatchState
+}
+
+// SuspendTransaction lets the running event end or yield although it has an open transaction. It is for
+// interpreters, whose transactions may await a timer. Until Resume, the batch is not sealed, so all
+// outputs that follow a write in it keep waiting. The caller must hold a critical section, and each of
+// its events must call Resume before it uses storage.
+func (s *State) SuspendTransaction(ctx context.Context) (*SuspendedTransaction, error) {
+	act := s.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	ev, err := act.holderLocked(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sections := act.gate.mailbox.sections
+	if sections == nil || sections.inner == 0 {
+		return nil, actor.ErrInTransaction
+	}
+	ev.attributeWritesLocked()
+	sections.suspended = &SuspendedTransaction{act: act, effects: ev.effects}
+	ev.effects = eventBatchState{}
+	return sections.suspended, nil
+}
+
+// adoptWritersLocked takes over the writers of an event that cannot seal the batch.
+func (t *SuspendedTransaction) adoptWritersLocked(ev *event) {
+	ev.attributeWritesLocked()
+	for _, inv := range ev.effects.writers {
+		if !slices.Contains(t.effects.writers, inv) {
+			t.effects.writers = append(t.effects.writers, inv)
+		}
+	}
+	ev.effects.writers = nil
+}
+
+// Resume gives the transaction and its batch to the event of ctx. It does nothing unless that event
+// holds the input gate.
+func (t *SuspendedTransaction) Resume(ctx context.Context) {
+	t.act.mu.Lock()
+	defer t.act.mu.Unlock()
+	ev, err := t.act.holderLocked(ctx)
+	if err != nil {
+		return
+	}
+	t.adoptWritersLocked(ev)
+	ev.effects, t.act.gate.mailbox.sections.suspended = t.effects, nil
+	for tx := ev.effects.transaction; tx != nil; tx = tx.outer {
+		tx.ev = ev
 	}
 }
 

@@ -2,7 +2,9 @@ package record
 
 import (
 	"context"
+	"encoding/binary"
 	"net/http"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 )
@@ -54,6 +56,24 @@ func ObjectGateway(start uint64) uint64 { return start<<1 | 1 }
 
 // StartOf returns the start number in a gateway ID.
 func StartOf(gateway uint64) uint64 { return gateway >> 1 }
+
+// AutoReplyNumber is the sequence number of a notice that a gateway has sent an automatic reply. The
+// notice travels like a message, but is not acknowledged and activates no object. A node that does not
+// know such notices drops them as duplicates.
+const AutoReplyNumber = 0
+
+// AutoReplyNotice returns the message that goes with AutoReplyNumber.
+func AutoReplyNotice(at time.Time) actor.Message {
+	return actor.Message{Kind: actor.Binary, Data: binary.BigEndian.AppendUint64(nil, uint64(at.UnixMilli()))}
+}
+
+// AutoReplyTime is the inverse of AutoReplyNotice. It reports false for any other message.
+func AutoReplyTime(notice actor.Message) (at time.Time, ok bool) {
+	if len(notice.Data) != 8 {
+		return at, false
+	}
+	return time.UnixMilli(int64(binary.BigEndian.Uint64(notice.Data))), true
+}
 
 // InboundMessage is a socket message from a gateway that can resend it.
 type InboundMessage struct {

@@ -55,6 +55,12 @@ func WithRPC(ctx context.Context, method string) context.Context {
 	return context.WithValue(ctx, rpcKey{}, method)
 }
 
+// RPCMethod returns the method that WithRPC has put into ctx, or "".
+func RPCMethod(ctx context.Context) string {
+	method, _ := ctx.Value(rpcKey{}).(string)
+	return method
+}
+
 // RPCOf returns the RPC method of a request, or "" for an ordinary request.
 func RPCOf(r *http.Request) string {
 	method, err := url.PathUnescape(r.Header.Get(HeaderRPC))
@@ -68,7 +74,7 @@ func RPCOf(r *http.Request) string {
 // caller's context names a method.
 func CleanCallHeader(h http.Header, caller context.Context) { //nolint:revive // the context is a value here
 	DropReservedHeaders(h)
-	if method, ok := caller.Value(rpcKey{}).(string); ok && method != "" {
+	if method := RPCMethod(caller); method != "" {
 		h.Set(HeaderRPC, url.PathEscape(method))
 	}
 }

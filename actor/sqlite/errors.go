@@ -80,8 +80,8 @@ func (c *queryExecution) translateError(query string, err error) error {
 		e.Extended = constraintName(code)
 	case e.Text == "authorization denied":
 		e.Text = "not authorized"
-	case primary != sqlite3.FULL && c.conn.file.storageErr != nil:
-		e.Text = c.conn.file.storageErr.Error() // more specific than SQLite's I/O error
+	case c.conn.file.storageErr != nil:
+		e.Text = c.conn.file.storageErr.Error() // more specific than SQLite's I/O error or "disk is full"
 	}
 	return e
 }

@@ -54,7 +54,7 @@ func (t target) plan(h handler, retry bool) []plannedStep {
 			failing = batch
 		}
 		if s.yields() || s.writes() > 0 || s == stepRollback {
-			checkpoint = t != targetGo && s.is(stepAwaitTx, stepSection)
+			checkpoint = t != targetGo && s.is(stepAwaitTx, stepTimerTx, stepSection)
 		}
 		steps[i] = plannedStep{step: s, batch: batch, retained: applied}
 		applied = applied || s.writes() > 0 || s.calls()

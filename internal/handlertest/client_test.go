@@ -196,7 +196,7 @@ func (c *client) trigger(ctx context.Context) {
 		path := "/execute"
 		if h.On == onAlarm {
 			path = "/schedule"
-		} else if c.program.Target == targetWorker && j.RPC && !slices.Contains(h.Steps, stepStream) {
+		} else if c.program.Target == targetWorker && j.RPC {
 			path = "/rpc"
 		}
 		post := func(key string) response {

@@ -205,7 +205,7 @@ func (in *interpreter) step(ctx context.Context, j job, t tag, w http.ResponseWr
 		put(ctx, in.storage, t, s.writes(), 1)
 	case stepSQL:
 		in.insert(ctx, t, nil)
-	case stepTx, stepAwaitTx, stepAsyncTx, stepRollback:
+	case stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx, stepRollback:
 		in.transaction(ctx, t, s == stepRollback)
 	case stepAlarm:
 		put(ctx, in.storage, t, 1, 1)
@@ -223,7 +223,7 @@ func (in *interpreter) step(ctx context.Context, j job, t tag, w http.ResponseWr
 	case stepStream:
 		_, err := w.Write(in.output(t))
 		mustSucceed(errors.Join(err, http.NewResponseController(w).Flush()))
-	case stepCall, stepNotify, stepTxCall, stepTxNotify: // Go cannot start a call in a transaction
+	case stepCall, stepNotify, stepTxCall, stepTxNotify, stepTarget, stepCallback: // Go has only plain calls
 		return in.call(ctx, j.Peer, t, s.yields())
 	case stepTick, stepTimer, stepShared, stepGlobal:
 		return in.sleep(ctx, in.delay(s))

@@ -18,18 +18,21 @@ const (
 	stepTx       step = "tx"        // write a key and a row in transactionSync()
 	stepAwaitTx  step = "await-tx"  // write a key and a row in transaction()
 	stepAsyncTx  step = "async-tx"  // like stepTx, with an await between the two writes
+	stepTimerTx  step = "timer-tx"  // like stepAwaitTx, with a 5 ms timer between the two writes
 	stepRollback step = "rollback"  // a transaction that throws; the error is caught
 	stepAlarm    step = "alarm"     // put, and set the alarm
 	stepSection  step = "section"   // read, wait and increment in blockConcurrencyWhile
 
 	stepSend   step = "send"   // send a frame
 	stepBurst  step = "burst"  // send burstFrames frames
-	stepStream step = "stream" // write a chunk of the response
+	stepStream step = "stream" // write a chunk of the response; over RPC, pass it to a function of the Worker
 	stepCall   step = "call"   // call another object, awaited
 	stepNotify step = "notify" // call another object, not awaited
 
 	stepTxCall   step = "tx-call"   // like stepCall, in an async transactionSync() callback
 	stepTxNotify step = "tx-notify" // like stepNotify, in a transactionSync() callback
+	stepTarget   step = "target"    // like stepCall, through an RpcTarget that the other object returns
+	stepCallback step = "callback"  // like stepCall, but the other object gets the output by calling a function
 
 	stepTick   step = "tick"   // await a 1 ms timer
 	stepTimer  step = "timer"  // await a 40 ms timer
@@ -58,7 +61,7 @@ func (s step) writes() int {
 	switch {
 	case s.is(stepPut, stepAwaitPut, stepSQL, stepAlarm, stepSection):
 		return 1
-	case s.is(stepTx, stepAwaitTx, stepAsyncTx):
+	case s.is(stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx):
 		return 2
 	case s == stepPutMany:
 		return manyKeys
@@ -69,12 +72,14 @@ func (s step) writes() int {
 // frames returns the number of frames that the step sends.
 func (s step) frames() int { return map[step]int{stepSend: 1, stepBurst: burstFrames}[s] }
 
-func (s step) calls() bool { return s.is(stepCall, stepNotify, stepTxCall, stepTxNotify) }
+func (s step) calls() bool {
+	return s.is(stepCall, stepNotify, stepTxCall, stepTxNotify, stepTarget, stepCallback)
+}
 
 // yields reports whether the step ends the current batch. Any write by the step goes into the next
 // batch.
 func (s step) yields() bool {
-	return s.is(stepCall, stepTxCall, stepTick, stepTimer, stepSync, stepShared, stepGlobal, stepSection, stepTimeout)
+	return s.is(stepCall, stepTxCall, stepTarget, stepCallback, stepTick, stepTimer, stepSync, stepShared, stepGlobal, stepSection, stepTimeout)
 }
 
 // resets reports whether the step discards its batch and may end the activation.
@@ -187,8 +192,9 @@ func generate(seed uint64) program {
 
 func generateHandler(r *rand.Rand) handler {
 	h := handler{On: pick(r, onRequest, onRequest, onKeyed, onMessage, onMessage, onAlarm)}
-	writes := []step{stepPut, stepPut, stepPut, stepAwaitPut, stepSQL, stepTx, stepAwaitTx, stepAsyncTx, stepRollback, stepSection}
-	outputs := []step{stepSend, stepSend, pick(r, stepCall, stepCall, stepTxCall), pick(r, stepNotify, stepNotify, stepTxNotify)}
+	writes := []step{stepPut, stepPut, stepPut, stepAwaitPut, stepSQL, stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx, stepRollback, stepSection}
+	call := pick(r, stepCall, stepCall, stepTxCall, stepTarget, stepCallback)
+	outputs := []step{stepSend, stepSend, call, pick(r, stepNotify, stepNotify, stepTxNotify)}
 	waits := []step{stepTick, stepTimer, stepTimer, stepSync, stepShared, stepShared, stepGlobal}
 	if h.On != onAlarm {
 		writes = append(writes, stepAlarm)

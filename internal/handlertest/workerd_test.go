@@ -92,13 +92,13 @@ func comparableSteps(h handler) []step {
 		if s == stepGlobal {
 			s = stepShared
 		}
-		if s == stepAwaitTx && slices.Contains(steps, stepForeignKey) {
+		if s.is(stepAwaitTx, stepTimerTx) && slices.Contains(steps, stepForeignKey) {
 			s = stepTx
 		}
 		if !s.is(stepLargeValue, stepLargeBatch) {
 			steps = append(steps, s)
 		}
-		if h.resets() && s.is(stepAwaitTx, stepSection) && (i+1 == len(h.Steps) || h.Steps[i+1] != stepSync) {
+		if h.resets() && s.is(stepAwaitTx, stepTimerTx, stepSection) && (i+1 == len(h.Steps) || h.Steps[i+1] != stepSync) {
 			steps = append(steps, stepSync)
 		}
 	}

@@ -566,6 +566,43 @@ func TestOnlyBackendsLearnOwners(t *testing.T) {
 	})
 }
 
+// A socket that a Worker serves itself is closed like any other when its grant ends.
+func TestWorkerSocketEndsWithItsGrant(t *testing.T) {
+	worker := func(config *holdfast.Config) {
+		config.HTTP.Middleware = func(*http.Request) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				conn, err := record.HandshakeOf(r.Context()).Accept("")
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				go func() {
+					for m, err := conn.Receive(); err == nil; m, err = conn.Receive() {
+						conn.Send(m)
+					}
+				}()
+				w.WriteHeader(http.StatusSwitchingProtocols)
+			})
+		}
+	}
+	inAuthBubble(t, oneNode, worker, func(t *testing.T, c *authCluster) {
+		if err := os.WriteFile(c.rulesFile, []byte(`{"rules": [{"worker": true}]}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		alice, bob := c.dial("a", c.user("alice")), c.dial("a", c.token("bob", time.Minute, nil))
+		bob.send("holdfast.refresh." + c.token("bob", 90*time.Second, nil))
+		time.Sleep(70 * time.Second)
+		for _, s := range []*testSocket{alice, bob} {
+			s.send("m")
+			s.expect("m")
+		}
+		c.send(c.Node("a").AdminURL(), "", "POST /revocations?subject=alice")
+		alice.expect("closed 3000 token_revoked")
+		bob.expect("closed 3000 token_expired")
+	})
+}
+
 func TestWorkersNeedARule(t *testing.T) {
 	var node *holdfast.Node
 	worker := func(config *holdfast.Config) {

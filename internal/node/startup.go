@@ -285,7 +285,7 @@ func (n *nodeBuilder) openServer() (err error) {
 		router.Client, router.Hints, rpc = n.peers.forwardClient, owners, n.peers.rpc
 	}
 	n.router = forward.NewRouter(router)
-	n.objects = objectclient.New(n.host, n.router, n.tracer)
+	n.objects = objectclient.New(n.host, n.router, n.gateway, n.tracer)
 	n.api.Cluster, n.api.Host, n.api.Objects, n.api.Owners = n.cluster, n.host, n.objects, n.host
 	if n.peers != nil {
 		n.api.Owners = n.peers.objects

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 
 	"github.com/gorilla/websocket"
@@ -21,22 +22,23 @@ import (
 
 // Client creates object handles and tracks their requests in flight.
 type Client struct {
-	host   *host.Host
-	router *forward.Router
-	tracer *tracing.Tracer // may be nil
-	ctx    context.Context // canceled when Close aborts the remaining requests
-	cancel context.CancelFunc
+	host    *host.Host
+	router  *forward.Router
+	gateway *gateway.Gateway
+	tracer  *tracing.Tracer // may be nil
+	ctx     context.Context // canceled when Close aborts the remaining requests
+	cancel  context.CancelFunc
 
 	mu      sync.Mutex // guards stopped, and orders running.Go before running.Wait
 	stopped bool
 	running sync.WaitGroup
 }
 
-// New returns a client that resolves IDs with host and sends requests through router. tracer may
-// be nil.
-func New(host *host.Host, router *forward.Router, tracer *tracing.Tracer) *Client {
+// New returns a client that resolves IDs with host and sends requests through router. gateway holds
+// the sockets that Workers open to objects. tracer may be nil.
+func New(host *host.Host, router *forward.Router, gateway *gateway.Gateway, tracer *tracing.Tracer) *Client {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Client{host: host, router: router, tracer: tracer, ctx: ctx, cancel: cancel}
+	return &Client{host: host, router: router, gateway: gateway, tracer: tracer, ctx: ctx, cancel: cancel}
 }
 
 // Context derives a context from caller that is also canceled when Close aborts requests.
@@ -177,8 +179,16 @@ func toServerRequest(ctx context.Context, r *http.Request) *http.Request {
 	return inner
 }
 
-// socketFor returns the client's socket if r forwards a WebSocket upgrade.
-func (o *Object) socketFor(r *http.Request) (actor.SocketID, error) {
+// socketFor returns the socket for a WebSocket upgrade: a new one if the caller asks for that, and
+// otherwise the client's.
+func (o *Object) socketFor(r *http.Request) (id actor.SocketID, err error) {
+	if strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
+		if dial := record.SocketDialOf(r.Context()); dial != nil {
+			r.Header.Set("Connection", "Upgrade")
+			id, dial.Socket, err = o.client.gateway.Dial(r, o.Target, o.Class)
+			return id, err
+		}
+	}
 	if !websocket.IsWebSocketUpgrade(r) {
 		return actor.SocketID{}, nil
 	}

@@ -18,6 +18,7 @@ type asyncOperation struct {
 	object  *object
 	ctx     context.Context // the context of the event that started the operation
 	pending actor.PendingOperation
+	wait    *transactionWait  // nil unless a transaction started the operation
 	finish  func(ended error) // set by Resume; guarded by pendingOperations.mu
 }
 
@@ -102,13 +103,28 @@ func (o *object) beginWith(ctx context.Context, register func(context.Context) (
 	if err := o.sends.flush(o); err != nil {
 		return nil, err
 	}
+	wait, err := o.joinTransaction()
+	if err != nil {
+		return nil, hostError(err)
+	}
+	if wait != nil {
+		ctx = o.vm.turn.ctx
+	}
 	pending, err := register(ctx)
 	if err != nil {
 		return nil, hostError(err)
 	}
-	w := &asyncOperation{object: o, ctx: ctx, pending: pending}
+	w := &asyncOperation{object: o, ctx: ctx, pending: pending, wait: wait}
+	w.count(1)
 	o.operations.add(w)
 	return w, nil
+}
+
+// count adjusts the number of operations that a transaction may be waiting for. It is called in a turn.
+func (w *asyncOperation) count(delta int) {
+	if w.wait != nil {
+		w.wait.operations += delta
+	}
 }
 
 // Context implements web.AsyncOp.
@@ -124,6 +140,7 @@ func (w *asyncOperation) AfterCommit(f func(err error)) {
 
 // Cancel implements web.AsyncOp.
 func (w *asyncOperation) Cancel() {
+	w.count(-1)
 	w.object.operations.remove(w)
 	w.pending.Resume(nil)
 }
@@ -145,6 +162,7 @@ func (w *asyncOperation) resume(post func(func(context.Context)), finish func(en
 		ran := false
 		err := o.run(ctx, func() error {
 			ran = true
+			w.count(-1)
 			finish(nil)
 			return nil
 		})

@@ -1,10 +1,12 @@
 package js
 
 import (
+	"context"
 	"errors"
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -14,8 +16,7 @@ import (
 // unrelated code would run inside the region. While a region is open, only its callback runs. Any
 // region requested during that time is therefore nested, and the open regions form a stack.
 //
-// A transaction ends in the turn in which it starts, because it may await nothing but storage. A
-// critical section may span many turns.
+// A region may span many turns. A transaction that does is suspended between them; see transactionWait.
 type exclusiveRegionStack struct {
 	open    []*exclusiveRegion
 	waiting []engine.Value // functions that start the waiting top-level regions
@@ -25,6 +26,16 @@ type exclusiveRegionStack struct {
 	finished []func(error)
 	held     []heldOutput // in the order in which they were started
 	lastID   int64
+
+	wait      *transactionWait           // nil until an open transaction starts an operation
+	suspended *host.SuspendedTransaction // non-nil between two turns of a transaction
+}
+
+// transactionWait lets the open transactions await their own timers and other operations. These belong
+// to a critical section, so that no other event can see the uncommitted writes or add to them.
+type transactionWait struct {
+	operations int         // unfinished, including those whose outputs are held
+	end        func(error) // ends the critical section
 }
 
 // heldOutput is a call, fetch or sync() that waits for the end of the open transactions.
@@ -133,11 +144,41 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 	for e.innermostTransaction() >= i {
 		e.remove(e.innermostTransaction())
 	}
+	e.endWait()
 	o.startHeld()
 	if commit && async && err == nil {
 		o.checkpoint()
 	}
 	return engine.Undefined(), err
+}
+
+// joinTransaction is called before an operation is registered. If a transaction() is open, it returns
+// the wait that the operation belongs to, and moves the turn into its critical section.
+func (o *object) joinTransaction() (*transactionWait, error) {
+	t, e := o.vm.turn, &o.exclusives
+	if e.wait == nil && slices.ContainsFunc(e.open, func(x *exclusiveRegion) bool { return !x.reject.IsUndefined() }) {
+		inside, end, err := o.state.Block(t.ctx)
+		if err != nil {
+			return nil, err
+		}
+		t.ctx, e.wait = inside, &transactionWait{end: end}
+	}
+	return e.wait, nil
+}
+
+// endWait ends the critical section of joinTransaction if no transaction is open any more.
+func (e *exclusiveRegionStack) endWait() {
+	if e.wait != nil && !e.inTransaction() {
+		e.finished, e.wait = append(e.finished, e.wait.end), nil
+	}
+}
+
+// resume continues the transactions that an earlier turn has left open.
+func (e *exclusiveRegionStack) resume(ctx context.Context) {
+	if e.suspended != nil {
+		e.suspended.Resume(ctx)
+		e.suspended = nil
+	}
 }
 
 // afterTransaction calls start, which passes an output to the output gate, and returns its error.
@@ -242,6 +283,10 @@ func (e *exclusiveRegionStack) drain(v *vm) error {
 			*queue = (*queue)[1:]
 			_, err = start.Call(engine.Undefined())
 			start.Free()
+		case e.wait != nil && e.wait.operations > len(e.held): // a held output would wait for the transaction
+			e.endFinished()
+			e.suspended, err = v.turn.turnOwner.(*object).state.SuspendTransaction(v.turn.ctx) //nolint:errcheck // only objects have regions
+			return err
 		case e.inTransaction():
 			err = e.abandonTransaction(v)
 		default:
@@ -254,9 +299,10 @@ func (e *exclusiveRegionStack) drain(v *vm) error {
 	}
 }
 
-const abandonedMessage = "The transaction was rolled back: its callback may await only storage operations."
+const abandonedMessage = "The transaction was rolled back: " +
+	"its callback may await storage and its own timers, but no call, fetch or other event."
 
-// abandonTransaction rolls back the innermost transaction, which cannot finish in this turn. The
+// abandonTransaction rolls back the innermost transaction, which has nothing to wait for. The
 // calls and fetches that it has started are never sent.
 func (e *exclusiveRegionStack) abandonTransaction(v *vm) error {
 	i := e.innermostTransaction()
@@ -266,6 +312,7 @@ func (e *exclusiveRegionStack) abandonTransaction(v *vm) error {
 	reject := e.open[i].reject.Dup()
 	defer reject.Free()
 	e.remove(i)
+	e.endWait()
 	if reject.IsUndefined() {
 		return nil
 	}

@@ -1,5 +1,5 @@
 // Service bindings, and the Worker's events other than a client's request.
-function entrypointFunctions({ WorkerEntrypoint }) {
+function entrypointFunctions({ WorkerEntrypoint }, { pipelined }) {
 	const { Promise } = globalThis;
 	const { reject, prototype: { then } } = Promise;
 	const { apply } = Reflect;
@@ -68,7 +68,7 @@ function entrypointFunctions({ WorkerEntrypoint }) {
 				get(_, name, service) {
 					// A binding must not look like a promise, and JSON.stringify(env) must not call it.
 					if (typeof name === "symbol" || name === "then" || name === "toJSON" || !(#invoke in service)) return undefined;
-					const method = (...args) => call(service.#invoke, name, args);
+					const method = (...args) => pipelined(call(service.#invoke, name, args));
 					method.then = (done, failed) => then.call(call(service.#invoke, name), done, failed);
 					return method;
 				},

@@ -24,6 +24,10 @@ type thrownError struct {
 	Message string
 	Stack   string // positions refer to the bundled code, not to the original sources
 	Cause   *thrownError
+
+	// These are sent to a calling stub; see remoteError.
+	custom     bool
+	properties []errorProperty
 }
 
 // Error returns name and message, as JavaScript would.
@@ -38,7 +42,13 @@ func (t *thrownError) Error() string {
 }
 
 // thrown copies an exception out of the VM. It must be called in a turn.
-func thrown(value engine.Value) *thrownError { return thrownWith(value, maxCauses) }
+func thrown(value engine.Value) *thrownError {
+	t := thrownWith(value, maxCauses)
+	if value.IsObject() {
+		t.custom, t.properties = hasCustomName(value, t.Name), propertiesOf(value)
+	}
+	return t
+}
 
 func thrownWith(value engine.Value, causes int) *thrownError {
 	if !value.IsObject() {

@@ -5,18 +5,21 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 func socketFunctions() map[string]objectHostFunction {
 	return map[string]objectHostFunction{
 		"acceptWebSocket": acceptWebSocket, "getWebSockets": getWebSockets, "getTags": getTags, "getIdentity": getIdentity,
-		"setAutoResponse": setAutoResponse, "getAutoResponse": getAutoResponse,
+		"setAutoResponse": setAutoResponse, "getAutoResponse": getAutoResponse, "getAutoResponseTime": getAutoResponseTime,
 	}
 }
 
 func acceptWebSocket(o *object, args arguments) (engine.Value, error) {
-	s, err := o.unwrapSocket(args.at(0))
+	behind, _ := o.vm.web.SocketOf(args.at(0))
+	s, err := serverOf(behind)
 	if err != nil {
 		return engine.Undefined(), err
 	}
@@ -37,25 +40,29 @@ func acceptWebSocket(o *object, args arguments) (engine.Value, error) {
 			}
 		}
 	}
-	if s.owner != nil {
+	if end, _ := behind.(*pairEnd); end == nil || end.used() || end.peer.used() {
 		return engine.Undefined(), &engine.Error{
 			Name: "Error", Message: "Cannot call `acceptWebSocket()` if the WebSocket was already accepted via `accept()`",
 		}
 	}
-	if err := s.Accept(args.at(0)); err != nil {
-		return engine.Undefined(), err
-	}
+	s.accept(o, args.at(0))
 	s.hibernates, s.tags = true, tags
 	return engine.Undefined(), nil
 }
 
 func (o *object) unwrapSocket(value engine.Value) (*socket, error) {
 	behind, _ := o.vm.web.SocketOf(value)
-	s, ok := behind.(*socket)
-	if !ok {
-		return nil, engine.TypeError("This is not the server's end of a WebSocketPair.")
+	return serverOf(behind)
+}
+
+func serverOf(behind web.Socket) (*socket, error) {
+	switch s := behind.(type) {
+	case *socket:
+		return s, nil
+	case *pairEnd:
+		return s.server, nil
 	}
-	return s, nil
+	return nil, engine.TypeError("This is not the server's end of a WebSocketPair.")
 }
 
 // getWebSockets returns the hibernatable sockets, newest first.
@@ -126,4 +133,17 @@ func getAutoResponse(o *object, _ arguments) (engine.Value, error) {
 		return engine.Null(), err
 	}
 	return o.vm.js.Array(o.vm.js.String(reply.Request), o.vm.js.String(reply.Reply)), nil
+}
+
+func getAutoResponseTime(o *object, args arguments) (engine.Value, error) {
+	s, err := o.unwrapSocket(args.at(0))
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	if live, ok := s.live.(*host.Socket); ok {
+		if at, ok := live.LastAutoReply(); ok {
+			return milliseconds(at), nil
+		}
+	}
+	return engine.Null(), nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"time"
 
@@ -43,7 +44,7 @@ func (a arguments) at(i int) engine.Value {
 func (v *vm) hostFunctions() engine.Value {
 	functions := v.js.Object()
 	for _, group := range []map[string]objectHostFunction{
-		storageFunctions(), sqlFunctions(), exclusiveFunctions(), gateFunctions(), socketFunctions(),
+		storageFunctions(), sqlFunctions(), exclusiveFunctions(), gateFunctions(), socketFunctions(), targetObjectFunctions(),
 	} {
 		for name, f := range group {
 			functions.Set(name, v.js.Function(name, 0, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
@@ -59,14 +60,16 @@ func (v *vm) hostFunctions() engine.Value {
 			}))
 		}
 	}
-	for name, f := range map[string]func(args arguments) (engine.Value, error){
+	others := map[string]func(args arguments) (engine.Value, error){
 		"missing": missing, "hold": v.waitUntil, "stub": v.newStub, "id": v.idOf, "file": v.fetchAsset, "writeFailed": v.writeFailed,
 		"identity": v.currentIdentity,
 		"opaque": func(args arguments) (engine.Value, error) {
 			v.js.MarkOpaque(args.at(0), args.at(1).Text())
 			return engine.Undefined(), nil
 		},
-	} {
+	}
+	maps.Copy(others, v.targetFunctions())
+	for name, f := range others {
 		functions.Set(name, v.js.Function(name, 0, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			value, err := f(args)
 			return value, hostError(err)

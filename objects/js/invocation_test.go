@@ -47,6 +47,7 @@ export default { async fetch(request, env) {
 	switch (new URL(request.url).pathname) {
 	case "/rpc": { const key = await request.text(); return Response.json([await stub.increment(key), await stub.increment(key)]) }
 	case "/buy": return Response.json([await stub.increment(), await env.ROOM.getByName(await request.text()).increment()]);
+	case "/worker": return globalThis.worker(stub);
 	case "/get": return stub.fetch("http://room/increment");
 	case "/caught": return stub.slow().then(() => new Response(), () => new Response(null, { status: 500 }));
 	default: return stub.fetch(request);
@@ -310,6 +311,9 @@ func TestTransactionStartsOperation(t *testing.T) {
 		"call": `this.other.increment()`, "fetch": `fetch("http://example.com/")`, "timer": `scheduler.wait(1)`, "sync": `storage.sync()`,
 	} {
 		for name, tt := range transactions {
+			if operation == "timer" && strings.Contains(name, "abandoned") { // a transaction may await its own timer
+				tt.stored = map[bool]string{true: "debit=1", false: "credit=1 debit=1"}[name == "inner abandoned"]
+			}
 			t.Run(operation+"/"+name, func(t *testing.T) {
 				withRoom(t, `async run() {
 					const { storage } = this, start = () => `+start+`;
@@ -474,6 +478,9 @@ func (s roomStub) ID() actor.ID { return s.target.ID }
 func (s roomStub) Start(_ context.Context, r *http.Request, done func(*http.Response, error)) error {
 	requestmeta.CleanCallHeader(r.Header, r.Context())
 	go func() {
+		if isBookkeeping(requestmeta.RPCOf(r)) {
+			time.Sleep(time.Millisecond) // a real handle keeps a poll behind its call
+		}
 		resp, body, err := s.node.StartRequest(s.target, r).Wait()
 		if err == nil {
 			resp.Body = io.NopCloser(strings.NewReader(body))

@@ -175,10 +175,10 @@ func TestTransactions(t *testing.T) {
 				await txn.put("a", 1); await storage.transaction(async (inner) => { await inner.put("b", 2) }); throw new Error("no");
 			}).catch(() => {});
 			return (await storage.list()).size`: `0`,
-		`return storage.transaction(async () => { await new Promise(() => {}) }).catch((e) => e.message)`: `"The transaction was rolled back: its callback may await only storage operations."`,
+		`return storage.transaction(async () => { await new Promise(() => {}) }).catch((e) => e.message)`: `"` + abandonedMessage + `"`,
 		`try { storage.transactionSync(() => { storage.put("k", 1); throw new Error("no") }) } catch {}
 			return [(await storage.list()).size, storage.transactionSync(() => 7)]`: `[0,7]`,
-		`return storage.transaction(() => new Promise((r) => setTimeout(r, 1))).catch((e) => e.name)`: `"Error"`,
+		`return storage.transaction(() => new Promise((r) => setTimeout(r, 1, "late")))`: `"late"`,
 	} {
 		expectResult(t, program, want)
 	}

@@ -83,6 +83,9 @@ func (v *vm) loadPrelude() (engine.Value, error) {
 			return engine.Undefined(), err
 		}
 	}
+	if err := v.targets.load(made); err != nil {
+		return engine.Undefined(), err
+	}
 	if v.classes.context, err = templateOf(v.js, made, "context", "#invocation"); err != nil {
 		return engine.Undefined(), err
 	}
@@ -154,7 +157,10 @@ func (v *vm) namespace(script, class string) (engine.Value, error) {
 // provide registers cloudflare:workers and the bundle's text and data modules.
 func (v *vm) provide(classes engine.Value) error {
 	runtime := map[string]engine.Value{"env": v.env.Dup()}
-	for _, name := range []string{"DurableObject", "WorkerEntrypoint", "WorkflowEntrypoint", "RpcTarget", "waitUntil", "exports"} {
+	for _, name := range []string{
+		"DurableObject", "WorkerEntrypoint", "WorkflowEntrypoint", "waitUntil", "exports",
+		"RpcTarget", "RpcStub", "RpcPromise", "RpcProperty", "ServiceStub",
+	} {
 		value, err := classes.Get(name)
 		if err != nil {
 			return err

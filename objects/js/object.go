@@ -1,6 +1,7 @@
 package js
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ type object struct {
 	postponed          map[host.InvocationScope][]engine.PromiseJob // see postpone; may also change during turns of other objects
 	database           *sqlite.DB                                   // nil until first use
 	storeHandles       storeHandles
+	exported           engine.Value // the ExportTable of targets.js; undefined until first use
 	sockets            socketTable
 	operations         pendingOperations
 	sends              sendCoalescer
@@ -38,6 +40,9 @@ type object struct {
 
 // currentUsage implements turnOwner.
 func (o *object) currentUsage() *resourceUsage { return &o.usage }
+
+// lifetime implements turnOwner.
+func (o *object) lifetime() context.Context { return o.operations.ctx }
 
 // run runs f as a turn of the object. It waits for a busy VM without a time limit.
 func (o *object) run(ctx context.Context, f func() error) error {
@@ -49,6 +54,7 @@ func (o *object) run(ctx context.Context, f func() error) error {
 func (o *object) try(ctx context.Context, f func() error) error {
 	own := o.state.Scope(ctx)
 	err := o.vm.do(ctx, o, func() error {
+		o.exclusives.resume(ctx)
 		o.sockets.dropUnconnected()
 		err := f()
 		if drained := o.exclusives.drain(o.vm); drained != nil {
@@ -125,6 +131,7 @@ func (o *object) Deactivate(error) {
 		}
 		o.sockets.free()
 		o.exclusives.free()
+		o.exported.Free()
 		o.this.Free()
 	})
 	o.vm.removeTurnOwner(o)
@@ -157,6 +164,9 @@ func (o *object) handle(ctx context.Context, event string, start func(handlerDon
 		return err
 	}
 	if c.isSettled() {
+		if o.exclusives.suspended != nil { // the handler has not awaited its transaction, which must end before the response
+			return cmp.Or(o.state.Yield(ctx, func() {}), c.err)
+		}
 		return c.err
 	}
 	pending, err := o.state.Pending(ctx)

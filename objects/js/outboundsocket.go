@@ -32,7 +32,7 @@ func (d *outboundSocket) listen(receive func(context.Context, actor.Message, err
 		return err
 	}
 	if d.taken {
-		return engine.TypeError("The WebSocket has already been accepted.")
+		return errAlreadyAccepted()
 	}
 	d.taken = true
 	return hostError(d.live.Listen(d.owner.vm.turn.ctx, receive))
@@ -70,33 +70,43 @@ func (d *outboundSocket) dispatch(ctx context.Context, message actor.Message, en
 	o.checkHung(ctx)
 }
 
-// proxy accepts the client's WebSocket and connects it to d. Messages and close events are relayed
-// in both directions.
-func (d *outboundSocket) proxy(w http.ResponseWriter, r *http.Request, protocol string) error {
-	client := &socket{vm: d.owner.vm, owner: d.owner, upstream: d.live}
-	err := d.listen(func(ctx context.Context, message actor.Message, end error) {
+// upstreamSocket is the part of actor.ClientSocket that a proxy sends to.
+type upstreamSocket interface {
+	Send(ctx context.Context, m actor.Message) error
+	Drain(ctx context.Context) error
+	Close(ctx context.Context, code int, reason string) error
+}
+
+// proxy accepts the client's WebSocket and connects it to upstream, whose events listen delivers.
+// Messages and close events are relayed in both directions.
+func (o *object) proxy(
+	w http.ResponseWriter, r *http.Request, protocol string,
+	upstream upstreamSocket, listen func(receive func(context.Context, actor.Message, error)) error,
+) error {
+	client := &socket{vm: o.vm, owner: o, upstream: upstream}
+	err := listen(func(ctx context.Context, message actor.Message, end error) {
 		// Errors are ignored here: they mean that one side has disconnected, so a close event
 		// follows.
 		switch code, reason, closed := actor.IsSocketClosed(end); {
 		case client.live == nil:
 		case closed:
 			_ = forwardClose(ctx, client.live.Close, code, reason)
-			delete(d.owner.sockets.connected, client.live.ID())
+			delete(o.sockets.connected, client.live.ID())
 		default:
 			if errors.Is(client.live.Send(ctx, message), actor.ErrOverloaded) { // the message was dropped, so close both sockets
 				const tryAgainLater = 1013
 				_ = client.live.Close(ctx, tryAgainLater, "memory budget exceeded")
-				_ = d.live.Close(ctx, tryAgainLater, "memory budget exceeded")
+				_ = upstream.Close(ctx, tryAgainLater, "memory budget exceeded")
 			}
 		}
 	})
 	if err != nil {
 		return err
 	}
-	if client.live, err = d.owner.state.AcceptSocket(w, r, actor.SocketOptions{Protocol: protocol, NoHibernate: true}); err != nil {
-		return errors.Join(err, unlessClosed(d.live.Close(r.Context(), closeInternal, "")))
+	if client.live, err = o.state.AcceptSocket(w, r, actor.SocketOptions{Protocol: protocol, NoHibernate: true}); err != nil {
+		return errors.Join(err, unlessClosed(upstream.Close(r.Context(), closeInternal, "")))
 	}
-	d.owner.sockets.add(client)
+	o.sockets.add(client)
 	return nil
 }
 

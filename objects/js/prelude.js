@@ -375,8 +375,9 @@ export default function (host) {
 		}
 	}
 
-	const stubs = stubClasses(host);
-	const state = stateClasses(host, { settle, section, exclusively, DurableObjectStorage, DurableObjectId: stubs.DurableObjectId });
+	const rpc = targetClasses(host);
+	const stubs = stubClasses(host, rpc);
+	const state = stateClasses(host, { settle, section, exclusively, DurableObjectStorage, DurableObjectId: stubs.DurableObjectId }, rpc);
 	for (const type of [
 		stubs.DurableObjectId, stubs.DurableObjectNamespace, stubs.DurableObjectStub, state.DurableObjectState, DurableObjectStorage,
 		DurableObjectTransaction,
@@ -385,5 +386,5 @@ export default function (host) {
 		host.opaque(type.prototype, type.name);
 	}
 	let stores; // defined on first use, so that a script without stores does not pay for them
-	return { ...stubs, ...state, ...entrypointFunctions(state), store: (kind, call) => new (stores ??= storeClasses())[kind](call) };
+	return { ...rpc, ...stubs, ...state, ...entrypointFunctions(state, rpc), store: (kind, call) => new (stores ??= storeClasses())[kind](call) };
 }

@@ -3,6 +3,7 @@ package js
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -21,24 +22,36 @@ import (
 // cannot clash with a real host that a script fetches.
 const methodHost = "method.invalid"
 
+func errReservedMethod(method string) error {
+	return engine.TypeError("'%s' is a reserved method and cannot be called over RPC.", method)
+}
+
 // rpcRequest builds the request that calls a JavaScript method. If args is undefined, the request
-// reads a property instead.
-func (v *vm) rpcRequest(method string, args engine.Value) (*http.Request, error) {
+// reads a property instead. If callbacks is not undefined, see stub.serveCallbacks.
+func (v *vm) rpcRequest(method string, args engine.Value, role payloadRole) (r *http.Request, callbacks engine.Value, err error) {
 	if _, fetches := fetchScheme(method); fetches || method == "" {
-		return nil, engine.TypeError("'%s' is a reserved method and cannot be called over RPC.", method)
+		return nil, callbacks, errReservedMethod(method)
 	}
-	head, stream, err := v.pack(args)
+	p, err := v.packAs(args, role)
 	if err != nil {
-		return nil, err
+		return nil, callbacks, err
 	}
-	var body io.Reader = bytes.NewReader(head)
-	if stream != nil {
+	var body io.Reader = bytes.NewReader(p.head)
+	if p.stream != nil {
+		if method == targetControl {
+			_ = p.stream.Close()
+			return nil, p.callbacks, errCallbackStream()
+		}
 		body = struct {
 			io.Reader
 			io.Closer
-		}{io.MultiReader(body, stream), stream}
+		}{io.MultiReader(body, p.stream), p.stream}
 	}
-	return http.NewRequestWithContext(requestmeta.WithRPC(context.Background(), method), http.MethodPost, "http://"+methodHost+"/", body)
+	r, err = http.NewRequestWithContext(requestmeta.WithRPC(context.Background(), method), http.MethodPost, "http://"+methodHost+"/", body)
+	if err == nil && !p.callbacks.IsUndefined() {
+		r.Header.Set(headerCallbacks, rand.Text())
+	}
+	return r, p.callbacks, err
 }
 
 // serveRPC serves a request built by rpcRequest.
@@ -76,10 +89,13 @@ func (o *object) readArguments(r *http.Request) (*rpcPayload, error) {
 		body = io.NopCloser(bytes.NewReader(whole))
 	}
 	args, err := readPayload(body)
-	if err == nil && args.streams() {
+	if err != nil {
+		return nil, err
+	}
+	if args.callbacks = r.Header.Get(headerCallbacks); args.streams() {
 		args.stream = body
 	}
-	return args, err
+	return args, nil
 }
 
 // callMethod calls an RPC method. args creates the array of arguments, and consume reads the
@@ -91,6 +107,9 @@ func (o *object) callMethod(ctx context.Context, method string, args func() (eng
 			return err
 		}
 		defer list.Free()
+		if strings.HasPrefix(method, targetPrefix) {
+			return o.vm.call(o.vm.targets.serveTarget, engine.Undefined(), []engine.Value{list}, settled)
+		}
 		name := o.vm.js.String(method)
 		defer name.Free()
 		return o.vm.call(o.vm.classes.rpc, engine.Undefined(), []engine.Value{o.this, name, list}, settled)

@@ -30,9 +30,10 @@ type rpcPayload struct {
 	value      []byte
 	webObjects []encodedWebObject // in the order of their placeholders in value
 	stream     io.ReadCloser      // the streamed body, if any; at most one web object may have one
+	callbacks  string             // the value of headerCallbacks
 }
 
-// encodedWebObject is a Request, Response, Headers or ReadableStream within an rpcPayload.
+// encodedWebObject is a Request, Response, Headers, ReadableStream or target within an rpcPayload.
 type encodedWebObject struct {
 	Class      string              `json:"class"`
 	Method     string              `json:"method,omitempty"`
@@ -43,6 +44,7 @@ type encodedWebObject struct {
 	Encoded    bool                `json:"encoded,omitempty"`
 	Body       []byte              `json:"body"`
 	Streams    bool                `json:"streams,omitempty"`
+	Target     *targetAddress      `json:"target,omitempty"` // nil for the target of a Worker
 }
 
 // Values of encodedWebObject.Class.
@@ -51,6 +53,7 @@ const (
 	classResponse = "Response"
 	classHeaders  = "Headers"
 	classStream   = "ReadableStream"
+	classTarget   = "RpcTarget" // also a function or an RPC stub
 )
 
 func (p *rpcPayload) streams() bool {
@@ -103,34 +106,72 @@ func errTooLargeForRPC() error {
 	return engine.RangeError("Serialized RPC arguments or return values are limited to %dMiB. Send more as a ReadableStream.", maxRPC>>20)
 }
 
-// pack encodes value as an RPC payload. If value contains a stream, the caller must send that
-// stream after head. The bodies of any requests and responses in value are consumed.
+// payloadRole says what a payload is for, which determines what happens to the targets in it.
+type payloadRole int
+
+const (
+	asResult payloadRole = iota
+	asArguments
+	asObjectArguments // the callee is an object, so it can call the targets of a Worker
+)
+
+// packedPayload is an encoded rpcPayload.
+type packedPayload struct {
+	head      []byte
+	stream    io.ReadCloser // must be sent after head; may be nil
+	callbacks engine.Value  // an array of the Worker's targets, or undefined; the receiver must free it
+}
+
+// pack encodes the result of an RPC. If value contains a stream, the caller must send that stream
+// after head.
 func (v *vm) pack(value engine.Value) (head []byte, stream io.ReadCloser, err error) {
+	p, err := v.packAs(value, asResult)
+	return p.head, p.stream, err
+}
+
+// packAs encodes value as an RPC payload. The bodies of any requests and responses in value are
+// consumed.
+func (v *vm) packAs(value engine.Value, role payloadRole) (packed packedPayload, err error) {
 	var p rpcPayload
-	var objects []engine.Value
+	var objects, targets []engine.Value
+	var entries []*encodedWebObject // of targets
 	p.value, err = value.Encode(engine.EncodeOptions{Limit: maxRPC, Opaque: func(object engine.Value, class string) bool {
+		if class == engine.ClassReference {
+			class = classTarget
+		}
 		objects = append(objects, object.Dup())
 		p.webObjects = append(p.webObjects, encodedWebObject{Class: class})
-		return class == classRequest || class == classResponse || class == classHeaders || class == classStream
+		return class == classRequest || class == classResponse || class == classHeaders || class == classStream || class == classTarget
 	}})
 	defer free(objects)
 	if errors.Is(err, engine.ErrTooLarge) {
 		err = errTooLargeForRPC()
 	}
 	for i := 0; err == nil && i < len(objects); i++ {
-		if stream, err = p.webObjects[i].encode(v.web, objects[i]); stream != nil && p.stream != nil {
+		if p.webObjects[i].Class == classTarget {
+			entries, targets = append(entries, &p.webObjects[i]), append(targets, objects[i])
+			continue
+		}
+		var stream io.ReadCloser
+		if stream, err = p.webObjects[i].encode(v.web, objects[i]); stream != nil && packed.stream != nil {
 			_ = stream.Close()
 			err = unavailable("More than one stream in the arguments or the result of a call")
 		}
-		p.stream = cmp.Or(p.stream, stream)
+		packed.stream = cmp.Or(packed.stream, stream)
+	}
+	if err == nil && len(targets) > 0 {
+		err = v.exportTargets(&packed, entries, targets, role)
 	}
 	if err == nil {
-		head, err = p.marshal()
+		packed.head, err = p.marshal()
 	}
-	if err != nil && p.stream != nil {
-		_ = p.stream.Close()
+	if err == nil {
+		return packed, nil
 	}
-	return head, p.stream, err
+	if packed.callbacks.Free(); packed.stream != nil {
+		_ = packed.stream.Close()
+	}
+	return packedPayload{}, err
 }
 
 // encode fills e from a JavaScript object of its class. It returns the body if that is a stream.
@@ -167,16 +208,32 @@ func (e *encodedWebObject) encode(api *web.API, object engine.Value) (stream io.
 	return body.Stream, err
 }
 
-func (v *vm) unpack(p *rpcPayload) (engine.Value, error) {
+// unpack decodes the arguments of an RPC. If they contain stubs, they get a method to dispose of them.
+func (v *vm) unpack(p *rpcPayload) (engine.Value, error) { return v.unpackAs(p, asArguments) }
+
+// unpackResult is unpack for a result. Any object gets the method, so that `using` accepts it.
+func (v *vm) unpackResult(p *rpcPayload) (engine.Value, error) { return v.unpackAs(p, asResult) }
+
+func (v *vm) unpackAs(p *rpcPayload, role payloadRole) (engine.Value, error) {
 	objects := make([]engine.Value, len(p.webObjects))
 	defer free(objects)
+	stubs, err := v.importTargets(p, objects)
 	for i, e := range p.webObjects {
-		var err error
-		if objects[i], err = e.decode(v.web, p.stream); err != nil {
+		if err == nil && e.Class != classTarget {
+			objects[i], err = e.decode(v.web, p.stream)
+		}
+	}
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	value, err := v.js.Decode(p.value, objects...)
+	if err == nil && (len(stubs) > 0 || role == asResult && value.IsObject()) {
+		if _, err = v.targets.attach.Call(engine.Undefined(), append([]engine.Value{value}, stubs...)...); err != nil {
+			value.Free()
 			return engine.Undefined(), err
 		}
 	}
-	return v.js.Decode(p.value, objects...)
+	return value, err
 }
 
 func (e *encodedWebObject) decode(api *web.API, stream io.ReadCloser) (engine.Value, error) {

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
@@ -47,6 +48,8 @@ type Runtime struct {
 	scheduler *engine.Scheduler // has fewer slots than processors, so that scripts cannot starve the node
 	began     time.Time
 	heaps     heapBudget
+
+	queuedSocketBytes atomic.Int64 // see sendQueue
 
 	mu       sync.Mutex // guards the following fields
 	scripts  map[*Script]struct{}
@@ -97,6 +100,8 @@ var (
 	storesSource string
 	//go:embed entrypoints.js
 	entrypointsSource string
+	//go:embed targets.js
+	targetsSource string
 )
 
 // compile compiles the preludes of this package and of package web, unless that was already done.
@@ -107,7 +112,7 @@ func (rt *Runtime) compile() error {
 		return nil
 	}
 	var err error
-	source := preludeSource + stateSource + stubsSource + storesSource + entrypointsSource
+	source := preludeSource + stateSource + stubsSource + targetsSource + storesSource + entrypointsSource
 	if rt.prelude, err = engine.Compile("holdfast:objects", source); err != nil {
 		return fmt.Errorf("js: compile the prelude: %w", err)
 	}

@@ -47,6 +47,9 @@ type Script struct {
 	files   *assets.Site // nil if the bundle has no static files
 	stacks  *stackMapper
 
+	closing      context.Context // done once Close is called
+	beginClosing context.CancelFunc
+
 	objects    []atomic.Pointer[vm] // the VMs for new activations, indexed by a hash of the object ID
 	workers    []atomic.Pointer[vm] // the VMs for Worker requests
 	background sync.WaitGroup       // counts running Worker requests and VMs that are closing
@@ -76,6 +79,7 @@ func (rt *Runtime) Load(ctx context.Context, b *bundle.Bundle, options LoadOptio
 		classes: make(map[string]*class), stacks: newStackMapper(b), files: assets.New(b),
 		objects: make([]atomic.Pointer[vm], rt.cfg.VMs), workers: make([]atomic.Pointer[vm], rt.cfg.Workers),
 	}
+	s.closing, s.beginClosing = context.WithCancel(context.Background())
 	for _, m := range b.Modules {
 		if m.Kind != bundle.ModuleJS {
 			continue
@@ -147,8 +151,8 @@ func (s *Script) Files(r *http.Request) http.Handler {
 	return s.files
 }
 
-// Close waits for the Worker's waitUntil promises and closes all VMs. The script must have no
-// activation and no request in progress.
+// Close closes the WebSockets that the Worker serves, waits for its waitUntil promises, and closes all
+// VMs. The script must have no activation and no request in progress.
 func (s *Script) Close() {
 	s.closeMu.Lock()
 	s.noSpawn = true
@@ -157,6 +161,7 @@ func (s *Script) Close() {
 	all := s.all
 	s.closed = true
 	s.mu.Unlock()
+	s.beginClosing()
 	s.background.Wait()
 	for _, v := range all {
 		v.close()

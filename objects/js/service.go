@@ -11,10 +11,12 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
+	"github.com/holdfast-dev/holdfast/objects/js/outbound"
 )
 
 // A ServiceResolver finds the scripts that service bindings call.
@@ -90,6 +92,8 @@ type serviceCall struct {
 	depth   int                    // of the callee
 	nested  *atomic.Int64          // counts towards maxNestedCalls
 	keyed   *idempotencyKeyDeriver // for the callee's object calls; may be nil
+
+	handshake record.Handshake // nil unless the call is a WebSocket upgrade
 }
 
 // callService starts a call and returns a promise. It takes the arguments of stub.invoke.
@@ -114,7 +118,7 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 		r, err = v.fetchRequest(args.at(1), args.at(2))
 	} else {
 		call.method = args.at(0).Text()
-		r, err = v.rpcRequest(call.method, args.at(1))
+		r, _, err = v.rpcRequest(call.method, args.at(1), asArguments)
 	}
 	if err != nil {
 		return engine.Undefined(), err
@@ -144,6 +148,10 @@ func (c *serviceCall) send(r *http.Request, settle func(callResult)) error {
 	work, err := t.turnOwner.begin(t.ctx)
 	if err != nil {
 		return err
+	}
+	if outbound.IsUpgrade(r) {
+		handshake := &serviceHandshake{caller: work.Context()}
+		c.handshake, settle = handshake, handshake.completion(c.caller, settle)
 	}
 	lifetime := actor.WithIdentity(tracing.WithSpan(work.Context(), t.span()), t.scope.identity())
 	reply := func(response *http.Response, err error) {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
-	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // maxAttachment limits the encoded size of a socket's attachment, in bytes.
@@ -23,12 +22,6 @@ const (
 	stateClosed  = 3
 )
 
-// Messages sent before the upgrade completes are buffered, up to a limit.
-const (
-	maxEarlyBytes = 2 * actor.MaxFrameBytes
-	earlyOverhead = 100 // bytes counted per buffered message, in addition to its data
-)
-
 const headerProtocol = "Sec-Websocket-Protocol"
 
 // noStatus is the code reported for a Close frame without a status code.
@@ -38,26 +31,20 @@ const noStatus = 1005
 // hibernation. It implements web.Socket.
 type socket struct {
 	vm         *vm
-	owner      *object            // nil until accepted
-	hibernates bool               // accepted by acceptWebSocket, so events go to the class's handler methods
-	value      engine.Value       // the JavaScript object: the same throughout an activation
-	live       actor.Socket       // nil until the upgrade completes
-	upstream   actor.ClientSocket // set by outboundSocket.proxy; a proxied socket has no JavaScript object
+	owner      *object        // nil until accepted
+	hibernates bool           // accepted by acceptWebSocket, so events go to the class's handler methods
+	value      engine.Value   // the JavaScript object: the same throughout an activation
+	live       actor.Socket   // nil until the upgrade completes
+	upstream   upstreamSocket // set by object.proxy; a proxied socket has no JavaScript object
 
 	opener     actor.Identity // the client whose request accepted the socket; used until the upgrade completes
 	tags       []string
-	early      []func(ctx context.Context) error // operations buffered until the upgrade
-	earlyBytes int
+	early      []socketOutput // buffered until the upgrade
+	earlyBytes int64
 	dropped    bool // the upgrade will never complete
 	attachment []byte
 	closed     bool // the script has called close(), or the close event was delivered
 	round      int  // see sendCoalescer.round
-}
-
-// SocketPair implements web.Host.
-func (h webAPIHost) SocketPair() (client, server web.Socket, err error) {
-	s := &socket{vm: h.vm}
-	return &socketPairClient{s}, s, nil
 }
 
 // requireTurn returns an exception unless the current turn belongs to the socket's owner.
@@ -89,24 +76,14 @@ func messageOf(text string, data []byte, binary bool) actor.Message {
 	return actor.Message{Kind: actor.Text, Data: []byte(text)}
 }
 
-// Accept implements web.Socket.
-func (s *socket) Accept(self engine.Value) error {
-	if s.owner != nil {
-		return engine.TypeError("The WebSocket has already been accepted.")
-	}
-	if s.vm.turn == nil || s.vm.turn.turnOwner == nil {
-		return &engine.Error{Name: "Error", Message: globalScopeMessage}
-	}
-	o, ok := s.vm.turn.turnOwner.(*object)
-	if !ok {
-		return &engine.Error{
-			Name:    "Error",
-			Message: "A Worker cannot accept a WebSocket itself in this version of Holdfast: pass the request on to an object.",
-		}
-	}
+// Accept implements web.Socket. It is reached only for a socket that was restored after hibernation;
+// pairEnd accepts new sockets.
+func (*socket) Accept(engine.Value) error { return errAlreadyAccepted() }
+
+// accept makes o the owner of a new socket, whose JavaScript object is self.
+func (s *socket) accept(o *object, self engine.Value) {
 	s.owner, s.value, s.opener = o, self.Dup(), s.vm.turn.scope.identity()
 	o.sockets.connecting = append(o.sockets.connecting, s)
-	return nil
 }
 
 // Send implements web.Socket. Sending to a client that has left is not an error.
@@ -124,10 +101,7 @@ func (s *socket) Send(text string, data []byte, binary bool) error {
 	if s.live != nil {
 		return s.owner.sends.add(s, message)
 	}
-	if s.earlyBytes += len(message.Data) + earlyOverhead; s.earlyBytes > maxEarlyBytes && !s.dropped {
-		s.drop()
-	}
-	return s.do(s.vm.turn.ctx, func(ctx context.Context) error { return s.live.Send(ctx, message) })
+	return s.output(s.vm.turn.ctx, socketOutput{message: message})
 }
 
 // Close implements web.Socket.
@@ -142,12 +116,7 @@ func (s *socket) Close(code int, reason string) error {
 	if err := s.owner.sends.flush(s.owner); err != nil {
 		return err
 	}
-	return s.do(s.vm.turn.ctx, func(ctx context.Context) error {
-		if err := s.live.Close(ctx, code, reason); err != nil {
-			return err
-		}
-		return s.owner.queueCloseEvent(ctx, s.live, code, reason)
-	})
+	return s.output(s.vm.turn.ctx, socketOutput{close: &actor.CloseInfo{Code: code, Reason: reason}})
 }
 
 // queueCloseEvent queues a close event for a socket that the object has closed itself. workerd
@@ -167,16 +136,30 @@ func (o *object) queueCloseEvent(ctx context.Context, live actor.Socket, code in
 	return nil
 }
 
-// do calls f now if the upgrade is complete. Otherwise it queues f until then.
-func (s *socket) do(ctx context.Context, f func(ctx context.Context) error) error {
-	if s.dropped {
-		return nil
+// output sends out now if the upgrade is complete. Otherwise it buffers out until then, up to
+// maxQueuedBytes.
+func (s *socket) output(ctx context.Context, out socketOutput) error {
+	var err error
+	switch {
+	case s.dropped:
+	case s.live == nil:
+		s.early = append(s.early, out)
+		if s.earlyBytes += out.size(); s.earlyBytes > maxQueuedBytes {
+			s.drop()
+		}
+	case out.close == nil:
+		err = s.live.Send(ctx, out.message)
+	default:
+		if err = s.live.Close(ctx, out.close.Code, out.close.Reason); err == nil {
+			err = s.owner.queueCloseEvent(ctx, s.live, out.close.Code, out.close.Reason)
+		}
 	}
-	if s.live == nil {
-		s.early = append(s.early, f)
-		return nil
-	}
-	return hostError(unlessClosed(f(ctx)))
+	return hostError(unlessClosed(err))
+}
+
+func errDiscarded() error {
+	return engine.TypeError("The WebSocket was discarded: it belongs to an earlier request, or over %d bytes were sent too early.",
+		maxQueuedBytes)
 }
 
 // drop discards a socket whose upgrade will not complete.
@@ -205,12 +188,24 @@ func (s *socket) Protocol() string {
 	return s.live.Protocol()
 }
 
-// Attach implements web.Socket.
-func (s *socket) Attach(value engine.Value) error {
+func encodeAttachment(value engine.Value) ([]byte, error) {
 	data, err := value.Encode(engine.EncodeOptions{Limit: maxAttachment, Stacks: true})
 	if errors.Is(err, engine.ErrTooLarge) {
-		return &engine.Error{Name: "Error", Message: fmt.Sprintf("A WebSocket 'attachment' cannot be larger than %d bytes.", maxAttachment)}
+		return nil, &engine.Error{Name: "Error", Message: fmt.Sprintf("A WebSocket 'attachment' cannot be larger than %d bytes.", maxAttachment)}
 	}
+	return data, err
+}
+
+func (v *vm) decodeAttachment(data []byte) (engine.Value, error) {
+	if data == nil {
+		return engine.Null(), nil
+	}
+	return v.js.Decode(data)
+}
+
+// Attach implements web.Socket.
+func (s *socket) Attach(value engine.Value) error {
+	data, err := encodeAttachment(value)
 	if err != nil {
 		return err
 	}
@@ -218,8 +213,8 @@ func (s *socket) Attach(value engine.Value) error {
 		if err := s.requireTurn(); err != nil {
 			return err
 		}
-		if err := s.do(s.vm.turn.ctx, func(ctx context.Context) error { return s.live.SetAttachment(ctx, data) }); err != nil {
-			return err
+		if err := unlessClosed(s.live.SetAttachment(s.vm.turn.ctx, data)); err != nil {
+			return hostError(err)
 		}
 	}
 	s.attachment = data
@@ -227,45 +222,7 @@ func (s *socket) Attach(value engine.Value) error {
 }
 
 // Attachment implements web.Socket.
-func (s *socket) Attachment() (engine.Value, error) {
-	if s.attachment == nil {
-		return engine.Null(), nil
-	}
-	return s.vm.js.Decode(s.attachment)
-}
-
-// socketPairClient is the end of a WebSocketPair that is returned in a response. Its server field
-// is nil when a Worker forwards an object's response.
-type socketPairClient struct{ server *socket }
-
-// errClientEnd is thrown when a program uses the client end itself.
-func errClientEnd() error {
-	return &engine.Error{
-		Name:    "Error",
-		Message: "This end of the WebSocketPair belongs to the client: pass it to a Response. Using both ends is not supported.",
-	}
-}
-
-// Accept implements web.Socket.
-func (*socketPairClient) Accept(engine.Value) error { return errClientEnd() }
-
-// Send implements web.Socket.
-func (*socketPairClient) Send(string, []byte, bool) error { return errClientEnd() }
-
-// Close implements web.Socket.
-func (*socketPairClient) Close(int, string) error { return errClientEnd() }
-
-// Attach implements web.Socket.
-func (*socketPairClient) Attach(engine.Value) error { return errClientEnd() }
-
-// Attachment implements web.Socket.
-func (*socketPairClient) Attachment() (engine.Value, error) { return engine.Null(), nil }
-
-// ReadyState implements web.Socket.
-func (*socketPairClient) ReadyState() int { return stateOpen }
-
-// Protocol implements web.Socket.
-func (*socketPairClient) Protocol() string { return "" }
+func (s *socket) Attachment() (engine.Value, error) { return s.vm.decodeAttachment(s.attachment) }
 
 // socketTable has the WebSockets of an object, and keeps their JavaScript objects alive.
 type socketTable struct {
@@ -295,7 +252,7 @@ func (t *socketTable) dropUnconnected() {
 }
 
 // upstream returns the socket to which a client's socket is proxied, or nil.
-func (t *socketTable) upstream(live actor.Socket) actor.ClientSocket {
+func (t *socketTable) upstream(live actor.Socket) upstreamSocket {
 	if s := t.connected[live.ID()]; s != nil {
 		return s.upstream
 	}

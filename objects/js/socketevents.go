@@ -33,18 +33,27 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 		defer response.Socket.Free()
 		behind, _ := o.vm.web.SocketOf(response.Socket)
 		protocol := response.Header.Get(headerProtocol)
-		if other, ok := behind.(*outboundSocket); ok {
+		var s *socket
+		switch other := behind.(type) {
+		case *outboundSocket:
 			maps.Copy(w.Header(), response.Header)
-			return other.proxy(w, r, protocol)
+			return o.proxy(w, r, protocol, other.live, other.listen)
+		case *connSocket:
+			maps.Copy(w.Header(), response.Header)
+			return o.proxy(w, r, protocol, connUpstream{other, o}, func(receive func(context.Context, actor.Message, error)) error {
+				return other.listen(receive, func() {})
+			})
+		case *pairEnd:
+			if other.used() {
+				return engine.TypeError("Can't return WebSocket in a Response after calling accept().")
+			}
+			s = other.peer.server
 		}
-		client, ok := behind.(*socketPairClient)
-		if !ok || client.server == nil || client.server.owner != o || client.server.live != nil {
-			return engine.TypeError("The response has a WebSocket whose other end was not accepted: call accept() first, or acceptWebSocket().")
-		}
-		s := client.server
-		if s.dropped {
-			return engine.TypeError("The WebSocket was discarded: it belongs to an earlier request, or over %d bytes were sent too early.",
-				maxEarlyBytes)
+		switch {
+		case s == nil || s.owner != o || s.live != nil:
+			return errPeerNotAccepted()
+		case s.dropped:
+			return errDiscarded()
 		}
 		o.sockets.stopConnecting(s)
 		maps.Copy(w.Header(), response.Header)
@@ -58,8 +67,8 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 			return err
 		}
 		o.sockets.add(s)
-		for _, f := range s.early {
-			if err := s.do(r.Context(), f); err != nil {
+		for _, out := range s.early {
+			if err := s.output(r.Context(), out); err != nil {
 				return err
 			}
 		}

@@ -1,5 +1,5 @@
 // The ctx objects, the base classes for programs, and the entry points that Go calls.
-function stateClasses(host, { settle, section, exclusively, DurableObjectStorage, DurableObjectId }) {
+function stateClasses(host, { settle, section, exclusively, DurableObjectStorage, DurableObjectId }, { withArguments }) {
 	const { Promise, WebSocketRequestResponsePair } = globalThis;
 	const { resolve } = Promise;
 	const { isArray } = Array;
@@ -83,8 +83,9 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 			return pair === null ? null : new WebSocketRequestResponsePair(pair[0], pair[1]);
 		}
 
-		getWebSocketAutoResponseTimestamp() {
-			return host.missing("getWebSocketAutoResponseTimestamp()");
+		getWebSocketAutoResponseTimestamp(socket) {
+			const time = host.getAutoResponseTime(this.#object, socket);
+			return time === null ? null : new Date(time);
 		}
 
 		// Stored but not enforced: the node has its own handler timeout.
@@ -117,9 +118,6 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 
 	// Workflows never run. The class exists so that a program that defines one can load.
 	class WorkflowEntrypoint {}
-
-	class RpcTarget {}
-	host.opaque(RpcTarget.prototype, "RpcTarget");
 
 	// The script's own classes, by their names.
 	const own = {};
@@ -177,7 +175,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 	}
 
 	return {
-		DurableObject, DurableObjectState, WorkerEntrypoint, RpcTarget,
+		DurableObject, DurableObjectState, WorkerEntrypoint,
 		WorkflowEntrypoint,
 		waitUntil: (promise) => keep(undefined, promise),
 		files: () => new Fetcher(),
@@ -196,7 +194,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		},
 		// rpc calls a method for a stub or, without arguments, reads a property. Only prototype
 		// members are reachable, and handlers such as alarm are not.
-		rpc(object, name, args) {
+		rpc: (object, name, args) => withArguments(args, () => {
 			if (!(object instanceof DurableObject)) {
 				throw new TypeError('The receiving Durable Object does not support RPC, because its class was not declared with ' +
 					'`extends DurableObject`. In order to enable RPC, make sure your class extends the special class `DurableObject`, ' +
@@ -209,6 +207,6 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 			}
 			if (reserved.has(name)) throw new TypeError(`'${name}' is a reserved method and cannot be called over RPC.`);
 			return apply(method, object, args);
-		},
+		}),
 	};
 }

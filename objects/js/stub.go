@@ -2,7 +2,6 @@ package js
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
+	"github.com/holdfast-dev/holdfast/objects/js/outbound"
 )
 
 // fetchMethod is the RPC method name used for stub.fetch. It tells the object that the caller is a
@@ -54,7 +54,8 @@ func (v *vm) newStub(args arguments) (engine.Value, error) {
 }
 
 // invoke starts a call and returns a promise. For an RPC, it takes the method name and an array of
-// arguments. For a fetch, it takes undefined followed by the arguments of fetch.
+// arguments. For a fetch, it takes undefined followed by the arguments of fetch. For a call to a
+// target, it takes a number instead of the name; see targetMethod.
 func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error) {
 	v, args := s.vm, arguments(list)
 	if v.turn == nil || v.turn.turnOwner != s.owner {
@@ -66,23 +67,36 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	if !args.at(0).IsUndefined() {
 		name = args.at(0).Text()
 	}
+	var callbacks engine.Value
+	defer func() { callbacks.Free() }()
 	switch {
+	case args.at(0).Type() == engine.TypeNumber:
+		name = targetMethod(args.at(0).Int())
+		r, callbacks, err = v.rpcRequest(name, args.at(1), asObjectArguments)
 	case args.at(0).IsUndefined():
 		r, err = v.fetchRequest(args.at(1), args.at(2))
 	case s.native:
 		r, err = v.typedRequest(name, args.at(1))
 		read = v.typedResult
+	case strings.HasPrefix(name, targetPrefix):
+		err = errReservedMethod(name)
 	default:
-		r, err = v.rpcRequest(name, args.at(1))
+		r, callbacks, err = v.rpcRequest(name, args.at(1), asObjectArguments)
 	}
 	if err != nil {
 		return engine.Undefined(), err
 	}
 	v.turn.scope.sendServiceDepth(r)
-	if c, ok := s.owner.(*workerRequest); ok && c.keyed != nil {
+	if c, ok := s.owner.(*workerRequest); ok && c.keyed != nil && !isBookkeeping(name) {
 		c.keyed.assignKey(s.target.ID(), name, r)
 	}
-	return s.start(r, read)
+	promise, err := s.start(r, read)
+	if err == nil && !callbacks.IsUndefined() {
+		if err = s.serveCallbacks(r, callbacks); err != nil {
+			promise.Free()
+		}
+	}
+	return promise, err
 }
 
 // start sends r and returns a promise. The function read converts the call's result to the
@@ -229,7 +243,7 @@ func (o *object) call(ctx context.Context, target callee, r *http.Request, settl
 
 // startCall starts a call. For a WebSocket upgrade it also returns the socket.
 func startCall(ctx context.Context, stub actor.Stub, r *http.Request) (actor.ClientSocket, actor.Call, error) {
-	if r.Method == http.MethodGet && strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
+	if outbound.IsUpgrade(r) {
 		return stub.StartDial(ctx, r)
 	}
 	call, err := stub.Start(ctx, r)
@@ -314,7 +328,7 @@ type callResult struct {
 	response *http.Response
 	body     web.Body
 	payload  *rpcPayload // set instead of body for RPC
-	socket   web.Socket  // set for status 101, unless the caller is a Worker that forwards its client's upgrade
+	socket   web.Socket  // set for status 101
 	err      error       // set if there is no response
 	ended    error       // set if the calling turn owner has ended
 }
@@ -377,7 +391,7 @@ func (v *vm) result(a callResult) (engine.Value, error) {
 	header := a.response.Header
 	switch header.Get(headerResult) {
 	case resultValue:
-		return v.unpack(a.payload)
+		return v.unpackResult(a.payload)
 	case resultException:
 		thrown := new(remoteError)
 		if err := json.Unmarshal(a.body.Bytes, thrown); err != nil {
@@ -386,9 +400,9 @@ func (v *vm) result(a callResult) (engine.Value, error) {
 		return engine.Undefined(), thrown
 	}
 	response := &web.Response{Status: a.response.StatusCode, Header: header, Body: a.body, Encoded: header["Content-Encoding"] != nil}
-	if response.Status == http.StatusSwitchingProtocols {
+	if response.Status == http.StatusSwitchingProtocols && a.socket != nil {
 		var err error
-		if response.Socket, err = v.web.NewSocket(cmp.Or[web.Socket](a.socket, &socketPairClient{})); err != nil {
+		if response.Socket, err = v.web.NewSocket(a.socket); err != nil {
 			return engine.Undefined(), err
 		}
 		defer response.Socket.Free()
@@ -396,34 +410,10 @@ func (v *vm) result(a callResult) (engine.Value, error) {
 	return v.web.NewResponse(response)
 }
 
-// remoteError is the wire format of an exception sent to a calling stub. It omits the stack trace.
-type remoteError struct {
-	Name       string `json:"name"`
-	Message    string `json:"message"`
-	Code       string `json:"code,omitempty"`       // the code of the actor.Error, if a Go class returned one
-	Overloaded bool   `json:"overloaded,omitempty"` // the handler did not run
-}
-
-// Error implements error.
-func (e *remoteError) Error() string { return e.Name + ": " + e.Message }
-
-func (e *remoteError) value(vm *engine.VM) engine.Value {
-	value := vm.Error(cmp.Or(e.Name, "Error"), e.Message)
-	if e.Overloaded {
-		value.Set("overloaded", engine.Bool(true))
-		return value
-	}
-	value.Set("remote", engine.Bool(true))
-	if e.Code != "" {
-		value.Set("code", vm.String(e.Code))
-	}
-	return value
-}
-
 // failStub responds to a stub with the exception of a handler.
 func (s *Script) failStub(w http.ResponseWriter, from LogSource, method string, err error) {
-	thrown := thrownOf(err)
-	remote := remoteError{Name: thrown.Name, Message: thrown.Message, Overloaded: errors.Is(err, ErrBusy)}
+	remote := remoteErrorOf(thrownOf(err))
+	remote.Overloaded = errors.Is(err, ErrBusy)
 	status := http.StatusServiceUnavailable // a 503 releases the idempotency key, so that a retry runs the handler
 	if !remote.Overloaded {
 		status = http.StatusInternalServerError

@@ -1,6 +1,6 @@
 // Namespaces, IDs and stubs. Go identifies a class by number, and an object by name or hexadecimal
 // ID.
-function stubClasses(host) {
+function stubClasses(host, { pipelined }) {
 	const { Promise } = globalThis;
 	const { reject, prototype: { then } } = Promise;
 
@@ -74,7 +74,7 @@ function stubClasses(host) {
 				get(_, name, stub) {
 					// A stub must not look like a promise.
 					if (typeof name === "symbol" || name === "then" || !(#invoke in stub)) return undefined;
-					const method = (...args) => call(stub.#invoke, name, args);
+					const method = (...args) => pipelined(call(stub.#invoke, name, args));
 					// Awaiting a member without calling it reads a property.
 					method.then = (done, failed) => then.call(call(stub.#invoke, name), done, failed);
 					return method;
@@ -117,8 +117,15 @@ function stubClasses(host) {
 		}
 	}
 
+	// Libraries test for this class to pass a stub by reference.
+	class ServiceStub {
+		static [Symbol.hasInstance](value) {
+			return value instanceof DurableObjectStub;
+		}
+	}
+
 	return {
-		DurableObjectId, DurableObjectNamespace, DurableObjectStub,
+		DurableObjectId, DurableObjectNamespace, DurableObjectStub, ServiceStub,
 		namespace: (classNumber) => new DurableObjectNamespace(classNumber),
 		stub: new DurableObjectStub(),
 	};

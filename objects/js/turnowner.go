@@ -19,6 +19,8 @@ type turnOwner interface {
 	currentUsage() *resourceUsage
 	// origin identifies the turn owner in logs.
 	origin() LogSource
+	// lifetime returns a context that is done when the activation or request has ended.
+	lifetime() context.Context
 	// scope returns the scope for promise continuations registered in the turn whose context is
 	// ctx.
 	scope(ctx context.Context) *continuationScope

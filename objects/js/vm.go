@@ -25,6 +25,7 @@ type vm struct {
 	js              *engine.VM
 	web             *web.API
 	classes         preludeEntryPoints
+	targets         targetEntryPoints
 	exports         engine.Value
 	env             engine.Value
 	turn            *turn

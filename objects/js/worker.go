@@ -174,8 +174,8 @@ func (c *workerRequest) respond(incoming *web.Request) (*web.Response, error) {
 // readResponse converts the result of a fetch handler. It runs in a turn.
 func (c *workerRequest) readResponse(value engine.Value) (*web.Response, error) {
 	response, err := c.vm.web.ReadResponse(value)
-	if err == nil {
-		response.Socket.Free() // not needed: the object that returned status 101 has already accepted the socket
+	if err == nil && !response.Socket.IsUndefined() {
+		err = c.connect(response)
 	}
 	return response, err
 }

@@ -7,8 +7,11 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
+	"github.com/holdfast-dev/holdfast/objects/js/outbound"
 )
 
 const (
@@ -31,16 +34,21 @@ type workerRequest struct {
 	ctx     context.Context        // ends with the request
 	cancel  context.CancelFunc
 
-	usage        resourceUsage // changed only in turns
-	storeHandles storeHandles  // changed only in turns
+	releases     map[string]func() bool // see releaseAtEnd; changed only in turns
+	usage        resourceUsage          // changed only in turns
+	storeHandles storeHandles           // changed only in turns
 	result       handlerResult
 
 	mu      sync.Mutex    // guards the following fields
 	open    int           // the number of unfinished operations
+	polls   int           // how many of them wait for callbacks; see polling
 	held    int           // the number of unsettled promises passed to waitUntil
 	resumed []func(error) // completions waiting for a turn; the first is running
 	timer   *time.Timer   // ends the request; nil until the response is complete
 	ended   bool
+
+	serving   bool // a client's WebSocket is open, so the response is not complete
+	responded bool // linger was called
 }
 
 // count adjusts the numbers of pending operations and waitUntil promises.
@@ -50,7 +58,7 @@ func (c *workerRequest) count(open, held int) {
 	c.open += open
 	c.held += held
 	switch {
-	case c.open > 0 || c.ended:
+	case c.open > c.polls || c.ended:
 	case c.timer != nil && c.held == 0:
 		c.timer.Reset(0) // end the request from the timer, because it must not end during one of its turns
 	case !c.result.isSettled() && open < 0:
@@ -75,7 +83,11 @@ func (c *workerRequest) checkHung() {
 // linger is called after the response. It ends the request once pending work finishes, or after limit.
 func (c *workerRequest) linger(limit time.Duration, clientLeft bool) {
 	c.mu.Lock()
-	busy := c.open+c.held > 0 && !c.ended
+	if c.responded = true; c.serving { // serve calls linger again
+		c.mu.Unlock()
+		return
+	}
+	busy := c.open-c.polls+c.held > 0 && !c.ended
 	if busy {
 		if clientLeft && c.held == 0 {
 			limit = disconnectGrace
@@ -109,6 +121,9 @@ func (c *workerRequest) fail(cause error) {
 
 // currentUsage implements turnOwner.
 func (c *workerRequest) currentUsage() *resourceUsage { return &c.usage }
+
+// lifetime implements turnOwner.
+func (c *workerRequest) lifetime() context.Context { return c.ctx }
 
 // origin implements turnOwner.
 func (c *workerRequest) origin() LogSource { return c.vm.script.origin().in(tracing.SpanOf(c.ctx)) }
@@ -151,6 +166,13 @@ func (c *workerRequest) call(ctx context.Context, target callee, r *http.Request
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
 		context.AfterFunc(signal, cancel)
+	}
+	if requestmeta.RPCMethod(r.Context()) == targetPoll {
+		settle = c.polling(settle)
+	}
+	if outbound.IsUpgrade(r) {
+		dial := new(record.SocketDial)
+		ctx, settle = record.WithSocketDial(ctx, dial), c.dialled(dial, settle)
 	}
 	err = target.(ObjectHandle).Start(ctx, r, func(response *http.Response, err error) { //nolint:errcheck // Workers resolve to nothing else
 		if c.keyed != nil {

@@ -231,6 +231,11 @@ func (rt *Router) Message(ctx context.Context, object actor.ID, socket actor.Soc
 	return nil
 }
 
+// AutoReplied implements gateway.AutoReplyObserver.
+func (rt *Router) AutoReplied(object actor.ID, socket actor.SocketID, at time.Time) {
+	_ = rt.Message(context.Background(), object, socket, record.AutoReplyNumber, record.AutoReplyNotice(at)) // fails only at shutdown
+}
+
 // SocketDetached implements gateway.SessionResumer.
 func (rt *Router) SocketDetached(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	if rt.Relay == nil {

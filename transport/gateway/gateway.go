@@ -141,6 +141,7 @@ func (g *Gateway) register(target record.Target, class string, kind clientKind, 
 		number |= record.SequencedBit
 	}
 	s := &socket{gateway: g, id: record.NewSocketID(g.start, number), object: target.ID, class: class, session: kind != plainClient}
+	s.dispatcher = g.dispatcher
 	s.account = g.cfg.Budget.Open(membudget.Messages, from, s.evict)
 	s.out = frameSender{writers: g.writers, observer: s, cfg: &g.cfg, queue: sendQueue{account: s.account}}
 	g.sockets.add(s)
@@ -210,6 +211,11 @@ type Dispatcher interface {
 	// FrameOpen, and then Dispatch calls w.WriteHeader(101).
 	Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
 
+	socketDispatcher
+}
+
+// socketDispatcher receives what happens on an accepted socket.
+type socketDispatcher interface {
 	// Message submits a socket's next message. Sequence numbers are positive and increase. The
 	// acknowledgement arrives later as a FrameAck. Message blocks only while the object's mailbox is full and ctx
 	// is not done. After an error, the gateway submits no further message from the socket.
@@ -226,6 +232,12 @@ type SessionResumer interface {
 	SocketDetached(object actor.ID, socket actor.SocketID, info actor.CloseInfo)
 	// Confirmed reports that the client has received all retained frames up to number.
 	Confirmed(object actor.ID, socket actor.SocketID, number uint64)
+}
+
+// AutoReplyObserver is an optional interface of a Dispatcher that tells owners about automatic replies.
+type AutoReplyObserver interface {
+	// AutoReplied reports that the socket's client is getting an automatic reply. It must not block.
+	AutoReplied(object actor.ID, socket actor.SocketID, at time.Time)
 }
 
 // Probe asks the object's resumable clients to confirm receipt of the frames up to number. It
@@ -270,7 +282,7 @@ func (g *Gateway) reportClose(s *socket, e *closeReason) {
 		sessions.SocketDetached(s.object, s.id, e.info)
 		return
 	}
-	g.dispatcher.SocketClosed(s.object, s.id, e.info, e.cause)
+	s.dispatcher.SocketClosed(s.object, s.id, e.info, e.cause)
 }
 
 const tableSlots = 32

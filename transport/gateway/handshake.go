@@ -2,12 +2,12 @@ package gateway
 
 import (
 	"bufio"
-	"context"
 	"encoding/base64"
 	"errors"
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -222,32 +222,33 @@ func (w *upgradedConn) Write(p []byte) (int, error) {
 // SetWriteDeadline implements net.Conn. It ignores gorilla's deadlines.
 func (w *upgradedConn) SetWriteDeadline(time.Time) error { return nil }
 
-// pendingUpgrade is a WebSocket handshake that a middleware may pass on to one object.
+// pendingUpgrade is a WebSocket handshake that a middleware may pass on to one object, or accept
+// itself. It implements record.Handshake.
 type pendingUpgrade struct {
 	gateway *Gateway
+	client  netip.Addr
 
 	mu     sync.Mutex // guards the following fields
 	closed bool       // the handshake has been claimed, or the middleware has returned
 	socket *socket    // nil unless claimed
 }
 
-type pendingUpgradeKey struct{}
-
 // ServeMiddleware is like Serve, but lets a middleware choose the object; see [ClaimUpgrade]. If
-// the middleware relays the object's 101, the client is connected directly to the object. Any other
-// response declines the WebSocket.
+// the middleware relays the object's 101, the client is connected directly to the object. The
+// middleware may also serve the socket itself; see [record.Handshake]. Any response other than 101
+// declines the WebSocket.
 func (g *Gateway) ServeMiddleware(a *httpio.StatusWriter, r *http.Request, middleware http.Handler) error {
 	if err := checkHandshake(r); err != nil {
 		return err
 	}
-	t := &pendingUpgrade{gateway: g}
+	t := &pendingUpgrade{gateway: g, client: requestmeta.ClientIP(r.Context())}
 	connected := false
 	defer func() {
 		if s := t.close(); s != nil && !connected {
 			s.abandon()
 		}
 	}()
-	middleware.ServeHTTP(a, r.WithContext(context.WithValue(r.Context(), pendingUpgradeKey{}, t)))
+	middleware.ServeHTTP(a, r.WithContext(record.WithHandshake(r.Context(), t)))
 	s := t.close()
 	switch {
 	case !a.Upgraded:
@@ -266,7 +267,7 @@ func (g *Gateway) ServeMiddleware(a *httpio.StatusWriter, r *http.Request, middl
 // derive from the request passed to the middleware. The ID is zero if that request was not a
 // handshake or has been claimed already. class is the public class name, for metrics.
 func ClaimUpgrade(r *http.Request, target record.Target, class string) (actor.SocketID, error) {
-	t, ok := r.Context().Value(pendingUpgradeKey{}).(*pendingUpgrade)
+	t, ok := record.HandshakeOf(r.Context()).(*pendingUpgrade)
 	if !ok {
 		return actor.SocketID{}, nil
 	}

@@ -114,6 +114,9 @@ func (r *socketReader) dispatch(number uint64, m actor.Message) {
 	s, g := r.socket, r.socket.gateway
 	if auto := s.member.group.auto.Load(); auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
 		s.account.Add(-int64(len(m.Data)))
+		if observer, ok := s.dispatcher.(AutoReplyObserver); ok {
+			observer.AutoReplied(s.object, s.id, time.Now())
+		}
 		s.out.send(frame{bytes: encodeMessage(&record.Frame{Message: actor.Text, Data: []byte(auto.Reply)}, s.sequenced())})
 		if s.sequenced() {
 			r.last = number
@@ -131,7 +134,7 @@ func (r *socketReader) dispatch(number uint64, m actor.Message) {
 	}
 	r.last = number
 	g.cfg.Events.MessageIn(len(m.Data))
-	if err := g.dispatcher.Message(g.ctx, s.object, s.id, number, m); err != nil {
+	if err := s.dispatcher.Message(g.ctx, s.object, s.id, number, m); err != nil {
 		code, reason := websocket.CloseInternalServerErr, "message delivery failed"
 		if isRetryable(err) {
 			code, reason = websocket.CloseTryAgainLater, "try again later"

@@ -32,6 +32,8 @@ type socket struct {
 	session bool // the client has a session key
 	account *membudget.Account
 
+	dispatcher socketDispatcher // the gateway's, unless a Worker serves the socket; set before the socket is accepted
+
 	locate   Locator          // set before the reader starts; nil unless the client may learn node names
 	member   *broadcastMember // set by open when the object accepts the socket
 	liveness clientLiveness

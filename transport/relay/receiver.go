@@ -54,6 +54,10 @@ func newReceiver(rl *Relay, g *peerMemoryAccounts, moved func(id wire.StreamID),
 }
 
 func (in *messageReceiver) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
+	if number == record.AutoReplyNumber { // it needs neither order nor room in the mailbox, and fails only at shutdown
+		_ = in.relay.host.Take(in.noWait, record.InboundMessage{Object: id.Object, Socket: socket, Number: number, Message: m})
+		return
+	}
 	in.mu.Lock()
 	a := inboundMessage{id: id, socket: socket, number: number, m: m, epoch: in.epochs.epoch(id)}
 	if in.epochs.needsResend(a) {

@@ -133,6 +133,10 @@ func New(cfg Config, host SocketHost, resolver link.OwnerResolver,
 // not block; the caller must limit its unacknowledged messages.
 func (rl *Relay) Message(object actor.ID, socket actor.SocketID, number uint64, m actor.Message) {
 	id := wire.StreamID{Gateway: socket.Gateway(), Object: object}
+	if number == record.AutoReplyNumber {
+		rl.autoReplied(id, socket, m)
+		return
+	}
 	if st := rl.streams.with(id, nil, func(st *gatewayStream) { st.messageLocked(socket, number, m) }); st != nil {
 		st.flush()
 	}

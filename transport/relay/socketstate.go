@@ -10,6 +10,8 @@ import (
 
 // socketState tracks a socket from its handshake until the object has recorded its close.
 type socketState struct {
+	autoReply []byte // the data of the latest notice with record.AutoReplyNumber, or nil
+
 	id           actor.SocketID
 	opening      *pendingOpen // nil once the object has accepted the socket
 	disconnected bool         // closed at the gateway

@@ -291,6 +291,7 @@ func (st *gatewayStream) setRouteLocked(from ownerRoute) {
 	}
 	st.out.requeue(st.sockets)
 	st.relay.tasks.spawn(func() {
+		st.resendAutoReplies(from)
 		st.flush()
 		st.relay.watcher.watch(st)
 	})

@@ -1,6 +1,6 @@
 // Runs generated handlers on Holdfast and on workerd. program_test.go defines the steps, and
 // interpreter_test.go the routes and the storage layout.
-import { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
+import { DurableObject, RpcTarget, WorkerEntrypoint } from "cloudflare:workers";
 
 const manyKeys = 200;
 const burstFrames = 3500;
@@ -16,6 +16,17 @@ export class Recorder extends WorkerEntrypoint {
 
   async fetch(request) {
     return new Response(await this.record(new URL(request.url).hostname, await request.text()));
+  }
+}
+
+class RecorderTarget extends RpcTarget {
+  constructor(interpreter) {
+    super();
+    this.interpreter = interpreter;
+  }
+
+  record(output) {
+    this.interpreter.record(output);
   }
 }
 
@@ -118,6 +129,12 @@ export class Interpreter extends DurableObject {
           await tx.put(key(), 1);
           this.insert(tag);
         }).then(done);
+      case "timer-tx":
+        return storage.transaction(async (tx) => {
+          await tx.put(key(), 1);
+          await sleep(5);
+          this.insert(tag);
+        }).then(done);
       case "async-tx":
         return storage.transactionSync(async () => {
           storage.kv.put(key(), 1);
@@ -156,9 +173,11 @@ export class Interpreter extends DurableObject {
         }
         return;
       case "stream":
-        return write(this.output(tag));
+        return void write(this.output(tag));
       case "call":
-        return this.call(job, tag);
+      case "target":
+      case "callback":
+        return this.call(job, tag, step);
       case "notify":
         return void this.call(job, tag);
       case "tx-call":
@@ -210,11 +229,13 @@ export class Interpreter extends DurableObject {
     this.storage.setAlarm(Date.now() + 10);
   }
 
-  async call(job, tag) {
+  async call(job, tag, step) {
     const peer = this.env.Interpreter.getByName(job.peer), body = this.output(tag);
     this.busy++;
     try {
-      if (job.via === "kv") await this.env.KV.put(`${job.peer}/${crypto.randomUUID()}`, body);
+      if (!job.via && step === "target") await peer.recorder().then((recorder) => recorder.record(body).finally(() => recorder[Symbol.dispose]()));
+      else if (!job.via && step === "callback") await peer.recordFrom(() => this.output(tag));
+      else if (job.via === "kv") await this.env.KV.put(`${job.peer}/${crypto.randomUUID()}`, body);
       else if (job.via === "d1") await this.env.DB.prepare("INSERT INTO calls VALUES (?, ?)").bind(job.peer, body).run();
       else if (job.via && job.rpc) await this.env.SERVICE.record(job.peer, body);
       else if (job.via) await this.env.SERVICE.fetch(`http://${job.peer}/`, { method: "POST", body });
@@ -241,6 +262,14 @@ export class Interpreter extends DurableObject {
       case "d1":
         return { calls: (await DB.prepare("SELECT output FROM calls WHERE peer = ?").bind(name).raw()).map(([output]) => JSON.parse(output)) };
     }
+  }
+
+  recorder() {
+    return new RecorderTarget(this);
+  }
+
+  async recordFrom(output) {
+    this.record(await output());
   }
 
   list(prefix) {

@@ -1,12 +1,23 @@
 // Routes /run/NAME/PATH to the interpreter object of that name.
 export * from "./interpreter.js";
 
+// A failure leaves the chunks that have arrived, like a broken stream.
+async function execute(stub, job) {
+  if (!job.steps.includes("stream")) return new Response(await stub.execute(job));
+  let chunks = "";
+  const { promise: disposed, resolve } = Promise.withResolvers(); // disposal follows the last call
+  const write = Object.assign((chunk) => void (chunks += chunk), { [Symbol.dispose]: resolve });
+  const [last] = await Promise.allSettled([stub.execute(job, { write }), disposed]);
+  if (last.status === "rejected" && chunks === "") throw last.reason;
+  return new Response(chunks + (last.value ?? ""));
+}
+
 export default {
   async fetch(request, env) {
     const url = new URL(request.url);
     const [, , name, path] = url.pathname.split("/");
     const stub = env.Interpreter.getByName(name);
-    if (path === "rpc") return new Response(await stub.execute(await request.json()));
+    if (path === "rpc") return execute(stub, await request.json());
     return stub.fetch(`${url.origin}/${path}${url.search}`, request);
   },
 };

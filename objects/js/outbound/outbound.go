@@ -37,12 +37,13 @@ type Transport struct {
 	config    Config
 	transport *http.Transport
 	inFlight  chan struct{}
+	sockets   chan struct{}
 }
 
 // New returns a Transport. It ignores proxy settings in the environment. Call CloseIdleConnections
 // when it is no longer needed.
 func New(config Config) *Transport {
-	t := &Transport{config: config, inFlight: make(chan struct{}, maxRequests)}
+	t := &Transport{config: config, inFlight: make(chan struct{}, maxRequests), sockets: make(chan struct{}, maxSockets)}
 	dialer := &net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second, ControlContext: t.checkAddress}
 	t.transport = &http.Transport{
 		DialContext:            dialer.DialContext,
@@ -59,13 +60,16 @@ func New(config Config) *Transport {
 }
 
 // RoundTrip sends a request. It fails immediately if 1,024 requests are already waiting for
-// response headers.
+// response headers. If a WebSocket handshake succeeds, the response's body is a [WebSocket].
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	select {
 	case t.inFlight <- struct{}{}:
 		defer func() { <-t.inFlight }()
 	default:
 		return nil, fmt.Errorf("outbound: this node already has %d requests waiting for a response: try again later", maxRequests)
+	}
+	if IsUpgrade(r) {
+		return t.upgrade(r)
 	}
 	return t.transport.RoundTrip(r)
 }

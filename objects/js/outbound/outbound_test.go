@@ -9,8 +9,35 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 )
+
+func TestWebSocketsAreGuardedAndLimited(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if conn, err := new(websocket.Upgrader).Upgrade(w, r, nil); err == nil {
+			conn.Close()
+		}
+	}))
+	defer server.Close()
+	r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
+	r.Header.Set("Upgrade", "websocket")
+	if _, err := New(Config{}).RoundTrip(r); !errors.Is(err, ErrBlocked) {
+		t.Errorf("a WebSocket to a loopback address: %v, want ErrBlocked", err)
+	}
+	transport := New(Config{Allow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
+	transport.sockets = make(chan struct{}, 1)
+	for range 2 {
+		response, err := transport.RoundTrip(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := transport.RoundTrip(r); err == nil {
+			t.Error("a WebSocket beyond the limit was opened")
+		}
+		response.Body.Close()
+	}
+}
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 

@@ -277,8 +277,8 @@ func (p *Project) WatchDirs() (dirs []string) {
 // unsupportedAPIs returns source fragments that indicate the use of an unsupported Workers API.
 func unsupportedAPIs() []string {
 	return []string{
-		"new HTMLRewriter", "new EventSource", "new WebSocket(", "WebAssembly.", "ctx.facets", "ctx.container", "getCurrentBookmark(",
-		"getBookmarkForTime(", "onNextSessionRestoreBookmark(", "getWebSocketAutoResponseTimestamp(",
+		"new HTMLRewriter", "new EventSource", "WebAssembly.", "ctx.facets", "ctx.container", "getCurrentBookmark(",
+		"getBookmarkForTime(", "onNextSessionRestoreBookmark(",
 	}
 }
 

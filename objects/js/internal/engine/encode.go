@@ -53,11 +53,15 @@ const maxDepth = 4000
 type EncodeOptions struct {
 	Limit  int  // maximum size of the result in bytes; 0 means 64 MiB
 	Stacks bool // include stack traces of errors; disable for untrusted recipients
-	// Opaque is called for each instance v of a class registered with VM.MarkOpaque. If it returns
-	// true, Encode writes a placeholder and the caller must transfer v separately. If it returns
-	// false or is nil, Encode fails. Opaque borrows v and must not run JavaScript.
+	// Opaque is called for each instance v of a class registered with VM.MarkOpaque, and with
+	// ClassReference for each function and proxy. If it returns true, Encode writes a placeholder and
+	// the caller must transfer v separately. If it returns false or is nil, Encode fails. Opaque
+	// borrows v and must not run JavaScript.
 	Opaque func(v Value, class string) bool
 }
+
+// ClassReference is the class that EncodeOptions.Opaque gets for a function or proxy.
+const ClassReference = "Reference"
 
 // ErrTooLarge is returned if the encoded value would exceed EncodeOptions.Limit.
 var ErrTooLarge = errors.New("engine: the value is too large")
@@ -239,6 +243,9 @@ func (e *encoder) content(v Value, o object) error {
 	default:
 		if class >= lib.EJS_CLASS_UINT8C_ARRAY && class <= lib.EJS_CLASS_DATAVIEW {
 			return e.view(v, o)
+		}
+		if e.options.Opaque != nil && (class == lib.EJS_CLASS_PROXY || v.Type() == TypeFunction) {
+			return e.opaque(v, ClassReference)
 		}
 		return e.cloneError(v, o)
 	}

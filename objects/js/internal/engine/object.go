@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"errors"
+
 	lib "modernc.org/libquickjs"
 )
 
@@ -72,6 +74,21 @@ func (vm *VM) freeAtoms(atoms []lib.TJSAtom) {
 	for _, atom := range atoms {
 		lib.XJS_FreeAtom(vm.c.tls, vm.c.context, atom)
 	}
+}
+
+// Keys returns the names of the own enumerable properties of the object v, like Object.keys.
+func (v Value) Keys() (names []string, err error) {
+	_, failed := v.vm.execute(func() lib.TJSValue {
+		var atoms []lib.TJSAtom
+		atoms, err = v.keys()
+		for _, atom := range atoms {
+			name, _ := v.vm.atomCharacters(atom)
+			names = append(names, utf8Of(name))
+		}
+		v.vm.freeAtoms(atoms)
+		return Undefined().js()
+	})
+	return names, errors.Join(failed, err)
 }
 
 // Record returns the properties of v as alternating names and values. It returns false unless v is

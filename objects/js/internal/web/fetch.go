@@ -78,18 +78,15 @@ func outgoingRequest(method, address string, header http.Header, body Body) (*ht
 	if err != nil || request.URL.Scheme != "http" && request.URL.Scheme != "https" {
 		return nil, engine.TypeError("Fetch API cannot load: %s", address)
 	}
-	if strings.EqualFold(header.Get("Upgrade"), "websocket") {
-		return nil, &engine.Error{
-			Name:    "Error",
-			Message: "fetch with Upgrade: websocket is not available in Holdfast. See docs/reference/compatibility.md.",
-		}
-	}
+	upgrade := method == http.MethodGet && strings.EqualFold(header.Get("Upgrade"), "websocket")
 	for _, name := range []string{
 		"Host", "Connection", "Keep-Alive", "Proxy-Connection", "Te", "Transfer-Encoding", "Upgrade", "Content-Length",
 	} {
 		header.Del(name)
 	}
-	if header.Get("Accept-Encoding") == "" {
+	if upgrade {
+		header.Set("Upgrade", "websocket")
+	} else if header.Get("Accept-Encoding") == "" {
 		header.Set("Accept-Encoding", "gzip, br")
 	}
 	if header.Get("User-Agent") == "" {
@@ -141,7 +138,18 @@ func send(client *http.Client, request *http.Request, released <-chan error) (*h
 
 // responseFields returns the array from which the prelude's responseOf builds a Response.
 func (a *API) responseFields(request *http.Request, response *http.Response, cancel func()) (engine.Value, error) {
-	body := Body{}
+	body, socket := Body{}, engine.Undefined()
+	if response.StatusCode == http.StatusSwitchingProtocols {
+		upgraded, err := a.host.Upgraded(response)
+		if err == nil {
+			socket, err = a.NewSocket(upgraded)
+		}
+		if err != nil {
+			cancel()
+			_ = response.Body.Close()
+			return engine.Undefined(), err
+		}
+	}
 	if response.Body != http.NoBody && request.Method != http.MethodHead && !nullBody(response.StatusCode) {
 		body.Stream = decodeBody(response, &idleTimeoutBody{body: response.Body, cancel: cancel})
 	} else {
@@ -151,7 +159,7 @@ func (a *API) responseFields(request *http.Request, response *http.Response, can
 	final := response.Request.URL.String()
 	return a.vm.Array(
 		engine.Number(float64(response.StatusCode)), a.vm.String(text), a.vm.String(final), a.vm.String(headerText(response.Header)),
-		a.bodyHandle(body), engine.Bool(response.Request.Response != nil)), nil
+		a.bodyHandle(body), engine.Bool(response.Request.Response != nil), socket), nil
 }
 
 func nullBody(status int) bool {

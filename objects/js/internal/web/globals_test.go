@@ -53,7 +53,7 @@ func TestGlobals(t *testing.T) {
 		await caches.default.match('http://a/') ⇒ undefined
 		await caches.default.put('http://a/', new Response('a')) ⇒ undefined
 		new HTMLRewriter() ⇒ Error: HTMLRewriter is not available in Holdfast. See docs/reference/compatibility.md.
-		new WebSocket('ws://a/') ⇒ Error: new WebSocket(url) is not available in Holdfast. See docs/reference/compatibility.md.
+		new WebSocket('ftp://a/') ⇒ SyntaxError: WebSocket Constructor: The url scheme must be ws or wss.
 		typeof WebAssembly + typeof URLPattern + typeof Blob ⇒ undefinedfunctionfunction
 		new URLPattern({ pathname: '/:id' }).exec('http://a/7').pathname.groups.id ⇒ 7
 		Object.prototype.toString.call(new Headers()) ⇒ [object Headers]

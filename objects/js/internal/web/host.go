@@ -27,7 +27,9 @@ type Host interface {
 	// Now is the clock of performance.now.
 	Now() time.Time
 	// SocketPair creates the two ends of a WebSocketPair.
-	SocketPair() (client, server Socket, err error)
+	SocketPair() (first, second Socket, err error)
+	// Upgraded returns the socket for a response of Fetch with status 101, and takes over its body.
+	Upgraded(response *http.Response) (Socket, error)
 	// Fetch returns the transport for this turn's outgoing requests. It must be safe for concurrent
 	// use and must block forbidden addresses.
 	Fetch() http.RoundTripper

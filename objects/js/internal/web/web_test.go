@@ -90,6 +90,8 @@ func (w *testHost) Now() time.Time                      { return w.now() }
 func (w *testHost) SocketPair() (Socket, Socket, error) { return w.sockets[0], w.sockets[1], nil }
 func (w *testHost) Fetch() http.RoundTripper            { return w.fetch }
 
+func (w *testHost) Upgraded(*http.Response) (Socket, error) { return w.sockets[0], nil }
+
 type testOp struct{ w *testHost }
 
 func (t *testOp) Context() context.Context  { return t.w.context }

@@ -13,20 +13,77 @@ const socketAttach = 4;
 const socketAttachment = 5;
 const socketProtocol = 6;
 
+// unconnectedHandle stands in for the Go handle while new WebSocket(url) has no connection.
+const unconnectedHandle = (state) => (operation) => {
+	if (operation === socketState) return state;
+	if (operation === socketProtocol) return '';
+	if (operation === socketSend || operation === socketAttach) throw new TypeError('The WebSocket is not open: wait for its open event.');
+};
+
+// socketURL validates and normalizes the URL of new WebSocket(url).
+function socketURL(text) {
+	const invalid = (problem) => new DOMException(`WebSocket Constructor: ${problem}`, 'SyntaxError');
+	const href = host.parseURL(text)?.[0].replace(/^http/, 'ws');
+	if (href === undefined) throw invalid('The url is invalid.');
+	if (!/^wss?:/.test(href)) throw invalid('The url scheme must be ws or wss.');
+	if (href.includes('#')) throw invalid('The url fragment must be empty.');
+	return href;
+}
+
+// upgradeHeaders returns the headers of a handshake, in the format of headerText.
+function upgradeHeaders(protocols = []) {
+	const names = (isObject(protocols) ? [...protocols] : [protocols]).map(String);
+	if (names.some((name, i) => !/^[!#$%&'*+.^_`|~\w-]+$/.test(name) || names.indexOf(name) !== i)) {
+		throw new DOMException('The protocols of a WebSocket must be distinct HTTP tokens.', 'SyntaxError');
+	}
+	return `upgrade\nwebsocket${names.length > 0 ? `\nsec-websocket-protocol\n${names.join(', ')}` : ''}`;
+}
+
 class WebSocket extends EventTarget {
 	#handle;
+	#url = null;
+	#cancel; // set while new WebSocket(url) is connecting
 	#binaryType = host.flag('websocket_standard_binary_type') ? 'blob' : 'arraybuffer';
 
-	constructor(key, handle) {
-		if (key !== internal) throw unsupportedError('new WebSocket(url)');
+	constructor(url, protocols) {
 		super();
-		this.#handle = handle;
+		if (url === internal) {
+			this.#handle = protocols;
+			return;
+		}
+		requireArguments(arguments.length, 1, 'WebSocket');
+		this.#url = socketURL(toUSVString(url));
+		const [handshake, cancel] = host.fetch('GET', `http${this.#url.slice(2)}`, upgradeHeaders(protocols), undefined, 'follow');
+		this.#cancel = cancel;
+		this.#handle = unconnectedHandle(readyStates.CONNECTING);
+		handshake.then((fields) => this.#connected(fields[0], fields[6]), (error) => this.#failed(error.message));
+	}
+
+	#connected(status, socket) {
+		const abandoned = this.readyState !== readyStates.CONNECTING;
+		if (socket === undefined) {
+			this.#cancel();
+			return this.#failed(`expected server to reply with HTTP status code 101 (switching protocols), but received ${status} instead.`);
+		}
+		this.#cancel = undefined;
+		this.#handle = socket.#handle;
+		this.#handle(socketAccept);
+		if (abandoned) this.#handle(socketClose, 0, '');
+		else this.dispatchEvent(shared.trust(new Event('open')));
+	}
+
+	#failed(cause) {
+		const message = `Failed to establish the WebSocket connection: ${cause}`;
+		this.#cancel = undefined;
+		this.#handle = unconnectedHandle(readyStates.CLOSED);
+		dispatchSocket(this, 'error', message);
+		dispatchSocket(this, 'close', 1006, message, false);
 	}
 
 	static { shared.linkOf = (value) => (isObject(value) && #handle in value ? value.#handle : undefined); }
 
 	get readyState() { return this.#handle(socketState); }
-	get url() { return null; }
+	get url() { return this.#url; }
 	get protocol() { return this.#handle(socketProtocol); }
 	get extensions() { return ''; }
 	get binaryType() { return this.#binaryType; }
@@ -35,7 +92,10 @@ class WebSocket extends EventTarget {
 		this.#binaryType = value;
 	}
 
-	accept() { this.#handle(socketAccept); }
+	accept() {
+		if (this.#url !== null) throw new TypeError("Websockets obtained from the 'new WebSocket()' constructor cannot call accept");
+		this.#handle(socketAccept);
+	}
 
 	send(data) {
 		requireArguments(arguments.length, 1, 'WebSocket.send');
@@ -54,7 +114,9 @@ class WebSocket extends EventTarget {
 		if (reason.length > 41 && host.encode(reason).byteLength > 123) {
 			throw new DOMException('WebSocket close reason must not be longer than 123 bytes when UTF-8 encoded.', 'SyntaxError');
 		}
-		this.#handle(socketClose, code ?? 0, reason);
+		if (this.#cancel === undefined) return this.#handle(socketClose, code ?? 0, reason);
+		this.#handle = unconnectedHandle(readyStates.CLOSING);
+		this.#cancel();
 	}
 
 	serializeAttachment(value) {

@@ -1,0 +1,242 @@
+package js
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
+	"github.com/holdfast-dev/holdfast/objects/js/outbound"
+)
+
+// connSocket is a WebSocket that the host does not manage: a connection to another server, a
+// Worker's connection to an object, or an end of a WebSocketPair that is used within the node. It
+// closes when its owner ends. It implements web.Socket, and is used only in turns.
+type connSocket struct {
+	vm       *vm
+	owner    turnOwner
+	protocol string
+	conn     record.SocketConn    // nil while pending is set
+	pending  record.PendingSocket // a Worker's socket to an object, until the Worker accepts it
+
+	ctx    context.Context // ends when the socket has closed, or with its owner
+	stop   context.CancelFunc
+	unbind func() bool // keeps the socket open after ctx
+
+	taken      bool       // accepted, or returned in a response
+	queue      *sendQueue // nil until the socket is listened to
+	state      int
+	attachment []byte
+}
+
+// newConnSocket returns a socket of the running object or Worker request. Either conn or pending
+// must be nil.
+func (v *vm) newConnSocket(conn record.SocketConn, pending record.PendingSocket, protocol string) *connSocket {
+	s := &connSocket{vm: v, owner: v.turn.turnOwner, protocol: protocol, conn: conn, pending: pending, state: stateOpen}
+	s.ctx, s.stop = context.WithCancel(s.owner.lifetime())
+	s.unbind = closeWhenDone(s.ctx, conn, pending)
+	return s
+}
+
+// closeWhenDone drops conn, or pending if conn is nil, when ctx is done. The result cancels that.
+func closeWhenDone(ctx context.Context, conn record.SocketConn, pending record.PendingSocket) (unbind func() bool) {
+	if conn == nil {
+		return context.AfterFunc(ctx, pending.Abandon)
+	}
+	return context.AfterFunc(ctx, func() { conn.Close(closeLost, lostReason) })
+}
+
+// Upgraded implements web.Host.
+func (h webAPIHost) Upgraded(response *http.Response) (web.Socket, error) {
+	body, ok := response.Body.(outbound.WebSocket)
+	if !ok {
+		return nil, engine.TypeError("fetch failed: the server switched to a protocol other than WebSocket.")
+	}
+	return h.vm.newConnSocket(newWireConn(body.Conn), nil, response.Header.Get(headerProtocol)), nil
+}
+
+func (s *connSocket) requireTurn() error {
+	t := s.vm.turn
+	if t == nil || t.turnOwner != s.owner {
+		return &engine.Error{Name: "Error", Message: foreignIOMessage}
+	}
+	return t.scope.checkTransaction()
+}
+
+// take marks the socket as used. It fails if that has happened before.
+func (s *connSocket) take() error {
+	if s.taken {
+		return errAlreadyAccepted()
+	}
+	err := s.requireTurn()
+	s.taken = err == nil
+	return err
+}
+
+// listen calls receive in a turn for every message, and once more when the socket has closed. If the
+// owner ends first, it calls release instead, which may only free values.
+func (s *connSocket) listen(receive func(context.Context, actor.Message, error), release func()) error {
+	if err := s.take(); err != nil {
+		return err
+	}
+	if s.conn == nil {
+		conn, err := connectPending(s.pending)
+		if err != nil {
+			s.state = stateClosed
+			return err
+		}
+		s.conn, s.unbind = conn, closeWhenDone(s.ctx, conn, nil)
+	}
+	script := s.vm.script
+	s.queue = &sendQueue{node: &script.runtime.queuedSocketBytes, wake: make(chan struct{}, 1)}
+	script.background.Go(func() { s.queue.run(s.ctx, s.conn) })
+	return s.receiveNext(receive, release)
+}
+
+// receiveNext waits for one message, so a script that falls behind slows down the peer. The wait
+// counts as a loop, which keeps an object in memory but delays neither a deployment nor a move.
+func (s *connSocket) receiveNext(receive func(context.Context, actor.Message, error), release func()) error {
+	work, err := webAPIHost{s.vm}.BeginTimer(true)
+	if err != nil {
+		s.finish()
+		return err
+	}
+	s.vm.script.background.Go(func() {
+		message, end := s.conn.Receive()
+		work.Resume(func(ended error) {
+			if ended != nil {
+				release()
+				return
+			}
+			s.owner.currentUsage().reset("webSocketMessage")
+			if end != nil {
+				s.finish()
+			} else if err := s.receiveNext(receive, release); err != nil {
+				end = &actor.SocketClosedError{Code: closeLost, Reason: err.Error()}
+			}
+			receive(s.vm.turn.ctx, message, end)
+		})
+	})
+	return nil
+}
+
+func (s *connSocket) finish() {
+	s.state = stateClosed
+	s.stop()
+}
+
+// Accept implements web.Socket.
+func (s *connSocket) Accept(self engine.Value) error {
+	value := self.Dup()
+	err := s.listen(func(_ context.Context, message actor.Message, end error) {
+		// The prelude logs the exceptions of listeners. Any other error ends the turn.
+		if code, reason, closed := actor.IsSocketClosed(end); closed {
+			_ = s.vm.web.DispatchClose(value, code, reason, code != closeLost)
+			value.Free()
+		} else {
+			_ = s.vm.dispatchMessage(value, message)
+		}
+	}, value.Free)
+	if err != nil {
+		value.Free()
+	}
+	return err
+}
+
+// output queues out behind the output gate, which it reaches by calling afterCommit.
+func (s *connSocket) output(out socketOutput, afterCommit func(func(error))) error {
+	if err := s.queue.reserve(out); err != nil {
+		return err
+	}
+	afterCommit(func(err error) {
+		if err == nil { // otherwise the activation has ended, and the socket with it
+			s.queue.push(out)
+		}
+	})
+	return nil
+}
+
+// use is output for JavaScript.
+func (s *connSocket) use(out socketOutput) error {
+	if s.queue == nil {
+		return errNotAccepted()
+	}
+	if err := s.requireTurn(); err != nil {
+		return err
+	}
+	return s.output(out, webAPIHost{s.vm}.AfterCommit)
+}
+
+// Send implements web.Socket.
+func (s *connSocket) Send(text string, data []byte, binary bool) error {
+	if s.state != stateOpen {
+		return errSendAfterClose()
+	}
+	message := messageOf(text, data, binary)
+	if len(message.Data) > actor.MaxFrameBytes {
+		return actor.ErrFrameTooLarge
+	}
+	return s.use(socketOutput{message: message})
+}
+
+// Close implements web.Socket.
+func (s *connSocket) Close(code int, reason string) error {
+	if s.state != stateOpen {
+		return nil
+	}
+	err := s.use(socketOutput{close: &actor.CloseInfo{Code: cmp.Or(code, noStatus), Reason: reason}})
+	if err == nil {
+		s.state = stateClosing
+	}
+	return err
+}
+
+// Attach implements web.Socket.
+func (s *connSocket) Attach(value engine.Value) error {
+	data, err := encodeAttachment(value)
+	if err == nil {
+		s.attachment = data
+	}
+	return err
+}
+
+// Attachment implements web.Socket.
+func (s *connSocket) Attachment() (engine.Value, error) { return s.vm.decodeAttachment(s.attachment) }
+
+// ReadyState implements web.Socket.
+func (s *connSocket) ReadyState() int { return s.state }
+
+// Protocol implements web.Socket.
+func (s *connSocket) Protocol() string { return s.protocol }
+
+// connUpstream is a connSocket to which an object proxies a client's socket.
+type connUpstream struct {
+	socket *connSocket
+	object *object
+}
+
+func (u connUpstream) output(ctx context.Context, out socketOutput) error {
+	var gate error
+	err := u.socket.output(out, func(f func(error)) { gate = u.object.state.Storage().AfterCommit(ctx, f) })
+	if err != nil { // the message was dropped, so the peer must not see later ones
+		u.socket.stop()
+	}
+	return errors.Join(err, gate)
+}
+
+// Send implements upstreamSocket.
+func (u connUpstream) Send(ctx context.Context, m actor.Message) error {
+	return u.output(ctx, socketOutput{message: m})
+}
+
+// Drain implements upstreamSocket. The send queue has its own limit.
+func (connUpstream) Drain(context.Context) error { return nil }
+
+// Close implements upstreamSocket.
+func (u connUpstream) Close(ctx context.Context, code int, reason string) error {
+	return u.output(ctx, socketOutput{close: &actor.CloseInfo{Code: cmp.Or(code, noStatus), Reason: reason}})
+}

@@ -1,0 +1,89 @@
+package outbound
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+
+	"github.com/gorilla/websocket"
+)
+
+// maxSockets limits the WebSockets that a Transport has open.
+const maxSockets = 10_000
+
+// WebSocket is the body of a response with status 101. Closing the body closes the connection.
+type WebSocket struct{ *websocket.Conn }
+
+// Read implements io.Reader. The body is empty.
+func (WebSocket) Read([]byte) (int, error) { return 0, io.EOF }
+
+// IsUpgrade reports whether r asks for a WebSocket.
+func IsUpgrade(r *http.Request) bool {
+	return r.Method == http.MethodGet && strings.EqualFold(r.Header.Get("Upgrade"), "websocket")
+}
+
+// upgrade performs a WebSocket handshake. If the server responds with a status other than 101, the
+// response has only the first KiB of the body.
+func (t *Transport) upgrade(r *http.Request) (*http.Response, error) {
+	address := *r.URL
+	address.Scheme, address.User = strings.Replace(address.Scheme, "http", "ws", 1), nil
+	header := r.Header.Clone()
+	for _, name := range []string{"Upgrade", "Connection", "Sec-Websocket-Key", "Sec-Websocket-Version", "Sec-Websocket-Extensions"} {
+		delete(header, name) // the dialer sets its own
+	}
+	unbind := func() bool { return true }
+	dialer := websocket.Dialer{
+		HandshakeTimeout: headerTimeout,
+		NetDialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := t.dialSocket(ctx, network, address)
+			if err == nil { // the dialer observes only the context's deadline
+				unbind = context.AfterFunc(r.Context(), func() { _ = conn.Close() })
+			}
+			return conn, err
+		},
+	}
+	conn, response, err := dialer.DialContext(r.Context(), address.String(), header)
+	unbind()
+	switch {
+	case err == nil:
+		response.Body = WebSocket{conn}
+	case !errors.Is(err, websocket.ErrBadHandshake) || response.StatusCode == http.StatusSwitchingProtocols:
+		return nil, err
+	default:
+		delete(response.Header, "Content-Length")
+	}
+	response.Request = r
+	return response, nil
+}
+
+// dialSocket opens a connection that counts against maxSockets until it is closed.
+func (t *Transport) dialSocket(ctx context.Context, network, address string) (net.Conn, error) {
+	select {
+	case t.sockets <- struct{}{}:
+	default:
+		return nil, fmt.Errorf("outbound: this node already has %d outbound WebSockets: close some", cap(t.sockets))
+	}
+	conn, err := t.transport.DialContext(ctx, network, address)
+	if err != nil {
+		<-t.sockets
+		return nil, err
+	}
+	return &countedConn{conn, sync.OnceFunc(func() { <-t.sockets })}, nil
+}
+
+type countedConn struct {
+	net.Conn
+
+	release func()
+}
+
+// Close implements net.Conn.
+func (c *countedConn) Close() error {
+	c.release()
+	return c.Conn.Close()
+}

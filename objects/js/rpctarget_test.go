@@ -1,0 +1,171 @@
+package js
+
+import (
+	"net/http/httptest"
+	"testing"
+	"time"
+)
+
+// cmd/javascript/testdata/cases has the behavior that is shared with workerd.
+
+// keeper is a Room that keeps a stub for a function of the object "other", which counts its calls.
+const keeper = `
+	function() { return Object.assign(() => this.increment(), { [Symbol.dispose]: () => this.increment("disposed") }) }
+	async take() { this.kept = await this.other.function() }
+	use() { return this.kept().catch((e) => e.message.slice(0, 28)) }
+	reset() { this.ctx.abort() }`
+
+func TestStubEndsWithItsActivation(t *testing.T) {
+	withRoom(t, keeper, func(n *roomNode) {
+		n.expect("a", "/take", "")
+		n.expect("a", "/use", "1")
+		if _, _, err := n.start("other", "/reset").Wait(); err == nil {
+			t.Fatal("the object was not reset")
+		}
+		n.expect("b", "/take", "") // the new activation has a target too
+		n.expect("a", "/use", "The RPC stub is disconnected")
+		n.expect("other", "/dump", "n=1")
+	})
+}
+
+// A target keeps its object in memory until it has not been called for 15 minutes.
+func TestUnusedTargetExpires(t *testing.T) {
+	withRoom(t, keeper, func(n *roomNode) {
+		n.expect("a", "/take", "")
+		for _, want := range []string{"1", "2"} {
+			time.Sleep(14 * time.Minute)
+			n.expect("a", "/use", want)
+		}
+		time.Sleep(17 * time.Minute)
+		n.expect("other", "/dump", "disposed=1 n=2")
+		n.expect("a", "/use", "The RPC stub is disconnected")
+	})
+}
+
+func TestTargetsAreUnreachableWithoutAStub(t *testing.T) {
+	withRoom(t, keeper+`
+		forge() { return this.other["#call"]("call", "token", [], []).catch((e) => e.message) }`, func(n *roomNode) {
+		n.expect("a", "/take", "")
+		n.expect("a", "/forge", "'#call' is a reserved method and cannot be called over RPC.")
+	})
+}
+
+func TestTargetLimit(t *testing.T) {
+	expectCallResult(t, `many(n) { return Array.from({ length: n }, () => () => 1) }`, `
+		const first = await stub.many(9999), refused = await stub.many(2).catch((e) => e.name);
+		return [refused, await (await stub.many(1))[0]()]`, `["RangeError",1]`)
+}
+
+// withWorker is withRoom with a Worker whose fetch handler is body. The variable stub is the object "a".
+func withWorker(t *testing.T, members, body string, test func(n *roomNode, serve func() *httptest.ResponseRecorder)) {
+	t.Helper()
+	withRoom(t, members+`
+		static worker = globalThis.worker = async (stub) => { `+body+` }`, func(n *roomNode) {
+		test(n, func() *httptest.ResponseRecorder {
+			w := httptest.NewRecorder()
+			if err := n.script.ServeWorker(w, httptest.NewRequestWithContext(n.t.Context(), "GET", "/worker", nil), n); err != nil {
+				n.t.Error(err)
+			}
+			return w
+		})
+		time.Sleep(time.Minute) // let the Worker's last calls finish
+	})
+}
+
+func TestCallbackWaitsForCommit(t *testing.T) {
+	withWorker(t, `async run(f) { this.increment(); return await f() }`,
+		`return new Response(await stub.run(async () => (await fetch("http://example.com/")).status))`,
+		func(n *roomNode, serve func() *httptest.ResponseRecorder) {
+			n.Committer.Hold()
+			done := make(chan string, 1)
+			go func() { done <- serve().Body.String() }()
+			time.Sleep(5 * time.Second)
+			if n.fetches.Load() != 0 {
+				t.Error("the callback ran before the commit")
+			}
+			n.Committer.Release()
+			if got := <-done; got != "200" {
+				t.Errorf("the Worker responded with %q, want 200", got)
+			}
+		})
+}
+
+// When a Worker's request ends, the targets that it holds are disposed, and its own are disconnected.
+func TestTargetsEndWithTheWorkerRequest(t *testing.T) {
+	withWorker(t, keeper+` keep(f) { this.kept = f.dup() }`,
+		`await stub.function(); await stub.keep(() => "alive"); scheduler.wait(5000); return new Response()`,
+		func(n *roomNode, serve func() *httptest.ResponseRecorder) {
+			serve()
+			n.expect("a", "/use", "alive")
+			time.Sleep(6 * time.Second)
+			n.expect("a", "/dump", "disposed=1")
+			n.expect("a", "/use", "The RPC stub is disconnected")
+		})
+}
+
+func TestStreamsCannotReachWorkerCallbacks(t *testing.T) {
+	withWorker(t, `async run(f, stream) { try { await f(stream && new Blob(["x"]).stream()) } catch (e) { return e.name } }`,
+		`return Response.json([await stub.run(() => {}, true), await stub.run(() => new Blob(["x"]).stream())])`,
+		func(_ *roomNode, serve func() *httptest.ResponseRecorder) {
+			if got, want := serve().Body.String(), `["DataCloneError","DataCloneError"]`; got != want {
+				t.Errorf("the Worker responded with %s, want %s", got, want)
+			}
+		})
+}
+
+// A handler that rethrows the error of its own call may have had other effects, so its caller must
+// not be told to retry. Properties that cannot be cloned are left out.
+func TestErrorPropertiesThatAreLeftOut(t *testing.T) {
+	expectCallResult(t, `fail() { throw Object.assign(new Error("x"), { retryable: true, overloaded: true, f() {}, big: "x".repeat(2 << 20), kept: 1 }) }`,
+		`return stub.fail().catch((e) => ({ ...e }))`, `{"kept":1,"remote":true}`)
+}
+
+// slowTransaction debits, waits a second, and credits.
+const slowTransaction = `transact() {
+	return this.storage.transaction(async () => {
+		this.increment("debit");
+		for (const socket of this.ctx.getWebSockets()) socket.send("debited");
+		await scheduler.wait(1000);
+		this.increment("credit");
+	});
+}`
+
+func TestWaitingTransactionIsIsolated(t *testing.T) {
+	for name, run := range map[string]string{"awaited": `await this.transact()`, "not awaited": `this.transact()`} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, slowTransaction+` async run() { `+run+` }`, func(n *roomNode) {
+				socket, began := n.dial(), time.Now()
+				call := n.start("a", "/run")
+				if got := socket.Received(); len(got) > 0 {
+					t.Errorf("the client got %q while the transaction was open", got)
+				}
+				n.expect("a", "/dump", "credit=1 debit=1")
+				if _, _, err := call.Wait(); err != nil || time.Since(began) != time.Second {
+					t.Errorf("the request ended with %v after %v, want success after 1s", err, time.Since(began))
+				}
+			})
+		})
+	}
+}
+
+// A message whose transaction is interrupted has had no effect, so it is redelivered.
+func TestWaitingTransactionIsAtomic(t *testing.T) {
+	withRoom(t, slowTransaction+` webSocketMessage() { return this.transact() }`, func(n *roomNode) {
+		socket := n.dial()
+		n.deliver(socket, "go", time.Second/2)
+		n.failover()
+		n.expect("a", "/dump", "")
+		for range 2 {
+			n.deliver(socket, "go", 2*time.Second)
+			n.expect("a", "/dump", "credit=1 debit=1")
+		}
+	})
+}
+
+func TestOversizedTransactionSaysSo(t *testing.T) {
+	expectCallResult(t, `fill() { this.ctx.storage.transactionSync(() => {
+		const { sql } = this.ctx.storage;
+		sql.exec("CREATE TABLE t (a)");
+		for (let i = 0; i < 20; i++) sql.exec("INSERT INTO t VALUES (randomblob(1000000))");
+	}) }`, `return stub.fill().catch((e) => [/more than 16777216 bytes written/.test(e.message), /disk/.test(e.message)])`, `[true,false]`)
+}
