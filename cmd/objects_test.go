@@ -73,11 +73,14 @@ func (n *playerNode) want(code int, pattern, line string) (output string) {
 func TestObjectCommandsRead(t *testing.T) {
 	t.Parallel()
 	n := startPlayerNode(t, func(*holdfast.Config) {})
-	for _, name := range []string{"ann", "..", "a/b&c", "\x1b[2J", "erased"} {
+	for _, name := range []string{"ann", "..", "a/b&c", "\x1b[2J"} {
 		n.put(name, "gold")
 	}
 	n.put("ann", "\u009bhat")
-	n.put("erased", "")
+	for _, name := range []string{"a0", "a1", "a2", "a3", "erased"} { // more than a page
+		n.put(name, "gold")
+		n.put(name, "")
+	}
 	const row = ` \d [0-9a-f]{64}`
 	n.want(0, `^NAME SHARD ID "\\x1b\[2J"`+row+` \.\.`+row+` a/b&c`+row+` ann`+row+`$`, "objects list P --limit 1 --all")
 	first := n.want(0, `ID a/b&c`+row+` There are more`, "objects list P --prefix a --limit 1")

@@ -167,25 +167,23 @@ type ObjectQuery struct {
 	Limit  int
 }
 
-// ListObjects returns the first objects of the given shards that match the query and are not
-// [Store.Empty], ordered by sort key. Its cost depends on the number of shards and the limit, but not
-// on the number of objects.
+// ListObjects returns the first object records of the given shards that match the query, ordered by
+// sort key. It reads only the name index, so the result includes objects that are [Store.Empty].
 func (s *Store) ListObjects(shards []uint32, q ObjectQuery) (_ []ListedObject, err error) {
 	if err := s.acquire(); err != nil {
 		return nil, err
 	}
 	defer s.refs.Done()
-	at := s.db.NewSnapshot()
-	names, data := nameMerger{classKeyBytes: len(appendClassKey(nil, 0, q.Class))}, dataProbe{from: at}
+	names := nameMerger{classKeyBytes: len(appendClassKey(nil, 0, q.Class))}
 	defer func() {
-		if err = errors.Join(err, names.close(), data.close(), at.Close()); err != nil {
+		if err = errors.Join(err, names.close()); err != nil {
 			err = s.wrapError("list objects", err)
 		}
 	}()
 	for _, shard := range shards {
 		class := slices.Clip(appendClassKey(nil, shard, q.Class))
 		matches := append(class, q.Prefix...)
-		it, err := at.NewIter(&pebble.IterOptions{LowerBound: matches, UpperBound: prefixEnd(matches)})
+		it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: matches, UpperBound: prefixEnd(matches)})
 		if err != nil {
 			return nil, err
 		}
@@ -200,11 +198,7 @@ func (s *Store) ListObjects(shards []uint32, q ObjectQuery) (_ []ListedObject, e
 		if err != nil {
 			return nil, err
 		}
-		hasData, err := data.has(s.shardOf(o.ID), o.ID)
-		if err != nil {
-			return nil, err
-		}
-		if hasData && strings.HasPrefix(o.Name, q.Prefix) { // a prefix with a zero byte can match past the name
+		if strings.HasPrefix(o.Name, q.Prefix) { // a prefix with a zero byte can match past the name
 			found = append(found, o)
 		}
 	}

@@ -80,7 +80,11 @@ func TestListObjects(t *testing.T) {
 		putNamed(t, s, byte(i), "C", name)
 	}
 	putNamed(t, s, 20, "Cc", "a")
-	applyBatch(t, s, &record.Batch{Object: putNamed(t, s, 21, "C", "aa"), Wipe: true})
+	applyBatch(t, s, &record.Batch{Object: putNamed(t, s, 21, "C", "aa"), Wipe: true, DeleteIfEmpty: true})
+	applyBatch(t, s, &record.Batch{Object: putNamed(t, s, 22, "Cc", "erased"), Wipe: true})
+	if got, err := s.HaveData([]actor.ID{{7: 22}, {7: 20}, {7: 21}, {7: 0}}); !slices.Equal(got, []bool{false, true, false, true}) {
+		t.Errorf("HaveData = %v, %v, want it for the second and the fourth object", got, err)
+	}
 	for prefix, want := range map[string]string{
 		"": `"" "" "a" "a\x00z" "ab" "abc" "b" "ü"`, "ab": `"ab" "abc"`, "a\x00": `"a\x00z"`, "aa": "", "c": "", "\xff": "",
 	} {

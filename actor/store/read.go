@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -142,6 +143,33 @@ func (s *Store) Empty(id actor.ID) (bool, error) {
 	}
 	defer s.refs.Done()
 	return s.empty(s.db, id)
+}
+
+// HaveData is the opposite of Empty, for several objects at a lower cost.
+func (s *Store) HaveData(objects []actor.ID) (_ []bool, err error) {
+	if err := s.acquire(); err != nil {
+		return nil, err
+	}
+	defer s.refs.Done()
+	// Seeks in key order reuse the open tables and their index blocks.
+	order := make([]int, len(objects))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int {
+		return cmp.Or(cmp.Compare(s.shardOf(objects[a]), s.shardOf(objects[b])), bytes.Compare(objects[a][:], objects[b][:]))
+	})
+	at := s.db.NewSnapshot() // otherwise an object could be missed while its data changes from one kind to another
+	data, found := dataProbe{from: at}, make([]bool, len(objects))
+	for _, i := range order {
+		if found[i], err = data.has(s.shardOf(objects[i]), objects[i]); err != nil {
+			break
+		}
+	}
+	if err := errors.Join(err, data.close(), at.Close()); err != nil {
+		return nil, s.wrapError("scan", err)
+	}
+	return found, nil
 }
 
 func (s *Store) empty(from pebble.Reader, id actor.ID) (bool, error) {

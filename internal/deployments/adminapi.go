@@ -64,7 +64,7 @@ func (c *Controller) adminHandlers() map[string]admin.Operation {
 			Role: data, Summary: "Wait for new log entries", Do: c.tail.poll, Response: LogPage{},
 			Query: []admin.Parameter{{Name: "from", Description: "0, or the next field of the previous response", Required: true}},
 		},
-		"DELETE /projects/{project}/log/{session}": {Role: data, Summary: "End a subscription to a log", Do: c.tail.unsubscribe},
+		"DELETE /projects/{project}/log/{session}": {Role: data, Summary: "Unsubscribe", Do: c.tail.unsubscribe, Response: struct{}{}},
 
 		"GET /projects/{project}/secrets": {Role: read, Summary: "List the names of the secrets", Do: c.listSecrets, Response: []string{}},
 		"PUT /projects/{project}/secrets/{name}": {

@@ -6,8 +6,6 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
-	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,7 +16,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/link"
@@ -26,18 +23,14 @@ import (
 
 // The paths of queries between nodes. They are part of the peer protocol.
 const (
-	listPath   = "/objects/list"
+	namesPath  = "/objects/names"
+	dataPath   = "/objects/data"
 	topPath    = "/objects/top"
 	existsPath = "/objects/exists"
 )
 
-const (
-	// listAttemptTimeout limits one attempt to get a page, so that a frozen node is replaced in time.
-	listAttemptTimeout = 3 * time.Second
-	listRetryPause     = 100 * time.Millisecond
-	// queryTimeout limits the queries that respond without the nodes that are slow.
-	queryTimeout = time.Second
-)
+// queryTimeout limits the queries that respond without the nodes that are slow.
+const queryTimeout = time.Second
 
 // peerQuery is a request that changes nothing. A node runs it with the same parameters, whether it is for
 // itself or for a peer.
@@ -75,139 +68,6 @@ func (s *Service) shardOf(object actor.ID) int {
 func inShard(shard uint32) (object actor.ID) {
 	binary.BigEndian.PutUint64(object[:], uint64(shard))
 	return object
-}
-
-// ObjectList is a page of the objects of a class. Its JSON encoding is stable.
-type ObjectList struct {
-	Objects []ListedObject `json:"objects"`
-	Next    string         `json:"next"` // the cursor of the next page; empty after the last one
-}
-
-// ListedObject is an object that has data.
-type ListedObject struct {
-	admin.ObjectRef
-
-	Shard int `json:"shard"`
-}
-
-// List returns a page of a class's objects, ordered by name and then by ID. The request's query
-// may have a prefix, a limit and a cursor.
-//
-// The cursor is the last object of the previous page. It does not refer to a node or a snapshot, so
-// paging continues across failovers. A page is never partial: List fails if a shard has had no
-// reachable owner for link.OwnerWait.
-func (s *Service) List(r *http.Request, class string) (ObjectList, error) {
-	ids, ok := s.cfg.Host.IDs(class)
-	if !ok {
-		return ObjectList{}, errorResponse(http.StatusNotFound, "unknown_class", "There is no class %q. See 'holdfast classes'.", class)
-	}
-	limit, after, err := pageOf(r)
-	if err != nil {
-		return ObjectList{}, err
-	}
-	ctx, cancel := s.cfg.Context(r.Context())
-	defer cancel()
-	// One more object than the limit shows whether there is another page.
-	parameters := url.Values{
-		"class": {ids.IDName()}, "prefix": {r.URL.Query().Get("prefix")}, "after": {after}, "limit": {strconv.Itoa(limit + 1)},
-	}
-	keys, err := s.listOwners(ctx, parameters)
-	for deadline := time.Now().Add(link.OwnerWait); err != nil; keys, err = s.listOwners(ctx, parameters) {
-		if time.Now().After(deadline) || !pause(ctx, listRetryPause) {
-			return ObjectList{}, errorResponse(http.StatusServiceUnavailable, "unavailable",
-				"The list would be incomplete: %v. Try again with the same cursor. During an upgrade, wait until all nodes are upgraded.", err)
-		}
-	}
-	list := ObjectList{Objects: []ListedObject{}}
-	if len(keys) > limit {
-		keys = keys[:limit]
-		list.Next = encodeCursor(keys[limit-1].SortKey())
-	}
-	for _, o := range keys {
-		list.Objects = append(list.Objects, ListedObject{admin.ObjectRef{Class: class, Name: o.Name, ID: o.ID.String()}, s.shardOf(o.ID)})
-	}
-	return list, nil
-}
-
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// listedName is an object in a node's part of a page.
-type listedName struct {
-	Name []byte `json:"name"`
-	ID   []byte `json:"id"`
-}
-
-// listOwners asks each shard of exactly one node, its owner, and returns all results in order.
-func (s *Service) listOwners(ctx context.Context, parameters url.Values) (all []store.ListedObject, err error) {
-	shards := make(map[string][]string)
-	for shard := range s.cfg.Members.Shards {
-		owner, ok, _ := s.cfg.Owners.Owner(inShard(uint32(shard)))
-		if !ok {
-			return nil, fmt.Errorf("shard %d has no owner", shard)
-		}
-		shards[s.nodeOf(owner)] = append(shards[s.nodeOf(owner)], strconv.Itoa(shard))
-	}
-	ctx, cancel := context.WithTimeout(ctx, listAttemptTimeout)
-	defer cancel()
-	var mu sync.Mutex // guards all and err
-	var asked sync.WaitGroup
-	for node, owned := range shards {
-		own := maps.Clone(parameters)
-		own["shard"] = owned
-		asked.Go(func() {
-			names, failure := ask(ctx, s, node, listPath, s.listLocal, own)
-			mu.Lock()
-			defer mu.Unlock()
-			if failure != nil {
-				err = fmt.Errorf("node %s: %w", node, failure)
-			}
-			for _, n := range names {
-				o := store.ListedObject{Name: string(n.Name)}
-				copy(o.ID[:], n.ID)
-				all = append(all, o)
-			}
-		})
-	}
-	asked.Wait()
-	slices.SortFunc(all, func(a, b store.ListedObject) int { return strings.Compare(a.SortKey(), b.SortKey()) })
-	return all, err
-}
-
-func (s *Service) listLocal(ctx context.Context, parameters url.Values) ([]listedName, error) {
-	var shards []uint32
-	var objects []actor.ID
-	for _, text := range parameters["shard"] {
-		shard, err := strconv.ParseUint(text, 10, 16)
-		if err != nil {
-			return nil, err
-		}
-		shards, objects = append(shards, uint32(shard)), append(objects, inShard(uint32(shard)))
-	}
-	limit, err := strconv.Atoi(parameters.Get("limit"))
-	if err != nil {
-		return nil, err
-	}
-	query := store.ObjectQuery{
-		Class: parameters.Get("class"), Prefix: parameters.Get("prefix"), After: parameters.Get("after"), Limit: min(limit, MaxPageSize+1),
-	}
-	names := []listedName{}
-	err = s.cfg.Host.ReadCommitted(ctx, objects, func() error {
-		found, err := s.cfg.Store.ListObjects(shards, query)
-		for i := range found {
-			names = append(names, listedName{[]byte(found[i].Name), found[i].ID[:]})
-		}
-		return err
-	})
-	return names, err
 }
 
 // Missing reports whether an object's owner confirms that the object does not exist. It returns

@@ -81,7 +81,8 @@ func New(cfg Config) *Service {
 	}, cfg.Log)
 	cfg.Peers.Handle("POST /sql/{operation}", forwarded)
 	cfg.Peers.Handle("/object/{operation}", forwarded)
-	handleQuery(s, listPath, s.listLocal)
+	handleQuery(s, namesPath, s.namesLocal)
+	handleQuery(s, dataPath, s.dataLocal)
 	handleQuery(s, topPath, s.topLocal)
 	handleQuery(s, existsPath, s.existsLocal)
 	return s
