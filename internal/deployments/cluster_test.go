@@ -29,7 +29,7 @@ type testCluster struct {
 }
 
 // runCluster runs test on a new cluster of the named nodes.
-func runCluster(t *testing.T, nodes string, test func(t *testing.T, c *testCluster)) {
+func runCluster(t *testing.T, nodes string, test func(c *testCluster)) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts a cluster")
@@ -51,7 +51,7 @@ func runCluster(t *testing.T, nodes string, test func(t *testing.T, c *testClust
 			c.check(controller.Attach(t.Context(), c.Node(node).Running()))
 		}
 		c.http, c.entry = c.Client(), c.Node(c.Names()[0])
-		test(t, c)
+		test(c)
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 func TestCronTriggers(t *testing.T) {
-	runCluster(t, "a b c", func(t *testing.T, c *testCluster) {
+	runCluster(t, "a b c", func(c *testCluster) {
 		// Each run inserts its minute and expression. The delay is beyond the waitUntil limit of a request.
 		source := strings.Replace(evalWorker, "export default {", `export default {
 			scheduled({ cron, scheduledTime }, env, ctx) {
@@ -25,7 +25,7 @@ func TestCronTriggers(t *testing.T) {
 		}
 		start := time.Now().Truncate(time.Hour)
 		expectRuns := func(minute time.Duration, want string) {
-			t.Helper()
+			c.t.Helper()
 			time.Sleep(time.Until(start.Add(minute*time.Minute + 40*time.Second)))
 			c.expect(`env.DB.prepare("DELETE FROM runs RETURNING run").raw().then((rows) => rows.flat().sort())`, want)
 		}

@@ -44,7 +44,7 @@ func backend(version string) *bundle.Bundle {
 }
 
 func TestServiceBindings(t *testing.T) {
-	runCluster(t, "a b c", func(t *testing.T, c *testCluster) {
+	runCluster(t, "a b c", func(c *testCluster) {
 		front := newProject("front", strings.Replace(evalWorker, "try {", `if (request.headers.has("Upgrade")) return env.API.fetch(request); try {`, 1))
 		front.Services = append(backend("").Services,
 			bundle.Service{Binding: "OBJECT", Script: "backend", Entrypoint: "Counter"}, bundle.Service{Binding: "DEFAULT", Script: "backend"})
@@ -72,7 +72,7 @@ func TestServiceBindings(t *testing.T) {
 		const twice = `[await env.API.add("keyed"), await env.API.add("keyed")]`
 		for i := range 2 {
 			if _, got := c.eval("key", twice); got != "[1,2]" {
-				t.Errorf("attempt %d: %s = %s, want [1,2]", i+1, twice, got)
+				c.t.Errorf("attempt %d: %s = %s, want [1,2]", i+1, twice, got)
 			}
 			if i == 0 {
 				c.killOwner("backend/Counter", "keyed")
@@ -85,20 +85,20 @@ func TestServiceBindings(t *testing.T) {
 		defer socket.Close()
 		c.check(socket.WriteMessage(websocket.TextMessage, []byte("hello")))
 		if _, got, err := socket.ReadMessage(); err != nil || string(got) != "got hello" {
-			t.Errorf("a socket through the service received %q, %v", got, err)
+			c.t.Errorf("a socket through the service received %q, %v", got, err)
 		}
 	})
 }
 
 func TestPrivateProjectServesNoClients(t *testing.T) {
-	runCluster(t, "a", func(t *testing.T, c *testCluster) {
+	runCluster(t, "a", func(c *testCluster) {
 		worker := newProject("worker", evalWorker)
 		worker.Private = true
 		c.deploy(worker)
 		c.deploy(backend(""))
 		for _, path := range []string{"/any?1", "/objects/Counter/a"} {
 			if status, body := c.send(http.MethodPost, c.entry.URL()+path, "", nil); status != http.StatusNotFound {
-				t.Errorf("POST %s = %d %s, want 404", path, status, body)
+				c.t.Errorf("POST %s = %d %s, want 404", path, status, body)
 			}
 		}
 		c.deploy(newProject("public", evalWorker))

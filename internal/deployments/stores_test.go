@@ -31,18 +31,18 @@ func TestBindingsMatchMiniflare(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runCluster(t, "a", func(t *testing.T, c *testCluster) {
+	runCluster(t, "a", func(c *testCluster) {
 		c.deploy(built.Bundle)
 		expected, err := os.ReadFile("testdata/bindings/expected.json")
 		c.check(err)
 		var got, want map[string]any
 		c.check(json.Unmarshal(expected, &want))
 		if _, body := c.send(http.MethodGet, c.entry.URL(), "", nil); json.Unmarshal([]byte(body), &got) != nil || len(got) != len(want) {
-			t.Fatalf("got %d results, want %d: %s", len(got), len(want), body)
+			c.t.Fatalf("got %d results, want %d: %s", len(got), len(want), body)
 		}
 		for name := range want {
 			if !reflect.DeepEqual(got[name], want[name]) {
-				t.Errorf("%s:\n got %v\nwant %v", name, got[name], want[name])
+				c.t.Errorf("%s:\n got %v\nwant %v", name, got[name], want[name])
 			}
 		}
 	})
@@ -64,7 +64,7 @@ func d1Store(scripts ...string) bundle.Store {
 // Each client writes with one idempotency key until it succeeds, and the owner is killed meanwhile.
 func TestStoresSurviveTheirOwner(t *testing.T) {
 	for class, name := range map[string]string{builtin.D1ClassName: "db", builtin.KVClassName: "kv"} {
-		runCluster(t, "a b c", func(t *testing.T, c *testCluster) {
+		runCluster(t, "a b c", func(c *testCluster) {
 			c.deploy(newProject("app", evalWorker, kvStore("kv"), d1Store("CREATE TABLE t (client, part)")))
 			c.Network.Default.Delay = 2 * time.Millisecond
 			owner := c.Owner(class, name)
@@ -84,11 +84,11 @@ func TestStoresSurviveTheirOwner(t *testing.T) {
 							return
 						}
 						if !strings.Contains(body, "outcome_unknown") {
-							t.Errorf("client %d got %d %s, want success or an unknown outcome", i, status, body)
+							c.t.Errorf("client %d got %d %s, want success or an unknown outcome", i, status, body)
 						}
 						time.Sleep(time.Second)
 					}
-					t.Errorf("client %d never succeeded", i)
+					c.t.Errorf("client %d never succeeded", i)
 				})
 			}
 			time.Sleep(clients / 2 * time.Millisecond)
@@ -101,7 +101,7 @@ func TestStoresSurviveTheirOwner(t *testing.T) {
 }
 
 func TestStoresWithIdempotencyKey(t *testing.T) {
-	runCluster(t, "a", func(t *testing.T, c *testCluster) {
+	runCluster(t, "a", func(c *testCluster) {
 		c.deploy(newProject("app", evalWorker, kvStore("kv"), d1Store("CREATE TABLE t (v)")))
 		for i, test := range []struct{ expression, want string }{
 			{`env.DB.prepare("INSERT INTO t VALUES (1) RETURNING rowid").raw()`, "[[1]]"},
@@ -116,7 +116,7 @@ func TestStoresWithIdempotencyKey(t *testing.T) {
 		} {
 			for range 2 {
 				if _, got := c.eval(fmt.Sprint("key-", i), test.expression); !strings.Contains(got, test.want) {
-					t.Errorf("%s = %.200s, want %s", test.expression, got, test.want)
+					c.t.Errorf("%s = %.200s, want %s", test.expression, got, test.want)
 				}
 			}
 		}
@@ -131,7 +131,7 @@ func TestStoresWithIdempotencyKey(t *testing.T) {
 }
 
 func TestStoreLimitsAndOrder(t *testing.T) {
-	runCluster(t, "a", func(_ *testing.T, c *testCluster) {
+	runCluster(t, "a", func(c *testCluster) {
 		c.deploy(newProject("app", evalWorker, kvStore("kv"), d1Store("CREATE TABLE t (v)")))
 		c.expect(`env.KV.put("k", new ArrayBuffer((2 << 20) + 1))`, "413 Value length of 2097153 exceeds limit of 2097152.")
 		c.expect(`env.KV.put("k", new ArrayBuffer(33 << 20))`, "the limit is 33554432")
@@ -145,7 +145,7 @@ func TestStoreLimitsAndOrder(t *testing.T) {
 }
 
 func TestStoresNeedABinding(t *testing.T) {
-	runCluster(t, "a", func(t *testing.T, c *testCluster) {
+	runCluster(t, "a", func(c *testCluster) {
 		c.deploy(newProject("first", evalWorker, kvStore("shared")))
 		c.expect(`env.KV.put("k", "secret")`, "null")
 		first := newProject("first", "export {}", kvStore("shared")) // without a Worker, the node serves /objects
@@ -153,7 +153,7 @@ func TestStoresNeedABinding(t *testing.T) {
 		for _, class := range []string{"js%2Fkv-namespace", "js/kv-namespace", "kv-namespace"} {
 			status, body := c.send(http.MethodPost, c.entry.URL()+"/objects/"+class+"/shared/get", "", []byte(`{"keys":["k"]}`))
 			if status != http.StatusNotFound && status != http.StatusBadRequest || strings.Contains(body, "secret") {
-				t.Errorf("a client's request to %s got %d %s", class, status, body)
+				c.t.Errorf("a client's request to %s got %d %s", class, status, body)
 			}
 		}
 		c.deploy(newProject("second", evalWorker, kvStore("own")))
@@ -171,7 +171,7 @@ func TestStoresNeedABinding(t *testing.T) {
 }
 
 func TestDeployAppliesD1Migrations(t *testing.T) {
-	runCluster(t, "a b c", func(t *testing.T, c *testCluster) {
+	runCluster(t, "a b c", func(c *testCluster) {
 		const create, state = "CREATE TABLE t (v); INSERT INTO t VALUES (1)",
 			`[env.VERSION ?? 0, await env.DB.prepare("SELECT v FROM t").raw(), await env.DB.prepare("SELECT name FROM d1_migrations").raw()]`
 		first := newProject("app", evalWorker, d1Store(create))
@@ -179,7 +179,7 @@ func TestDeployAppliesD1Migrations(t *testing.T) {
 		next := newProject("app", evalWorker, d1Store(create, "INSERT INTO t VALUES (2)", "INSERT INTO t VALUES (3); NONSENSE"))
 		next.Vars = map[string]json.RawMessage{"VERSION": json.RawMessage("2")}
 		if err := c.tryDeploy(next); err == nil || !strings.Contains(err.Error(), "apply 3.sql to DB: the migration failed") {
-			t.Errorf("the deployment of a broken migration returned %v", err)
+			c.t.Errorf("the deployment of a broken migration returned %v", err)
 		}
 		c.expect(state, `[0,[[1],[2]],[["1.sql"],["2.sql"]]]`)
 

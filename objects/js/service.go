@@ -108,9 +108,8 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 		call.nested = worker.service.nested
 	}
 	if call.depth > maxServiceDepth || call.nested.Add(1) > 1+maxNestedCalls {
-		return engine.Undefined(), &engine.Error{Name: "Error", Message: fmt.Sprintf(
-			"Subrequest depth limit exceeded. Service calls may be nested %d deep, and one may cause %d others: check %s for a loop.",
-			maxServiceDepth, maxNestedCalls, binding.Binding)}
+		const format = "Subrequest depth limit exceeded. Service calls may be nested %d deep, and one may cause %d others: check %s for a loop."
+		return engine.Undefined(), &engine.Error{Name: "Error", Message: fmt.Sprintf(format, maxServiceDepth, maxNestedCalls, binding.Binding)}
 	}
 	var r *http.Request
 	var err error
