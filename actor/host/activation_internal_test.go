@@ -43,7 +43,7 @@ func TestLateWatchdogStoresNothing(t *testing.T) {
 func TestInvocationOutcome(t *testing.T) {
 	fault := errors.New("a fault")
 	lostThird := commitFailure{cause: actor.ErrRejected, batch: 3}
-	for name, tt := range map[string]struct {
+	for name, tt := range map[string]*struct {
 		inv   invocation
 		cause error
 		lost  commitFailure
