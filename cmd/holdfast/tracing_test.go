@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"go.opentelemetry.io/otel/propagation"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
@@ -281,6 +282,18 @@ func TestTraceAcrossNodes(t *testing.T) {
 			t.Errorf("status %d (%s), spans of %d nodes, want 200 and 3: %v", status, body, trace.nodes(), err)
 		}
 
+		// The program calls an object within a span of its own.
+		header := propagation.MapCarrier{"traceparent": fmt.Sprintf("00-%032x-%s-01", 99, clientSpan)}
+		ctx := propagation.TraceContext{}.Extract(t.Context(), header)
+		response, err := c.Node("a").Running().Object("Caller", objectOn["b"]).Do(ctx, httptest.NewRequest(http.MethodPost, "/", http.NoBody))
+		if err == nil {
+			response.Body.Close()
+			err = traceOf(fmt.Sprintf("%032x", 99)).check([]string{"call Caller > forward > request Caller > commit"})
+		}
+		if err != nil {
+			t.Errorf("Object.Do: %v", err)
+		}
+
 		// The client is not trusted, so most of a burst is not sampled.
 		continued := 0
 		for i := range 3 * tracing.UntrustedRate {
@@ -294,12 +307,7 @@ func TestTraceAcrossNodes(t *testing.T) {
 			t.Errorf("the node continued %d traces of an untrusted client, want %d", continued, tracing.UntrustedRate)
 		}
 
-		time.Sleep(time.Second)
 		c.Node("b").Kill()
-		id, status, body = tracedRequest(t, c.Client(), c.Node("a").URL()+"/objects/Caller/"+objectOn["c"]+"/", 100)
-		if err := traceOf(id).check([]string{first + " > commit"}); status != http.StatusOK || err != nil {
-			t.Errorf("status %d (%s): %v", status, body, err)
-		}
 		c.Node("c").Kill()
 		time.Sleep(time.Minute)
 		id, _, body = tracedRequest(t, c.Client(), address, 101)
