@@ -312,6 +312,10 @@ bench-auth: ## compare the throughput with and without JWT authentication
 bench-list: ## compare the cost of a page of the object list with 1 million objects and with 1,000
 	$(GO) test -count=1 -run=TestListCost ./internal/node -list-objects=1000000 -v
 
+.PHONY: bench-tracing
+bench-tracing: ## compare the throughput with and without tracing at 1% and an open console
+	$(GO) run ./cmd/holdfast-bench tracing -rounds 20 -slice 1s
+
 .PHONY: bench-idle
 bench-idle: ## measure the CPU and memory of an idle cluster
 	$(GO) run ./cmd/holdfast-bench idle

@@ -37,34 +37,18 @@ func measureAuth(ctx context.Context, o options, dir string, t *resultTable) (er
 	defer func() { err = errors.Join(err, open.stop()) }()
 
 	t.other = "--auth none"
-	for _, workload := range []struct {
-		name string
-		path func(client, request int) string
-	}{{fmt.Sprintf("%d objects", manyObjects), manyIncrements(o.clients)}, {"1 object", oneIncrement}} {
-		loads := [2]httpLoad{
-			{addresses: []string{secured.httpAddr}, clients: o.clients, path: workload.path, tokens: tokens},
-			{addresses: []string{open.httpAddr}, clients: o.clients, path: workload.path},
-		}
-		var rates [2][]float64
-		var ratios []float64
-		for round := range o.rounds + 1 { // the first round warms up
-			var pair [2]float64
-			for _, i := range [2]int{round % 2, 1 - round%2} {
-				result, err := loads[i].run(ctx, o.slice)
-				if err != nil {
-					return err
-				}
-				pair[i] = result.rate
-			}
-			if round > 0 {
-				rates[0], rates[1], ratios = append(rates[0], pair[0]), append(rates[1], pair[1]), append(ratios, pair[0]/pair[1])
-			}
-		}
-		t.add(resultRow{
-			name:     fmt.Sprintf("durable increments/s with tokens of %d bytes, %s, %d users", len(tokens[0]), workload.name, o.clients),
-			holdfast: fmt.Sprintf("%.0f", median(rates[0])), other: fmt.Sprintf("%.0f", median(rates[1])),
-			ratio: roundedDown(median(ratios)), goal: ">= 0.90",
+	for _, workload := range incrementWorkloads(o.clients) {
+		row, err := alternateLoads(o.rounds, func() (loadResult, error) {
+			return httpLoad{addresses: []string{secured.httpAddr}, clients: o.clients, path: workload.path, tokens: tokens}.run(ctx, o.slice)
+		}, func() (loadResult, error) {
+			return httpLoad{addresses: []string{open.httpAddr}, clients: o.clients, path: workload.path}.run(ctx, o.slice)
 		})
+		if err != nil {
+			return err
+		}
+		row.name = fmt.Sprintf("durable increments/s with tokens of %d bytes, %s, %d users", len(tokens[0]), workload.name, o.clients)
+		row.goal = ">= 0.90"
+		t.add(row)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@
 //	holdfast-bench            one node against minimal baseline servers
 //	holdfast-bench cluster    three nodes against their targets: etcd, overload, sockets and alarms
 //	holdfast-bench auth       throughput with JSON Web Tokens against no authentication
+//	holdfast-bench tracing    throughput with 1% of requests traced and an open console against neither
 //	holdfast-bench idle       CPU and memory of an idle cluster
 //	holdfast-bench sql        SQL storage against key-value storage, plain SQLite and workerd
 //	holdfast-bench sql-many   three nodes with 100,000 databases

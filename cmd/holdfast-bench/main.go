@@ -104,6 +104,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		}}
 	case "auth":
 		benchmarks = []benchmark{measureAuth}
+	case "tracing":
+		benchmarks = []benchmark{measureTracing}
 	case "idle":
 		flags.DurationVar(&o.idle, "idle", 30*time.Second, "how long to count CPU time")
 		benchmarks = []benchmark{measureIdle}
@@ -136,8 +138,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	case "hogs":
 		benchmarks = []benchmark{measureHogs}
 	default:
-		return fmt.Errorf("unknown benchmark %q: use cluster, auth, idle, sql, sql-many, sql-large, backup, backup-continuous, js, hogs "+
-			"or rooms, or omit the name", name)
+		return fmt.Errorf("unknown benchmark %q: use cluster, auth, tracing, idle, sql, sql-many, sql-large, backup, backup-continuous, "+
+			"js, hogs or rooms, or omit the name", name)
 	}
 	if err := flags.Parse(args); err != nil {
 		return err
