@@ -88,6 +88,7 @@ func (t *Tracer) Request(r *http.Request, arrived time.Time, trusted bool) *Span
 	}
 	parent := r.Context()
 	if !trace.SpanContextFromContext(parent).IsValid() {
+		parent = context.Background() // the SDK searches the context several times, and a request's is long
 		if remote := t.clientContext(r.Header, trusted); remote.IsValid() {
 			parent = trace.ContextWithRemoteSpanContext(parent, remote)
 		}
