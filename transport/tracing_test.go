@@ -28,7 +28,8 @@ func TestOnlyBackendsChooseWhatIsSampled(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			recorder := tracetest.NewSpanRecorder()
-			provider := sdktrace.NewTracerProvider(sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.NeverSample())), sdktrace.WithSpanProcessor(recorder))
+			sampler := sdktrace.ParentBased(sdktrace.NeverSample())
+			provider := sdktrace.NewTracerProvider(sdktrace.WithSampler(sampler), sdktrace.WithSpanProcessor(recorder))
 			x := newLimitedServer(t, ServerConfig{Tracer: tracing.New(provider, "a"), TrustedBackends: []string{"10.9.0.0/16"}}, true)
 			for range requests {
 				r := httptest.NewRequest(http.MethodGet, tc.path, http.NoBody)

@@ -247,7 +247,8 @@ func TestTraceAcrossNodes(t *testing.T) {
 	t.Parallel()
 	clustertest.Bubble(t, func(t *testing.T) {
 		recorder := tracetest.NewSpanRecorder()
-		provider := sdktrace.NewTracerProvider(sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.NeverSample())), sdktrace.WithSpanProcessor(recorder))
+		sampler := sdktrace.ParentBased(sdktrace.NeverSample())
+		provider := sdktrace.NewTracerProvider(sdktrace.WithSampler(sampler), sdktrace.WithSpanProcessor(recorder))
 		c := clustertest.New(t, 0, func(_ string, config *holdfast.Config) {
 			config.Classes, config.Log, config.TracerProvider = map[string]actor.Class{"Caller": relayClass()}, slog.New(slog.DiscardHandler), provider
 		})
@@ -265,7 +266,8 @@ func TestTraceAcrossNodes(t *testing.T) {
 			trace := make(receivedTrace)
 			for _, span := range recorder.Ended() {
 				if span.SpanContext().TraceID().String() == id {
-					trace[span.SpanContext().SpanID().String()] = receivedSpan{span.Name(), span.Parent().SpanID().String(), span.Attributes()[0].Value.AsString()}
+					node := span.Attributes()[0].Value.AsString()
+					trace[span.SpanContext().SpanID().String()] = receivedSpan{span.Name(), span.Parent().SpanID().String(), node}
 				}
 			}
 			return trace
