@@ -32,13 +32,17 @@ func newAuthenticator(cfg *Config, log *slog.Logger) *authenticator {
 		audit:      &auditLog{out: cfg.Audit, node: cfg.Node, failed: cfg.AuditFailed, log: log},
 		rejections: connlimit.NewRejectionLog(log, slog.LevelInfo, "unauthenticated admin request rejected", cfg.Rejected),
 	}
-	g.origin.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		g.reject(w, r, &Error{
-			Status: http.StatusForbidden, Code: "origin_not_allowed",
-			Message: "Cross-origin admin requests are not allowed. Use the holdfast command or curl.",
-		})
-	}))
+	g.origin.SetDenyHandler(http.HandlerFunc(g.rejectCrossOrigin))
 	return g
+}
+
+// rejectCrossOrigin counts no failure, because any page in an operator's browser could otherwise
+// lock that operator out.
+func (a *authenticator) rejectCrossOrigin(w http.ResponseWriter, r *http.Request) {
+	a.writeRejection(w, r, &Error{
+		Status: http.StatusForbidden, Code: "origin_not_allowed",
+		Message: "Cross-origin admin requests are not allowed. Use the holdfast command or curl.",
+	})
 }
 
 // sameOrigin rejects state-changing cross-origin browser requests.
@@ -48,6 +52,11 @@ func (a *authenticator) sameOrigin(h http.Handler) http.Handler { return a.origi
 // are audited.
 func (a *authenticator) protect(required Role, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Even a GET can start a profile or occupy a log stream.
+		if site := r.Header.Get("Sec-Fetch-Site"); site == "cross-site" || site == "same-site" {
+			a.rejectCrossOrigin(w, r)
+			return
+		}
 		who, err := a.authenticate(r)
 		if err != nil {
 			if err.Status == http.StatusUnauthorized {
@@ -81,8 +90,12 @@ func (a *authenticator) deny(w http.ResponseWriter, r *http.Request, who operato
 }
 
 func (a *authenticator) reject(w http.ResponseWriter, r *http.Request, err *Error) {
-	id := problem.NewID()
 	a.failures.Record(connlimit.ParseAddress(r.RemoteAddr), connlimit.DefaultFailureRate)
+	a.writeRejection(w, r, err)
+}
+
+func (a *authenticator) writeRejection(w http.ResponseWriter, r *http.Request, err *Error) {
+	id := problem.NewID()
 	a.rejections.Record(r.RemoteAddr, "error_id", id, "status", err.Status, "code", err.Code, "method", r.Method, "path", r.URL.Path)
 	writeError(w, err, id)
 }

@@ -107,6 +107,21 @@ func TestAdminRejectsCrossOrigin(t *testing.T) {
 	}
 }
 
+func TestCrossOriginRequestsCannotLockOut(t *testing.T) {
+	const token = "0123456789abcdef0123"
+	s := newTestServer(t, loopback, token)
+	for range 100 {
+		for method, path := range map[string]string{"POST": "/do/x/it", "GET": "/debug/pprof/cmdline"} {
+			if resp, body := s.call(method, path, "Sec-Fetch-Site", "cross-site"); resp.StatusCode != 403 {
+				t.Fatalf("cross-site %s = %d %q, want 403", method, resp.StatusCode, body)
+			}
+		}
+	}
+	if resp, body := s.call("POST", "/do/x/it", "Authorization", "Bearer "+token); resp.StatusCode != 200 {
+		t.Errorf("the operator's request = %d %q, want 200", resp.StatusCode, body)
+	}
+}
+
 func TestParseAdminToken(t *testing.T) {
 	long := strings.Repeat("x", maxTokenBytes)
 	for content, want := range map[string]string{
