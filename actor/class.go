@@ -79,6 +79,9 @@ type Class struct {
 	// tables unless the operator explicitly asks for them.
 	PrivateTables []string
 
+	// Protected keeps operators from deleting the objects of the class and from importing data into them.
+	Protected bool
+
 	// Example, if not nil, is shown on the node's home page.
 	Example *Example
 

@@ -42,7 +42,9 @@ func startPlayerNode(t *testing.T, configure func(*holdfast.Config)) *playerNode
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { node.Close() })
-	if err := node.SetClasses(map[string]actor.Class{"arena/Player": class}); err != nil {
+	protected := class
+	protected.Protected = true
+	if err := node.SetClasses(map[string]actor.Class{"arena/Player": class, "Vault": protected}); err != nil {
 		t.Fatal(err)
 	}
 	return &playerNode{Node: node, t: t, environment: map[string]string{"HOLDFAST_ADMIN": node.AdminAddr().String()}}
@@ -118,12 +120,24 @@ func TestObjectCommandsChange(t *testing.T) {
 	n.want(exitFailure, "add --replace", "objects import P ann "+file)
 	n.want(0, "Deleted arena/Player ann", "objects delete P ann")
 	n.want(exitFailure, "no_object", "objects show P ann")
-	n.want(exitFailure, "belongs to object", "objects import P bob "+file)
-	n.want(exitFailure, "bad_file", "objects import P bob objects_test.go")
+	n.want(exitFailure, `another object, which has the name "ann".*status 400`, "objects import P bob "+file)
+	n.want(exitFailure, "^[^(]*objects_test.go is not a valid export", "objects import P bob objects_test.go")
 	for _, node := range []*playerNode{n, startPlayerNode(t, func(*holdfast.Config) {})} {
 		node.want(0, "Imported", "objects import P ann "+file)
 		node.want(0, `"is": "gold"`, "objects get P ann gold")
 	}
+}
+
+func TestProtectedObjectCannotBeChanged(t *testing.T) {
+	t.Parallel()
+	n, file := startPlayerNode(t, func(*holdfast.Config) {}), filepath.Join(t.TempDir(), "v")
+	if _, err := actor.Invoke[any](t.Context(), n.Object("Vault", "v"), "put", "gold"); err != nil {
+		t.Fatal(err)
+	}
+	n.want(0, "Exported", "objects export Vault v "+file)
+	n.want(exitFailure, "protected, status 403", "objects delete Vault v -y")
+	n.want(exitFailure, "protected, status 403", "objects import Vault v --replace -y "+file)
+	n.want(0, `"is": "gold"`, "objects get Vault v gold")
 }
 
 func TestObjectCommandsObeyRoles(t *testing.T) {

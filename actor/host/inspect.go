@@ -100,3 +100,9 @@ func (h *Host) Evict(ctx context.Context, object actor.ID) (wasActive bool, err 
 	lock.release()
 	return lock.wasActive, nil
 }
+
+// Protected reports whether the target's class sets [actor.Class.Protected].
+func (h *Host) Protected(target record.Target) bool {
+	class, err := h.classes.runnable(target)
+	return err == nil && class.Protected
+}

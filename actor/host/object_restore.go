@@ -26,6 +26,7 @@ const (
 // Errors from RestoreObject. The object is unchanged.
 var (
 	ErrHasData         = errors.New("actor: the object has data")
+	ErrOtherObject     = errors.New("actor: the data belongs to another object")
 	ErrRestoreTooLarge = fmt.Errorf("actor: the restore would change more than %d MiB of keys and values", MaxRestoreChangeBytes>>20)
 )
 
@@ -72,8 +73,8 @@ func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace 
 	switch {
 	case err != nil:
 		return err
-	case object.ID != target.ID && (target.Name == "" || object.Record.Name != target.Name || object.Record.Class != target.Class):
-		return fmt.Errorf("actor: restore object %s: the data belongs to object %s", target.ID, object.ID)
+	case !belongsTo(object, target):
+		return fmt.Errorf("%w, which has the name %q and the ID %s", ErrOtherObject, object.Record.Name, object.ID)
 	case object.Record.Version > class.Version:
 		return &StorageVersionError{Stored: object.Record.Version, Known: class.Version}
 	}
@@ -86,6 +87,24 @@ func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace 
 	}
 	defer h.alarms.retry() // the alarm of a damaged object can run again
 	return r.lock.commit(ctx, swap)
+}
+
+func belongsTo(object store.ExportedObject, target record.Target) bool {
+	if target.Name == "" || object.Record.Name == "" {
+		return object.ID == target.ID
+	}
+	return object.Record.Name == target.Name && object.Record.Class == target.Class
+}
+
+// CheckObjectStream verifies an object stream. It reports whether RestoreObject would reject the
+// stream with ErrRestoreTooLarge if the object were empty.
+func CheckObjectStream(content io.Reader) (tooLarge bool, err error) {
+	size := 0
+	_, err = store.ReadObject(content, func(uint32, []byte) error { return nil }, func(key string, value []byte) error {
+		size += len(key) + len(value) + stagedWriteOverhead
+		return nil
+	})
+	return size > MaxRestoreChangeBytes, err
 }
 
 // objectRestore stages the difference between an object's storage and an object stream.

@@ -469,7 +469,7 @@ func TestRestoreObject(t *testing.T) {
 		}{
 			{"without replace", url, "--replace", bytes.NewReader(stream.Bytes())},
 			{"truncated", url + "&replace=true", "truncated", bytes.NewReader(stream.Bytes()[:stream.Len()-1])},
-			{"another object", via.AdminURL() + "/api/v1/object/import?class=Journal&name=0", "belongs to object", bytes.NewReader(stream.Bytes())},
+			{"another object", via.AdminURL() + "/api/v1/object/import?class=Journal&name=0", "another object", bytes.NewReader(stream.Bytes())},
 			{"owner killed", url + "&replace=true", "", paused(func() { time.Sleep(time.Second); owner.Kill() })},
 		} {
 			if _, err := c.try(http.MethodPost, failure.url, failure.body); err == nil || !strings.Contains(err.Error(), failure.want) {

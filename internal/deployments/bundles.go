@@ -50,6 +50,7 @@ func newBundleClass() actor.Class {
 		actor.Method("report", (*bundleStorageObject).Report), actor.Method("reports", (*bundleStorageObject).Reports),
 	)
 	class.StorageBytes = -1 // bundles have their own size limit
+	class.Protected = true  // a node cannot start a project whose bundle is missing or altered
 	return class
 }
 

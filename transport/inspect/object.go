@@ -250,6 +250,8 @@ func (s *Service) importObject(w http.ResponseWriter, r *http.Request, target re
 	case errors.Is(err, host.ErrRestoreTooLarge):
 		return errorResponse(http.StatusRequestEntityTooLarge, "too_large",
 			"%v. The object is unchanged. Restore the backup into a new cluster instead.", err)
+	case errors.Is(err, host.ErrOtherObject):
+		return errorResponse(http.StatusBadRequest, "bad_file", "%v. Check the class and name. The object's data is unchanged.", err)
 	case errors.Is(err, actor.ErrOutcomeUnknown):
 		return errorResponse(http.StatusServiceUnavailable, "not_restored",
 			"The restore was interrupted: %v. The object has either its old data or all of the restored data; check before you retry.", err)

@@ -96,7 +96,12 @@ func (s *Service) local(target record.Target, operation Operation) admin.Streami
 		})
 	}
 	write := func(slots chan struct{}, do func(http.ResponseWriter, *http.Request, record.Target) error) admin.StreamingResult {
-		return s.limit(slots, func(w http.ResponseWriter, r *http.Request) error { return do(w, r, target) })
+		return s.limit(slots, func(w http.ResponseWriter, r *http.Request) error {
+			if s.cfg.Host.Protected(target) {
+				return errorResponse(http.StatusForbidden, "protected", "The objects of this class cannot be deleted or overwritten.")
+			}
+			return do(w, r, target)
+		})
 	}
 	switch operation {
 	case OpShow:
@@ -149,6 +154,9 @@ func (s *Service) Object(target record.Target, operation Operation) admin.Stream
 		switch {
 		case err != nil && operation == OpDelete:
 			return deletionUnknown(err)
+		case err != nil && (operation == OpImport || operation == OpSQLImport):
+			return errorResponse(http.StatusServiceUnavailable, "outcome_unknown",
+				"The import was interrupted: %v. The object has either its old data or all of the new data; check before you retry.", err)
 		case err != nil:
 			return unavailable(err)
 		}

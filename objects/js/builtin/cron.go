@@ -24,12 +24,14 @@ type CronHost interface {
 
 // CronClass returns the class of cron schedules.
 func CronClass(host CronHost) actor.Class {
-	return actor.ClassOf(
+	class := actor.ClassOf(
 		func(_ context.Context, state actor.State) (*cronSchedule, error) {
 			return &cronSchedule{host, state.Storage(), state.Name()}, nil
 		},
 		actor.Method("sync", (*cronSchedule).sync),
 	)
+	class.Protected = true // deleting the alarm would stop the triggers
+	return class
 }
 
 // SyncCrons makes a schedule follow the version that its owner runs. It reports whether the schedule
