@@ -282,6 +282,11 @@ func (st *gatewayStream) setRouteLocked(from ownerRoute) {
 	st.out.releaseAll(st.route)
 	st.route, st.attachedAt = from, time.Now()
 	st.frames.acked = 0 // the new owner has not seen earlier acknowledgements
+	if !st.sockets.needOwner() {
+		// Only handshakes are left, so continue as a new stream would. If the object was deleted
+		// meanwhile, the new owner numbers its frames from the start.
+		st.frames = frameAckTracker{stopped: st.frames.stopped}
+	}
 	st.relay.acks.schedule(st)
 	st.attaching.finish()
 	if !st.relay.cfg.fault.Has(fault.NoResend) {

@@ -144,6 +144,24 @@ func TestResendPreservesOrder(t *testing.T) {
 	})
 }
 
+// A pending handshake keeps the stream alive while its object is deleted and then moves.
+func TestNewOwnerOfDeletedObjectMayRestartFrameNumbers(t *testing.T) {
+	withStream(t, func(c *streamFixture) {
+		pending := record.NewSocketID(2, 2)
+		if err := c.relay.Prepare(t.Context(), c.id.Object, pending, false, link.ShardOwner{Local: true}); err != nil {
+			t.Fatal(err)
+		}
+		c.deliver(record.Frame{Kind: record.FrameClose, Socket: c.socket, Number: 9})
+		c.relay.moved(c.relay.local, c.id)
+		time.Sleep(time.Second)
+		c.deliver(record.Frame{Kind: record.FrameOpen, Socket: pending, Number: 1})
+		c.deliver(record.Frame{Kind: record.FrameMessage, Socket: pending, Number: 2})
+		if !c.gateway.received(record.FrameMessage) {
+			t.Error("the new object's message was dropped as a duplicate")
+		}
+	})
+}
+
 // The client is closed even if the FrameClose arrives while the stream has no route.
 func TestFrameGoneClosesClient(t *testing.T) {
 	withStream(t, func(c *streamFixture) {
