@@ -24,9 +24,9 @@ func TestCronTriggers(t *testing.T) {
 			return b
 		}
 		start := time.Now().Truncate(time.Hour)
-		expectRuns := func(minute time.Duration, want string) {
+		expectRuns := func(minute int, want string) {
 			c.t.Helper()
-			time.Sleep(time.Until(start.Add(minute*time.Minute + 40*time.Second)))
+			time.Sleep(time.Until(start.Add(time.Duration(minute)*time.Minute + 40*time.Second)))
 			c.expect(`env.DB.prepare("DELETE FROM runs RETURNING run").raw().then((rows) => rows.flat().sort())`, want)
 		}
 		first := version("* * * * *")

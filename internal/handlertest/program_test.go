@@ -79,7 +79,8 @@ func (s step) calls() bool {
 // yields reports whether the step ends the current batch. Any write by the step goes into the next
 // batch.
 func (s step) yields() bool {
-	return s.is(stepCall, stepTxCall, stepTarget, stepCallback, stepTick, stepTimer, stepSync, stepShared, stepGlobal, stepSection, stepTimeout)
+	return s.is(stepCall, stepTxCall, stepTarget, stepCallback, stepTick, stepTimer,
+		stepSync, stepShared, stepGlobal, stepSection, stepTimeout)
 }
 
 // resets reports whether the step discards its batch and may end the activation.
@@ -192,7 +193,9 @@ func generate(seed uint64) program {
 
 func generateHandler(r *rand.Rand) handler {
 	h := handler{On: pick(r, onRequest, onRequest, onKeyed, onMessage, onMessage, onAlarm)}
-	writes := []step{stepPut, stepPut, stepPut, stepAwaitPut, stepSQL, stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx, stepRollback, stepSection}
+	writes := []step{
+		stepPut, stepPut, stepPut, stepAwaitPut, stepSQL, stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx, stepRollback, stepSection,
+	}
 	call := pick(r, stepCall, stepCall, stepTxCall, stepTarget, stepCallback)
 	outputs := []step{stepSend, stepSend, call, pick(r, stepNotify, stepNotify, stepTxNotify)}
 	waits := []step{stepTick, stepTimer, stepTimer, stepSync, stepShared, stepShared, stepGlobal}

@@ -99,6 +99,7 @@ func (c tallyCluster) others(name string) []string {
 // created and deleted meanwhile, which would shift a cursor that counts.
 func TestPagingThroughFailovers(t *testing.T) {
 	runTallies(t, func(t *testing.T, c tallyCluster) {
+		t.Helper()
 		var want, got []string
 		for i := range 60 {
 			want = append(want, fmt.Sprintf("p%02d", i))
@@ -143,6 +144,7 @@ func TestPagingThroughFailovers(t *testing.T) {
 
 func TestIsolatedOwnerServesNoStaleData(t *testing.T) {
 	runTallies(t, func(t *testing.T, c tallyCluster) {
+		t.Helper()
 		c.add("a", "x")
 		old, other := c.Owner("Tally", "x").Name(), c.others("x")[0]
 		c.Partition(old)
@@ -166,6 +168,7 @@ func TestIsolatedOwnerServesNoStaleData(t *testing.T) {
 
 func TestInspectAndDeleteFromAnotherNode(t *testing.T) {
 	runTallies(t, func(t *testing.T, c tallyCluster) {
+		t.Helper()
 		const object = "?class=Tally&name=x"
 		owner, via := c.Owner("Tally", "x").Name(), c.others("x")[0]
 		wantMissing := func() {

@@ -38,7 +38,7 @@ func NextCron(expression string, t time.Time) (next time.Time, err error) {
 	if fields[4], err = translateWeekdays(fields[4]); err != nil {
 		return time.Time{}, err
 	}
-	parser := cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Extended | cron.DowOrDom)
+	parser := cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Extended | cron.DowOrDom)
 	schedule, err := parser.WithMaxSearchYears(cronSearchYears).Parse(strings.Join(fields, " "))
 	if err != nil {
 		return time.Time{}, err

@@ -91,12 +91,12 @@ func (c keyChecker) message(path, text string) string {
 }
 
 func (c keyChecker) reportFeature(key string, value any, feature unsupportedFeature) {
-	text := "not supported by Holdfast"
+	parts := []string{"not supported by Holdfast"}
 	for _, name := range feature.bindingNames(value) {
 		c.report.bindings[name] = key + " is not supported; " + feature.advice
-		text += ", using env." + name + " will throw"
+		parts = append(parts, "using env."+name+" will throw")
 	}
-	c.report.unsupported = append(c.report.unsupported, c.message(key, text+"; "+feature.advice))
+	c.report.unsupported = append(c.report.unsupported, c.message(key, strings.Join(parts, ", ")+"; "+feature.advice))
 }
 
 func (c keyChecker) reportUnknown(parent, key string, known map[string]reflect.Type) {
