@@ -145,7 +145,8 @@ func (i *importResolver) resolvePolyfill(build api.PluginBuild, args api.OnResol
 // not depend on the importer, so that all importers share one copy.
 func (i *importResolver) findPolyfill(build api.PluginBuild, name string) string {
 	resolve := func(path, dir string) string {
-		return build.Resolve(path, api.ResolveOptions{ResolveDir: dir, Kind: api.ResolveJSRequireCall}).Path
+		// PluginData keeps the project's rules from turning the file into a text module.
+		return build.Resolve(path, api.ResolveOptions{ResolveDir: dir, Kind: api.ResolveJSRequireCall, PluginData: i}).Path
 	}
 	dirs := []string{i.project.dir}
 	if wrangler := resolve("wrangler/package.json", i.project.dir); wrangler != "" {

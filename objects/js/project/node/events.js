@@ -4,7 +4,8 @@ const Polyfill = require("holdfast:polyfill/events");
 if (Object.hasOwn(Polyfill.prototype, "emit")) {
 	// unenv's EventEmitter is a class, on which EventEmitter.call(this) would throw.
 	function EventEmitter(options) {
-		Object.assign(this, new Polyfill(options));
+		// A Duplex calls this twice, and must keep the listeners that it adds in between.
+		if (!Object.hasOwn(this, "_events")) Object.assign(this, new Polyfill(options));
 	}
 	const { prototype, name, length, ...statics } = Object.getOwnPropertyDescriptors(Polyfill);
 	Object.defineProperties(EventEmitter, { ...statics, EventEmitter: { value: EventEmitter, enumerable: true } });

@@ -45,6 +45,7 @@ export const buffers = () => [
 export async function events() {
 	const emitter = new (class extends EventEmitter {})();
 	const next = once(emitter, "x");
+	EventEmitter.call(emitter);
 	return [emitter.emit("x", 1, 2), await next, emitter.emit("x")];
 }
 
