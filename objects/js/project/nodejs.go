@@ -70,13 +70,13 @@ func installAdvice(name string) string {
 	}
 	pkg, _, _ := strings.Cut(paths[0], "/")
 	if pkg == "unenv" {
-		pkg += "@" + unenvVersion
+		pkg = unenvPackage
 	}
 	return "run 'npm install " + pkg + "' in the project"
 }
 
-// unenvVersion is the tested version of unenv. Its latest stable release has a different layout.
-const unenvVersion = "2.0.0-rc.24"
+// unenvPackage names the tested release of unenv. Its latest stable release has a different layout.
+const unenvPackage = "unenv@2.0.0-rc.24"
 
 func (i *importResolver) setupNode(build api.PluginBuild) {
 	filter := api.OnResolveOptions{Filter: `^node:|^[a-z0-9_]+(/[a-z0-9]*)?$|^holdfast:[a-z]+/`}
