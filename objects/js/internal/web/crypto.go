@@ -138,13 +138,9 @@ func (a cryptoAPI) derive(_ engine.Value, args []engine.Value) (engine.Value, er
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	if algorithm.Iterations > 10_000_000 {
-		return engine.Undefined(), &engine.Error{
-			Name: "NotSupportedError", Message: "PBKDF2 with more than 10,000,000 iterations is not supported.",
-		}
-	}
 	key, length := keyOf(arg(args, 1)), int(arg(args, 2).Int())
-	return a.compute(algorithm.Iterations > maxInlineIterations || length > 8*maxInlineBytes, func() ([]byte, error) {
+	slow := algorithm.Iterations > maxInlineIterations || length/8+len(algorithm.Salt)+len(algorithm.Data) > maxInlineBytes
+	return a.compute(slow, func() ([]byte, error) {
 		return webcrypto.DeriveBits(algorithm, key, length)
 	})
 }

@@ -58,6 +58,19 @@ func HMAC(name string, key, data []byte) ([]byte, error) {
 // maxDerived limits the output of DeriveBits, in bytes.
 const maxDerived = 1 << 20
 
+// maxDerivationWork limits a key derivation, which cannot be interrupted, to a few seconds.
+const maxDerivationWork = 5_000_000
+
+// checkWork applies maxDerivationWork to a derivation of size bytes, which must be positive. Every
+// block of the output takes all the iterations, and hashes inputBytes of salt or info again.
+func checkWork(id crypto.Hash, size, iterations, inputBytes int) error {
+	if blocks := (size + id.Size() - 1) / id.Size(); iterations > maxDerivationWork/blocks-inputBytes/128 {
+		return errOperation("Key derivation is limited to 5,000,000 iterations in all blocks of the output. " +
+			"Every 128 bytes of salt or info count as one more iteration in each block.")
+	}
+	return nil
+}
+
 // DeriveBits derives length bits from key. For ECDH and X25519, a length of 0 returns the whole
 // shared secret.
 func DeriveBits(a Algorithm, key *Key, length int) ([]byte, error) {
@@ -67,7 +80,7 @@ func DeriveBits(a Algorithm, key *Key, length int) ([]byte, error) {
 	if a.Name == "ECDH" || a.Name == "X25519" {
 		return sharedSecret(a, key, length/8)
 	}
-	_, hash, err := hashOf(a.Hash)
+	id, hash, err := hashOf(a.Hash)
 	if err != nil {
 		return nil, err
 	}
@@ -81,8 +94,14 @@ func DeriveBits(a Algorithm, key *Key, length int) ([]byte, error) {
 		if a.Iterations < 1 {
 			return nil, errOperation("PBKDF2 needs at least one iteration.")
 		}
+		if err := checkWork(id, length/8, a.Iterations, len(a.Salt)); err != nil {
+			return nil, err
+		}
 		bits, err = pbkdf2.Key(hash, string(secret), a.Salt, a.Iterations, length/8)
 	case "HKDF":
+		if err := checkWork(id, length/8, 1, len(a.Data)); err != nil {
+			return nil, err
+		}
 		bits, err = hkdf.Key(hash, secret, a.Salt, string(a.Data), length/8)
 	default:
 		return nil, errUnsupported(a.Name)

@@ -37,6 +37,9 @@ func Import(format string, a Algorithm, data []byte) (*Key, error) {
 	if key == nil || !validFor(a, key) {
 		return nil, errData("The key is not valid for the algorithm " + strings.TrimSpace(a.Name+" "+a.Curve) + ".")
 	}
+	if key.Kind != "secret" && key.Bits > maxRSABits {
+		return nil, errData("An RSA key may have at most 16,384 bits.")
+	}
 	return key, nil
 }
 

@@ -2,6 +2,7 @@ package webcrypto
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/ecdh"
 	"crypto/ecdsa"
 	"crypto/rand"
@@ -136,14 +137,17 @@ type Scheme struct {
 	DER        bool // ECDSA: signatures are ASN.1 instead of r followed by s
 }
 
-func (s Scheme) pssOptions() (*rsa.PSSOptions, error) {
-	switch s.SaltLength {
-	case -1:
-		return &rsa.PSSOptions{SaltLength: rsa.PSSSaltLengthEqualsHash}, nil
-	case -2:
-		return &rsa.PSSOptions{SaltLength: rsa.PSSSaltLengthAuto}, nil
+// Special values of Scheme.SaltLength.
+const (
+	saltOfHashLength = -1
+	saltOfAnyLength  = -2
+)
+
+func (s Scheme) saltLength(hash crypto.Hash) int {
+	if s.SaltLength == saltOfHashLength {
+		return hash.Size()
 	}
-	return pssOptions(Algorithm{SaltLength: s.SaltLength})
+	return s.SaltLength
 }
 
 // algorithm returns the equivalent of s for the schemes that the Web Cryptography API also has.
@@ -158,11 +162,10 @@ func (s Scheme) Sign(key *Key, data []byte) ([]byte, error) {
 		return nil, err
 	}
 	if private, ok := key.material.(*rsa.PrivateKey); ok && s.PSS {
-		options, err := s.pssOptions()
-		if err != nil {
-			return nil, err
+		if s.SaltLength == saltOfAnyLength {
+			return rsa.SignPSS(rand.Reader, private, id, digest, nil)
 		}
-		return rsa.SignPSS(rand.Reader, private, id, digest, options)
+		return signPSS(private, id, digest, s.saltLength(id))
 	}
 	if private, ok := key.material.(*ecdsa.PrivateKey); ok && s.DER {
 		return ecdsa.SignASN1(rand.Reader, private, digest)
@@ -177,8 +180,10 @@ func (s Scheme) Verify(key *Key, signature, data []byte) (bool, error) {
 		return false, err
 	}
 	if public, ok := key.material.(*rsa.PublicKey); ok && s.PSS {
-		options, err := s.pssOptions()
-		return err == nil && rsa.VerifyPSS(public, id, digest, signature, options) == nil, err
+		if s.SaltLength == saltOfAnyLength {
+			return rsa.VerifyPSS(public, id, digest, signature, nil) == nil, nil
+		}
+		return verifyPSS(public, id, digest, signature, s.saltLength(id)), nil
 	}
 	if public, ok := key.material.(*ecdsa.PublicKey); ok && s.DER {
 		return ecdsa.VerifyASN1(public, digest, signature), nil

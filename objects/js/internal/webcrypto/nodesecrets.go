@@ -2,6 +2,8 @@ package webcrypto
 
 import (
 	"bytes"
+	"cmp"
+	"crypto"
 	"crypto/aes"
 	"crypto/cipher"
 	"encoding/binary"
@@ -9,23 +11,15 @@ import (
 	"golang.org/x/crypto/scrypt"
 )
 
-// Limits of key derivation in node:crypto. It runs within a turn and cannot be interrupted, so each
+// Limits of scrypt. It runs within a turn and cannot be interrupted, so each
 // limit allows a few seconds at most.
 const (
-	maxPBKDF2Work  = 5_000_000 // iterations × blocks of output
 	maxScryptBytes = 128 << 20 // 128 × N × r
 	maxScryptWork  = 4 * maxScryptBytes
 )
 
 // PBKDF2 derives size bytes from a password.
 func PBKDF2(hash string, password, salt []byte, iterations, size int) ([]byte, error) {
-	id, _, err := hashOf(hash)
-	if err != nil {
-		return nil, err
-	}
-	if blocks := (size + id.Size() - 1) / id.Size(); blocks < 1 || iterations > maxPBKDF2Work/blocks {
-		return nil, errOperation("PBKDF2 is limited to 5,000,000 iterations in all blocks of the output.")
-	}
 	return DeriveBits(Algorithm{Name: "PBKDF2", Hash: hash, Salt: salt, Iterations: iterations}, secretKey(password), 8*size)
 }
 
@@ -38,6 +32,10 @@ func HKDF(hash string, secret, salt, info []byte, size int) ([]byte, error) {
 func Scrypt(password, salt []byte, n, r, p, size int) ([]byte, error) {
 	if min(n, r, p, size) < 1 || size > maxDerived || r > 1024/p || n > maxScryptBytes/128/r || n > maxScryptWork/128/r/p {
 		return nil, errOperation("scrypt is limited to N × r ≤ 2^20, N × r × p ≤ 2^22, r × p ≤ 1,024 and 1 MiB of output.")
+	}
+	// scrypt expands the salt to 128 × r × p bytes with PBKDF2, and later uses those as a salt.
+	if err := cmp.Or(checkWork(crypto.SHA256, 128*r*p, 1, len(salt)), checkWork(crypto.SHA256, size, 1, 128*r*p)); err != nil {
+		return nil, err
 	}
 	key, err := scrypt.Key(password, salt, n, r, p, size)
 	if err != nil {

@@ -1,6 +1,7 @@
 package webcrypto
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdh"
 	"crypto/ecdsa"
@@ -27,14 +28,9 @@ func Sign(a Algorithm, key *Key, data []byte) ([]byte, error) {
 			return nil, inputErr
 		}
 		if a.Name == "RSA-PSS" {
-			options, inputErr := pssOptions(a)
-			if inputErr != nil {
-				return nil, inputErr
-			}
-			signature, err = rsa.SignPSS(rand.Reader, private, id, digest, options)
-		} else {
-			signature, err = rsa.SignPKCS1v15(nil, private, id, digest)
+			return signPSS(private, id, digest, a.SaltLength)
 		}
+		signature, err = rsa.SignPKCS1v15(nil, private, id, digest)
 	case *ecdsa.PrivateKey:
 		_, digest, inputErr := digestFor(a, data)
 		if inputErr != nil {
@@ -63,12 +59,36 @@ func digestFor(a Algorithm, data []byte) (crypto.Hash, []byte, error) {
 	return id, digest, err
 }
 
-// pssOptions rejects an empty salt, which package rsa does not support.
-func pssOptions(a Algorithm) (*rsa.PSSOptions, error) {
-	if a.SaltLength < 1 {
-		return nil, errUnsupported("RSA-PSS with a saltLength of 0")
+// signPSS signs with a salt of exactly saltLength bytes. Package rsa allocates the salt before it
+// checks the length, and cannot sign with an empty one.
+func signPSS(key *rsa.PrivateKey, id crypto.Hash, digest []byte, saltLength int) ([]byte, error) {
+	switch {
+	case saltLength == 0:
+		return nil, errUnsupported("RSA-PSS signing with a saltLength of 0")
+	case saltLength < 0 || saltLength > key.Size():
+		return nil, errOperation("The saltLength does not fit the key.")
 	}
-	return &rsa.PSSOptions{SaltLength: a.SaltLength}, nil
+	signature, err := rsa.SignPSS(rand.Reader, key, id, digest, &rsa.PSSOptions{SaltLength: saltLength})
+	if err != nil {
+		return nil, errOperation(err.Error())
+	}
+	return signature, nil
+}
+
+// verifyPSS reports whether signature is valid and has a salt of exactly saltLength bytes.
+func verifyPSS(key *rsa.PublicKey, id crypto.Hash, digest, signature []byte, saltLength int) bool {
+	if saltLength < 0 || saltLength > key.Size() || rsa.VerifyPSS(key, id, digest, signature, &rsa.PSSOptions{SaltLength: saltLength}) != nil {
+		return false
+	}
+	if saltLength > 0 {
+		return true
+	}
+	// To package rsa, 0 means any length. The encoded message ends with the hash of eight zeros, the
+	// digest and the salt, and then 0xBC (RFC 8017, section 9.1.1).
+	h := id.New()
+	h.Write(append(make([]byte, 8), digest...))
+	encoded := new(big.Int).Exp(new(big.Int).SetBytes(signature), big.NewInt(int64(key.E)), key.N)
+	return bytes.HasSuffix(encoded.FillBytes(make([]byte, key.Size())), append(h.Sum(nil), 0xBC))
 }
 
 // Verify reports whether signature is valid for data.
@@ -85,8 +105,7 @@ func Verify(a Algorithm, key *Key, signature, data []byte) (bool, error) {
 			return false, err
 		}
 		if a.Name == "RSA-PSS" {
-			options, err := pssOptions(a)
-			return err == nil && rsa.VerifyPSS(public, id, digest, signature, options) == nil, err
+			return verifyPSS(public, id, digest, signature, a.SaltLength), nil
 		}
 		return rsa.VerifyPKCS1v15(public, id, digest, signature) == nil, nil
 	case *ecdsa.PublicKey:
