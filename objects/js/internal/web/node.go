@@ -19,6 +19,7 @@ func (a *API) provideNode() error {
 					return result, cryptoError(err)
 				}))
 			}
+			object.Set("cryptoKeyHandle", a.functions["cryptoKeyHandle"].Dup())
 			return object, nil
 		}),
 	})
@@ -60,8 +61,12 @@ func (c nodeCrypto) functions() map[string]func(cryptoArgs) (engine.Value, error
 		"gcmTag": func(a cryptoArgs) (engine.Value, error) {
 			return c.bytes(webcrypto.GCMTag(a.data(0), a.data(1), a.data(2), a.data(3)))
 		},
-		"parseKey":  func(a cryptoArgs) (engine.Value, error) { return c.key(webcrypto.ParseKey(a.text(0), a.data(1))) },
-		"publicKey": func(a cryptoArgs) (engine.Value, error) { return c.key(a.key().Public(), nil) },
+		"parseKey":    func(a cryptoArgs) (engine.Value, error) { return c.key(webcrypto.ParseKey(a.text(0), a.data(1))) },
+		"publicKey":   func(a cryptoArgs) (engine.Value, error) { return c.key(a.key().Public(), nil) },
+		"describeKey": func(a cryptoArgs) (engine.Value, error) { return c.key(a.key(), nil) },
+		"secretBytes": func(a cryptoArgs) (engine.Value, error) {
+			return c.bytes(webcrypto.Export("raw", webcrypto.Algorithm{}, a.key()))
+		},
 		"generateKey": func(a cryptoArgs) (engine.Value, error) {
 			private, _, err := webcrypto.Generate(webcrypto.Algorithm{Name: a.text(0), Length: a.number(1), Curve: a.text(2)})
 			return c.key(private, err)

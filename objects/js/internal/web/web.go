@@ -68,7 +68,7 @@ func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
 func functionNames() []string {
 	return []string{
 		"sample", "responseOf", "streamOf", "readStream", "headersOf", "headerText", "readRequest", "readResponse", "onAbort",
-		"newSocket", "linkOf", "dispatchSocket", "newError", "inspect", "format",
+		"newSocket", "linkOf", "dispatchSocket", "newError", "inspect", "format", "cryptoKeyHandle",
 	}
 }
 

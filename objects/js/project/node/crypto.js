@@ -54,9 +54,9 @@ class Hash extends Message {
 class Hmac extends Message {
 	#key;
 
-	constructor(algorithm, key) {
+	constructor(algorithm, key, options) {
 		super(algorithm);
-		this.#key = new Uint8Array(keys.secretOf(key));
+		this.#key = new Uint8Array(keys.secretOf(key, options?.encoding));
 	}
 
 	digest(encoding) {
@@ -145,7 +145,7 @@ module.exports = {
 	...keys.exported, ...ciphers,
 	Hash, Hmac, Sign, Verify, constants, hkdfSync, pbkdf2Sync, randomFillSync, scryptSync, timingSafeEqual,
 	createHash: (algorithm) => new Hash(algorithm),
-	createHmac: (algorithm, key) => new Hmac(algorithm, key),
+	createHmac: (algorithm, key, options) => new Hmac(algorithm, key, options),
 	createSign: (algorithm) => new Sign(algorithm),
 	createVerify: (algorithm) => new Verify(algorithm),
 	hash: (algorithm, data, encoding = "hex") => new Hash(algorithm).update(data).digest(encoding),

@@ -42,6 +42,7 @@ export function install(functions) {
 		dispatchSocket,
 		newError: (message, name) => new DOMException(message, name),
 		inspect,
+		cryptoKeyHandle: (key) => lazyModule('subtle').handles.get(key),
 		format,
 	});
 }

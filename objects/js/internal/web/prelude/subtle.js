@@ -244,5 +244,5 @@ export default (shared) => {
 	prototype.exportKey = exportKey;
 	defineInterface(SubtleCrypto);
 
-	return { __proto__: null, CryptoKey, SubtleCrypto, subtle: new SubtleCrypto(internal) };
+	return { __proto__: null, CryptoKey, SubtleCrypto, handles, subtle: new SubtleCrypto(internal) };
 };

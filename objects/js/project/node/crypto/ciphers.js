@@ -44,7 +44,7 @@ class Cipher {
 		const [, bits, mode] = name.split("-");
 		this.#decrypt = decrypt;
 		this.#mode = mode;
-		this.#key = new Uint8Array(secretOf(key));
+		this.#key = new Uint8Array(secretOf(key, options?.encoding));
 		this.#iv = new Uint8Array(bytesOf(iv, "iv"));
 		this.#tagLength = options?.authTagLength;
 		if (this.#key.length !== bits / 8) throw codedError(RangeError, "ERR_CRYPTO_INVALID_KEYLEN", "Invalid key length");

@@ -59,17 +59,25 @@ function newKey(material) {
 const wrongType = (got, want) =>
 	codedError(TypeError, "ERR_CRYPTO_INVALID_KEY_OBJECT_TYPE", `Invalid key object type ${got}, expected ${want}.`);
 
+// storedMaterial returns the material of a KeyObject or a CryptoKey, and otherwise undefined.
+function storedMaterial(key) {
+	if (key?.[Symbol.toStringTag] !== "CryptoKey") return materials.get(key);
+	const handle = host.cryptoKeyHandle(key);
+	return handle && (key.type === "secret" ? { type: "secret", bytes: new Uint8Array(host.secretBytes(handle)) } : host.describeKey(handle));
+}
+
 // secretOf returns the bytes of a secret key, which may also be a string or a buffer.
 function secretOf(key, encoding) {
-	if (!materials.has(key)) return bytesOf(key, "key", encoding);
-	if (key.type !== "secret") throw wrongType(key.type, "secret");
-	return materials.get(key).bytes;
+	const material = storedMaterial(key);
+	if (material === undefined) return bytesOf(key, "key", encoding);
+	if (material.type !== "secret") throw wrongType(material.type, "secret");
+	return material.bytes;
 }
 
 // materialOf converts any form of an asymmetric key. A private key can stand for its public key.
 function materialOf(input, type) {
 	const { key, format = "pem", encoding } = input?.key === undefined ? { key: input } : input;
-	const material = materials.get(key) ?? host.parseKey(`${format}`, bytesOf(format === "jwk" ? JSON.stringify(key) : key, "key", encoding));
+	const material = storedMaterial(key) ?? host.parseKey(`${format}`, bytesOf(format === "jwk" ? JSON.stringify(key) : key, "key", encoding));
 	if (material.type === "private" && type === "public") return host.publicKey(material.handle);
 	if (material.type !== type) throw wrongType(material.type, type);
 	return material;

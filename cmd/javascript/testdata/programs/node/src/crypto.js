@@ -29,6 +29,16 @@ export function hashes() {
 export const hmacs = () =>
 	["", "key", bytes(200), crypto.createSecretKey(bytes(32))].map((key) => createHmac("sha256", key).update("text").digest("hex"));
 
+export async function keyForms() {
+	const mac = (key, options) => createHmac("sha256", key, options).update("text").digest("hex");
+	const secret = await crypto.subtle.importKey("raw", bytes(16), { name: "HMAC", hash: "SHA-256" }, true, ["sign"]);
+	const pair = await crypto.subtle.generateKey("Ed25519", true, ["sign", "verify"]);
+	return [
+		mac(hex(bytes(16)), { encoding: "hex" }) === mac(bytes(16)), mac(secret) === mac(bytes(16)), throws(() => mac(pair.publicKey)),
+		crypto.verify(null, bytes(4), pair.publicKey, crypto.sign(null, bytes(4), pair.privateKey)),
+	];
+}
+
 export const derivations = async () => [
 	hex(crypto.pbkdf2Sync("password", "salt", 100, 40, "sha256")),
 	hex(await promisify(crypto.pbkdf2)("", bytes(4), 1, 8, "sha512")),
@@ -119,4 +129,9 @@ export function nodeCrypto() {
 		crypto.verify("sha256", Buffer.from("signed by OpenSSL"), { key, ...options }, Buffer.from(signature, "base64")),
 		crypto.createPublicKey(key).export({ type: "pkcs1", format: "pem" }) === key,
 	];
+}
+
+export function nodeCipherKeyEncoding() {
+	const encrypt = (key, options) => hex(createCipheriv("aes-128-ctr", key, bytes(16), options).update("text"));
+	return encrypt(hex(bytes(16)), { encoding: "hex" }) === encrypt(bytes(16));
 }
