@@ -75,6 +75,22 @@ func TestD1Migration(t *testing.T) {
 	expect(t, d1, "migrate", migrate("2", "DELETE FROM t"), `{}`)
 }
 
+func TestD1PragmasEndWithTheirBatch(t *testing.T) {
+	d1 := actortest.NewObject(t, D1Class(), nil)
+	query := func(sql string) string { return fmt.Sprintf(`{"statements":[{"sql":%q}]}`, sql) }
+	expect(t, d1, "query", query(`CREATE TABLE t (v CHECK (v > 0))`), "results")
+	expect(t, d1, "query", query(`PRAGMA ignore_check_constraints = on; INSERT INTO t VALUES (0)`), "results")
+	expect(t, d1, "query", query(`INSERT INTO t VALUES (0)`), "CHECK constraint failed")
+	expect(t, d1, "query", query(`pragma "CASE_SENSITIVE_LIKE" = on; SELECT 'a' LIKE 'A'`), `"rows":[[0]]`)
+	expect(t, d1, "query", query(`SELECT 'a' LIKE 'A'`), `"rows":[[1]]`)
+	settings := map[string]int{"foreign_keys": 1, "legacy_alter_table": 0, "recursive_triggers": 0, "reverse_unordered_selects": 0}
+	for name, initial := range settings {
+		expect(t, d1, "query", query("PRAGMA "+name), fmt.Sprintf(`"rows":[[%d]]`, initial))
+		expect(t, d1, "query", query(fmt.Sprintf("PRAGMA %s = %d", name, 1-initial)), "results")
+		expect(t, d1, "query", query("PRAGMA "+name), fmt.Sprintf(`"rows":[[%d]]`, initial))
+	}
+}
+
 // A violation of a deferred constraint is found only when the transaction ends.
 func TestD1DeferredConstraint(t *testing.T) {
 	d1 := actortest.NewObject(t, D1Class(), nil)

@@ -105,9 +105,17 @@ func (d *d1Database) query(ctx context.Context, x *exchange) error {
 	return x.respond(map[string]any{"results": results}, nil)
 }
 
+// defaultPragmas returns the initial values of the settings that package sqlite lets a statement change.
+func defaultPragmas() map[string]string {
+	return map[string]string{
+		"foreign_keys": "ON", "case_sensitive_like": "OFF", "ignore_check_constraints": "OFF", "legacy_alter_table": "OFF",
+		"recursive_triggers": "OFF", "reverse_unordered_selects": "OFF",
+	}
+}
+
 // runAll runs statements in order, and passes the result of each to consume.
 func (d *d1Database) runAll(ctx context.Context, statements []d1Statement, consume func([][]any, []string, d1Meta) error) error {
-	deadline, pragma := time.Now().Add(maxQueryTime), false
+	deadline, mentioned := time.Now().Add(maxQueryTime), make(map[string]string)
 	size, err := d.db.Size(ctx)
 	if err != nil {
 		return err
@@ -136,12 +144,21 @@ func (d *d1Database) runAll(ctx context.Context, statements []d1Statement, consu
 		if err != nil {
 			return err
 		}
-		pragma = pragma || strings.Contains(strings.ToLower(s.SQL), "foreign_keys")
+		if text := strings.ToLower(s.SQL); strings.Contains(text, "pragma") {
+			for name, value := range defaultPragmas() {
+				if strings.Contains(text, name) {
+					mentioned[name] = value
+				}
+			}
+		}
 	}
-	if pragma { // one caller must not turn the checks off for the others; after an error, the rollback restores them
-		_, err = d.db.Exec(ctx, "PRAGMA foreign_keys = ON")
+	// One caller must not change the settings of the others. After an error, the rollback restores them.
+	for name, value := range mentioned {
+		if _, err := d.db.Exec(ctx, "PRAGMA "+name+" = "+value); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // encodeRows returns rows as JSON. As on Cloudflare, a blob is an array of numbers and an infinite
