@@ -24,8 +24,9 @@ type idempotencyKeyDeriver struct {
 	parent *idempotencyKeyDeriver // that of the calling Worker, if the request is a service call
 	prefix string                 // identifies the service call within the client's request
 
-	mu      sync.Mutex // guards failure
-	failure error      // the first call error that should be reported to the client
+	mu       sync.Mutex // guards the following fields, which only the root deriver uses
+	failure  error      // the first call error that should be reported to the client
+	diverged bool       // a call has differed from that of an earlier attempt
 }
 
 // newIdempotencyKeyDeriver returns nil for a request without a key.
@@ -60,6 +61,24 @@ func (c *idempotencyKeyDeriver) next(kind string) string {
 	return c.prefix + kind + "/" + strconv.Itoa(c.counts[kind])
 }
 
+// errDiverged rejects the calls that follow a call with actor.ErrKeyReused.
+var errDiverged = fmt.Errorf("%w: this call was not sent, because a previous one differs from an earlier attempt", actor.ErrKeyReused)
+
+// refusal returns an error if the request may make no more keyed calls. Once a retry has made a
+// different call, the numbers of its calls may have shifted, and one that has already taken effect
+// would run again under an unused key.
+func (c *idempotencyKeyDeriver) refusal() error {
+	if c.parent != nil {
+		return c.parent.refusal()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.diverged {
+		return errDiverged
+	}
+	return nil
+}
+
 // nested returns the deriver for the callee of a service call.
 func (c *idempotencyKeyDeriver) nested(kind string) *idempotencyKeyDeriver {
 	return &idempotencyKeyDeriver{key: c.key, counts: make(map[string]int), parent: c, prefix: c.next(strconv.Quote(kind)) + "/"}
@@ -86,6 +105,7 @@ func (c *idempotencyKeyDeriver) observe(err error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.diverged = c.diverged || is(actor.ErrKeyReused)
 	if c.failure == nil {
 		c.failure = err
 	}

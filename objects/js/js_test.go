@@ -328,6 +328,17 @@ func TestNames(t *testing.T) {
 }
 
 // Objects of a VM share module variables, but not storage.
+func TestForgedNamespace(t *testing.T) {
+	o := startObject(t, Config{}, classWithFetch(`const Namespace = this.env.THING.constructor, names = [];
+		for (const number of [-1, 1, 2 ** 40, {}, "0"]) {
+			for (const use of [(n) => n.getByName("a"), (n) => n.newUniqueId()]) {
+				try { use(new Namespace(number)); names.push("accepted") } catch (e) { names.push(e.name) }
+			}
+		}
+		return new Response([...new Set(names)].join())`))
+	expectResponse(t, o, "/", "TypeError")
+}
+
 func TestForeignObjects(t *testing.T) {
 	o := startObject(t, Config{}, `let taken;
 		export class Other { constructor(ctx) { taken = ctx.storage } fetch() { return new Response("") } }

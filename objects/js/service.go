@@ -122,10 +122,11 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 	if err != nil {
 		return engine.Undefined(), err
 	}
+	s := &stub{vm: v, owner: t.turnOwner, service: call}
 	if fromWorker && worker.keyed != nil {
 		call.keyed = worker.keyed.nested(binding.Binding + "/" + call.method)
+		s.broken = worker.keyed.refusal()
 	}
-	s := &stub{vm: v, owner: t.turnOwner, service: call}
 	return s.start(r, v.result)
 }
 

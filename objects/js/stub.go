@@ -2,6 +2,7 @@ package js
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -89,6 +90,7 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	v.turn.scope.sendServiceDepth(r)
 	if c, ok := s.owner.(*workerRequest); ok && c.keyed != nil && !isBookkeeping(name) {
 		c.keyed.assignKey(s.target.ID(), name, r)
+		s.broken = cmp.Or(s.broken, c.keyed.refusal())
 	}
 	promise, err := s.start(r, read)
 	if err == nil && !callbacks.IsUndefined() {
@@ -290,6 +292,11 @@ func (v *vm) resolve(args arguments) (callee, error) {
 	if v.turn == nil || v.turn.turnOwner == nil {
 		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
+	// A script can reach the constructor of a namespace, and pass it any value.
+	class := args.at(0)
+	if class.Type() != engine.TypeNumber || class.Int() < 0 || class.Int() >= int64(len(v.script.targets)) {
+		return nil, engine.TypeError("Illegal invocation: use a namespace from env.")
+	}
 	var name, id string
 	switch {
 	case !args.at(1).IsUndefined():
@@ -301,7 +308,7 @@ func (v *vm) resolve(args arguments) (callee, error) {
 			return nil, actor.ErrBadID
 		}
 	}
-	return v.turn.turnOwner.resolve(v.script.targets[args.at(0).Int()].name, name, id)
+	return v.turn.turnOwner.resolve(v.script.targets[class.Int()].name, name, id)
 }
 
 // idOf takes the arguments of resolve and returns the object's ID in hexadecimal.

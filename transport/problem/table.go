@@ -163,7 +163,8 @@ func requestErrors() []errorMapping {
 	return []errorMapping{
 		{
 			err: actor.ErrKeyReused, status: http.StatusUnprocessableEntity, code: "idempotency_key_reused", wireCode: "key_reused",
-			message: "This Idempotency-Key was used with a different method, path or body. Use a new key.",
+			message: "This Idempotency-Key was used with a different method, path or body, or the Worker made a different call this time. " +
+				"The earlier attempt may have taken effect. Check that before you send the same operation with a new key.",
 		},
 		{
 			err: actor.ErrIdempotencyKey, status: http.StatusBadRequest, code: "bad_idempotency_key", wireCode: "bad_key",
