@@ -58,7 +58,9 @@ func TestBindingsOnProcesses(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	run(0, "deploy", filepath.Join(dir, "api"))
+	if out := run(0, "deploy", filepath.Join(dir, "api")); !strings.Contains(out, "Applied 0001_orders.sql to the D1 database shop (DB).") {
+		t.Errorf("deploy does not name the migration:\n%s", out)
+	}
 	run(0, "deploy", filepath.Join(dir, "web"))
 
 	// order retries with one idempotency key, and checks the numbers of rows and keys.

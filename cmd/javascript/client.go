@@ -99,10 +99,18 @@ func (pc *projectClient) deploy(ctx context.Context, version string, percent int
 	if err := pc.runTrial(ctx, version); err != nil {
 		return err
 	}
-	var now deployments.Deployment
+	var now deployments.DeployResponse
 	query := url.Values{"version": {version}, "percent": {strconv.Itoa(percent)}, "after": {strconv.Itoa(last.Deployed.Number)}}
 	if err := pc.call(ctx, http.MethodPost, "/deploy", query, &now); err != nil {
 		return err
+	}
+	for _, m := range now.Migrations {
+		if m.Edited {
+			printf(pc.progress, "warning: skipped %s: the D1 database %s (%s) has applied a different file with that name. "+
+				"Put the change in a new file.\n", m.Name, m.Database, m.Binding)
+		} else {
+			printf(pc.progress, "Applied %s to the D1 database %s (%s).\n", m.Name, m.Database, m.Binding)
+		}
 	}
 	if err := pc.awaitRollout(ctx, now.Number); err != nil {
 		return err

@@ -44,7 +44,7 @@ func (c *Controller) adminHandlers() map[string]admin.Operation {
 		},
 		"GET /projects/{project}/trial": {Role: read, Summary: "Show the results of a test load", Do: c.getTrial, Response: TrialLoadStatus{}},
 		"POST /projects/{project}/deploy": {
-			Role: deploy, Summary: "Deploy a version", Do: c.deploy, Response: Deployment{},
+			Role: deploy, Summary: "Deploy a version", Do: c.deploy, Response: DeployResponse{},
 			Query: []admin.Parameter{
 				version,
 				{Name: "after", Description: "the number of the current deployment", Required: true},
@@ -276,6 +276,13 @@ func (c *Controller) getTrial(r *http.Request) (any, error) {
 	return t, nil
 }
 
+// DeployResponse is the result of deploying a version.
+type DeployResponse struct {
+	Deployment
+
+	Migrations []MigrationReport `json:"migrations,omitempty"`
+}
+
 func (c *Controller) deploy(r *http.Request) (any, error) {
 	query := r.URL.Query()
 	after, err := strconv.Atoi(query.Get("after"))
@@ -283,6 +290,7 @@ func (c *Controller) deploy(r *http.Request) (any, error) {
 	if err := errors.Join(err, err2); err != nil {
 		return nil, adminError(http.StatusBadRequest, "bad_number", "'after' must be the current deployment number, and 'percent' 1 to 100.")
 	}
+	var migrations []MigrationReport
 	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *Project) error {
 		v, err := p.Find(query.Get("version"))
 		if err != nil || p.Deployed.Number == after+1 && p.Deployed.Version == v.ID {
@@ -299,12 +307,18 @@ func (c *Controller) deploy(r *http.Request) (any, error) {
 		if err != nil {
 			return err
 		}
-		return c.host.migrateDatabases(r.Context(), b)
+		reports, err := c.host.migrateDatabases(r.Context(), b)
+		for _, m := range reports {
+			if !slices.Contains(migrations, m) { // the update runs again after a conflict
+				migrations = append(migrations, m)
+			}
+		}
+		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return p.Deployed, nil
+	return DeployResponse{p.Deployed, migrations}, nil
 }
 
 // checkTransition rejects a version whose classes conflict with the deployed version. checkBundle

@@ -193,7 +193,7 @@ func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
 	if err != nil {
 		return err
 	}
-	if err = h.migrateDatabases(ctx, b); err == nil {
+	if _, err = h.migrateDatabases(ctx, b); err == nil {
 		err = h.activate([]runningReleases{{release: r}})
 	}
 	if err != nil {

@@ -20,20 +20,32 @@ var (
 // migrationTimeout limits the wait for one D1 migration.
 const migrationTimeout = time.Minute
 
+// MigrationReport describes a D1 migration that a deployment has applied, or skipped although its
+// file has changed.
+type MigrationReport struct {
+	Binding  string `json:"binding"`
+	Database string `json:"database"`
+	Name     string `json:"name"`
+	Edited   bool   `json:"edited,omitempty"` // skipped, because another text was applied under this name
+}
+
 // migrateDatabases applies the bundle's pending D1 migrations in order. It stops at the first error,
 // and the migrations before that one stay applied.
-func (h *ScriptHost) migrateDatabases(ctx context.Context, b *bundle.Bundle) error {
+func (h *ScriptHost) migrateDatabases(ctx context.Context, b *bundle.Bundle) (reports []MigrationReport, err error) {
 	for _, store := range b.Stores {
 		for _, m := range store.Migrations {
 			ctx, cancel := context.WithTimeout(ctx, migrationTimeout)
-			result, err := builtin.Migrate(ctx, h.node.Object(builtin.D1ClassName, store.ID), store.MigrationsTable, m)
+			result, err := builtin.Migrate(ctx, h.node.Object(builtin.D1ClassName, store.ID), b.Script, store.MigrationsTable, m)
 			cancel()
 			if err != nil {
 				kind := errDatabaseUnavailable
 				if _, failed := errors.AsType[*builtin.OperationError](err); failed {
 					kind = errMigrationFailed
 				}
-				return fmt.Errorf("apply %s to %s: %w: %w", m.Name, store.Binding, kind, err)
+				return reports, fmt.Errorf("apply %s to %s: %w: %w", m.Name, store.Binding, kind, err)
+			}
+			if result.Applied || result.Edited {
+				reports = append(reports, MigrationReport{Binding: store.Binding, Database: store.ID, Name: m.Name, Edited: result.Edited})
 			}
 			if result.Edited {
 				h.log.Warn("a D1 migration was edited after it was applied; the change is ignored, so put it in a new file",
@@ -44,5 +56,5 @@ func (h *ScriptHost) migrateDatabases(ctx context.Context, b *bundle.Bundle) err
 			}
 		}
 	}
-	return nil
+	return reports, nil
 }

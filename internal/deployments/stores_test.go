@@ -130,6 +130,37 @@ func TestStoresWithIdempotencyKey(t *testing.T) {
 	})
 }
 
+// The retry makes an extra write, which moves the repeated one to a key that has not been used.
+func TestDivergedRetryWritesNothing(t *testing.T) {
+	const worker = `import { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
+		const insert = (env, v) => env.DB.prepare("INSERT INTO t VALUES (?)").bind(v).run();
+		export class Thing extends DurableObject { insert(v) { return insert(this.env, v) } }
+		export class Service extends WorkerEntrypoint { insert(v) { return insert(this.env, v) } }
+		const ways = {
+			d1: insert, object: (env, v) => env.THING.getByName("a").insert(v), service: (env, v) => env.SERVICE.insert(v),
+		};
+		export default { async fetch(request, env) {
+			const way = new URL(request.url).pathname.slice(1);
+			const count = () => env.DB.prepare("SELECT count(*) AS n FROM t WHERE v = ?").bind(way).first("n");
+			if (await count()) await ways[way](env, "extra").catch(() => {});
+			const outcome = await ways[way](env, way).then(() => "written", () => "refused");
+			return new Response(outcome + " " + await count());
+		} }`
+	runCluster(t, "a", func(c *testCluster) {
+		b := newProject("app", worker, d1Store("CREATE TABLE t (v)"))
+		b.Services = []bundle.Service{{Binding: "SERVICE", Script: "app", Entrypoint: "Service"}}
+		b.Objects = []bundle.Binding{{Name: "THING", Class: "Thing"}}
+		c.deploy(b)
+		for _, way := range []string{"d1", "object", "service"} {
+			for _, want := range []string{"written 1", "refused 1"} {
+				if status, got := c.send(http.MethodPost, c.entry.URL()+"/"+way, way, nil); got != want {
+					c.t.Errorf("%s: got %d %s, want %s", way, status, got, want)
+				}
+			}
+		}
+	})
+}
+
 func TestStoreLimitsAndOrder(t *testing.T) {
 	runCluster(t, "a", func(c *testCluster) {
 		c.deploy(newProject("app", evalWorker, kvStore("kv"), d1Store("CREATE TABLE t (v)")))
@@ -191,6 +222,28 @@ func TestDeployAppliesD1Migrations(t *testing.T) {
 		c.deploy(first)
 		c.deploy(next)
 		c.expect(state, `[2,[[1],[2],[3]],[["1.sql"],["2.sql"],["3.sql"]]]`)
+	})
+}
+
+func TestMigrationsOfAnotherProject(t *testing.T) {
+	runCluster(t, "a", func(c *testCluster) {
+		const create = "CREATE TABLE t (v)"
+		c.deploy(newProject("first", evalWorker, d1Store(create)))
+		sameName, otherName := d1Store("DROP TABLE t"), d1Store("DROP TABLE t")
+		otherName.Migrations[0].Name = "drop.sql"
+		for _, store := range []bundle.Store{sameName, otherName} {
+			err := c.tryDeploy(newProject("second", "export {}", store))
+			if err == nil || !strings.Contains(err.Error(), `belong to the project \"first\"`) {
+				c.t.Errorf("the deployment of %+v returned %v", store.Migrations, err)
+			}
+		}
+		// A project that has the same files continues the history, and any project can have its own.
+		c.deploy(newProject("second", "export {}", d1Store(create, "INSERT INTO t VALUES (1)")))
+		own := d1Store("INSERT INTO t VALUES (2)")
+		own.MigrationsTable = "own"
+		c.deploy(newProject("third", "export {}", own))
+		c.deploy(newProject("first", evalWorker, d1Store(create, "INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (3)")))
+		c.expect(`env.DB.prepare("SELECT v FROM t").raw()`, "[[1],[2],[3]]")
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -19,7 +20,15 @@ import (
 type migrateRequest struct {
 	bundle.SQLMigration
 
-	Table string `json:"table"`
+	Table   string `json:"table"`
+	Project string `json:"project"`
+}
+
+// migrationHead is the latest migration in a table, and the projects that have that file. Only they
+// may continue the history. It is zero if Holdfast has not applied a migration to the table.
+type migrationHead struct {
+	Name     string   `json:"name"`
+	Projects []string `json:"projects"`
 }
 
 // MigrationResult says what [Migrate] has done. It is zero if there was nothing to do.
@@ -31,9 +40,9 @@ type MigrationResult struct {
 
 // Migrate applies a migration to a D1 database, unless the named table already lists it. It is
 // safe to call again or concurrently. An [*OperationError] means that the migration has failed and
-// changed nothing.
-func Migrate(ctx context.Context, database actor.Caller, table string, m bundle.SQLMigration) (MigrationResult, error) {
-	text, _ := json.Marshal(migrateRequest{m, table}) // cannot fail
+// changed nothing. That includes a new or different file in a history that another project owns.
+func Migrate(ctx context.Context, database actor.Caller, project, table string, m bundle.SQLMigration) (MigrationResult, error) {
+	text, _ := json.Marshal(migrateRequest{m, table, project}) // cannot fail
 	r, err := NewRequest(ctx, "object", "migrate", Message{JSON: text})
 	if err != nil {
 		return MigrationResult{}, &OperationError{Status: http.StatusRequestEntityTooLarge, Message: err.Error()}
@@ -84,12 +93,29 @@ func (d *d1Database) migrate(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if done {
-		applied, known, err := actor.Get[string](ctx, d.storage, hashKey)
-		if err != nil {
+	applied, known, err := actor.Get[string](ctx, d.storage, hashKey)
+	if err != nil {
+		return err
+	}
+	headKey := "migration-head/" + request.Table
+	head, owned, err := actor.Get[migrationHead](ctx, d.storage, headKey)
+	if err != nil {
+		return err
+	}
+	edited, foreign := known && applied != hash, owned && !slices.Contains(head.Projects, request.Project)
+	if foreign && (!done || edited) {
+		return failure(http.StatusConflict, "the database's migrations in %s belong to the project %q, whose latest is %s. "+
+			"If this is the wrong database, change its ID. To share it, use the same migration files, or set another migrations_table",
+			request.Table, head.Projects[0], head.Name)
+	}
+	if foreign && head.Name == request.Name { // the project was renamed, or shares the files
+		head.Projects = append(head.Projects, request.Project)
+		if err := actor.Put(ctx, d.storage, headKey, head); err != nil {
 			return err
 		}
-		return x.respond(MigrationResult{Edited: known && applied != hash}, nil)
+	}
+	if done {
+		return x.respond(MigrationResult{Edited: edited}, nil)
 	}
 	err = d.runAll(ctx, statements, func([][]any, []string, d1Meta) error { return nil })
 	if failed, ok := errors.AsType[*OperationError](err); ok && failed.Statement > 0 {
@@ -102,6 +128,9 @@ func (d *d1Database) migrate(ctx context.Context, x *exchange) error {
 		return err
 	}
 	if err := actor.Put(ctx, d.storage, hashKey, hash); err != nil {
+		return err
+	}
+	if err := actor.Put(ctx, d.storage, headKey, migrationHead{request.Name, []string{request.Project}}); err != nil {
 		return err
 	}
 	return x.respond(MigrationResult{Applied: true}, nil)

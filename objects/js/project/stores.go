@@ -46,13 +46,18 @@ func (p *Project) collectStores(built *BuildResult) error {
 	}
 	for _, d1 := range p.settings.D1Databases {
 		store := bundle.Store{Binding: d1.Binding, Kind: bundle.StoreD1, ID: cmp.Or(d1.ID, d1.Name, b.Script+"."+d1.Binding)}
-		dir := cmp.Or(d1.MigrationsDir, "migrations")
-		if !filepath.IsAbs(dir) {
-			dir = filepath.Join(p.dir, dir)
-		}
+		dir := p.migrationsDir(d1)
 		var err error
 		if store.Migrations, err = readMigrations(dir, built); err != nil {
 			return fmt.Errorf("read the migrations of %s: %w", d1.Binding, err)
+		}
+		if len(store.Migrations) > 0 && d1.MigrationsDir == "" && len(p.settings.D1Databases) > 1 {
+			store.Migrations = nil // they may be meant for another of the databases
+			claims := func(other d1Binding) bool { return other.MigrationsDir != "" && p.migrationsDir(other) == dir }
+			if !slices.ContainsFunc(p.settings.D1Databases, claims) {
+				built.Warnings = append(built.Warnings, fmt.Sprintf("the files in %s are not applied to %s, because the project has "+
+					"several D1 databases: set migrations_dir for the one that they are meant for", dir, d1.Binding))
+			}
 		}
 		if len(store.Migrations) > 0 {
 			store.MigrationsTable = cmp.Or(d1.MigrationsTable, "d1_migrations")
@@ -62,6 +67,13 @@ func (p *Project) collectStores(built *BuildResult) error {
 		b.Stores = append(b.Stores, store)
 	}
 	return nil
+}
+
+func (p *Project) migrationsDir(d1 d1Binding) string {
+	if filepath.IsAbs(d1.MigrationsDir) {
+		return filepath.Clean(d1.MigrationsDir)
+	}
+	return filepath.Join(p.dir, cmp.Or(d1.MigrationsDir, "migrations"))
 }
 
 // readMigrations returns the SQL files of a directory, ordered by their leading number and then by

@@ -39,7 +39,7 @@ func buildFiles(t *testing.T, settings string, files map[string]string, options 
 func TestStores(t *testing.T) {
 	built, err := buildFiles(t, `"kv_namespaces": [{"binding": "A", "id": "1f", "preview_id": "2f"}, {"binding": "B"}],
 		"d1_databases": [
-			{"binding": "C", "database_id": "3f", "database_name": "c"},
+			{"binding": "C", "database_id": "3f", "database_name": "c", "migrations_dir": "migrations"},
 			{"binding": "D", "database_name": "d", "migrations_dir": "sql", "migrations_table": "history"}
 		]`,
 		map[string]string{"migrations/10_b.sql": "b", "migrations/9_a.sql": "\ufeffa", "migrations/notes.txt": "", "sql/x.sql": "x"}, Options{})
@@ -63,6 +63,29 @@ func TestStores(t *testing.T) {
 	}
 	if _, err := buildFiles(t, `"kv_namespaces": [{"binding": "A"}], "d1_databases": [{"binding": "A"}]`, nil, Options{}); err == nil {
 		t.Error("two bindings with one name were built")
+	}
+}
+
+func TestDefaultMigrationsDirectory(t *testing.T) {
+	for _, test := range []struct {
+		databases, migrated string
+		warnings            int
+	}{
+		{`{"binding": "A"}`, "A", 0},
+		{`{"binding": "A"}, {"binding": "B"}`, "", 2},
+		{`{"binding": "A"}, {"binding": "B", "migrations_dir": "./migrations/"}`, "B", 0},
+	} {
+		built, err := buildFiles(t, `"d1_databases": [`+test.databases+`]`, map[string]string{"migrations/1.sql": "DROP TABLE t"}, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		migrated := ""
+		for _, store := range built.Bundle.Stores {
+			migrated += strings.Repeat(store.Binding, len(store.Migrations))
+		}
+		if migrated != test.migrated || strings.Count(strings.Join(built.Warnings, "\n"), "set migrations_dir") != test.warnings {
+			t.Errorf("%+v: %q has migrations, with the warnings %q", test, migrated, built.Warnings)
+		}
 	}
 }
 
