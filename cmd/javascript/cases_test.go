@@ -74,8 +74,14 @@ func TestCasesOnWorkerd(t *testing.T) {
 	if *workerdFlag == "" {
 		t.Skip("needs -workerd; run make cases-workerd")
 	}
-	workerd := exec.CommandContext(t.Context(), *workerdFlag, "serve", "--control-fd=1", "--directory-path=disk="+t.TempDir(),
-		casesProject+"/workerd.capnp")
+	checkCases(t, startWorkerd(t, "--directory-path=disk="+t.TempDir(), casesProject+"/workerd.capnp"))
+}
+
+// startWorkerd runs `workerd serve` until the test ends, and returns its URL.
+func startWorkerd(t *testing.T, args ...string) string {
+	t.Helper()
+	workerd := exec.CommandContext(t.Context(), *workerdFlag, append([]string{"serve", "--control-fd=1"}, args...)...)
+	workerd.Stderr = t.Output()
 	control, err := workerd.StdoutPipe()
 	if err == nil {
 		err = workerd.Start()
@@ -88,5 +94,5 @@ func TestCasesOnWorkerd(t *testing.T) {
 	if err := json.NewDecoder(control).Decode(&listening); err != nil {
 		t.Fatalf("workerd did not report its port: %v", err)
 	}
-	checkCases(t, fmt.Sprint("http://127.0.0.1:", listening.Port))
+	return fmt.Sprint("http://127.0.0.1:", listening.Port)
 }

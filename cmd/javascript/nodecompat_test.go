@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -73,21 +71,7 @@ func TestNodeCasesOnWorkerd(t *testing.T) {
 	if len(built.Errors) > 0 {
 		t.Fatal(api.FormatMessages(built.Errors, api.FormatMessagesOptions{}))
 	}
-	workerd := exec.CommandContext(t.Context(), *workerdFlag, "serve", "--control-fd=1", filepath.Join(dir, "workerd.capnp"))
-	workerd.Stderr = os.Stderr
-	control, err := workerd.StdoutPipe()
-	if err == nil {
-		err = workerd.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = workerd.Wait() }) // the end of the test's context kills it
-	var listening struct{ Port int }
-	if err := json.NewDecoder(control).Decode(&listening); err != nil {
-		t.Fatalf("workerd did not report its port: %v", err)
-	}
-	checkNodeCases(t, fmt.Sprint("http://127.0.0.1:", listening.Port), true)
+	checkNodeCases(t, startWorkerd(t, filepath.Join(dir, "workerd.capnp")), true)
 }
 
 // checkNodeCases runs the cases. Those whose names begin with "node" expect the results of Node.js,
