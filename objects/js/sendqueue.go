@@ -30,7 +30,7 @@ func (o socketOutput) size() int64 {
 	return int64(len(o.message.Data) + queuedOverhead)
 }
 
-// sendQueue holds the outputs of a connSocket from send() until they are written. An output
+// sendQueue holds the outputs of an unmanagedSocket from send() until they are written. An output
 // reserves its room before it waits at the output gate, and is pushed when the gate releases it.
 type sendQueue struct {
 	node *atomic.Int64 // the reserved bytes of all queues

@@ -227,9 +227,9 @@ func (s *socket) Attachment() (engine.Value, error) { return s.vm.decodeAttachme
 // socketTable has the WebSockets of an object, and keeps their JavaScript objects alive.
 type socketTable struct {
 	connected  map[actor.SocketID]*socket
-	connecting []*socket                        // accepted, but the upgrade is not complete
-	fetching   atomic.Int32                     // the number of running requests that could still complete an upgrade
-	outbound   map[*outboundSocket]engine.Value // accepted sockets to other objects
+	connecting []*socket                    // accepted, but the upgrade is not complete
+	fetching   atomic.Int32                 // the number of running requests that could still complete an upgrade
+	toObjects  map[*stubSocket]engine.Value // accepted sockets to other objects
 }
 
 func (t *socketTable) add(s *socket) {
@@ -266,7 +266,7 @@ func (t *socketTable) free() {
 	for _, s := range t.connecting {
 		s.value.Free()
 	}
-	for _, value := range t.outbound {
+	for _, value := range t.toObjects {
 		value.Free()
 	}
 }

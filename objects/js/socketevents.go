@@ -35,12 +35,12 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 		protocol := response.Header.Get(headerProtocol)
 		var s *socket
 		switch other := behind.(type) {
-		case *outboundSocket:
+		case *stubSocket:
 			maps.Copy(w.Header(), response.Header)
 			return o.proxy(w, r, protocol, other.live, other.listen)
-		case *connSocket:
+		case *unmanagedSocket:
 			maps.Copy(w.Header(), response.Header)
-			return o.proxy(w, r, protocol, connUpstream{other, o}, func(receive func(context.Context, actor.Message, error)) error {
+			return o.proxy(w, r, protocol, unmanagedUpstream{other, o}, func(receive func(context.Context, actor.Message, error)) error {
 				return other.listen(receive, func() {})
 			})
 		case *pairEnd:

@@ -10,7 +10,7 @@ import (
 // The first end that an object accepts is expected to serve a client, so it is a socket, which the
 // host will manage. In a Worker, or once both ends are accepted, the ends are connected in memory.
 type pairEnd struct {
-	web.Socket // server, or a *connSocket
+	web.Socket // server, or an *unmanagedSocket
 
 	server *socket
 	peer   *pairEnd
@@ -59,7 +59,7 @@ func (e *pairEnd) acceptInMemory(self engine.Value) error {
 	if e.conn == nil {
 		e.conn, e.peer.conn = newMemoryConns()
 	}
-	local := e.server.vm.newConnSocket(e.conn, nil, "")
+	local := e.server.vm.newUnmanagedSocket(e.conn, nil, "")
 	local.attachment = e.server.attachment
 	e.Socket, e.taken = local, true
 	return local.Accept(self)
@@ -86,7 +86,7 @@ func (e *pairEnd) leaveHost() error {
 		if out := early[i]; out.close != nil {
 			err = e.Close(out.close.Code, out.close.Reason)
 		} else {
-			err = e.Socket.(*connSocket).use(out) //nolint:errcheck // acceptInMemory has set it
+			err = e.Socket.(*unmanagedSocket).use(out) //nolint:errcheck // acceptInMemory has set it
 		}
 	}
 	return err

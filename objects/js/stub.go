@@ -227,7 +227,7 @@ func (o *object) call(ctx context.Context, target callee, r *http.Request, settl
 		call.Notify(func(response *http.Response, err error) {
 			a := readCallResult(work.Context(), r, response, err)
 			if socket != nil && err == nil {
-				a.socket = &outboundSocket{owner: o, live: socket, protocol: response.Header.Get(headerProtocol), state: stateOpen}
+				a.socket = &stubSocket{owner: o, live: socket, protocol: response.Header.Get(headerProtocol), state: stateOpen}
 			}
 			work.Resume(a.completion(settle))
 		})

@@ -3,9 +3,11 @@ package js
 import (
 	"context"
 	"net/http"
+	"sync"
 
 	"github.com/gorilla/websocket"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
@@ -20,7 +22,7 @@ func (c *workerRequest) dialled(dial *record.SocketDial, settle func(callResult)
 		case a.ended != nil || a.err != nil || a.response.StatusCode != http.StatusSwitchingProtocols:
 			pending.Abandon()
 		default:
-			a.socket = c.vm.newConnSocket(nil, pending, a.response.Header.Get(headerProtocol))
+			a.socket = c.vm.newUnmanagedSocket(nil, pending, a.response.Header.Get(headerProtocol))
 		}
 		settle(a)
 	}
@@ -39,10 +41,10 @@ func (c *workerRequest) connect(response *web.Response) error {
 			`"Upgrade: websocket".`)
 	}
 	behind, _ := c.vm.web.SocketOf(response.Socket)
-	s, isConn := behind.(*connSocket)
+	s, isUnmanaged := behind.(*unmanagedSocket)
 	var conn record.SocketConn
 	switch end, isEnd := behind.(*pairEnd); {
-	case isConn:
+	case isUnmanaged:
 		if err := s.take(); err != nil {
 			return err
 		}
@@ -92,6 +94,24 @@ func (c *workerRequest) serve(client, conn record.SocketConn) {
 	})
 }
 
+// splice relays messages and the close status in both directions until both sockets have closed.
+func splice(a, b record.SocketConn) {
+	relay := func(from, to record.SocketConn) {
+		for {
+			m, err := from.Receive()
+			if code, reason, closed := actor.IsSocketClosed(err); closed {
+				to.Close(code, reason)
+				return
+			}
+			to.Send(m)
+		}
+	}
+	var back sync.WaitGroup
+	back.Go(func() { relay(b, a) })
+	relay(a, b)
+	back.Wait()
+}
+
 // serviceHandshake is the record.Handshake of an upgrade request to a service. It holds the client end
 // of the socket from the callee's response until the caller's next turn.
 type serviceHandshake struct {
@@ -118,7 +138,7 @@ func (h *serviceHandshake) completion(caller *vm, settle func(callResult)) func(
 	return func(a callResult) {
 		if a.ended == nil && a.err == nil && a.response.StatusCode == http.StatusSwitchingProtocols && h.unbind != nil {
 			h.unbind()
-			a.socket = caller.newConnSocket(h.conn, h.pending, a.response.Header.Get(headerProtocol))
+			a.socket = caller.newUnmanagedSocket(h.conn, h.pending, a.response.Header.Get(headerProtocol))
 		}
 		settle(a)
 	}

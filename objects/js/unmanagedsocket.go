@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/outbound"
 )
 
-// connSocket is a WebSocket that the host does not manage: a connection to another server, a
+// unmanagedSocket is a WebSocket that the host does not manage: a connection to another server, a
 // Worker's connection to an object, or an end of a WebSocketPair that is used within the node. It
 // closes when its owner ends. It implements web.Socket, and is used only in turns.
-type connSocket struct {
+type unmanagedSocket struct {
 	vm       *vm
 	owner    turnOwner
 	protocol string
@@ -33,10 +33,10 @@ type connSocket struct {
 	attachment []byte
 }
 
-// newConnSocket returns a socket of the running object or Worker request. Either conn or pending
+// newUnmanagedSocket returns a socket of the running object or Worker request. Either conn or pending
 // must be nil.
-func (v *vm) newConnSocket(conn record.SocketConn, pending record.PendingSocket, protocol string) *connSocket {
-	s := &connSocket{vm: v, owner: v.turn.turnOwner, protocol: protocol, conn: conn, pending: pending, state: stateOpen}
+func (v *vm) newUnmanagedSocket(conn record.SocketConn, pending record.PendingSocket, protocol string) *unmanagedSocket {
+	s := &unmanagedSocket{vm: v, owner: v.turn.turnOwner, protocol: protocol, conn: conn, pending: pending, state: stateOpen}
 	s.ctx, s.stop = context.WithCancel(s.owner.lifetime())
 	s.unbind = closeWhenDone(s.ctx, conn, pending)
 	return s
@@ -56,10 +56,10 @@ func (h webAPIHost) Upgraded(response *http.Response) (web.Socket, error) {
 	if !ok {
 		return nil, engine.TypeError("fetch failed: the server switched to a protocol other than WebSocket.")
 	}
-	return h.vm.newConnSocket(newWireConn(body.Conn), nil, response.Header.Get(headerProtocol)), nil
+	return h.vm.newUnmanagedSocket(newClientConn(body.Conn), nil, response.Header.Get(headerProtocol)), nil
 }
 
-func (s *connSocket) requireTurn() error {
+func (s *unmanagedSocket) requireTurn() error {
 	t := s.vm.turn
 	if t == nil || t.turnOwner != s.owner {
 		return &engine.Error{Name: "Error", Message: foreignIOMessage}
@@ -68,7 +68,7 @@ func (s *connSocket) requireTurn() error {
 }
 
 // take marks the socket as used. It fails if that has happened before.
-func (s *connSocket) take() error {
+func (s *unmanagedSocket) take() error {
 	if s.taken {
 		return errAlreadyAccepted()
 	}
@@ -79,7 +79,7 @@ func (s *connSocket) take() error {
 
 // listen calls receive in a turn for every message, and once more when the socket has closed. If the
 // owner ends first, it calls release instead, which may only free values.
-func (s *connSocket) listen(receive func(context.Context, actor.Message, error), release func()) error {
+func (s *unmanagedSocket) listen(receive func(context.Context, actor.Message, error), release func()) error {
 	if err := s.take(); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (s *connSocket) listen(receive func(context.Context, actor.Message, error),
 
 // receiveNext waits for one message, so a script that falls behind slows down the peer. The wait
 // counts as a loop, which keeps an object in memory but delays neither a deployment nor a move.
-func (s *connSocket) receiveNext(receive func(context.Context, actor.Message, error), release func()) error {
+func (s *unmanagedSocket) receiveNext(receive func(context.Context, actor.Message, error), release func()) error {
 	work, err := webAPIHost{s.vm}.BeginTimer(true)
 	if err != nil {
 		s.finish()
@@ -124,13 +124,13 @@ func (s *connSocket) receiveNext(receive func(context.Context, actor.Message, er
 	return nil
 }
 
-func (s *connSocket) finish() {
+func (s *unmanagedSocket) finish() {
 	s.state = stateClosed
 	s.stop()
 }
 
 // Accept implements web.Socket.
-func (s *connSocket) Accept(self engine.Value) error {
+func (s *unmanagedSocket) Accept(self engine.Value) error {
 	value := self.Dup()
 	err := s.listen(func(_ context.Context, message actor.Message, end error) {
 		// The prelude logs the exceptions of listeners. Any other error ends the turn.
@@ -148,7 +148,7 @@ func (s *connSocket) Accept(self engine.Value) error {
 }
 
 // output queues out behind the output gate, which it reaches by calling afterCommit.
-func (s *connSocket) output(out socketOutput, afterCommit func(func(error))) error {
+func (s *unmanagedSocket) output(out socketOutput, afterCommit func(func(error))) error {
 	if err := s.queue.reserve(out); err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (s *connSocket) output(out socketOutput, afterCommit func(func(error))) err
 }
 
 // use is output for JavaScript.
-func (s *connSocket) use(out socketOutput) error {
+func (s *unmanagedSocket) use(out socketOutput) error {
 	if s.queue == nil {
 		return errNotAccepted()
 	}
@@ -172,7 +172,7 @@ func (s *connSocket) use(out socketOutput) error {
 }
 
 // Send implements web.Socket.
-func (s *connSocket) Send(text string, data []byte, binary bool) error {
+func (s *unmanagedSocket) Send(text string, data []byte, binary bool) error {
 	if s.state != stateOpen {
 		return errSendAfterClose()
 	}
@@ -184,7 +184,7 @@ func (s *connSocket) Send(text string, data []byte, binary bool) error {
 }
 
 // Close implements web.Socket.
-func (s *connSocket) Close(code int, reason string) error {
+func (s *unmanagedSocket) Close(code int, reason string) error {
 	if s.state != stateOpen {
 		return nil
 	}
@@ -196,7 +196,7 @@ func (s *connSocket) Close(code int, reason string) error {
 }
 
 // Attach implements web.Socket.
-func (s *connSocket) Attach(value engine.Value) error {
+func (s *unmanagedSocket) Attach(value engine.Value) error {
 	data, err := encodeAttachment(value)
 	if err == nil {
 		s.attachment = data
@@ -205,21 +205,23 @@ func (s *connSocket) Attach(value engine.Value) error {
 }
 
 // Attachment implements web.Socket.
-func (s *connSocket) Attachment() (engine.Value, error) { return s.vm.decodeAttachment(s.attachment) }
+func (s *unmanagedSocket) Attachment() (engine.Value, error) {
+	return s.vm.decodeAttachment(s.attachment)
+}
 
 // ReadyState implements web.Socket.
-func (s *connSocket) ReadyState() int { return s.state }
+func (s *unmanagedSocket) ReadyState() int { return s.state }
 
 // Protocol implements web.Socket.
-func (s *connSocket) Protocol() string { return s.protocol }
+func (s *unmanagedSocket) Protocol() string { return s.protocol }
 
-// connUpstream is a connSocket to which an object proxies a client's socket.
-type connUpstream struct {
-	socket *connSocket
+// unmanagedUpstream is an unmanagedSocket to which an object proxies a client's socket.
+type unmanagedUpstream struct {
+	socket *unmanagedSocket
 	object *object
 }
 
-func (u connUpstream) output(ctx context.Context, out socketOutput) error {
+func (u unmanagedUpstream) output(ctx context.Context, out socketOutput) error {
 	var gate error
 	err := u.socket.output(out, func(f func(error)) { gate = u.object.state.Storage().AfterCommit(ctx, f) })
 	if err != nil { // the message was dropped, so the peer must not see later ones
@@ -229,14 +231,14 @@ func (u connUpstream) output(ctx context.Context, out socketOutput) error {
 }
 
 // Send implements upstreamSocket.
-func (u connUpstream) Send(ctx context.Context, m actor.Message) error {
+func (u unmanagedUpstream) Send(ctx context.Context, m actor.Message) error {
 	return u.output(ctx, socketOutput{message: m})
 }
 
 // Drain implements upstreamSocket. The send queue has its own limit.
-func (connUpstream) Drain(context.Context) error { return nil }
+func (unmanagedUpstream) Drain(context.Context) error { return nil }
 
 // Close implements upstreamSocket.
-func (u connUpstream) Close(ctx context.Context, code int, reason string) error {
+func (u unmanagedUpstream) Close(ctx context.Context, code int, reason string) error {
 	return u.output(ctx, socketOutput{close: &actor.CloseInfo{Code: cmp.Or(code, noStatus), Reason: reason}})
 }

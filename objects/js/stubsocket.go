@@ -15,10 +15,10 @@ const (
 	closeInternal = 1011
 )
 
-// outboundSocket is the client end of a WebSocket to another object, and implements web.Socket. The
+// stubSocket is the client end of a WebSocket to another object, and implements web.Socket. The
 // object that opened it either accepts it or returns it in a response. The socket closes when that
 // object's activation ends.
-type outboundSocket struct {
+type stubSocket struct {
 	owner    *object
 	live     actor.ClientSocket
 	protocol string
@@ -27,7 +27,7 @@ type outboundSocket struct {
 }
 
 // listen calls receive for every message from the other object, and when the socket closes.
-func (d *outboundSocket) listen(receive func(context.Context, actor.Message, error)) error {
+func (d *stubSocket) listen(receive func(context.Context, actor.Message, error)) error {
 	if err := d.owner.requireTurn(); err != nil {
 		return err
 	}
@@ -39,31 +39,31 @@ func (d *outboundSocket) listen(receive func(context.Context, actor.Message, err
 }
 
 // Accept implements web.Socket.
-func (d *outboundSocket) Accept(self engine.Value) error {
+func (d *stubSocket) Accept(self engine.Value) error {
 	if err := d.listen(d.dispatch); err != nil {
 		return err
 	}
 	sockets := &d.owner.sockets
-	if sockets.outbound == nil {
-		sockets.outbound = make(map[*outboundSocket]engine.Value)
+	if sockets.toObjects == nil {
+		sockets.toObjects = make(map[*stubSocket]engine.Value)
 	}
-	sockets.outbound[d] = self.Dup()
+	sockets.toObjects[d] = self.Dup()
 	return nil
 }
 
 // dispatch delivers a message or close event to the listeners of an accepted socket.
-func (d *outboundSocket) dispatch(ctx context.Context, message actor.Message, end error) {
+func (d *stubSocket) dispatch(ctx context.Context, message actor.Message, end error) {
 	const event = "webSocketMessage"
 	o := d.owner
 	_ = o.failed(ctx, event, o.run(ctx, func() error { // o.failed logs the error, and there is no caller to return it to
 		o.usage.reset(event)
-		value := o.sockets.outbound[d]
+		value := o.sockets.toObjects[d]
 		code, reason, closed := actor.IsSocketClosed(end)
 		if !closed {
 			return o.vm.dispatchMessage(value, message)
 		}
 		d.state = stateClosed
-		delete(o.sockets.outbound, d)
+		delete(o.sockets.toObjects, d)
 		defer value.Free()
 		return o.vm.web.DispatchClose(value, code, reason, code != closeLost)
 	}))
@@ -124,12 +124,12 @@ func forwardClose(ctx context.Context, closeWith func(context.Context, int, stri
 }
 
 // use flushes the turn's buffered messages and then calls f, which preserves the order of sends.
-func (d *outboundSocket) use(f func(ctx context.Context) error) error {
+func (d *stubSocket) use(f func(ctx context.Context) error) error {
 	o := d.owner
 	if err := o.requireTurn(); err != nil {
 		return err
 	}
-	if _, accepted := o.sockets.outbound[d]; !accepted {
+	if _, accepted := o.sockets.toObjects[d]; !accepted {
 		return errNotAccepted()
 	}
 	if err := o.sends.flush(o); err != nil {
@@ -139,7 +139,7 @@ func (d *outboundSocket) use(f func(ctx context.Context) error) error {
 }
 
 // Send implements web.Socket.
-func (d *outboundSocket) Send(text string, data []byte, binary bool) error {
+func (d *stubSocket) Send(text string, data []byte, binary bool) error {
 	if d.state != stateOpen {
 		return errSendAfterClose()
 	}
@@ -147,7 +147,7 @@ func (d *outboundSocket) Send(text string, data []byte, binary bool) error {
 }
 
 // Close implements web.Socket.
-func (d *outboundSocket) Close(code int, reason string) error {
+func (d *stubSocket) Close(code int, reason string) error {
 	if d.state != stateOpen {
 		return nil
 	}
@@ -159,15 +159,15 @@ func (d *outboundSocket) Close(code int, reason string) error {
 }
 
 // Attach implements web.Socket.
-func (*outboundSocket) Attach(engine.Value) error {
+func (*stubSocket) Attach(engine.Value) error {
 	return engine.TypeError("A WebSocket to another object does not hibernate, and has no attachment.")
 }
 
 // Attachment implements web.Socket.
-func (*outboundSocket) Attachment() (engine.Value, error) { return engine.Null(), nil }
+func (*stubSocket) Attachment() (engine.Value, error) { return engine.Null(), nil }
 
 // ReadyState implements web.Socket.
-func (d *outboundSocket) ReadyState() int { return d.state }
+func (d *stubSocket) ReadyState() int { return d.state }
 
 // Protocol implements web.Socket.
-func (d *outboundSocket) Protocol() string { return d.protocol }
+func (d *stubSocket) Protocol() string { return d.protocol }
