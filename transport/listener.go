@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor/membudget"
@@ -202,6 +204,15 @@ func (c *clientConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	c.headers.read(c, n)
 	return n, err
+}
+
+// SyscallConn implements syscall.Conn, for the gateway's non-blocking writes. It fails unless the
+// connection is plain TCP, because a wrapper may transform the bytes.
+func (c *clientConn) SyscallConn() (syscall.RawConn, error) {
+	if tcp, ok := c.Conn.(*net.TCPConn); ok {
+		return tcp.SyscallConn()
+	}
+	return nil, errors.ErrUnsupported
 }
 
 // CloseWrite half-closes the connection if possible, so that a TCP reset does not discard the last

@@ -23,8 +23,8 @@ import (
 
 // Gateway holds clients' WebSocket connections. It implements record.Gateway.
 //
-// The lock order is groupTableSlot.mu, broadcastGroup.mu, socket.mu, frameSender.mu. Gateway.mu is
-// acquired before pinger.mu. No lock is held during I/O or a dispatcher call.
+// The lock order is groupTableSlot.mu, broadcastGroup.mu, socket.mu, frameSender.mu, writerPool.mu.
+// Gateway.mu is acquired before pinger.mu. No lock is held during I/O or a dispatcher call.
 type Gateway struct {
 	start      uint64
 	cfg        Config
@@ -37,7 +37,7 @@ type Gateway struct {
 	groups  broadcastGroupTable
 	pinger  *pinger
 	buffers *messageBuffers
-	writers *senderResources
+	writers *writerPool
 	headers sync.Pool      // gorilla's write buffers; only handshakes use them
 	running sync.WaitGroup // tracks readers, writers, pending handshakes and close reports
 
@@ -54,7 +54,7 @@ func New(start uint64, cfg Config, log *slog.Logger) (*Gateway, error) {
 	g := &Gateway{start: start, cfg: cfg, log: log, ctx: ctx, cancel: cancel}
 	g.pinger = &pinger{ctx: ctx, interval: cfg.PingInterval, table: &g.sockets}
 	g.buffers = newMessageBuffers(ctx, cfg.MessageBytes)
-	g.writers = newSenderResources(&g.running, cfg.Events.FramesOut)
+	g.writers = newWriterPool(&g.running, cfg.Events.FramesOut)
 	return g, nil
 }
 

@@ -1,19 +1,19 @@
 package gateway
 
 import (
-	"io"
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/gorilla/websocket"
 )
 
-// frameSender writes frames to one client, in order and without gaps. Its goroutine runs only while the
-// queue is not empty.
+// frameSender writes frames to one client, in order and without gaps. While its queue is not empty,
+// exactly one goroutine has its turn to write, or the sender waits in the writerPool for one.
 type frameSender struct {
-	writers  *senderResources
+	writers  *writerPool
 	observer sendObserver
 	cfg      *Config
 
@@ -21,9 +21,10 @@ type frameSender struct {
 
 	mu      sync.Mutex // guards the following fields
 	queue   sendQueue
-	conn    net.Conn // nil while the socket is pending
+	conn    net.Conn        // nil while the socket is pending
+	raw     syscall.RawConn // nil unless conn is a plain socket that can be written without blocking
 	state   sendState
-	writing bool // the writer goroutine is running
+	writing bool // a goroutine has its turn to write, or one has been requested
 	watched bool // a stall check is scheduled
 }
 
@@ -137,7 +138,7 @@ func (s *frameSender) heartbeat(reply []byte) {
 func (s *frameSender) connect(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.conn = conn
+	s.conn, s.raw = conn, rawConnOf(conn)
 	if s.queue.pending() {
 		s.startLocked()
 	}
@@ -184,103 +185,83 @@ func (s *frameSender) release() {
 	}
 }
 
-// startLocked starts the writer goroutine if needed. Adding to the WaitGroup is safe because the
+// startLocked arranges for the queue to be written. Adding to the WaitGroup is safe because the
 // socket keeps the counter above zero.
 func (s *frameSender) startLocked() {
-	if !s.writing && s.conn != nil && s.state < sendStopped {
-		s.writing = true
-		s.writers.running.Go(s.write)
+	if s.writing || s.conn == nil || s.state >= sendStopped {
+		return
+	}
+	s.writing = true
+	if s.raw != nil {
+		s.writers.enqueue(s)
+	} else {
+		s.writers.running.Go(s.drain)
 	}
 }
 
-// write is the writer goroutine. It exits when the queue is empty.
-func (s *frameSender) write() {
+// drain writes until the queue is empty. It blocks for as long as the client does not read.
+func (s *frameSender) drain() {
 	var room [coalesceFrames]frame
-	for batch := room[:0]; ; {
-		next, bytes, last := s.next(batch)
-		if batch = next; len(batch) == 0 {
-			return
-		}
-		if err := s.writers.write(s, batch); err != nil {
-			s.observer.writeFailed(err)
-			s.stop() // a frame may be partly written, so no other frame can follow
-			s.next(batch)
-			return
-		}
-		s.writers.wrote(len(batch), bytes)
-		if last {
-			s.observer.closeSent()
-		} else {
-			s.writes.Add(1)
-		}
+	for b := s.next(room[:0]); len(b.frames) > 0; b = s.next(b.frames) {
+		s.written(b, s.writers.write(s, b.frames, 0))
 	}
 }
 
-// next releases the written batch and returns the next. An empty result means the writer must exit.
-func (s *frameSender) next(batch []frame) (next []frame, bytes int, last bool) {
+// written reports the result of writing a batch.
+func (s *frameSender) written(b frameBatch, err error) {
+	if err != nil {
+		s.observer.writeFailed(err)
+		s.stop() // a frame may be partly written, so no other frame can follow
+		return
+	}
+	s.writers.wrote(len(b.frames), b.bytes)
+	if b.last {
+		s.observer.closeSent()
+	} else {
+		s.writes.Add(1)
+	}
+}
+
+// frameBatch holds the frames of one write.
+type frameBatch struct {
+	frames []frame
+	bytes  int
+	last   bool // it ends with the Close frame
+}
+
+// next releases the written frames and returns the next batch in their place. An empty batch ends
+// the caller's turn as the writer.
+func (s *frameSender) next(written []frame) (b frameBatch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.queue.release(batch)
-	batch = batch[:0]
+	s.queue.release(written)
 	if s.state < sendStopped {
-		batch, bytes, last = s.queue.next(batch)
+		b.frames, b.bytes, b.last = s.queue.next(written[:0])
 	}
-	if last {
+	if b.last {
 		s.state = sendStopped
 	}
-	if len(batch) == 0 {
-		s.writing = false
-		if s.state == sendReleased {
-			s.queue.account.Close()
-		}
+	if len(b.frames) == 0 {
+		s.endTurnLocked()
 	}
-	return batch, bytes, last
+	return b
 }
 
-// Limits for coalescing frames into one write.
-const (
-	coalesceFrames = 16
-	coalesceBytes  = 32 << 10
-)
-
-type senderResources struct {
-	running *sync.WaitGroup
-	wrote   func(frames, bytes int) // metrics hook
-	buffers sync.Pool               // *[]byte of coalesceBytes
-}
-
-func newSenderResources(running *sync.WaitGroup, wrote func(frames, bytes int)) *senderResources {
-	return &senderResources{
-		running: running, wrote: wrote,
-		buffers: sync.Pool{New: func() any { b := make([]byte, 0, coalesceBytes); return &b }},
+// yield releases the written frames and ends the caller's turn as the writer. If more frames are
+// queued, the sender waits for another turn.
+func (s *frameSender) yield(written []frame) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue.release(written)
+	s.endTurnLocked()
+	if s.queue.pending() {
+		s.startLocked()
 	}
 }
 
-// write coalesces small frames to save system calls.
-func (w *senderResources) write(conn io.Writer, frames []frame) error {
-	if len(frames) == 1 {
-		_, err := conn.Write(frames[0].bytes)
-		return err
+func (s *frameSender) endTurnLocked() {
+	s.writing = false
+	if s.state == sendReleased {
+		s.queue.account.Close()
 	}
-	pooled, _ := w.buffers.Get().(*[]byte)
-	defer w.buffers.Put(pooled)
-	buf := (*pooled)[:0]
-	for _, f := range frames {
-		frame := f.bytes
-		if len(buf)+len(frame) > cap(buf) {
-			if _, err := conn.Write(buf); err != nil {
-				return err
-			}
-			buf = buf[:0]
-		}
-		if len(frame) > cap(buf) {
-			if _, err := conn.Write(frame); err != nil {
-				return err
-			}
-			continue
-		}
-		buf = append(buf, frame...)
-	}
-	_, err := conn.Write(buf)
-	return err
 }

@@ -33,7 +33,7 @@ func withSender(t *testing.T, f func(s *frameSender, observer *fakeObserver)) {
 		var running sync.WaitGroup
 		l, observer := membudget.New(membudget.DefaultLimit), new(fakeObserver)
 		cfg := &Config{QueueFrames: 3, QueueBytes: 1000, StallTimeout: time.Second}
-		s := &frameSender{writers: newSenderResources(&running, func(int, int) {}), observer: observer, cfg: cfg}
+		s := &frameSender{writers: newWriterPool(&running, func(int, int) {}), observer: observer, cfg: cfg}
 		s.queue.account = l.Open(membudget.Messages, netip.Addr{}, func() {})
 		f(s, observer)
 		s.release()

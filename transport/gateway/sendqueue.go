@@ -55,7 +55,7 @@ func (q *sendQueue) push(f frame) {
 }
 
 // next appends the frames for one write to batch: first control frames, then data, and finally the
-// Close frame.
+// Close frame. Only a single frame can exceed coalesceBytes.
 func (q *sendQueue) next(batch []frame) (next []frame, bytes int, last bool) {
 	own := func(control []byte) {
 		f := frame{bytes: control}
@@ -86,7 +86,7 @@ func (q *sendQueue) next(batch []frame) (next []frame, bytes int, last bool) {
 		n++
 	}
 	q.dequeue(n)
-	if len(q.frames) == 0 && q.last != nil {
+	if len(q.frames) == 0 && q.last != nil && bytes+len(q.last) <= coalesceBytes {
 		own(q.last)
 		q.last = nil
 		last = true
