@@ -169,6 +169,9 @@ func (h *Host) deliver(target record.Target, ev *event) (full <-chan struct{}, e
 // deliverStored is like deliver, but looks up the object's class in the store. If the error is
 // ErrMailboxFull, it also returns a channel that is closed when there may be room.
 func (h *Host) deliverStored(object actor.ID, ev *event) (full <-chan struct{}, err error) {
+	if act := h.activations.get(object); act != nil {
+		return h.deliver(act.target, ev)
+	}
 	// Check ownership first: on any other node, the record may be missing because the store is behind.
 	if _, err := h.committer.Ownership(object); err != nil {
 		return nil, err

@@ -31,6 +31,8 @@ type event struct {
 	epoch       uint64        // required ownership epoch; 0 means any
 	parentSpan  *tracing.Span // of a request's caller; may be nil
 
+	ctx eventContext // of the handler; set when the event runs
+
 	act    *activation                 // changes if the event moves to the next activation
 	links  eventListNode               // guarded by act.mu
 	runner atomic.Pointer[eventRunner] // nil until the event runs
@@ -153,7 +155,8 @@ func (ev *event) run() (next *event) {
 		trace.release(nil, false)
 	}()
 	if !ev.isFirst() || ev.caller.skip == nil || !ev.caller.skip() {
-		ev.body(&eventContext{ev: ev, done: act.lifecycle.done}, ev)
+		ev.ctx = eventContext{ev: ev, done: act.lifecycle.done}
+		ev.body(&ev.ctx, ev)
 	}
 	returned = true
 	trace.endHandler(nil)

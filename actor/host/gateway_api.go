@@ -104,17 +104,18 @@ func (s *GatewayAPI) Take(ctx context.Context, a record.InboundMessage) error {
 	}
 	ev := newEvent(events.Message, a.Lost)
 	ev.size, ev.charge, ev.source = int64(len(a.Message.Data)), hold, socketEventSource{conn: a.Socket, number: a.Number}
+	stale, message := a.Stale, a.Message
 	ev.body = func(ctx context.Context, ev *event) {
 		if h.shards.awaitHandover(ctx, ev) != nil {
 			return // the gateway redelivers the message
 		}
-		if a.Stale != nil && a.Stale() {
+		if stale != nil && stale() {
 			ev.act.mu.Lock()
 			ev.source.acked = true // suppress the acknowledgement
 			ev.act.mu.Unlock()
 			return
 		}
-		handleMessage(ctx, ev, a.Message)
+		handleMessage(ctx, ev, message)
 	}
 	for {
 		full, err := h.deliverStored(a.Object, ev)

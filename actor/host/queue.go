@@ -1,6 +1,6 @@
 package host
 
-// queue is a FIFO queue that holds no memory while it is empty.
+// queue is a FIFO queue that keeps room for at most one item while it is empty.
 type queue[T any] struct {
 	items []T
 	head  int
@@ -19,6 +19,8 @@ func (q *queue[T]) pop() (item T) {
 	q.items[q.head] = zero
 	q.head++
 	switch {
+	case cap(q.items) == 1:
+		q.items, q.head = q.items[:0], 0
 	case q.head == len(q.items):
 		q.items, q.head = nil, 0
 	case q.head >= 64 && q.head*2 >= len(q.items):

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"maps"
 	"math"
 	"slices"
 
@@ -108,10 +107,12 @@ func (t *socketTable) isClosing(id actor.SocketID, committed uint64) bool {
 }
 
 func (t *socketTable) gateways() []uint64 {
-	if len(t.perGateway) == 0 {
-		return nil
+	all := make([]uint64, 0, len(t.perGateway))
+	for gateway := range t.perGateway {
+		all = append(all, gateway)
 	}
-	return slices.Sorted(maps.Keys(t.perGateway))
+	slices.Sort(all)
+	return all
 }
 
 func (t *socketTable) atGateway(gateway uint64) (all []*Socket) {

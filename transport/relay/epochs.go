@@ -146,19 +146,25 @@ func (t *streamEpochTable) mute(id wire.StreamID, socket actor.SocketID) {
 	}
 }
 
-// needsResend reports whether the message must be dropped because an earlier one may be missing.
-func (t *streamEpochTable) needsResend(a inboundMessage) bool {
-	if !a.epoch.interrupted {
-		return false
+// arrive sets the message's epoch. It reports whether the message must be dropped because an earlier
+// one may be missing.
+func (t *streamEpochTable) arrive(a *inboundMessage) (needsResend bool) {
+	s := t.streams[a.id]
+	if s == nil {
+		a.epoch = streamEpoch{interrupted: true}
+		return true
 	}
-	now, _ := t.socket(a.id, a.socket)
-	return a.epoch.number == 0 || now.openedIn != a.epoch.number
+	a.epoch = s.epoch
+	return s.epoch.interrupted && s.sockets[a.socket].openedIn != s.epoch.number
 }
 
 func (t *streamEpochTable) current(a inboundMessage) bool { return t.epoch(a.id) == a.epoch }
 
 // stale reports whether the message must be discarded.
 func (t *streamEpochTable) stale(a inboundMessage) bool {
-	now, _ := t.socket(a.id, a.socket)
-	return now.muted || !t.current(a)
+	s := t.streams[a.id]
+	if s == nil {
+		return !t.current(a)
+	}
+	return s.epoch != a.epoch || s.sockets[a.socket].muted
 }

@@ -18,7 +18,7 @@ func TestEpochAfterLoss(t *testing.T) {
 	}
 	check := func(when string, a inboundMessage, resend bool) {
 		t.Helper()
-		if got := all.needsResend(a); got != resend {
+		if got := all.arrive(&a); got != resend {
 			t.Errorf("%s: awaited = %t, want %t", when, got, resend)
 		}
 	}

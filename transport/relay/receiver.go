@@ -59,8 +59,8 @@ func (in *messageReceiver) message(id wire.StreamID, socket actor.SocketID, numb
 		return
 	}
 	in.mu.Lock()
-	a := inboundMessage{id: id, socket: socket, number: number, m: m, epoch: in.epochs.epoch(id)}
-	if in.epochs.needsResend(a) {
+	a := inboundMessage{id: id, socket: socket, number: number, m: m}
+	if in.epochs.arrive(&a) {
 		in.mu.Unlock()
 		in.requestAttach(a)
 		return
@@ -87,8 +87,8 @@ func (in *messageReceiver) message(id wire.StreamID, socket actor.SocketID, numb
 // closed handles a socket's close, in order with its messages.
 func (in *messageReceiver) closed(id wire.StreamID, socket actor.SocketID, c wire.SocketClosed) {
 	in.mu.Lock()
-	a := inboundMessage{id: id, socket: socket, closed: &c, epoch: in.epochs.epoch(id)}
-	behind, resend := in.backlogs.has(id.Object), in.epochs.needsResend(a)
+	a := inboundMessage{id: id, socket: socket, closed: &c}
+	behind, resend := in.backlogs.has(id.Object), in.epochs.arrive(&a)
 	if behind && !resend {
 		in.backlogs.push(a)
 	}
@@ -109,6 +109,9 @@ func (in *messageReceiver) requestAttach(a inboundMessage) {
 }
 
 func (in *messageReceiver) observe(id wire.StreamID, f record.Frame) {
+	if f.Kind == record.FrameMessage || f.Kind == record.FrameAck {
+		return // the most frequent frames change nothing, and need not contend for the lock
+	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.epochs.observe(id, f)
@@ -133,11 +136,15 @@ func (in *messageReceiver) attach(id wire.StreamID, a wire.AttachRequest) {
 }
 
 func (in *messageReceiver) submit(ctx context.Context, a inboundMessage) error {
+	p := &a // shared by the closures, which would otherwise each hold a copy
+	hold := func(int64) {}
+	if in.accounts != nil {
+		hold = func(bytes int64) { in.accounts.add(p.id, p.socket, bytes) }
+	}
 	return in.relay.host.Take(ctx, record.InboundMessage{
-		Object: a.id.Object, Socket: a.socket, Number: a.number, Message: a.m,
-		Stale: func() bool { return in.stale(a) },
-		Lost:  func(err error) { in.lost(a, err) },
-		Hold:  func(bytes int64) { in.accounts.add(a.id, a.socket, bytes) },
+		Object: a.id.Object, Socket: a.socket, Number: a.number, Message: a.m, Hold: hold,
+		Stale: func() bool { return in.stale(*p) },
+		Lost:  func(err error) { in.lost(*p, err) },
 	})
 }
 

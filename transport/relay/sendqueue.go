@@ -62,8 +62,11 @@ func (q *sendQueue) next(to ownerRoute, waiter windowWaiter) (p outboundMessage,
 			s.sent++
 			return outboundMessage{socket: s.id, message: message}, true
 		}
-		q.ready[0] = nil
-		q.ready = q.ready[1:]
+		if q.ready[0] = nil; cap(q.ready) == 1 {
+			q.ready = q.ready[:0] // usually there is one socket at a time, so this saves an allocation per message
+		} else {
+			q.ready = q.ready[1:]
+		}
 		if s.closing != nil && !s.closeSent {
 			s.closeSent = true
 			return outboundMessage{socket: s.id, closing: s.closing}, true

@@ -60,8 +60,8 @@ func (s *socketState) acknowledge(number uint64) (arrived int) {
 	if s.account != nil {
 		s.account.Add(-int64(freed))
 	}
-	if n == len(s.unacked) {
-		s.unacked = nil
+	if n == len(s.unacked) && cap(s.unacked) > 1 {
+		s.unacked = nil // an idle socket keeps room for only one message
 	} else {
 		rest := copy(s.unacked, s.unacked[n:])
 		clear(s.unacked[rest:])

@@ -51,28 +51,27 @@ func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *gateway
 			slot.streams[id] = st
 		}
 		slot.mu.Unlock()
-		st.mu.Lock()
-		if st.dead {
-			st.mu.Unlock()
-			continue
+		if t.withLocked(st, func() { f(st) }) {
+			return st
 		}
-		f(st)
-		empty := len(st.sockets) == 0
-		st.mu.Unlock()
-		if empty {
-			slot.forget(st)
-		}
-		return st
 	}
 }
 
-// withLocked calls f with st locked, unless st has been removed.
-func (t *streamTable) withLocked(st *gatewayStream, f func()) {
-	t.with(st.id, nil, func(now *gatewayStream) {
-		if now == st {
-			f()
-		}
-	})
+// withLocked calls f with st locked, and removes st if f leaves no sockets. It reports false, without
+// calling f, if st has been removed already.
+func (t *streamTable) withLocked(st *gatewayStream, f func()) bool {
+	st.mu.Lock()
+	if st.dead {
+		st.mu.Unlock()
+		return false
+	}
+	f()
+	empty := len(st.sockets) == 0
+	st.mu.Unlock()
+	if empty {
+		t.slot(st.id).forget(st)
+	}
+	return true
 }
 
 func (slot *streamTableSlot) forget(st *gatewayStream) {
