@@ -64,7 +64,8 @@ type RunningExtension interface {
 }
 
 // Main runs the command line in os.Args and exits. The exit code is 1 for a failure, 2 for a usage
-// error, and 3 if the status command finds the cluster degraded.
+// error, and 3 if the status command finds the cluster degraded. Unless GOGC is set, Main adapts
+// the garbage collector to the load.
 func Main(p Program) {
 	restrictUmask()
 	ctx, cancel := context.WithCancelCause(context.Background())
@@ -76,13 +77,19 @@ func Main(p Program) {
 		signal.Stop(signals)
 		cancel(errors.New("received a stop signal"))
 	}()
-	os.Exit(Run(ctx, p, os.Args[1:], IOStreams{
+	stopTuner := func() {}
+	if os.Getenv("GOGC") == "" {
+		stopTuner = tuneGC()
+	}
+	code := Run(ctx, p, os.Args[1:], IOStreams{
 		LookupEnv: os.LookupEnv,
 		Stdin:     os.Stdin,
 		Stdout:    os.Stdout,
 		Stderr:    os.Stderr,
 		Die:       func() { os.Exit(exitFailure) },
-	}))
+	})
+	stopTuner()
+	os.Exit(code)
 }
 
 func (p Program) build() holdfast.BuildInfo {

@@ -7,19 +7,15 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"math"
 	"net"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"time"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/traceexport"
 )
 
@@ -195,26 +191,4 @@ func newLogger(w io.Writer, cfg *serveConfig) (*slog.Logger, error) {
 		return slog.New(slog.NewJSONHandler(w, options)), nil
 	}
 	return slog.New(slog.NewTextHandler(w, options)), nil
-}
-
-const (
-	// gcLimitPercent sets the Go memory limit as a percentage of the container's memory limit. The
-	// remainder is left for allocation bursts and kernel socket buffers.
-	gcLimitPercent = 80
-	percent        = 100
-)
-
-// applyMemoryLimit returns the process's memory limit in bytes, or 0 if there is none. The limit is
-// GOMEMLIMIT if that is set. Otherwise it is the cgroup limit, and applyMemoryLimit sets the Go
-// memory limit to gcLimitPercent of that value.
-func applyMemoryLimit() uint64 {
-	if limit := health.RuntimeMemoryLimit(); limit > 0 {
-		return limit
-	}
-	limit, err := memlimit.FromCgroup()
-	if err != nil || limit == 0 || limit >= math.MaxInt64/2 {
-		return 0 // no cgroup, or no limit
-	}
-	debug.SetMemoryLimit(int64(limit / percent * gcLimitPercent))
-	return limit
 }
