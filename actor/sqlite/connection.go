@@ -220,29 +220,3 @@ func (c *statementCache) add(query string, s *sqlite3.Stmt) {
 	}
 	*c = slices.Insert(*c, 0, cachedStatement{query, s})
 }
-
-// isBlank reports whether rest contains only whitespace and comments. Asking SQLite to prepare the
-// text is unsafe, because that would execute a PRAGMA before the preceding statement has run.
-func isBlank(rest string) bool { return skipBlank(rest) == "" }
-
-// isDeletion reports whether the first statement of a valid query is a DELETE or a DROP.
-func isDeletion(query string) bool {
-	query = skipBlank(query)
-	begins := func(keyword string) bool { return strings.EqualFold(query[:min(len(query), len(keyword))], keyword) }
-	return begins("DELETE") || begins("DROP")
-}
-
-// skipBlank removes leading whitespace and comments.
-func skipBlank(rest string) string {
-	for {
-		rest = strings.TrimLeft(rest, " \t\n\f\r")
-		switch {
-		case strings.HasPrefix(rest, "--"):
-			_, rest, _ = strings.Cut(rest, "\n")
-		case strings.HasPrefix(rest, "/*") && len(rest) > len("/*"):
-			_, rest, _ = strings.Cut(rest[len("/*"):], "*/")
-		default:
-			return rest
-		}
-	}
-}

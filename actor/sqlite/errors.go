@@ -71,7 +71,7 @@ func (c *queryExecution) translateError(query string, err error) error {
 	e := &Error{
 		Text: strings.TrimPrefix(err.Error(), code.Error()+": "), Code: codeName(primary), err: errors.Join(err, c.conn.file.storageErr),
 	}
-	if detail, ok := errors.AsType[*sqlite3.Error](err); ok && detail.SQL() != "" {
+	if detail, ok := errors.AsType[*sqlite3.Error](err); ok && detail.SQL() != "" && query != "" {
 		e.Text += fmt.Sprintf(" at offset %d", len(query)-len(detail.SQL()))
 	}
 	e.Text = strings.TrimPrefix(e.Text, "sqlite3: ")

@@ -45,7 +45,7 @@ func (c *queryExecution) run(conn *connection, watch watchdog) error {
 }
 
 // runStatements runs the statements in order. On error, it also returns the rest of the query text,
-// starting at the statement that failed.
+// starting at the statement that failed, or "" if SQLite was given a different text.
 func (c *queryExecution) runStatements() (failed string, err error) {
 	if s := c.conn.statements.find(c.query); s != nil {
 		c.conn.file.deletes = isDeletion(c.query)
@@ -56,13 +56,19 @@ func (c *queryExecution) runStatements() (failed string, err error) {
 	}
 	for rest := c.query; ; {
 		s, tail, err := c.conn.db.Prepare(rest)
+		failed = rest
+		limited := parseLimitedWrite(rest, err)
+		if limited != nil {
+			s, err = limited.prepare(c.conn.db)
+			failed, tail = "", limited.tail
+		}
 		if s == nil {
-			return rest, cmp.Or(err, ErrNoStatement)
+			return failed, cmp.Or(err, ErrNoStatement)
 		}
 		c.conn.file.deletes = isDeletion(rest)
 		last := isBlank(tail)
 		switch {
-		case last && len(rest) == len(c.query):
+		case last && len(rest) == len(c.query) && limited == nil: // a rewritten statement is valid only for the current schema
 			c.conn.statements.add(c.query, s)
 			return rest, c.runLast(s)
 		case last:
@@ -74,7 +80,7 @@ func (c *queryExecution) runStatements() (failed string, err error) {
 		}
 		finalize(s)
 		if last || err != nil {
-			return rest, err
+			return failed, err
 		}
 		rest = tail
 	}
