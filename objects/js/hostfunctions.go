@@ -62,7 +62,7 @@ func (v *vm) hostFunctions() engine.Value {
 	}
 	others := map[string]func(args arguments) (engine.Value, error){
 		"missing": missing, "hold": v.waitUntil, "stub": v.newStub, "id": v.idOf, "file": v.fetchAsset, "writeFailed": v.writeFailed,
-		"identity": v.currentIdentity,
+		"identity": v.currentIdentity, "fileAt": v.assetAt,
 		"opaque": func(args arguments) (engine.Value, error) {
 			v.js.MarkOpaque(args.at(0), args.at(1).Text())
 			return engine.Undefined(), nil
@@ -212,6 +212,19 @@ func (v *vm) fetchAsset(args arguments) (engine.Value, error) {
 	w := responseBuffer{header: make(http.Header), status: http.StatusOK}
 	v.script.files.ServeHTTP(&w, r)
 	return v.web.NewResponse(&web.Response{Status: w.status, Header: w.header, Body: web.Body{Bytes: w.body.Bytes()}})
+}
+
+// assetAt returns a Response with the static file at exactly the given path, or null.
+func (v *vm) assetAt(args arguments) (engine.Value, error) {
+	if v.turn == nil || v.turn.turnOwner == nil {
+		return engine.Undefined(), &engine.Error{Name: "Error", Message: globalScopeMessage}
+	}
+	f, ok := v.script.files.File(args.at(0).Text())
+	if !ok {
+		return engine.Null(), nil
+	}
+	header := http.Header{"Content-Type": {f.Type}}
+	return v.web.NewResponse(&web.Response{Status: http.StatusOK, Header: header, Body: web.Body{Bytes: bytes.Clone(f.Body)}})
 }
 
 // responseBuffer is an http.ResponseWriter that collects the response in memory.

@@ -127,6 +127,14 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		fetch(input, init) {
 			return settle(() => host.file(input, init));
 		}
+
+		// Cloudflare does not document this method, but programs use it to read templates.
+		unstable_getByPathname(pathname) {
+			return settle(() => {
+				const file = host.fileAt(`${pathname}`);
+				return file && { readableStream: file.body, contentType: file.headers.get("Content-Type"), cacheStatus: "HIT" };
+			});
+		}
 	}
 
 	class ExecutionContext {

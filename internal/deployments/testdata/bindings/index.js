@@ -1,6 +1,8 @@
 // Responds with the result or the exception of every case.
+import assets from "./assets.js";
 import d1 from "./d1.js";
 import kv from "./kv.js";
+import limits from "./limits.js";
 import services from "./services.js";
 
 export { plain, Service } from "./services.js";
@@ -8,7 +10,8 @@ export { plain, Service } from "./services.js";
 export default {
   async fetch(request, env) {
     const results = {};
-    for (const [group, cases] of Object.entries({ kv: kv(env.KV), d1: d1(env.DB), services: services(env) })) {
+    const groups = { kv: kv(env.KV), d1: d1(env.DB), limit: limits(env.DB), services: services(env), assets: assets(env.ASSETS) };
+    for (const [group, cases] of Object.entries(groups)) {
       for (const [name, run] of Object.entries(cases)) {
         try {
           results[`${group}: ${name}`] = (await run()) ?? null;

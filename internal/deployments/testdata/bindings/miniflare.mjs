@@ -7,11 +7,13 @@ const { Miniflare, convertV4MiniflareOptions } = createRequire(resolve(process.a
 const miniflare = new Miniflare(convertV4MiniflareOptions({
   name: "cases",
   modulesRoot: import.meta.dirname,
-  modules: ["index.js", "kv.js", "d1.js", "services.js"].map((file) => ({ type: "ESModule", path: resolve(import.meta.dirname, file) })),
+  modules: ["index.js", "kv.js", "d1.js", "limits.js", "services.js", "assets.js"]
+    .map((file) => ({ type: "ESModule", path: resolve(import.meta.dirname, file) })),
   compatibilityDate: "2026-12-01",
   cf: false,
   kvNamespaces: ["KV"],
   d1Databases: ["DB"],
+  assets: { directory: resolve(import.meta.dirname, "public"), binding: "ASSETS", routerConfig: { has_user_worker: true } },
   serviceBindings: {
     SERVICE: { name: "cases", entrypoint: "Service", props: { caller: "cases" } },
     PLAIN: { name: "cases", entrypoint: "plain" },

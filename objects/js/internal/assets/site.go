@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,6 +43,16 @@ func New(b *bundle.Bundle) *Site {
 	return &Site{
 		config: *b.Assets, routes: newRouteTable(all, b.Assets.HTML), navigationFallback: b.HasFlag("assets_navigation_prefers_asset_serving"),
 	}
+}
+
+// File returns the file whose path is exactly name. The rules for HTML paths and not-found pages do
+// not apply. The caller must not modify the body.
+func (s *Site) File(name string) (f bundle.AssetFile, ok bool) {
+	i := slices.IndexFunc(s.config.Files, func(f bundle.AssetFile) bool { return f.Path == name })
+	if i < 0 {
+		return f, false
+	}
+	return s.config.Files[i], true
 }
 
 // Handles reports whether a request should go to the site instead of the Worker.
