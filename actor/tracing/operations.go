@@ -1,7 +1,6 @@
 package tracing
 
 import (
-	"context"
 	"net/http"
 	"strconv"
 	"strings"
@@ -122,7 +121,7 @@ func (t *Tracer) Event(event Event, class string, object actor.ID, posted time.T
 	if t == nil {
 		return nil
 	}
-	s := t.start(context.Background(), string(event), trace.SpanKindConsumer, posted)
+	s := t.startRoot(string(event), trace.SpanKindConsumer, posted)
 	if s != nil {
 		s.span.SetName(string(event) + " " + class)
 		s.span.SetAttributes(objectAttributes(class, object)...)

@@ -29,9 +29,17 @@ const (
 	keyTracestate  = "tracestate"
 )
 
+// A RootSampler is a provider that decides whether to sample a new trace before any span exists. The
+// SDK decides only while it starts a span, which takes about 2% of the CPU time of a small request.
+type RootSampler interface {
+	// SampleRoot returns the ID of a new trace that the provider will record, or false.
+	SampleRoot() (id trace.TraceID, sampled bool)
+}
+
 // Tracer starts the traces of one node. It is safe for concurrent use.
 type Tracer struct {
 	tracer    trace.Tracer
+	roots     RootSampler // nil if the provider is not one
 	node      attribute.KeyValue
 	kinds     [trace.SpanKindConsumer + 1]trace.SpanStartOption // built once, because each option is an allocation
 	untrusted *rate.Limiter
@@ -47,6 +55,7 @@ func New(provider trace.TracerProvider, node string) *Tracer {
 	t := &Tracer{
 		tracer: provider.Tracer(scope), node: attribute.String("holdfast.node", node), untrusted: rate.NewLimiter(UntrustedRate, UntrustedRate),
 	}
+	t.roots, _ = provider.(RootSampler)
 	for kind := range t.kinds {
 		t.kinds[kind] = trace.WithSpanKind(trace.SpanKind(kind))
 	}
@@ -86,25 +95,23 @@ func (t *Tracer) Request(r *http.Request, arrived time.Time, trusted bool) *Span
 	if t == nil {
 		return nil
 	}
-	parent := r.Context()
-	if !trace.SpanContextFromContext(parent).IsValid() {
-		parent = context.Background() // the SDK searches the context several times, and a request's is long
-		if remote := t.clientContext(r.Header, trusted); remote.IsValid() {
-			parent = trace.ContextWithRemoteSpanContext(parent, remote)
+	const name, kind = "request", trace.SpanKindServer
+	if trace.SpanContextFromContext(r.Context()).IsValid() {
+		return t.start(r.Context(), name, kind, arrived)
+	}
+	if parents := r.Header["Traceparent"]; len(parents) == 1 {
+		if remote := t.clientContext(parents[0], r.Header.Get("Tracestate"), trusted); remote.IsValid() {
+			return t.start(trace.ContextWithRemoteSpanContext(context.Background(), remote), name, kind, arrived)
 		}
 	}
-	return t.start(parent, "request", trace.SpanKindServer, arrived)
+	return t.startRoot(name, kind, arrived)
 }
 
-func (t *Tracer) clientContext(h http.Header, trusted bool) trace.SpanContext {
-	parents := h["Traceparent"]
-	if len(parents) != 1 {
-		return trace.SpanContext{}
-	}
+func (t *Tracer) clientContext(traceparent, tracestate string, trusted bool) trace.SpanContext {
 	if trusted {
-		return parse(parents[0], h.Get("Tracestate"))
+		return parse(traceparent, tracestate)
 	}
-	remote := parse(parents[0], "")
+	remote := parse(traceparent, "")
 	if !remote.IsSampled() {
 		return trace.SpanContext{}
 	}
@@ -153,6 +160,20 @@ func (t *Tracer) wrap(span trace.Span) *Span {
 		return &Span{tracer: t, span: span, sampled: sc.IsSampled()}
 	}
 	return nil
+}
+
+// startRoot starts a new trace. It returns nil if the trace is not sampled.
+func (t *Tracer) startRoot(name string, kind trace.SpanKind, at time.Time) *Span {
+	parent := context.Background()
+	if t.roots != nil {
+		id, sampled := t.roots.SampleRoot()
+		if !sampled {
+			return nil
+		}
+		// Without a span ID this context is not a parent, but the SDK takes the trace ID from it.
+		parent = trace.ContextWithSpanContext(parent, trace.NewSpanContext(trace.SpanContextConfig{TraceID: id}))
+	}
+	return t.start(parent, name, kind, at)
 }
 
 // start starts a span below the one in parent, if there is one. A new trace that is not sampled is

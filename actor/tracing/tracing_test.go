@@ -172,7 +172,8 @@ func TestUntracedWorkAllocatesNothing(t *testing.T) {
 	}
 }
 
-// BenchmarkUnsampled measures all that tracing adds to a request that is not sampled.
+// BenchmarkUnsampled measures all that tracing adds to a request that is not sampled, with a provider
+// that is not a RootSampler.
 func BenchmarkUnsampled(b *testing.B) {
 	tracer, _ := newTracer(sdktrace.ParentBased(sdktrace.TraceIDRatioBased(1e-15)))
 	r := request("", "")

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"golang.org/x/net/http/httpguts"
 )
 
@@ -74,28 +73,23 @@ func (env environment) exporter() (string, error) {
 }
 
 // sampler does not leave the variables to the SDK, which samples every trace if they are invalid.
-func (env environment) sampler() (sdktrace.Sampler, error) {
+func (env environment) sampler() (s sampler, err error) {
 	name, parentBased := strings.CutPrefix(strings.ToLower(cmp.Or(env.get(varSampler), "parentbased_always_on")), "parentbased_")
-	var sampler sdktrace.Sampler
+	var ratio float64
 	switch name {
 	case "always_on":
-		sampler = sdktrace.AlwaysSample()
+		ratio = 1
 	case "always_off":
-		sampler = sdktrace.NeverSample()
 	case "traceidratio":
-		ratio, err := strconv.ParseFloat(cmp.Or(env.get(varSamplerArg), "1"), 64)
+		ratio, err = strconv.ParseFloat(cmp.Or(env.get(varSamplerArg), "1"), 64)
 		if err != nil || !(ratio >= 0 && ratio <= 1) {
-			return nil, fmt.Errorf("%s is %q: want a number from 0 to 1, such as 0.01", varSamplerArg, env.get(varSamplerArg))
+			return s, fmt.Errorf("%s is %q: want a number from 0 to 1, such as 0.01", varSamplerArg, env.get(varSamplerArg))
 		}
-		sampler = sdktrace.TraceIDRatioBased(ratio)
 	default:
-		return nil, fmt.Errorf("%s is %q: want always_on, always_off or traceidratio, with or without the prefix parentbased_",
+		return s, fmt.Errorf("%s is %q: want always_on, always_off or traceidratio, with or without the prefix parentbased_",
 			varSampler, env.get(varSampler))
 	}
-	if parentBased {
-		return sdktrace.ParentBased(sampler), nil
-	}
-	return sampler, nil
+	return newSampler(ratio, parentBased), nil
 }
 
 // otlpSettings describe how to reach a collector.

@@ -39,9 +39,10 @@ func Configure(config *holdfast.Config, lookupEnv func(string) (string, bool), l
 	return p.stop
 }
 
-// provider is the SDK's provider with the state of its exporter.
+// provider is the SDK's provider with its sampler and the state of its exporter.
 type provider struct {
 	*sdktrace.TracerProvider
+	sampler
 
 	client   *client // nil if spans are only logged
 	exported atomic.Uint64
@@ -63,7 +64,7 @@ func newProvider(config *holdfast.Config, env environment, log *slog.Logger) (*p
 	if err != nil {
 		return nil, fmt.Errorf("describe the service; check OTEL_RESOURCE_ATTRIBUTES: %w", err)
 	}
-	p := &provider{}
+	p := &provider{sampler: sampler}
 	var spans sdktrace.SpanExporter = logExporter{log, &p.exported}
 	destination := exporter
 	if exporter == exporterOTLP {
@@ -77,7 +78,7 @@ func newProvider(config *holdfast.Config, env environment, log *slog.Logger) (*p
 		}
 		destination = settings.endpoint.Host
 	}
-	p.TracerProvider = sdktrace.NewTracerProvider(sdktrace.WithSampler(sampler), sdktrace.WithResource(service), sdktrace.WithBatcher(spans))
+	p.TracerProvider = sdktrace.NewTracerProvider(sdktrace.WithSampler(sampler.sdk), sdktrace.WithResource(service), sdktrace.WithBatcher(spans))
 	log.Info("tracing is enabled", "destination", destination, "sampler", env.get(varSampler), "sampler_arg", env.get(varSamplerArg))
 	return p, nil
 }

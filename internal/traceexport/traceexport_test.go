@@ -20,6 +20,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -101,6 +103,45 @@ func TestSampler(t *testing.T) {
 		if stop(); p.ExportedSpans() != want {
 			t.Errorf("%s: %d spans, want %d", sampler, p.ExportedSpans(), want)
 		}
+	}
+}
+
+// If SampleRoot and the SDK disagree, or the SDK replaces the ID, too few traces are recorded.
+func TestRootSamplingAgreesWithSDK(t *testing.T) {
+	const requests, want, tolerance = 4000, 1000, 220 // eight standard deviations
+	r := httptest.NewRequest(http.MethodGet, "/", nil)
+	for _, sampler := range []string{"traceidratio", "parentbased_traceidratio"} {
+		p, stop, log := configure("TRACES_EXPORTER=console", "TRACES_SAMPLER="+sampler, "TRACES_SAMPLER_ARG=0.25")
+		tracer, traces := tracing.New(p, "a"), make(map[string]bool)
+		for range requests {
+			if root := tracer.Request(r, time.Now(), false); root != nil {
+				if !root.Sampled() || !root.Commit(1).Sampled() {
+					t.Fatalf("%s: trace %s is only partly sampled", sampler, root.TraceID())
+				}
+				traces[root.TraceID()] = true
+				root.End(nil)
+			}
+		}
+		stop()
+		if got := len(traces); got < want-tolerance || got > want+tolerance {
+			t.Errorf("%s: %d of %d requests were sampled, want about %d", sampler, got, requests, want)
+		}
+		if text := log.String(); !strings.Contains(text, "span_id") || strings.Contains(text, "parent_id") {
+			t.Errorf("%s: want root spans without a parent, got %.500s", sampler, text)
+		}
+	}
+}
+
+func TestUnsampledWorkAllocatesNothing(t *testing.T) {
+	p, stop, _ := configure("TRACES_EXPORTER=console", "TRACES_SAMPLER=parentbased_traceidratio", "TRACES_SAMPLER_ARG=1e-15")
+	defer stop()
+	tracer, r := tracing.New(p, "a"), httptest.NewRequest(http.MethodGet, "/", nil)
+	allocations := testing.AllocsPerRun(100, func() {
+		tracer.Request(r, tracer.Now(), false).EndRequest(r.Method, "Thing", http.StatusOK, "")
+		tracer.Event(tracing.SocketMessage, "Thing", actor.ID{}, tracer.Now()).End(nil)
+	})
+	if allocations != 0 {
+		t.Errorf("%v allocations, want 0", allocations)
 	}
 }
 
