@@ -95,3 +95,15 @@ func TestMedian(t *testing.T) {
 		}
 	}
 }
+
+func TestMedianInterval(t *testing.T) {
+	for n, want := range map[int][2]float64{0: {}, 5: {}, 6: {1, 6}, 20: {6, 15}, 30: {10, 21}} {
+		var values []float64
+		for i := range n {
+			values = append(values, float64(n-i))
+		}
+		if low, high, ok := medianInterval(values); [2]float64{low, high} != want || ok != (n > 5) {
+			t.Errorf("medianInterval of 1 to %d = %v, %v, %t, want %v", n, low, high, ok, want)
+		}
+	}
+}
