@@ -121,7 +121,7 @@ func (act *activation) grantAndUnlock() {
 	start := act.grantLocked()
 	act.mu.Unlock()
 	if start != nil {
-		act.host.work.spawn(func() { act.host.runners.run(start) })
+		act.host.work.spawnRunner(act.host.runners, start)
 	}
 }
 
@@ -130,8 +130,9 @@ func (act *activation) grantAndUnlock() {
 func (act *activation) grantUntrackedAndUnlock() {
 	start := act.grantLocked()
 	act.mu.Unlock()
-	if start != nil {
-		_ = act.host.work.trySpawn(func() { act.host.runners.run(start) })
+	if work := act.host.work; start != nil && work.tryTrack() {
+		work.spawnRunner(act.host.runners, start)
+		work.goroutines.Done()
 	}
 }
 

@@ -226,20 +226,26 @@ func (w *responseWriter) trailer() http.Header {
 }
 
 // trailerOf returns the fields of header that are trailers. A field is a trailer if it was
-// announced in the Trailer header, or if its name starts with http.TrailerPrefix.
-func trailerOf(sent, header http.Header) http.Header {
-	trailer := make(http.Header)
-	for _, declared := range sent.Values("Trailer") {
+// announced in the Trailer header, or if its name starts with http.TrailerPrefix. The result is nil
+// if there are no trailers.
+func trailerOf(sent, header http.Header) (trailer http.Header) {
+	add := func(key string, values []string) {
+		if trailer == nil {
+			trailer = make(http.Header)
+		}
+		trailer[key] = values
+	}
+	for _, declared := range sent["Trailer"] {
 		for key := range strings.SplitSeq(declared, ",") {
 			key = http.CanonicalHeaderKey(strings.TrimSpace(key))
 			if values, ok := header[key]; ok {
-				trailer[key] = values
+				add(key, values)
 			}
 		}
 	}
 	for key, values := range header {
 		if strings.HasPrefix(key, http.TrailerPrefix) {
-			trailer[key] = values
+			add(key, values)
 		}
 	}
 	return trailer

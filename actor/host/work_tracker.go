@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/compute"
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
@@ -17,6 +18,7 @@ type workTracker struct {
 	pending    atomic.Int64 // queued and running events, excluding tasks
 	running    atomic.Int64 // the pending events that have started
 	goroutines sync.WaitGroup
+	handlers   compute.Goroutines // run events; they also count in goroutines while they do
 
 	mu      sync.Mutex        // guards the following fields; leaf lock
 	stopped bool              // the closing channel has been closed
@@ -103,6 +105,15 @@ func (w *workTracker) awaitIdle(ctx context.Context) {
 // returned. Calling it from another tracked goroutine is always safe.
 func (w *workTracker) spawn(f func()) { w.goroutines.Go(f) }
 
+// spawnRunner is like spawn, but runs ev and the events that follow it.
+func (w *workTracker) spawnRunner(runners *runnerPool, ev *event) {
+	w.goroutines.Add(1)
+	w.handlers.Go(func() {
+		defer w.goroutines.Done()
+		runners.run(ev)
+	})
+}
+
 // trySpawn is like spawn, but safe to call from an untracked goroutine. It returns ErrClosing once
 // end has been called.
 func (w *workTracker) trySpawn(f func()) error {
@@ -135,7 +146,7 @@ func (w *workTracker) end() {
 // wait waits for all tracked goroutines, and fails if ctx ends first.
 func (w *workTracker) wait(ctx context.Context) error {
 	over := make(chan struct{})
-	go func() { w.goroutines.Wait(); close(over) }()
+	go func() { w.goroutines.Wait(); w.handlers.Wait(); close(over) }()
 	select {
 	case <-over:
 		return nil
