@@ -47,7 +47,9 @@ const maxOpenCalls = 1024
 // Sequence numbers the calls of one stub. A call is open until its response starts, or until it
 // fails or is canceled. An open call may be resent.
 type Sequence struct {
-	start, stub uint64 // immutable
+	// Immutable.
+	local *Sequencer // of the caller's node
+	stub  uint64
 
 	mu     sync.Mutex // guards the following fields
 	last   uint64
@@ -85,6 +87,22 @@ func (s *Sequence) MarkRouted() {
 func (s *Sequence) Settle(number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.settleLocked(number)
+}
+
+// Answered is like Settle, for a call whose response has begun. Most stubs make only one call. Such
+// a stub is removed from this node's Sequencer, whose table therefore stays small. That cannot
+// reorder calls: the answered call will never arrive again, and any later call has a Base above it.
+func (s *Sequence) Answered(number uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.settleLocked(number)
+	if s.last == 1 {
+		s.local.forget(stubKey{s.local.start, s.stub})
+	}
+}
+
+func (s *Sequence) settleLocked(number uint64) {
 	if i, ok := slices.BinarySearch(s.open, number); ok {
 		s.open = slices.Delete(s.open, i, i+1)
 	}
@@ -94,7 +112,7 @@ func (s *Sequence) Settle(number uint64) {
 func (s *Sequence) Position(number uint64) Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := Position{Start: s.start, Stub: s.stub, Number: number, Base: number}
+	p := Position{Start: s.local.start, Stub: s.stub, Number: number, Base: number}
 	if len(s.open) > 0 {
 		p.Base = min(p.Base, s.open[0])
 	}

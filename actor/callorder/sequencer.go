@@ -31,7 +31,7 @@ type Sequencer struct {
 	start uint64        // the node's start number; immutable
 	stubs atomic.Uint64 // last stub ID assigned
 
-	mu     sync.Mutex // guards the following fields
+	mu     sync.Mutex // guards the following fields; acquired after Sequence.mu
 	byStub map[stubKey]*stubState
 	lru    stubState // sentinel of the circular LRU list; lru.after is the oldest entry
 }
@@ -58,12 +58,12 @@ func New(start uint64) *Sequencer {
 
 // NewSequence returns the Sequence for a new stub.
 func (s *Sequencer) NewSequence() *Sequence {
-	return &Sequence{start: s.start, stub: s.stubs.Add(1)}
+	return &Sequence{local: s, stub: s.stubs.Add(1)}
 }
 
 // NewExternalSequence is NewSequence for a caller that is not an object, such as a Worker.
 func (s *Sequencer) NewExternalSequence() *Sequence {
-	return &Sequence{start: s.start, stub: s.stubs.Add(1) | externalStub}
+	return &Sequence{local: s, stub: s.stubs.Add(1) | externalStub}
 }
 
 // Permit is the exclusive right to enqueue a stub's next call.
@@ -143,6 +143,15 @@ func (s *Sequencer) stubLocked(key stubKey) *stubState {
 	stub.before, stub.after = s.lru.before, &s.lru
 	stub.before.after, s.lru.before = stub, stub
 	return stub
+}
+
+func (s *Sequencer) forget(key stubKey) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if stub := s.byStub[key]; stub != nil {
+		stub.unlink()
+		delete(s.byStub, key)
+	}
 }
 
 func (stub *stubState) unlink() { stub.before.after, stub.after.before = stub.after, stub.before }

@@ -118,3 +118,29 @@ func TestStubLimit(t *testing.T) {
 	// An evicted stub restarts from its Base.
 	mustAcquire(t, sequencer, Position{Start: 1, Stub: 0, Number: 2, Base: 2}, 1).Release(true)
 }
+
+func TestAnsweredStubIsForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sequencer := New(1)
+		open := func(s *Sequence) Position {
+			number, _, err := s.Next(0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s.Position(number)
+		}
+		single := sequencer.NewExternalSequence()
+		mustAcquire(t, sequencer, open(single), 1).Release(true)
+		if single.Answered(1); len(sequencer.byStub) != 0 {
+			t.Errorf("%d stubs are tracked after the only call was answered, want 0", len(sequencer.byStub))
+		}
+		mustAcquire(t, sequencer, open(single), 1).Release(true)
+
+		// The second call's Base is 1, so it would time out if the stub were forgotten.
+		pipelined := sequencer.NewExternalSequence()
+		first, second := open(pipelined), open(pipelined)
+		mustAcquire(t, sequencer, first, 1).Release(true)
+		pipelined.Answered(first.Number)
+		mustAcquire(t, sequencer, second, 1).Release(true)
+	})
+}

@@ -31,7 +31,7 @@ type Client struct {
 
 	mu      sync.Mutex // guards stopped, and orders running.Go before running.Wait
 	stopped bool
-	running sync.WaitGroup
+	running compute.Goroutines // done callbacks may run JavaScript
 }
 
 // New returns a client that resolves IDs with host and sends requests through router. gateway holds
@@ -129,7 +129,7 @@ func (o *Object) Start(ctx context.Context, r *http.Request, done func(*http.Res
 
 // start sends a request. If sequence is nil, the request is not ordered relative to others.
 func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder.Sequence, done func(*http.Response, error)) (err error) {
-	w := &responseWriter{header: make(http.Header), done: done, client: o.client, settle: func() {}}
+	w := &responseWriter{header: make(http.Header), done: done, client: o.client}
 	w.span = o.client.tracer.Adopt(ctx).Call(o.Class, o.Target.ID)
 	ctx, w.cancel = o.client.Context(tracing.WithSpan(ctx, w.span))
 	w.ctx = ctx
@@ -147,12 +147,11 @@ func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder
 		return o.Err
 	}
 	if sequence != nil {
-		number, _, err := sequence.Next(0)
-		if err != nil {
+		if w.number, _, err = sequence.Next(0); err != nil {
 			return err
 		}
-		w.settle = func() { sequence.Settle(number) }
-		ctx = callorder.WithPosition(ctx, func() callorder.Position { return sequence.Position(number) })
+		w.sequence = sequence
+		ctx = callorder.WithPosition(ctx, func() callorder.Position { return sequence.Position(w.number) })
 	}
 	inner := toServerRequest(ctx, r)
 	socket, err := o.socketFor(inner)
@@ -160,7 +159,6 @@ func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder
 		return err
 	}
 	return o.client.spawn(func() {
-		compute.GrowStack() // done may run JavaScript
 		w.finish(w.run(func() error { return o.client.router.Dispatch(w, inner, o.Target, socket) }))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
@@ -23,10 +24,12 @@ type responseWriter struct {
 	// Immutable.
 	ctx    context.Context
 	cancel context.CancelFunc // aborts the request
-	settle func()             // records that the request will not be retried
 	done   func(*http.Response, error)
 	client *Client
 	span   *tracing.Span // lasts until the response begins; may be nil
+
+	sequence *callorder.Sequence // nil if the request is not ordered
+	number   uint64              // in sequence
 
 	// Owned by the request's goroutine.
 	header http.Header
@@ -46,7 +49,9 @@ func (w *responseWriter) WriteHeader(status int) {
 	w.status = status
 	w.span.SetStatus(status)
 	w.span.End(nil)
-	w.settle()
+	if w.sequence != nil {
+		w.sequence.Answered(w.number)
+	}
 	if w.header["Content-Length"] == nil {
 		w.Flush()
 	}
@@ -80,6 +85,13 @@ func (w *responseWriter) deliver(header http.Header, body io.ReadCloser, length 
 		Status: strconv.Itoa(w.status) + " " + http.StatusText(w.status), StatusCode: w.status,
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: header, ContentLength: int64(length), Body: body,
 	}, nil)
+}
+
+// settle records that a failed request will not be retried.
+func (w *responseWriter) settle() {
+	if w.sequence != nil {
+		w.sequence.Settle(w.number)
+	}
 }
 
 // canceledError reports an unknown outcome, because a canceled request's handler may still run.
