@@ -385,22 +385,22 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	promise, resolve, reject := o.vm.js.Promise()
-	reject.Free()
+	promise, resolver := o.vm.js.Promise()
 	// The error can be ignored: a failed commit ends the activation, and the code of an abandoned
 	// transaction can have no effect.
 	synced := func(error) {
 		work.Resume(func(ended error) {
-			if ended == nil {
-				done, _ := resolve.Call(engine.Undefined()) // cannot throw
-				done.Free()
+			if ended != nil {
+				resolver.Free()
+				return
 			}
-			resolve.Free()
+			resolver.Resolve(engine.Undefined())
 		})
 	}
 	if err = o.afterTransaction(func() error { return o.state.OnSync(o.vm.turn.ctx, synced) }, synced); err != nil {
 		work.Cancel()
-		free([]engine.Value{promise, resolve})
+		promise.Free()
+		resolver.Free()
 	}
 	return promise, err
 }

@@ -286,19 +286,17 @@ func afterCommit(o *object, _ arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	promise, resolve, reject := o.vm.js.Promise()
+	promise, resolver := o.vm.js.Promise()
 	work.AfterCommit(func(err error) {
 		work.Resume(func(ended error) {
-			defer free([]engine.Value{resolve, reject})
-			if ended != nil {
-				return
+			switch {
+			case ended != nil:
+				resolver.Free()
+			case err != nil:
+				resolver.Reject(o.vm.js.ErrorOf(err))
+			default:
+				resolver.Resolve(engine.Undefined())
 			}
-			function, value := resolve, engine.Undefined()
-			if err != nil {
-				function, value = reject, o.vm.js.ErrorOf(err)
-			}
-			_, _ = function.Call(engine.Undefined(), value) // cannot throw
-			value.Free()
 		})
 	})
 	return promise, nil

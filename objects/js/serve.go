@@ -29,8 +29,7 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	method := requestmeta.RPCOf(r)
 	scheme, fetches := fetchScheme(method)
 	if method == "" || fetches {
-		r = r.WithContext(r.Context())
-		r.Header = maps.Clone(r.Header)
+		r.Header = maps.Clone(r.Header) // the host passes a copy of r, but shares the header with the caller
 		delete(r.Header, requestmeta.HeaderRPC)
 	}
 	switch {

@@ -105,26 +105,22 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 // promise's value. The request's context cancels the call.
 func (s *stub) start(r *http.Request, read func(callResult) (engine.Value, error)) (engine.Value, error) {
 	v := s.vm
-	promise, resolve, reject := v.js.Promise()
+	promise, resolver := v.js.Promise()
 	settle := func(a callResult) {
-		defer resolve.Free()
-		defer reject.Free()
 		if a.ended != nil {
-			return
+			resolver.Free()
+		} else if value, ok := s.outcome(r.Context(), a, read); ok {
+			resolver.Resolve(value)
+		} else {
+			resolver.Reject(value)
 		}
-		function := resolve
-		value, ok := s.outcome(r.Context(), a, read)
-		if !ok {
-			function = reject
-		}
-		_, _ = function.Call(engine.Undefined(), value) // cannot throw
-		value.Free()
 	}
 	if s.broken != nil {
 		_ = r.Body.Close()
 		settle(callResult{err: s.broken})
 	} else if err := s.send(r, settle); err != nil {
-		free([]engine.Value{promise, resolve, reject})
+		promise.Free()
+		resolver.Free()
 		return engine.Undefined(), hostError(err)
 	}
 	return promise, nil

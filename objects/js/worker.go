@@ -1,6 +1,7 @@
 package js
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -57,13 +58,16 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	if err != nil {
 		return err
 	}
-	client, cancelClient := context.WithCancelCause(r.Context())
+	// The request's signal is not derived from client, which would cost a channel and a map. That is
+	// not needed, because this function returns as soon as the client has left.
+	client := r.Context()
+	signal, endSignal := context.WithCancelCause(context.Background())
 	defer func() {
-		left := client.Err() != nil
-		cancelClient(web.ErrResponded)
-		c.linger(waitUntilTimeout, left)
+		left := client.Err()
+		endSignal(cmp.Or(left, web.ErrResponded))
+		c.linger(waitUntilTimeout, left != nil)
 	}()
-	response, err := c.respond(incoming(client, r, setClientHeaders(r), body))
+	response, err := c.respond(client.Done(), incoming(signal, r, setClientHeaders(r), body))
 	if err != nil {
 		return err
 	}
@@ -150,11 +154,12 @@ func (c *workerRequest) handle(left <-chan struct{}, event string, start workerH
 	}
 }
 
-// respond calls the fetch method of the script's default export and waits for its response.
-func (c *workerRequest) respond(incoming *web.Request) (*web.Response, error) {
+// respond calls the fetch method of the script's default export and waits for its response, or until
+// left is closed.
+func (c *workerRequest) respond(left <-chan struct{}, incoming *web.Request) (*web.Response, error) {
 	v := c.vm
 	var response *web.Response
-	err := c.handle(incoming.Context.Done(), fetchMethod, func(about engine.Value, settled handlerDoneFunc) error {
+	err := c.handle(left, fetchMethod, func(about engine.Value, settled handlerDoneFunc) error {
 		request, err := v.web.NewRequest(incoming)
 		if err != nil {
 			return err

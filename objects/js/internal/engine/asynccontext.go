@@ -45,7 +45,7 @@ func (vm *VM) openContexts() error {
 	}
 	names := objectOf(sample).properties()
 	vm.contexts = asyncContextTracker{ownerAtom: names[0].atom, frameAtom: names[1].atom, cursor: objectOf(sample).address}
-	vm.Promise() // leaked on purpose: its resolve function gets tagged, which keeps the shape of tagged functions alive
+	vm.leakPromise() // its resolve function gets tagged, which keeps the shape of tagged functions alive
 	return nil
 }
 
@@ -174,6 +174,9 @@ func (vm *VM) contextOf(v Value) (c asyncContext, tagged bool) {
 		case vm.contexts.frameAtom:
 			c.frame = vm.value(*o.slot(i))
 		}
+	}
+	if w, ok := v.HandleData().(*promiseWatcher); ok {
+		c.owner, tagged = w.owner, true
 	}
 	return c, tagged
 }

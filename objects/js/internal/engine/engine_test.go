@@ -216,15 +216,13 @@ func TestMemoryAndStack(t *testing.T) {
 func TestPromises(t *testing.T) {
 	var unhandled []string
 	vm := newVM(t, Config{Unhandled: func(reason Value) { unhandled = append(unhandled, reason.Text()) }})
-	promise, resolve, _ := vm.Promise()
+	promise, resolver := vm.Promise()
 	vm.Global().Set("p", promise.Dup())
 	result := eval(t, vm, "(async () => (await p) * 2)()")
 	if state, _ := result.State(); state != Pending {
 		t.Errorf("state %v, want Pending", state)
 	}
-	if _, err := resolve.Call(Value{}, Number(21)); err != nil {
-		t.Fatal(err)
-	}
+	resolver.Resolve(Number(21))
 	if err := vm.Drain(); err != nil {
 		t.Fatal(err)
 	}

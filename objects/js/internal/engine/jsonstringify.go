@@ -68,11 +68,16 @@ type jsonWriter struct {
 	shapes map[uintptr]*jsonShape
 }
 
-// jsonShape caches the property slots and quoted names of a shape.
-type jsonShape struct {
-	slots []int32
-	names [][]byte
+// jsonShape caches the properties of a shape that are written.
+type jsonShape struct{ fields []jsonField }
+
+type jsonField struct {
+	slot int
+	name []byte // quoted, and followed by a colon
 }
+
+// maxKeptShapes is the size up to which the map of shapes is kept for the next call.
+const maxKeptShapes = 8
 
 type stringifyResult int
 
@@ -87,8 +92,12 @@ const (
 const maxJSONDepth = 500
 
 func (vm *VM) stringify(v Value, indent string) (Value, bool) {
-	w := jsonWriter{vm: vm, indent: indent, out: make([]byte, 0, 256)}
+	w := jsonWriter{vm: vm, indent: indent, out: vm.bytes(vm.c.scratch, scratchSize)[:0], shapes: vm.jsonShapes}
 	result := w.value(v)
+	if vm.jsonShapes = nil; len(w.shapes) <= maxKeptShapes {
+		clear(w.shapes)
+		vm.jsonShapes = w.shapes
+	}
 	if result == tooWide {
 		w = jsonWriter{vm: vm, indent: indent, out: make([]byte, 0, 2*len(w.out)+256), wide: true}
 		result = w.value(v)
@@ -167,8 +176,8 @@ func (w *jsonWriter) plain(o object) stringifyResult {
 	}
 	w.put("{")
 	before := len(w.out)
-	for i, slot := range s.slots {
-		v := w.vm.value(*o.slot(int(slot)))
+	for _, field := range s.fields {
+		v := w.vm.value(*o.slot(field.slot))
 		if v.IsUndefined() {
 			continue
 		}
@@ -176,7 +185,7 @@ func (w *jsonWriter) plain(o object) stringifyResult {
 			w.put(",")
 		}
 		w.line()
-		w.out = append(w.out, s.names[i]...)
+		w.out = append(w.out, field.name...)
 		if result := w.value(v); result != written {
 			return result
 		}
@@ -260,8 +269,11 @@ func (w *jsonWriter) shape(o object) (*jsonShape, stringifyResult) {
 	if !w.lacksToJSON(o) {
 		return nil, needsFallback
 	}
-	s := w.shapes[o.Fshape]
-	for i, p := range o.properties() {
+	const typicalNameBytes = 16
+	s, properties := w.shapes[o.Fshape], o.properties()
+	s.fields = make([]jsonField, 0, len(properties))
+	quoted := jsonWriter{vm: w.vm, wide: w.wide, out: make([]byte, 0, typicalNameBytes*len(properties))}
+	for i, p := range properties {
 		if p.atom == 0 || !p.is(lib.MJS_PROP_ENUMERABLE) {
 			continue
 		}
@@ -272,7 +284,7 @@ func (w *jsonWriter) shape(o object) (*jsonShape, stringifyResult) {
 		if p.is(lib.MJS_PROP_TMASK) || p.atom&lib.MJS_ATOM_TAG_INT != 0 { // a getter, or an integer key, which must be sorted first
 			return nil, needsFallback
 		}
-		quoted := jsonWriter{vm: w.vm, wide: w.wide}
+		start := len(quoted.out)
 		if !quoted.quote(name) {
 			return nil, tooWide
 		}
@@ -280,8 +292,7 @@ func (w *jsonWriter) shape(o object) (*jsonShape, stringifyResult) {
 		if w.indent != "" {
 			quoted.put(" ")
 		}
-		s.slots = append(s.slots, int32(i))
-		s.names = append(s.names, quoted.out)
+		s.fields = append(s.fields, jsonField{i, quoted.out[start:]})
 	}
 	return s, written
 }

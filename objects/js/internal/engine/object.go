@@ -123,11 +123,9 @@ func (v Value) Get(name string) (Value, error) {
 	if v.vm == nil {
 		return Value{}, TypeError("cannot read properties of %s", v.Text())
 	}
-	return v.vm.execute(func() lib.TJSValue {
-		atom := v.vm.atom(name)
-		defer lib.XJS_FreeAtom(v.vm.c.tls, v.vm.c.context, atom)
-		return lib.XGetProperty(v.vm.c.tls, v.vm.c.context, v.js(), atom)
-	})
+	e := v.vm.newExecution()
+	e.target, e.name = v, name
+	return e.perform(e.getFunc)
 }
 
 // Index returns v[i].

@@ -8,24 +8,68 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// Promise returns a new promise and the functions that settle it.
-func (vm *VM) Promise() (promise, resolve, reject Value) {
-	if !vm.usable() {
-		return promise, resolve, reject
+// A Resolver settles a promise that Go has created. The caller must call exactly one of its methods,
+// once.
+//
+// Unlike the Promise constructor, it creates only the resolving function that is needed, and only
+// for the duration of the call. This saves two objects and their tags; see asynccontext.go.
+type Resolver struct{ promise Value }
+
+// Promise returns a new promise and its resolver.
+func (vm *VM) Promise() (Value, Resolver) {
+	promise := vm.newPromise(lib.EJS_PROMISE_PENDING, Value{})
+	return promise, Resolver{promise.Dup()}
+}
+
+// Resolve resolves the promise, and takes ownership of value. It follows thenables.
+func (r Resolver) Resolve(value Value) { r.settle(lib.EJS_CLASS_PROMISE_RESOLVE_FUNCTION, value) }
+
+// Reject rejects the promise, and takes ownership of reason.
+func (r Resolver) Reject(reason Value) { r.settle(lib.EJS_CLASS_PROMISE_REJECT_FUNCTION, reason) }
+
+// Free leaves the promise pending forever.
+func (r Resolver) Free() { r.promise.Free() }
+
+func (r Resolver) settle(class lib.TJSClassID, value Value) {
+	defer value.Free()
+	defer r.Free()
+	vm := r.promise.vm
+	if vm == nil || !vm.usable() {
+		return
 	}
-	functions := vm.c.out
-	promise = vm.adopt(lib.XJS_NewPromiseCapability(vm.c.tls, vm.c.context, functions))
-	if promise.IsUndefined() {
-		return promise, resolve, reject
+	prototype := (*lib.TJSContext)(pointer(vm.c.context)).Ffunction_proto
+	function := vm.adopt(lib.XJS_NewObjectProtoClass(vm.c.tls, vm.c.context, prototype, class))
+	defer function.Free()
+	if function.IsUndefined() {
+		return
 	}
-	resolve = vm.value(*(*lib.TJSValue)(pointer(functions)))
-	reject = vm.value(*(*lib.TJSValue)(pointer(functions + valueSize)))
-	return promise, resolve, reject
+	data, resolved, ok := vm.allocPair(unsafe.Sizeof(lib.TJSPromiseFunctionData{}), unsafe.Sizeof(lib.TJSPromiseFunctionDataResolved{}))
+	if !ok {
+		return
+	}
+	*(*lib.TJSPromiseFunctionDataResolved)(pointer(resolved)) = lib.TJSPromiseFunctionDataResolved{Fref_count: 1}
+	*(*lib.TJSPromiseFunctionData)(pointer(data)) = lib.TJSPromiseFunctionData{Fpromise: r.promise.Dup().js(), Fpresolved: resolved}
+	lib.XJS_SetOpaque(vm.c.tls, function.js(), data)
+	_, _ = function.Call(Value{}, value) // fails only if the turn is terminated, and then nothing waits for the promise
+}
+
+// allocPair allocates two blocks that QuickJS will free, or neither of them.
+func (vm *VM) allocPair(firstSize, secondSize uintptr) (first, second uintptr, ok bool) {
+	if first = lib.Xjs_malloc_rt(vm.c.tls, vm.c.runtime, lib.Tsize_t(firstSize)); first != 0 {
+		if second = lib.Xjs_malloc_rt(vm.c.tls, vm.c.runtime, lib.Tsize_t(secondSize)); second != 0 {
+			return first, second, true
+		}
+		lib.Xjs_free_rt(vm.c.tls, vm.c.runtime, first)
+	}
+	vm.turn.deferredErr = ErrMemory
+	return 0, 0, false
 }
 
 // Resolved returns a promise fulfilled with value, and takes ownership of value. Unlike
 // Promise.resolve, it does not follow thenables or allocate resolving functions.
-func (vm *VM) Resolved(value Value) Value {
+func (vm *VM) Resolved(value Value) Value { return vm.newPromise(lib.EJS_PROMISE_FULFILLED, value) }
+
+func (vm *VM) newPromise(state lib.TJSPromiseStateEnum, value Value) Value {
 	if !vm.usable() {
 		return Value{}
 	}
@@ -41,7 +85,7 @@ func (vm *VM) Resolved(value Value) Value {
 		return Value{}
 	}
 	data := (*lib.TJSPromiseData)(pointer(address))
-	*data = lib.TJSPromiseData{Fpromise_state: lib.EJS_PROMISE_FULFILLED, Fpromise_result: value.js()}
+	*data = lib.TJSPromiseData{Fpromise_state: state, Fpromise_result: value.js()}
 	for i := range data.Fpromise_reactions {
 		head := uintptr(unsafe.Pointer(&data.Fpromise_reactions[i]))
 		data.Fpromise_reactions[i] = lib.Tlist_head{Fprev: head, Fnext: head}
@@ -54,6 +98,7 @@ func (vm *VM) Resolved(value Value) Value {
 type promiseWatcher struct {
 	notify  func(PromiseState, Value) // set to nil when the promise settles
 	handles int                       // how many of the two callbacks have not been garbage collected
+	owner   any                       // of the async context in which Watch was called
 }
 
 // release records that a callback was freed, and reports whether the promise can no longer settle.
@@ -74,13 +119,41 @@ func (w *promiseWatcher) handle(vm *VM, state PromiseState) Value {
 // Watch calls notify once, during a later Drain, with the outcome of a promise. notify borrows the
 // value. The state is Pending if the promise was garbage collected without settling.
 func (v Value) Watch(notify func(PromiseState, Value)) error {
-	w := &promiseWatcher{notify: notify, handles: 2}
-	fulfilled, rejected := w.handle(v.vm, Fulfilled), w.handle(v.vm, Rejected)
-	derived, err := v.vm.intrinsics.then.Call(v, fulfilled, rejected)
+	vm := v.vm
+	w := &promiseWatcher{notify: notify, handles: 2, owner: vm.contexts.current.owner}
+	fulfilled, rejected := w.handle(vm, Fulfilled), w.handle(vm, Rejected)
+	defer fulfilled.Free()
+	defer rejected.Free()
+	state, result := v.State()
+	result.Free()
+	if state == Pending && vm.contexts.current.frame.IsUndefined() {
+		v.addReactions(fulfilled, rejected)
+		return vm.takeDeferredError()
+	}
+	derived, err := vm.intrinsics.then.Call(v, fulfilled, rejected)
 	derived.Free()
-	fulfilled.Free()
-	rejected.Free()
 	return err
+}
+
+// addReactions adds handlers to a pending promise as `await` does: without a derived promise, which
+// would take four more objects.
+func (v Value) addReactions(fulfilled, rejected Value) {
+	const size = unsafe.Sizeof(lib.TJSPromiseReactionData{})
+	first, second, ok := v.vm.allocPair(size, size)
+	if !ok {
+		return
+	}
+	data := (*lib.TJSPromiseData)(pointer(objectOf(v).Fu.Fopaque))
+	data.Fis_handled = 1
+	none := Undefined().js()
+	add := func(list *lib.Tlist_head, reaction uintptr, handler Value) {
+		*(*lib.TJSPromiseReactionData)(pointer(reaction)) = lib.TJSPromiseReactionData{
+			Fresolving_funcs: [2]lib.TJSValue{none, none}, Fhandler: handler.Dup().js(),
+		}
+		listAppend(uintptr(unsafe.Pointer(list)), reaction)
+	}
+	add(&data.Fpromise_reactions[0], first, fulfilled)
+	add(&data.Fpromise_reactions[1], second, rejected)
 }
 
 // PromiseState is the state of a promise.

@@ -52,6 +52,9 @@ type VM struct {
 	hosts  hostFunctionTable
 	turn   turnState
 
+	executions []*execution           // finished calls into QuickJS, kept for reuse
+	jsonShapes map[uintptr]*jsonShape // empty, and kept for reuse by jsonWriter
+
 	contexts   asyncContextTracker
 	modules    moduleRegistry
 	rejected   []unhandledRejection
@@ -237,10 +240,13 @@ func (vm *VM) captureIntrinsics() error {
 // promise, function and object.
 func (vm *VM) pinShapes() {
 	vm.Object()
-	vm.Promise()
+	vm.leakPromise()
 	vm.newHostObject(hostFunctionEntry{})
 	vm.newHostObject(hostFunctionEntry{}).define("length", Number(0), lib.MJS_PROP_CONFIGURABLE)
 }
+
+// leakPromise creates a promise and its resolving functions, and never frees them.
+func (vm *VM) leakPromise() { vm.adopt(lib.XJS_NewPromiseCapability(vm.c.tls, vm.c.context, vm.c.out)) }
 
 // peek reads a property of an object that user code cannot have modified, so no getter runs.
 func (vm *VM) peek(o Value, name string) Value {

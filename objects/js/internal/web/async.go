@@ -6,37 +6,15 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// promiseResolver settles a promise once, within a turn, and then frees its functions.
-type promiseResolver struct{ resolve, reject engine.Value }
-
-func (a *API) promise() (engine.Value, promiseResolver) {
-	promise, resolve, reject := a.vm.Promise()
-	return promise, promiseResolver{resolve, reject}
-}
-
-// fulfill resolves the promise and takes ownership of value.
-func (s promiseResolver) fulfill(value engine.Value) { s.settle(s.resolve, value) }
-
-func (s promiseResolver) fail(vm *engine.VM, err error) { s.settle(s.reject, vm.ErrorOf(err)) }
-
-func (s promiseResolver) settle(function, value engine.Value) {
-	// The call fails only if the VM is being terminated, and then nothing waits for the promise.
-	result, _ := function.Call(engine.Undefined(), value)
-	free(result, value)
-	s.drop()
-}
-
-// fulfillUnless resolves the promise if ended is nil. Otherwise it just frees the values.
-func (s promiseResolver) fulfillUnless(ended error, value engine.Value) {
+// resolveUnless resolves a promise if ended is nil. Otherwise it just frees the values.
+func resolveUnless(ended error, resolver engine.Resolver, value engine.Value) {
 	if ended != nil {
 		value.Free()
-		s.drop()
+		resolver.Free()
 		return
 	}
-	s.fulfill(value)
+	resolver.Resolve(value)
 }
-
-func (s promiseResolver) drop() { free(s.resolve, s.reject) }
 
 // asyncFunc does work outside the VM. It returns a callback that later runs inside the VM and
 // converts the result to a JavaScript value.
@@ -48,30 +26,30 @@ func (a *API) runAsync(work asyncFunc) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	promise, settle := a.promise()
+	promise, resolver := a.vm.Promise()
 	a.background.Go(func() {
 		result, err := work(pending.Context())
 		pending.Resume(func(ended error) {
 			if ended != nil {
-				settle.drop()
+				resolver.Free()
 				return
 			}
-			a.settle(settle, result, err)
+			a.settle(resolver, result, err)
 		})
 	})
 	return promise, nil
 }
 
-func (a *API) settle(settle promiseResolver, result func() (engine.Value, error), err error) {
+func (a *API) settle(resolver engine.Resolver, result func() (engine.Value, error), err error) {
 	value := engine.Undefined()
 	if err == nil {
 		value, err = result()
 	}
 	if err != nil {
-		settle.fail(a.vm, err)
+		resolver.Reject(a.vm.ErrorOf(err))
 		return
 	}
-	settle.fulfill(value)
+	resolver.Resolve(value)
 }
 
 // rejectionError converts the reason of a rejected promise to an error.

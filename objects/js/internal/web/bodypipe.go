@@ -123,7 +123,7 @@ func (a *API) newBody(engine.Value, []engine.Value) (engine.Value, error) {
 	}
 	p := newBodyPipe()
 	unregister := context.AfterFunc(work.Context(), func() { p.end(errEnded, false, "") })
-	closed, settle := a.promise()
+	closed, resolver := a.vm.Promise()
 	p.onEnd = func(reason string) {
 		unregister()
 		work.Resume(func(ended error) {
@@ -131,7 +131,7 @@ func (a *API) newBody(engine.Value, []engine.Value) (engine.Value, error) {
 			if reason != "" {
 				value = a.vm.String(reason)
 			}
-			settle.fulfillUnless(ended, value)
+			resolveUnless(ended, resolver, value)
 		})
 	}
 	write := a.vm.Function("write", 2, func(_ engine.Value, args []engine.Value) (engine.Value, error) { return a.writeBody(p, args) })
@@ -164,9 +164,9 @@ func (a *API) writeBody(p *bodyPipe, args []engine.Value) (engine.Value, error) 
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	promise, settle := a.promise()
+	promise, resolver := a.vm.Promise()
 	p.wait(func() {
-		work.Resume(func(ended error) { settle.fulfillUnless(ended, engine.Undefined()) })
+		work.Resume(func(ended error) { resolveUnless(ended, resolver, engine.Undefined()) })
 	})
 	return promise, nil
 }

@@ -39,7 +39,7 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	ctx, cancel := context.WithCancel(work.Context())
 	released := make(chan error, 1)
 	work.AfterCommit(func(err error) { released <- err })
-	promise, settle := a.promise()
+	promise, resolver := a.vm.Promise()
 	client := &http.Client{Transport: a.host.Fetch(), CheckRedirect: redirectPolicy(arg(args, 4).Text(), request.Header.Get("Referer"))}
 	a.background.Go(func() {
 		response, err := send(client, request.WithContext(ctx), released)
@@ -52,10 +52,10 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 				if response != nil {
 					_ = response.Body.Close() // the activation has ended
 				}
-				settle.drop()
+				resolver.Free()
 				return
 			}
-			a.settle(settle, func() (engine.Value, error) { return a.responseFields(request, response, cancel) }, err)
+			a.settle(resolver, func() (engine.Value, error) { return a.responseFields(request, response, cancel) }, err)
 		})
 	})
 	stop := a.vm.Function("cancel", 0, func(engine.Value, []engine.Value) (engine.Value, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
@@ -195,8 +196,11 @@ func headerOf(text string) http.Header {
 		var name, value string
 		name, text, _ = strings.Cut(text, "\n")
 		value, text, _ = strings.Cut(text, "\n")
-		data, _ := toLatin1(value) // the prelude accepts only Latin-1
-		h.Add(name, string(data))
+		if strings.ContainsFunc(value, func(r rune) bool { return r >= utf8.RuneSelf }) {
+			data, _ := toLatin1(value) // the prelude accepts only Latin-1
+			value = string(data)
+		}
+		h.Add(name, value)
 	}
 	return h
 }
