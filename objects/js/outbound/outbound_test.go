@@ -39,6 +39,43 @@ func TestWebSocketsAreGuardedAndLimited(t *testing.T) {
 	}
 }
 
+func TestHostileHandshakes(t *testing.T) {
+	for _, test := range []struct {
+		header, value string
+		want          error
+	}{
+		{"Padding", strings.Repeat("x", maxHeaderBytes/2), nil},
+		{"Padding", strings.Repeat("x", 2*maxHeaderBytes), errHandshakeSize},
+		{"Sec-Websocket-Extensions", "permessage-deflate; server_no_context_takeover; client_no_context_takeover", errExtension},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.Header.Set("Sec-Websocket-Extensions", test.value) // as if the client had offered it
+			upgrader := websocket.Upgrader{EnableCompression: true}
+			if conn, err := upgrader.Upgrade(w, r, http.Header{"Padding": {test.value}}); err == nil {
+				_ = conn.WriteMessage(websocket.BinaryMessage, make([]byte, 2*maxHeaderBytes))
+				conn.Close()
+			}
+		}))
+		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
+		r.Header.Set("Upgrade", "websocket")
+		transport := New(Config{Allow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
+		response, err := transport.RoundTrip(r)
+		if !errors.Is(err, test.want) {
+			t.Errorf("a handshake with %d bytes of %s: %v, want %v", len(test.value), test.header, err, test.want)
+		}
+		if err == nil {
+			if _, _, err := response.Body.(WebSocket).ReadMessage(); err != nil {
+				t.Errorf("a message after the handshake: %v", err)
+			}
+			response.Body.Close()
+		}
+		if n := len(transport.sockets); n != 0 {
+			t.Errorf("%d sockets are still open", n)
+		}
+		server.Close()
+	}
+}
+
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestIsPublic(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"strings"
@@ -15,6 +16,11 @@ import (
 
 // maxSockets limits the WebSockets that a Transport has open.
 const maxSockets = 10_000
+
+var (
+	errHandshakeSize = fmt.Errorf("outbound: the server's WebSocket handshake exceeds %d bytes", maxHeaderBytes)
+	errExtension     = errors.New("outbound: the server chose a WebSocket extension, although none was offered")
+)
 
 // WebSocket is the body of a response with status 101. Closing the body closes the connection.
 type WebSocket struct{ *websocket.Conn }
@@ -37,21 +43,31 @@ func (t *Transport) upgrade(r *http.Request) (*http.Response, error) {
 		delete(header, name) // the dialer sets its own
 	}
 	unbind := func() bool { return true }
+	var dialed *limitedConn
 	dialer := websocket.Dialer{
 		HandshakeTimeout: headerTimeout,
 		NetDialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := t.dialSocket(ctx, network, address)
-			if err == nil { // the dialer observes only the context's deadline
-				unbind = context.AfterFunc(r.Context(), func() { _ = conn.Close() })
+			if err != nil {
+				return nil, err
 			}
-			return conn, err
+			dialed = conn
+			unbind = context.AfterFunc(r.Context(), func() { _ = conn.Close() }) // the dialer observes only the context's deadline
+			return conn, nil
 		},
 	}
 	conn, response, err := dialer.DialContext(r.Context(), address.String(), header)
 	unbind()
 	switch {
+	case dialed != nil && dialed.room <= 0:
+		_ = dialed.Close()
+		return nil, errHandshakeSize
+	case err == nil && response.Header["Sec-Websocket-Extensions"] != nil:
+		// The library would enable compression, which lets a small frame expand a thousandfold.
+		_ = conn.Close()
+		return nil, errExtension
 	case err == nil:
-		response.Body = WebSocket{conn}
+		dialed.room, response.Body = math.MaxInt64, WebSocket{conn}
 	case !errors.Is(err, websocket.ErrBadHandshake) || response.StatusCode == http.StatusSwitchingProtocols:
 		return nil, err
 	default:
@@ -62,7 +78,7 @@ func (t *Transport) upgrade(r *http.Request) (*http.Response, error) {
 }
 
 // dialSocket opens a connection that counts against maxSockets until it is closed.
-func (t *Transport) dialSocket(ctx context.Context, network, address string) (net.Conn, error) {
+func (t *Transport) dialSocket(ctx context.Context, network, address string) (*limitedConn, error) {
 	select {
 	case t.sockets <- struct{}{}:
 	default:
@@ -73,17 +89,30 @@ func (t *Transport) dialSocket(ctx context.Context, network, address string) (ne
 		<-t.sockets
 		return nil, err
 	}
-	return &countedConn{conn, sync.OnceFunc(func() { <-t.sockets })}, nil
+	return &limitedConn{Conn: conn, release: sync.OnceFunc(func() { <-t.sockets }), room: maxHeaderBytes}, nil
 }
 
-type countedConn struct {
+// limitedConn is the connection of a WebSocket. It limits the size of the handshake, which the
+// library does not.
+type limitedConn struct {
 	net.Conn
 
-	release func()
+	release func() // undoes the count against maxSockets
+	room    int64  // the bytes that may still be read
+}
+
+// Read implements net.Conn.
+func (c *limitedConn) Read(p []byte) (int, error) {
+	if c.room <= 0 {
+		return 0, errHandshakeSize
+	}
+	n, err := c.Conn.Read(p)
+	c.room -= int64(n)
+	return n, err
 }
 
 // Close implements net.Conn.
-func (c *countedConn) Close() error {
+func (c *limitedConn) Close() error {
 	c.release()
 	return c.Conn.Close()
 }
