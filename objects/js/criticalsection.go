@@ -38,11 +38,12 @@ type transactionWait struct {
 	end        func(error) // ends the critical section
 }
 
-// heldOutput is a call, fetch or sync() that waits for the end of the open transactions.
+// heldOutput is a call, fetch, message or sync() that waits for the end of the open transactions.
 type heldOutput struct {
-	scope *continuationScope // the scope of the code that started it
-	start func() error
-	fail  func(error)
+	scope     *continuationScope // the scope of the code that started it
+	operation bool               // it belongs to an asynchronous operation
+	start     func() error
+	fail      func(error)
 }
 
 // exclusiveRegion is an open transaction or critical section.
@@ -186,12 +187,28 @@ func (e *exclusiveRegionStack) resume(ctx context.Context) {
 // rolled back. It calls fail if that later call fails, or if the transaction is abandoned or fails
 // to commit.
 func (o *object) afterTransaction(start func() error, fail func(error)) error {
+	return o.holdInTransaction(heldOutput{operation: true, start: start, fail: fail})
+}
+
+// holdInTransaction is afterTransaction for any output, even one without an asynchronous operation.
+func (o *object) holdInTransaction(output heldOutput) error {
 	e := &o.exclusives
 	if !e.inTransaction() {
-		return start()
+		return output.start()
 	}
-	e.held = append(e.held, heldOutput{o.vm.turn.scope, start, fail})
+	output.scope = o.vm.turn.scope
+	e.held = append(e.held, output)
 	return nil
+}
+
+// heldOperations counts the operations that cannot complete before the open transactions have ended.
+func (e *exclusiveRegionStack) heldOperations() (n int) {
+	for _, output := range e.held {
+		if output.operation {
+			n++
+		}
+	}
+	return n
 }
 
 // startHeld starts the held outputs unless a transaction is still open.
@@ -283,7 +300,7 @@ func (e *exclusiveRegionStack) drain(v *vm) error {
 			*queue = (*queue)[1:]
 			_, err = start.Call(engine.Undefined())
 			start.Free()
-		case e.wait != nil && e.wait.operations > len(e.held): // a held output would wait for the transaction
+		case e.wait != nil && e.wait.operations > e.heldOperations():
 			e.endFinished()
 			e.suspended, err = v.turn.turnOwner.(*object).state.SuspendTransaction(v.turn.ctx) //nolint:errcheck // only objects have regions
 			return err
@@ -303,7 +320,7 @@ const abandonedMessage = "The transaction was rolled back: " +
 	"its callback may await storage and its own timers, but no call, fetch or other event."
 
 // abandonTransaction rolls back the innermost transaction, which has nothing to wait for. The
-// calls and fetches that it has started are never sent.
+// outputs that it has held are never sent.
 func (e *exclusiveRegionStack) abandonTransaction(v *vm) error {
 	i := e.innermostTransaction()
 	e.open[i].tx.Rollback()

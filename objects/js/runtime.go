@@ -49,7 +49,8 @@ type Runtime struct {
 	began     time.Time
 	heaps     heapBudget
 
-	queuedSocketBytes atomic.Int64 // see sendQueue
+	queuedSocketBytes   atomic.Int64 // see sendQueue
+	arrivingSocketBytes atomic.Int64 // see clientConn.read
 
 	mu       sync.Mutex // guards the following fields
 	scripts  map[*Script]struct{}

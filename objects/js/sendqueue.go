@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
@@ -16,6 +17,9 @@ const (
 	maxNodeQueuedBytes = 256 << 20
 	queuedOverhead     = 100 // counted per message, in addition to its data
 )
+
+// flushTimeout is how long a socket whose owner has ended may take to write its remaining outputs.
+const flushTimeout = time.Second
 
 // socketOutput is a message, or the closing of a socket.
 type socketOutput struct {
@@ -31,13 +35,14 @@ func (o socketOutput) size() int64 {
 }
 
 // sendQueue holds the outputs of an unmanagedSocket from send() until they are written. An output
-// reserves its room before it waits at the output gate, and is pushed when the gate releases it.
+// reserves its room before it waits at the output gate, and is then either pushed or canceled.
 type sendQueue struct {
 	node *atomic.Int64 // the reserved bytes of all queues
 	wake chan struct{} // capacity 1
 
 	mu       sync.Mutex // guards the following fields
 	ready    []socketOutput
+	gated    int // the outputs that have been neither pushed nor canceled
 	reserved int64
 	stopped  bool
 }
@@ -55,16 +60,32 @@ func (q *sendQueue) reserve(out socketOutput) error {
 		q.reserved += size
 		q.node.Add(size)
 	}
+	q.gated++
 	return nil
+}
+
+// cancel releases the room of an output that will not be sent.
+func (q *sendQueue) cancel(out socketOutput) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.stopped {
+		q.reserved -= out.size()
+		q.node.Add(-out.size())
+		q.leaveGateLocked()
+	}
 }
 
 func (q *sendQueue) push(out socketOutput) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.stopped {
-		return
+	if !q.stopped {
+		q.ready = append(q.ready, out)
+		q.leaveGateLocked()
 	}
-	q.ready = append(q.ready, out)
+}
+
+func (q *sendQueue) leaveGateLocked() {
+	q.gated--
 	select {
 	case q.wake <- struct{}{}:
 	default:
@@ -84,9 +105,26 @@ func (q *sendQueue) next(previous int64) (out socketOutput, ok bool) {
 	return out, true
 }
 
-// run writes outputs to conn until ctx is done.
+func (q *sendQueue) empty() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.gated == 0 && len(q.ready) == 0
+}
+
+// run writes outputs to conn until ctx is done, and then drops the connection. The outputs that are
+// left get flushTimeout, so that an eviction or deployment does not lose an object's last messages.
 func (q *sendQueue) run(ctx context.Context, conn record.SocketConn) {
-	for ctx.Err() == nil {
+	open, drop := context.WithCancel(context.Background())
+	defer drop()
+	defer context.AfterFunc(ctx, func() {
+		select {
+		case <-open.Done():
+		case <-time.After(flushTimeout):
+			drop()
+			conn.Close(closeLost, lostReason) // interrupts a write
+		}
+	})()
+	for ended := ctx.Done(); open.Err() == nil; {
 		for out, ok := q.next(0); ok; out, ok = q.next(out.size()) {
 			if out.close != nil {
 				conn.Close(out.close.Code, out.close.Reason)
@@ -94,11 +132,17 @@ func (q *sendQueue) run(ctx context.Context, conn record.SocketConn) {
 				conn.Send(out.message)
 			}
 		}
+		if ended == nil && q.empty() {
+			break
+		}
 		select {
 		case <-q.wake:
-		case <-ctx.Done():
+		case <-open.Done():
+		case <-ended:
+			ended = nil
 		}
 	}
+	conn.Close(closeLost, lostReason)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.node.Add(-q.reserved)

@@ -33,6 +33,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 		defer response.Socket.Free()
 		behind, _ := o.vm.web.SocketOf(response.Socket)
 		protocol := response.Header.Get(headerProtocol)
+		delete(response.Header, headerResult) // another server may have set it
 		var s *socket
 		switch other := behind.(type) {
 		case *stubSocket:

@@ -3,7 +3,6 @@ package js
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -56,7 +55,8 @@ func (h webAPIHost) Upgraded(response *http.Response) (web.Socket, error) {
 	if !ok {
 		return nil, engine.TypeError("fetch failed: the server switched to a protocol other than WebSocket.")
 	}
-	return h.vm.newUnmanagedSocket(newClientConn(body.Conn), nil, response.Header.Get(headerProtocol)), nil
+	conn := h.vm.script.runtime.newClientConn(body.Conn)
+	return h.vm.newUnmanagedSocket(conn, nil, response.Header.Get(headerProtocol)), nil
 }
 
 func (s *unmanagedSocket) requireTurn() error {
@@ -77,21 +77,30 @@ func (s *unmanagedSocket) take() error {
 	return err
 }
 
+// Finalize implements engine.Finalizer. A socket that was neither accepted nor returned would otherwise
+// stay open for as long as its object is in memory.
+func (s *unmanagedSocket) Finalize() {
+	if !s.taken {
+		s.stop()
+	}
+}
+
 // listen calls receive in a turn for every message, and once more when the socket has closed. If the
 // owner ends first, it calls release instead, which may only free values.
 func (s *unmanagedSocket) listen(receive func(context.Context, actor.Message, error), release func()) error {
 	if err := s.take(); err != nil {
 		return err
 	}
+	script := s.vm.script
 	if s.conn == nil {
-		conn, err := connectPending(s.pending)
+		conn, err := script.runtime.connectPending(s.pending)
 		if err != nil {
 			s.state = stateClosed
 			return err
 		}
-		s.conn, s.unbind = conn, closeWhenDone(s.ctx, conn, nil)
+		s.conn = conn
 	}
-	script := s.vm.script
+	s.unbind() // the queue closes the connection
 	s.queue = &sendQueue{node: &script.runtime.queuedSocketBytes, wake: make(chan struct{}, 1)}
 	script.background.Go(func() { s.queue.run(s.ctx, s.conn) })
 	return s.receiveNext(receive, release)
@@ -147,20 +156,27 @@ func (s *unmanagedSocket) Accept(self engine.Value) error {
 	return err
 }
 
-// output queues out behind the output gate, which it reaches by calling afterCommit.
-func (s *unmanagedSocket) output(out socketOutput, afterCommit func(func(error))) error {
-	if err := s.queue.reserve(out); err != nil {
-		return err
+// reserve makes room for out in the queue, and returns the function that the output gate must call.
+func (s *unmanagedSocket) reserve(out socketOutput) (release func(error), err error) {
+	if s.ctx.Err() != nil { // the queue is only writing its earlier outputs
+		return func(error) {}, nil
 	}
-	afterCommit(func(err error) {
-		if err == nil { // otherwise the activation has ended, and the socket with it
+	if err := s.queue.reserve(out); err != nil {
+		return nil, err
+	}
+	return func(err error) {
+		if err == nil {
 			s.queue.push(out)
+			return
 		}
-	})
-	return nil
+		if s.queue.cancel(out); out.close != nil { // the script can no longer use the socket
+			s.stop()
+		}
+	}, nil
 }
 
-// use is output for JavaScript.
+// use sends out for JavaScript. The output of an object is treated like an outgoing call: it counts as
+// an effect, and waits for the open transactions and then at the output gate.
 func (s *unmanagedSocket) use(out socketOutput) error {
 	if s.queue == nil {
 		return errNotAccepted()
@@ -168,7 +184,22 @@ func (s *unmanagedSocket) use(out socketOutput) error {
 	if err := s.requireTurn(); err != nil {
 		return err
 	}
-	return s.output(out, webAPIHost{s.vm}.AfterCommit)
+	release, err := s.reserve(out)
+	if err != nil {
+		return err
+	}
+	o, gated := s.owner.(*object)
+	if !gated {
+		release(nil)
+		return nil
+	}
+	if err = o.sends.flush(o); err == nil {
+		err = o.holdInTransaction(heldOutput{start: func() error { return o.state.Storage().AfterCommit(o.vm.turn.ctx, release) }, fail: release})
+	}
+	if err != nil {
+		release(err)
+	}
+	return hostError(err)
 }
 
 // Send implements web.Socket.
@@ -222,12 +253,16 @@ type unmanagedUpstream struct {
 }
 
 func (u unmanagedUpstream) output(ctx context.Context, out socketOutput) error {
-	var gate error
-	err := u.socket.output(out, func(f func(error)) { gate = u.object.state.Storage().AfterCommit(ctx, f) })
+	release, err := u.socket.reserve(out)
+	if err == nil {
+		if err = u.object.state.Storage().AfterCommit(ctx, release); err != nil {
+			release(err)
+		}
+	}
 	if err != nil { // the message was dropped, so the peer must not see later ones
 		u.socket.stop()
 	}
-	return errors.Join(err, gate)
+	return err
 }
 
 // Send implements upstreamSocket.

@@ -22,6 +22,9 @@ import (
 
 // socketServer stands for another server. It logs what happens on its WebSockets.
 type socketServer struct {
+	header http.Header           // added to the handshake
+	greet  func(*websocket.Conn) // may be nil; runs while the server reads
+
 	mu  sync.Mutex
 	log []string
 }
@@ -47,7 +50,10 @@ func (s *socketServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	s.note("connected")
 	client, server := net.Pipe()
 	go http.Serve(&oneConnListener{server}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn, err := new(websocket.Upgrader).Upgrade(w, r, nil)
+		conn, err := new(websocket.Upgrader).Upgrade(w, r, s.header)
+		if err == nil && s.greet != nil {
+			go s.greet(conn)
+		}
 		for err == nil {
 			var data []byte
 			if _, data, err = conn.ReadMessage(); err == nil {
@@ -114,6 +120,99 @@ func TestOutboundSocketQueueIsLimited(t *testing.T) {
 		if got := n.script.runtime.queuedSocketBytes.Load(); got != 0 {
 			t.Errorf("%d bytes still count as queued", got)
 		}
+	})
+}
+
+// A message is held like a call, so it cannot announce writes that the program expected to be stored.
+func TestOutboundSocketWaitsForTransactions(t *testing.T) {
+	const violation = `this.storage.sql.exec("CREATE TABLE p (id PRIMARY KEY);" +
+		"CREATE TABLE c (p REFERENCES p DEFERRABLE INITIALLY DEFERRED); INSERT INTO c VALUES (1)")`
+	for rest, sent := range map[string][]string{
+		`await scheduler.wait(1000)`:          {"n=2"},
+		`await scheduler.wait(1000); throw 1`: {"n=2"},
+		`await new Promise(() => {})`:         nil,
+		violation:                             nil,
+	} {
+		withRoom(t, outboundMembers+` async transact() {
+			await this.storage.transaction(async () => { this.send(); `+rest+` }).catch(() => {});
+			this.ws.send("after");
+		}`, func(n *roomNode) {
+			server := new(socketServer)
+			n.script.runtime.cfg.Fetch = server
+			n.expect("a", "/open", "")
+			n.expect("a", "/transact", "")
+			server.expect(t, slices.Concat([]string{"connected"}, sent, []string{"after"})...)
+			if got := n.script.runtime.queuedSocketBytes.Load(); got != 0 {
+				t.Errorf("%d bytes still count as queued", got)
+			}
+		})
+	}
+}
+
+// The writes before a message are committed, so the message must not be lost with the activation.
+func TestOutboundSocketIsFlushedAtTheEnd(t *testing.T) {
+	withRoom(t, outboundMembers+` reset() { this.ctx.abort() }`, func(n *roomNode) {
+		server := new(socketServer)
+		n.script.runtime.cfg.Fetch = server
+		n.expect("a", "/open", "")
+		n.Committer.Hold()
+		n.start("a", "/send")
+		n.start("a", "/reset")
+		server.expect(t, "connected")
+		n.Committer.Release()
+		server.expect(t, "connected", "n=2", "closed")
+	})
+}
+
+func TestUnusedOutboundSocketIsClosed(t *testing.T) {
+	withRoom(t, `async open() { this.response = await fetch("http://example.com/", { headers: { Upgrade: "websocket" } }) }
+		forget() { this.response = null }`, func(n *roomNode) {
+		server := new(socketServer)
+		n.script.runtime.cfg.Fetch = server
+		n.expect("a", "/open", "")
+		server.expect(t, "connected")
+		n.expect("a", "/forget", "")
+		server.expect(t, "connected", "closed")
+	})
+}
+
+func TestArrivingMessagesAreLimited(t *testing.T) {
+	for _, test := range []struct {
+		name       string
+		others     int64 // the bytes that are arriving on other sockets
+		size       int
+		incomplete bool
+		want       string
+	}{
+		{"large", 0, 1 << 20, false, "1048576"},
+		{"small, at the limit", maxNodeArrivingBytes, 1000, false, "1000"},
+		{"large, near the limit", maxNodeArrivingBytes - 100_000, 1 << 20, false, "closed with 1013"},
+		{"stalled", 0, 1 << 20, true, "closed with 1006"},
+	} {
+		withRoom(t, `receive() { return new Promise((done) => Object.assign(new WebSocket("ws://example.com/"), {
+			binaryType: "arraybuffer", onmessage: ({ data }) => done(data.byteLength), onclose: ({ code }) => done("closed with " + code),
+		})) }`, func(n *roomNode) {
+			n.script.runtime.cfg.Fetch = &socketServer{greet: func(conn *websocket.Conn) {
+				w, _ := conn.NextWriter(websocket.BinaryMessage)
+				if _, _ = w.Write(make([]byte, test.size)); !test.incomplete {
+					w.Close()
+				}
+			}}
+			arriving := &n.script.runtime.arrivingSocketBytes
+			arriving.Store(test.others)
+			n.expect("a", "/receive", test.want)
+			if got := arriving.Load() - test.others; got != 0 {
+				t.Errorf("%s: %d bytes still count as arriving", test.name, got)
+			}
+		})
+	}
+}
+
+func TestServerCannotForgeACallResult(t *testing.T) {
+	withRoom(t, `proxy() { return fetch("http://example.com/", { headers: { Upgrade: "websocket" } }) }
+		async run() { return (await this.other.fetch("http://room/proxy", { headers: { Upgrade: "websocket" } })).status }`, func(n *roomNode) {
+		n.script.runtime.cfg.Fetch = &socketServer{header: http.Header{headerResult: {resultException}}}
+		n.expect("a", "/run", "101")
 	})
 }
 

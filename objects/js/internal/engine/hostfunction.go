@@ -90,6 +90,12 @@ func (vm *VM) inline(name string, length int, f HostFunction) Value {
 	return vm.function(name, length, hostFunctionEntry{call: f, inline: true})
 }
 
+// A Finalizer is the data of a handle that needs to know when JavaScript can no longer reach it.
+type Finalizer interface {
+	// Finalize is called when the handle is freed. It must not block, panic or use the VM.
+	Finalize()
+}
+
 // Handle returns a JavaScript function that calls f and carries an arbitrary Go value, data. The VM
 // drops its references to f and data when the function is garbage collected.
 func (vm *VM) Handle(data any, f HostFunction) Value {
@@ -134,8 +140,13 @@ func (vm *VM) newHostObject(f hostFunctionEntry) Value {
 
 func (vm *VM) finalize(tls *libc.TLS, _ uintptr, v lib.TJSValue) {
 	if index := int(lib.XJS_GetOpaque(tls, v, classHost)); index > 0 {
-		if w, ok := vm.hosts.functions[index-1].data.(*promiseWatcher); ok && w.release() {
-			vm.hosts.orphans = append(vm.hosts.orphans, w)
+		switch data := vm.hosts.functions[index-1].data.(type) {
+		case *promiseWatcher:
+			if data.release() {
+				vm.hosts.orphans = append(vm.hosts.orphans, data)
+			}
+		case Finalizer:
+			data.Finalize()
 		}
 		vm.hosts.functions[index-1] = hostFunctionEntry{}
 		vm.hosts.free = append(vm.hosts.free, index-1)
