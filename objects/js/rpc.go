@@ -27,20 +27,20 @@ func errReservedMethod(method string) error {
 }
 
 // rpcRequest builds the request that calls a JavaScript method. If args is undefined, the request
-// reads a property instead. If callbacks is not undefined, see stub.serveCallbacks.
-func (v *vm) rpcRequest(method string, args engine.Value, role payloadRole) (r *http.Request, callbacks engine.Value, err error) {
+// reads a property instead. The caller must pass targets to stub.startWithTargets.
+func (v *vm) rpcRequest(method string, args engine.Value, role payloadRole) (r *http.Request, targets engine.Value, err error) {
 	if _, fetches := fetchScheme(method); fetches || method == "" {
-		return nil, callbacks, errReservedMethod(method)
+		return nil, targets, errReservedMethod(method)
 	}
 	p, err := v.packAs(args, role)
 	if err != nil {
-		return nil, callbacks, err
+		return nil, targets, err
 	}
 	var body io.Reader = bytes.NewReader(p.head)
 	if p.stream != nil {
 		if method == targetControl {
-			_ = p.stream.Close()
-			return nil, p.callbacks, errCallbackStream()
+			v.discard(p)
+			return nil, targets, errCallbackStream()
 		}
 		body = struct {
 			io.Reader
@@ -48,10 +48,14 @@ func (v *vm) rpcRequest(method string, args engine.Value, role payloadRole) (r *
 		}{io.MultiReader(body, p.stream), p.stream}
 	}
 	r, err = http.NewRequestWithContext(requestmeta.WithRPC(context.Background(), method), http.MethodPost, "http://"+methodHost+"/", body)
-	if err == nil && !p.callbacks.IsUndefined() {
+	if err != nil {
+		v.discard(p)
+		return nil, targets, err
+	}
+	if _, worker := v.turn.turnOwner.(*workerRequest); worker && !p.targets.IsUndefined() {
 		r.Header.Set(headerCallbacks, rand.Text())
 	}
-	return r, p.callbacks, err
+	return r, p.targets, nil
 }
 
 // serveRPC serves a request built by rpcRequest.
@@ -64,7 +68,12 @@ func (o *object) serveRPC(caller context.Context, w http.ResponseWriter, r *http
 	var stream io.ReadCloser
 	unpack := func() (engine.Value, error) { return o.vm.unpack(args) }
 	err = o.callMethod(r.Context(), method, unpack, func(value engine.Value) (streams bool, err error) {
-		head, stream, err = o.vm.pack(value)
+		p, err := o.vm.packAs(value, asResult)
+		if caller.Err() != nil { // nobody will receive the targets and release them
+			o.vm.discardTargets(p.targets)
+		}
+		p.targets.Free()
+		head, stream = p.head, p.stream
 		return stream != nil, err
 	})
 	if err != nil {

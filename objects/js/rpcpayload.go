@@ -117,13 +117,23 @@ const (
 
 // packedPayload is an encoded rpcPayload.
 type packedPayload struct {
-	head      []byte
-	stream    io.ReadCloser // must be sent after head; may be nil
-	callbacks engine.Value  // an array of the Worker's targets, or undefined; the receiver must free it
+	head   []byte
+	stream io.ReadCloser // must be sent after head; may be nil
+	// targets is an array of a Worker's targets, or of the tokens of an object's. It is undefined if
+	// there are none. The receiver must free it.
+	targets engine.Value
 }
 
-// pack encodes the result of an RPC. If value contains a stream, the caller must send that stream
-// after head.
+// discard frees a payload that will not be sent.
+func (v *vm) discard(p packedPayload) {
+	v.discardTargets(p.targets)
+	if p.targets.Free(); p.stream != nil {
+		_ = p.stream.Close()
+	}
+}
+
+// pack encodes the result of a service's method, which cannot contain targets. If value contains a
+// stream, the caller must send that stream after head.
 func (v *vm) pack(value engine.Value) (head []byte, stream io.ReadCloser, err error) {
 	p, err := v.packAs(value, asResult)
 	return p.head, p.stream, err
@@ -168,9 +178,7 @@ func (v *vm) packAs(value engine.Value, role payloadRole) (packed packedPayload,
 	if err == nil {
 		return packed, nil
 	}
-	if packed.callbacks.Free(); packed.stream != nil {
-		_ = packed.stream.Close()
-	}
+	v.discard(packed)
 	return packedPayload{}, err
 }
 

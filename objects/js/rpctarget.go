@@ -46,6 +46,7 @@ type targetAddress struct {
 // targetEntryPoints are the functions of targets.js that Go calls.
 type targetEntryPoints struct {
 	adopt, attach, exportTargets, importTarget, importCallbacks, serveTarget, serveCallbacks engine.Value
+	keepAlive, discardTargets, discardOnFailure                                              engine.Value
 }
 
 func (e *targetEntryPoints) load(prelude engine.Value) error {
@@ -54,6 +55,7 @@ func (e *targetEntryPoints) load(prelude engine.Value) error {
 	for name, place := range map[string]*engine.Value{
 		"adopt": &e.adopt, "attach": &e.attach, "exportTargets": &e.exportTargets, "importTarget": &e.importTarget,
 		"importCallbacks": &e.importCallbacks, "serveTarget": &e.serveTarget, "serveCallbacks": &e.serveCallbacks,
+		"keepAlive": &e.keepAlive, "discardTargets": &e.discardTargets, "discardOnFailure": &e.discardOnFailure,
 	} {
 		if err == nil {
 			*place, err = functions.Get(name)
@@ -64,13 +66,13 @@ func (e *targetEntryPoints) load(prelude engine.Value) error {
 
 // targetObjectFunctions returns the host functions of targets.js that take an object's number.
 func targetObjectFunctions() map[string]objectHostFunction {
-	return map[string]objectHostFunction{"pack": packCallback, "afterCommit": afterCommit}
+	return map[string]objectHostFunction{"pack": packCallback, "afterCommit": afterCommit, "address": addressOf}
 }
 
 // targetFunctions returns the other host functions of targets.js.
 func (v *vm) targetFunctions() map[string]func(arguments) (engine.Value, error) {
 	return map[string]func(arguments) (engine.Value, error){
-		"exportTable": v.exportTable, "unpack": v.unpackCallback, "forgetTarget": v.forgetTarget,
+		"exportTable": v.exportTable, "unpack": v.unpackCallback, "forgetTarget": v.forgetTarget, "connect": v.connect,
 		"token": func(arguments) (engine.Value, error) { return v.js.String(rand.Text()), nil },
 		"objectNumber": func(arguments) (engine.Value, error) {
 			return engine.Number(float64(v.turn.usage.turnOwnerID)), nil
@@ -103,15 +105,19 @@ func (v *vm) exportTable(args arguments) (engine.Value, error) {
 }
 
 func errTargetBetweenWorkers() error {
-	return &engine.Error{Name: "DataCloneError", Message: "A Worker can pass a function or an RpcTarget only to a Durable Object."}
+	return &engine.Error{
+		Name: "DataCloneError",
+		Message: "A Worker cannot pass a function, RpcTarget or RPC stub to a service, and a service cannot return one. " +
+			"Send plain data, or call a Durable Object.",
+	}
 }
 
 func errCallbackStream() error {
 	return &engine.Error{Name: "DataCloneError", Message: "A stream cannot be passed to or returned by a function of a Worker."}
 }
 
-// exportTargets makes the targets of a payload callable. Those of an object get addresses. Those of a
-// Worker are left in p.callbacks.
+// exportTargets makes the targets of a payload callable. Those of an object get addresses. It sets
+// p.targets.
 func (v *vm) exportTargets(p *packedPayload, entries []*encodedWebObject, targets []engine.Value, role payloadRole) (err error) {
 	args := append([]engine.Value{engine.Bool(role == asResult)}, targets...)
 	o, ok := v.turn.turnOwner.(*object)
@@ -119,21 +125,57 @@ func (v *vm) exportTargets(p *packedPayload, entries []*encodedWebObject, target
 	case !ok && role != asObjectArguments:
 		return errTargetBetweenWorkers()
 	case !ok:
-		p.callbacks, err = v.targets.adopt.Call(engine.Undefined(), args...)
+		p.targets, err = v.targets.adopt.Call(engine.Undefined(), args...)
 		return err
 	}
-	list, err := v.targets.exportTargets.Call(engine.Undefined(), args...)
+	if p.targets, err = v.targets.exportTargets.Call(engine.Undefined(), args...); err != nil {
+		return err
+	}
+	tokens, err := texts(p.targets)
 	if err != nil {
 		return err
 	}
-	defer list.Free()
-	tokens, err := texts(list)
 	for i, token := range tokens {
 		entries[i].Target = &targetAddress{
 			Class: o.state.Class(), Name: o.state.Name(), ID: o.state.ID().String(), Token: token,
 		}
 	}
-	return err
+	// An open transaction would take the table's timers for its own, and wait for them.
+	return o.holdInTransaction(heldOutput{fail: func(error) {}, start: func() error {
+		_, err := v.targets.keepAlive.Call(engine.Undefined())
+		return err
+	}})
+}
+
+// discardTargets disposes of the targets of a payload that will not arrive. It borrows targets.
+func (v *vm) discardTargets(targets engine.Value) {
+	if !targets.IsUndefined() {
+		_, _ = v.targets.discardTargets.Call(engine.Undefined(), targets) // fails only if the turn is being ended
+	}
+}
+
+// startWithTargets is start for a request that may contain targets; see packedPayload.targets. It frees
+// targets.
+func (s *stub) startWithTargets(r *http.Request, read func(callResult) (engine.Value, error), targets engine.Value) (engine.Value, error) {
+	promise, err := s.start(r, read)
+	if targets.IsUndefined() {
+		return promise, err
+	}
+	defer targets.Free()
+	if err != nil {
+		s.vm.discardTargets(targets)
+		return promise, err
+	}
+	defer promise.Free()
+	if _, ok := s.owner.(*object); ok {
+		return s.vm.targets.discardOnFailure.Call(engine.Undefined(), promise, targets)
+	}
+	// The first poll follows r on the same stub, so it finds the queue that r creates.
+	serving, err := s.withToken(s.vm.targets.serveCallbacks, r.Header.Get(headerCallbacks), targets)
+	if serving.Free(); err != nil {
+		return engine.Undefined(), err
+	}
+	return promise.Dup(), nil
 }
 
 // importTargets sets objects[i] to a stub for each target p.webObjects[i]. It returns the stubs, which
@@ -175,12 +217,31 @@ func (v *vm) importTargets(p *rpcPayload, objects []engine.Value) (stubs []engin
 }
 
 func (v *vm) importTarget(address *targetAddress) (engine.Value, error) {
-	target, err := v.turn.turnOwner.resolve(address.Class, address.Name, address.ID)
+	s, err := v.stubAt(address.Class, address.Name, address.ID)
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	s := &stub{vm: v, owner: v.turn.turnOwner, target: target}
 	return s.withToken(v.targets.importTarget, address.Token)
+}
+
+func (v *vm) stubAt(class, name, id string) (*stub, error) {
+	target, err := v.turn.turnOwner.resolve(class, name, id)
+	return &stub{vm: v, owner: v.turn.turnOwner, target: target}, err
+}
+
+// addressOf returns the arguments with which connect reaches the object.
+func addressOf(o *object, _ arguments) (engine.Value, error) {
+	js := o.vm.js
+	return js.Array(js.String(o.state.Class()), js.String(o.state.Name()), js.String(o.state.ID().String())), nil
+}
+
+// connect returns the invoke function of a new stub.
+func (v *vm) connect(args arguments) (engine.Value, error) {
+	s, err := v.stubAt(args.at(0).Text(), args.at(1).Text(), args.at(2).Text())
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	return v.js.Handle(s, s.invoke), nil
 }
 
 // withToken calls a function of targets.js with the stub's invoke function, the token of an entry in
@@ -199,14 +260,6 @@ func (s *stub) withToken(function engine.Value, token string, args ...engine.Val
 		c.releaseAtEnd(token, s.target, r)
 	}
 	return function.Call(engine.Undefined(), append(own, args...)...)
-}
-
-// serveCallbacks lets the callee of r call the Worker's targets. r must have been started, so that the
-// first poll follows it.
-func (s *stub) serveCallbacks(r *http.Request, targets engine.Value) error {
-	serving, err := s.withToken(s.vm.targets.serveCallbacks, r.Header.Get(headerCallbacks), targets)
-	serving.Free()
-	return err
 }
 
 // polling returns a function like settle for a poll that has just been started. As in workerd, a
@@ -262,11 +315,13 @@ func packCallback(o *object, args arguments) (engine.Value, error) {
 	case err != nil:
 		return engine.Undefined(), err
 	case p.stream != nil:
-		_ = p.stream.Close()
+		o.vm.discard(p)
 		return engine.Undefined(), errCallbackStream()
 	case len(p.head) > maxCallbackBytes:
+		o.vm.discard(p)
 		return engine.Undefined(), engine.RangeError("The arguments for a function of a Worker are limited to %dMiB.", maxCallbackBytes>>20)
 	}
+	p.targets.Free()
 	return o.vm.js.Bytes(p.head), nil
 }
 

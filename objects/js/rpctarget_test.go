@@ -1,9 +1,13 @@
 package js
 
 import (
+	"context"
+	"net/http"
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // cmd/javascript/testdata/cases has the behavior that is shared with workerd.
@@ -70,6 +74,92 @@ func withWorker(t *testing.T, members, body string, test func(n *roomNode, serve
 		})
 		time.Sleep(time.Minute) // let the Worker's last calls finish
 	})
+}
+
+// A target that never arrives would count against its object's limit for 15 minutes.
+func TestUndeliveredTargetsAreDisposed(t *testing.T) {
+	t.Run("the call fails", func(t *testing.T) {
+		withRoom(t, keeper+` async run() {
+			const { other } = this;
+			await other.reset().catch(() => {});
+			await other.dump(this.function()).catch(() => {});
+		}`, func(n *roomNode) {
+			n.expect("a", "/run", "")
+			n.expect("a", "/dump", "disposed=1")
+		})
+	})
+	t.Run("the caller has left", func(t *testing.T) {
+		withWorker(t, keeper+` async slow() { await scheduler.wait(1000); return this.function() }`, `stub.slow(); return new Response()`,
+			func(n *roomNode, _ func() *httptest.ResponseRecorder) {
+				_ = n.script.ServeWorker(httptest.NewRecorder(), httptest.NewRequest("GET", "/worker", nil), impatientHandles{n})
+				time.Sleep(2 * time.Second)
+				n.expect("a", "/dump", "disposed=1")
+			})
+	})
+}
+
+// impatientHandles resolves objects to handles that give up on a call after half a second.
+type impatientHandles struct{ ObjectResolver }
+
+func (i impatientHandles) Object(class, name, id string) (ObjectHandle, error) {
+	handle, err := i.ObjectResolver.Object(class, name, id)
+	return impatientHandle{handle}, err
+}
+
+type impatientHandle struct{ ObjectHandle }
+
+func (h impatientHandle) Start(ctx context.Context, r *http.Request, done func(*http.Response, error)) error {
+	call, cancel := context.WithCancel(r.Context())
+	time.AfterFunc(time.Second/2, cancel)
+	return h.ObjectHandle.Start(ctx, r.WithContext(call), done)
+}
+
+// The timers of the export table must not make a transaction look as if it could still finish.
+func TestTransactionThatAwaitsACallWithATargetIsAbandoned(t *testing.T) {
+	withRoom(t, `run() { return this.storage.transaction(() => this.other.dump(() => {})).catch((e) => e.message) }`, func(n *roomNode) {
+		n.expect("a", "/run", abandonedMessage)
+	})
+}
+
+// limitedHandles resolves objects to handles that have few open calls.
+type limitedHandles struct {
+	ObjectResolver
+
+	limit int
+}
+
+func (l limitedHandles) Object(class, name, id string) (ObjectHandle, error) {
+	handle, err := l.ObjectResolver.Object(class, name, id)
+	return limitedHandle{handle, make(chan struct{}, l.limit)}, err
+}
+
+type limitedHandle struct {
+	ObjectHandle
+
+	open chan struct{}
+}
+
+func (h limitedHandle) Start(ctx context.Context, r *http.Request, done func(*http.Response, error)) error {
+	select {
+	case h.open <- struct{}{}:
+		return h.ObjectHandle.Start(ctx, r, func(response *http.Response, err error) { <-h.open; done(response, err) })
+	default:
+		return actor.ErrOverloaded
+	}
+}
+
+// Three calls and two polls reach the limit, so the third poll is refused at first.
+func TestCallbacksAtTheLimitOfOpenCalls(t *testing.T) {
+	withWorker(t, `run(f) { return f() }`, `return Response.json(await Promise.all([1, 2, 3].map((n) => stub.run(() => n))))`,
+		func(n *roomNode, _ func() *httptest.ResponseRecorder) {
+			w := httptest.NewRecorder()
+			ctx, cancel := context.WithTimeout(n.t.Context(), 10*time.Second)
+			defer cancel()
+			err := n.script.ServeWorker(w, httptest.NewRequestWithContext(ctx, "GET", "/worker", nil), limitedHandles{n, 5})
+			if got := w.Body.String(); err != nil || got != "[1,2,3]" {
+				t.Errorf("the Worker responded with %q, %v, want [1,2,3]", got, err)
+			}
+		})
 }
 
 func TestCallbackWaitsForCommit(t *testing.T) {

@@ -112,12 +112,13 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 		return engine.Undefined(), &engine.Error{Name: "Error", Message: fmt.Sprintf(format, maxServiceDepth, maxNestedCalls, binding.Binding)}
 	}
 	var r *http.Request
+	var targets engine.Value
 	var err error
 	if args.at(0).IsUndefined() {
 		r, err = v.fetchRequest(args.at(1), args.at(2))
 	} else {
 		call.method = args.at(0).Text()
-		r, _, err = v.rpcRequest(call.method, args.at(1), asArguments)
+		r, targets, err = v.rpcRequest(call.method, args.at(1), asArguments)
 	}
 	if err != nil {
 		return engine.Undefined(), err
@@ -127,7 +128,7 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 		call.keyed = worker.keyed.nested(binding.Binding + "/" + call.method)
 		s.broken = worker.keyed.refusal()
 	}
-	return s.start(r, v.result)
+	return s.startWithTargets(r, v.result, targets)
 }
 
 // serviceUnavailableError rejects a call to a script that the node does not run.

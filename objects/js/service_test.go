@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -54,5 +56,22 @@ func TestBindingsPassTheOutputGate(t *testing.T) {
 				t.Errorf("%s = %q, %v after %d calls, of which %d preceded the commit", call, body, err, callee.calls.Load(), early)
 			}
 		})
+	}
+}
+
+func TestTargetsBetweenWorkersAreRefused(t *testing.T) {
+	for _, call := range []string{`echo(() => 1)`, `target(1)`} {
+		b := bundleOf(`export default {
+			fetch: (_, env) => env.SERVICE.` + call + `.catch((e) => new Response(e.name + ": " + e.message)),
+			echo: (value) => value, target: () => () => 1,
+		}`)
+		b.Services = []bundle.Service{{Binding: "SERVICE", Script: b.Script}}
+		script := loadBundle(t, Config{}, b)
+		script.options.Services = &countingServices{script: script}
+		w := httptest.NewRecorder()
+		err := script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), nil)
+		if got, want := w.Body.String(), "DataCloneError: A Worker cannot pass a function"; err != nil || !strings.HasPrefix(got, want) {
+			t.Errorf("%s = %q, %v, want %q", call, got, err, want)
+		}
 	}
 }

@@ -68,12 +68,11 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	if !args.at(0).IsUndefined() {
 		name = args.at(0).Text()
 	}
-	var callbacks engine.Value
-	defer func() { callbacks.Free() }()
+	var targets engine.Value
 	switch {
 	case args.at(0).Type() == engine.TypeNumber:
 		name = targetMethod(args.at(0).Int())
-		r, callbacks, err = v.rpcRequest(name, args.at(1), asObjectArguments)
+		r, targets, err = v.rpcRequest(name, args.at(1), asObjectArguments)
 	case args.at(0).IsUndefined():
 		r, err = v.fetchRequest(args.at(1), args.at(2))
 	case s.native:
@@ -82,7 +81,7 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	case strings.HasPrefix(name, targetPrefix):
 		err = errReservedMethod(name)
 	default:
-		r, callbacks, err = v.rpcRequest(name, args.at(1), asObjectArguments)
+		r, targets, err = v.rpcRequest(name, args.at(1), asObjectArguments)
 	}
 	if err != nil {
 		return engine.Undefined(), err
@@ -92,13 +91,7 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 		c.keyed.assignKey(s.target.ID(), name, r)
 		s.broken = cmp.Or(s.broken, c.keyed.refusal())
 	}
-	promise, err := s.start(r, read)
-	if err == nil && !callbacks.IsUndefined() {
-		if err = s.serveCallbacks(r, callbacks); err != nil {
-			promise.Free()
-		}
-	}
-	return promise, err
+	return s.startWithTargets(r, read, targets)
 }
 
 // start sends r and returns a promise. The function read converts the call's result to the

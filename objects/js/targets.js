@@ -13,6 +13,7 @@ function targetClasses(host) {
 	const maxPollBytes = 16 << 20;
 	const pollTimeout = 20_000; // a poll is answered after this time, even if there is no call
 	const workerTimeout = 30_000; // a Worker that does not poll again within this time is gone
+	const retryDelay = 100; // between a Worker's attempts to reach an overloaded object
 	const reloadGrace = 1000; // how long after the use of a target a deployment waits for the next call
 
 	// The first argument of a Go stub's invoke function; keep in sync with rpctarget.go.
@@ -164,16 +165,18 @@ function targetClasses(host) {
 			throw new RangeError(`An object can have ${maxTargets} functions and RpcTargets in use by others: dispose of stubs that are not needed.`);
 		}
 
+		// add must be followed by keepAlive.
 		add(target, token = host.token()) {
-			this.#sweeper ??= setInterval(() => this.#sweep(), 60_000);
-			this.#entries.set(token, { target, used: this.#touch() });
+			this.#entries.set(token, { target, used: Date.now() });
 			return token;
 		}
 
 		get(token) {
 			const entry = this.#entries.get(token);
-			if (entry) entry.used = this.#touch();
-			return entry?.target;
+			if (!entry) return undefined;
+			entry.used = Date.now();
+			this.keepAlive();
+			return entry.target;
 		}
 
 		release(token) {
@@ -188,10 +191,11 @@ function targetClasses(host) {
 			disposeTarget(entry.target);
 		}
 
-		#touch() {
+		keepAlive() {
+			if (this.#entries.size === 0) return;
+			this.#sweeper ??= setInterval(() => this.#sweep(), 60_000);
 			clearTimeout(this.#grace);
 			this.#grace = setTimeout(ignore, reloadGrace);
-			return Date.now();
 		}
 
 		#sweep() {
@@ -206,6 +210,7 @@ function targetClasses(host) {
 	// CallbackQueue, which the Worker polls; see serveCallbacks.
 	class CallbackQueue {
 		#object = host.objectNumber();
+		#address = host.address(this.#object);
 		#token;
 		#targets; // how many have not been released
 		#queue = []; // [id, index, payload] for a call, and [0, index] for a release
@@ -245,7 +250,7 @@ function targetClasses(host) {
 			this.#wake();
 		}
 
-		// next returns the queued items, or null if there will be no more.
+		// next returns the queued items and the object's address, or null if there will be no more.
 		next() {
 			return new Promise((resolve) => {
 				this.#poll = resolve;
@@ -270,7 +275,7 @@ function targetClasses(host) {
 		#answer() {
 			let bytes = 0;
 			const full = this.#queue.findIndex((item, i) => (bytes += item[2]?.byteLength ?? 0) > maxPollBytes && i > 0);
-			this.#poll(this.#queue.splice(0, full < 0 ? Infinity : full));
+			this.#poll({ items: this.#queue.splice(0, full < 0 ? Infinity : full), address: this.#address });
 			this.#poll = undefined;
 			this.#awaitPoll();
 		}
@@ -294,8 +299,22 @@ function targetClasses(host) {
 
 	// serveCallbacks runs in a Worker that has passed targets to an object, until the object has released
 	// them or can no longer be reached.
-	async function serveCallbacks(invoke, token, targets) {
-		const settle = async (...args) => invoke(controlMethod, ["settle", token, ...args]);
+	//
+	// Only the first poll uses the program's stub. Its open calls are limited, and they could all be
+	// waiting for callbacks.
+	async function serveCallbacks(firstInvoke, token, targets) {
+		let invoke;
+		const send = async (method, ...args) => {
+			for (let waited = 0; ; waited += retryDelay) {
+				try {
+					return await (invoke ?? firstInvoke)(method, args);
+				} catch (error) {
+					if (!error?.overloaded || waited >= workerTimeout) throw error;
+				}
+				await new Promise((resolve) => setTimeout(resolve, retryDelay));
+			}
+		};
+		const settle = (...args) => send(controlMethod, "settle", token, ...args);
 		const run = async (id, target, payload) => {
 			try {
 				const call = host.unpack(payload);
@@ -306,8 +325,9 @@ function targetClasses(host) {
 		};
 		const open = new Map(targets.entries());
 		try {
-			for (let items; (items = await invoke(pollMethod, ["next", token]));) {
-				for (const [id, index, payload] of items) {
+			for (let answer; (answer = await send(pollMethod, "next", token));) {
+				invoke ??= host.connect(...answer.address);
+				for (const [id, index, payload] of answer.items) {
 					if (id > 0) run(id, targets[index], payload);
 					else if (open.delete(index)) disposeTarget(targets[index]);
 				}
@@ -362,10 +382,24 @@ function targetClasses(host) {
 		});
 	}
 
+	// discardTargets disposes of a Worker's targets, or releases those of an object by their tokens.
+	function discardTargets(targets) {
+		for (const target of targets) {
+			if (typeof target === "string") exportTable().release(target);
+			else disposeTarget(target);
+		}
+	}
+
 	return {
 		RpcTarget, RpcStub, RpcPromise, RpcProperty, pipelined, withArguments,
 		targets: {
-			adopt, attach, serveCallbacks, serveTarget,
+			adopt, attach, discardTargets, serveCallbacks, serveTarget,
+			keepAlive: () => exportTable().keepAlive(),
+			// discardOnFailure releases the targets in a call unless it has reached a handler, which does that.
+			discardOnFailure: (call, tokens) => then.call(call, undefined, (error) => {
+				if (!error?.remote) discardTargets(tokens);
+				throw error;
+			}),
 			// exportTargets adds targets to the object's table, and returns their tokens.
 			exportTargets(isResult, ...targets) {
 				const table = exportTable();
@@ -386,6 +420,7 @@ function targetClasses(host) {
 				table.reserve(1);
 				const queue = new CallbackQueue(token, count);
 				table.add(queue, token);
+				table.keepAlive();
 				return Array.from({ length: count }, (_, index) =>
 					newStub(reference((path, args) => queue.call(index, path, args), () => queue.release(index).catch(ignore))));
 			},
