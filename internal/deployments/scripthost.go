@@ -100,6 +100,8 @@ func (r *loadedRelease) close() {
 type ScriptHostOptions struct {
 	// FetchAllow lists the private networks that fetch may reach.
 	FetchAllow []netip.Prefix
+	// FetchDial is set only by tests; see outbound.Config.Dial.
+	FetchDial func(ctx context.Context, network, address string) (net.Conn, error)
 	// ReloadTimeout is how long a busy object may keep running old code after a deployment.
 	ReloadTimeout time.Duration
 	// Development shows exceptions to clients, and lets fetch reach the node's own listeners.
@@ -113,7 +115,7 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	// original TZ first, so that log timestamps keep the local time zone.
 	_, _ = time.Now().Zone()
 	_ = os.Setenv("TZ", "UTC0") // fails only for an invalid name
-	fetch := outbound.Config{Allow: options.FetchAllow}
+	fetch := outbound.Config{Allow: options.FetchAllow, Dial: options.FetchDial}
 	if !options.Development {
 		fetch.IsSelf = ownAddresses(config, options.FetchAllow)
 	}

@@ -53,7 +53,7 @@ func (t target) plan(h handler, retry bool) []plannedStep {
 		if s.resets() && (s != stepAbort || !checkpoint) {
 			failing = batch
 		}
-		if s.yields() || s.writes() > 0 || s == stepRollback {
+		if s.yields() || s.writes() > 0 || s.rollsBack() {
 			checkpoint = t != targetGo && s.is(stepAwaitTx, stepTimerTx, stepSection)
 		}
 		steps[i] = plannedStep{step: s, batch: batch, retained: applied}
@@ -173,6 +173,8 @@ func (c *checker) checkBatches(run runID, steps []plannedStep) {
 		switch n := c.writes[tag{run, i}]; {
 		case n > 0 && (s.discarded || s.writes() == 0):
 			c.fail(ruleDiscarded, "handler %d: step %d (%s) stored %d writes, want none", run.handler, i, s.step, n)
+		case s.step == stepAbandon && c.calls[tag{run, i}] > 0:
+			c.fail(ruleDiscarded, "handler %d: the call of step %d left, although its transaction was abandoned", run.handler, i)
 		case s.batch <= last && !s.discarded && n != s.writes():
 			c.fail(ruleAtomic, "handler %d: step %d (%s) stored %d of %d writes, but its batch or a later one committed",
 				run.handler, i, s.step, n, s.writes())

@@ -131,6 +131,9 @@ func do(ctx context.Context, client *http.Client, method, url, key string, body 
 // connect opens the WebSocket at base, and reports whether that resumed the session.
 func (c *client) connect(ctx context.Context, base string) (resumed bool) {
 	url := "ws" + strings.TrimPrefix(base, "http") + c.name + "/socket?" + actor.SessionParameter + "=" + c.session
+	if c.program.Relay {
+		url = "ws" + strings.TrimPrefix(base, "http") + c.name + "/relay"
+	}
 	var socket *websocket.Conn
 	var r *http.Response
 	var err error
@@ -157,6 +160,17 @@ func (c *client) connect(ctx context.Context, base string) (resumed bool) {
 		}
 	}()
 	return r.Header.Get(actor.SessionHeader) == "resumed"
+}
+
+// openOutbound makes the object open the socket for its calls, if it needs one. The first calls are then
+// sent in the turns that make them.
+func (c *client) openOutbound(ctx context.Context) {
+	if via := c.program.Via; via == bindingSocket || via == bindingServiceSocket {
+		r := do(ctx, c.http, http.MethodPost, c.base+c.name+"/connect", "", marshal(job{Peer: c.name + "-peer", Via: via}))
+		if r.Status != http.StatusOK {
+			c.fail(ruleSocket, "open an outbound socket: %v", r)
+		}
+	}
 }
 
 // disconnect drops the connection without a close frame.

@@ -21,8 +21,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
-	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/cmd/javascript"
+	"github.com/holdfast-dev/holdfast/internal/deployments"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
@@ -101,7 +100,10 @@ func runBatch(t *testing.T, f fault, programs []program) []history {
 			clients[i] = c.newClient(i, p, f)
 		}
 		inject := c.prepare(f, clients)
-		forEach(clients, func(_ int, cl *client) { cl.connect(ctx, cl.base) })
+		forEach(clients, func(_ int, cl *client) {
+			cl.connect(ctx, cl.base)
+			cl.openOutbound(ctx)
+		})
 
 		var running sync.WaitGroup
 		for i, cl := range clients {
@@ -140,7 +142,7 @@ func (c *testCluster) check(err error) {
 }
 
 func (c *testCluster) start() {
-	attachments := make(map[string]cmd.RunningExtension)
+	controllers := make(map[string]*deployments.Controller)
 	c.Cluster = clustertest.New(c.t, *seedFlag, func(node string, config *holdfast.Config) {
 		config.Log = slog.New(slog.DiscardHandler)
 		if *logFlag {
@@ -148,15 +150,17 @@ func (c *testCluster) start() {
 		}
 		config.Limits.IdleTimeout = idleTimeout
 		config.Classes = map[string]actor.Class{targetGo.class(): {New: newInterpreter}, "Large": {New: newLargeDatabase}}
-		attachment, err := javascript.Extend(cmd.Program{}, cmd.IOStreams{}).Configure(config)
+		options := deployments.ScriptHostOptions{FetchDial: c.Dial, ReloadTimeout: deployments.DefaultReloadTimeout}
+		controller, err := deployments.NewController(config, options, nil)
 		c.check(err)
-		c.t.Cleanup(attachment.Close)
-		attachments[node] = attachment
+		c.t.Cleanup(controller.Close)
+		controllers[node] = controller
 	})
+	c.t.Cleanup(startServer(c.Network.Listen(serverAddress)))
 	c.Network.Default.Delay = networkDelay
 	c.check(c.Form("a", "b", "c"))
-	for node, attachment := range attachments {
-		c.check(attachment.Attach(c.t.Context(), c.Node(node).Running()))
+	for node, controller := range controllers {
+		c.check(controller.Attach(c.t.Context(), c.Node(node).Running()))
 	}
 	c.http = c.Client()
 	c.gateway = c.Node("a")
@@ -168,6 +172,11 @@ func (c *testCluster) start() {
 }
 
 func (c *testCluster) newClient(index int, p program, f fault) *client {
+	// A socket that a Worker serves cannot be resumed, and a deployment closes it.
+	p.Relay = p.Relay && f != faultResume && f != faultDeploy
+	if p.Via == bindingServiceSocket && f == faultDeploy {
+		p.Via = bindingSocket
+	}
 	node := c.gateway
 	if p.Local && f != faultKill && f != faultStop {
 		node = c.owner

@@ -7,7 +7,8 @@
 // request, a request with an idempotency key, a WebSocket message or an alarm, and is a list of
 // steps: writes, transactions, outputs, calls, waits and failures. Programs are data. One Go class
 // and one JavaScript class interpret them. The JavaScript class runs with and without a Worker, and
-// its calls go to another object or to KV, D1 or a service.
+// its calls go to another object, to KV, D1 or a service, or to a server outside the cluster. Calls
+// to a service or server may be WebSocket messages. The Worker may relay the client's socket.
 //
 // Every execution of a handler has a unique run ID. Each write stores a tag that names its handler,
 // run and step. Each output (response, stream chunk, frame or call) carries its own tag and the

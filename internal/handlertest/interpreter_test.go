@@ -75,7 +75,8 @@ var (
 	errRollback = errors.New("rollback")
 )
 
-// interpreter is the Go class that runs jobs. testdata/interpreter.js has the same routes.
+// interpreter is the Go class that runs jobs. testdata/interpreter.js has the same routes, and
+// POST /connect, which opens the outbound socket for a job.
 //
 //	GET  /socket    a WebSocket; each message is a job
 //	POST /execute   runs a job
@@ -205,8 +206,8 @@ func (in *interpreter) step(ctx context.Context, j job, t tag, w http.ResponseWr
 		put(ctx, in.storage, t, s.writes(), 1)
 	case stepSQL:
 		in.insert(ctx, t, nil)
-	case stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx, stepRollback:
-		in.transaction(ctx, t, s == stepRollback)
+	case stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx, stepRollback, stepTimerRollback, stepAbandon:
+		in.transaction(ctx, t, s.rollsBack())
 	case stepAlarm:
 		put(ctx, in.storage, t, 1, 1)
 		in.schedule(ctx, t.String(), job{})

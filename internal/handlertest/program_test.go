@@ -23,6 +23,9 @@ const (
 	stepAlarm    step = "alarm"     // put, and set the alarm
 	stepSection  step = "section"   // read, wait and increment in blockConcurrencyWhile
 
+	stepTimerRollback step = "timer-rollback" // like stepRollback, in a transaction() that awaits a 5 ms timer
+	stepAbandon       step = "abandon"        // write and call in a transaction() that never ends; neither takes effect
+
 	stepSend   step = "send"   // send a frame
 	stepBurst  step = "burst"  // send burstFrames frames
 	stepStream step = "stream" // write a chunk of the response; over RPC, pass it to a function of the Worker
@@ -72,6 +75,8 @@ func (s step) writes() int {
 // frames returns the number of frames that the step sends.
 func (s step) frames() int { return map[step]int{stepSend: 1, stepBurst: burstFrames}[s] }
 
+func (s step) rollsBack() bool { return s.is(stepRollback, stepTimerRollback, stepAbandon) }
+
 func (s step) calls() bool {
 	return s.is(stepCall, stepNotify, stepTxCall, stepTxNotify, stepTarget, stepCallback)
 }
@@ -117,6 +122,10 @@ const (
 	bindingD1 binding = "d1" // a call inserts a row
 
 	bindingService binding = "service" // a call goes to a service, which calls the peer object
+
+	bindingFetch         binding = "fetch"          // a call is a request to the server
+	bindingSocket        binding = "socket"         // a call is a message to the server, which echoes it
+	bindingServiceSocket binding = "service-socket" // like bindingSocket, to a service that calls the peer object
 )
 
 // A command is what an operator does to a program's object under faultOperator.
@@ -143,6 +152,7 @@ type program struct {
 	RPC      bool      `json:"rpc,omitempty"` // JavaScript calls methods instead of fetch
 	Via      binding   `json:"via,omitempty"`
 	Local    bool      `json:"local,omitempty"`   // the client connects directly to the owner, unless the fault stops the owner
+	Relay    bool      `json:"relay,omitempty"`   // the Worker serves the client's socket, and relays it to the object
 	FaultAt  int       `json:"faultAt,omitempty"` // milliseconds from the program's start to the fault
 	Command  command   `json:"command,omitempty"`
 	Handlers []handler `json:"handlers"`
@@ -185,16 +195,18 @@ func generate(seed uint64) program {
 		h.Delay = pick(r, 0, 0, r.IntN(30))
 		p.Handlers = append(p.Handlers, h)
 	}
-	if p.Target != targetGo && r.IntN(2) == 0 {
-		p.Via = pick(r, bindingKV, bindingD1, bindingService)
+	if p.Target != targetGo && r.IntN(5) < 3 {
+		p.Via = pick(r, bindingKV, bindingD1, bindingService, bindingFetch, bindingSocket, bindingSocket, bindingServiceSocket)
 	}
+	p.Relay = p.Target == targetWorker && r.IntN(3) == 0
 	return p
 }
 
 func generateHandler(r *rand.Rand) handler {
 	h := handler{On: pick(r, onRequest, onRequest, onKeyed, onMessage, onMessage, onAlarm)}
 	writes := []step{
-		stepPut, stepPut, stepPut, stepAwaitPut, stepSQL, stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx, stepRollback, stepSection,
+		stepPut, stepPut, stepPut, stepAwaitPut, stepSQL, stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx, stepSection,
+		pick(r, stepRollback, stepTimerRollback, stepAbandon),
 	}
 	call := pick(r, stepCall, stepCall, stepTxCall, stepTarget, stepCallback)
 	outputs := []step{stepSend, stepSend, call, pick(r, stepNotify, stepNotify, stepTxNotify)}

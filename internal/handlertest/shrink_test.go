@@ -27,6 +27,7 @@ func (p program) simplifications() (all []program) {
 	add(func(q *program) { q.RPC = false })
 	add(func(q *program) { q.Via = "" })
 	add(func(q *program) { q.Local = false })
+	add(func(q *program) { q.Relay = false })
 	add(func(q *program) { q.Command = "" })
 	add(func(q *program) { q.FaultAt = 0 })
 	for i, h := range p.Handlers {

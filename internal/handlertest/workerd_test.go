@@ -75,7 +75,7 @@ func withoutKnownDifferences(p program) program {
 
 // comparableSteps returns a handler's steps, adjusted to avoid the intended differences
 // between the runtimes:
-//   - workerd has higher size limits.
+//   - workerd has higher size limits, and does not abandon transactions.
 //   - workerd commits at transaction() and blockConcurrencyWhile(), whereas Holdfast commits at the
 //     end of the turn. A reset in the same turn therefore discards more writes on Holdfast.
 //   - workerd stores a transaction even if the writes before it have failed to commit.
@@ -91,6 +91,9 @@ func comparableSteps(h handler) []step {
 		}
 		if s == stepGlobal {
 			s = stepShared
+		}
+		if s == stepAbandon || s == stepTimerRollback && h.resets() {
+			s = stepRollback
 		}
 		if s.is(stepAwaitTx, stepTimerTx) && slices.Contains(steps, stepForeignKey) {
 			s = stepTx

@@ -14,8 +14,17 @@ export class Recorder extends WorkerEntrypoint {
     return this.env.Interpreter.getByName(peer).record(output);
   }
 
+  async recordFrom(peer, output) {
+    return this.record(peer, await output());
+  }
+
   async fetch(request) {
-    return new Response(await this.record(new URL(request.url).hostname, await request.text()));
+    const peer = new URL(request.url).hostname;
+    if (!request.headers.has("Upgrade")) return new Response(await this.record(peer, await request.text()));
+    const [client, server] = Object.values(new WebSocketPair());
+    server.accept();
+    server.onmessage = ({ data }) => this.record(peer, data).then(() => server.readyState === WebSocket.OPEN && server.send(data), () => server.close());
+    return new Response(null, { status: 101, webSocket: client });
   }
 }
 
@@ -36,6 +45,7 @@ export class Interpreter extends DurableObject {
   runs = 0;
   busy = 0;
   effects = [];
+  outbound = []; // WebSockets that carry calls
 
   async fetch(request) {
     switch (new URL(request.url).pathname) {
@@ -52,8 +62,14 @@ export class Interpreter extends DurableObject {
       }
       case "/record":
         return new Response(this.record(await request.text()));
-      case "/busy":
-        return Response.json(this.busy + this.list("due/").length);
+      case "/connect":
+        await this.openOutbound(await request.json());
+        return new Response();
+      case "/busy": {
+        const busy = this.busy + this.list("due/").length;
+        if (busy === 0) for (const socket of this.outbound) socket.close(); // they keep the object in memory
+        return Response.json(busy);
+      }
       case "/state":
         return Response.json({ ...this.state(), ...await this.storedCalls(new URL(request.url).searchParams.get("via")) });
     }
@@ -152,6 +168,21 @@ export class Interpreter extends DurableObject {
           if (error !== rollback) throw error;
         }
         return;
+      case "timer-rollback":
+        return storage.transaction(async (tx) => {
+          await tx.put(key(), 1);
+          await sleep(5);
+          this.insert(tag);
+          throw rollback;
+        }).catch((error) => {
+          if (error !== rollback) throw error;
+        });
+      case "abandon":
+        return storage.transaction(() => {
+          storage.kv.put(key(), 1);
+          this.transmit(job, tag).catch(() => {});
+          return new Promise(() => {});
+        }).catch(() => {});
       case "alarm":
         storage.put(key(), 1);
         this.schedule(tag, { steps: [] });
@@ -230,23 +261,51 @@ export class Interpreter extends DurableObject {
   }
 
   async call(job, tag, step) {
-    const peer = this.env.Interpreter.getByName(job.peer), body = this.output(tag);
     this.busy++;
     try {
-      if (!job.via && step === "target") await peer.recorder().then((recorder) => recorder.record(body).finally(() => recorder[Symbol.dispose]()));
-      else if (!job.via && step === "callback") await peer.recordFrom(() => this.output(tag));
-      else if (job.via === "kv") await this.env.KV.put(`${job.peer}/${crypto.randomUUID()}`, body);
-      else if (job.via === "d1") await this.env.DB.prepare("INSERT INTO calls VALUES (?, ?)").bind(job.peer, body).run();
-      else if (job.via && job.rpc) await this.env.SERVICE.record(job.peer, body);
-      else if (job.via) await this.env.SERVICE.fetch(`http://${job.peer}/`, { method: "POST", body });
-      else if (job.rpc) await peer.record(body);
-      else if (!(await peer.fetch("http://peer/record", { method: "POST", body })).ok) return;
-      this.effects.push(tag);
+      if ((await this.transmit(job, tag, step))?.ok !== false) this.effects.push(tag);
     } catch {
       // The checker decides whether the call was allowed to fail.
     } finally {
       this.busy--;
     }
+  }
+
+  // Sends the output of a step. If the result is a response, it may report a failure.
+  async transmit(job, tag, step) {
+    const { KV, DB, SERVICE, Interpreter } = this.env;
+    const peer = Interpreter.getByName(job.peer), body = this.output(tag), post = { method: "POST", body };
+    switch (job.via) {
+      case "kv":
+        return KV.put(`${job.peer}/${crypto.randomUUID()}`, body);
+      case "d1":
+        return DB.prepare("INSERT INTO calls VALUES (?, ?)").bind(job.peer, body).run();
+      case "service":
+        if (step === "callback") return SERVICE.recordFrom(job.peer, () => this.output(tag));
+        return job.rpc ? SERVICE.record(job.peer, body) : SERVICE.fetch(`http://${job.peer}/`, post);
+      case "fetch":
+        return fetch(`http://server/${job.peer}`, post);
+      case "socket":
+      case "service-socket": {
+        const socket = this.outbound.find(({ readyState }) => readyState === WebSocket.OPEN) ?? await this.openOutbound(job);
+        socket.send(body);
+        return new Promise((resolve, reject) => {
+          socket.addEventListener("message", ({ data }) => data === body && resolve());
+          socket.addEventListener("close", reject);
+        });
+      }
+    }
+    if (step === "target") return peer.recorder().then((recorder) => recorder.record(body).finally(() => recorder[Symbol.dispose]()));
+    if (step === "callback") return peer.recordFrom(() => this.output(tag));
+    return job.rpc ? peer.record(body) : peer.fetch("http://peer/record", post);
+  }
+
+  async openOutbound({ via, peer }) {
+    const upgrade = { headers: { Upgrade: "websocket" } };
+    const { webSocket } = await (via === "socket" ? fetch(`http://server/${peer}`, upgrade) : this.env.SERVICE.fetch(`http://${peer}/`, upgrade));
+    webSocket.accept();
+    this.outbound.push(webSocket);
+    return webSocket;
   }
 
   record(output) {
@@ -261,6 +320,9 @@ export class Interpreter extends DurableObject {
         return { calls: await Promise.all((await KV.list({ prefix: `${name}/` })).keys.map((key) => KV.get(key.name, "json"))) };
       case "d1":
         return { calls: (await DB.prepare("SELECT output FROM calls WHERE peer = ?").bind(name).raw()).map(([output]) => JSON.parse(output)) };
+      case "fetch":
+      case "socket":
+        return { calls: await (await fetch(`http://server/${name}`)).json() };
     }
   }
 

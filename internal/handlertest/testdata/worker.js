@@ -12,11 +12,23 @@ async function execute(stub, job) {
   return new Response(chunks + (last.value ?? ""));
 }
 
+async function relay(stub) {
+  const { webSocket: upstream } = await stub.fetch("http://object/socket", { headers: { Upgrade: "websocket" } });
+  const [client, server] = Object.values(new WebSocketPair());
+  for (const [from, to] of [[server, upstream], [upstream, server]]) {
+    from.accept();
+    from.onmessage = ({ data }) => to.send(data);
+    from.onclose = () => to.close();
+  }
+  return new Response(null, { status: 101, webSocket: client });
+}
+
 export default {
   async fetch(request, env) {
     const url = new URL(request.url);
     const [, , name, path] = url.pathname.split("/");
     const stub = env.Interpreter.getByName(name);
+    if (path === "relay") return relay(stub);
     if (path === "rpc") return execute(stub, await request.json());
     return stub.fetch(`${url.origin}/${path}${url.search}`, request);
   },

@@ -29,6 +29,8 @@ type Config struct {
 	// IsSelf reports whether an address is one of the node's own listeners, which are blocked
 	// regardless of Allow. It may be nil.
 	IsSelf func(netip.AddrPort) bool
+	// Dial, if not nil, replaces the machine's network with a simulated one. No address is then blocked.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Transport is an [http.RoundTripper] that blocks non-public addresses. It is safe for concurrent
@@ -55,6 +57,9 @@ func New(config Config) *Transport {
 		MaxIdleConnsPerHost:    16,
 		ForceAttemptHTTP2:      true,
 		DisableCompression:     true, // the caller decodes Content-Encoding
+	}
+	if config.Dial != nil {
+		t.transport.DialContext = config.Dial
 	}
 	return t
 }
