@@ -66,14 +66,16 @@ type drainStage uint8
 
 const (
 	drainNone  drainStage = iota
-	drainNew              // events that have not started
-	drainLoops            // also the next tick of each loop
+	drainNew              // events that have not started, except follow-up calls
+	drainLoops            // also follow-up calls, and the next tick of each loop
 	drainAll              // everything but the hook
 )
 
 func (d drainStage) allows(ev *event) bool {
 	switch p := &ev.progress; {
 	case d == drainNone, ev.trigger == events.Deactivate && (ev.isFirst() || !ev.completed):
+		return true
+	case d == drainNew && ev.followUp: // a running handler may be waiting for it
 		return true
 	case d == drainAll, p.began.IsZero():
 		return false

@@ -23,6 +23,7 @@ type event struct {
 	// Fixed before the event is posted.
 	kind        events.Kind
 	activates   bool // it was queued before the object was constructed
+	followUp    bool // see requestmeta.FollowUpPrefix
 	body        func(ctx context.Context, ev *event)
 	size        int64         // bytes counted against the mailbox
 	charge      func(int64)   // charges a message to the memory budget; may be nil

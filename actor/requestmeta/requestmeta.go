@@ -70,6 +70,17 @@ func RPCOf(r *http.Request) string {
 	return method
 }
 
+// FollowUpPrefix starts the RPC methods that continue an earlier call. They refer to the memory of the
+// activation that served that call, so a reload does not hold them back for the next activation.
+const FollowUpPrefix = "#"
+
+// IsFollowUp reports whether r is an RPC whose method starts with FollowUpPrefix.
+func IsFollowUp(r *http.Request) bool {
+	const escapedPrefix = "%23"
+	method := r.Header[HeaderRPC]
+	return len(method) > 0 && strings.HasPrefix(method[0], escapedPrefix)
+}
+
 // CleanCallHeader deletes the reserved headers of an outgoing call, and then sets HeaderRPC if the
 // caller's context names a method.
 func CleanCallHeader(h http.Header, caller context.Context) { //nolint:revive // the context is a value here

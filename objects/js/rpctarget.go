@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -17,7 +18,7 @@ import (
 // The RPC methods that reach an object's export table. Programs cannot call a method whose name
 // starts with targetPrefix.
 const (
-	targetPrefix  = "#"
+	targetPrefix  = requestmeta.FollowUpPrefix
 	targetCall    = targetPrefix + "call"    // calls a target
 	targetControl = targetPrefix + "control" // answers a callback, or releases a target
 	targetPoll    = targetPrefix + "poll"    // waits for callbacks
@@ -45,8 +46,8 @@ type targetAddress struct {
 
 // targetEntryPoints are the functions of targets.js that Go calls.
 type targetEntryPoints struct {
-	adopt, attach, exportTargets, importTarget, importCallbacks, serveTarget, serveCallbacks engine.Value
-	keepAlive, discardTargets, discardOnFailure                                              engine.Value
+	adopt, attach, exportTargets, importTarget, importCallbacks, serveTarget, withCallbacks engine.Value
+	keepAlive, discardTargets, discardOnFailure                                             engine.Value
 }
 
 func (e *targetEntryPoints) load(prelude engine.Value) error {
@@ -54,7 +55,7 @@ func (e *targetEntryPoints) load(prelude engine.Value) error {
 	defer functions.Free()
 	for name, place := range map[string]*engine.Value{
 		"adopt": &e.adopt, "attach": &e.attach, "exportTargets": &e.exportTargets, "importTarget": &e.importTarget,
-		"importCallbacks": &e.importCallbacks, "serveTarget": &e.serveTarget, "serveCallbacks": &e.serveCallbacks,
+		"importCallbacks": &e.importCallbacks, "serveTarget": &e.serveTarget, "withCallbacks": &e.withCallbacks,
 		"keepAlive": &e.keepAlive, "discardTargets": &e.discardTargets, "discardOnFailure": &e.discardOnFailure,
 	} {
 		if err == nil {
@@ -170,12 +171,7 @@ func (s *stub) startWithTargets(r *http.Request, read func(callResult) (engine.V
 	if _, ok := s.owner.(*object); ok {
 		return s.vm.targets.discardOnFailure.Call(engine.Undefined(), promise, targets)
 	}
-	// The first poll follows r on the same stub, so it finds the queue that r creates.
-	serving, err := s.withToken(s.vm.targets.serveCallbacks, r.Header.Get(headerCallbacks), targets)
-	if serving.Free(); err != nil {
-		return engine.Undefined(), err
-	}
-	return promise.Dup(), nil
+	return s.withToken(s.vm.targets.withCallbacks, r.Header.Get(headerCallbacks), targets, promise)
 }
 
 // importTargets sets objects[i] to a stub for each target p.webObjects[i]. It returns the stubs, which

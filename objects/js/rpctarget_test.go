@@ -162,6 +162,32 @@ func TestCallbacksAtTheLimitOfOpenCalls(t *testing.T) {
 		})
 }
 
+// A forced reload holds back new requests. It must let callbacks through, and must not separate a call
+// that it holds back from its functions.
+func TestCallbacksDuringAReload(t *testing.T) {
+	const members = `async run(f) { let sum = 0; for (let i = 0; i < 3; i++) { sum += await f(); await scheduler.wait(1000) } return sum }
+		back() { return this.other.run(() => 1) }`
+	for name, call := range map[string]string{"of a Worker": `run(() => 1)`, "of the object": `back()`} {
+		t.Run(name, func(t *testing.T) {
+			withWorker(t, members, `return new Response(await stub.`+call+`)`, func(n *roomNode, serve func() *httptest.ResponseRecorder) {
+				forced, force := context.WithCancel(n.t.Context())
+				force()
+				got, began := make(chan string), time.Now()
+				for _, delay := range []time.Duration{0, time.Second} {
+					time.AfterFunc(delay, func() { got <- serve().Body.String() })
+				}
+				time.Sleep(time.Second / 2)
+				if err := n.Host.Reload(forced, "Room", func(id actor.ID) bool { return id == n.Target("Room", "a").ID }); err != nil {
+					t.Error(err)
+				}
+				if first, second := <-got, <-got; first != "3" || second != "3" || time.Since(began) > 9*time.Second {
+					t.Errorf("the Worker responded with %q and %q after %v, want 3 twice within 9s", first, second, time.Since(began))
+				}
+			})
+		})
+	}
+}
+
 func TestCallbackWaitsForCommit(t *testing.T) {
 	withWorker(t, `async run(f) { this.increment(); return await f() }`,
 		`return new Response(await stub.run(async () => (await fetch("http://example.com/")).status))`,

@@ -297,13 +297,21 @@ function targetClasses(host) {
 		}
 	}
 
+	// withCallbacks serves the targets that a Worker has passed in a call, and returns the call's outcome.
+	function withCallbacks(invoke, token, targets, call) {
+		let pending = true;
+		serveCallbacks(invoke, token, targets, () => pending);
+		return call.finally(() => { pending = false; });
+	}
+
 	// serveCallbacks runs in a Worker that has passed targets to an object, until the object has released
 	// them or can no longer be reached.
 	//
 	// Only the first poll uses the program's stub. Its open calls are limited, and they could all be
 	// waiting for callbacks.
-	async function serveCallbacks(firstInvoke, token, targets) {
+	async function serveCallbacks(firstInvoke, token, targets, callIsPending) {
 		let invoke;
+		const pause = () => new Promise((resolve) => setTimeout(resolve, retryDelay));
 		const send = async (method, ...args) => {
 			for (let waited = 0; ; waited += retryDelay) {
 				try {
@@ -311,7 +319,7 @@ function targetClasses(host) {
 				} catch (error) {
 					if (!error?.overloaded || waited >= workerTimeout) throw error;
 				}
-				await new Promise((resolve) => setTimeout(resolve, retryDelay));
+				await pause();
 			}
 		};
 		const settle = (...args) => send(controlMethod, "settle", token, ...args);
@@ -323,9 +331,16 @@ function targetClasses(host) {
 				await settle(id, true, host.packError(error)).catch(ignore);
 			}
 		};
+		// The first poll follows the call, but overtakes it if a reload holds the call back.
+		const poll = async () => {
+			for (;; await pause()) {
+				const early = invoke === undefined && callIsPending(), answer = await send(pollMethod, "next", token);
+				if (answer || !early) return answer;
+			}
+		};
 		const open = new Map(targets.entries());
 		try {
-			for (let answer; (answer = await send(pollMethod, "next", token));) {
+			for (let answer; (answer = await poll());) {
 				invoke ??= host.connect(...answer.address);
 				for (const [id, index, payload] of answer.items) {
 					if (id > 0) run(id, targets[index], payload);
@@ -393,7 +408,7 @@ function targetClasses(host) {
 	return {
 		RpcTarget, RpcStub, RpcPromise, RpcProperty, pipelined, withArguments,
 		targets: {
-			adopt, attach, discardTargets, serveCallbacks, serveTarget,
+			adopt, attach, discardTargets, serveTarget, withCallbacks,
 			keepAlive: () => exportTable().keepAlive(),
 			// discardOnFailure releases the targets in a call unless it has reached a handler, which does that.
 			discardOnFailure: (call, tokens) => then.call(call, undefined, (error) => {
