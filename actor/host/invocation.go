@@ -152,6 +152,16 @@ func (ev *event) addWriter(inv *invocation) {
 	}
 }
 
+// forgetWritersLocked is called when all writes have been undone that were made since the event had n
+// writers. If the batch commits for another reason, it must not mark their messages as handled.
+func (ev *event) forgetWritersLocked(n int) {
+	ev.act.writes.TakeModified()
+	if writers := ev.effects.writers; n < len(writers) {
+		kept := slices.DeleteFunc(writers[n:], func(inv *invocation) bool { return !inv.applied && !inv.completed })
+		ev.effects.writers = writers[:n+len(kept)]
+	}
+}
+
 // beginSideEffectLocked must be called before an outgoing call is queued. It adds the message
 // number to the current batch, so that the output gate holds the call until the number is durable.
 func (ev *event) beginSideEffectLocked() {

@@ -17,6 +17,7 @@ type Transaction struct {
 	// Immutable.
 	outer     *Transaction // nil at the top level
 	savepoint writebuffer.Savepoint
+	writers   int  // the length of eventBatchState.writers at the savepoint
 	checks    bool // Commit checks deferred constraints; true for an outermost transaction that began with no check pending
 
 	// Guarded by act.mu.
@@ -34,7 +35,9 @@ func (s *Storage) Begin(ctx context.Context) (actor.Transaction, error) {
 	if err != nil {
 		return nil, err
 	}
+	ev.attributeWritesLocked()
 	tx := &Transaction{Storage: s, ev: ev, outer: ev.effects.transaction, savepoint: act.writes.BeginTransaction()}
+	tx.writers = len(ev.effects.writers)
 	tx.checks = tx.outer == nil && ev.effects.deferred == nil
 	ev.effects.transaction = tx
 	return tx, nil
@@ -81,7 +84,9 @@ func (t *Transaction) Rollback() {
 func (t *Transaction) endLocked(keep bool) {
 	t.ended = true
 	t.ev.effects.transaction = t.outer
-	t.act.writes.EndTransaction(t.savepoint, keep)
+	if t.act.writes.EndTransaction(t.savepoint, keep) {
+		t.ev.forgetWritersLocked(t.writers)
+	}
 	switch {
 	case t.undo == nil:
 	case !keep:

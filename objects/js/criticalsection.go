@@ -111,6 +111,13 @@ func (e *exclusiveRegionStack) innermostTransaction() int {
 func (e *exclusiveRegionStack) inTransaction() bool { return e.innermostTransaction() >= 0 }
 
 func beginTransaction(o *object, args arguments) (engine.Value, error) {
+	// Earlier frames must not be flushed within the transaction. They would be stored as if they followed
+	// its writes, and mark a message as handled even after a rollback.
+	if !args.at(0).IsUndefined() {
+		if err := o.sends.flush(o); err != nil {
+			return engine.Undefined(), err
+		}
+	}
 	tx, err := o.state.Storage().Begin(o.vm.turn.ctx)
 	if err != nil {
 		return engine.Undefined(), err

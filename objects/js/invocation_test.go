@@ -130,12 +130,37 @@ func (n *roomNode) occupyVM() (release func()) {
 	return func() { v.busy.Store(0); <-v.lock }
 }
 
+// Writes that are rolled back are no effect, even if their batch commits for another reason. The message
+// must therefore be redelivered.
+func TestRolledBackMessageIsRedelivered(t *testing.T) {
+	for name, rollback := range map[string]string{
+		"at once": `try { this.storage.transactionSync(() => { this.increment("lost"); throw 1 }) } catch {}`,
+		"after a frame and a timer": `socket.send("early");
+			await this.storage.transaction(async () => { this.increment("lost"); await scheduler.wait(1); throw 1 }).catch(() => {})`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `async wait() { await new Promise((wake) => { this.wake = wake }); this.increment("other") }
+				async webSocketMessage(socket) { `+rollback+`; this.wake?.(); await scheduler.wait(1500); this.increment() }`, func(n *roomNode) {
+				socket := n.dial()
+				n.start("a", "/wait")
+				n.deliver(socket, "", time.Second)
+				n.failover()
+				n.deliver(socket, "", 5*time.Second)
+				n.expect("a", "/dump", "n=1 other=1")
+			})
+		})
+	}
+}
+
 func TestRedeliveredMessageTakesEffectOnce(t *testing.T) {
 	for name, tt := range map[string]struct{ handler, own, other string }{
 		"write after a timer":    {`await scheduler.wait(1); this.increment(); socket.send("ok"); await scheduler.wait(1500)`, "n=1", ""},
 		"call only":              {`await this.other.increment()`, "", "n=1"},
 		"write after the return": {`setTimeout(() => this.increment(), 1)`, "n=1", ""},
-		"no effect yet":          {`await this.storage.sync(); await scheduler.wait(1500); this.increment()`, "n=1", ""},
+		"attachment in a rolled-back transaction": {`await this.storage.transaction(async () => {
+			this.increment("lost"); socket.serializeAttachment(1); await scheduler.wait(1); throw 1;
+		}).catch(() => {}); await scheduler.wait(1500); this.increment()`, "", ""},
+		"no effect yet": {`await this.storage.sync(); await scheduler.wait(1500); this.increment()`, "n=1", ""},
 		"deferred constraint": {`await this.other.increment(); this.storage.sql.exec("CREATE TABLE p (id PRIMARY KEY);" +
 			"CREATE TABLE c (p REFERENCES p DEFERRABLE INITIALLY DEFERRED); INSERT INTO c VALUES (1)")`, "", "n=1"},
 		"write by a background consumer": {`await scheduler.wait(1); this.wake(); await scheduler.wait(1500)`, "n=1", ""},

@@ -23,6 +23,8 @@ type Buffer struct {
 	Requests IdempotentRequests
 	Frames   RetainedFrames
 	Usage    *Usage // including uncommitted writes; nil unless the object has a storage quota
+
+	socketChanges uint32 // counts the calls of modifySockets; may wrap around
 }
 
 // Usage is the size in bytes of an object's data, or a change of that size.
@@ -85,9 +87,15 @@ func (w *Buffer) Dependency() (batch uint64, own bool) {
 // AutoReply returns the object's auto-reply, or nil.
 func (w *Buffer) AutoReply() *actor.AutoReply { return w.reply }
 
+// modifySockets notes a change that transactions do not cover.
+func (w *Buffer) modifySockets() {
+	w.modified = true
+	w.socketChanges++
+}
+
 // ChangeSocket adds a socket change to the open batch.
 func (w *Buffer) ChangeSocket(change record.SocketChange) {
-	w.modified = true
+	w.modifySockets()
 	w.changes.sockets = append(w.changes.sockets, change)
 	w.changes.bytes += record.SocketChangeBytes(&change)
 }
@@ -110,7 +118,7 @@ func (w *Buffer) ChangeAlarm(change record.AlarmChange) {
 
 // SetAutoReply sets the object's auto-reply; nil removes it.
 func (w *Buffer) SetAutoReply(reply *actor.AutoReply) {
-	w.modified = true
+	w.modifySockets()
 	w.reply = reply
 	w.changes.auto = &record.AutoReplyChange{Reply: reply}
 	if reply == nil {
@@ -139,6 +147,7 @@ func (w *Buffer) RemoveAll() {
 // Savepoint is the state that a rollback restores.
 type Savepoint struct {
 	keys    int32
+	sockets uint32
 	alarm   Alarm
 	change  record.AlarmChange
 	touched bool
@@ -149,6 +158,7 @@ type Savepoint struct {
 func (w *Buffer) BeginTransaction() Savepoint {
 	s := Savepoint{
 		keys: w.begin(), alarm: w.Alarm, change: w.changes.alarm, touched: w.Alarm.run != nil && w.Alarm.run.Touched,
+		sockets: w.socketChanges,
 	}
 	if w.Usage != nil {
 		s.usage = *w.Usage
@@ -156,11 +166,12 @@ func (w *Buffer) BeginTransaction() Savepoint {
 	return s
 }
 
-// EndTransaction commits the transaction if keep is set, and rolls it back otherwise.
-func (w *Buffer) EndTransaction(s Savepoint, keep bool) {
+// EndTransaction commits the transaction if keep is set, and rolls it back otherwise. It reports whether
+// that has undone every change since the savepoint; changes to sockets are never undone.
+func (w *Buffer) EndTransaction(s Savepoint, keep bool) (undone bool) {
 	w.end(s.keys, keep)
 	if keep {
-		return
+		return false
 	}
 	if w.Usage != nil {
 		*w.Usage = s.usage
@@ -170,6 +181,7 @@ func (w *Buffer) EndTransaction(s Savepoint, keep bool) {
 	if s.alarm.run != nil {
 		s.alarm.run.Touched = s.touched
 	}
+	return w.socketChanges == s.sockets
 }
 
 // StartRequest records in the open batch that the request with key has started.
@@ -202,7 +214,7 @@ func (w *Buffer) ReleaseRequest(key string) {
 
 // RetainFrame adds a frame to the open batch.
 func (w *Buffer) RetainFrame(gateway uint64, frame *record.Frame) {
-	w.modified = true
+	w.modifySockets()
 	w.Frames.Retain(gateway, frame)
 }
 
