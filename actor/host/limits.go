@@ -2,6 +2,8 @@ package host
 
 import (
 	"time"
+
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
 )
 
 // Timeouts.
@@ -12,10 +14,12 @@ const (
 	bodyStallTimeout = time.Second      // before a stalled body of unknown length is streamed
 )
 
+// maxBufferedBody is the largest request body that is read before the event starts.
+const maxBufferedBody = idempotency.MaxBodyBytes
+
 // Buffer and queue limits.
 const (
 	maxMailboxBytes     = 16 << 20
-	maxBufferedBody     = 1 << 20   // read before the event starts
 	responseBufferBytes = 64 << 10  // a response is flushed at this size
 	responseQueueBytes  = 256 << 10 // flushed but unread bytes above which the handler must wait
 	maxAlarmRuns        = 256       // concurrent alarms per node

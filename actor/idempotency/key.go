@@ -62,21 +62,28 @@ func HasKey(r *http.Request, socket actor.SocketID) bool {
 // modify an object with GET.
 const derivedPrefix = "derived:"
 
-// Derive sets the idempotency key of an outgoing call. k is the key of the request that makes the call.
-// name must identify the call within that request and be stable across retries. A call that already has
-// a key other than k is left unchanged.
+// A CallKey is the idempotency key of a call that a request makes.
+type CallKey [sha256.Size]byte
+
+// CallKey returns the key for a name, which must be unique within the request.
+func (k *Key) CallKey(name string) CallKey { return sha256.Sum256([]byte(k.Text + "\x00" + name)) }
+
+// Overridden reports whether an outgoing call has a key other than k.
+func (k *Key) Overridden(call *http.Request) bool {
+	own, hasKey := parse(call.Header.Get(headerKey))
+	return hasKey && own != k.Text
+}
+
+// Derive sets the idempotency key of an outgoing call. k is the key of the request that makes the call,
+// and every retry must give the call the same key.
 //
 // The header also carries k's fingerprint, which becomes part of the call's fingerprint. Otherwise a
 // client could reuse the stored result of one call, such as a payment, for many different requests.
 // Its format is derived:HASH.FINGERPRINT[.REPLACED], with all fields in base64url.
-func (k *Key) Derive(call *http.Request, name string) {
+func (k *Key) Derive(call *http.Request, key CallKey) {
 	own, hasKey := parse(call.Header.Get(headerKey))
-	if hasKey && own != k.Text {
-		return
-	}
-	sum := sha256.Sum256([]byte(k.Text + "\x00" + name))
 	encode := base64.RawURLEncoding.EncodeToString
-	value := derivedPrefix + encode(sum[:]) + "." + encode(k.Fingerprint[:])
+	value := derivedPrefix + encode(key[:]) + "." + encode(k.Fingerprint[:])
 	if hasKey {
 		value += "." + encode([]byte(own))
 	}

@@ -15,7 +15,7 @@ func TestDeriveKeepsReplacedKey(t *testing.T) {
 		derive := func(header http.Header) *Key {
 			call := httptest.NewRequest(http.MethodPost, "/", http.NoBody)
 			call.Header = header
-			(&Key{Text: text}).Derive(call, "call")
+			(&Key{Text: text}).Derive(call, CallKey{1})
 			key, err := KeyOf(call, actor.SocketID{}, nil)
 			if err != nil {
 				t.Fatalf("KeyOf(%q) = %v", header.Get(headerKey), err)

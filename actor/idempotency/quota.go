@@ -15,6 +15,7 @@ import (
 const (
 	MaxKeys          = 10_000
 	MaxBytes         = 64 << 20  // total size of all records; checked before a request runs, so its response can overshoot
+	MaxBodyBytes     = 1 << 20   // body of a request
 	MaxResponseBytes = 64 << 10  // body of a stored response
 	MaxHeaderBytes   = 16 << 10  // headers of a stored response
 	MaxChangeBytes   = 128 << 10 // upper bound on an encoded change

@@ -68,3 +68,9 @@ func (r *Response) ReplayHeader() http.Header {
 	header.Set(headerReplayed, "true")
 	return header
 }
+
+// MayBeReleased reports whether the key of the request may have been released, so that a retry runs
+// the handler although this response was received.
+func MayBeReleased(response *http.Response) bool {
+	return response.StatusCode == http.StatusServiceUnavailable && response.Header.Get(headerReplayed) == ""
+}

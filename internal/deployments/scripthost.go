@@ -127,6 +127,7 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	}
 	h.systemClasses = map[string]actor.Class{
 		builtin.KVClassName: builtin.KVClass(), builtin.D1ClassName: builtin.D1Class(), builtin.CronClassName: builtin.CronClass(cronHost{h}),
+		builtin.CallLogClassName: builtin.CallLogClass(),
 	}
 	close(h.reloaded)
 	h.active.Store(new([]runningReleases))

@@ -130,37 +130,6 @@ func TestStoresWithIdempotencyKey(t *testing.T) {
 	})
 }
 
-// The retry makes an extra write, which moves the repeated one to a key that has not been used.
-func TestDivergedRetryWritesNothing(t *testing.T) {
-	const worker = `import { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
-		const insert = (env, v) => env.DB.prepare("INSERT INTO t VALUES (?)").bind(v).run();
-		export class Thing extends DurableObject { insert(v) { return insert(this.env, v) } }
-		export class Service extends WorkerEntrypoint { insert(v) { return insert(this.env, v) } }
-		const ways = {
-			d1: insert, object: (env, v) => env.THING.getByName("a").insert(v), service: (env, v) => env.SERVICE.insert(v),
-		};
-		export default { async fetch(request, env) {
-			const way = new URL(request.url).pathname.slice(1);
-			const count = () => env.DB.prepare("SELECT count(*) AS n FROM t WHERE v = ?").bind(way).first("n");
-			if (await count()) await ways[way](env, "extra").catch(() => {});
-			const outcome = await ways[way](env, way).then(() => "written", () => "refused");
-			return new Response(outcome + " " + await count());
-		} }`
-	runCluster(t, "a", func(c *testCluster) {
-		b := newProject("app", worker, d1Store("CREATE TABLE t (v)"))
-		b.Services = []bundle.Service{{Binding: "SERVICE", Script: "app", Entrypoint: "Service"}}
-		b.Objects = []bundle.Binding{{Name: "THING", Class: "Thing"}}
-		c.deploy(b)
-		for _, way := range []string{"d1", "object", "service"} {
-			for _, want := range []string{"written 1", "refused 1"} {
-				if status, got := c.send(http.MethodPost, c.entry.URL()+"/"+way, way, nil); got != want {
-					c.t.Errorf("%s: got %d %s, want %s", way, status, got, want)
-				}
-			}
-		}
-	})
-}
-
 func TestStoreLimitsAndOrder(t *testing.T) {
 	runCluster(t, "a", func(c *testCluster) {
 		c.deploy(newProject("app", evalWorker, kvStore("kv"), d1Store("CREATE TABLE t (v)")))

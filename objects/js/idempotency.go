@@ -2,35 +2,32 @@ package js
 
 import (
 	"bytes"
+	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
-	"sync"
+	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
-// idempotencyKeyDeriver derives a key for each of a Worker's object calls from the client's
-// idempotency key. When the client retries, the Worker runs again and the objects replay their
-// responses.
+// idempotencyKeyDeriver names the object calls of one Worker request that has an idempotency key.
+// The client's request and the service calls that it causes each have one, and share the attempt.
 type idempotencyKeyDeriver struct {
-	key    *idempotency.Key
-	counts map[string]int // calls so far, by object and method; used only in turns
-
-	parent *idempotencyKeyDeriver // that of the calling Worker, if the request is a service call
-	prefix string                 // identifies the service call within the client's request
-
-	mu       sync.Mutex // guards the following fields, which only the root deriver uses
-	failure  error      // the first call error that should be reported to the client
-	diverged bool       // a call has differed from that of an earlier attempt
+	attempt *keyedAttempt
+	prefix  string // identifies the service call within the client's request
 }
 
 // newIdempotencyKeyDeriver returns nil for a request without a key.
-func newIdempotencyKeyDeriver(r *http.Request) (*idempotencyKeyDeriver, error) {
+func newIdempotencyKeyDeriver(r *http.Request, project string, objects ObjectResolver) (*idempotencyKeyDeriver, error) {
 	var body []byte
 	if idempotency.HasKey(r, actor.SocketID{}) && r.Body != nil {
 		var err error
@@ -43,81 +40,90 @@ func newIdempotencyKeyDeriver(r *http.Request) (*idempotencyKeyDeriver, error) {
 	if key == nil {
 		return nil, err
 	}
-	return &idempotencyKeyDeriver{key: key, counts: make(map[string]int)}, nil
+	return &idempotencyKeyDeriver{attempt: newKeyedAttempt(r, key, project, objects)}, nil
 }
 
-// assignKey sets the idempotency key of a call. Calls are numbered separately for each object and
-// method. A call therefore keeps its key if a retry skips or reorders unrelated calls.
-func (c *idempotencyKeyDeriver) assignKey(object actor.ID, method string, r *http.Request) {
-	if r.Header == nil {
-		r.Header = make(http.Header)
-	}
-	c.key.Derive(r, c.next(object.String()+"/"+method))
+// callName is the name from which a call's key is derived, unless the call log already has a key for
+// the call. Calls are numbered separately for each kind.
+type callName struct {
+	kind   string
+	number int
 }
 
-// next returns a name for the next call of a kind. It is unique within the client's request.
-func (c *idempotencyKeyDeriver) next(kind string) string {
-	c.counts[kind]++
-	return c.prefix + kind + "/" + strconv.Itoa(c.counts[kind])
-}
+func (n callName) String() string { return n.kind + "/" + strconv.Itoa(n.number) }
 
-// errDiverged rejects the calls that follow a call with actor.ErrKeyReused.
-var errDiverged = fmt.Errorf("%w: this call was not sent, because a previous one differs from an earlier attempt", actor.ErrKeyReused)
+type callNameKey struct{}
 
-// refusal returns an error if the request may make no more keyed calls. Once a retry has made a
-// different call, the numbers of its calls may have shifted, and one that has already taken effect
-// would run again under an unused key.
-func (c *idempotencyKeyDeriver) refusal() error {
-	if c.parent != nil {
-		return c.parent.refusal()
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.diverged {
-		return errDiverged
-	}
-	return nil
+// withKey returns a copy of r that will be sent with a derived key.
+func (d *idempotencyKeyDeriver) withKey(object actor.ID, method string, r *http.Request) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), callNameKey{}, d.attempt.nextName(d.prefix+object.String()+"/"+method)))
 }
 
 // nested returns the deriver for the callee of a service call.
-func (c *idempotencyKeyDeriver) nested(kind string) *idempotencyKeyDeriver {
-	return &idempotencyKeyDeriver{key: c.key, counts: make(map[string]int), parent: c, prefix: c.next(strconv.Quote(kind)) + "/"}
-}
-
-// observe remembers the first call error that should be reported to the client.
-func (c *idempotencyKeyDeriver) observe(err error) {
-	if c.parent != nil {
-		c.parent.observe(err)
-		return
-	}
-	is := func(target error) bool { return errors.Is(err, target) }
-	switch {
-	case slices.ContainsFunc([]error{
-		actor.ErrKeyInProgress, actor.ErrPartiallyApplied, actor.ErrKeyReused, actor.ErrTooManyIdempotencyKeys, actor.ErrKeyedBody,
-		actor.ErrResponseTooLarge,
-	}, is):
-	case slices.ContainsFunc([]error{
-		actor.ErrOutcomeUnknown, actor.ErrOverloaded, actor.ErrRejected, actor.ErrNotOwner, actor.ErrClosing,
-	}, is):
-		err = actor.ErrOutcomeUnknown // not a rejection: other calls of the request may have taken effect
-	default:
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.diverged = c.diverged || is(actor.ErrKeyReused)
-	if c.failure == nil {
-		c.failure = err
-	}
+func (d *idempotencyKeyDeriver) nested(kind string) *idempotencyKeyDeriver {
+	return &idempotencyKeyDeriver{attempt: d.attempt, prefix: d.attempt.nextName(d.prefix+strconv.Quote(kind)).String() + "/"}
 }
 
 // err returns the call error to send to the client if the Worker throws or responds with 500. It
-// returns nil if there is no such error or if c is nil.
-func (c *idempotencyKeyDeriver) err() error {
-	if c == nil {
+// returns nil if there is no such error or if d is nil.
+func (d *idempotencyKeyDeriver) err() error {
+	if d == nil {
 		return nil
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.failure
+	return d.attempt.err()
+}
+
+// classifyCallError reports whether a failed call may have another result in another attempt. It also
+// returns the error for the client, or nil if the failure concerns only the Worker.
+func classifyCallError(err error) (transient bool, reported error) {
+	is := func(target error) bool { return errors.Is(err, target) }
+	switch {
+	case is(actor.ErrKeyedBody), is(actor.ErrResponseTooLarge):
+		return false, err
+	case is(actor.ErrKeyInProgress), is(actor.ErrPartiallyApplied), is(actor.ErrKeyReused), is(actor.ErrTooManyIdempotencyKeys):
+		return true, err
+	case slices.ContainsFunc([]error{
+		actor.ErrOutcomeUnknown, actor.ErrOverloaded, actor.ErrRejected, actor.ErrNotOwner, actor.ErrClosing, actor.ErrStorageFull,
+	}, is):
+		return true, actor.ErrOutcomeUnknown // not a rejection: other calls of the request may have taken effect
+	}
+	return false, nil
+}
+
+// callDigest is equal for calls that have the same object, method and arguments.
+type callDigest [sha256.Size]byte
+
+// digestOf returns the digest of a call. It omits the URL's scheme, and the host and headers that the
+// call has taken over from the client's request, because a retry can take another route.
+func digestOf(object actor.ID, call *http.Request, keyed bool, client *http.Request) callDigest {
+	hash := sha256.New()
+	host := call.URL.Hostname()
+	if strings.EqualFold(host, (&url.URL{Host: client.Host}).Hostname()) {
+		host = ""
+	}
+	method := requestmeta.RPCMethod(call.Context())
+	if _, fetches := fetchScheme(method); fetches {
+		method = fetchMethod
+	}
+	_, _ = fmt.Fprintf(hash, "%t %s %q %q %q %q", keyed, object, method, call.Method, host, call.URL.RequestURI())
+	for _, name := range slices.Sorted(maps.Keys(call.Header)) {
+		value := strings.Join(call.Header[name], ", ")
+		if sent, ok := client.Header[name]; !isPerAttemptHeader(name) && (!ok || value != strings.Join(sent, ", ")) {
+			_, _ = fmt.Fprintf(hash, " %q %q", name, value)
+		}
+	}
+	if _, _ = io.WriteString(hash, "\n"); call.GetBody != nil {
+		body, _ := call.GetBody() // the body is in memory, so neither call can fail
+		_, _ = io.Copy(hash, body)
+	}
+	return callDigest(hash.Sum(nil))
+}
+
+// isPerAttemptHeader reports whether a header describes the delivery of a call, not its meaning.
+func isPerAttemptHeader(name string) bool {
+	switch name {
+	case "Traceparent", "Tracestate", "X-Request-Id", headerCallbacks, headerServiceDepth:
+		return true
+	}
+	return false
 }

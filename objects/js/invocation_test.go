@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 )
 
 // roomSource declares a class with helpers; %s is replaced by further members. The path of a request
@@ -72,6 +73,9 @@ func withRoom(t *testing.T, members string, test func(n *roomNode)) {
 		class := n.script.Classes()["Room"]
 		class.IdleTimeout = time.Hour
 		n.Node = actortest.New(t, host.Config{Classes: map[string]actor.Class{"Room": class}})
+		if err := n.Host.Classes().Set(map[string]actor.Class{builtin.CallLogClassName: builtin.CallLogClass()}); err != nil {
+			t.Fatal(err)
+		}
 		n.gateway = n.NewGateway()
 		test(n)
 	})

@@ -126,7 +126,6 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 	s := &stub{vm: v, owner: t.turnOwner, service: call}
 	if fromWorker && worker.keyed != nil {
 		call.keyed = worker.keyed.nested(binding.Binding + "/" + call.method)
-		s.broken = worker.keyed.refusal()
 	}
 	return s.startWithTargets(r, v.result, targets)
 }

@@ -57,8 +57,7 @@ func (v *vm) callStore(index int, args arguments) (engine.Value, error) {
 	s := &stub{vm: v, owner: owner, target: target} // a new stub, because a failed call must not break the binding
 	// A read gets no idempotency key, because storing its response would turn it into a write.
 	if c, ok := owner.(*workerRequest); ok && c.keyed != nil && args.at(1).Truthy() {
-		c.keyed.assignKey(target.ID(), operation, r)
-		s.broken = c.keyed.refusal()
+		r = c.keyed.withKey(target.ID(), operation, r)
 	}
 	return s.start(r, func(a callResult) (engine.Value, error) {
 		m := builtin.ParseMessage(a.body.Bytes)

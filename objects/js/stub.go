@@ -2,7 +2,6 @@ package js
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -88,8 +87,7 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	}
 	v.turn.scope.sendServiceDepth(r)
 	if c, ok := s.owner.(*workerRequest); ok && c.keyed != nil && !isBookkeeping(name) {
-		c.keyed.assignKey(s.target.ID(), name, r)
-		s.broken = cmp.Or(s.broken, c.keyed.refusal())
+		r = c.keyed.withKey(s.target.ID(), name, r)
 	}
 	return s.startWithTargets(r, read, targets)
 }

@@ -26,7 +26,7 @@ const maxBufferedBody = 16 << 10
 // fail. It then writes no response, and the caller must report the error. The body of a keyed
 // request is read in full, so the caller must limit its size; see host.BufferKeyedBody.
 func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects ObjectResolver) error {
-	keyed, err := newIdempotencyKeyDeriver(r)
+	keyed, err := newIdempotencyKeyDeriver(r, s.bundle.Script, objects)
 	if err != nil {
 		return err
 	}
@@ -125,6 +125,9 @@ type workerHandler func(about engine.Value, settled handlerDoneFunc) error
 // handle starts a handler and waits until it has finished or left is closed. consume receives the
 // handler's result, in the turn in which the handler finishes.
 func (c *workerRequest) handle(left <-chan struct{}, event string, start workerHandler, consume func(engine.Value) error) error {
+	if c.keyed != nil {
+		c.keyed.attempt.join(c)
+	}
 	err := c.vm.do(c.ctx, c, func() error {
 		c.usage = resourceUsage{turnOwnerID: c.vm.nextTurnOwnerID(), event: event}
 		about, err := c.vm.classes.context.New(engine.Number(float64(c.usage.turnOwnerID)))

@@ -66,6 +66,16 @@ func (c *workerRequest) count(open, held int) {
 	}
 }
 
+// operations returns the number of unfinished operations that can resume the request by themselves.
+func (c *workerRequest) operations() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ended {
+		return 0
+	}
+	return c.open - c.polls
+}
+
 // checkHung detects a handler whose promise can never settle; see object.checkHung.
 func (c *workerRequest) checkHung() {
 	c.mu.Lock()
@@ -156,7 +166,8 @@ func (c *workerRequest) begin(context.Context) (web.AsyncOp, error) {
 	return workerAsyncOperation{c}, nil
 }
 
-// call implements turnOwner. The call starts in this turn, which keeps the calls of a stub in order.
+// call implements turnOwner. The call starts, or is queued, in this turn, which keeps the calls of a stub
+// in order.
 func (c *workerRequest) call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error {
 	work, err := c.begin(ctx)
 	if err != nil {
@@ -174,15 +185,15 @@ func (c *workerRequest) call(ctx context.Context, target callee, r *http.Request
 		dial := new(record.SocketDial)
 		ctx, settle = record.WithSocketDial(ctx, dial), c.dialled(dial, settle)
 	}
-	err = target.(ObjectHandle).Start(ctx, r, func(response *http.Response, err error) { //nolint:errcheck // Workers resolve to nothing else
-		if c.keyed != nil {
-			c.keyed.observe(err)
-		}
+	done := func(response *http.Response, err error) {
 		if c.enqueue(readCallResult(c.ctx, r, response, err).completion(settle)) {
 			c.runResumed()
 		}
-	})
-	if err != nil {
+	}
+	handle := target.(ObjectHandle) //nolint:errcheck // Workers resolve to nothing else
+	if c.keyed != nil {
+		c.keyed.attempt.start(ctx, c.vm.script, handle, r, done, func(err error) { work.Resume(callResult{err: err}.completion(settle)) })
+	} else if err := handle.Start(ctx, r, done); err != nil {
 		work.Resume(callResult{err: err}.completion(settle))
 	}
 	return nil
