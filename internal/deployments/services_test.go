@@ -18,6 +18,10 @@ func backend(version string) *bundle.Bundle {
 		export class Counter extends DurableObject {
 			add() { const n = (this.ctx.storage.kv.get("n") ?? 0) + 1; this.ctx.storage.kv.put("n", n); return n }
 			async bounce(depth) { await scheduler.wait(1); return this.env.API.bounce(depth) }
+			async fork(depth) {
+				const next = () => this.env.API.forkThrough(depth).catch(() => 0);
+				return depth && await next() + await next();
+			}
 			fetch() {
 				const [client, server] = Object.values(new WebSocketPair());
 				this.ctx.acceptWebSocket(server);
@@ -32,6 +36,7 @@ func backend(version string) *bundle.Bundle {
 			loop(depth) { return this.env.API.loop(depth + 1).catch(() => depth) }
 			bounce(depth) { return this.env.COUNTER.getByName("bounce").bounce(depth + 1).catch(() => depth) }
 			async fork() { return 1 + await this.env.API.fork().catch(() => 0) + await this.env.API.fork().catch(() => 0) }
+			async forkThrough(depth) { return 1 + await this.env.COUNTER.getByName("fork" + depth % 4).fork(depth - 1) }
 			spin() { for (;;) this.big = [this.big, new ArrayBuffer(16 << 20)] }
 			fetch(request) {
 				if (request.url.endsWith("/wait")) return scheduler.wait(3600000);
@@ -62,7 +67,13 @@ func TestServiceBindings(t *testing.T) {
 
 		c.expect(`[await env.API.loop(1)]`, "[32]")
 		c.expect(`[await env.API.bounce(1)]`, "[32]")
-		c.expect(`[await env.API.fork()]`, "[1001]")
+		c.expect(`[await env.API.fork()]`, "[1000]")
+		c.expect(`{ for (let i = 0; ; i++) await env.API.version().catch((e) => { throw new Error(i + " " + e.message) }) }`,
+			"1000 Too many subrequests. A request or event may cause 1000 service calls: check API")
+		// Each node counts for itself. Without a shared count, the depth of 13 would allow 8,191 calls.
+		if _, got := c.eval("", `env.API.forkThrough(13).then((n) => n >= 1000 && n <= 3000 || n)`); got != "true" {
+			c.t.Errorf("a loop through objects made %s service calls, want 1,000 to 3,000", got)
+		}
 
 		c.expect(`env.API.addLater("later")`, "null")
 		time.Sleep(2 * time.Second)

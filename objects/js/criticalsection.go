@@ -125,7 +125,7 @@ func beginTransaction(o *object, args arguments) (engine.Value, error) {
 	region := &exclusiveRegion{tx: tx, reject: args.at(0).Dup(), heldFrom: len(o.exclusives.held)}
 	if t := o.vm.turn; !region.reject.IsUndefined() {
 		t.setScope(&continuationScope{
-			turnOwner: o, invocation: o.state.Scope(t.ctx), transaction: region, closed: t.scope.closed, serviceDepth: t.scope.serviceDepth,
+			turnOwner: o, invocation: o.state.Scope(t.ctx), transaction: region, closed: t.scope.closed, chain: t.scope.chain,
 		})
 	}
 	return o.exclusives.push(region), nil

@@ -122,7 +122,7 @@ func digestOf(object actor.ID, call *http.Request, keyed bool, client *http.Requ
 // isPerAttemptHeader reports whether a header describes the delivery of a call, not its meaning.
 func isPerAttemptHeader(name string) bool {
 	switch name {
-	case "Traceparent", "Tracestate", "X-Request-Id", headerCallbacks, headerServiceDepth:
+	case "Traceparent", "Tracestate", "X-Request-Id", headerCallbacks, headerServiceChain:
 		return true
 	}
 	return false

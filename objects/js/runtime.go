@@ -51,6 +51,7 @@ type Runtime struct {
 
 	queuedSocketBytes   atomic.Int64 // see sendQueue
 	arrivingSocketBytes atomic.Int64 // see clientConn.read
+	serviceCounters     serviceCounters
 
 	mu       sync.Mutex // guards the following fields
 	scripts  map[*Script]struct{}

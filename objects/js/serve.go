@@ -24,8 +24,8 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	caller, leave := context.WithCancelCause(context.Background())
 	defer leave(web.ErrResponded)
 	host.WhenCallerLeaves(w, func() { leave(actor.ErrCallerLeft) })
-	r = receiveServiceDepth(r)
 	s := o.class.script
+	r = s.runtime.serviceCounters.receive(r)
 	method := requestmeta.RPCOf(r)
 	scheme, fetches := fetchScheme(method)
 	if method == "" || fetches {

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
-	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
@@ -25,44 +23,6 @@ type ServiceResolver interface {
 	// script stays open until release is called. If it does not run on this node, script is nil.
 	// Service must not block.
 	Service(name string) (script *Script, objects ObjectResolver, release func())
-}
-
-// Limits on recursion between services.
-const (
-	maxServiceDepth = 32   // nested service calls, even with objects in between
-	maxNestedCalls  = 1000 // service calls that one service call causes, without an object in between
-)
-
-// headerServiceDepth carries continuationScope.serviceDepth to an object.
-const headerServiceDepth = "Js-Service-Depth"
-
-type serviceDepthKey struct{}
-
-func serviceDepthOf(ctx context.Context) int {
-	depth, _ := ctx.Value(serviceDepthKey{}).(int)
-	return depth
-}
-
-// sendServiceDepth adds the scope's depth to an object call.
-func (s *continuationScope) sendServiceDepth(r *http.Request) {
-	if s.serviceDepth > 0 {
-		r.Header = r.Header.Clone() // JavaScript may share it
-		r.Header.Set(headerServiceDepth, strconv.Itoa(s.serviceDepth))
-	}
-}
-
-// receiveServiceDepth moves the depth of an object call from its header to its context. A client
-// that sets the header only lowers the limit for its own request.
-func receiveServiceDepth(r *http.Request) *http.Request {
-	values := r.Header[headerServiceDepth]
-	if len(values) == 0 {
-		return r
-	}
-	depth, _ := strconv.Atoi(values[0])
-	r = r.WithContext(context.WithValue(r.Context(), serviceDepthKey{}, max(depth, 0)))
-	r.Header = r.Header.Clone()
-	delete(r.Header, headerServiceDepth)
-	return r
 }
 
 // bindServices adds the service bindings to env.
@@ -89,8 +49,7 @@ type serviceCall struct {
 	caller  *vm
 	binding *bundle.Service
 	method  string
-	depth   int                    // of the callee
-	nested  *atomic.Int64          // counts towards maxNestedCalls
+	chain   *serviceChain          // of the callee
 	keyed   *idempotencyKeyDeriver // for the callee's object calls; may be nil
 
 	handshake record.Handshake // nil unless the call is a WebSocket upgrade
@@ -102,18 +61,13 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 	if t == nil || t.turnOwner == nil {
 		return engine.Undefined(), &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	call := &serviceCall{caller: v, binding: binding, method: fetchMethod, depth: t.scope.serviceDepth + 1, nested: new(atomic.Int64)}
-	worker, fromWorker := t.turnOwner.(*workerRequest)
-	if fromWorker && worker.service != nil {
-		call.nested = worker.service.nested
+	chain, err := t.extendServiceChain(binding.Binding)
+	if err != nil {
+		return engine.Undefined(), err
 	}
-	if call.depth > maxServiceDepth || call.nested.Add(1) > 1+maxNestedCalls {
-		const format = "Subrequest depth limit exceeded. Service calls may be nested %d deep, and one may cause %d others: check %s for a loop."
-		return engine.Undefined(), &engine.Error{Name: "Error", Message: fmt.Sprintf(format, maxServiceDepth, maxNestedCalls, binding.Binding)}
-	}
+	call := &serviceCall{caller: v, binding: binding, method: fetchMethod, chain: chain}
 	var r *http.Request
 	var targets engine.Value
-	var err error
 	if args.at(0).IsUndefined() {
 		r, err = v.fetchRequest(args.at(1), args.at(2))
 	} else {
@@ -124,7 +78,7 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 		return engine.Undefined(), err
 	}
 	s := &stub{vm: v, owner: t.turnOwner, service: call}
-	if fromWorker && worker.keyed != nil {
+	if worker, ok := t.turnOwner.(*workerRequest); ok && worker.keyed != nil {
 		call.keyed = worker.keyed.nested(binding.Binding + "/" + call.method)
 	}
 	return s.startWithTargets(r, v.result, targets)
@@ -202,7 +156,7 @@ func (c *serviceCall) serve(
 		return
 	}
 	context.AfterFunc(callee.ctx, func() { _ = r.Body.Close() })
-	callee.service, callee.own.serviceDepth = c, c.depth
+	callee.service, callee.own.chain = c, c.chain
 	defer func() {
 		finish(web.ErrResponded)
 		callee.linger(waitUntilTimeout, !errors.Is(context.Cause(caller), web.ErrResponded))

@@ -75,3 +75,17 @@ func TestTargetsBetweenWorkersAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestServiceCountersKeepThoseInUse(t *testing.T) {
+	var counters serviceCounters
+	busy := counters.intern(&serviceCounter{id: 0})
+	for id := range uint64(3 * maxRecentCounters) {
+		counters.intern(&serviceCounter{id: id + 1})
+		if id%1000 == 0 && counters.intern(&serviceCounter{id: 0}) != busy {
+			t.Fatalf("a counter in use was lost after %d others", id)
+		}
+	}
+	if n := len(counters.recent) + len(counters.older); n > 2*maxRecentCounters {
+		t.Errorf("the table has %d counters, want at most %d", n, 2*maxRecentCounters)
+	}
+}

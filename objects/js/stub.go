@@ -85,7 +85,7 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	v.turn.scope.sendServiceDepth(r)
+	v.script.runtime.serviceCounters.send(v.turn.scope.chain, r)
 	if c, ok := s.owner.(*workerRequest); ok && c.keyed != nil && !isBookkeeping(name) {
 		r = c.keyed.withKey(s.target.ID(), name, r)
 	}

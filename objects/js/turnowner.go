@@ -52,7 +52,7 @@ type continuationScope struct {
 	transaction *exclusiveRegion     // the transaction whose callback the code belongs to, or nil
 	closed      actor.Socket         // see closedSocketKey; usually nil
 
-	serviceDepth int // the number of nested service calls that led to the code
+	chain *serviceChain // nil unless a service call led to the code
 }
 
 // checkTransaction returns an exception if the running code belongs to an abandoned transaction.
@@ -111,7 +111,7 @@ func (t *turn) setScope(s *continuationScope) {
 
 // scope implements turnOwner.
 func (o *object) scope(ctx context.Context) *continuationScope {
-	return &continuationScope{turnOwner: o, invocation: o.state.Scope(ctx), closed: closedSocketOf(ctx), serviceDepth: serviceDepthOf(ctx)}
+	return &continuationScope{turnOwner: o, invocation: o.state.Scope(ctx), closed: closedSocketOf(ctx), chain: serviceChainOf(ctx)}
 }
 
 // postpone implements turnOwner. If the activation has ended, its continuations are discarded,
@@ -174,6 +174,8 @@ type resourceUsage struct {
 	cpu         time.Duration
 	lines       int
 	fetches     *fetchLimiter // nil until the first fetch
+
+	serviceCalls *serviceCounter // nil until the first service call
 }
 
 func (a *resourceUsage) reset(event string) {
