@@ -64,6 +64,10 @@ type Config struct {
 	// AdminHandlers adds endpoints to the admin API, keyed by [http.ServeMux] pattern, such as
 	// "POST /projects/{name}/deploy", and served under /api/v1. Each must declare the role that it requires.
 	AdminHandlers map[string]admin.Operation
+	// ReadyCheck, if set, is an additional condition for /readyz and [Node.Ready]. It returns the reason
+	// why the embedding program cannot serve clients yet, or nil. It is called concurrently, and must
+	// not block.
+	ReadyCheck func() error
 	// AuditLog, if set, receives one JSON line per Write before and after each admin request that
 	// changes the cluster or accesses data. If the first Write fails, the request is rejected.
 	AuditLog io.Writer
@@ -553,7 +557,8 @@ func (c Config) nodeConfig() *node.Config {
 	return &node.Config{
 		Dir: c.Dir, Name: c.Name, DefaultName: hostNodeName(), Classes: c.Classes, Shards: c.Shards, FeatureLevel: c.FeatureLevel,
 		HTTPAddr: c.HTTPAddr, HTTP: c.HTTP.serverConfig(), AdminAddr: c.AdminAddr, AdminToken: c.AdminToken, AdminHandlers: c.AdminHandlers,
-		HTTPTLS: node.TLSFiles(c.HTTP.TLS), AdminTLS: node.TLSFiles(c.AdminTLS), AdminTokensFile: c.AdminTokensFile, AuditLog: c.AuditLog,
+		ReadyCheck: c.ReadyCheck,
+		HTTPTLS:    node.TLSFiles(c.HTTP.TLS), AdminTLS: node.TLSFiles(c.AdminTLS), AdminTokensFile: c.AdminTokensFile, AuditLog: c.AuditLog,
 		Cluster: (*node.ClusterConfig)(c.Cluster), Limits: node.Limits(c.Limits), Platform: node.Platform(c.Platform),
 		Backup: (*backup.Schedule)(c.Backup), Restore: (*node.RestoreConfig)(c.Restore), Auth: c.Auth,
 		Version: c.Build.Version, Revision: c.Build.Revision, GoVersion: c.Build.Go, Log: c.Log, Metrics: c.Metrics,

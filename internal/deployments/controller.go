@@ -74,6 +74,8 @@ func (c *Controller) Attach(ctx context.Context, node *holdfast.Node) error {
 	c.wg.Go(func() { c.reconciler.run(working) })
 	c.wg.Go(func() { c.tail.forward(working) })
 	if !c.host.awaitReady(ctx) {
+		// A project that no node can load must not take the Go classes and the admin API out of service.
+		c.host.stoppedWaiting.Store(true)
 		c.host.log.Warn("deployed projects are not loaded yet; their requests get 503 until they are")
 	}
 	if err := c.reencrypt(); err != nil { // the keys may have been changed while the node was down

@@ -19,9 +19,7 @@ type cronHost struct{ *ScriptHost }
 
 // Crons implements builtin.CronHost.
 func (h cronHost) Crons(project string) (expressions []string, ready bool) {
-	select {
-	case <-h.ready:
-	default:
+	if !h.isReady() {
 		return nil, false
 	}
 	if r := h.release(project, []byte(project)); r != nil {

@@ -55,10 +55,8 @@ func (h *ScriptHost) exposesClass(class string) bool {
 
 // awaitReady waits up to readyTimeout for the first projects to be activated.
 func (h *ScriptHost) awaitReady(ctx context.Context) bool {
-	select {
-	case <-h.ready:
+	if h.isReady() {
 		return true
-	default:
 	}
 	timeout := time.NewTimer(readyTimeout)
 	defer timeout.Stop()

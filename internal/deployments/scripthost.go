@@ -3,6 +3,7 @@ package deployments
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -45,6 +46,8 @@ type ScriptHost struct {
 	reloadTimeout time.Duration
 
 	node *holdfast.Node // nil until Attach
+
+	stoppedWaiting atomic.Bool // the node counts as ready even if no project has been activated
 
 	ready     chan struct{} // closed by the first successful call of activate
 	readyOnce sync.Once
@@ -108,8 +111,8 @@ type ScriptHostOptions struct {
 	Development bool
 }
 
-// NewScriptHost returns a host without projects, and sets the middleware and the admin handlers of
-// config. Call Attach once the node has started.
+// NewScriptHost returns a host without projects, and sets the middleware, the admin handlers and the
+// readiness check of config. Call Attach once the node has started.
 func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHost {
 	// Workers run in UTC. The engine reads TZ once, when it creates its first VM. Make Go read the
 	// original TZ first, so that log timestamps keep the local time zone.
@@ -134,6 +137,16 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	h.reserved.Store(new([]routeReservation))
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	config.HTTP.Middleware, config.AdminHandlers = h.route, h.inspectHandlers(nil)
+	own := config.ReadyCheck
+	config.ReadyCheck = func() error {
+		if !h.isReady() && !h.stoppedWaiting.Load() {
+			return errors.New("starting: loading JavaScript projects")
+		}
+		if own != nil {
+			return own()
+		}
+		return nil
+	}
 	return h
 }
 
@@ -147,6 +160,16 @@ func (h *ScriptHost) Attach(node *holdfast.Node) error {
 }
 
 func (h *ScriptHost) markReady() { h.readyOnce.Do(func() { close(h.ready) }) }
+
+// isReady reports whether the first projects have been activated.
+func (h *ScriptHost) isReady() bool {
+	select {
+	case <-h.ready:
+		return true
+	default:
+		return false
+	}
+}
 
 // release returns the running release of a project for a rollout key, or nil.
 func (h *ScriptHost) release(project string, key []byte) *loadedRelease {

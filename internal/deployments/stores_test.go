@@ -242,6 +242,9 @@ func TestBundleFileAppliesD1Migrations(t *testing.T) {
 		for _, node := range c.Names() {
 			c.check(watchers[node].Attach(t.Context(), c.Node(node).Running()))
 		}
+		if err := c.Node("a").Running().Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "JavaScript") {
+			t.Errorf("Ready() = %v on a node that does not run the bundle, want that as the reason", err)
+		}
 		c.Heal()
 		for _, node := range c.Names() {
 			c.entry = c.Node(node)
@@ -249,7 +252,7 @@ func TestBundleFileAppliesD1Migrations(t *testing.T) {
 				if _, got := c.eval("", `env.DB.prepare("SELECT v FROM t").raw()`); got != "[[1]]" {
 					return fmt.Errorf("the rows are %s", got)
 				}
-				return nil
+				return c.entry.Running().Ready(t.Context())
 			}))
 		}
 	})

@@ -12,6 +12,9 @@ import (
 // Monitor tracks the health of a node. The node calls Opened, Started, Stopping and Close in that
 // order, from one goroutine; the other methods are safe for concurrent use at any time.
 type Monitor struct {
+	// ReadyCheck, if not nil, is an additional condition for Ready. Set it before the first use.
+	ReadyCheck func() error
+
 	log      *slog.Logger
 	liveness livenessChecker
 	drainer  selfDrainer
@@ -122,6 +125,11 @@ func (m *Monitor) Ready() error {
 			return errors.New("drained itself, restart the node: " + reason)
 		}
 		return errors.New("draining: restart the node to return it to service")
+	}
+	if m.ReadyCheck != nil {
+		if err := m.ReadyCheck(); err != nil {
+			return err
+		}
 	}
 	if m.catchUp != nil {
 		return m.catchUp.check()

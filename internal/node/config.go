@@ -36,6 +36,7 @@ type Config struct {
 
 	Classes        map[string]actor.Class
 	AdminHandlers  map[string]admin.Operation
+	ReadyCheck     func() error
 	Cluster        *ClusterConfig
 	HTTP           transport.ServerConfig
 	Auth           *auth.Config

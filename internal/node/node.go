@@ -91,6 +91,7 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 		drain = n.handOver
 	}
 	n.health = health.NewMonitor(drain, n.log)
+	n.health.ReadyCheck = cfg.ReadyCheck
 	n.activity = activity.New(logs)
 	n.api = &adminapi.API{Version: cfg.Version, Health: n.health, HandOver: n.handOver, Activity: n.activity}
 	n.metrics = metrics.New(metrics.Config{
