@@ -127,7 +127,7 @@ func (n *Node) Classes(ctx context.Context) (peers.ClassList, error) {
 // Nodes need not switch at the same time. A request that reaches an owner without the class is
 // rejected and retried for a short while.
 func (n *Node) SetClasses(classes map[string]actor.Class) error {
-	return n.node.Host().Classes().Set(classes)
+	return n.node.SetClasses(classes)
 }
 
 // Reload switches active objects of a class to the current code. It affects the objects on this

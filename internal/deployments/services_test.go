@@ -118,3 +118,19 @@ func TestPrivateProjectServesNoClients(t *testing.T) {
 		c.expect("[1]", "[1]")
 	})
 }
+
+func TestMetricsNameJavaScriptClasses(t *testing.T) {
+	runCluster(t, "a", func(c *testCluster) {
+		front := newProject("front", evalWorker)
+		front.Services = backend("").Services
+		c.deploy(front)
+		c.deploy(backend(""))
+		c.expect(`[await env.API.add("a")]`, "[1]")
+		_, metrics := c.send(http.MethodGet, c.entry.AdminURL()+"/metrics", "", nil)
+		for _, want := range []string{`{class="backend/Counter"} 1`, `{class="other"} 0`} {
+			if want = "holdfast_activations_started_total" + want; !strings.Contains(metrics, want) {
+				c.t.Errorf("the metrics lack %s", want)
+			}
+		}
+	})
+}

@@ -24,18 +24,18 @@ func (m *Registry) ActorEvents() events.Hooks {
 }
 
 func (m *Registry) addActivations(e *events.Hooks) {
-	started := m.counters("activations_started_total", "Objects activated.", "class", m.classes)
-	evicted := m.counters2("activations_evicted_total", "Idle objects evicted from memory. Hibernated objects still have open WebSockets.",
-		"class", m.classes, "hibernated", booleans())
-	ended := m.counters2("activations_ended_total", "Activations that ended for a reason other than idleness, by cause.", "class",
-		m.classes, "cause", endCauses())
+	started := m.classCounters("activations_started_total", "Objects activated.")
+	evicted := m.classCounters2("activations_evicted_total",
+		"Idle objects evicted from memory. Hibernated objects still have open WebSockets.", "hibernated", booleans())
+	ended := m.classCounters2("activations_ended_total", "Activations that ended for a reason other than idleness, by cause.",
+		"cause", endCauses())
 
-	migrations := m.counters2("migrations_total",
-		"Migrations of an object's storage to the current class version, by outcome.", "class", m.classes, "outcome", outcomes())
+	migrations := m.classCounters2("migrations_total",
+		"Migrations of an object's storage to the current class version, by outcome.", "outcome", outcomes())
 	migration := m.histogram("migration_duration_seconds", "Duration of Class.Migrate.", latencyBuckets())
 
-	hooks := m.counters2("before_deactivate_total", "Calls of BeforeDeactivate, by outcome. After an error, unsaved state may be lost.",
-		"class", m.classes, "outcome", outcomes())
+	hooks := m.classCounters2("before_deactivate_total", "Calls of BeforeDeactivate, by outcome. After an error, unsaved state may be lost.",
+		"outcome", outcomes())
 
 	e.HookRun = func(class string, err error) { hooks.of(class).of(okOrError(err)).Inc() }
 	e.Migrated = func(class string, took time.Duration, err error) {
@@ -94,11 +94,10 @@ func (m *Registry) addAlarms(e *events.Hooks) {
 
 func (m *Registry) addFrames(e *events.Hooks) {
 	frames := m.counters("frames_total", "Frames sent from objects to gateways. A broadcast counts once per gateway.", "kind", frameNames())
-	broadcasts := m.counters("broadcasts_total", "Broadcasts sent by objects.", "class", m.classes)
-	overruns := m.counters("outbox_overruns_total",
-		"Times that a gateway fell too far behind an object and its WebSockets to that object were closed.", "class", m.classes)
-	resumed := m.counters("sockets_resumed_total",
-		"WebSocket sessions resumed after a reconnect.", "class", m.classes)
+	broadcasts := m.classCounters("broadcasts_total", "Broadcasts sent by objects.")
+	overruns := m.classCounters("outbox_overruns_total",
+		"Times that a gateway fell too far behind an object and its WebSockets to that object were closed.")
+	resumed := m.classCounters("sockets_resumed_total", "WebSocket sessions resumed after a reconnect.")
 
 	e.Frames = func(kind record.FrameKind) { frames.of(frameName(kind)).Inc() }
 	e.Broadcast = func(class string) { broadcasts.of(class).Inc() }
@@ -107,17 +106,14 @@ func (m *Registry) addFrames(e *events.Hooks) {
 }
 
 func (m *Registry) addHandlers(e *events.Hooks) {
-	full := m.counters("storage_quota_rejections_total", "Writes rejected because the object had reached its storage quota.",
-		"class", m.classes)
+	full := m.classCounters("storage_quota_rejections_total", "Writes rejected because the object had reached its storage quota.")
 	e.QuotaExceeded = func(class string) { full.of(class).Inc() }
-	timeouts := m.counters("handler_timeouts_total", "Handlers that held the input gate for longer than their class allows.",
-		"class", m.classes)
-	marked := m.counters("slow_handlers_total",
-		"Handlers that ran for 250 ms, after which a node crash counts as a strike against their object.", "class", m.classes)
-	reported := m.counters("slow_handler_reports_total", "Slow handlers whose stacks were logged.",
-		"class", m.classes)
-	struck := m.counters2("strikes_total",
-		"Strikes against objects, by whether the strike caused a quarantine.", "class", m.classes, "quarantined", booleans())
+	timeouts := m.classCounters("handler_timeouts_total", "Handlers that held the input gate for longer than their class allows.")
+	marked := m.classCounters("slow_handlers_total",
+		"Handlers that ran for 250 ms, after which a node crash counts as a strike against their object.")
+	reported := m.classCounters("slow_handler_reports_total", "Slow handlers whose stacks were logged.")
+	struck := m.classCounters2("strikes_total",
+		"Strikes against objects, by whether the strike caused a quarantine.", "quarantined", booleans())
 
 	e.GateTimeout = func(class string) { timeouts.of(class).Inc() }
 	e.SlowHandler = func(class string) { marked.of(class).Inc() }

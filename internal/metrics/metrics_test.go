@@ -117,9 +117,15 @@ func TestLabelsOfEvents(t *testing.T) {
 	}
 }
 
-func TestRequestsOfLateClassCountAsOther(t *testing.T) {
+func TestClassesAddedAfterStartup(t *testing.T) {
 	m := New(Config{Classes: []string{"Counter"}, Health: health.NewMonitor(nil, slog.New(slog.DiscardHandler))})
-	m.ServerEvents().RequestDone("AddedLater", http.StatusOK, "", time.Millisecond)
+	events := m.ServerEvents()
+	for i := range maxAddedClasses + 1 {
+		m.AddClasses([]string{"Counter", fmt.Sprint("app/C", i)})
+	}
+	for _, i := range []int{maxAddedClasses - 1, maxAddedClasses} {
+		events.RequestDone(fmt.Sprint("app/C", i), http.StatusOK, "", time.Millisecond)
+	}
 	families, err := m.Gatherer().Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +138,7 @@ func TestRequestsOfLateClassCountAsOther(t *testing.T) {
 			}
 		}
 	}
-	if !slices.Equal(got, []string{otherClass}) {
-		t.Errorf("the request was counted for classes %q, want %q", got, otherClass)
+	if want := []string{fmt.Sprint("app/C", maxAddedClasses-1), otherClass}; !slices.Equal(got, want) {
+		t.Errorf("the requests were counted for classes %q, want %q", got, want)
 	}
 }

@@ -29,16 +29,10 @@ type Registry struct {
 	tee             *teeRegisterer
 	registerer      prometheus.Registerer // wraps tee and adds the "holdfast_" prefix
 	factory         promauto.Factory
-	classes         []string
+	classes         classLabels
 	unauthenticated seriesByLabel[prometheus.Counter]
 	rateLimited     seriesByLabel[prometheus.Counter]
 }
-
-// noClass labels requests that name no class or an unknown one.
-const noClass = "none"
-
-// otherClass labels classes that were added after startup.
-const otherClass = "other"
 
 // New returns a registry with the process metrics and the health gauges, which are available while
 // the node is still waiting for its peers.
@@ -51,7 +45,8 @@ func New(cfg Config) *Registry {
 	)
 	tee := &teeRegisterer{own: registry, external: cfg.External}
 	prefixed := prometheus.WrapRegistererWithPrefix("holdfast_", tee)
-	m := &Registry{tee: tee, registerer: prefixed, factory: promauto.With(prefixed), classes: append(slices.Clone(cfg.Classes), otherClass)}
+	m := &Registry{tee: tee, registerer: prefixed, factory: promauto.With(prefixed)}
+	m.classes.names = append(slices.Clone(cfg.Classes), otherClass)
 	m.factory.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "build_info", Help: "Always 1. The labels identify the binary.",
 	}, []string{"version", "revision", "goversion"}).WithLabelValues(cfg.Version, cfg.Revision, cfg.GoVersion).Set(1)
@@ -129,11 +124,6 @@ func (m *Registry) counters2(name, help, label string, values []string, label2 s
 	return newSeriesByLabel(values, func(value string) seriesByLabel[prometheus.Counter] {
 		return newSeriesByLabel(values2, func(value2 string) prometheus.Counter { return vec.WithLabelValues(value, value2) })
 	})
-}
-
-func (m *Registry) gauges(name, help, label string, values []string) seriesByLabel[prometheus.Gauge] {
-	vec := m.factory.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, []string{label})
-	return newSeriesByLabel(values, func(value string) prometheus.Gauge { return vec.WithLabelValues(value) })
 }
 
 func (m *Registry) histograms(name, help string, buckets []float64, label string, values []string) seriesByLabel[prometheus.Observer] {

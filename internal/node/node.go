@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -111,6 +112,16 @@ func (n *Node) Cluster() *cluster.Node { return n.cluster }
 
 // Host returns the node's actor runtime.
 func (n *Node) Host() *host.Host { return n.host }
+
+// SetClasses replaces the classes that the node has in addition to Config.Classes.
+func (n *Node) SetClasses(classes map[string]actor.Class) error {
+	var labels []string
+	for _, name := range slices.Sorted(maps.Keys(classes)) {
+		labels = append(labels, name, cmp.Or(classes[name].Alias, name)) // requests count under the name in their URL
+	}
+	n.metrics.AddClasses(labels)
+	return n.host.Classes().Set(classes)
+}
 
 // Objects returns the in-process object client.
 func (n *Node) Objects() *objectclient.Client { return n.objects }
