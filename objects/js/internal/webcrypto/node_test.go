@@ -5,8 +5,10 @@ import (
 	"crypto/aes"
 	"encoding/base64"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -50,6 +52,9 @@ func TestPSSSaltLength(t *testing.T) {
 		nodeValid, _ := s.Verify(public, salted, nil)
 		if want := length == 32; (webErr == nil) != want || (nodeErr == nil) != want || webValid != want || nodeValid != want {
 			t.Errorf("saltLength %d: signing returned %v and %v, and verifying %t and %t", length, webErr, nodeErr, webValid, nodeValid)
+		}
+		if length == 0 && !strings.Contains(fmt.Sprint(nodeErr), "Use a positive saltLength") {
+			t.Errorf("saltLength 0: signing returned %v, want advice", nodeErr)
 		}
 	}
 }

@@ -60,11 +60,13 @@ func digestFor(a Algorithm, data []byte) (crypto.Hash, []byte, error) {
 }
 
 // signPSS signs with a salt of exactly saltLength bytes. Package rsa allocates the salt before it
-// checks the length, and cannot sign with an empty one.
+// checks the length, and cannot sign with an empty one. It exports no raw private key operation
+// either, and one made with math/big would leak the key through its timing.
 func signPSS(key *rsa.PrivateKey, id crypto.Hash, digest []byte, saltLength int) ([]byte, error) {
 	switch {
 	case saltLength == 0:
-		return nil, errUnsupported("RSA-PSS signing with a saltLength of 0")
+		return nil, &Error{"NotSupportedError", "Holdfast cannot make RSA-PSS signatures with a saltLength of 0. " +
+			"Use a positive saltLength, such as the length of the hash."}
 	case saltLength < 0 || saltLength > key.Size():
 		return nil, errOperation("The saltLength does not fit the key.")
 	}
