@@ -153,7 +153,8 @@ func (vm *VM) acquireSlot(starting bool) {
 }
 
 func (vm *VM) releaseSlot() {
-	vm.turn.spent += time.Since(vm.turn.sliceStart)
+	used, accounted := vm.turn.measureSlice()
+	vm.turn.spent, vm.turn.accounted = vm.turn.spent+used, accounted
 	if vm.config.Scheduler != nil {
 		vm.config.Scheduler.release(vm.turn.epoch)
 	}

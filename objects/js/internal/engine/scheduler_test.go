@@ -114,3 +114,23 @@ func TestBusyVMIsPreempted(t *testing.T) {
 		t.Error("the busy VM reports no CPU time")
 	}
 }
+
+// In virtual time, an hour passes while the process uses almost no CPU, as if it were starved.
+func TestCPUExcludesStarvation(t *testing.T) {
+	if _, ok := processCPU(); !ok {
+		t.Skip("the platform has no CPU clock")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		vm := newVM(t, Config{})
+		before, _ := processCPU()
+		vm.Turn(func() {
+			time.Sleep(time.Hour)
+			if after, _ := processCPU(); vm.CPU() < before || vm.CPU() > after+time.Minute {
+				t.Errorf("CPU() = %v during the turn, want about %v", vm.CPU(), after)
+			}
+		})
+		if after, _ := processCPU(); vm.CPU() < before || vm.CPU() > after {
+			t.Errorf("CPU() = %v after the turn, want %v to %v", vm.CPU(), before, after)
+		}
+	})
+}

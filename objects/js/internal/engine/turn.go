@@ -17,6 +17,7 @@ type turnState struct {
 	sliceStart  time.Time     // when the VM last acquired a slot
 	epoch       int           // the scheduler epoch of that slot
 	spent       time.Duration // total execution time before sliceStart
+	accounted   time.Duration // the part of the process's CPU time that no further slice can have used
 }
 
 // errUnwound terminates the turn when a host function panics or exits.
@@ -29,13 +30,33 @@ func (vm *VM) Turn(f func()) {
 	f()
 }
 
-// CPU returns the VM's total execution time. It includes host functions and excludes waiting for a
-// slot.
+// CPU returns the VM's total execution time. It includes host functions. It excludes waiting for a
+// slot, and most of the time in which the process did not run.
 func (vm *VM) CPU() time.Duration {
 	if vm.turn.depth > 0 {
-		return vm.turn.spent + time.Since(vm.turn.sliceStart)
+		used, _ := vm.turn.measureSlice()
+		return vm.turn.spent + used
 	}
 	return vm.turn.spent
+}
+
+// cpuClockLag is how far the process's CPU time may be behind. Some kernels update it only at a tick.
+const cpuClockLag = 20 * time.Millisecond
+
+// measureSlice returns the execution time since sliceStart, and the value of accounted if the slice ends
+// now. Go has no CPU clock for a goroutine, so the result is the elapsed time, but at most the CPU time
+// of the whole process. Short slices are not worth that system call.
+func (t *turnState) measureSlice() (used, accounted time.Duration) {
+	elapsed := time.Since(t.sliceStart)
+	if elapsed < timeSlice {
+		return elapsed, t.accounted
+	}
+	total, ok := processCPU()
+	if !ok {
+		return elapsed, t.accounted
+	}
+	used = min(elapsed, max(total-t.accounted, 0))
+	return used, max(t.accounted+used, total-cpuClockLag)
 }
 
 func (vm *VM) enterTurn() {
