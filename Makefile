@@ -186,7 +186,9 @@ handlers-workerd: ## compare the same JavaScript programs with workerd, without 
 	$(HANDLERS) -run=TestWorkerd -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
 
 .PHONY: bindings-miniflare
-bindings-miniflare: ## check that Holdfast and Miniflare agree on the cases of KV, D1 and other bindings; needs Node.js 22
+bindings-miniflare: ## check that Holdfast and Miniflare agree on the cases of KV, D1, services and cron triggers; needs Node.js 22
+	@node -e 'process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)' || \
+		{ echo "Miniflare needs Node.js 22 or later, but PATH has $$(node --version 2>/dev/null || echo none)." >&2; exit 1; }
 	npm install --prefix bin/miniflare --no-audit --no-fund --ignore-scripts miniflare@5.20261208.1
 	node internal/deployments/testdata/bindings/miniflare.mjs bin/miniflare | diff internal/deployments/testdata/bindings/expected.json -
 	$(GO) test -count=1 -run=TestBindingsMatchMiniflare ./internal/deployments

@@ -33,6 +33,7 @@ func TestBindingsMatchMiniflare(t *testing.T) {
 	}
 	runCluster(t, "a", func(c *testCluster) {
 		c.deploy(built.Bundle)
+		time.Sleep(9 * time.Minute) // the cron triggers of the first eight minutes
 		expected, err := os.ReadFile("testdata/bindings/expected.json")
 		c.check(err)
 		var got, want map[string]any

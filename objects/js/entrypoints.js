@@ -76,11 +76,20 @@ function entrypointFunctions({ WorkerEntrypoint }, { pipelined }) {
 		}
 	}
 
+	class ScheduledController {
+		constructor(cron, scheduledTime) {
+			defineProperty(this, "scheduledTime", { value: scheduledTime, enumerable: true });
+			defineProperty(this, "cron", { value: cron, enumerable: true });
+		}
+
+		// A run is never retried, so there is nothing to do.
+		noRetry() {}
+	}
+
 	return {
 		service: (invoke) => new Fetcher(invoke),
 		serviceFetch: (module, entry, props, env, ctx, request) => handle(entrypoint(module, entry, props, ctx), "fetch", request, env, ctx),
 		serviceRPC,
-		// A run is never retried, so noRetry has nothing to do.
-		scheduled: (module, cron, scheduledTime, env, ctx) => handle(module.default, "scheduled", { cron, scheduledTime, noRetry() {} }, env, ctx),
+		scheduled: (module, cron, scheduledTime, env, ctx) => handle(module.default, "scheduled", new ScheduledController(cron, scheduledTime), env, ctx),
 	};
 }
