@@ -49,11 +49,13 @@ func nodeModules() []string {
 // Most projects have unenv, because Wrangler depends on it. Many of its other modules, such as
 // assert, stream and timers/promises, silently give wrong results, and must not be listed here.
 func polyfills(name string) []string {
+	unenv := "unenv/node/" + name
+	earlierUnenv := "unenv/runtime/node/" + name + "/index" // the layout of the release that Wrangler 3.96 installs
 	switch name {
 	case "buffer", "events":
-		return []string{"unenv/node/" + name, name + "/"}
+		return []string{unenv, name + "/", earlierUnenv}
 	case "module", "os", "path", "path/posix", "punycode", "querystring", "tty", "url", "util":
-		return []string{"unenv/node/" + name}
+		return []string{unenv, earlierUnenv}
 	case "stream":
 		return []string{"readable-stream"}
 	case "string_decoder":
@@ -145,8 +147,9 @@ func (i *importResolver) resolvePolyfill(build api.PluginBuild, args api.OnResol
 // not depend on the importer, so that all importers share one copy.
 func (i *importResolver) findPolyfill(build api.PluginBuild, name string) string {
 	resolve := func(path, dir string) string {
-		// PluginData keeps the project's rules from turning the file into a text module.
-		return build.Resolve(path, api.ResolveOptions{ResolveDir: dir, Kind: api.ResolveJSRequireCall, PluginData: i}).Path
+		// PluginData keeps the project's rules from turning the file into a text module. The CommonJS
+		// files of the earlier unenv have the wrong default exports, so this resolves an import.
+		return build.Resolve(path, api.ResolveOptions{ResolveDir: dir, Kind: api.ResolveJSImportStatement, PluginData: i}).Path
 	}
 	dirs := []string{i.project.dir}
 	if wrangler := resolve("wrangler/package.json", i.project.dir); wrangler != "" {

@@ -12,6 +12,7 @@ func TestPolyfillsComeFromProject(t *testing.T) {
 		{`export { EventEmitter } from "node:events"`, "unenv/node/events.js", "npm install unenv@"},
 		{`export default require("events")`, "events/index.js", "npm install unenv@"},
 		{`export { join } from "path"`, "unenv/node/path.js", "src/index.ts imports node:path, which needs a polyfill"},
+		{`export default Buffer.from("a")`, "unenv/runtime/node/buffer/index.js", "the global Buffer needs a polyfill"},
 		{`export default Buffer.from("a")`, "buffer/index.js", "the global Buffer needs a polyfill"},
 		{`export { Readable } from "node:stream"`, "readable-stream/index.js", "npm install readable-stream"},
 	} {
@@ -24,6 +25,18 @@ func TestPolyfillsComeFromProject(t *testing.T) {
 		if !strings.Contains(moduleText(built.Bundle, mainModule), "the installed polyfill") || mentions(built.Warnings, tc.advice) {
 			t.Errorf("%s: the bundle does not use %s; warnings = %q", tc.source, tc.file, built.Warnings)
 		}
+	}
+}
+
+func TestEarlierUnenvIsImported(t *testing.T) {
+	built := mustBuild(t, map[string]string{
+		"wrangler.toml": baseConfig, "src/index.ts": `export { join } from "node:path"`,
+		"node_modules/unenv/package.json":                `{"exports": {"./runtime/*": {"require": "./runtime/*.cjs", "import": "./runtime/*.mjs"}}}`,
+		"node_modules/unenv/runtime/node/path/index.cjs": `exports.default = "incomplete"`,
+		"node_modules/unenv/runtime/node/path/index.mjs": `export default "the installed polyfill"`,
+	}, Options{})
+	if !strings.Contains(moduleText(built.Bundle, mainModule), "the installed polyfill") {
+		t.Errorf("the bundle lacks the ES module; warnings = %q", built.Warnings)
 	}
 }
 
