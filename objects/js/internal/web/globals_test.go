@@ -54,7 +54,9 @@ func TestGlobals(t *testing.T) {
 		await caches.default.put('http://a/', new Response('a')) ⇒ undefined
 		new HTMLRewriter() ⇒ Error: HTMLRewriter is not available in Holdfast. See docs/reference/compatibility.md.
 		new WebSocket('ftp://a/') ⇒ SyntaxError: WebSocket Constructor: The url scheme must be ws or wss.
-		typeof WebAssembly + typeof URLPattern + typeof Blob ⇒ undefinedfunctionfunction
+		typeof MessageChannel + typeof URLPattern + typeof Blob ⇒ undefinedfunctionfunction
+		new WebAssembly.Module(new Uint8Array(8)) ⇒ CompileError: WebAssembly is not available in Holdfast. See docs/reference/compatibility.md.
+		WebAssembly.validate(new Uint8Array(8)) ⇒ false
 		new URLPattern({ pathname: '/:id' }).exec('http://a/7').pathname.groups.id ⇒ 7
 		Object.prototype.toString.call(new Headers()) ⇒ [object Headers]
 		typeof host + typeof install + typeof shared ⇒ undefinedundefinedundefined

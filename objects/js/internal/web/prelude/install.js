@@ -9,9 +9,24 @@ defineLazyGlobals('streams', [
 defineLazyGlobals('form', ['Blob', 'File', 'FormData']);
 defineLazyGlobals('urlpattern', ['URLPattern']);
 
-// Other missing globals, such as WebAssembly, stay undefined so that feature detection works.
+// Other missing globals, such as MessageChannel, stay undefined so that feature detection works.
 for (const name of ['HTMLRewriter', 'EventSource']) {
 	defineHidden(globalThis, name, { [name]: class { constructor() { throw unsupportedError(name); } } }[name]);
+}
+
+// Cloudflare has this namespace, but refuses to compile bytes. Programs depend on both: Astro calls
+// compile while it loads, and never uses the result.
+{
+	class CompileError extends Error {
+		name = 'CompileError';
+	}
+	function refuse() {
+		throw new CompileError(unsupportedError('WebAssembly').message);
+	}
+	const reject = async () => refuse();
+	defineHidden(globalThis, 'WebAssembly', {
+		CompileError, compile: reject, instantiate: reject, validate: () => false, Module: refuse, Instance: refuse, Memory: refuse,
+	});
 }
 
 Object.assign(shared, {

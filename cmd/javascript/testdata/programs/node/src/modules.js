@@ -97,3 +97,12 @@ export async function utilities() {
 		new util.TextEncoder().encode("é").length,
 	];
 }
+
+// Like Astro, this module starts a compilation while it loads, and ignores the failure.
+const emptyModule = new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0]);
+WebAssembly.compile(emptyModule).then(WebAssembly.instantiate);
+
+export async function webAssembly() {
+	const attempts = [WebAssembly.compile(emptyModule), WebAssembly.instantiate(emptyModule), (async () => new WebAssembly.Module(emptyModule))()];
+	return (await Promise.allSettled(attempts)).map(({ reason }) => [reason.name, reason instanceof WebAssembly.CompileError]);
+}
