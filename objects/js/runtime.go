@@ -45,7 +45,7 @@ type Config struct {
 // Runtime holds the state that all scripts of a node share.
 type Runtime struct {
 	cfg       Config
-	scheduler *engine.Scheduler // has fewer slots than processors, so that scripts cannot starve the node
+	scheduler *engine.Scheduler // keeps long turns off one processor, so that scripts cannot starve the node
 	began     time.Time
 	heaps     heapBudget
 

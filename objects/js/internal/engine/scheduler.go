@@ -20,6 +20,13 @@ const (
 	// sparesPerSlot is how many temporary slots may be added per regular slot during a stall. The
 	// limit leaves CPU time for the node's own work.
 	sparesPerSlot = 2
+	// shortTurn is how long a turn may use the slot for short turns.
+	shortTurn = time.Millisecond
+	// After a longer turn, that slot is closed for overrunPause times the turn's duration. Turns that
+	// cannot be preempted therefore get at most a fifth of its processor.
+	overrunPause = 4
+	// shortEpoch takes the place of the epoch while a VM holds the slot for short turns.
+	shortEpoch = -1
 )
 
 // Scheduler limits how many VMs execute at once, so that busy scripts cannot delay heartbeats and
@@ -29,12 +36,16 @@ const (
 // but must compete for the slot. Reserving slots for waiters would leave them idle about a quarter
 // of the time under load. If every VM with a slot is stalled, the scheduler adds temporary slots so
 // that one script cannot block the others.
+//
+// A short turn delays the node no more than a Go handler does. If no slot is free, one new turn at
+// a time may therefore start on the processor that is otherwise left to the node.
 type Scheduler struct {
 	mu        sync.Mutex
 	free      int
 	starting  []*schedulerWaiter // VMs waiting to start a new turn
 	preempted []*schedulerWaiter // VMs that used up their time slice
 	streak    int                // new turns served since a preempted VM last got a slot
+	short     shortSlot
 
 	spares     int  // temporary slots that can still be added
 	lent       int  // temporary slots in use; one is removed each time a stalled VM releases its slot
@@ -43,18 +54,44 @@ type Scheduler struct {
 	progressed bool // a slot was released since the timer started
 }
 
+// shortSlot is the slot for short turns. Nobody waits for it.
+type shortSlot struct {
+	free  bool
+	since time.Time // when it was last acquired
+	opens time.Time // see overrunPause
+}
+
+func (s *shortSlot) tryAcquire() bool {
+	if !s.free {
+		return false
+	}
+	s.since = time.Now()
+	s.free = s.since.Before(s.opens)
+	return !s.free
+}
+
+func (s *shortSlot) release() {
+	s.free = true
+	if held := time.Since(s.since); held >= shortTurn {
+		s.opens = time.Now().Add(overrunPause * held)
+	}
+}
+
 type schedulerWaiter struct {
 	since time.Time
 	epoch int       // set when woken
 	woken chan bool // true if handed a slot, false if it must compete for one
 }
 
-// NewScheduler returns a scheduler with n slots. Zero means GOMAXPROCS-1, but at least one.
+// NewScheduler returns a scheduler with n slots. Zero means one for each processor, of which the last
+// is for short turns unless it is the only one.
 func NewScheduler(n int) *Scheduler {
+	short := false
 	if n <= 0 {
-		n = max(1, runtime.GOMAXPROCS(0)-1)
+		processors := runtime.GOMAXPROCS(0)
+		n, short = max(1, processors-1), processors > 1
 	}
-	return &Scheduler{free: n, spares: sparesPerSlot * n}
+	return &Scheduler{free: n, spares: sparesPerSlot * n, short: shortSlot{free: short}}
 }
 
 // acquire waits for a slot and returns the epoch to pass to release.
@@ -71,6 +108,10 @@ func (s *Scheduler) acquire(starting bool) (epoch int) {
 			epoch = s.epoch
 			s.mu.Unlock()
 			return epoch
+		}
+		if starting && s.short.tryAcquire() {
+			s.mu.Unlock()
+			return shortEpoch
 		}
 		if w == nil {
 			w = &schedulerWaiter{since: time.Now(), woken: make(chan bool, 1)}
@@ -112,6 +153,10 @@ func (s *Scheduler) watchLocked() {
 func (s *Scheduler) release(epoch int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if epoch == shortEpoch { // this is no progress for the VMs that wait
+		s.short.release()
+		return
+	}
 	s.progressed = true
 	if s.lent > 0 && epoch < s.epoch {
 		s.lent--
@@ -160,12 +205,14 @@ func (vm *VM) releaseSlot() {
 	}
 }
 
-// preempt lets other VMs run if this one has used up its time slice.
+// preempt lets other VMs run if this one has used up its time slice. A turn that outlasts the slot
+// for short turns has not had a full slice, so it still counts as new.
 func (vm *VM) preempt() {
-	if time.Since(vm.turn.sliceStart) < timeSlice {
+	short, ran := vm.turn.epoch == shortEpoch, time.Since(vm.turn.sliceStart)
+	if ran < shortTurn || !short && ran < timeSlice {
 		return
 	}
 	vm.releaseSlot()
 	runtime.Gosched()
-	vm.acquireSlot(false)
+	vm.acquireSlot(short)
 }

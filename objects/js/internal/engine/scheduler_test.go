@@ -87,6 +87,67 @@ func TestSchedulerLendsSlotsDuringStall(t *testing.T) {
 	})
 }
 
+// While the regular slot is busy, one new turn at a time starts in the slot for short turns. A long
+// turn closes that slot for a while, and preempted VMs never get it.
+func TestSlotForShortTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slots, taken := NewScheduler(1), make(chan int, 10)
+		slots.short.free = true
+		regular, waiting := slots.acquire(true), 0
+		starts := func(starting bool) bool {
+			go func() { taken <- slots.acquire(starting) }()
+			if synctest.Wait(); len(taken) == 0 {
+				waiting++
+				return false
+			}
+			return <-taken == shortEpoch
+		}
+		if starts(false) || !starts(true) || starts(true) {
+			t.Fatal("the slot must go to exactly one new turn")
+		}
+		if slots.release(shortEpoch); !starts(true) {
+			t.Fatal("the slot is closed after a short turn")
+		}
+		time.Sleep(2 * shortTurn)
+		slots.release(shortEpoch)
+		if time.Sleep(overrunPause*2*shortTurn - 1); starts(true) {
+			t.Error("the slot is open soon after a long turn")
+		}
+		if time.Sleep(1); !starts(true) {
+			t.Error("the slot stays closed after a long turn")
+		}
+		slots.release(regular)
+		for range waiting {
+			slots.release(<-taken)
+		}
+		if slots.free != 1 {
+			t.Errorf("%d regular slots are free at the end, want 1", slots.free)
+		}
+	})
+}
+
+func TestLongTurnLeavesSlotForShortTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slots := NewScheduler(1)
+		slots.short.free = true
+		regular := slots.acquire(true)
+		vm := newVM(t, Config{Scheduler: slots})
+		defer vm.Close()
+		var ended atomic.Bool
+		go vm.Turn(func() {
+			time.Sleep(shortTurn)
+			ended.Store(vm.Yield() == nil)
+		})
+		if time.Sleep(timeSlice); ended.Load() {
+			t.Error("a long turn continued without a regular slot")
+		}
+		slots.release(regular)
+		if synctest.Wait(); !ended.Load() {
+			t.Error("the turn did not continue in the regular slot")
+		}
+	})
+}
+
 // A VM in an endless loop shares the only slot with another VM.
 func TestBusyVMIsPreempted(t *testing.T) {
 	slots := NewScheduler(1)
