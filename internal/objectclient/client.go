@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync"
 
@@ -159,6 +160,9 @@ func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder
 		return err
 	}
 	return o.client.spawn(func() {
+		if sequence != nil {
+			runtime.Gosched() // Workers use Start; see "Order of work" in objects/js/DESIGN.md
+		}
 		w.finish(w.run(func() error { return o.client.router.Dispatch(w, inner, o.Target, socket) }))
 	})
 }

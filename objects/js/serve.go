@@ -106,17 +106,9 @@ func incoming(caller context.Context, r *http.Request, scheme string, body web.B
 func writeResponse(caller context.Context, w http.ResponseWriter, r *http.Request, response *web.Response, wait func(func()) error) error {
 	header := w.Header()
 	for name, values := range response.Header {
-		// A Worker passes on the object's handshake response, in which the host has set the session header.
-		if !requestmeta.IsReservedHeader(name) || name == actor.SessionHeader && response.Status == http.StatusSwitchingProtocols {
+		if sendsHeader(r, response, name) {
 			header[name] = values
 		}
-	}
-	delete(header, headerResult)
-	if encoding := header.Get("Content-Encoding"); !response.Encoded && (encoding == "gzip" || encoding == "br") {
-		delete(header, "Content-Encoding") // the script asked for compression, but the body is sent uncompressed
-	}
-	if r.Method != http.MethodHead { // the length may be wrong, because scripts often copy headers from another response
-		delete(header, "Content-Length")
 	}
 	if length := len(response.Body.Bytes); length > 0 {
 		header["Content-Length"] = []string{strconv.Itoa(length)}
@@ -127,6 +119,22 @@ func writeResponse(caller context.Context, w http.ResponseWriter, r *http.Reques
 	}
 	_, _ = w.Write(response.Body.Bytes)
 	return nil
+}
+
+// sendsHeader reports whether a header of the script's response is passed on to the caller.
+func sendsHeader(r *http.Request, response *web.Response, name string) bool {
+	switch name {
+	case headerResult:
+		return false
+	case "Content-Length": // it may be wrong, because scripts often copy headers from another response
+		return r.Method == http.MethodHead
+	case "Content-Encoding": // if the script asked for compression, the body is still sent uncompressed
+		encoding := response.Header.Get(name)
+		return response.Encoded || encoding != "gzip" && encoding != "br"
+	case actor.SessionHeader: // a Worker passes on the object's handshake response, in which the host has set it
+		return response.Status == http.StatusSwitchingProtocols
+	}
+	return !requestmeta.IsReservedHeader(name)
 }
 
 // copyStream copies a stream to w, flushing each chunk, and then closes the stream. It stops early

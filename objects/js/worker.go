@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime"
 	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -151,6 +152,7 @@ func (c *workerRequest) handle(left <-chan struct{}, event string, start workerH
 	c.result.notify(func() { close(done) })
 	select {
 	case <-done:
+		runtime.Gosched() // see "Order of work" in DESIGN.md
 		return c.result.err
 	case <-left:
 		return actor.ErrCallerLeft

@@ -3,6 +3,7 @@ package js
 import (
 	"context"
 	"net/http"
+	"runtime"
 	"sync"
 	"time"
 
@@ -217,6 +218,7 @@ func (c *workerRequest) enqueue(finish func(ended error)) bool {
 // runResumed runs each queued completion as a turn, in order.
 func (c *workerRequest) runResumed() {
 	defer c.vm.script.background.Done()
+	runtime.Gosched() // see "Order of work" in DESIGN.md
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for ; len(c.resumed) > 0; c.resumed = c.resumed[1:] {
