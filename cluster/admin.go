@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
@@ -22,6 +24,16 @@ func (n *Node) Drain(ctx context.Context) error {
 
 // Draining reports whether Drain has been called.
 func (n *Node) Draining() bool { return n.rpc.draining.Load() }
+
+// Spool copies content to a file in the data directory, without using the disk reserve. Closing the
+// result removes the file. After a crash, the file is removed when the shard's replica is opened.
+func (n *Node) Spool(shard placement.ShardID, content io.Reader) (io.ReadCloser, error) {
+	file, _, err := n.host.Spool.Stage(shard, bufio.NewReader(content))
+	if err != nil {
+		return nil, err
+	}
+	return file, nil
+}
 
 // NewestFeatureLevel is the highest data format version that this build supports.
 const NewestFeatureLevel = table.NewestFeatureLevel

@@ -3,12 +3,16 @@ package cmd
 import (
 	"bytes"
 	"context"
+	"fmt"
+	"io"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
@@ -182,6 +186,52 @@ func TestHelpGroupsCommandsAndFlags(t *testing.T) {
 	} {
 		if !regexp.MustCompile(want).MatchString(help) {
 			t.Errorf("the help does not match %s:\n%s", want, help)
+		}
+	}
+}
+
+// An upload that stalls does not keep the object from running, and leaves no file behind.
+func TestStalledImportDoesNotStopObject(t *testing.T) {
+	t.Parallel()
+	var dir string
+	n := startPlayerNode(t, func(c *holdfast.Config) { dir = c.Dir })
+	n.put("ann", "gold")
+	name := filepath.Join(t.TempDir(), "ann")
+	n.want(0, "Exported", "objects export P ann "+name)
+	file, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Both responses show that the node has read the whole file, instead of giving up on the client.
+	for endpoint, want := range map[string]string{"import": `"bytes"`, "sql/import": "read page 1: unexpected EOF"} {
+		body, upload := io.Pipe()
+		address := fmt.Sprintf("http://%s/api/v1/object/%s?class=arena/Player&name=ann&replace=true", n.AdminAddr(), endpoint)
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, address, body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		request.ContentLength = int64(len(file))
+		request.Header.Set("Expect", "100-continue") // so that the first write returns only once the node reads
+		result := make(chan string, 1)
+		go func() {
+			response, err := (&http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: time.Hour}).RoundTrip(request)
+			if err != nil {
+				result <- err.Error()
+				return
+			}
+			defer response.Body.Close()
+			text, _ := io.ReadAll(response.Body)
+			result <- string(text)
+		}()
+		upload.Write(file[:1])
+		n.put("ann", "hat")
+		upload.Write(file[1:])
+		upload.Close()
+		if got := <-result; !strings.Contains(got, want) {
+			t.Errorf("%s = %s, want %s", endpoint, got, want)
+		}
+		if files, err := os.ReadDir(filepath.Join(dir, "snapshots")); len(files) > 0 || err != nil {
+			t.Errorf("after the %s, the directory of uploads has %v, %v, want nothing", endpoint, files, err)
 		}
 	}
 }

@@ -38,18 +38,11 @@ var errStagedLevel = errors.New("actor: this operation needs feature level 7; up
 // unchanged. If the outcome is unknown, the object has either all old or all new data. The stream must
 // be of the same object, or of the object with the same class and name in another cluster.
 //
-// The object is stopped meanwhile and restarts afterwards, so reads of content must not block
-// indefinitely. Unless replace is set, an object that has a key, a page or an alarm gets ErrHasData.
+// The object is stopped meanwhile and restarts afterwards, so content must not be read from the
+// network. Unless replace is set, an object that has a key, a page or an alarm gets ErrHasData.
 func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace bool, content io.Reader) (err error) {
-	if h.committer.featureLevel() < levelStaged {
-		return errStagedLevel
-	}
-	_, class, err := h.admit(target)
+	r, err := h.newRestore(target, replace) // before the lock, so that a rejection does not stop the object
 	if err != nil {
-		return err
-	}
-	r := &objectRestore{store: h.store, target: target}
-	if err := r.check(replace); err != nil { // before the lock, so that a rejection does not stop the object
 		return err
 	}
 	if r.lock, err = h.lockObject(ctx, target.ID, true); err != nil {
@@ -75,8 +68,8 @@ func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace 
 		return err
 	case !belongsTo(object, target):
 		return fmt.Errorf("%w, which has the name %q and the ID %s", ErrOtherObject, object.Record.Name, object.ID)
-	case object.Record.Version > class.Version:
-		return &StorageVersionError{Stored: object.Record.Version, Known: class.Version}
+	case object.Record.Version > r.class.Version:
+		return &StorageVersionError{Stored: object.Record.Version, Known: r.class.Version}
 	}
 	swap := &record.Batch{
 		Class: target.Class, Name: object.Record.Name, Version: &object.Record.Version,
@@ -87,6 +80,24 @@ func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace 
 	}
 	defer h.alarms.retry() // the alarm of a damaged object can run again
 	return r.lock.commit(ctx, swap)
+}
+
+// CheckRestore returns the error with which RestoreObject would now reject any content.
+func (h *Host) CheckRestore(target record.Target, replace bool) error {
+	_, err := h.newRestore(target, replace)
+	return err
+}
+
+func (h *Host) newRestore(target record.Target, replace bool) (*objectRestore, error) {
+	if h.committer.featureLevel() < levelStaged {
+		return nil, errStagedLevel
+	}
+	_, class, err := h.admit(target)
+	if err != nil {
+		return nil, err
+	}
+	r := &objectRestore{store: h.store, target: target, class: class}
+	return r, r.check(replace)
 }
 
 func belongsTo(object store.ExportedObject, target record.Target) bool {
@@ -111,6 +122,7 @@ func CheckObjectStream(content io.Reader) (tooLarge bool, err error) {
 type objectRestore struct {
 	store  *store.Store
 	target record.Target
+	class  *registeredClass
 	lock   *adminWriteLock
 	stored store.ObjectRecord
 

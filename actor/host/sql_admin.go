@@ -33,20 +33,13 @@ func (d SQLAdmin) Pool() *compute.Pool { return d.host.conns.pool }
 // object keeps its old pages. If the outcome is unknown, it has either all old or all new pages.
 //
 // The object is stopped during the import and restarts afterwards. Each batch must list its pages
-// in ascending order and be well below MaxBatchBytes. The iterator must not block indefinitely.
+// in ascending order and be well below MaxBatchBytes. The iterator must not wait for the network.
 // Unless replace is set, Import returns ErrHasPages for an object that already has a database.
 func (d SQLAdmin) Import(ctx context.Context, target record.Target, replace bool, batches iter.Seq2[[]SQLPage, error]) (err error) {
 	h := d.host
-	if !h.committer.hasAdmin() {
-		return errAdminLevel
-	}
-	_, class, err := h.admit(target)
-	if err != nil {
-		return err
-	}
-	// Check once before taking the lock, so that a rejected import does not stop the object.
 	var startErr error
-	if _, err = d.checkImport(target.ID, class, replace); errors.Is(err, errNotMigrated) {
+	class, err := d.admitImport(target, replace) // before the lock, so that a rejection does not stop the object
+	if errors.Is(err, errNotMigrated) {
 		startErr = d.start(ctx, target) // the migration can succeed although the constructor fails
 	} else if err != nil {
 		return err
@@ -87,6 +80,26 @@ func (d SQLAdmin) Import(ctx context.Context, target record.Target, replace bool
 }
 
 var errNotMigrated = errors.New("actor: the object must be migrated to the current version of its class before an import")
+
+// CheckImport returns the error with which Import would now reject any pages.
+func (d SQLAdmin) CheckImport(target record.Target, replace bool) error {
+	if _, err := d.admitImport(target, replace); !errors.Is(err, errNotMigrated) {
+		return err
+	}
+	return nil
+}
+
+// admitImport returns the object's class, also together with errNotMigrated.
+func (d SQLAdmin) admitImport(target record.Target, replace bool) (*registeredClass, error) {
+	if !d.host.committer.hasAdmin() {
+		return nil, errAdminLevel
+	}
+	_, class, err := d.host.admit(target)
+	if err == nil {
+		_, err = d.checkImport(target.ID, class, replace)
+	}
+	return class, err
+}
 
 // checkImport returns the object's record, or the reason why its pages must not be replaced.
 func (d SQLAdmin) checkImport(object actor.ID, class *registeredClass, replace bool) (stored store.ObjectRecord, err error) {

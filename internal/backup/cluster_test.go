@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -457,7 +458,7 @@ func TestRestoreObject(t *testing.T) {
 		owner := c.Owner("Journal", fmt.Sprint(victim))
 		via := c.Node(slices.DeleteFunc(c.Names(), func(name string) bool { return name == owner.Name() })[0])
 		url := fmt.Sprintf("%s/api/v1/object/import?class=Journal&name=%d", via.AdminURL(), victim)
-		// paused delivers the stream except for its end, by which time a batch is staged.
+		// paused delivers the stream except for its end.
 		paused := func(pause func()) io.Reader {
 			cut := stream.Len() - 20
 			end := &pausedStream{ReadCloser: io.NopCloser(iotest.OneByteReader(bytes.NewReader(stream.Bytes()[cut:]))), pause: pause}
@@ -465,14 +466,21 @@ func TestRestoreObject(t *testing.T) {
 		}
 		for _, failure := range []struct {
 			name, url, want string
-			body            io.Reader
+			body            []byte
+			kill            bool // the owner, once it has staged a batch
 		}{
-			{"without replace", url, "--replace", bytes.NewReader(stream.Bytes())},
-			{"truncated", url + "&replace=true", "truncated", bytes.NewReader(stream.Bytes()[:stream.Len()-1])},
-			{"another object", via.AdminURL() + "/api/v1/object/import?class=Journal&name=0", "another object", bytes.NewReader(stream.Bytes())},
-			{"owner killed", url + "&replace=true", "", paused(func() { time.Sleep(time.Second); owner.Kill() })},
+			{"without replace", url, "--replace", stream.Bytes(), false},
+			{"truncated", url + "&replace=true", "truncated", stream.Bytes()[:stream.Len()-1], false},
+			{"another object", via.AdminURL() + "/api/v1/object/import?class=Journal&name=0", "another object", stream.Bytes(), false},
+			{"owner killed", url + "&replace=true", "interrupted", stream.Bytes(), true},
 		} {
-			if _, err := c.try(http.MethodPost, failure.url, failure.body); err == nil || !strings.Contains(err.Error(), failure.want) {
+			var killer sync.WaitGroup
+			if failure.kill {
+				hung := owner.Disk.HangAfter("snapshots", 1) // the directory of the upload
+				killer.Go(func() { <-hung; owner.Kill() })
+			}
+			_, err := c.try(http.MethodPost, failure.url, bytes.NewReader(failure.body))
+			if killer.Wait(); err == nil || !strings.Contains(err.Error(), failure.want) {
 				t.Errorf("%s: the restore gives %v, want %q", failure.name, err, failure.want)
 			}
 			time.Sleep(3 * time.Second)
@@ -484,6 +492,9 @@ func TestRestoreObject(t *testing.T) {
 		text, err := c.try(http.MethodPost, url+"&replace=true", paused(func() {
 			time.Sleep(time.Second)
 			others = c.writeAll()
+			if count := c.call(http.MethodGet, victim, ""); count != 2 { // a slow upload does not stop the object
+				t.Errorf("during the upload the object has %d writes, want its 2", count)
+			}
 		}))
 		if err != nil || !json.Valid([]byte(text)) {
 			t.Fatalf("the restore gives %q, %v", text, err)

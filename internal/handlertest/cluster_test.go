@@ -290,7 +290,7 @@ func newLargeDatabase(ctx context.Context, state actor.State) (http.Handler, err
 func (c *testCluster) prepareCommands(clients []*client) (inject func()) {
 	admin := c.gateway.AdminURL() + "/api/v1"
 	c.mustDo(http.MethodPost, c.gateway.URL()+"/objects/Large/export", nil)
-	database := []byte(c.mustDo(http.MethodPost, admin+"/object/sql/export?class=Large&name=export", nil))
+	database := []byte(c.mustDo(http.MethodPost, admin+"/object/export?class=Large&name=export", nil))
 
 	const tickers = 4
 	project := newBundle("ticker", []string{"Idle", "Ticker"}, "ticker.js")
@@ -338,8 +338,7 @@ func (c *testCluster) runCommand(cl *client, database []byte) {
 	case commandUnquarantine:
 		post("/clear-quarantine", "")
 	case commandImport:
-		request := must(http.NewRequestWithContext(ctx, http.MethodPost, object+"/sql/import"+query+"&replace=true", bytes.NewReader(database[:5<<20])))
-		request.ContentLength = int64(len(database))
+		request := must(http.NewRequestWithContext(ctx, http.MethodPost, object+"/import"+query+"&replace=true", bytes.NewReader(database)))
 		if r, err := c.http.Do(request); err == nil {
 			r.Body.Close()
 		}

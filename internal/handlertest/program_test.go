@@ -135,7 +135,7 @@ const (
 	commandQuery        command = "query"
 	commandExport       command = "export"
 	commandUnquarantine command = "unquarantine"
-	commandImport       command = "import" // replaces the database, but the upload is cut short
+	commandImport       command = "import" // stages the export of another object, and then fails
 )
 
 type handler struct {

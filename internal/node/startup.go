@@ -293,6 +293,7 @@ func (n *nodeBuilder) openServer() (err error) {
 	n.api.Classes = peers.NewClassDirectory(rpc, n.host.Classes(), clusterMembers(n.cluster))
 	n.api.Inspector = inspect.New(inspect.Config{
 		Host: n.host, Store: n.store, Members: clusterMembers(n.cluster), Owners: owners, Peers: rpc, Log: n.log, Context: n.objects.Context,
+		Spool: n.cluster.Spool,
 	})
 	n.backup.Attach(n.cluster, n.store, rpc)
 	n.api.Backup = n.backup

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"io"
 	"net/http"
 	"strconv"
 	"time"
@@ -244,7 +245,12 @@ func exportObject(w http.ResponseWriter, r *http.Request, v view) error {
 }
 
 func (s *Service) importObject(w http.ResponseWriter, r *http.Request, target record.Target) error {
-	switch err := s.cfg.Host.RestoreObject(r.Context(), target, r.URL.Query().Get("replace") == "true", r.Body); {
+	replace := r.URL.Query().Get("replace") == "true"
+	err := s.cfg.Host.CheckRestore(target, replace)
+	if err == nil {
+		err = s.withUpload(r, target.ID, func(content io.Reader) error { return s.cfg.Host.RestoreObject(r.Context(), target, replace, content) })
+	}
+	switch {
 	case errors.Is(err, host.ErrHasData):
 		return errorResponse(http.StatusConflict, "exists", "The object has data. To overwrite it, add --replace.")
 	case errors.Is(err, host.ErrRestoreTooLarge):

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -19,6 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/peers"
@@ -61,6 +63,8 @@ type Config struct {
 	// Context returns a child context that is canceled at shutdown. Operations must stop then,
 	// because the Store cannot close while their snapshots are open.
 	Context func(context.Context) (context.Context, context.CancelFunc)
+	// Spool copies an upload for a shard to a temporary file, which is removed when it is closed.
+	Spool func(shard placement.ShardID, content io.Reader) (io.ReadCloser, error)
 }
 
 // Service runs the operations of one node.
@@ -203,6 +207,21 @@ func (s *Service) limit(slots chan struct{}, operation admin.StreamingResult) ad
 		defer cancel()
 		return operation(w, r.WithContext(ctx))
 	}
+}
+
+// withUpload calls use with the body of r, once all of it has arrived. An import stops its object,
+// and the length of that pause must not depend on the client.
+func (s *Service) withUpload(r *http.Request, object actor.ID, use func(content io.Reader) error) error {
+	file, err := s.cfg.Spool(placement.ShardOf(object, s.cfg.Members.Shards), r.Body)
+	if err != nil {
+		return fmt.Errorf("receive the file: %w", err)
+	}
+	defer func() {
+		if err := file.Close(); err != nil { // does not change the outcome of the import
+			s.cfg.Log.Warn("failed to remove an uploaded file", "error", err)
+		}
+	}()
+	return use(bufio.NewReader(file))
 }
 
 func (s *Service) pool() *compute.Pool { return s.cfg.Host.Databases().Pool() }

@@ -83,8 +83,16 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 	if r.ContentLength < 0 {
 		return errorResponse(http.StatusLengthRequired, "bad_file", "Send the file with a Content-Length.")
 	}
-	batches := sqlite.ImportBatches(r.Body, r.ContentLength)
-	err := s.cfg.Host.Databases().Import(r.Context(), target, r.URL.Query().Get("replace") == "true", batches)
+	if r.ContentLength > sqlite.MaxDatabaseBytes {
+		return errorResponse(http.StatusBadRequest, "bad_file", "The file exceeds the limit of %d bytes.", int64(sqlite.MaxDatabaseBytes))
+	}
+	databases, replace := s.cfg.Host.Databases(), r.URL.Query().Get("replace") == "true"
+	err := databases.CheckImport(target, replace)
+	if err == nil {
+		err = s.withUpload(r, target.ID, func(content io.Reader) error {
+			return databases.Import(r.Context(), target, replace, sqlite.ImportBatches(content, r.ContentLength))
+		})
+	}
 	switch {
 	case errors.Is(err, host.ErrHasPages):
 		return errorResponse(http.StatusConflict, "exists", "The object has a database. To replace it, add --replace.")

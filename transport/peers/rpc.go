@@ -23,8 +23,10 @@ const (
 	// requestTimeout limits the duration of one RPC, which may have to wait for a commit.
 	requestTimeout  = 5 * time.Second
 	responseTimeout = 20 * time.Second
-	// forwardTimeout limits the wait for response headers after the request has been sent.
+	// forwardTimeout limits the wait for response headers after the request has been sent. An upload
+	// is replicated only after it has arrived, so it gets a further second for each uploadRate bytes.
 	forwardTimeout   = 2 * time.Minute
+	uploadRate       = 1 << 20
 	maxResponseBytes = 16 << 20
 	// pollIdleTimeout is below requestTimeout, after which the server closes an idle connection.
 	pollIdleTimeout = 4 * time.Second
@@ -96,7 +98,9 @@ func (l *AdminRPC) Forward(r *http.Request, node, path string, target record.Tar
 		out.Body = io.NopCloser(r.Body)
 		out.Header.Set("Expect", "100-continue") // send the body only once the peer starts reading it
 	}
-	resp, err := l.client.RoundTrip(out.WithContext(r.Context()))
+	client := l.client.Clone() // it keeps no connections
+	client.ResponseHeaderTimeout += time.Duration(r.ContentLength/uploadRate) * time.Second
+	resp, err := client.RoundTrip(out.WithContext(r.Context()))
 	if err != nil {
 		return nil, fmt.Errorf("%w: connection to node %s failed: %w", actor.ErrOutcomeUnknown, node, err)
 	}

@@ -21,8 +21,8 @@ type DiskSpace interface {
 	Take(bytes int64) bool
 }
 
-// ErrNoSpace means that a snapshot file would use the node's disk reserve.
-var ErrNoSpace = errors.New("cluster: not enough disk space for a snapshot file")
+// ErrNoSpace means that a file would use the node's disk reserve.
+var ErrNoSpace = errors.New("cluster: not enough disk space for a snapshot or an upload")
 
 // Dir is a directory of snapshot files. It is safe for concurrent use.
 type Dir struct {
@@ -134,8 +134,8 @@ func (d *Dir) Open(name string, size int64) (*Reader, error) {
 	return &Reader{File: f}, nil
 }
 
-// Stage writes an outgoing snapshot to a new file and returns a reader and the size. Closing the
-// reader removes the file.
+// Stage writes an outgoing snapshot or an upload to a new file, and returns a reader and the size.
+// Closing the reader removes the file.
 func (d *Dir) Stage(shard placement.ShardID, snapshot io.WriterTo) (*Reader, int64, error) {
 	f, err := d.create(shard, sentCost)
 	if err != nil {
