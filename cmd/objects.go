@@ -20,8 +20,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
+	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
@@ -334,29 +334,25 @@ formats that other programs read, use 'objects get --all -o json' and 'sql expor
 		if err != nil {
 			return err
 		}
-		tooLarge, err := checkObjectFile(args[0])
-		if err != nil {
+		if err := checkObjectFile(args[0]); err != nil {
 			return err
-		}
-		if tooLarge {
-			_, _ = fmt.Fprintf(s.Stderr, "Warning: the object has over %d MiB of keys and values. If you delete it, 'objects import' cannot "+
-				"bring it back.\n", host.MaxRestoreChangeBytes>>20)
 		}
 		return node.Printf(inspect.ImportResult{Bytes: size}, "Exported %s to %s.\n", object, args[0])
 	})
 }
 
-// checkObjectFile runs host.CheckObjectStream on a file.
-func checkObjectFile(name string) (tooLarge bool, err error) {
+// checkObjectFile verifies that a file is an object stream.
+func checkObjectFile(name string) error {
 	file, err := os.Open(name)
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	if tooLarge, err = host.CheckObjectStream(bufio.NewReader(file)); err != nil {
-		return false, fmt.Errorf("%s is not a valid export of an object: %w", name, err)
+	_, err = store.ReadObject(bufio.NewReader(file), func(uint32, []byte) error { return nil }, func(string, []byte) error { return nil })
+	if err != nil {
+		return fmt.Errorf("%s is not a valid export of an object: %w", name, err)
 	}
-	return tooLarge, nil
+	return nil
 }
 
 // addConfirmation adds --yes. The function that it returns fails unless the flag is set or the user
@@ -401,7 +397,7 @@ cluster. The object restarts, and keeps its WebSockets and idempotency keys.`,
 	replace := cmd.Flags().Bool("replace", false, "overwrite the object's data; without it, only an empty object is imported")
 	confirm := addConfirmation(s, cmd)
 	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
-		if _, err := checkObjectFile(args[0]); err != nil { // the node would stop the object before it notices
+		if err := checkObjectFile(args[0]); err != nil { // the node would stop the object before it notices
 			return err
 		}
 		if *replace {

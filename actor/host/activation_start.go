@@ -86,6 +86,12 @@ func (s *activationStartup) prepare() error {
 		return err
 	}
 	err := s.load()
+	for errors.Is(err, errSwapping) {
+		if err := s.nextStep(); err != nil {
+			return err
+		}
+		err = s.load()
+	}
 	if newer, ok := errors.AsType[*StorageVersionError](err); ok {
 		act.log().Warn("object rejected: it was written by a newer version of its class", "stored", newer.Stored, "known", newer.Known)
 		return err
@@ -186,11 +192,40 @@ func (s *activationStartup) checkQuarantineState() error {
 	return s.resumeClock()
 }
 
+// errSwapping means that the object cannot be loaded yet; see store.ObjectRecord.Swapping.
+var errSwapping = errors.New("actor: an import has writes that are not applied")
+
+// nextStep applies further writes of an import that was interrupted after it had committed.
+func (s *activationStartup) nextStep() error {
+	act := s.act
+	act.mu.Lock()
+	if act.lifecycle.ended {
+		act.mu.Unlock()
+		return actor.ErrEnded
+	}
+	act.gate.watchdog.pause()
+	act.lifecycle.hold()
+	act.mu.Unlock()
+	outcome := make(chan error, 1)
+	act.commitUnbuffered(&record.Batch{Admin: record.AdminNextStep}, func(err error) { outcome <- err })
+	select {
+	case err := <-outcome:
+		if err != nil {
+			return stepFailed(err)
+		}
+	case <-act.lifecycle.done:
+	}
+	return s.resumeClock()
+}
+
 func (s *activationStartup) load() error {
 	act, from := s.act, s.act.host.store
 	object, ok, err := from.Object(act.target.ID)
 	if err != nil {
 		return err
+	}
+	if object.Swapping {
+		return errSwapping
 	}
 	if !ok {
 		act.mu.Lock()

@@ -53,11 +53,35 @@ func (h *Host) lockObject(ctx context.Context, object actor.ID, graceful bool) (
 	if err == nil {
 		l.ownership, err = h.committer.Ownership(object)
 	}
+	if err == nil {
+		err = l.finishSwap(ctx)
+	}
 	if err != nil {
 		l.release()
 		return nil, err
 	}
 	return l, nil
+}
+
+// finishSwap applies the writes that a committed import has left staged. Its errors never mean an
+// unknown outcome, because a step does not change the object's data.
+func (l *adminWriteLock) finishSwap(ctx context.Context) error {
+	for {
+		if stored, _, err := l.host.store.Object(l.object); err != nil || !stored.Swapping {
+			return err
+		}
+		if err := l.commit(ctx, &record.Batch{Admin: record.AdminNextStep}); err != nil {
+			return stepFailed(err)
+		}
+	}
+}
+
+// stepFailed returns the error for an operation that has not begun, because a step of a swap has failed.
+func stepFailed(err error) error {
+	if isRejection(err) {
+		return err
+	}
+	return fmt.Errorf("%w: finish an import: %s", actor.ErrRejected, err.Error())
 }
 
 // endForOperator ends the activation and waits until none of its batches is in flight.

@@ -42,6 +42,7 @@ const (
 	levelAdmin      = 6 // page checksums and administrative operations
 	levelStaged     = 7 // staged writes
 	levelIdentities = 8 // the identities of requests and sockets
+	levelSteps      = 9 // swaps in steps
 )
 
 var errAdminLevel = errors.New("actor: this operation needs feature level 6; upgrade all nodes and remove --feature-level")

@@ -101,7 +101,7 @@ func (c *Config) setDefaults() {
 		c.KeyTTL = idempotency.DefaultTTL
 	}
 	if c.FeatureLevel == nil {
-		c.FeatureLevel = func() int { return levelIdentities }
+		c.FeatureLevel = func() int { return levelSteps }
 	}
 	if c.Budget == nil {
 		c.Budget = membudget.New(membudget.DefaultLimit)

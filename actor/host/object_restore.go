@@ -12,11 +12,10 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// MaxRestoreChangeBytes limits the size of the keys and values that one [Host.RestoreObject] changes,
-// because every replica applies them in one atomic write. Unchanged keys and SQL pages do not count.
-const MaxRestoreChangeBytes = 128 << 20
-
 const (
+	// maxSwapBytes limits the keys and values that a restore changes below levelSteps, where every
+	// replica applies them in one write. Unchanged keys and SQL pages do not count.
+	maxSwapBytes = 128 << 20
 	// stagedBatchBytes is the size at which a restore commits what it has staged.
 	stagedBatchBytes = 2 << 20
 	// stagedWriteOverhead approximates the bytes that a write takes besides its key and value.
@@ -27,7 +26,7 @@ const (
 var (
 	ErrHasData         = errors.New("actor: the object has data")
 	ErrOtherObject     = errors.New("actor: the data belongs to another object")
-	ErrRestoreTooLarge = fmt.Errorf("actor: the restore would change more than %d MiB of keys and values", MaxRestoreChangeBytes>>20)
+	ErrRestoreTooLarge = fmt.Errorf("actor: changing more than %d MiB of keys and values needs feature level %d", maxSwapBytes>>20, levelSteps)
 )
 
 var errStagedLevel = errors.New("actor: this operation needs feature level 7; upgrade all nodes and remove --feature-level")
@@ -78,8 +77,15 @@ func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace 
 	if object.Alarm != nil {
 		swap.Alarm = record.AlarmChange{Op: record.AlarmSet, Record: *object.Alarm}
 	}
+	if r.inSteps {
+		swap.Admin = record.AdminSwapInSteps
+	}
 	defer h.alarms.retry() // the alarm of a damaged object can run again
-	return r.lock.commit(ctx, swap)
+	if err := r.lock.commit(ctx, swap); err != nil {
+		return err
+	}
+	_ = r.lock.finishSwap(ctx) // the restore has committed; if this fails, the next activation or lock continues
+	return nil
 }
 
 // CheckRestore returns the error with which RestoreObject would now reject any content.
@@ -96,7 +102,7 @@ func (h *Host) newRestore(target record.Target, replace bool) (*objectRestore, e
 	if err != nil {
 		return nil, err
 	}
-	r := &objectRestore{store: h.store, target: target, class: class}
+	r := &objectRestore{store: h.store, target: target, class: class, inSteps: h.committer.featureLevel() >= levelSteps}
 	return r, r.check(replace)
 }
 
@@ -107,17 +113,6 @@ func belongsTo(object store.ExportedObject, target record.Target) bool {
 	return object.Record.Name == target.Name && object.Record.Class == target.Class
 }
 
-// CheckObjectStream verifies an object stream. It reports whether RestoreObject would reject the
-// stream with ErrRestoreTooLarge if the object were empty.
-func CheckObjectStream(content io.Reader) (tooLarge bool, err error) {
-	size := 0
-	_, err = store.ReadObject(content, func(uint32, []byte) error { return nil }, func(key string, value []byte) error {
-		size += len(key) + len(value) + stagedWriteOverhead
-		return nil
-	})
-	return size > MaxRestoreChangeBytes, err
-}
-
 // objectRestore stages the difference between an object's storage and an object stream.
 type objectRestore struct {
 	store  *store.Store
@@ -126,9 +121,11 @@ type objectRestore struct {
 	lock   *adminWriteLock
 	stored store.ObjectRecord
 
+	inSteps bool // the swap may be of any size
+
 	batch       record.Batch // not yet committed
 	batchBytes  int
-	changeBytes int // counted against MaxRestoreChangeBytes
+	changeBytes int // counted against maxSwapBytes
 }
 
 // check loads the object's record and rejects an unintended overwrite.
@@ -187,7 +184,7 @@ func (r *objectRestore) stage(ctx context.Context, content io.Reader) (store.Exp
 
 func (r *objectRestore) write(ctx context.Context, w record.Write) error {
 	size := len(w.Key) + len(w.Value) + stagedWriteOverhead
-	if r.changeBytes += size; r.changeBytes > MaxRestoreChangeBytes {
+	if r.changeBytes += size; r.changeBytes > maxSwapBytes && !r.inSteps {
 		return ErrRestoreTooLarge
 	}
 	r.batch.Writes = append(r.batch.Writes, w)

@@ -48,6 +48,11 @@ const (
 	// AdminStageWrites is AdminStage, but also keeps the batch's Writes aside until the next
 	// AdminSwap or AdminDiscard. It needs feature level 7.
 	AdminStageWrites AdminOp = 5
+	// AdminSwapInSteps is AdminSwap, but applies only the first staged writes, so that its cost is
+	// limited. The others are committed too: AdminDiscard keeps them, and no batch may read or write
+	// the object's keys until AdminNextStep has applied all of them. Both need feature level 9.
+	AdminSwapInSteps AdminOp = 6
+	AdminNextStep    AdminOp = 7 // apply the next writes that AdminSwapInSteps has left, if any
 )
 
 // Write puts or deletes one key.

@@ -273,7 +273,7 @@ func (b *Batch) decodeSection(r *FieldReader, s batchSectionID) {
 	case sectionChecksums:
 		b.Checksums = true
 	case sectionAdmin:
-		if b.Admin = AdminOp(r.Byte()); b.Admin > AdminStageWrites {
+		if b.Admin = AdminOp(r.Byte()); b.Admin > AdminNextStep {
 			r.Fail()
 		}
 	default:

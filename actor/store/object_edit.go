@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -80,7 +81,7 @@ func (e *objectEdit) merge(a *applier, b *record.Batch) error {
 	return nil
 }
 
-func (e *objectEdit) applyAdmin(a *applier, op record.AdminOp) error {
+func (e *objectEdit) applyAdmin(a *applier, op record.AdminOp) (err error) {
 	if op == record.AdminNone {
 		return nil
 	}
@@ -90,20 +91,35 @@ func (e *objectEdit) applyAdmin(a *applier, op record.AdminOp) error {
 	if err := e.load(a); err != nil {
 		return err
 	}
+	r := &e.record
+	switch {
+	case r.Swapping && op == record.AdminNextStep:
+		e.dirty = true
+		r.Swapping, err = a.applyStaged(e.id, stepBytes)
+		return err
+	case r.Swapping, op == record.AdminNextStep:
+		return nil // such as the discard that follows a swap whose outcome the owner did not learn
+	}
 	e.exists, e.dirty = true, true
-	if e.record.Staged = op == record.AdminStage || op == record.AdminStageWrites; e.record.Staged {
+	if r.Staged = op == record.AdminStage || op == record.AdminStageWrites; r.Staged {
 		return nil
 	}
-	if err := a.unstage(e.id, op == record.AdminSwap); err != nil {
-		return err
-	}
-	if op == record.AdminSwap {
-		e.record.Bank = e.record.Bank.Other()
-		if err := a.clearDamage(e.id); err != nil {
-			return err
+	if op == record.AdminDiscard {
+		err = a.discardStaged(e.id)
+	} else {
+		limit := math.MaxInt
+		if op == record.AdminSwapInSteps {
+			limit = stepBytes
+		}
+		r.Bank = r.Bank.Other()
+		if r.Swapping, err = a.applyStaged(e.id, limit); err == nil {
+			err = a.clearDamage(e.id)
 		}
 	}
-	return e.deleteBank(a, e.record.Bank.Other())
+	if err != nil {
+		return err
+	}
+	return e.deleteBank(a, r.Bank.Other())
 }
 
 // wipe deletes all keys, all pages and the alarm.

@@ -71,12 +71,17 @@ func (p *ObjectSnapshot) Page(number uint32) ([]byte, error) {
 // Keys visits the keys that have a prefix and are not less than from, in ascending order, until visit
 // returns false. A value starts with its encoding tag, and is valid only until visit returns.
 func (p *ObjectSnapshot) Keys(prefix, from string, visit func(key string, value []byte) bool) error {
-	object := slices.Clip(p.key(kindKey))
 	if from > prefix && !strings.HasPrefix(from, prefix) {
 		return nil
 	}
-	span := pebble.IterOptions{LowerBound: append(object, max(prefix, from)...), UpperBound: prefixEnd(append(object, prefix...))}
-	return p.store.scanFrom(p.at, span, false, func(key, value []byte) (bool, error) {
+	span := func(kind byte) pebble.IterOptions {
+		object := slices.Clip(p.key(kind))
+		return pebble.IterOptions{LowerBound: append(object, max(prefix, from)...), UpperBound: prefixEnd(append(object, prefix...))}
+	}
+	if p.record.Swapping {
+		return p.swappingKeys(span, func(key, value []byte) bool { return visit(string(key), value) })
+	}
+	return p.store.scanFrom(p.at, span(kindKey), false, func(key, value []byte) (bool, error) {
 		return visit(string(key[objectKeyBytes:]), value), nil
 	})
 }

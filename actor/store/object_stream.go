@@ -36,10 +36,13 @@ func (p *ObjectSnapshot) Export(out io.Writer) error {
 	}
 	stored := &p.record
 	w, err := newStreamWriter(out)
-	for _, kind := range []byte{kindAlarm, kindPage, kindKey} {
+	for _, kind := range []byte{kindAlarm, kindPage} {
 		if err == nil {
 			err = exportKind(p.at, p.key(kind), stored.Bank, w)
 		}
+	}
+	if err == nil {
+		err = p.exportKeys(w)
 	}
 	if err != nil {
 		return p.store.wrapError("export an object", err)
@@ -49,6 +52,17 @@ func (p *ObjectSnapshot) Export(out io.Writer) error {
 		return err
 	}
 	return w.end(1) // the format requires a log index
+}
+
+func (p *ObjectSnapshot) exportKeys(w *streamWriter) error {
+	var writeErr error
+	full := p.key(kindKey)
+	err := p.Keys("", "", func(key string, value []byte) bool {
+		full = append(full[:objectKeyBytes], key...)
+		writeErr = w.record(full[shardKeyBytes:], value)
+		return writeErr == nil
+	})
+	return errors.Join(err, writeErr)
 }
 
 // exportKind writes the records that start with prefix, except for pages outside the active bank.

@@ -17,6 +17,10 @@ type ObjectRecord struct {
 	Auto    *actor.AutoReply
 	Bank    record.PageBank // active bank
 	Staged  bool            // an unfinished import has left staged writes, or pages in the other bank
+
+	// Swapping means that an import has committed, but some of its writes are still staged. Until
+	// record.AdminNextStep has applied them, only an ObjectSnapshot reads the object's keys correctly.
+	Swapping bool
 }
 
 // Socket is the stored state of an open socket.
@@ -52,6 +56,7 @@ const recordVersion3 = 3
 const (
 	flagBank = 1 << iota
 	flagStaged
+	flagSwapping // since feature level 9; never together with flagStaged
 )
 
 // objectRecord extends ObjectRecord with stored counters that only Apply needs.
@@ -66,6 +71,9 @@ func appendObject(dst []byte, o *objectRecord) []byte {
 	flags := byte(o.Bank)
 	if o.Staged {
 		flags |= flagStaged
+	}
+	if o.Swapping {
+		flags |= flagSwapping
 	}
 	switch {
 	case flags != 0:
@@ -95,10 +103,10 @@ func decodeObject(data []byte) (objectRecord, error) {
 	case recordVersion3:
 		o.Version = record.ReadClassVersion(&r)
 		flags := r.Byte()
-		if flags == 0 || flags > flagBank|flagStaged {
+		if flags == 0 || flags > flagBank|flagSwapping {
 			r.Fail()
 		}
-		o.Bank, o.Staged = record.PageBank(flags&flagBank), flags&flagStaged != 0
+		o.Bank, o.Staged, o.Swapping = record.PageBank(flags&flagBank), flags&flagStaged != 0, flags&flagSwapping != 0
 	default:
 		r.Fail()
 	}

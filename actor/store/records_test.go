@@ -81,6 +81,7 @@ func recordSamples() map[string][]string {
 		"object": {
 			string(appendObject(nil, &object)), "\x01\x07Counter\x01a\xac\x02\x03\x02\x00",
 			string(appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Bank: 1, Staged: true}})), "\x03\x00\x03\x00\x00\x00\x00\x00\x00",
+			string(appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Swapping: true}})), "\x03\x00\x04\x00\x00\x00\x00\x00\x00",
 			string(appendObject(nil, &withAuto)), "\x01\x00\x00\x00\x00\x00\x01\x01p\x01q",
 		},
 		"alarm": {string(

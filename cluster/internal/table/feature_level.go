@@ -21,10 +21,11 @@ var ErrTooOld = errors.New("cluster: the program is too old for the cluster")
 //	7  staged writes, and clusters that are restored from a backup; term histories in Raft
 //	   messages, and recovery from the loss of a quorum
 //	8  the identities of requests and sockets; sequenced connections
+//	9  imports whose staged writes are applied in steps
 //
 // A cluster starts at the level of the node that forms it. The control leader raises the level once
 // all members support a higher one. It never decreases.
-const NewestFeatureLevel = 8
+const NewestFeatureLevel = 9
 
 // SeedLevel is the feature level that introduced FormCluster.Control and MetadataRevision.
 const SeedLevel = 7
