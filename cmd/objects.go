@@ -16,7 +16,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf16"
 
 	"github.com/spf13/cobra"
 
@@ -297,8 +296,7 @@ Binary data is shown as {"hex":"..."}. To read an object's SQL database, use 'ho
 	})
 }
 
-// valueText formats JSON for a terminal. It escapes the characters that are not graphic, which JSON
-// allows in strings.
+// valueText formats JSON for a terminal.
 func valueText(value json.RawMessage, indent bool) string {
 	var formatted bytes.Buffer
 	if indent {
@@ -306,17 +304,7 @@ func valueText(value json.RawMessage, indent bool) string {
 	} else {
 		_ = json.Compact(&formatted, value)
 	}
-	var text strings.Builder
-	for _, r := range formatted.String() {
-		if r == '\n' || strconv.IsGraphic(r) {
-			text.WriteRune(r)
-			continue
-		}
-		for _, unit := range utf16.AppendRune(nil, r) {
-			fmt.Fprintf(&text, `\u%04x`, unit)
-		}
-	}
-	return text.String()
+	return command.EscapeControls(formatted.String())
 }
 
 func newExportObjectCommand(s IOStreams) *cobra.Command {

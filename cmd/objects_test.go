@@ -235,3 +235,16 @@ func TestStalledImportDoesNotStopObject(t *testing.T) {
 		}
 	}
 }
+
+func TestJSONOutputEscapesControlCharacters(t *testing.T) {
+	t.Parallel()
+	const hostile, escaped = "é\x7f\u009b2J\u202e\U000e0041", `"é\u007f\u009b2J\u202e\udb40\udc41"`
+	n := startPlayerNode(t, func(*holdfast.Config) {})
+	n.put(hostile, hostile)
+	for _, line := range []string{"list P", "show P " + hostile, "get P " + hostile, "get P " + hostile + " " + hostile} {
+		output := n.want(0, regexp.QuoteMeta(escaped), "objects "+line+" -o json")
+		if strings.ContainsAny(output, "\x7f\u009b\u202e\U000e0041") {
+			t.Errorf("objects %q prints control characters: %q", line, output)
+		}
+	}
+}

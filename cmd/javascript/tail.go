@@ -92,10 +92,10 @@ func (pc *projectClient) printEntry(ctx context.Context, s cmd.IOStreams, printe
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(s.Stdout, "%s\n", line)
+		_, err = fmt.Fprintln(s.Stdout, command.EscapeControls(string(line)))
 		return err
 	}
-	r := slog.NewRecord(e.Time, e.Level, e.Text, 0)
+	r := slog.NewRecord(e.Time, e.Level, command.EscapeControls(e.Text), 0)
 	if e.Class == "" {
 		r.AddAttrs(slog.String("script", pc.name))
 	} else {

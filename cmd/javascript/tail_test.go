@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd"
+	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/internal/devserver"
 )
 
 // The tail command receives console output from every node, including messages below the nodes' log level.
@@ -59,6 +61,19 @@ func TestTail(t *testing.T) {
 	talk.Wait()
 	for _, s := range []*bufio.Scanner{all, one} {
 		for s.Scan() { // drain the pipe, so that the command can exit
+		}
+	}
+}
+
+func TestTailEscapesControlCharacters(t *testing.T) {
+	for _, asJSON := range []bool{false, true} {
+		var out strings.Builder
+		pc := &projectClient{node: new(cmd.AdminClient)}
+		pc.node.JSON = asJSON
+		entry := deployments.LogEntry{Text: "\x1b[2J\u009b\u202e"}
+		err := pc.printEntry(t.Context(), testStreams(&out, &out), devserver.NewConsoleLogger(&out).Handler(), entry)
+		if want := `\u001b[2J\u009b\u202e`; err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("with JSON = %t, tail prints %q, %v, want %s", asJSON, &out, err, want)
 		}
 	}
 }

@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
+	"unicode/utf16"
 
 	"github.com/spf13/pflag"
 )
@@ -55,9 +58,29 @@ func (p Printer) Printf(value any, format string, args ...any) error {
 	})
 }
 
-// WriteJSON writes v as indented JSON.
+// WriteJSON writes v as indented JSON that is safe to show in a terminal.
 func WriteJSON(w io.Writer, v any) error {
-	encoder := json.NewEncoder(w)
-	encoder.SetIndent("", "  ")
-	return encoder.Encode(v)
+	text, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(w, EscapeControls(string(text))+"\n")
+	return err
+}
+
+// EscapeControls replaces the characters that are not graphic, except for newlines and tabs, with the
+// escape sequences of JSON. Package json leaves many of them as they are, including those that
+// control a terminal or reorder text. If text is JSON from that package, its value does not change.
+func EscapeControls(text string) string {
+	var escaped strings.Builder
+	for _, r := range text {
+		if r == '\n' || r == '\t' || strconv.IsGraphic(r) {
+			escaped.WriteRune(r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			fmt.Fprintf(&escaped, `\u%04x`, unit)
+		}
+	}
+	return escaped.String()
 }
