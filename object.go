@@ -68,13 +68,13 @@ func (o *Object) Location(ctx context.Context) (admin.ObjectLocation, error) {
 }
 
 // ClearQuarantine resets the object's failure count, so that it can run again immediately. Errors
-// have type [*admin.Error].
+// have type [*admin.Error], with status 404 if the object does not exist.
 func (o *Object) ClearQuarantine(ctx context.Context) (admin.ObjectRef, error) {
 	return o.node.Admin().ClearQuarantine(ctx, o.handle)
 }
 
 // ClearIdempotencyKeys deletes the object's idempotency keys and stored responses. A request that
-// is retried with one of those keys runs again. Errors have type [*admin.Error].
+// is retried with one of those keys runs again. Errors are like those of [Object.ClearQuarantine].
 func (o *Object) ClearIdempotencyKeys(ctx context.Context) (admin.ObjectRef, error) {
 	return o.node.Admin().ClearIdempotencyKeys(ctx, o.handle)
 }

@@ -98,7 +98,10 @@ func TestObjectCommandsRead(t *testing.T) {
 	n.want(0, `VALUE$`, "objects get P ann --prefix x")
 	n.want(0, `^\{ "is": "gold" \}$`, "objects get P a/b&c gold")
 	n.want(exitFailure, "no_key, status 404", "objects get P ann gol")
-	for _, line := range []string{"show P nobody", "get P nobody", "export P nobody file", "evict P nobody -y", "delete P nobody -y"} {
+	for _, line := range []string{
+		"unquarantine P nobody", "clear-idempotency-keys P nobody",
+		"show P nobody", "get P nobody", "export P nobody file", "evict P nobody -y", "delete P nobody -y",
+	} {
 		n.want(exitFailure, "no_object, status 404", "objects "+line)
 	}
 	n.want(exitFailure, "unknown_class", "objects list Pub")
@@ -247,4 +250,29 @@ func TestJSONOutputEscapesControlCharacters(t *testing.T) {
 			t.Errorf("objects %q prints control characters: %q", line, output)
 		}
 	}
+}
+
+// The idempotency keys of a deleted object remain, so they can be cleared although the object is missing.
+func TestKeysOfDeletedObjectCanBeCleared(t *testing.T) {
+	t.Parallel()
+	n := startPlayerNode(t, func(c *holdfast.Config) {
+		c.Classes["Note"] = actor.Class{New: func(_ context.Context, s actor.State) (http.Handler, error) {
+			return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { s.Storage().Put(r.Context(), "k", nil) }), nil
+		}}
+	})
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "/", http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header.Set("Idempotency-Key", "first")
+	response, err := n.Object("Note", "a").Do(t.Context(), request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	n.want(0, "no strikes", "objects unquarantine Note a")
+	n.want(0, "Deleted", "objects delete Note a -y")
+	n.want(exitFailure, "no_object", "objects show Note a")
+	n.want(0, "Cleared", "objects clear-idempotency-keys Note a")
+	n.want(exitFailure, "no_object", "objects clear-idempotency-keys Note a")
 }

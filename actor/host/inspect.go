@@ -48,6 +48,7 @@ type ObjectView struct {
 	PrivateTables []string
 	Stored        bool // it has a key, a page, an alarm or a stored socket
 	Active        bool // it is in memory
+	Stuck         bool // its activation has ended, but a handler is still running
 	// TransientSockets counts the open sockets that cannot hibernate, and are therefore not stored.
 	TransientSockets int
 }
@@ -78,6 +79,7 @@ func (h *Host) Inspect(ctx context.Context, target record.Target) (*ObjectView, 
 		view.Name = view.Record().Name
 	}
 	if act := h.activations.get(target.ID); act != nil {
+		_, view.Stuck = act.hasEnded()
 		act.mu.Lock()
 		defer act.mu.Unlock()
 		view.Active = !act.lifecycle.ended

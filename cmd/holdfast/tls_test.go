@@ -81,8 +81,8 @@ func TestTLSAndAdminTokens(t *testing.T) {
 	await(t, "the node is ready", func() error { return run(ca, "viewer", "ready: ok", "health") })
 	if err := errors.Join(
 		run(ca, "viewer", "1 of 1 up", "status"),
-		run(ca, "viewer", "role_required", "objects", "clear-idempotency-keys", "Counter", "a"),
-		run(ca, "alice", `"class": "Counter"`, "objects", "clear-idempotency-keys", "Counter", "a", "-o", "json"),
+		run(ca, "viewer", "role_required", "objects", "evict", "Counter", "a", "--yes"),
+		run(ca, "alice", "no_object", "objects", "evict", "Counter", "a", "--yes"),
 		run(nil, "viewer", "check --admin-ca", "status"),
 		run(nil, "viewer", "begin its address with https://", "status", "--admin", strings.TrimPrefix(p.adminURL, "https://")),
 	); err != nil {

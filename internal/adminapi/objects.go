@@ -139,8 +139,8 @@ func (a *API) Quarantine() (admin.QuarantineList, error) {
 
 // ClearQuarantine lifts an object's quarantine and resets its failure count.
 func (a *API) ClearQuarantine(ctx context.Context, o *objectclient.Object) (admin.ObjectRef, error) {
-	if o.Err != nil {
-		return admin.ObjectRef{}, invalidObject(o)
+	if err := a.checkKnown(ctx, o); err != nil {
+		return admin.ObjectRef{}, err
 	}
 	switch err := a.Owners.ClearQuarantine(ctx, o.Target); {
 	case errors.Is(err, actor.ErrStuck):
@@ -159,8 +159,8 @@ func (a *API) ClearQuarantine(ctx context.Context, o *objectclient.Object) (admi
 
 // ClearIdempotencyKeys deletes an object's idempotency keys and stored responses.
 func (a *API) ClearIdempotencyKeys(ctx context.Context, o *objectclient.Object) (admin.ObjectRef, error) {
-	if o.Err != nil {
-		return admin.ObjectRef{}, invalidObject(o)
+	if err := a.checkKnown(ctx, o); err != nil {
+		return admin.ObjectRef{}, err
 	}
 	if err := a.Owners.ClearIdempotencyKeys(ctx, o.Target); err != nil {
 		return admin.ObjectRef{}, &admin.Error{
@@ -169,6 +169,17 @@ func (a *API) ClearIdempotencyKeys(ctx context.Context, o *objectclient.Object) 
 		}
 	}
 	return objectRef(o), nil
+}
+
+// checkKnown rejects an object that has nothing to clear, which suggests that its name is mistyped.
+func (a *API) checkKnown(ctx context.Context, o *objectclient.Object) error {
+	switch {
+	case o.Err != nil:
+		return invalidObject(o)
+	case a.Inspector.Unknown(ctx, o.Target):
+		return inspect.NoObject()
+	}
+	return nil
 }
 
 func (a *API) handleLocation(r *http.Request) (admin.ObjectLocation, error) {

@@ -323,7 +323,7 @@ func (c *testCluster) runCommand(cl *client, database []byte) {
 			r = do(ctx, c.http, http.MethodPost, object+path+query, "", []byte(body))
 			return !r.rejected() && r.Status != http.StatusTooManyRequests
 		})
-		if r.Status != http.StatusOK && !strings.Contains(r.Body, "no_database") {
+		if r.Status != http.StatusOK && !strings.Contains(r.Body, "no_database") && !strings.Contains(r.Body, "no_object") {
 			cl.fail(ruleProgress, "POST %s: %v", path, r)
 		}
 		return r

@@ -27,6 +27,7 @@ const (
 	dataPath   = "/objects/data"
 	topPath    = "/objects/top"
 	existsPath = "/objects/exists"
+	knownPath  = "/objects/known"
 )
 
 // queryTimeout limits the queries that respond without the nodes that are slow.
@@ -73,29 +74,46 @@ func inShard(shard uint32) (object actor.ID) {
 // Missing reports whether an object's owner confirms that the object does not exist. It returns
 // false if the owner does not respond within a second.
 func (s *Service) Missing(ctx context.Context, target record.Target) bool {
-	owner, ok, _ := s.cfg.Owners.Owner(target.ID)
-	if !ok {
-		return false
-	}
-	ctx, stop := s.cfg.Context(ctx)
-	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-	defer cancel()
-	parameters := url.Values{"class": {target.Class}, "id": {hex.EncodeToString(target.ID[:])}}
-	exists, err := ask(ctx, s, s.nodeOf(owner), existsPath, s.existsLocal, parameters)
-	return err == nil && !exists
+	_, owned, _ := s.cfg.Owners.Owner(target.ID)
+	return owned && s.ownerDenies(ctx, queryTimeout, target, existsPath, view.exists)
 }
 
-func (s *Service) existsLocal(ctx context.Context, parameters url.Values) (exists bool, err error) {
-	target := record.Target{Class: parameters.Get("class")}
-	if target.ID, err = s.cfg.Host.IDsFrom(target.Class).Parse(parameters.Get("id")); err != nil {
-		return false, err
+// Unknown is like Missing, but waits for an election or a slow owner, and also returns false for an
+// object that has only idempotency keys, strikes or a stuck handler.
+func (s *Service) Unknown(ctx context.Context, target record.Target) bool {
+	return s.ownerDenies(ctx, link.OwnerWait, target, knownPath, view.known)
+}
+
+// ownerDenies reports whether the object's owner finds in time that a condition is false.
+func (s *Service) ownerDenies(ctx context.Context, timeout time.Duration, target record.Target, path string, condition viewCondition) bool {
+	ctx, stop := s.cfg.Context(ctx)
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	owner, err := s.owner(ctx, target.ID)
+	if err != nil {
+		return false
 	}
-	err = s.withView(ctx, target, func(v view) (err error) {
-		exists, err = v.exists()
-		return err
-	})
-	return exists, err
+	parameters := url.Values{"class": {target.Class}, "id": {hex.EncodeToString(target.ID[:])}}
+	holds, err := ask(ctx, s, s.nodeOf(owner), path, s.viewQuery(condition), parameters)
+	return err == nil && !holds
+}
+
+type viewCondition func(view) (bool, error)
+
+// viewQuery returns a query that evaluates a condition for an object of this node.
+func (s *Service) viewQuery(condition viewCondition) peerQuery[bool] {
+	return func(ctx context.Context, parameters url.Values) (holds bool, err error) {
+		target := record.Target{Class: parameters.Get("class")}
+		if target.ID, err = s.cfg.Host.IDsFrom(target.Class).Parse(parameters.Get("id")); err != nil {
+			return false, err
+		}
+		err = s.withView(ctx, target, func(v view) (err error) {
+			holds, err = condition(v)
+			return err
+		})
+		return holds, err
+	}
 }
 
 // Default and maximum number of objects in a TopList.

@@ -49,6 +49,15 @@ func (v view) exists() (bool, error) {
 	return quarantined || summary.Damaged, err
 }
 
+// known reports whether an object exists, or has something left that an operator can clear.
+func (v view) known() (bool, error) {
+	if v.Stored || v.Active || v.Stuck {
+		return true, nil
+	}
+	summary, err := v.Summarize()
+	return summary.IdempotencyKeys > 0 || summary.Quarantine != record.QuarantineState{} || summary.Damaged, err
+}
+
 // existing responds with ErrNoObject for an object that does not exist, and otherwise runs operation.
 func existing(operation readOperation) readOperation {
 	return func(w http.ResponseWriter, r *http.Request, v view) error {

@@ -88,7 +88,8 @@ func New(cfg Config) *Service {
 	handleQuery(s, namesPath, s.namesLocal)
 	handleQuery(s, dataPath, s.dataLocal)
 	handleQuery(s, topPath, s.topLocal)
-	handleQuery(s, existsPath, s.existsLocal)
+	handleQuery(s, existsPath, s.viewQuery(view.exists))
+	handleQuery(s, knownPath, s.viewQuery(view.known))
 	return s
 }
 
