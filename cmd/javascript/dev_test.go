@@ -2,13 +2,17 @@ package javascript
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -196,5 +200,42 @@ func TestDevServesAdminAPI(t *testing.T) {
 	expectLine(t, output, "clicks runs")
 	if got := get(t, "http://"+admin+"/api/v1/classes"); !strings.Contains(got, "clicks/Counter") {
 		t.Errorf("GET /classes at the printed address %s = %s, want the project's class", admin, got)
+	}
+}
+
+// The OTEL_* variables enable tracing as they do for a node.
+func TestDevExportsTraces(t *testing.T) {
+	var received []byte
+	var mu sync.Mutex // guards received
+	exported := make(chan struct{}, 1)
+	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		mu.Lock()
+		received = append(received, body...)
+		mu.Unlock()
+		select {
+		case exported <- struct{}{}:
+		default:
+		}
+	}))
+	t.Cleanup(collector.Close)
+	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.URL)
+	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "10")
+	dir := t.TempDir()
+	writeProject(t, dir, counterSource(""))
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	get(t, address+"/?id=a")
+
+	missing := []string{"worker clicks", "call clicks/Counter", "request clicks/Counter", "mailbox wait"}
+	for deadline := time.After(time.Minute); len(missing) > 0; {
+		select {
+		case <-exported:
+		case <-deadline:
+			t.Fatalf("the collector has not received the spans %q", missing)
+		}
+		mu.Lock()
+		missing = slices.DeleteFunc(missing, func(name string) bool { return bytes.Contains(received, []byte(name)) })
+		mu.Unlock()
 	}
 }

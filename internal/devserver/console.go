@@ -103,7 +103,8 @@ func (l *consoleWriter) colorize(source string) string {
 }
 
 // childLogWriter converts the JSON log of a child process to console output. It prints everything
-// that scripts log. The node's own messages are printed only if they are warnings or errors.
+// that scripts log, and the spans of OTEL_TRACES_EXPORTER=console. The node's other messages are printed
+// only if they are warnings or errors.
 type childLogWriter struct {
 	to   io.Writer
 	log  slog.Handler
@@ -142,7 +143,7 @@ func (l *childLogWriter) print(line []byte) error {
 		_, err := l.to.Write(append(slices.Clone(line), '\n')) // not a log record; for example, a panic
 		return err
 	}
-	if level < slog.LevelWarn && entry["script"] == nil && !strings.Contains(text("class"), "/") {
+	if level < slog.LevelWarn && entry["script"] == nil && entry["span_id"] == nil && !strings.Contains(text("class"), "/") {
 		return nil
 	}
 	at, err := time.Parse(time.RFC3339Nano, text("time"))

@@ -24,6 +24,7 @@ func TestChildLogWriter(t *testing.T) {
 	for _, part := range []string{
 		`{"time":"2026-12-24T21:52:37Z","level":"INFO","msg":"node is up"}` + "\n" + `{"time":"2026-12-24T21:52:38.5Z","level":"INFO","msg":"hel`,
 		`lo","class":"chat/Room","object":"0123456789ab"}` + "\n",
+		`{"time":"2026-12-24T21:52:39Z","level":"INFO","msg":"span","name":"commit","span_id":"00f0"}` + "\n",
 		`{"time":"2026-12-24T21:52:39Z","level":"WARN","msg":"peer does not respond","peer":"node-1","tries":3}` + "\npanic: oh\n",
 	} {
 		if _, err := l.Write([]byte(part)); err != nil {
@@ -37,7 +38,8 @@ func TestChildLogWriter(t *testing.T) {
 		}
 		got = append(got, line)
 	}
-	want := "node 2 chat/Room 01234567  hello\nnode 2  WARN  peer does not respond  peer=node-1  tries=3\npanic: oh\n"
+	want := "node 2 chat/Room 01234567  hello\nnode 2  span  name=commit  span_id=00f0\n" +
+		"node 2  WARN  peer does not respond  peer=node-1  tries=3\npanic: oh\n"
 	if strings.Join(got, "") != want {
 		t.Errorf("the developer sees %q, want %q", got, want)
 	}
