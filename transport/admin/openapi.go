@@ -44,7 +44,7 @@ func OpenAPI(operations map[string]Operation) map[string]any {
 		if paths[route] == nil {
 			paths[route] = jsonObject{}
 		}
-		paths[route][strings.ToLower(method)] = operation.describe(parameters, types)
+		paths[route][strings.ToLower(method)] = operation.describe(operationID(method, route), parameters, types)
 	}
 	return jsonObject{
 		"openapi": "3.1.0",
@@ -58,16 +58,27 @@ func OpenAPI(operations map[string]Operation) map[string]any {
 	}
 }
 
-func (o *Operation) describe(parameters []jsonObject, types schemas) jsonObject {
+// operationID returns the name from which generators of clients derive a method, such as
+// getProjectsByProjectSecrets for GET /projects/{project}/secrets.
+func operationID(method, route string) string {
+	words := regexp.MustCompile(`[[:alnum:]]+`).FindAllString(strings.ReplaceAll(route, "{", "by-"), -1)
+	for i, word := range words {
+		words[i] = strings.ToUpper(word[:1]) + word[1:]
+	}
+	return strings.ToLower(method) + strings.Join(words, "")
+}
+
+func (o *Operation) describe(id string, parameters []jsonObject, types schemas) jsonObject {
 	success := jsonObject{}
 	if o.Response != nil {
 		success["schema"] = types.of(reflect.TypeOf(o.Response))
 	}
 	failure := jsonObject{"schema": types.of(reflect.TypeFor[problem.Response]())}
 	description := jsonObject{
-		"summary":    o.Summary,
-		"security":   []jsonObject{{"token": strings.Split(o.Role.String(), ",")}},
-		"parameters": parameters,
+		"operationId": id,
+		"summary":     o.Summary,
+		"security":    []jsonObject{{"token": strings.Split(o.Role.String(), ",")}},
+		"parameters":  parameters,
 		"responses": jsonObject{
 			"200":     jsonObject{"description": "Success", "content": jsonObject{cmp.Or(o.Produces, jsonType): success}},
 			"default": jsonObject{"description": "Failure", "content": jsonObject{jsonType: failure}},

@@ -57,7 +57,8 @@ func TestOpenAPIDescribesOperations(t *testing.T) {
 	for _, want := range []string{
 		`"servers":[{"url":"/api/v1"}]`,
 		`"/openapi.json":{"get":`,
-		`"/trees/{tree}":{"get":{"parameters":[{"in":"path","name":"tree","required":true,"schema":{"type":"string"}},` +
+		`"/trees/{tree}":{"get":{"operationId":"getTreesByTree",` +
+			`"parameters":[{"in":"path","name":"tree","required":true,"schema":{"type":"string"}},` +
 			`{"description":"levels","in":"query","name":"depth","required":false,`,
 		`"200":{"content":{"application/json":{"schema":{"$ref":"#/components/schemas/admin.sampleTree"}}}`,
 		`"security":[{"token":["operate","data"]}],"summary":"Show a tree"`,
