@@ -2,6 +2,7 @@ package js
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -134,6 +135,11 @@ func (n *roomNode) occupyVM() (release func()) {
 	return func() { v.busy.Store(0); <-v.lock }
 }
 
+// retainingGateway makes the host store the frames for sockets with sessions.
+type retainingGateway struct{ *actortest.Gateway }
+
+func (retainingGateway) OwnershipEnded(func(actor.ID) bool) {}
+
 // Writes that are rolled back are no effect, even if their batch commits for another reason. The message
 // must therefore be redelivered.
 func TestRolledBackMessageIsRedelivered(t *testing.T) {
@@ -145,7 +151,8 @@ func TestRolledBackMessageIsRedelivered(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withRoom(t, `async wait() { await new Promise((wake) => { this.wake = wake }); this.increment("other") }
 				async webSocketMessage(socket) { `+rollback+`; this.wake?.(); await scheduler.wait(1500); this.increment() }`, func(n *roomNode) {
-				socket := n.dial()
+				n.Host.Sockets().AddGateway(n.gateway.ID(), retainingGateway{n.gateway})
+				socket := n.gateway.Dial(n.Target("Room", "a"), "/socket?"+actor.SessionParameter+"="+rand.Text())
 				n.start("a", "/wait")
 				n.deliver(socket, "", time.Second)
 				n.failover()
