@@ -158,8 +158,10 @@ func (s *unmanagedSocket) Accept(self engine.Value) error {
 
 // reserve makes room for out in the queue, and returns the function that the output gate must call.
 func (s *unmanagedSocket) reserve(out socketOutput) (release func(error), err error) {
-	if s.ctx.Err() != nil { // the queue is only writing its earlier outputs
+	select {
+	case <-s.ctx.Done(): // the queue is only writing its earlier outputs
 		return func(error) {}, nil
+	default:
 	}
 	if err := s.queue.reserve(out); err != nil {
 		return nil, err
