@@ -23,6 +23,7 @@ const retryWorker = `import { DurableObject, WorkerEntrypoint } from "cloudflare
 	const insert = (env, key, v) => env.DB.prepare("INSERT INTO t VALUES (?, ?)").bind(key, v).run().then(() => v);
 	export class Thing extends DurableObject {
 		insert(key, v) { return insert(this.env, key, v) }
+		async notify(key, callback) { return this.insert(key, await callback()) }
 		async slow(key, v) { await scheduler.wait(1000); return this.insert(key, v) }
 		async fetch(request) {
 			const { pathname, search } = new URL(request.url), key = search.slice(1);
@@ -155,7 +156,10 @@ func TestKeyedRetryEdgeCases(t *testing.T) {
 			"read-overtakes": {`const b = first || env.KV.put(key, "v"); await env.KV.get("other"); await w("a"); await b; return "done"`,
 				"done", "done", "a"},
 			"large-stream": {`return post({ body: new Blob([new Uint8Array(1 << 20), "x"]).stream() })`, "body_too_large", "body_too_large", ""},
-			"many-calls":   {`return (await all(...Array.from({ length: 300 }, () => env.KV.delete(key)))).length`, "300", "300", ""},
+			"callback":     {`await thing.notify(key, () => "a"); return w("b")`, "b", "b", "a b"},
+			"many-calls": {`for (let n = 0; n <= 4096; n += 512) {
+				try { await all(...Array.from({ length: 512 }, () => env.KV.delete(key))) } catch (e) { return n + " " + /may make 4096/.test(e) }
+			}`, "4096 true", "4096 true", ""},
 		} {
 			for i, want := range []string{test.first, test.retry} {
 				if got := c.attempt(i+1, key, "d1", test.program); got != want {

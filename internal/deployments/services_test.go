@@ -68,7 +68,7 @@ func TestServiceBindings(t *testing.T) {
 		c.expect(`[await env.API.loop(1)]`, "[32]")
 		c.expect(`[await env.API.bounce(1)]`, "[32]")
 		c.expect(`[await env.API.fork()]`, "[1000]")
-		c.expect(`{ for (let i = 0; ; i++) await env.API.version().catch((e) => { throw new Error(i + " " + e.message) }) }`,
+		c.expect(`{ for (let i = 0; i < 1001; i++) await env.API.version().catch((e) => { throw new Error(i + " " + e.message) }) }`,
 			"1000 Too many subrequests. A request or event may cause 1000 service calls: check API")
 		// Each node counts for itself. Without a shared count, the depth of 13 would allow 8,191 calls.
 		if _, got := c.eval("", `env.API.forkThrough(13).then((n) => n >= 1000 && n <= 3000 || n)`); got != "true" {
