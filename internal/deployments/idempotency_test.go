@@ -139,8 +139,10 @@ func TestKeyedRetryEdgeCases(t *testing.T) {
 	runRetryCluster(t, "a", func(c *testCluster) {
 		for key, test := range map[string]struct{ program, first, retry, rows string }{
 			"unique-id": {`return env.THING.get(env.THING.newUniqueId()).insert(key, "a")`, "a", keyReused, "a"},
-			"forwarded": {`return (await thing.fetch("http://thing/?" + key, { method: "POST", headers: request.headers, body: "a" })).text()`,
-				"a", "a", "a"},
+			"forwarded": {
+				`return (await thing.fetch("http://thing/?" + key, { method: "POST", headers: request.headers, body: "a" })).text()`,
+				"a", "a", "a",
+			},
 			"own-key": {`return post({ headers: { "Idempotency-Key": crypto.randomUUID() }, body: "a" })`, "a", "a", "a a"},
 			// The object has not stored its 503, so the first of the two calls must not run in the retry.
 			"worker-retries": {`for (;;) {
@@ -153,8 +155,10 @@ func TestKeyedRetryEdgeCases(t *testing.T) {
 				return w("b")`, "outcome_unknown", "b", "a b"},
 			"read-follows-write": {`env.KV.put(key, "v"); return env.KV.get(key)`, "v", "v", ""},
 			// The read has preceded the held write in the first attempt, and the write waits for what follows it.
-			"read-overtakes": {`const b = first || env.KV.put(key, "v"); await env.KV.get("other"); await w("a"); await b; return "done"`,
-				"done", "done", "a"},
+			"read-overtakes": {
+				`const b = first || env.KV.put(key, "v"); await env.KV.get("other"); await w("a"); await b; return "done"`,
+				"done", "done", "a",
+			},
 			"large-stream": {`return post({ body: new Blob([new Uint8Array(1 << 20), "x"]).stream() })`, "body_too_large", "body_too_large", ""},
 			"callback":     {`await thing.notify(key, () => "a"); return w("b")`, "b", "b", "a b"},
 			"many-calls": {`for (let n = 0; n <= 4096; n += 512) {
