@@ -27,6 +27,7 @@ const retryWorker = `import { DurableObject, WorkerEntrypoint } from "cloudflare
 		async slow(key, v) { await scheduler.wait(1000); return this.insert(key, v) }
 		async fetch(request) {
 			const { pathname, search } = new URL(request.url), key = search.slice(1);
+			if (pathname === "/count") return new Response(String(this["count " + key] = (this["count " + key] ?? 0) + 1));
 			if (pathname === "/busy" && !this.ready) return (this.ready = true, new Response(null, { status: 503 }));
 			return new Response(await this.insert(key, request.headers.get("V") ?? await request.text()));
 		}
@@ -172,6 +173,25 @@ func TestKeyedRetryEdgeCases(t *testing.T) {
 			}
 			if got := c.rows(key); got != test.rows {
 				c.t.Errorf("%s: the rows are %q, want %q", key, got, test.rows)
+			}
+		}
+	})
+}
+
+// Calls a and b differ only in a part that a retry may change. If b took the place of a in the retry, a
+// would be sent again as a new call.
+func TestKeyedRetryTellsSimilarCallsApart(t *testing.T) {
+	runRetryCluster(t, "a", func(c *testCluster) {
+		for key, calls := range map[string]string{
+			"copied":  `a = () => count("", { "Idempotency-Key": key }), b = () => count("", {})`,
+			"removed": `a = () => count("", request.headers), b = () => count("", [...request.headers].filter(([name]) => name !== "attempt"))`,
+			"port":    `a = () => count(":1", {}), b = () => count(":2", {})`,
+		} {
+			program := `const count = (port, headers) => thing.fetch("http://thing" + port + "/count?" + key, { headers }).then((r) => r.text());
+				const ` + calls + `; return first ? a() : all(b(), a())`
+			c.attempt(1, key, "", program)
+			if got := c.attempt(2, key, "", program); got != "2,1" {
+				c.t.Errorf("%s: the retry = %s, want 2,1: a new result for b, and the stored one for a", key, got)
 			}
 		}
 	})

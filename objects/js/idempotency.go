@@ -93,30 +93,59 @@ func classifyCallError(err error) (transient bool, reported error) {
 // callDigest is equal for calls that have the same object, method and arguments.
 type callDigest [sha256.Size]byte
 
-// digestOf returns the digest of a call. It omits the URL's scheme, and the host and headers that the
-// call has taken over from the client's request, because a retry can take another route.
+// digestOf returns the digest of a call. It omits the URL's scheme, and the host, port and header values
+// that the call has taken over from the client's request, because a retry can take another route.
 func digestOf(object actor.ID, call *http.Request, keyed bool, client *http.Request) callDigest {
 	hash := sha256.New()
-	host := call.URL.Hostname()
-	if strings.EqualFold(host, (&url.URL{Host: client.Host}).Hostname()) {
+	host, port, route := call.URL.Hostname(), call.URL.Port(), &url.URL{Host: client.Host}
+	if strings.EqualFold(host, route.Hostname()) {
 		host = ""
+	}
+	if port == route.Port() {
+		port = ""
 	}
 	method := requestmeta.RPCMethod(call.Context())
 	if _, fetches := fetchScheme(method); fetches {
 		method = fetchMethod
 	}
-	_, _ = fmt.Fprintf(hash, "%t %s %q %q %q %q", keyed, object, method, call.Method, host, call.URL.RequestURI())
+	_, _ = fmt.Fprintf(hash, "%t %s %q %q %q %q %q", keyed, object, method, call.Method, host, port, call.URL.RequestURI())
 	for _, name := range slices.Sorted(maps.Keys(call.Header)) {
-		value := strings.Join(call.Header[name], ", ")
-		if sent, ok := client.Header[name]; !isPerAttemptHeader(name) && (!ok || value != strings.Join(sent, ", ")) {
-			_, _ = fmt.Fprintf(hash, " %q %q", name, value)
+		if !isPerAttemptHeader(name) && !passesOn(call, client, name) {
+			_, _ = fmt.Fprintf(hash, " %q %q", name, strings.Join(call.Header[name], ", "))
 		}
 	}
+	_, _ = io.WriteString(hash, headerSelection(call, client))
 	if _, _ = io.WriteString(hash, "\n"); call.GetBody != nil {
 		body, _ := call.GetBody() // the body is in memory, so neither call can fail
 		_, _ = io.Copy(hash, body)
 	}
 	return callDigest(hash.Sum(nil))
+}
+
+// passesOn reports whether a call has a header of the client's request, with the same value.
+func passesOn(call, client *http.Request, name string) bool {
+	own, sent := call.Header[name], client.Header[name]
+	return len(own) > 0 && len(sent) > 0 && strings.Join(own, ", ") == strings.Join(sent, ", ")
+}
+
+// headerSelection describes which of the client's headers a call passes on. Without it, a reordered retry
+// could take one call for another and send the first again. A Worker either picks a few headers or
+// removes a few, so the shorter list is the one that stays the same if a retry has additional headers.
+func headerSelection(call, client *http.Request) string {
+	var passed, omitted []string
+	for _, name := range slices.Sorted(maps.Keys(client.Header)) {
+		switch {
+		case isPerAttemptHeader(name):
+		case passesOn(call, client, name):
+			passed = append(passed, name)
+		default:
+			omitted = append(omitted, name)
+		}
+	}
+	if len(omitted) < len(passed) {
+		return fmt.Sprintf(" all but %q", omitted)
+	}
+	return fmt.Sprintf(" only %q", passed)
 }
 
 // isPerAttemptHeader reports whether a header describes the delivery of a call, not its meaning.
