@@ -29,7 +29,8 @@ func newTCPSenders(t *testing.T) *tcpSenders {
 		t.Fatal(err)
 	}
 	var running sync.WaitGroup
-	ts := &tcpSenders{t: t, listener: listener, pool: newWriterPool(&running, func(int, int) {}), budget: membudget.New(membudget.DefaultLimit)}
+	ts := &tcpSenders{t: t, listener: listener, budget: membudget.New(membudget.DefaultLimit)}
+	ts.pool = newWriterPool(&running, func(int, int) {})
 	ts.pool.maxWorkers = 1
 	t.Cleanup(func() {
 		listener.Close()
