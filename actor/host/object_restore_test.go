@@ -24,7 +24,7 @@ func restoreClass() actor.Class {
 			return s.Storage().Put(r.Context(), r.URL.Query().Get("key"), make([]byte, 1<<20))
 		},
 		"/keys": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
-			for _, key := range strings.Fields("0 1 2 3 4 5 128 old") {
+			for key := range strings.FieldsSeq("0 1 2 3 4 5 128 old") {
 				if _, ok, err := s.Storage().Get(r.Context(), key); err != nil {
 					return err
 				} else if ok {

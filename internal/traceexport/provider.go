@@ -78,7 +78,9 @@ func newProvider(config *holdfast.Config, env environment, log *slog.Logger) (*p
 		}
 		destination = settings.endpoint.Host
 	}
-	p.TracerProvider = sdktrace.NewTracerProvider(sdktrace.WithSampler(sampler.sdk), sdktrace.WithResource(service), sdktrace.WithBatcher(spans))
+	p.TracerProvider = sdktrace.NewTracerProvider(
+		sdktrace.WithSampler(sampler.sdk), sdktrace.WithResource(service), sdktrace.WithBatcher(spans),
+	)
 	log.Info("tracing is enabled", "destination", destination, "sampler", env.get(varSampler), "sampler_arg", env.get(varSamplerArg))
 	return p, nil
 }

@@ -113,7 +113,7 @@ func TestSlotForShortTurns(t *testing.T) {
 		if time.Sleep(overrunPause*2*shortTurn - 1); starts(true) {
 			t.Error("the slot is open soon after a long turn")
 		}
-		if time.Sleep(1); !starts(true) {
+		if time.Sleep(time.Nanosecond); !starts(true) {
 			t.Error("the slot stays closed after a long turn")
 		}
 		slots.release(regular)
