@@ -353,9 +353,15 @@ func TestSlotsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, slots := congested(t)
 		began := time.Now()
-		if _, err := c.Clients.Acquire(t.Context(), heavy); !errors.Is(err, actor.ErrOverloaded) || time.Since(began) != overloadedMaxDelay {
-			t.Errorf("Acquire = %v after %v, want ErrOverloaded after %v", err, time.Since(began), overloadedMaxDelay)
+		var waiters sync.WaitGroup
+		for range len(slots) + 1 { // more than the expiry of all slots could admit
+			waiters.Go(func() {
+				if _, err := c.Clients.Acquire(t.Context(), heavy); !errors.Is(err, actor.ErrOverloaded) || time.Since(began) != overloadedMaxDelay {
+					t.Errorf("Acquire = %v after %v, want ErrOverloaded after %v", err, time.Since(began), overloadedMaxDelay)
+				}
+			})
 		}
+		waiters.Wait()
 		if _, err := c.Forwarded.Acquire(t.Context(), light); err != nil {
 			t.Errorf("Acquire on the other queue = %v", err)
 		}
@@ -399,6 +405,24 @@ func TestCanceledWaitersHoldNoSlots(t *testing.T) {
 		defer c.mu.Unlock()
 		if q := c.Clients; left.Load() == 0 || q.usedLocked() != 0 || len(q.holders) != 0 || q.waiting != 0 || len(q.clients) != 0 {
 			t.Errorf("%d callers left, and %d slots, %d waiters and %d clients remain", left.Load(), q.usedLocked(), q.waiting, len(q.clients))
+		}
+	})
+}
+
+// A burst of slow requests takes every slot while other work keeps the processor busy, so the limit
+// cannot rise. A few further requests from the same address must wait for the slots to expire.
+func TestSlowBurstDoesNotShedShortQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(Config{MinLimit: 8, SchedulingDelay: func() time.Duration { return 2 * targetSchedulingDelay }})
+		defer c.Close()
+		for range 16 {
+			if _, err := c.Clients.Acquire(t.Context(), heavy); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(200 * time.Millisecond)
+		if _, err := c.Clients.Acquire(t.Context(), heavy); err != nil {
+			t.Errorf("the only waiting request got %v", err)
 		}
 	})
 }

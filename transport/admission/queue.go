@@ -355,7 +355,8 @@ func (q *Queue) updateLocked(now time.Time, elapsed time.Duration) {
 	for from := range q.clients {
 		q.admitShareLocked(from)
 	}
-	tooLong := float64(q.waiting) >= q.load.drains(MaxDelay)
+	// Slow requests can hold every slot, so that nothing drains. Their slots expire within MaxDelay.
+	tooLong := q.waiting > q.c.limit && float64(q.waiting) >= q.load.drains(MaxDelay)
 	for _, client := range q.clients {
 		if tooLong && now.Sub(client.oldest().since) >= historyTime {
 			q.load.lastOverload = now
