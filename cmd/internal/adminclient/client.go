@@ -2,6 +2,7 @@ package adminclient
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"sync/atomic"
 	"time"
@@ -126,9 +128,15 @@ func (c *Client) do(client *http.Client, request *http.Request) (*http.Response,
 	if c.token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	response, err := client.Do(request)
+	var sent atomic.Bool
+	trace := &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }}
+	response, err := client.Do(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
 	if err != nil {
 		err = WithoutURL(err)
+		if sent.Load() && request.Method != http.MethodGet {
+			return nil, fmt.Errorf("no response from the node at %s: %w; the outcome is unknown, so check the result before you retry",
+				c.Address, cmp.Or(ctx.Err(), err))
+		}
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("request to %s: %w", c.Address, ctx.Err())
 		}
