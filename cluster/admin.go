@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
+	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -27,7 +28,13 @@ func (n *Node) Draining() bool { return n.rpc.draining.Load() }
 
 // Spool copies content to a file in the data directory, without using the disk reserve. Closing the
 // result removes the file. After a crash, the file is removed when the shard's replica is opened.
-func (n *Node) Spool(shard placement.ShardID, content io.Reader) (io.ReadCloser, error) {
+//
+// size is the length of content, or negative if that is unknown. Spool reads nothing if the disk has
+// no room for storing that much data, because the attempt would make other writes fail.
+func (n *Node) Spool(shard placement.ShardID, content io.Reader, size int64) (io.ReadCloser, error) {
+	if !n.space.Fits(size) {
+		return nil, fmt.Errorf("%w of %d bytes; enlarge the owner's volume", spool.ErrNoSpace, size)
+	}
 	file, _, err := n.host.Spool.Stage(shard, bufio.NewReader(content))
 	if err != nil {
 		return nil, err

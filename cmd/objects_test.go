@@ -3,6 +3,7 @@ package cmd
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/holdfast-dev/holdfast"
@@ -236,6 +238,26 @@ func TestStalledImportDoesNotStopObject(t *testing.T) {
 		if files, err := os.ReadDir(filepath.Join(dir, "snapshots")); len(files) > 0 || err != nil {
 			t.Errorf("after the %s, the directory of uploads has %v, %v, want nothing", endpoint, files, err)
 		}
+	}
+}
+
+func TestImportLargerThanDiskIsRejectedUnread(t *testing.T) {
+	t.Parallel()
+	n := startPlayerNode(t, func(*holdfast.Config) {})
+	address := fmt.Sprintf("http://%s/api/v1/object/import?class=arena/Player&name=ann", n.AdminAddr())
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, address, iotest.ErrReader(errors.New("the node read the file")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.ContentLength = 1 << 60
+	request.Header.Set("Expect", "100-continue")
+	response, err := (&http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: time.Hour}).RoundTrip(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if text, _ := io.ReadAll(response.Body); !strings.Contains(string(text), "not enough disk space") {
+		t.Errorf("response = %s, want an error about disk space", text)
 	}
 }
 

@@ -64,7 +64,7 @@ type Config struct {
 	// because the Store cannot close while their snapshots are open.
 	Context func(context.Context) (context.Context, context.CancelFunc)
 	// Spool copies an upload for a shard to a temporary file, which is removed when it is closed.
-	Spool func(shard placement.ShardID, content io.Reader) (io.ReadCloser, error)
+	Spool func(shard placement.ShardID, content io.Reader, size int64) (io.ReadCloser, error)
 }
 
 // Service runs the operations of one node.
@@ -213,7 +213,7 @@ func (s *Service) limit(slots chan struct{}, operation admin.StreamingResult) ad
 // withUpload calls use with the body of r, once all of it has arrived. An import stops its object,
 // and the length of that pause must not depend on the client.
 func (s *Service) withUpload(r *http.Request, object actor.ID, use func(content io.Reader) error) error {
-	file, err := s.cfg.Spool(placement.ShardOf(object, s.cfg.Members.Shards), r.Body)
+	file, err := s.cfg.Spool(placement.ShardOf(object, s.cfg.Members.Shards), r.Body, r.ContentLength)
 	if err != nil {
 		return fmt.Errorf("receive the file: %w", err)
 	}

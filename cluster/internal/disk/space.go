@@ -92,6 +92,13 @@ func (s *SpaceMonitor) CheckSize(isNew bool) error {
 // Admit reports whether a batch of n bytes may be written.
 func (s *SpaceMonitor) Admit(n int) bool { return s.Take(int64(n) * writeAmplification) }
 
+// Fits reports whether a batch of n bytes would be admitted, without reserving space for it. It
+// measures the disk, and so may block.
+func (s *SpaceMonitor) Fits(n int64) bool {
+	usage, err := s.fs.GetDiskUsage(s.dir)
+	return err != nil || uint64(max(n, 0)) <= (max(usage.AvailBytes, s.reserve)-s.reserve)/writeAmplification
+}
+
 // Take reserves disk space and reports whether it is available. It does no I/O. It requests a new
 // measurement if the last one is stale or half of the measured headroom has been used.
 func (s *SpaceMonitor) Take(bytes int64) bool {

@@ -49,3 +49,17 @@ func TestIdleMonitorDoesNotPoll(t *testing.T) {
 		}
 	})
 }
+
+func TestFitsReservesNothing(t *testing.T) {
+	fs := testdisk.NewFaultyFS(vfs.NewMem())
+	fs.Free.Store(110)
+	s, err := Open(fs, "/", 10, slog.New(slog.DiscardHandler), func(bool, uint64) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	const room = 100 / writeAmplification
+	if !s.Fits(room) || s.Fits(room+1) || s.Fits(1<<62) || !s.Admit(room) {
+		t.Errorf("want exactly %d bytes to fit, and to be admitted afterwards", room)
+	}
+}
