@@ -183,11 +183,14 @@ func TestKeyedRetryEdgeCases(t *testing.T) {
 func TestKeyedRetryTellsSimilarCallsApart(t *testing.T) {
 	runRetryCluster(t, "a", func(c *testCluster) {
 		for key, calls := range map[string]string{
-			"copied":  `a = () => count("", { "Idempotency-Key": key }), b = () => count("", {})`,
-			"removed": `a = () => count("", request.headers), b = () => count("", [...request.headers].filter(([name]) => name !== "attempt"))`,
-			"port":    `a = () => count(":1", {}), b = () => count(":2", {})`,
+			"copied": `a = () => count("http://thing", { "Idempotency-Key": key }), b = () => count("http://thing", {})`,
+			"removed": `a = () => count("http://thing", request.headers),
+				b = () => count("http://thing", [...request.headers].filter(([name]) => name !== "attempt"))`,
+			"port":   `a = () => count("http://thing:1", {}), b = () => count("http://thing:2", {})`,
+			"scheme": `a = () => count("http://thing", {}), b = () => count("https://thing", {})`,
+			"own":    `u = new URL(request.url), a = () => count(u.origin, {}), b = () => count("https://" + u.host, {})`,
 		} {
-			program := `const count = (port, headers) => thing.fetch("http://thing" + port + "/count?" + key, { headers }).then((r) => r.text());
+			program := `const count = (origin, headers) => thing.fetch(origin + "/count?" + key, { headers }).then((r) => r.text());
 				const ` + calls + `; return first ? a() : all(b(), a())`
 			c.attempt(1, key, "", program)
 			if got := c.attempt(2, key, "", program); got != "2,1" {

@@ -93,22 +93,15 @@ func classifyCallError(err error) (transient bool, reported error) {
 // callDigest is equal for calls that have the same object, method and arguments.
 type callDigest [sha256.Size]byte
 
-// digestOf returns the digest of a call. It omits the URL's scheme, and the host, port and header values
-// that the call has taken over from the client's request, because a retry can take another route.
+// digestOf returns the digest of a call. It omits the origin and the header values that the call has
+// taken over from the client's request, because a retry can take another route.
 func digestOf(object actor.ID, call *http.Request, keyed bool, client *http.Request) callDigest {
 	hash := sha256.New()
-	host, port, route := call.URL.Hostname(), call.URL.Port(), &url.URL{Host: client.Host}
-	if strings.EqualFold(host, route.Hostname()) {
-		host = ""
-	}
-	if port == route.Port() {
-		port = ""
-	}
 	method := requestmeta.RPCMethod(call.Context())
 	if _, fetches := fetchScheme(method); fetches {
 		method = fetchMethod
 	}
-	_, _ = fmt.Fprintf(hash, "%t %s %q %q %q %q %q", keyed, object, method, call.Method, host, port, call.URL.RequestURI())
+	_, _ = fmt.Fprintf(hash, "%t %s %q %q %q %q", keyed, object, method, call.Method, relativeOrigin(call.URL, client), call.URL.RequestURI())
 	for _, name := range slices.Sorted(maps.Keys(call.Header)) {
 		if !isPerAttemptHeader(name) && !passesOn(call, client, name) {
 			_, _ = fmt.Fprintf(hash, " %q %q", name, strings.Join(call.Header[name], ", "))
@@ -120,6 +113,21 @@ func digestOf(object actor.ID, call *http.Request, keyed bool, client *http.Requ
 		_, _ = io.Copy(hash, body)
 	}
 	return callDigest(hash.Sum(nil))
+}
+
+// relativeOrigin returns the scheme, host name and port of a call. If the host name is the client's, each
+// part that equals the client's is "=". Different origins thus stay different within an attempt.
+func relativeOrigin(call *url.URL, client *http.Request) [3]string {
+	own, route := [3]string{call.Scheme, strings.ToLower(call.Hostname()), call.Port()}, &url.URL{Host: client.Host}
+	if !strings.EqualFold(call.Hostname(), route.Hostname()) {
+		return own
+	}
+	for i, sent := range [3]string{clientScheme(client), own[1], route.Port()} {
+		if own[i] == sent {
+			own[i] = "="
+		}
+	}
+	return own
 }
 
 // passesOn reports whether a call has a header of the client's request, with the same value.

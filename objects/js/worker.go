@@ -190,15 +190,19 @@ func (c *workerRequest) readResponse(value engine.Value) (*web.Response, error) 
 	return response, err
 }
 
+func clientScheme(r *http.Request) string {
+	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
+		return "https"
+	}
+	return "http"
+}
+
 // setClientHeaders overwrites the client address headers, so that clients cannot forge them, and
 // returns the request's scheme. Behind a trusted reverse proxy, RemoteAddr already holds the real
 // client.
 func setClientHeaders(r *http.Request) (scheme string) {
 	address, _, _ := net.SplitHostPort(r.RemoteAddr)
-	scheme = "http"
-	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
-		scheme = "https"
-	}
+	scheme = clientScheme(r)
 	if address == "" { // the caller is a Go class
 		return scheme
 	}
