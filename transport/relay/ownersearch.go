@@ -18,6 +18,9 @@ const (
 	// Exponential backoff between attempts.
 	searchPause    = 25 * time.Millisecond
 	maxSearchPause = time.Second
+	// newOwnerPause restarts the backoff when the owner changes. A new leader is announced about one
+	// commit before it accepts requests.
+	newOwnerPause = 5 * time.Millisecond
 )
 
 // pendingAttach is an outstanding attach request. It is guarded by gatewayStream.mu.
@@ -52,7 +55,7 @@ func (s *ownerSearch) run() {
 	timeout := time.NewTimer(s.relay.cfg.OwnerTimeout)
 	defer timeout.Stop()
 	s.backOff()
-	for pause := searchPause; ; pause = min(2*pause, maxSearchPause) {
+	for pause := searchPause; ; {
 		owner, ok, changed := s.relay.resolver.Owner(s.stream.id.Object)
 		if ok && s.try(owner, changed) {
 			return
@@ -63,7 +66,9 @@ func (s *ownerSearch) run() {
 		again := time.NewTimer(pause)
 		select {
 		case <-changed:
+			pause = newOwnerPause
 		case <-again.C:
+			pause = min(2*pause, maxSearchPause)
 		case <-timeout.C:
 			s.giveUp()
 		case <-s.relay.tasks.ctx.Done():

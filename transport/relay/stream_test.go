@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +25,8 @@ import (
 type scriptedHost struct {
 	gateway record.Gateway // registered by the relay
 	take    func(record.InboundMessage) error
+
+	attachFrom atomic.Pointer[time.Time] // Attach fails before this time, if it is set
 }
 
 func (h *scriptedHost) Take(_ context.Context, a record.InboundMessage) error { return h.take(a) }
@@ -34,6 +37,9 @@ func (h *scriptedHost) CloseSocket(c record.InboundClose) error {
 }
 
 func (h *scriptedHost) Attach(object actor.ID, _ uint64, _ []actor.SocketID, _ uint64) error {
+	if from := h.attachFrom.Load(); from != nil && time.Now().Before(*from) {
+		return actor.ErrNotOwner
+	}
 	h.gateway.Deliver(object, record.Frame{Kind: record.FrameAttached})
 	return nil
 }
@@ -79,24 +85,30 @@ type streamFixture struct {
 func withStream(t *testing.T, f func(c *streamFixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &streamFixture{
-			host: new(scriptedHost), gateway: new(recordingGateway), id: wire.StreamID{Gateway: 2}, socket: record.NewSocketID(2, 1),
-		}
-		owners := localResolver{}
-		dial := func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
-		var err error
-		cfg := Config{Gateways: map[uint64]record.Gateway{2: c.gateway}}
-		if c.relay, err = New(cfg, c.host, owners, dial, slog.New(slog.DiscardHandler)); err != nil {
-			t.Fatal(err)
-		}
-		if err := c.relay.Prepare(t.Context(), c.id.Object, c.socket, false, link.ShardOwner{Local: true}); err != nil {
-			t.Fatal(err)
-		}
-		c.deliver(record.Frame{Kind: record.FrameOpen, Socket: c.socket, Number: 1})
-		time.Sleep(time.Second) // wait out the reattach backoff
+		c := newStreamFixture(t, localResolver{})
 		f(c)
 		c.relay.Close(t.Context())
 	})
+}
+
+// newStreamFixture must be called in a synctest bubble. The caller closes the relay.
+func newStreamFixture(t *testing.T, owners link.OwnerResolver) *streamFixture {
+	t.Helper()
+	c := &streamFixture{
+		host: new(scriptedHost), gateway: new(recordingGateway), id: wire.StreamID{Gateway: 2}, socket: record.NewSocketID(2, 1),
+	}
+	dial := func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
+	var err error
+	cfg := Config{Gateways: map[uint64]record.Gateway{2: c.gateway}}
+	if c.relay, err = New(cfg, c.host, owners, dial, slog.New(slog.DiscardHandler)); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.relay.Prepare(t.Context(), c.id.Object, c.socket, false, link.ShardOwner{Local: true}); err != nil {
+		t.Fatal(err)
+	}
+	c.deliver(record.Frame{Kind: record.FrameOpen, Socket: c.socket, Number: 1})
+	time.Sleep(time.Second) // wait out the reattach backoff
+	return c
 }
 
 func (c *streamFixture) deliver(f record.Frame) { c.host.gateway.Deliver(c.id.Object, f) }
