@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -162,20 +161,9 @@ func (r *localReplicaSet) close() {
 func (r *localReplicaSet) handOverAll(ctx context.Context) error {
 	groups := r.all()
 	errs := make([]error, len(groups))
-	var owned []*group.Group
-	for _, g := range groups {
-		if _, err := g.Ownership(); err == nil {
-			owned = append(owned, g)
-		}
-	}
 	var wg sync.WaitGroup
 	for i, g := range groups {
-		wg.Go(func() {
-			if position := slices.Index(owned, g); position >= 0 {
-				group.StaggerHandover(ctx, position, len(owned))
-			}
-			errs[i] = g.HandOverToAny(ctx) // a shard without an owner may be electing this node
-		})
+		wg.Go(func() { errs[i] = g.HandOverToAny(ctx) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)

@@ -213,27 +213,6 @@ func (h *handoverManager) outcome(term uint64, err error) error {
 	return fmt.Errorf("cluster: hand over shard %d: %w", h.shard, err)
 }
 
-// Each handover makes the shard's voters sync a term, a vote and a log entry. Handovers that start
-// together wait for each other's syncs, while none of their shards has an owner.
-const (
-	handoverSpacing   = 10 * time.Millisecond
-	maxHandoverSpread = 500 * time.Millisecond
-)
-
-// StaggerHandover waits until handover number i of n may start, counted from 0, or until ctx is
-// done. Handovers start 10 ms apart, or closer if the last would otherwise wait for over 500 ms.
-func StaggerHandover(ctx context.Context, i, n int) {
-	if i == 0 {
-		return
-	}
-	timer := time.NewTimer(time.Duration(i) * min(handoverSpacing, maxHandoverSpread/time.Duration(n)))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-}
-
 // HandOver hands the shard over to the given node, or to any up-to-date voter if node is empty. It
 // returns ErrNotOwner if this replica does not own the shard.
 func (g *Group) HandOver(ctx context.Context, node string) error {

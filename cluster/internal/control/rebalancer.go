@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -374,14 +373,8 @@ func (rb *Rebalancer) executeSteps(ctx context.Context, steps []placement.Step, 
 	}
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, MaxConcurrentRPCs)
-	transfers := slices.DeleteFunc(slices.Sorted(maps.Keys(numbers)), func(id placement.ShardID) bool {
-		return steps[id].Kind != placement.StepTransfer
-	})
 	for id, number := range numbers {
 		wg.Go(func() {
-			if position := slices.Index(transfers, id); position >= 0 {
-				group.StaggerHandover(ctx, position, len(transfers))
-			}
 			slots <- struct{}{}
 			defer func() { <-slots }()
 			errs[id] = rb.executeStep(ctx, id, rb.state.owned[id], steps[id], number)
