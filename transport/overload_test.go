@@ -151,7 +151,8 @@ func TestShedRequestKeepsItsConnection(t *testing.T) {
 			return err
 		}}, memory, ServerConfig{Admission: controller.Clients}, gateway.Config{}, MetricHooks{ConnOpened: func() { connections.Add(1) }})
 		slot, _ := controller.Clients.Acquire(t.Context(), netip.Addr{})
-		time.Sleep(100 * time.Millisecond) // the limit falls to one slot
+		time.Sleep(100 * time.Millisecond)                       // the limit falls to one slot
+		go controller.Clients.Acquire(t.Context(), netip.Addr{}) // a queue is shed only if it is longer than the limit
 
 		resp, body := x.do(t, "POST", "/objects/Counter/x", strings.NewReader(strings.Repeat("b", 10_000)))
 		var got problem.Response
