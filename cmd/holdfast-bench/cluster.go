@@ -48,14 +48,19 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 		started [members]*process
 		errs    [members]error
 	)
+	running, abort := context.WithCancel(ctx) // ends with ctx unless a node fails to start
+	startMember := func(i int) {
+		started[i], errs[i] = startHoldfast(running, o, dir, append([]string{
+			"--name", "n" + strconv.Itoa(i+1),
+			"--peer-addr", internal[i], "--gossip", gossip[i], "--join", strings.Join(gossip, ","),
+			"--bootstrap-expect", strconv.Itoa(members), "--cluster-key-file", key,
+		}, flags...)...)
+		if errs[i] != nil {
+			abort() // the others would wait for this node forever
+		}
+	}
 	for i := range members {
-		group.Go(func() { // start the nodes concurrently, because none is ready until it has found its peers
-			started[i], errs[i] = startHoldfast(ctx, o, dir, append([]string{
-				"--name", "n" + strconv.Itoa(i+1),
-				"--peer-addr", internal[i], "--gossip", gossip[i], "--join", strings.Join(gossip, ","),
-				"--bootstrap-expect", strconv.Itoa(members), "--cluster-key-file", key,
-			}, flags...)...)
-		})
+		group.Go(func() { startMember(i) }) // concurrently, because no node is ready until it has found its peers
 	}
 	group.Wait()
 	up := processCluster(slices.DeleteFunc(started[:], func(p *process) bool { return p == nil }))
