@@ -127,13 +127,15 @@ func (act *activation) grantAndUnlock() {
 
 // grantUntrackedAndUnlock is like grantAndUnlock, but may be called from a goroutine that
 // Host.Close does not wait for. If the host has stopped, the event fails when the activation ends.
+// It must then stay queued, because Deactivate would wait forever for an event that holds the gate.
 func (act *activation) grantUntrackedAndUnlock() {
-	start := act.grantLocked()
-	act.mu.Unlock()
-	if work := act.host.work; start != nil && work.tryTrack() {
-		work.spawnRunner(act.host.runners, start)
-		work.goroutines.Done()
+	work := act.host.work
+	if !work.tryTrack() {
+		act.mu.Unlock()
+		return
 	}
+	defer work.goroutines.Done()
+	act.grantAndUnlock()
 }
 
 // holderLocked returns the event stored in ctx. It fails unless that event holds the input gate.

@@ -3,6 +3,7 @@ package host
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"runtime/debug"
 	"slices"
 	"time"
@@ -56,6 +57,10 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 	}
 	restart := act.restartLocked(cause, b)
 	evicted := errors.Is(cause, errEvicted)
+	object := act.object
+	if open := act.gate.mailbox.sections; object == nil && open != nil {
+		object = open.object // constructed, but not installed yet
+	}
 	queued, dialled := act.closeLocked()
 	if evicted {
 		act.finishEvictionLocked()
@@ -80,7 +85,7 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 	commit := act.recordFailuresLocked(cause, b, failed)
 	cut := act.closeTransientLocked(cause)
 	if !evicted {
-		act.scheduleDeactivateLocked(cause)
+		act.scheduleDeactivateLocked(object, cause)
 	}
 	act.mu.Unlock()
 
@@ -315,8 +320,8 @@ func (ev *event) failureCommitted(err error) {
 func (ev *event) reportsFailure() bool { return ev.kind != events.Message && ev.kind != events.Close }
 
 // scheduleDeactivateLocked arranges for Deactivate to be called once all running events have finished.
-func (act *activation) scheduleDeactivateLocked(cause error) {
-	if deactivator, ok := unwrapObject(act.object).(actor.DeactivationHandler); ok {
+func (act *activation) scheduleDeactivateLocked(object http.Handler, cause error) {
+	if deactivator, ok := unwrapObject(object).(actor.DeactivationHandler); ok {
 		act.lifecycle.deactivate = func() {
 			defer func() {
 				if p := recover(); p != nil {

@@ -332,7 +332,7 @@ func (act *activation) evict(now time.Time) evictionResult {
 // batch, which deletes acknowledged frames or the record of an empty object.
 func (act *activation) finishEvictionLocked() {
 	h, hasSockets := act.host, act.sockets.len() > 0
-	act.scheduleDeactivateLocked(nil)
+	act.scheduleDeactivateLocked(act.object, nil)
 	h.events.Evicted(act.class.name, hasSockets)
 	if act.lifecycle.hasHook && (act.lifecycle.holds > 0 || act.writes.Unsealed()) {
 		return // the hook has timed out, so the store may not match the write buffer

@@ -207,6 +207,7 @@ func (act *activation) endSection(s *criticalSection, failure error) {
 func (act *activation) startedLocked(object http.Handler) {
 	switch open := act.gate.mailbox.sections; {
 	case act.lifecycle.ended:
+		act.scheduleDeactivateLocked(object, actor.ErrEnded)
 	case open != nil && open.inner > 0:
 		open.object = object
 	default:

@@ -64,3 +64,7 @@ func (h *Host) BudgetUsed() int64 { return h.budget.Total() }
 func (h *Host) LimitIdempotencyKeys(keys, bytes int) {
 	h.keys.limits.Keys, h.keys.limits.Bytes = keys, bytes
 }
+
+// EndWork puts the host into the moment of Close in which it starts no more goroutines, but has not
+// yet ended its activations.
+func (h *Host) EndWork() { h.work.end() }

@@ -138,6 +138,10 @@ func (t *Timer) Stop() {
 // package time has started for it.
 func (t *Timer) fire() {
 	act := t.act
+	if !act.host.work.tryTrack() {
+		return // the host is ending the activation
+	}
+	defer act.host.work.goroutines.Done()
 	act.mu.Lock()
 	if t.stopped || act.lifecycle.ended {
 		act.mu.Unlock()
@@ -147,8 +151,7 @@ func (t *Timer) fire() {
 	act.gate.mailbox.wait(t.next)
 	start := act.grantLocked()
 	act.mu.Unlock()
-	if work := act.host.work; start != nil && work.tryTrack() {
-		defer work.goroutines.Done()
+	if start != nil {
 		act.host.runners.run(start)
 	}
 }
