@@ -91,7 +91,7 @@ var errSuccessorNotReady = errors.New("no eligible replica is reachable and up t
 
 // FindSuccessor waits up to one heartbeat timeout for a voter that is ready to lead. If a server ID
 // is given, only that voter is considered. A voter is ready if it responds during the call, has all
-// entries up to the given index, and issues a transfer ticket.
+// entries up to the given index, can be sent further entries at once, and issues a transfer ticket.
 //
 // Call FindSuccessor before every leadership transfer. After repeated transfers to a follower whose
 // replication is blocked, hashicorp/raft stays in the transfer state and rejects all proposals.
@@ -109,7 +109,7 @@ func (t *Transport) FindSuccessor(ctx context.Context, to raft.ServerID, last ui
 				continue
 			}
 			left = true
-			if _, matched := t.Follower(server.ID); matched < last || !t.lastResponse(server.ID).After(began) {
+			if _, matched := t.Follower(server.ID); matched < last || !t.lastResponse(server.ID).After(began) || t.appendsBlocked(server.ID) {
 				continue
 			}
 			err := t.FetchTicket(server.ID)
@@ -133,6 +133,18 @@ func (t *Transport) FindSuccessor(ctx context.Context, to raft.ServerID, last ui
 			return raft.Server{}, err
 		}
 	}
+}
+
+// appendsBlocked reports whether a new append to the follower would have to wait. A follower that
+// has just restarted can have the whole log and respond to heartbeats before it receives appends
+// again. A handover to it would stop the shard until then, because draining appends entries.
+func (t *Transport) appendsBlocked(id raft.ServerID) bool {
+	follower, err := t.ids.parse(id)
+	if err != nil {
+		return true
+	}
+	peer, err := t.mux.peer(follower.Node)
+	return err != nil || peer.appends.blocked(t.group)
 }
 
 // ticketTTL is the lifetime of a ticket, measured on the issuer's clock.

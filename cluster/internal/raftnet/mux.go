@@ -79,11 +79,6 @@ type Config struct {
 
 var errNoHandler = errors.New("cluster: this node serves no peer requests")
 
-type peerLinkPair struct {
-	control *peerLink
-	appends *peerLink
-}
-
 // New starts a Mux. The caller must close it.
 func New(cfg Config) *Mux {
 	if cfg.Clock == nil {
@@ -148,7 +143,7 @@ func (m *Mux) peer(node string) (*peerLinkPair, error) {
 	}
 	p := m.peers[node]
 	if p == nil {
-		p = &peerLinkPair{control: newPeerLink(m, node, wire.ConnControl), appends: newPeerLink(m, node, wire.ConnAppends)}
+		p = newPeerLinkPair(m, node)
 		m.peers[node] = p
 	}
 	return p, nil
@@ -283,7 +278,8 @@ func (b *backoff) increase() { b.pause = min(max(2*b.pause, minDialPause), maxDi
 
 func (b *backoff) reset() { b.pause = 0 }
 
-func (b *backoff) wait(ctx context.Context) error {
+// wait returns after the pause, or earlier if skip receives a value.
+func (b *backoff) wait(ctx context.Context, skip <-chan struct{}) error {
 	if b.pause == 0 {
 		return ctx.Err()
 	}
@@ -291,6 +287,8 @@ func (b *backoff) wait(ctx context.Context) error {
 	defer timer.Stop()
 	select {
 	case <-timer.C:
+		return nil
+	case <-skip:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -249,7 +249,9 @@ func (c *outboundConn) receive() {
 			break
 		}
 		now := time.Now()
-		c.received.Store(now.UnixNano())
+		if c.received.Swap(now.UnixNano()) == 0 {
+			c.link.sibling.skipBackoff()
+		}
 		rpcs = c.match(rpcs[:0], responses, now)
 		for _, rpc := range rpcs {
 			rpc.complete()

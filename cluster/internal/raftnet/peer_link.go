@@ -13,11 +13,13 @@ import (
 // peerLink queues and sends RPCs of one kind (control or appends) to one peer, for all groups. It
 // dials on demand. After a reconnect it resends the unacknowledged RPCs that have not timed out.
 type peerLink struct {
-	// Immutable after newPeerLink.
-	mux  *Mux
-	node string
-	kind wire.ConnKind
-	wake chan struct{} // capacity 1; wakes run
+	// Immutable after newPeerLinkPair.
+	mux       *Mux
+	node      string
+	kind      wire.ConnKind
+	sibling   *peerLink     // the other link to the peer
+	wake      chan struct{} // capacity 1; wakes run
+	reachable chan struct{} // capacity 1; see skipBackoff
 
 	mu       sync.Mutex // guards the following fields
 	queues   map[wire.GroupID]*rpcQueue
@@ -39,8 +41,21 @@ type rpcQueue struct {
 	scheduled bool
 }
 
-func newPeerLink(m *Mux, node string, kind wire.ConnKind) *peerLink {
-	return &peerLink{mux: m, node: node, kind: kind, wake: make(chan struct{}, 1), queues: make(map[wire.GroupID]*rpcQueue)}
+type peerLinkPair struct {
+	control *peerLink
+	appends *peerLink
+}
+
+func newPeerLinkPair(m *Mux, node string) *peerLinkPair {
+	link := func(kind wire.ConnKind) *peerLink {
+		return &peerLink{
+			mux: m, node: node, kind: kind, wake: make(chan struct{}, 1), reachable: make(chan struct{}, 1),
+			queues: make(map[wire.GroupID]*rpcQueue),
+		}
+	}
+	p := &peerLinkPair{control: link(wire.ConnControl), appends: link(wire.ConnAppends)}
+	p.control.sibling, p.appends.sibling = p.appends, p.control
+	return p
 }
 
 // enqueue queues an RPC. If it returns nil, the RPC will be completed.
@@ -100,6 +115,16 @@ func (l *peerLink) signal() {
 	}
 }
 
+// skipBackoff ends the current or next pause between dials. It is called when the peer first responds
+// on the sibling link. Otherwise a restarted peer could get heartbeats up to maxDialPause before
+// appends, or the reverse.
+func (l *peerLink) skipBackoff() {
+	select {
+	case l.reachable <- struct{}{}:
+	default:
+	}
+}
+
 // run connects whenever there is something to send, and sends it.
 func (l *peerLink) run() {
 	ctx := l.mux.ctx
@@ -142,7 +167,7 @@ func (l *peerLink) hasWork() bool {
 // connect dials with exponential backoff until it succeeds or nothing is left to send.
 func (l *peerLink) connect(ctx context.Context, pause *backoff) (*outboundConn, error) {
 	for {
-		if err := pause.wait(ctx); err != nil {
+		if err := pause.wait(ctx, l.reachable); err != nil {
 			return nil, err
 		}
 		if !l.hasWork() {
@@ -250,6 +275,20 @@ func (l *peerLink) dead(now time.Time) *outboundConn {
 		return nil
 	}
 	return l.conn
+}
+
+// blocked reports whether an RPC of the group would queue behind others that wait for a working
+// connection, or that the peer has rejected.
+func (l *peerLink) blocked(group wire.GroupID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.conn == nil:
+		return len(l.ready) > 0
+	case l.conn.received.Load() == 0:
+		return len(l.ready) > 0 || len(l.conn.pending) > 0
+	}
+	return slices.ContainsFunc(l.rejected, func(c *outboundRPC) bool { return c.transport.group == group })
 }
 
 func (l *peerLink) connection() *outboundConn {
