@@ -83,10 +83,14 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	defer context.AfterFunc(n.failed, func() { cancel(context.Cause(n.failed)) })()
 	n.rpc = &rpcHandler{level: cfg.FeatureLevel, view: n.localView, verify: n.serveVerify}
 	n.owners = newOwners(n.Name(), n.rpc.clusterSize)
-	changed := cfg.Events.OwnershipChanged
+	changed, elected := cfg.Events.OwnershipChanged, cfg.Events.LeaderElected
 	n.cfg.Events.OwnershipChanged = func(shard placement.ShardID, ownership uint64) {
 		n.owners.onOwnershipChanged(shard, ownership)
 		changed(shard, ownership)
+	}
+	n.cfg.Events.LeaderElected = func(shard placement.ShardID) {
+		n.owners.notifier.notify(shard)
+		elected(shard)
 	}
 	err = n.open(ctx)
 	if err = cmp.Or(context.Cause(n.failed), err); err != nil {

@@ -41,6 +41,34 @@ func TestPeersExcludesJoiningNodes(t *testing.T) {
 	})
 }
 
+// Requests and sockets that wait for an owner must not depend on gossip to notice a handover.
+func TestReplicasAnnounceNewLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestCluster(t)
+		defer m.close()
+		m.formThree()
+		m.eventually("owners are settled", time.Minute, m.checkPreferredOwners)
+		time.Sleep(time.Minute) // until the last hint has been gossiped
+		owner := m.nodes[m.nodes["a"].Owners().Of(0).Node]
+		others := slices.DeleteFunc(m.up(), func(n *clusterNode) bool { return n == owner })
+		successor, bystander := others[0], others[1]
+		m.gossip.Cut(bystander.endpoint, owner.endpoint, true)
+		m.gossip.Cut(bystander.endpoint, successor.endpoint, true)
+		changed := bystander.Owners().Of(0).Changed
+		if err := owner.HandOver(t.Context(), 0, successor.name); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case <-changed:
+		case <-time.After(20 * time.Millisecond):
+			t.Fatal("the third replica has not reported a change")
+		}
+		if got := bystander.Owners().Of(0).Node; got != successor.name {
+			t.Errorf("owner = %q, want %q", got, successor.name)
+		}
+	})
+}
+
 // Without a local replica, OwnerLocator uses owner hints and falls back to the cluster table.
 func TestOwnersGuess(t *testing.T) {
 	newest := &table.Table{Shards: []table.Shard{{Wanted: []string{"a", "b", "c"}}, {Wanted: []string{"b"}}}}

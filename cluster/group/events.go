@@ -27,6 +27,9 @@ type Events struct {
 	BeforeHandover func(shard placement.ShardID)
 	// LeadershipChanged reports that this node gained or lost Raft leadership.
 	LeadershipChanged func(shard placement.ShardID, leader bool)
+	// LeaderElected reports that the replica has learned of a new leader, which may be itself. The
+	// leader becomes the owner one commit later.
+	LeaderElected func(shard placement.ShardID)
 	// EntryResolved reports the outcome of an entry: nil, ErrRejected or ErrUnknown. latency is
 	// measured from its submission to Raft.
 	EntryResolved func(shard placement.ShardID, batches, batchBytes int, latency time.Duration, err error)
@@ -95,6 +98,9 @@ func (e Events) WithDefaults() Events {
 	}
 	if e.LeadershipChanged == nil {
 		e.LeadershipChanged = func(placement.ShardID, bool) {}
+	}
+	if e.LeaderElected == nil {
+		e.LeaderElected = func(placement.ShardID) {}
 	}
 	if e.EntryResolved == nil {
 		e.EntryResolved = func(placement.ShardID, int, int, time.Duration, error) {}

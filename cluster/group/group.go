@@ -198,6 +198,7 @@ func (g *Group) start(h *SharedResources, cfg Config) error {
 	if cfg.wrap != nil {
 		g.proposals.raft = cfg.wrap(g.raft)
 	}
+	g.raft.OnLeader(func() { g.events.LeaderElected(g.shard) })
 	transport, _ := cfg.Transport.(*raftnet.Transport)
 	if transport != nil {
 		transport.Attach(g.raft.Raft)

@@ -15,12 +15,12 @@ import (
 const (
 	// attachWait limits the wait for FrameAttached.
 	attachWait = 5 * time.Second
-	// Exponential backoff between attempts.
-	searchPause    = 25 * time.Millisecond
+	// Exponential backoff between attempts. It restarts when the owner changes, because a new leader
+	// is announced about one commit before it accepts requests.
+	minSearchPause = 5 * time.Millisecond
 	maxSearchPause = time.Second
-	// newOwnerPause restarts the backoff when the owner changes. A new leader is announced about one
-	// commit before it accepts requests.
-	newOwnerPause = 5 * time.Millisecond
+	// reattachPause is the least time between two successful attach requests of a stream.
+	reattachPause = 25 * time.Millisecond
 )
 
 // pendingAttach is an outstanding attach request. It is guarded by gatewayStream.mu.
@@ -55,7 +55,7 @@ func (s *ownerSearch) run() {
 	timeout := time.NewTimer(s.relay.cfg.OwnerTimeout)
 	defer timeout.Stop()
 	s.backOff()
-	for pause := searchPause; ; {
+	for pause := minSearchPause; ; {
 		owner, ok, changed := s.relay.resolver.Owner(s.stream.id.Object)
 		if ok && s.try(owner, changed) {
 			return
@@ -66,7 +66,7 @@ func (s *ownerSearch) run() {
 		again := time.NewTimer(pause)
 		select {
 		case <-changed:
-			pause = newOwnerPause
+			pause = minSearchPause
 		case <-again.C:
 			pause = min(2*pause, maxSearchPause)
 		case <-timeout.C:
@@ -84,10 +84,10 @@ func (s *ownerSearch) run() {
 func (s *ownerSearch) backOff() {
 	st := s.stream
 	st.mu.Lock()
-	if time.Since(st.attachedAt) > 4*searchPause || st.flappingSince.IsZero() {
+	if time.Since(st.attachedAt) > 4*reattachPause || st.flappingSince.IsZero() {
 		st.flappingSince = time.Now()
 	}
-	again := time.Until(st.attachedAt.Add(min(max(searchPause, time.Since(st.flappingSince)/10), maxSearchPause)))
+	again := time.Until(st.attachedAt.Add(min(max(reattachPause, time.Since(st.flappingSince)/10), maxSearchPause)))
 	st.mu.Unlock()
 	sleep(s.relay.tasks.ctx, again)
 }

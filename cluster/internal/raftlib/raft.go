@@ -38,6 +38,18 @@ func Start(conf *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.Stab
 	})}, nil
 }
 
+// OnLeader calls f whenever the replica learns of another leader than the one it knew. f runs on
+// Raft's goroutines and must not block.
+func (r *Raft) OnLeader(f func()) {
+	// Raft calls the filter synchronously. An observer with a channel would need a goroutine.
+	r.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
+		if leader, ok := o.Data.(raft.LeaderObservation); ok && leader.LeaderID != "" {
+			f()
+		}
+		return false
+	}))
+}
+
 // Abort starts shutting the replica down and interrupts every Wait. It does not block.
 func (r *Raft) Abort() { r.shutdown() }
 
