@@ -329,15 +329,15 @@ func (s *activationStartup) construct(ctx context.Context, ev *event) {
 	if err == nil && object == nil {
 		err = errors.New("the constructor returned a nil object")
 	}
-	if open := ev.unfinished(); err == nil && open != "" {
-		err = errors.New(open)
-	}
 	if errors.Is(err, actor.ErrEnded) && ctx.Err() != nil {
 		return // the cause has already been reported
 	}
 	if err != nil {
 		act.end(act.fault("a constructor failed", err.Error(), ""), ev)
 		return
+	}
+	if open := ev.unfinished(); open != "" { // the object exists, so it still gets Deactivate
+		act.end(act.fault("a constructor failed", open, ""), ev)
 	}
 	act.mu.Lock()
 	defer act.mu.Unlock()

@@ -25,6 +25,10 @@ func TestDeactivateFollowsEveryConstructor(t *testing.T) {
 			construct: func(ctx context.Context, s actor.State) { s.Block(ctx) },
 			end:       func(*testNode) {},
 		},
+		"the constructor leaves a transaction open": {
+			construct: func(ctx context.Context, s actor.State) { s.Storage().Begin(ctx) },
+			end:       func(*testNode) {},
+		},
 		"a timer fires while the host stops": {
 			construct: func(ctx context.Context, s actor.State) { s.AfterFunc(ctx, time.Second, nothing) },
 			end:       func(b *testNode) { b.Host.EndWork(); advance(2 * time.Second) },
