@@ -11,12 +11,15 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/cmd/holdfast-bench/internal/bareroom"
 )
 
 // This program re-executes itself with these subcommands to run the baseline servers.
 const (
 	roleEmpty  = "serve-empty"
 	roleFanOut = "serve-fanout"
+	roleRooms  = "serve-rooms"
 )
 
 const headerTimeout = 10 * time.Second
@@ -37,6 +40,15 @@ func serveUntil(ctx context.Context, out io.Writer, handler http.Handler) error 
 		return err
 	}
 	return nil
+}
+
+func serveBareRooms(ctx context.Context, out io.Writer) error {
+	server, err := bareroom.NewServer()
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	return serveUntil(ctx, out, server)
 }
 
 // baselineRoom broadcasts each message with one prepared frame and one write per socket.

@@ -86,6 +86,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return serveUntil(ctx, out, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	case roleFanOut:
 		return serveUntil(ctx, out, &baselineRoom{})
+	case roleRooms:
+		return serveBareRooms(ctx, out)
 	case "":
 		flags.IntVar(&o.sockets, "sockets", 2000, "sockets in the broadcast and memory benchmarks")
 		flags.IntVar(&o.objects, "objects", 20_000, "objects in the memory benchmark")
@@ -130,7 +132,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		benchmarks = []benchmark{withServers(measureJSMemory, "GOGC=20"), withServers(measureJSSpeed), measureHogs}
 	case "rooms":
 		flags.StringVar(&o.colyseus, "colyseus", "cmd/holdfast-bench/colyseus", "directory of the Colyseus server, after `npm ci`")
-		flags.StringVar(&o.roomRows, "rows", "colyseus,go,js,restart", "measurements to run")
+		flags.StringVar(&o.roomRows, "rows", "colyseus,go,bare,js,restart", "measurements to run")
 		flags.IntVar(&o.rooms, "rooms", 0, "run only this number of rooms, instead of searching for the highest")
 		flags.IntVar(&o.shards, "shards", 0, "number of shards in the rolling restart; 0 selects the nodes' default")
 		flags.StringVar(&o.cluster.profiles, "profiles", "", "directory for CPU profiles; profiling lowers the figures")

@@ -15,7 +15,7 @@ import (
 
 // The benchmark starts its own executable as a baseline server, so the test binary must act as one.
 func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && (os.Args[1] == roleEmpty || os.Args[1] == roleFanOut) {
+	if len(os.Args) == 2 && (os.Args[1] == roleEmpty || os.Args[1] == roleFanOut || os.Args[1] == roleRooms) {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 		defer stop()
 		if err := run(ctx, os.Args[1:], os.Stdout); err != nil {

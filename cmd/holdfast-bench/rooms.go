@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -54,7 +55,7 @@ type gameServer struct {
 func measureRooms(ctx context.Context, o options, dir string, t *resultTable) error {
 	t.other = "colyseus"
 	held := make(map[string]float64)
-	for _, row := range []string{"colyseus", "go", "js"} {
+	for _, row := range []string{"colyseus", "go", "bare", "js"} {
 		if !slices.Contains(strings.Split(o.roomRows, ","), row) {
 			continue
 		}
@@ -63,9 +64,9 @@ func measureRooms(ctx context.Context, o options, dir string, t *resultTable) er
 			return fmt.Errorf("rooms of %s: %w", row, err)
 		}
 		held[row] = float64(rooms)
-		if class := map[string]string{"go": "Go", "js": "JavaScript"}[row]; class != "" {
-			goal := map[string]string{"go": ">= 2.00", "js": "-"}[row]
-			r := ratioRow("rooms on one CPU with p99 jitter < 10 ms, "+class+" class", held[row], held["colyseus"], goal)
+		if server := map[string]string{"go": "Go class", "js": "JavaScript class", "bare": "bare loop (upper limit)"}[row]; server != "" {
+			goal := cmp.Or(map[string]string{"go": ">= 2.00"}[row], "-")
+			r := ratioRow("rooms on one CPU with p99 jitter < 10 ms, "+server, held[row], held["colyseus"], goal)
 			if r.ratio = roundedDown(held[row] / held["colyseus"]); held["colyseus"] == 0 {
 				r.other, r.ratio = "-", "-"
 			}
@@ -112,6 +113,18 @@ func startGameServer(ctx context.Context, o options, dir, row string, taskset []
 		seats := func(ctx context.Context, _ int) ([]string, error) { return colyseusSeats(ctx, p.httpAddr) }
 		return &gameServer{process: p, name: row, protocol: colyseusProtocol{}, seats: seats}, nil
 	}
+	if row == "bare" {
+		self, err := os.Executable()
+		if err != nil {
+			return nil, err
+		}
+		// Like a busy node, the baseline trades memory for fewer garbage collections.
+		p, err := start(ctx, []string{"GOGC=800"}, "taskset", append(taskset, self, roleRooms)...)
+		if err != nil {
+			return nil, err
+		}
+		return newJSONGameServer(p, row, "GoRoom"), nil
+	}
 	data, err := os.MkdirTemp(dir, "data-")
 	if err != nil {
 		return nil, err
@@ -128,13 +141,18 @@ func startGameServer(ctx context.Context, o options, dir, row string, taskset []
 	if err != nil {
 		return nil, err
 	}
+	return newJSONGameServer(p, row, class), nil
+}
+
+// newJSONGameServer describes a server that has Holdfast's URLs and the protocol of package gameloop.
+func newJSONGameServer(p *process, row, class string) *gameServer {
 	seats := func(_ context.Context, room int) (urls []string, _ error) {
 		for player := range playersPerRoom {
 			urls = append(urls, "http://"+p.httpAddr+playerPath(class, room, player))
 		}
 		return urls, nil
 	}
-	return &gameServer{process: p, name: row, protocol: holdfastProtocol{}, seats: seats}, nil
+	return &gameServer{process: p, name: row, protocol: holdfastProtocol{}, seats: seats}
 }
 
 func playerPath(class string, room, player int) string {

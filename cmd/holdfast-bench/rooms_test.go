@@ -65,7 +65,7 @@ func TestRoomsOnRealNodes(t *testing.T) {
 			}
 		}
 	})
-	for _, row := range []string{"go", "js"} {
+	for _, row := range []string{"go", "js", "bare"} {
 		t.Run("players of a "+row+" room", func(t *testing.T) { testPlayers(t, o, row) })
 	}
 }
