@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -306,16 +305,13 @@ func (holdfastProtocol) AppendInput(b []byte, seq int) ([]byte, bool) {
 func (holdfastProtocol) Receive([]byte) (tick bool, reply []byte) { return true, nil }
 
 // Applied implements players.Protocol.
-func (holdfastProtocol) Applied(tick []byte) (seq int, ok bool) {
+func (holdfastProtocol) Applied(tick []byte, url string) (seq int, ok bool) {
 	var world gameloop.World
-	if json.Unmarshal(tick, &world) != nil || len(world.Players) == 0 {
+	_, name, _ := strings.Cut(url, "?player=")
+	if json.Unmarshal(tick, &world) != nil || world.Players[name] == nil {
 		return 0, true
 	}
-	seq = math.MaxInt
-	for _, p := range world.Players {
-		seq = min(seq, p.Seq)
-	}
-	return seq, true
+	return world.Players[name].Seq, true
 }
 
 // colyseusProtocol is the part of Colyseus's wire protocol that a player needs.
@@ -346,7 +342,7 @@ func (colyseusProtocol) Receive(message []byte) (tick bool, reply []byte) {
 }
 
 // Applied implements players.Protocol. Patches are not decoded, so Colyseus is exempt from maxBacklog.
-func (colyseusProtocol) Applied([]byte) (seq int, ok bool) { return 0, false }
+func (colyseusProtocol) Applied([]byte, string) (seq int, ok bool) { return 0, false }
 
 // colyseusSeats creates a room through the matchmaker, and reserves its seats.
 func colyseusSeats(ctx context.Context, address string) (urls []string, err error) {

@@ -41,6 +41,16 @@ func TestJudgeRooms(t *testing.T) {
 	}
 }
 
+// Each player numbers its inputs from the time it joined. A player who joined later is not a backlog.
+func TestAppliedIsPerPlayer(t *testing.T) {
+	tick := []byte(`{"tick":9,"players":{"p0":{"seq":30},"p1":{"seq":2}}}`)
+	for player, want := range []int{30, 2, 0} {
+		if got, ok := (holdfastProtocol{}).Applied(tick, "http://node"+playerPath("GoRoom", 7, player)); got != want || !ok {
+			t.Errorf("Applied() for player %d = %d, %v, want %d", player, got, ok, want)
+		}
+	}
+}
+
 func TestRoomsOnRealNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")

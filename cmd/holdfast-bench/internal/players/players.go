@@ -14,8 +14,9 @@ type Protocol interface {
 	AppendInput(b []byte, seq int) (message []byte, isBinary bool)
 	// Receive reports whether a message is a tick. If reply is not nil, it is sent as a binary message.
 	Receive(message []byte) (tick bool, reply []byte)
-	// Applied returns the lowest input number in a tick. ok is false if the format does not tell.
-	Applied(tick []byte) (seq int, ok bool)
+	// Applied returns the number of the last input that a tick reflects, for the player who has joined
+	// with url. ok is false if the format does not tell.
+	Applied(tick []byte, url string) (seq int, ok bool)
 }
 
 // Sample holds the measurements of a period.
@@ -24,7 +25,7 @@ type Sample struct {
 	Players int
 	Gaps    []time.Duration // for each tick received, the time since the player's previous tick
 	Inputs  int             // inputs sent
-	Backlog int             // the most inputs of one room's players that its last tick did not reflect
+	Backlog int             // the most inputs of one player that its last tick did not reflect
 	Err     error           // the first lost connection, or nil
 }
 

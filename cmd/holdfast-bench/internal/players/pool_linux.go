@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,6 +39,7 @@ type Pool struct {
 
 // Player is a WebSocket that sends inputs and receives ticks.
 type Player struct {
+	url      string // immutable
 	fd, slot int
 	partial  []byte // an incomplete frame
 	tick     []byte // the last tick
@@ -124,7 +126,7 @@ func (p *Pool) Join(ctx context.Context, url string) (*Player, error) {
 		return nil, fmt.Errorf("join a room: %w", errors.Join(err, unix.Close(fd)))
 	}
 	p.joined++
-	player := &Player{fd: fd, slot: p.joined * 37 % slots} // the players of a room do not send together
+	player := &Player{url: url, fd: fd, slot: p.joined * 37 % slots} // the players of a room do not send together
 	p.byFD[int32(fd)], p.bySlot[player.slot][player] = player, struct{}{}
 	p.receiveLocked(player, early, time.Now())
 	return player, nil
@@ -192,17 +194,17 @@ func (p *Pool) Sample(overdue time.Duration) Sample {
 	s, now := p.sample, time.Now()
 	s.Length, s.Players = now.Sub(p.began), len(p.byFD)
 	p.sample, p.began = Sample{Gaps: make([]time.Duration, 0, len(s.Gaps))}, now
-	ticks, sent := make([]string, 0, s.Players), make([]int, 0, s.Players)
+	all := make([]Player, 0, s.Players) // copies, to decode their ticks without the lock
 	for _, player := range p.byFD {
 		if gap := now.Sub(player.tickAt); gap > overdue {
 			s.Gaps = append(s.Gaps, gap)
 		}
-		ticks, sent = append(ticks, string(player.tick)), append(sent, player.seq)
+		all = append(all, Player{url: player.url, tick: slices.Clone(player.tick), seq: player.seq})
 	}
 	p.mu.Unlock()
-	for i, tick := range ticks {
-		if applied, ok := p.protocol.Applied([]byte(tick)); ok {
-			s.Backlog = max(s.Backlog, sent[i]-applied)
+	for _, player := range all {
+		if applied, ok := p.protocol.Applied(player.tick, player.url); ok {
+			s.Backlog = max(s.Backlog, player.seq-applied)
 		}
 	}
 	return s
