@@ -263,8 +263,8 @@ func (l *roomLoad) try(ctx context.Context, rooms int) (roomStep, error) {
 	}
 	jitter, rate, failure := judgeRooms(s)
 	step := roomStep{failure: failure, cpu: serverCPU.Seconds() / s.Length.Seconds()}
-	fmt.Fprintf(os.Stderr, "%-8s %5d rooms: p99 jitter %8s, %.1f Hz, CPU %3.0f%% (players %3.0f%%) %s\n",
-		l.server.name, rooms, duration(jitter), rate, 100*step.cpu, 100*ownCPU.Seconds()/s.Length.Seconds(), failure)
+	fmt.Fprintf(os.Stderr, "%-8s %5d rooms: p99 jitter %8s, %.1f Hz, backlog %d, CPU %3.0f%% (players %3.0f%%) %s\n",
+		l.server.name, rooms, duration(jitter), rate, s.Backlog, 100*step.cpu, 100*ownCPU.Seconds()/s.Length.Seconds(), failure)
 	return step, nil
 }
 
