@@ -206,7 +206,7 @@ func (c *clientConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// SyscallConn implements syscall.Conn, for the gateway's non-blocking writes. It fails unless the
+// SyscallConn implements syscall.Conn, for the gateway's direct reads and writes. It fails unless the
 // connection is plain TCP, because a wrapper may transform the bytes.
 func (c *clientConn) SyscallConn() (syscall.RawConn, error) {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {

@@ -127,21 +127,21 @@ func (a *broadcastGroup) leave(s *socket) bool {
 
 // broadcast queues a message on all sockets that it does not exclude. If it has a tag, they must
 // have that tag.
-func (a *broadcastGroup) broadcast(b *broadcastMessage) {
-	tag, except := b.message.Tag, b.message.Except
+func (a *broadcastGroup) broadcast(m *record.Frame, b *broadcastMessage) {
+	tag, except := m.Tag, m.Except
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if tag != "" {
 		for s := range a.tagged[tag] {
 			if !slices.Contains(except, s.id) {
-				b.sendTo(s)
+				b.sendTo(s, m)
 			}
 		}
 		return
 	}
 	if len(except) == 0 {
 		for _, s := range a.sockets {
-			b.sendTo(s)
+			b.sendTo(s, m)
 		}
 		return
 	}
@@ -151,7 +151,7 @@ func (a *broadcastGroup) broadcast(b *broadcastMessage) {
 	}
 	for _, s := range a.sockets {
 		if _, ok := skip[s.id]; !ok {
-			b.sendTo(s)
+			b.sendTo(s, m)
 		}
 	}
 }
@@ -159,17 +159,17 @@ func (a *broadcastGroup) broadcast(b *broadcastMessage) {
 // broadcastMessage encodes a broadcast at most once for plain and once for sequenced sockets.
 type broadcastMessage struct {
 	budget           *membudget.Budget
-	message          *record.Frame
 	plain, sequenced frame
 }
 
-func (b *broadcastMessage) sendTo(s *socket) {
+// sendTo must get the same message in every call. As a field, the message would escape to the heap.
+func (b *broadcastMessage) sendTo(s *socket, m *record.Frame) {
 	f := &b.plain
 	if s.sequenced() {
 		f = &b.sequenced
 	}
 	if f.shared == nil {
-		*f = newBroadcast(b.budget, encodeMessage(b.message, s.sequenced()))
+		*f = newBroadcast(b.budget, encodeMessage(m, s.sequenced()))
 	}
 	s.out.send(*f)
 }

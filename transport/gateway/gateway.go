@@ -184,8 +184,8 @@ func (g *Gateway) message(object actor.ID, m record.Frame) {
 		return
 	}
 	if a := g.groups.get(object); a != nil {
-		b := broadcastMessage{budget: g.cfg.Budget, message: &m}
-		a.broadcast(&b)
+		b := broadcastMessage{budget: g.cfg.Budget}
+		a.broadcast(&m, &b)
 		b.release()
 	}
 }

@@ -176,6 +176,7 @@ func (h *hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 		return nil, nil, errors.Join(err, conn.Close())
 	}
 	h.conn.Conn = conn
+	h.conn.direct.init(rawConnOf(conn))
 	return h.conn, rw, nil
 }
 
@@ -190,6 +191,7 @@ type upgradedConn struct {
 
 	// Owned by the reader.
 	early  []byte // bytes buffered during the handshake
+	direct directReader
 	frames closeFrameValidator
 }
 
@@ -197,10 +199,13 @@ type upgradedConn struct {
 func (w *upgradedConn) Read(p []byte) (int, error) {
 	var n int
 	var err error
-	if len(w.early) > 0 {
+	switch {
+	case len(w.early) > 0:
 		n = copy(p, w.early)
 		w.early = w.early[n:]
-	} else {
+	case w.direct.socket != nil:
+		n, err = w.direct.Read(p)
+	default:
 		n, err = w.Conn.Read(p)
 	}
 	if n > 0 {

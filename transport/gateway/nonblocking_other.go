@@ -3,12 +3,20 @@
 package gateway
 
 import (
+	"errors"
 	"net"
 	"syscall"
 )
 
-// rawConnOf returns nil, so that every socket is written by a goroutine of its own.
+// rawConnOf returns nil, so that every socket is read and written through its net.Conn.
 func rawConnOf(net.Conn) syscall.RawConn { return nil }
+
+type directReader struct{ socket syscall.RawConn }
+
+func (*directReader) init(syscall.RawConn) {}
+
+// Read is never called, because socket is nil.
+func (*directReader) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
 type nonblockingWriter struct{}
 
