@@ -47,6 +47,8 @@ func (q *pendingAttach) finish() {
 type ownerSearch struct {
 	stream *gatewayStream
 	relay  *Relay
+
+	backedOff time.Time // the stream's attachedAt at the last backOff
 }
 
 // run tries presumed owners until one accepts the attach request. After OwnerTimeout it closes the
@@ -62,6 +64,9 @@ func (s *ownerSearch) run() {
 		}
 		if s.finished() {
 			return
+		}
+		if s.backOff() { // the attempt found a route, which has failed already
+			pause = minSearchPause
 		}
 		again := time.NewTimer(pause)
 		select {
@@ -80,16 +85,22 @@ func (s *ownerSearch) run() {
 }
 
 // backOff delays the search while routes keep failing right after the attach, for example because
-// the object's constructor fails.
-func (s *ownerSearch) backOff() {
+// the object's constructor fails. It waits once for each route, and reports whether there was a new one.
+func (s *ownerSearch) backOff() bool {
 	st := s.stream
 	st.mu.Lock()
+	if st.attachedAt.Equal(s.backedOff) {
+		st.mu.Unlock()
+		return false
+	}
+	s.backedOff = st.attachedAt
 	if time.Since(st.attachedAt) > 4*reattachPause || st.flappingSince.IsZero() {
 		st.flappingSince = time.Now()
 	}
 	again := time.Until(st.attachedAt.Add(min(max(reattachPause, time.Since(st.flappingSince)/10), maxSearchPause)))
 	st.mu.Unlock()
 	sleep(s.relay.tasks.ctx, again)
+	return true
 }
 
 // try sends an attach request to one node, and reports whether the search is done. It stops waiting

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,6 +49,25 @@ func TestOwnerChangeResetsBackoff(t *testing.T) {
 		time.Sleep(2 * commit)
 		if c.relay.streams.get(c.id).awaitingOwner() > 0 {
 			t.Errorf("the stream has no route %v after the new owner became ready", commit)
+		}
+	})
+}
+
+// A route can fail before the search that found it has ended. The next attempt must wait as long as
+// that of a new search.
+func TestSearchBacksOffIfRoutesFailAtOnce(t *testing.T) {
+	withStream(t, func(c *streamFixture) {
+		var attaches atomic.Int64
+		lose := func() { c.host.gateway.(record.ReattachingGateway).OwnershipEnded(func(actor.ID) bool { return true }) }
+		c.host.attached = func() {
+			attaches.Add(1)
+			lose()
+		}
+		lose()
+		const period = 2 * reattachPause
+		time.Sleep(period)
+		if got, limit := attaches.Load(), int64(period/reattachPause)+1; got < 2 || got > limit {
+			t.Errorf("%d attach requests in %v, want 2 to %d", got, period, limit)
 		}
 	})
 }

@@ -27,6 +27,7 @@ type scriptedHost struct {
 	take    func(record.InboundMessage) error
 
 	attachFrom atomic.Pointer[time.Time] // Attach fails before this time, if it is set
+	attached   func()                    // called before a successful Attach returns, if it is set
 }
 
 func (h *scriptedHost) Take(_ context.Context, a record.InboundMessage) error { return h.take(a) }
@@ -41,6 +42,9 @@ func (h *scriptedHost) Attach(object actor.ID, _ uint64, _ []actor.SocketID, _ u
 		return actor.ErrNotOwner
 	}
 	h.gateway.Deliver(object, record.Frame{Kind: record.FrameAttached})
+	if h.attached != nil {
+		h.attached()
+	}
 	return nil
 }
 
