@@ -134,14 +134,10 @@ func (t *Timer) Stop() {
 	}
 }
 
-// fire queues the timer's event. If the input gate is free, it runs the event on the goroutine that
-// package time has started for it.
+// fire queues the timer's event. It does not run the event, because growing the stack of the new
+// goroutine that package time starts for each call costs more than a switch to a reused one.
 func (t *Timer) fire() {
 	act := t.act
-	if !act.host.work.tryTrack() {
-		return // the host is ending the activation
-	}
-	defer act.host.work.goroutines.Done()
 	act.mu.Lock()
 	if t.stopped || act.lifecycle.ended {
 		act.mu.Unlock()
@@ -149,11 +145,7 @@ func (t *Timer) fire() {
 	}
 	t.next.body = t.body
 	act.gate.mailbox.wait(t.next)
-	start := act.grantLocked()
-	act.mu.Unlock()
-	if start != nil {
-		act.host.runners.run(start)
-	}
+	act.grantUntrackedAndUnlock()
 }
 
 // run is the body of the timer's event.
