@@ -363,9 +363,21 @@ func TestCloseByClient(t *testing.T) {
 			actor.CloseInfo{Code: 1002, Reason: "bad length"},
 			problem.ErrProtocol,
 		},
-		{"not masked", sendRaw([]byte{0x81, 1, 'x'}), 1002, actor.CloseInfo{Code: 1002, Reason: "bad MASK"}, problem.ErrProtocol},
-		{"reserved bit", sendRaw(maskedFrame(0xc1, "x")), 1002, actor.CloseInfo{Code: 1002, Reason: "RSV1 set"}, problem.ErrProtocol},
-		{"reserved opcode", sendRaw(maskedFrame(0x83, "x")), 1002, actor.CloseInfo{Code: 1002, Reason: "bad opcode 3"}, problem.ErrProtocol},
+		{
+			"not masked", sendRaw([]byte{0x81, 1, 'x'}), 1002,
+			actor.CloseInfo{Code: 1002, Reason: "frames from client to server must be masked"},
+			problem.ErrProtocol,
+		},
+		{
+			"reserved bit", sendRaw(maskedFrame(0xc1, "x")), 1002,
+			actor.CloseInfo{Code: 1002, Reason: "non-zero rsv bits with no extension negotiated"},
+			problem.ErrProtocol,
+		},
+		{
+			"reserved opcode", sendRaw(maskedFrame(0x83, "x")), 1002,
+			actor.CloseInfo{Code: 1002, Reason: "use of reserved op code"},
+			problem.ErrProtocol,
+		},
 		{
 			"half a close code", sendRaw(maskedFrame(0x88, "\x03")), 1002,
 			actor.CloseInfo{Code: 1002, Reason: "bad close payload"},

@@ -332,21 +332,12 @@ func checkMessage(m actor.Message) error {
 	}
 }
 
-// validClose follows RFC 6455 7.4: 1004, 1005, 1006 and 1015 are never sent,
-// 1016 to 2999 are reserved.
+// validClose reports whether an object may close a socket with the code, which is 0 if there is none.
 func validClose(code int, reason string) bool {
-	if len(reason) > actor.MaxReasonBytes || !utf8.ValidString(reason) {
-		return false
-	}
-	switch {
-	case code == 0:
+	if code == 0 {
 		return reason == ""
-	case code >= 3000 && code <= 4999:
-		return true
-	case code >= 1000 && code <= 1014:
-		return code < 1004 || code > 1006
 	}
-	return false
+	return record.ValidCloseCode(code) && len(reason) <= actor.MaxReasonBytes && utf8.ValidString(reason)
 }
 
 // storeLocked adds a change of the socket to the current batch, unless the socket is transient.

@@ -49,6 +49,12 @@ const (
 	FrameAttached  FrameKind = 7 // response to Attach; Except lists sockets unknown to the object
 )
 
+// ValidCloseCode reports whether a WebSocket Close frame may carry the code. It follows RFC 6455 7.4
+// and the IANA registry: 1004 to 1006 and 1015 are never sent, and 1016 to 2999 are reserved.
+func ValidCloseCode(code int) bool {
+	return code >= 1000 && code <= 1003 || code >= 1007 && code <= 1014 || code >= 3000 && code <= 4999
+}
+
 // Frame is an element of the ordered stream from an object to one gateway. Messages, broadcasts,
 // closes and acknowledgements share the stream, so every socket sees them in program order.
 type Frame struct {

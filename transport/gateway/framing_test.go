@@ -3,7 +3,6 @@ package gateway
 import (
 	"bufio"
 	"bytes"
-	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -15,6 +14,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 func TestEncodeFrameSizes(t *testing.T) {
@@ -38,7 +38,20 @@ func FuzzEncodeFrame(f *testing.F) {
 // checkFrame compares a frame with what gorilla writes for the same message.
 func checkFrame(t *testing.T, opcode byte, data []byte) {
 	t.Helper()
-	tap := &tapConn{}
+	ws, tap := newGorillaServer(t, nil)
+	if err := ws.WriteMessage(int(opcode), data); err != nil {
+		t.Fatal(err)
+	}
+	if got := encodeFrame(opcode, data); !bytes.Equal(got, tap.out.Bytes()) {
+		t.Fatalf("encodeFrame(%d, %d bytes) = %d bytes %x..., want %d bytes %x...",
+			opcode, len(data), len(got), got[:min(len(got), 12)], tap.out.Len(), tap.out.Bytes()[:min(tap.out.Len(), 12)])
+	}
+}
+
+// newGorillaServer returns the server's end of a connection whose client sends the given bytes.
+func newGorillaServer(t *testing.T, in []byte) (*websocket.Conn, *tapConn) {
+	t.Helper()
+	tap := &tapConn{in: bytes.NewReader(in)}
 	r := httptest.NewRequest(http.MethodGet, "/", http.NoBody)
 	r.Header = http.Header{
 		"Connection": {"Upgrade"}, "Upgrade": {"websocket"},
@@ -49,13 +62,7 @@ func checkFrame(t *testing.T, opcode byte, data []byte) {
 		t.Fatal(err)
 	}
 	tap.out.Reset()
-	if err := ws.WriteMessage(int(opcode), data); err != nil {
-		t.Fatal(err)
-	}
-	if got := encodeFrame(opcode, data); !bytes.Equal(got, tap.out.Bytes()) {
-		t.Fatalf("encodeFrame(%d, %d bytes) = %d bytes %x..., want %d bytes %x...",
-			opcode, len(data), len(got), got[:min(len(got), 12)], tap.out.Len(), tap.out.Bytes()[:min(tap.out.Len(), 12)])
-	}
+	return ws, tap
 }
 
 type tapWriter struct {
@@ -72,20 +79,19 @@ func (w *tapWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 type tapConn struct {
 	net.Conn
 
+	in  *bytes.Reader
 	out bytes.Buffer
 }
 
+func (c *tapConn) Read(p []byte) (int, error)       { return c.in.Read(p) }
 func (c *tapConn) Write(p []byte) (int, error)      { return c.out.Write(p) }
 func (c *tapConn) SetDeadline(time.Time) error      { return nil }
 func (c *tapConn) SetWriteDeadline(time.Time) error { return nil }
 
-func FuzzDecodeClose(f *testing.F) {
-	f.Add([]byte{0x88, 2, 3, 0xe8}, 1000, "bye")
-	f.Add([]byte{}, 0, strings.Repeat("ü", 100))
-	f.Fuzz(func(t *testing.T, frame []byte, code int, reason string) {
-		if _, reason, ok := decodeClose(frame); ok && len(reason) > 123 && frame[1] < 126 {
-			t.Fatalf("decodeClose(%x) gives a reason of %d bytes", frame, len(reason))
-		}
+func FuzzEncodeClose(f *testing.F) {
+	f.Add(1000, "bye")
+	f.Add(0, strings.Repeat("ü", 100))
+	f.Fuzz(func(t *testing.T, code int, reason string) {
 		code = 1000 + (code&0x7fffffff)%4000
 		reason = strings.ToValidUTF8(reason, "?")
 		enc := encodeClose(code, reason)
@@ -95,34 +101,15 @@ func FuzzDecodeClose(f *testing.F) {
 			}
 			return
 		}
-		gotCode, gotReason, ok := decodeClose(enc)
-		if !ok || gotCode != code || !strings.HasPrefix(reason, gotReason) || !utf8.ValidString(gotReason) {
-			t.Fatalf("decodeClose(encodeClose(%d, %q)) = %d, %q, %v", code, reason, gotCode, gotReason, ok)
+		if !record.ValidCloseCode(code) {
+			return
+		}
+		gotCode, gotReason, err := decodeClose(enc[2:])
+		if err != nil || int(enc[1]) != len(enc)-2 || gotCode != code || !strings.HasPrefix(reason, gotReason) || !utf8.ValidString(gotReason) {
+			t.Fatalf("decodeClose(encodeClose(%d, %q)) = %d, %q, %v", code, reason, gotCode, gotReason, err)
 		}
 		if len(reason) <= actor.MaxReasonBytes && gotReason != reason {
 			t.Fatalf("reason %q became %q", reason, gotReason)
 		}
 	})
-}
-
-// The result must not depend on how the input is split.
-func FuzzFrameScanner(f *testing.F) {
-	f.Add(append(clientFrame(0x81, strings.Repeat("x", 200)), clientFrame(0x88, "\x03")...), uint8(3))
-	f.Add(append([]byte{0x81, 1, 'x'}, 0x88, 0x81, 1, 2, 3, 4, 5), uint8(1))
-	f.Fuzz(func(t *testing.T, data []byte, size uint8) {
-		var whole, pieces closeFrameValidator
-		whole.scan(data)
-		for rest := data; len(rest) > 0; {
-			n := min(len(rest), int(size)+1)
-			pieces.scan(rest[:n])
-			rest = rest[n:]
-		}
-		if whole != pieces {
-			t.Errorf("%s, in pieces %s", fmt.Sprintf("%+v", whole), fmt.Sprintf("%+v", pieces))
-		}
-	})
-}
-
-func clientFrame(first byte, data string) []byte {
-	return append([]byte{first, 0x80 | byte(len(data)), 0, 0, 0, 0}, data...)
 }

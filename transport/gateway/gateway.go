@@ -33,13 +33,15 @@ type Gateway struct {
 	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
 
-	sockets socketTable
-	groups  broadcastGroupTable
-	pinger  *pinger
-	buffers *messageBuffers
-	writers *writerPool
-	headers sync.Pool      // gorilla's write buffers; only handshakes use them
-	running sync.WaitGroup // tracks readers, writers, pending handshakes and close reports
+	sockets  socketTable
+	groups   broadcastGroupTable
+	pinger   *pinger
+	buffers  *messageBuffers
+	writers  *writerPool
+	poller   readPoller
+	decoders sync.Pool      // *frameDecoder
+	headers  sync.Pool      // gorilla's write buffers; only handshakes use them
+	running  sync.WaitGroup // tracks readers, writers, pending handshakes and close reports
 
 	mu      sync.Mutex // guards the following field
 	closing bool
@@ -54,6 +56,7 @@ func New(start uint64, cfg Config, log *slog.Logger) (*Gateway, error) {
 	g := &Gateway{start: start, cfg: cfg, log: log, ctx: ctx, cancel: cancel}
 	g.pinger = &pinger{ctx: ctx, interval: cfg.PingInterval, table: &g.sockets}
 	g.buffers = newMessageBuffers(ctx, cfg.MessageBytes)
+	g.decoders.New = func() any { return newFrameDecoder() }
 	g.writers = newWriterPool(&g.running, cfg.Events.FramesOut)
 	return g, nil
 }
@@ -101,6 +104,7 @@ func (g *Gateway) Close() {
 	hard.Stop()
 	g.cancel()
 	g.pinger.wait()
+	g.poller.close()
 }
 
 func (g *Gateway) isClosing() bool {
@@ -141,7 +145,7 @@ func (g *Gateway) register(target record.Target, class string, kind clientKind, 
 		number |= record.SequencedBit
 	}
 	s := &socket{gateway: g, id: record.NewSocketID(g.start, number), object: target.ID, class: class, session: kind != plainClient}
-	s.dispatcher = g.dispatcher
+	s.dispatcher, s.in.socket = g.dispatcher, s
 	s.account = g.cfg.Budget.Open(membudget.Messages, from, s.evict)
 	s.out = frameSender{writers: g.writers, observer: s, cfg: &g.cfg, queue: sendQueue{account: s.account}}
 	g.sockets.add(s)
@@ -264,9 +268,9 @@ func (a *broadcastGroup) probe(ping, message frame) {
 }
 
 // pong handles a pong, which may be the reply to a probe.
-func (g *Gateway) pong(s *socket, payload string) {
+func (g *Gateway) pong(s *socket, payload []byte) {
 	if s.session && !s.sequenced() && len(payload) == 8 {
-		g.confirmed(s, binary.BigEndian.Uint64([]byte(payload)))
+		g.confirmed(s, binary.BigEndian.Uint64(payload))
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -22,10 +21,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
-
-// readBufferBytes is the size of each socket's read buffer. The buffer must be large enough for a
-// control frame. Larger reads bypass the buffer.
-const readBufferBytes = 512
 
 // handshakeHeaders lists the headers that an object may not set in a handshake response.
 const handshakeHeaders = "Connection,Upgrade,Content-Type,Content-Length,Transfer-Encoding,Trailer," +
@@ -78,16 +73,14 @@ func (g *Gateway) upgrade(a *httpio.StatusWriter, r *http.Request, s *socket) (c
 	case host.OffersPlainProtocol(r):
 		header.Set("Sec-Websocket-Protocol", host.PlainProtocol)
 	}
-	w := &upgradedConn{socket: s}
+	w := &hijacker{ResponseWriter: a.ResponseWriter}
 	rejected := false
 	upgrader := websocket.Upgrader{
-		ReadBufferSize:  readBufferBytes,
 		WriteBufferPool: &g.headers,
 		CheckOrigin:     func(*http.Request) bool { return true }, // already checked by the server
 		Error:           func(http.ResponseWriter, *http.Request, int, error) { rejected = true },
 	}
-	ws, err := upgrader.Upgrade(&hijacker{ResponseWriter: a.ResponseWriter, conn: w}, r, header)
-	if err != nil {
+	if _, err := upgrader.Upgrade(w, r, header); err != nil {
 		g.log.DebugContext(r.Context(), "handshake failed", "socket", s.id.String(), "error", err)
 		if rejected {
 			return false, problem.ErrHandshake
@@ -95,26 +88,12 @@ func (g *Gateway) upgrade(a *httpio.StatusWriter, r *http.Request, s *socket) (c
 		return false, nil // the connection failed after it was hijacked
 	}
 	a.Status = http.StatusSwitchingProtocols
-	w.upgraded = true
-	ws.SetCloseHandler(func(code int, reason string) error {
-		if w.frames.halfStatus {
-			s.protocolError(encodeClose(websocket.CloseProtocolError, "bad close payload"))
-			return nil
-		}
-		s.peerClosed(code, reason)
-		return nil
-	})
-	ws.SetPingHandler(s.out.handlePing)
-	ws.SetPongHandler(func(payload string) error {
-		g.pong(s, payload)
-		return nil
-	})
 	if s.sequenced() {
 		s.locate = locatorOf(r.Context())
-		_, _ = w.Conn.Write(s.hello()) // precedes the queued frames; after an error, the reader fails too
+		_, _ = w.conn.Write(s.hello()) // precedes the queued frames; after an error, the reader fails too
 	}
 	grant, _ := r.Context().Value(grantKey{}).(Grant)
-	s.connect(ws, w.Conn, grant, connlimit.RetainSocketSlot(r.Context()))
+	s.connect(w.conn, w.early, grant, connlimit.RetainSocketSlot(r.Context()))
 	return true, nil
 }
 
@@ -157,11 +136,13 @@ func checkHandshake(r *http.Request) error {
 	return nil
 }
 
-// hijacker wraps the hijacked connection in an upgradedConn before gorilla/websocket receives it.
+// hijacker takes the bytes that follow the handshake out of net/http's buffer, where gorilla/websocket
+// would reject them. A client may send frames without waiting for the response.
 type hijacker struct {
 	http.ResponseWriter
 
-	conn *upgradedConn
+	conn  net.Conn
+	early []byte
 }
 
 // Hijack implements http.Hijacker.
@@ -170,62 +151,12 @@ func (h *hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	// The client may have sent frames without waiting for the response.
-	h.conn.early = make([]byte, rw.Reader.Buffered())
-	if _, err := io.ReadFull(rw.Reader, h.conn.early); err != nil {
+	h.conn, h.early = conn, make([]byte, rw.Reader.Buffered())
+	if _, err := io.ReadFull(rw.Reader, h.early); err != nil {
 		return nil, nil, errors.Join(err, conn.Close())
 	}
-	h.conn.Conn = conn
-	h.conn.direct.init(rawConnOf(conn))
-	return h.conn, rw, nil
+	return conn, rw, nil
 }
-
-// upgradedConn is the connection that gorilla uses. After the handshake, gorilla writes only the
-// Close frame for a protocol error. That write is redirected to the send queue, so the connection
-// has a single writer.
-type upgradedConn struct {
-	net.Conn
-
-	socket   *socket
-	upgraded bool // set before the reader starts
-
-	// Owned by the reader.
-	early  []byte // bytes buffered during the handshake
-	direct directReader
-	frames closeFrameValidator
-}
-
-// Read implements net.Conn and records that the client is alive.
-func (w *upgradedConn) Read(p []byte) (int, error) {
-	var n int
-	var err error
-	switch {
-	case len(w.early) > 0:
-		n = copy(p, w.early)
-		w.early = w.early[n:]
-	case w.direct.socket != nil:
-		n, err = w.direct.Read(p)
-	default:
-		n, err = w.Conn.Read(p)
-	}
-	if n > 0 {
-		w.socket.liveness.touch()
-		w.frames.scan(p[:n])
-	}
-	return n, err
-}
-
-// Write implements net.Conn.
-func (w *upgradedConn) Write(p []byte) (int, error) {
-	if !w.upgraded {
-		return w.Conn.Write(p)
-	}
-	w.socket.protocolError(p)
-	return len(p), nil
-}
-
-// SetWriteDeadline implements net.Conn. It ignores gorilla's deadlines.
-func (w *upgradedConn) SetWriteDeadline(time.Time) error { return nil }
 
 // pendingUpgrade is a WebSocket handshake that a middleware may pass on to one object, or accept
 // itself. It implements record.Handshake.

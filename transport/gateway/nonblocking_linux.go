@@ -46,32 +46,32 @@ func (w *nonblockingWriter) send(fd uintptr) {
 	w.written, _ = transfer(unix.SYS_SENDTO, fd, w.data)
 }
 
-// directReader reads a socket like net.Conn.Read, including its deadline, but with cheaper system
-// calls: recvfrom skips the file system layer of read. It is not safe for concurrent use.
+// directReader reads a socket like net.Conn.Read, but with cheaper system calls: recvfrom skips the
+// file system layer of read. It is not safe for concurrent use.
 type directReader struct {
 	socket syscall.RawConn
-	call   func(fd uintptr) bool // the method receive, bound once
 
-	// State of the current Read.
+	// State of the current read.
 	buffer []byte
 	n      int
 	errno  syscall.Errno
 }
 
-// init makes the reader usable. socket may be nil if Read is never called.
-func (r *directReader) init(socket syscall.RawConn) { r.socket, r.call = socket, r.receive }
-
-// Read implements io.Reader.
-func (r *directReader) Read(p []byte) (int, error) {
-	if len(p) == 0 {
-		return 0, nil
-	}
+// read reads into the non-empty p. If wait is set, it waits for data until the connection's read
+// deadline. Otherwise it ignores the deadline, and returns errWouldBlock if no data has arrived.
+func (r *directReader) read(p []byte, wait bool) (n int, err error) {
 	r.buffer = p
-	err := r.socket.Read(r.call)
+	if wait {
+		err = r.socket.Read(r.receive)
+	} else {
+		err = r.socket.Control(func(fd uintptr) { r.receive(fd) })
+	}
 	r.buffer = nil
 	switch {
 	case err != nil:
 		return 0, err
+	case r.errno == unix.EAGAIN:
+		return 0, errWouldBlock
 	case r.errno != 0:
 		return 0, os.NewSyscallError("recvfrom", r.errno)
 	case r.n == 0:
@@ -80,7 +80,7 @@ func (r *directReader) Read(p []byte) (int, error) {
 	return r.n, nil
 }
 
-// receive reports false if the caller must wait for data. It is then called again.
+// receive reports false if no data has arrived.
 func (r *directReader) receive(fd uintptr) bool {
 	r.n, r.errno = transfer(unix.SYS_RECVFROM, fd, r.buffer)
 	return r.errno != unix.EAGAIN

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/iotest"
 	"time"
 )
 
@@ -16,21 +15,24 @@ import (
 func newDirectReader(t *testing.T) (r *directReader, server, client *net.TCPConn) {
 	t.Helper()
 	sender, conn := newTCPSenders(t).connect(new(fakeObserver))
-	r = new(directReader)
-	r.init(sender.raw)
-	return r, sender.conn.(*net.TCPConn), conn.(*net.TCPConn)
+	return &directReader{socket: sender.raw}, sender.conn.(*net.TCPConn), conn.(*net.TCPConn)
 }
 
-// afterEmptyRead calls f once, when r has found no data and is about to wait.
-func afterEmptyRead(r *directReader, f func()) {
-	once := sync.OnceFunc(f)
-	r.call = func(fd uintptr) bool {
-		done := r.receive(fd)
+// observedSocket calls empty when a read has found no data and is about to wait.
+type observedSocket struct {
+	syscall.RawConn
+
+	empty func()
+}
+
+func (s observedSocket) Read(f func(fd uintptr) bool) error {
+	return s.RawConn.Read(func(fd uintptr) bool {
+		done := f(fd)
 		if !done {
-			once()
+			s.empty()
 		}
 		return done
-	}
+	})
 }
 
 func TestDirectReaderReportsErrors(t *testing.T) {
@@ -41,17 +43,21 @@ func TestDirectReaderReportsErrors(t *testing.T) {
 		net.ErrClosed:          func(server, _ *net.TCPConn) { go server.Close() }, // Close waits for the read
 	} {
 		r, server, client := newDirectReader(t)
-		afterEmptyRead(r, func() { interrupt(server, client) })
-		if n, err := r.Read(make([]byte, 1)); n != 0 || !errors.Is(err, want) {
-			t.Errorf("Read = %d, %v, want %v", n, err, want)
+		r.socket = observedSocket{r.socket, sync.OnceFunc(func() { interrupt(server, client) })}
+		if n, err := r.read(make([]byte, 1), true); n != 0 || !errors.Is(err, want) {
+			t.Errorf("read = %d, %v, want %v", n, err, want)
 		}
 	}
 }
 
-func TestDirectReaderWaitsForData(t *testing.T) {
+func TestDirectReaderWaitsOnlyIfAsked(t *testing.T) {
 	r, _, client := newDirectReader(t)
-	afterEmptyRead(r, func() { client.Write([]byte("abc")); client.Close() })
-	if err := iotest.TestReader(r, []byte("abc")); err != nil {
-		t.Error(err)
+	r.socket = observedSocket{r.socket, sync.OnceFunc(func() { client.Write([]byte("abc")) })}
+	p := make([]byte, 4)
+	if n, err := r.read(p, false); n != 0 || !errors.Is(err, errWouldBlock) {
+		t.Errorf("read without waiting = %d, %v, want %v", n, err, errWouldBlock)
+	}
+	if n, err := r.read(p, true); string(p[:n]) != "abc" || err != nil {
+		t.Errorf("read = %q, %v, want abc", p[:n], err)
 	}
 }

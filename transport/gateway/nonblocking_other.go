@@ -13,10 +13,8 @@ func rawConnOf(net.Conn) syscall.RawConn { return nil }
 
 type directReader struct{ socket syscall.RawConn }
 
-func (*directReader) init(syscall.RawConn) {}
-
-// Read is never called, because socket is nil.
-func (*directReader) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
+// read is never called, because socket is nil.
+func (*directReader) read([]byte, bool) (int, error) { return 0, errors.ErrUnsupported }
 
 type nonblockingWriter struct{}
 

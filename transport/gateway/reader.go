@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/gobwas/ws"
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -19,65 +20,178 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// socketReader reads from one socket. A single goroutine reports both the messages and the close
-// event, so the close event always comes last.
+// socketReader reads from one socket. One goroutine at a time reports both the messages and the
+// close event, so the close event always comes last.
+//
+// If a readPoller watches the socket, the reader is suspended while it waits for a frame to begin.
+// It then has neither a goroutine nor a buffer. Otherwise it keeps both.
 type socketReader struct {
-	socket   *socket
-	ws       *websocket.Conn
-	conn     net.Conn
-	slot     *connlimit.SocketSlot // may be nil
-	reported bool                  // the close has been reported
-	last     uint64                // sequence number of the last message
+	state readerState
+
+	// Immutable once the reader runs.
+	socket     *socket
+	slot       *connlimit.SocketSlot // may be nil
+	conn       net.Conn
+	descriptor int  // valid if polled
+	polled     bool // the gateway's poller watches the socket
+
+	// Owned by the goroutine that runs the reader.
+	reported bool   // the close has been reported
+	drained  bool   // the last read left no data in the socket
+	noWait   bool   // Read returns errWouldBlock instead of waiting
+	last     uint64 // sequence number of the last message
+	early    []byte // bytes buffered during the handshake
+	direct   directReader
 }
 
+var (
+	errWouldBlock = errors.New("no data has arrived")
+	errHungUp     = errors.New("the client has closed the connection")
+)
+
+// start starts the reader. It must be called once.
+func (r *socketReader) start(conn net.Conn, early []byte, slot *connlimit.SocketSlot) {
+	g := r.socket.gateway
+	r.conn, r.early, r.slot = conn, early, slot
+	if raw := rawConnOf(conn); raw != nil {
+		r.direct.socket = raw
+		var err error
+		r.descriptor, err = g.poller.add(r, raw)
+		if r.polled = err == nil; !r.polled {
+			g.log.Debug("socket keeps a goroutine", "socket", r.socket.id.String(), "error", err)
+		}
+	}
+	go r.run() // register has already added the reader to gateway.running
+}
+
+// pin makes the reader wait in Read from now on, where a deadline or Close interrupts it.
+func (r *socketReader) pin() {
+	if r.state.wake(true) {
+		go r.run()
+	}
+}
+
+// run reads until the reader is suspended or the connection ends.
 func (r *socketReader) run() {
 	s := r.socket
+	d, _ := s.gateway.decoders.Get().(*frameDecoder)
+	d.reset(r)
 	for {
-		m, err := r.next()
-		if err == nil {
+		m, ok, err := r.next(d)
+		if ok {
 			r.pace()
 		}
 		switch {
-		case err == nil && s.refresh(m):
-		case err == nil && s.sequenced():
+		case ok && s.refresh(m):
+		case ok && s.sequenced():
 			r.dispatchSequenced(m)
-		case err == nil:
+		case ok:
 			r.dispatch(r.last+1, m)
+		case err == nil: // a control frame
+		case errors.Is(err, errWouldBlock):
+			d.reset(nil)
+			s.gateway.decoders.Put(d)
+			return
 		case errors.Is(err, problem.ErrMessageTooLarge):
 			s.closeByGateway(websocket.CloseMessageTooBig, "message too large", err)
 		case errors.Is(err, problem.ErrNotText):
 			s.closeByGateway(websocket.CloseInvalidFramePayloadData, "text is not UTF-8", err)
 		default:
-			r.readFailed(err)
-			s.stopDraining()
-			r.report()
-			r.discard()
-			r.slot.Release()
-			s.finish()
+			r.finish(err)
 			return
 		}
 		r.report() // the socket may have started closing meanwhile
 	}
 }
 
-// next reads a message. After problem.ErrMessageTooLarge or problem.ErrNotText the connection is
+// finish ends the socket after the error that ended reading.
+func (r *socketReader) finish(err error) {
+	s := r.socket
+	r.readFailed(err)
+	s.stopDraining()
+	r.report()
+	r.discard()
+	r.slot.Release()
+	if r.polled {
+		s.gateway.poller.remove(r, r.descriptor)
+	}
+	s.finish()
+}
+
+// next reads a message and returns true, or handles a control frame. errWouldBlock means that the
+// reader is now suspended. After problem.ErrMessageTooLarge or problem.ErrNotText the connection is
 // still readable, so the caller can keep reading until the client's Close frame arrives.
-func (r *socketReader) next() (actor.Message, error) {
-	opcode, body, err := r.ws.NextReader()
-	if err != nil {
-		return actor.Message{}, err
+func (r *socketReader) next(d *frameDecoder) (m actor.Message, ok bool, err error) {
+	if err := d.skip(); err != nil {
+		return m, false, err
+	}
+	if r.polled && d.in.Buffered() == 0 {
+		if err := r.fillOrSuspend(d); err != nil {
+			return m, false, err
+		}
+	}
+	if m.Kind, ok, err = d.next(); !ok {
+		return m, false, err
 	}
 	s := r.socket
-	data, err := s.gateway.buffers.read(body, s.account, &s.liveness)
-	if err != nil {
-		return actor.Message{}, err
+	if m.Data, err = s.gateway.buffers.read(d, s.account, &s.liveness); err != nil {
+		return m, false, err
 	}
-	if opcode == websocket.TextMessage && !utf8.Valid(data) {
-		s.account.Add(-int64(len(data)))
-		return actor.Message{}, problem.ErrNotText
+	if m.Kind == actor.Text && !utf8.Valid(m.Data) {
+		s.account.Add(-int64(len(m.Data)))
+		return m, false, problem.ErrNotText
 	}
-	return actor.Message{Kind: actor.MessageKind(opcode), Data: data}, nil
+	return m, true, nil
 }
+
+// fillOrSuspend reads the data that has arrived into the decoder's empty buffer. If there is none, it
+// suspends the reader and returns errWouldBlock. It does neither if the reader is pinned.
+func (r *socketReader) fillOrSuspend(d *frameDecoder) error {
+	for {
+		// Data that arrives after the socket was drained causes a wake, so no further read is needed.
+		if r.drained && r.state.suspend() {
+			return errWouldBlock
+		}
+		if pinned := r.state.clear(); pinned {
+			return nil
+		}
+		r.noWait = true
+		_, err := d.in.Peek(1)
+		r.noWait = false
+		if !errors.Is(err, errWouldBlock) {
+			return err
+		}
+	}
+}
+
+// Read implements clientStream, and records that the client is alive.
+func (r *socketReader) Read(p []byte) (n int, err error) {
+	switch {
+	case len(r.early) > 0:
+		n = copy(p, r.early)
+		if r.early = r.early[n:]; len(r.early) == 0 {
+			r.early = nil
+		}
+	case r.direct.socket != nil:
+		n, err = r.direct.read(p, !r.noWait)
+		r.drained = n < len(p)
+	default:
+		n, err = r.conn.Read(p)
+	}
+	if n > 0 {
+		r.socket.liveness.touch()
+	}
+	if err != nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
+		err = errHungUp
+	}
+	return n, err
+}
+
+func (r *socketReader) pinged(payload []byte) { r.socket.out.handlePing(payload) }
+
+func (r *socketReader) ponged(payload []byte) { r.socket.gateway.pong(r.socket, payload) }
+
+func (r *socketReader) peerClosed(code int, reason string) { r.socket.peerClosed(code, reason) }
 
 // paceInterval is how often a reader that waits for its message rate checks whether it has to.
 const paceInterval = 250 * time.Millisecond
@@ -153,9 +267,8 @@ func isRetryable(err error) bool {
 // error was caused by a Close frame or a protocol error.
 func (r *socketReader) readFailed(err error) {
 	s := r.socket
-	if errors.Is(err, websocket.ErrReadLimit) {
-		// A frame length has its top bit set. gorilla writes no Close frame for this violation.
-		s.protocolError(encodeClose(websocket.CloseProtocolError, "bad length"))
+	if violation, ok := errors.AsType[ws.ProtocolError](err); ok {
+		s.protocolError(string(violation))
 	}
 	if s.readErrorExpected() {
 		return

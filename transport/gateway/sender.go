@@ -107,12 +107,11 @@ func (s *frameSender) ping() {
 
 // handlePing queues a pong, replacing any pong that has not been sent yet (RFC 6455 5.5.3). A
 // client therefore cannot fill the queue by sending pings.
-func (s *frameSender) handlePing(payload string) error {
+func (s *frameSender) handlePing(payload []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.queue.setPong(payload)
 	s.startLocked()
-	return nil
 }
 
 // acknowledge tells a sequenced client that its messages up to number were handled, replacing any

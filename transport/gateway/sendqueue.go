@@ -47,7 +47,7 @@ func (q *sendQueue) pending() bool {
 	return len(q.frames) > 0 || q.ping || q.pong != nil || q.ack > 0 || q.heartbeat != nil || q.last != nil
 }
 
-func (q *sendQueue) setPong(ping string) { q.pong = encodeFrame(websocket.PongMessage, []byte(ping)) }
+func (q *sendQueue) setPong(ping []byte) { q.pong = encodeFrame(websocket.PongMessage, ping) }
 
 func (q *sendQueue) push(f frame) {
 	q.setFrames(append(q.frames, f))

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"net"
@@ -20,7 +19,7 @@ import (
 )
 
 // socket is one client's WebSocket. It is pending from register until connect or abandon. An idle
-// socket has one goroutine, its reader, and no timer except for the expiry of its token.
+// socket has at most one goroutine, its reader, and no timer except for the expiry of its token.
 //
 // Once closing is set, the socket accepts no new frames. It writes the queued frames and the Close
 // frame, and closes the connection after the client's Close frame or a timeout.
@@ -37,6 +36,7 @@ type socket struct {
 	locate   Locator          // set before the reader starts; nil unless the client may learn node names
 	member   *broadcastMember // set by open when the object accepts the socket
 	liveness clientLiveness
+	in       socketReader
 	out      frameSender // its lock is acquired after mu
 
 	mu      sync.Mutex   // guards the following fields
@@ -97,8 +97,9 @@ func (s *socket) notOpened() error {
 	return problem.ErrNotOpened
 }
 
-// connect gives a pending socket its connection and starts its reader.
-func (s *socket) connect(ws *websocket.Conn, conn net.Conn, grant Grant, slot *connlimit.SocketSlot) {
+// connect gives a pending socket its connection and starts its reader. early holds the bytes that
+// have already been read from the connection.
+func (s *socket) connect(conn net.Conn, early []byte, grant Grant, slot *connlimit.SocketSlot) {
 	s.mu.Lock()
 	s.closer.conn, s.grant = conn, grant
 	if s.closing != nil {
@@ -108,8 +109,7 @@ func (s *socket) connect(ws *websocket.Conn, conn net.Conn, grant Grant, slot *c
 	s.out.connect(conn)
 	s.mu.Unlock()
 	s.gateway.cfg.Events.SocketOpened(s.class)
-	r := &socketReader{socket: s, ws: ws, conn: conn, slot: slot}
-	go r.run() // register has already added this goroutine to gateway.running
+	s.in.start(conn, early, slot)
 }
 
 // abandon releases a pending socket whose handshake failed.
@@ -365,11 +365,8 @@ func (s *socket) peerClosed(code int, reason string) {
 	s.closer.peerClosed()
 }
 
-func (s *socket) protocolError(frame []byte) {
-	code, reason, ok := decodeClose(frame)
-	if !ok {
-		return
-	}
+func (s *socket) protocolError(reason string) {
+	const code = websocket.CloseProtocolError
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing != nil {
@@ -380,7 +377,7 @@ func (s *socket) protocolError(frame []byte) {
 		info:   actor.CloseInfo{Code: code, Reason: reason},
 		cause:  fmt.Errorf("%w: %s", problem.ErrProtocol, reason),
 		forced: true,
-	}, bytes.Clone(frame))
+	}, encodeClose(code, reason))
 }
 
 func (s *socket) closeSent() {
@@ -443,6 +440,7 @@ func (s *socket) armCloseTimerLocked(limit time.Duration) {
 		s.closer.timer.Reset(limit)
 		return true
 	})
+	s.in.pin()
 	if s.closing.forced {
 		_ = s.closer.conn.SetReadDeadline(time.Now()) // wakes the reader
 	}
