@@ -2,13 +2,13 @@ package compute
 
 import "sync"
 
-// maxIdleGoroutines limits the goroutines that wait for reuse. Each holds a stack of about 16 KiB,
+// maxIdleGoroutines limits the goroutines that wait for reuse. Each holds a stack of up to about 16 KiB,
 // until the garbage collector shrinks it.
 const maxIdleGoroutines = 128
 
-// Goroutines runs functions that need a large stack, such as handlers, each on a goroutine of its
-// own. It reuses goroutines, because growing a new stack is a large part of a short request. The
-// zero value is ready to use. The owner must call Wait.
+// Goroutines runs functions, such as handlers, each on a goroutine of its own. It reuses goroutines,
+// because growing a new stack is a large part of a short request. A function that needs a large
+// stack should call GrowStack. The zero value is ready to use. The owner must call Wait.
 type Goroutines struct {
 	running sync.WaitGroup
 
@@ -36,7 +36,6 @@ func (g *Goroutines) Go(f func()) {
 func (g *Goroutines) run(f func()) {
 	next := make(chan func(), 1)
 	for ; f != nil; f = <-next {
-		GrowStack()
 		f()
 		if !g.addIdle(next) {
 			return

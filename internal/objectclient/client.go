@@ -56,7 +56,10 @@ func (c *Client) spawn(call func()) error {
 	if c.stopped {
 		return actor.ErrClosing
 	}
-	c.running.Go(call)
+	c.running.Go(func() {
+		compute.GrowStack()
+		call()
+	})
 	return nil
 }
 
