@@ -28,6 +28,10 @@ func batchSize(waited time.Duration) int {
 	return int(min(max(waited/waitPerReader, minBatch), maxBatch))
 }
 
+// pinEvents are the conditions under which a short read leaves something unread, and no further event
+// follows: the end of the connection, and TCP's urgent mark, at which a read stops.
+const pinEvents = unix.EPOLLRDHUP | unix.EPOLLHUP | unix.EPOLLERR | unix.EPOLLPRI
+
 // readPoller resumes suspended readers when their sockets have input. It resumes one batch at a
 // time, so under overload the input waits in the kernel instead of Go's run queue, where it would
 // delay timers, commits and heartbeats. The zero value is ready to use, and holds no resources
@@ -53,7 +57,7 @@ func (p *readPoller) add(r *socketReader, socket syscall.RawConn) (descriptor in
 		if err = p.startLocked(); err != nil {
 			return
 		}
-		event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLET, Fd: int32(fd)}
+		event := unix.EpollEvent{Events: unix.EPOLLIN | pinEvents | unix.EPOLLET, Fd: int32(fd)}
 		if err = os.NewSyscallError("epoll_ctl", unix.EpollCtl(p.epoll, unix.EPOLL_CTL_ADD, descriptor, &event)); err != nil {
 			return
 		}
@@ -102,13 +106,16 @@ func (p *readPoller) startLocked() error {
 func (p *readPoller) run(epoll syscall.RawConn) {
 	processors := runtime.GOMAXPROCS(0)
 	events := make([]unix.EpollEvent, maxBatch*processors)
+	previous := time.Now() // end of the previous batch
 	_ = epoll.Read(func(fd uintptr) bool {
-		for size := minBatch; p.resumeBatch(fd, events[:size*processors]); {
-			began := time.Now()
+		for {
+			// The wait may include idle time, because the poller cannot tell when it became runnable.
+			more := p.resumeBatch(fd, events[:batchSize(time.Since(previous))*processors])
+			if previous = time.Now(); !more {
+				return false // no event is left, so the next one makes the instance readable again
+			}
 			runtime.Gosched() // let the goroutines in the global run queue have their turn
-			size = batchSize(time.Since(began))
 		}
-		return false // no event is left, so the next one makes the instance readable again
 	})
 }
 
@@ -126,9 +133,7 @@ func (p *readPoller) resumeBatch(epoll uintptr, events []unix.EpollEvent) (more 
 		p.mu.Lock()
 		r := p.readers[event.Fd]
 		p.mu.Unlock()
-		// A read that returns the last data does not report the end, and no further event follows.
-		ended := event.Events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0
-		if r != nil && r.state.wake(ended) {
+		if r != nil && r.state.wake(event.Events&pinEvents != 0) {
 			p.batch.Add(1)
 			p.workers.Go(func() {
 				p.batch.Done()

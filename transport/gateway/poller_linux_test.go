@@ -145,18 +145,42 @@ func TestIdleReaderIsSuspended(t *testing.T) {
 	g.awaitSuspended(s)
 }
 
+// control makes a system call on a client's socket.
+func (g *polledGateway) control(conn net.Conn, call func(fd int) error) {
+	g.t.Helper()
+	var err error
+	if closed := rawConnOf(conn).Control(func(fd uintptr) { err = call(int(fd)) }); closed != nil || err != nil {
+		g.t.Fatal(closed, err)
+	}
+}
+
+// cork makes the following writes arrive together if on is 1. 0 sends them.
+func (g *polledGateway) cork(conn net.Conn, on int) {
+	g.t.Helper()
+	g.control(conn, func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_CORK, on) })
+}
+
 // The last data and the end of the connection can arrive as one event.
 func TestReaderNoticesEndAfterData(t *testing.T) {
 	g := newPolledGateway(t)
 	conn, _ := g.dial()
-	var err error
-	closed := rawConnOf(conn).Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, 1) })
-	if closed != nil || err != nil {
-		t.Fatal(closed, err)
-	}
+	g.cork(conn, 1)
 	g.write(conn, clientFrame(0x81, "last"))
 	conn.Close()
 	g.expect("last", "close 1006")
+}
+
+func TestReaderContinuesAfterUrgentData(t *testing.T) {
+	g := newPolledGateway(t)
+	conn, _ := g.dial()
+	g.poller.mu.Lock() // urgent data is sent at once, so delay the reader too
+	g.cork(conn, 1)
+	g.write(conn, clientFrame(0x81, "before"))
+	g.control(conn, func(fd int) error { return unix.Sendto(fd, []byte("!"), unix.MSG_OOB, nil) })
+	g.write(conn, clientFrame(0x81, "after"))
+	g.cork(conn, 0)
+	g.poller.mu.Unlock()
+	g.expect("before", "after")
 }
 
 // Closing the connection causes no event.
@@ -235,5 +259,15 @@ func TestBatchGrowsWithWait(t *testing.T) {
 		if got := batchSize(waited); got != want {
 			t.Errorf("batchSize(%v) = %d, want %d", waited, got, want)
 		}
+	}
+}
+
+func TestTruncatedMessageIsNotDelivered(t *testing.T) {
+	g := newPolledGateway(t)
+	for _, frame := range [][]byte{clientFrame(0x81, "truncated")[:9], clientFrame(0x01, "unfinished")} {
+		conn, _ := g.dial()
+		g.write(conn, frame)
+		conn.Close()
+		g.expect("close 1006")
 	}
 }
