@@ -177,13 +177,17 @@ func TestLargeMessagesAcrossNodes(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{MessageBytes: link.MaxMessageBytes}, "a b", func(f *testCluster) {
 		large, small := f.nodes["b"].open("large", ""), f.nodes["b"].open("small", "")
 		data := repeat("x", actor.MaxFrameBytes)
-		go large.WriteMessage(websocket.TextMessage, []byte("me "+data))
+		written := make(chan error, 1)
+		go func() { written <- large.WriteMessage(websocket.TextMessage, []byte("me "+data)) }()
 		send(t, small, "me hello")
 		if got := mustRead(t, small); got != "hello" {
 			t.Errorf("got %q, want hello", got)
 		}
 		if got := mustRead(t, large); got != data {
 			t.Errorf("got %d bytes, want %d", len(got), len(data))
+		}
+		if err := <-written; err != nil { // the reply can arrive before the write returns
+			t.Fatal(err)
 		}
 		send(t, large, "nothing %s", repeat("x", link.MaxMessageBytes-8))
 		send(t, large, "me again")
