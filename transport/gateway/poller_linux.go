@@ -122,7 +122,7 @@ func (p *readPoller) run(epoll syscall.RawConn) {
 // resumeBatch resumes the readers of the next events, and waits until each has started to run. It
 // reports whether there may be more events.
 func (p *readPoller) resumeBatch(epoll uintptr, events []unix.EpollEvent) (more bool) {
-	// Without a timeout the call neither blocks nor fails; see transfer.
+	// With a timeout of zero the call does not block, so it can bypass the scheduler; see transfer.
 	//nolint:gosec // the pointer is converted in the call's argument list, as package unsafe requires
 	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, epoll, uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), 0, 0, 0)
 	if errno != 0 {
