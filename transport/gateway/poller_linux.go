@@ -15,17 +15,35 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/compute"
 )
 
-// The size of a batch, per processor. The smallest batch delays other goroutines by a fraction of a
-// millisecond. It grows by one for each waitPerReader that the poller has waited for its turn, so
-// that input keeps a share of the CPU however long the run queue is.
+// Counts are per processor. See "Suspended readers" in transport/DESIGN.md.
 const (
-	minBatch      = 16
-	maxBatch      = 1024
+	// maxEvents is the number of sockets that one poll can report.
+	maxEvents = 4096
+	// minBatch readers delay other goroutines by a fraction of a millisecond.
+	minBatch = 16
+	// maxResumeDelay is the time within which the poller resumes all readers of one poll.
+	maxResumeDelay = 500 * time.Millisecond
+	// If the poller waits longer than longWait for its turn, other work has filled the run queue, and
+	// small batches no longer keep it short. A batch then has one reader for each further waitPerReader.
+	longWait      = 20 * time.Millisecond
 	waitPerReader = 100 * time.Microsecond
 )
 
-func batchSize(waited time.Duration) int {
-	return int(min(max(waited/waitPerReader, minBatch), maxBatch))
+// pollProgress divides the events of one poll into batches.
+type pollProgress struct {
+	processors int
+	events     int
+	resumed    int
+}
+
+// next returns the size of the next batch. elapsed is the time since the poll, and waited is the time
+// since the previous batch.
+func (p *pollProgress) next(elapsed, waited time.Duration) int {
+	overdue := int(time.Duration(p.events)*min(elapsed, maxResumeDelay)/maxResumeDelay) - p.resumed
+	share := int(min(max((waited-longWait)/waitPerReader, minBatch), maxEvents)) * p.processors
+	size := min(max(overdue, share), p.events-p.resumed)
+	p.resumed += size
+	return size
 }
 
 // pinEvents are the conditions under which a short read leaves something unread, and no further event
@@ -105,31 +123,48 @@ func (p *readPoller) startLocked() error {
 // run resumes readers until the epoll instance is closed.
 func (p *readPoller) run(epoll syscall.RawConn) {
 	processors := runtime.GOMAXPROCS(0)
-	events := make([]unix.EpollEvent, maxBatch*processors)
+	events := make([]unix.EpollEvent, maxEvents*processors)
 	previous := time.Now() // end of the previous batch
 	_ = epoll.Read(func(fd uintptr) bool {
 		for {
-			// The wait may include idle time, because the poller cannot tell when it became runnable.
-			more := p.resumeBatch(fd, events[:batchSize(time.Since(previous))*processors])
-			if previous = time.Now(); !more {
+			ready := poll(fd, events)
+			if len(ready) < minBatch*processors {
+				p.resume(ready)
+				previous = time.Now()
 				return false // no event is left, so the next one makes the instance readable again
 			}
-			runtime.Gosched() // let the goroutines in the global run queue have their turn
+			progress, polled := pollProgress{processors: processors, events: len(ready)}, time.Now()
+			for len(ready) > 0 {
+				// The wait may include idle time, because the poller cannot tell when it became runnable.
+				size := progress.next(time.Since(polled), time.Since(previous))
+				p.resume(ready[:size])
+				ready, previous = ready[size:], time.Now()
+				runtime.Gosched() // let the goroutines in the global run queue have their turn
+			}
 		}
 	})
 }
 
-// resumeBatch resumes the readers of the next events, and waits until each has started to run. It
-// reports whether there may be more events.
-func (p *readPoller) resumeBatch(epoll uintptr, events []unix.EpollEvent) (more bool) {
-	// With a timeout of zero the call does not block, so it can bypass the scheduler; see transfer.
-	//nolint:gosec // the pointer is converted in the call's argument list, as package unsafe requires
-	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, epoll, uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), 0, 0, 0)
-	if errno != 0 {
-		return errno == unix.EINTR
+// poll fills events without blocking, and returns the filled part.
+func poll(epoll uintptr, events []unix.EpollEvent) []unix.EpollEvent {
+	for {
+		// With a timeout of zero the call does not block, so it can bypass the scheduler; see transfer.
+		//nolint:gosec // the pointer is converted in the call's argument list, as package unsafe requires
+		n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, epoll, uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), 0, 0, 0)
+		switch errno {
+		case 0:
+			return events[:n]
+		case unix.EINTR:
+		default:
+			return nil
+		}
 	}
-	for _, event := range events[:n] {
-		// If the descriptor has been reused meanwhile, the new socket's reader wakes for nothing.
+}
+
+// resume resumes the readers of the events, and waits until each has started to run.
+func (p *readPoller) resume(events []unix.EpollEvent) {
+	for _, event := range events {
+		// If the descriptor has been reused meanwhile, the new socket's reader wakes, or is pinned, for nothing.
 		p.mu.Lock()
 		r := p.readers[event.Fd]
 		p.mu.Unlock()
@@ -142,7 +177,6 @@ func (p *readPoller) resumeBatch(epoll uintptr, events []unix.EpollEvent) (more 
 		}
 	}
 	p.batch.Wait()
-	return int(n) == len(events)
 }
 
 // close releases the poller's resources. All readers must have finished.

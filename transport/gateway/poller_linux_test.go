@@ -254,10 +254,34 @@ func TestPollerKeepsReaderOfReusedDescriptor(t *testing.T) {
 	g.expect("m")
 }
 
-func TestBatchGrowsWithWait(t *testing.T) {
-	for waited, want := range map[time.Duration]int{0: minBatch, 20 * time.Millisecond: 200, time.Minute: maxBatch} {
-		if got := batchSize(waited); got != want {
-			t.Errorf("batchSize(%v) = %d, want %d", waited, got, want)
+// Each case lets the poller wait for the same time before every batch.
+func TestPollIsResumedInSmallBatchesAndInTime(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		name               string
+		processors, events int
+		wait               time.Duration
+		largest            int
+		took               time.Duration
+	}{
+		{"short run queue", 1, 1600, ms, minBatch, 100 * ms},
+		{"several processors", 4, 1600, ms, 4 * minBatch, 25 * ms},
+		{"few sockets wait for a longer queue", 1, 320, longWait, minBatch, 400 * ms},
+		{"many sockets are not starved", 1, 4000, 10 * ms, 80, maxResumeDelay},
+		{"long run queue", 1, 1600, 100 * ms, 800, 200 * ms},
+		{"after an idle hour", 2, 5000, time.Hour, 5000, time.Hour},
+	} {
+		progress := pollProgress{processors: c.processors, events: c.events}
+		var took time.Duration
+		resumed, largest := 0, 0
+		for resumed < c.events {
+			took += c.wait
+			size := progress.next(took, c.wait)
+			resumed, largest = resumed+size, max(largest, size)
+		}
+		if resumed != c.events || largest != c.largest || took != c.took {
+			t.Errorf("%s: resumed %d readers in %v, up to %d at once; want %d in %v, up to %d",
+				c.name, resumed, took, largest, c.events, c.took, c.largest)
 		}
 	}
 }
