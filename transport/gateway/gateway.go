@@ -105,6 +105,7 @@ func (g *Gateway) Close() {
 	g.cancel()
 	g.pinger.wait()
 	g.poller.close()
+	g.writers.close()
 }
 
 func (g *Gateway) isClosing() bool {

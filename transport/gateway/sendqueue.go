@@ -7,22 +7,19 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/envelope"
 )
 
-// idleQueueFrames is the capacity that an empty queue may keep.
-const idleQueueFrames = 4
-
 // sendQueue holds the frames for one client. They count against the memory budget until they are
-// written and released. It is guarded by frameSender.mu.
+// written and released. It is guarded by frameSender.mu, and must not be copied after first use.
 type sendQueue struct {
 	account *membudget.Account
 
 	frames   []frame
-	bytes    int    // total size of the frames queued or being written
-	shared   int    // the part of bytes that belongs to broadcasts
-	reported int    // the value of shared that was last reported to the account
-	advanced bool   // frames has been resliced and may keep a large array alive
-	ping     bool   // a ping is due
-	pong     []byte // reply to the client's last ping
-	last     []byte // the Close frame
+	inline   [2]frame // backs frames while the queue is short, which saves a cache miss per frame
+	bytes    int      // total size of the frames queued or being written
+	shared   int      // the part of bytes that belongs to broadcasts
+	reported int      // the value of shared that was last reported to the account
+	ping     bool     // a ping is due
+	pong     []byte   // reply to the client's last ping
+	last     []byte   // the Close frame
 
 	// Only for sequenced clients.
 	ack       uint64 // the acknowledgement that is due, or 0
@@ -50,7 +47,14 @@ func (q *sendQueue) pending() bool {
 func (q *sendQueue) setPong(ping []byte) { q.pong = encodeFrame(websocket.PongMessage, ping) }
 
 func (q *sendQueue) push(f frame) {
+	if len(q.frames) == 0 {
+		q.frames = q.inline[:0]
+	}
+	moves := len(q.frames) == cap(q.frames)
 	q.setFrames(append(q.frames, f))
+	if moves {
+		clear(q.inline[:]) // it would keep written frames alive
+	}
 	q.charge(f)
 }
 
@@ -97,15 +101,10 @@ func (q *sendQueue) next(batch []frame) (next []frame, bytes int, last bool) {
 // dequeue removes the first n frames without releasing them.
 func (q *sendQueue) dequeue(n int) {
 	clear(q.frames[:n])
-	switch {
-	case n < len(q.frames):
+	if n < len(q.frames) {
 		q.setFrames(q.frames[n:])
-		q.advanced = true
-	case q.advanced || cap(q.frames) > idleQueueFrames:
+	} else {
 		q.setFrames(nil)
-		q.advanced = false
-	default:
-		q.setFrames(q.frames[:0])
 	}
 }
 

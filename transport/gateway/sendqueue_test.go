@@ -46,6 +46,33 @@ func TestSendQueueOrder(t *testing.T) {
 	}
 }
 
+// The frames move from the inline array to the heap at different offsets.
+func TestSendQueueKeepsNoWrittenFrame(t *testing.T) {
+	q := sendQueue{account: membudget.New(membudget.DefaultLimit).Open(membudget.Messages, netip.Addr{}, func() {})}
+	var pushed, written byte
+	for _, step := range []struct{ push, write int }{{1, 1}, {2, 1}, {1, 2}, {5, 2}, {1, 4}, {2, 2}} {
+		for range step.push {
+			pushed++
+			q.push(frame{bytes: []byte{pushed}})
+		}
+		batch, _, _ := q.next(make([]frame, 0, step.write+1))
+		for _, f := range batch {
+			if written++; f.bytes[0] != written {
+				t.Fatalf("frame %d left the queue in place of frame %d", f.bytes[0], written)
+			}
+		}
+		q.release(batch)
+		for _, f := range q.inline {
+			if f.bytes != nil && f.bytes[0] <= written {
+				t.Errorf("the queue still refers to frame %d after %d were written", f.bytes[0], written)
+			}
+		}
+	}
+	if written != pushed || q.frames != nil {
+		t.Errorf("%d of %d frames were written, and the queue keeps room for %d", written, pushed, cap(q.frames))
+	}
+}
+
 func TestLiveness(t *testing.T) {
 	var p clientLiveness
 	expect := func(want livenessResult, when string) {

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+
+	"github.com/holdfast-dev/holdfast/actor/compute"
 )
 
 // Limits for coalescing frames into one write.
@@ -19,16 +21,18 @@ const sendersPerWorker = 16
 
 // writerPool writes the frames of many sockets on a few goroutines, because a write usually fits
 // into the kernel's buffer and costs little more than starting a goroutine would. Its workers never
-// block: a socket whose write is incomplete continues on a goroutine of its own. Workers run only
-// while senders are waiting.
+// block: a socket whose write is incomplete continues on a goroutine of its own. The owner must
+// call close.
 type writerPool struct {
 	// Immutable.
 	running    *sync.WaitGroup
 	wrote      func(frames, bytes int) // metrics hook
 	maxWorkers int
+	worker     func() // the method work, bound once
 
-	buffers sync.Pool // *[]byte of coalesceBytes
-	idle    sync.Pool // *poolWorker
+	goroutines compute.Goroutines // a new one would have to grow its stack
+	buffers    sync.Pool          // *[]byte of coalesceBytes
+	idle       sync.Pool          // *poolWorker
 
 	mu      sync.Mutex     // guards the following fields; leaf lock
 	ready   []*frameSender // FIFO, from index head
@@ -38,10 +42,14 @@ type writerPool struct {
 
 func newWriterPool(running *sync.WaitGroup, wrote func(frames, bytes int)) *writerPool {
 	p := &writerPool{running: running, wrote: wrote, maxWorkers: runtime.GOMAXPROCS(0)}
+	p.worker = p.work
 	p.buffers.New = func() any { return new(make([]byte, 0, coalesceBytes)) }
 	p.idle.New = func() any { return &poolWorker{pool: p, socket: newNonblockingWriter()} }
 	return p
 }
+
+// close ends the idle goroutines. All senders must have finished.
+func (p *writerPool) close() { p.goroutines.Wait() }
 
 // enqueue gives the sender a turn after those that are already waiting.
 func (p *writerPool) enqueue(s *frameSender) {
@@ -50,11 +58,12 @@ func (p *writerPool) enqueue(s *frameSender) {
 	p.ready = append(p.ready, s)
 	if p.workers < p.maxWorkers && len(p.ready)-p.head > p.workers*sendersPerWorker {
 		p.workers++
-		p.running.Go(p.work)
+		p.running.Add(1)
+		p.goroutines.Go(p.worker)
 	}
 }
 
-// dequeue fills senders and returns their number. If that is 0, the calling worker must exit.
+// dequeue fills senders and returns their number. If that is 0, the calling worker must return.
 func (p *writerPool) dequeue(senders []*frameSender) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -69,6 +78,7 @@ func (p *writerPool) dequeue(senders []*frameSender) int {
 }
 
 func (p *writerPool) work() {
+	defer p.running.Done()
 	w, _ := p.idle.Get().(*poolWorker)
 	defer p.idle.Put(w)
 	var senders [sendersPerWorker]*frameSender

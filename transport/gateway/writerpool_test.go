@@ -35,6 +35,7 @@ func newTCPSenders(t *testing.T) *tcpSenders {
 	t.Cleanup(func() {
 		listener.Close()
 		running.Wait()
+		ts.pool.close()
 		if held := ts.budget.Total(); held != 0 {
 			t.Errorf("the memory budget has %d bytes when the senders have ended", held)
 		}
