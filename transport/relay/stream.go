@@ -126,7 +126,10 @@ func (st *gatewayStream) applyFrame(from ownerRoute, f record.Frame) (v deferred
 			}
 			return
 		}
-		s := st.sockets[f.Socket]
+		var s *socketState
+		if f.Socket != (actor.SocketID{}) { // not a broadcast
+			s = st.sockets[f.Socket]
+		}
 		if f.Kind == record.FrameOpen && from != st.route && !st.adoptRouteLocked(from) {
 			return
 		}
