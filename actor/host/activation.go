@@ -55,7 +55,7 @@ func newActivation(h *Host, t record.Target, class *registeredClass, ownership u
 	}
 	act.state.act = act
 	act.lru.act = act
-	act.gate.watchdog.fire = act.onWatchdog
+	act.gate.watchdog = watchdog{fire: act.onWatchdog, timers: &h.runners.timers}
 	return act
 }
 

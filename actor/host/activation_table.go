@@ -124,7 +124,7 @@ func (a *activationTable) touch(act *activation, now time.Time) {
 	defer a.mu.Unlock()
 	a.hot.count(&act.target, now)
 	if act.lru.prev != nil {
-		act.lru.used = now
+		act.lru.used, act.lru.busyFor = now, 0
 		act.class.lru.pushBack(&act.lru)
 	}
 }
@@ -231,7 +231,7 @@ func (a *activationTable) evictIdleLocked(class *registeredClass, now time.Time)
 			return wait, true
 		}
 		if !a.evictLocked(oldest.act, now) {
-			oldest.checked = now
+			oldest.busyFor = max(0, now.Sub(oldest.used))
 			class.lru.pushBack(oldest)
 		}
 	}
@@ -357,16 +357,11 @@ func (act *activation) finishEvictionLocked() {
 type lruEntry struct {
 	act        *activation
 	prev, next *lruEntry
-	used       time.Time // end of its last event
-	checked    time.Time // when the sweeper last found it busy
+	used       time.Time     // end of its last event
+	busyFor    time.Duration // how long after used the sweeper last found it busy
 }
 
-func (e *lruEntry) since() time.Time {
-	if e.checked.After(e.used) {
-		return e.checked
-	}
-	return e.used
-}
+func (e *lruEntry) since() time.Time { return e.used.Add(e.busyFor) }
 
 func (e *lruEntry) init() { e.prev, e.next = e, e }
 

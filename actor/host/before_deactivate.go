@@ -86,7 +86,7 @@ func (act *activation) runHook(ctx context.Context, run *hookRun) {
 	case <-limit.C:
 		err = actor.ErrHandlerTimeout
 		act.mu.Lock()
-		running := act.gate.holder == ev && act.gate.watchdog.on
+		running := act.gate.holder == ev && act.gate.watchdog.on()
 		act.mu.Unlock()
 		if running {
 			ev.expire()

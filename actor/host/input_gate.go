@@ -142,7 +142,7 @@ const (
 func (g *inputGate) checkWatchdog(now time.Duration) (ev *event, ran time.Duration, due watchdogAction) {
 	ev = g.holder
 	switch {
-	case ev == nil || g.closed || !g.watchdog.on:
+	case ev == nil || g.closed || !g.watchdog.on():
 		return nil, 0, watchdogNone
 	case now >= g.watchdog.deadline:
 		return ev, 0, watchdogExpire
@@ -187,7 +187,7 @@ func (g *inputGate) finish(ev *event) (wasStuck bool) {
 // close shuts the gate permanently and drops the parked events. It returns the unstarted events in order.
 func (g *inputGate) close() []*event {
 	g.closed = true
-	g.watchdog.stop()
+	g.watchdog.pause()
 	for ev := range g.open.all() {
 		if ev.progress.parked {
 			g.open.remove(ev)

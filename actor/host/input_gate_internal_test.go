@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,9 +36,30 @@ func grantNext(t *testing.T, g *inputGate, want *event, begins bool) {
 func newTestGate(t *testing.T) *inputGate {
 	t.Helper()
 	g := &inputGate{}
-	g.watchdog.fire = func() {}
-	t.Cleanup(g.watchdog.stop)
+	g.watchdog = watchdog{fire: func() {}, timers: new(sync.Pool)}
+	t.Cleanup(g.watchdog.pause)
 	return g
+}
+
+func TestSharedTimerFiresForItsCurrentWatchdog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var timers sync.Pool
+		var fired [3]atomic.Int32
+		var all [3]watchdog
+		for i := range all {
+			all[i] = watchdog{fire: func() { fired[i].Add(1) }, timers: &timers}
+		}
+		all[0].start(0, time.Hour)
+		all[0].pause()
+		all[0].pause() // must not return the timer a second time
+		all[1].start(0, time.Hour)
+		all[2].start(0, time.Hour)
+		time.Sleep(markAfter)
+		synctest.Wait()
+		if got := [...]int32{fired[0].Load(), fired[1].Load(), fired[2].Load()}; got != [...]int32{0, 1, 1} {
+			t.Errorf("one paused and two running watchdogs fired %v times", got)
+		}
+	})
 }
 
 func TestGateIsHeldByOneEventAtATime(t *testing.T) {
@@ -237,7 +259,7 @@ func TestWatchdogTimer(t *testing.T) {
 		began := time.Now()
 		var mu sync.Mutex // as activation.mu
 		var firedAt []time.Duration
-		var w watchdog
+		w := watchdog{timers: new(sync.Pool)}
 		w.fire = func() {
 			mu.Lock()
 			defer mu.Unlock()
@@ -262,7 +284,7 @@ func TestWatchdogTimer(t *testing.T) {
 		time.Sleep(time.Minute)
 		mu.Lock()
 		defer mu.Unlock()
-		if len(firedAt) > 0 || w.on {
+		if len(firedAt) > 0 || w.on() {
 			t.Errorf("fired at %v while the watchdog is paused", firedAt)
 		}
 	})

@@ -166,11 +166,10 @@ func (s *State) Broadcast(ctx context.Context, message actor.Message, opt actor.
 			frame.Except = append(frame.Except, socket.conn)
 		}
 	}
-	gateways := act.sockets.gateways()
-	if act.retainsFramesLocked() && !act.hasRoomLocked(writebuffer.FrameGrowth(&frame, len(gateways))) {
+	if act.retainsFramesLocked() && !act.hasRoomLocked(writebuffer.FrameGrowth(&frame, len(act.sockets.perGateway))) {
 		return actor.ErrBatchTooLarge
 	}
-	for _, gateway := range gateways {
+	for gateway := range act.sockets.gateways() {
 		act.sendFrameLocked(ev, gateway, frame)
 	}
 	act.host.events.Broadcast(act.class.name)
@@ -194,7 +193,7 @@ func (s *State) SetAutoReply(ctx context.Context, reply *actor.AutoReply) error 
 		reply = &actor.AutoReply{Request: reply.Request, Reply: reply.Reply}
 	}
 	act.writes.SetAutoReply(reply)
-	for _, gateway := range act.sockets.gateways() {
+	for gateway := range act.sockets.gateways() {
 		act.sendFrameLocked(ev, gateway, record.Frame{Kind: record.FrameAutoReply, Auto: reply})
 	}
 	return nil
@@ -375,7 +374,7 @@ func (s *Socket) recordCloseLocked() {
 // releaseGatewayLocked releases the frames retained for a gateway if it is dead and holds no socket
 // of the object. Either can happen last: a client often resumes before its gateway is found dead.
 func (act *activation) releaseGatewayLocked(gateway uint64) {
-	if act.sockets.perGateway[gateway] == 0 && act.host.gateways.IsDead(gateway) {
+	if _, holds := act.sockets.findGateway(gateway); !holds && act.host.gateways.IsDead(gateway) {
 		act.writes.Frames.Acknowledge(gateway, math.MaxUint64)
 	}
 }
@@ -447,7 +446,7 @@ func (act *activation) multicastLocked(ev *event, message *record.Frame, opt act
 		}
 	}
 	var gateways []uint64
-	for _, gateway := range act.sockets.gateways() {
+	for gateway := range act.sockets.gateways() {
 		a, frame := at[gateway], *message
 		frame.Tag = ""
 		if single := len(frame.Data) + record.FrameBytes(&frame); len(a.in) > 1 && len(a.out)*len(actor.SocketID{}) <= (len(a.in)-1)*single {

@@ -1,6 +1,8 @@
 package host
 
 import (
+	"cmp"
+	"iter"
 	"math"
 	"slices"
 
@@ -15,13 +17,19 @@ type socketTable struct {
 	list       []*Socket // in the order in which they were accepted
 	byConn     map[actor.SocketID]*Socket
 	bySession  map[record.Session]*Socket
-	perGateway map[uint64]int // socket count per gateway
-	closing    []closingConn  // closes that may not have committed yet
+	perGateway []gatewaySockets // in ascending order of start number; no count is 0
+	closing    []closingConn    // closes that may not have committed yet
 
 	loaded    bool            // the stored sockets have been loaded
 	attaching []attachRequest // requests that wait until the sockets are loaded
 
 	dialled []*ClientSocket // open sockets to other objects
+}
+
+// gatewaySockets is the number of sockets at one gateway.
+type gatewaySockets struct {
+	start uint64
+	count int
 }
 
 // closingConn is a closed connection and the batch that records the close.
@@ -43,14 +51,14 @@ func (t *socketTable) add(s *Socket) {
 // index routes the messages that arrive on s.conn to s.
 func (t *socketTable) index(s *Socket) {
 	if t.byConn == nil {
-		t.byConn, t.perGateway = make(map[actor.SocketID]*Socket), make(map[uint64]int)
+		t.byConn = make(map[actor.SocketID]*Socket)
 	}
 	t.byConn[s.conn] = s
 }
 
 func (t *socketTable) link(s *Socket) {
 	t.index(s)
-	t.perGateway[s.conn.Gateway()]++
+	t.count(s.conn.Gateway(), 1)
 	if s.session == (record.Session{}) {
 		return
 	}
@@ -62,9 +70,7 @@ func (t *socketTable) link(s *Socket) {
 
 func (t *socketTable) unlink(s *Socket) {
 	delete(t.byConn, s.conn)
-	if t.perGateway[s.conn.Gateway()]--; t.perGateway[s.conn.Gateway()] == 0 {
-		delete(t.perGateway, s.conn.Gateway())
-	}
+	t.count(s.conn.Gateway(), -1)
 	if t.bySession[s.session] == s {
 		delete(t.bySession, s.session)
 	}
@@ -106,17 +112,36 @@ func (t *socketTable) isClosing(id actor.SocketID, committed uint64) bool {
 	return slices.ContainsFunc(t.closing, func(d closingConn) bool { return d.id == id && d.batch > committed })
 }
 
-func (t *socketTable) gateways() []uint64 {
-	all := make([]uint64, 0, len(t.perGateway))
-	for gateway := range t.perGateway {
-		all = append(all, gateway)
+// findGateway returns the position that a gateway has in perGateway, or would have.
+func (t *socketTable) findGateway(gateway uint64) (i int, found bool) {
+	return slices.BinarySearchFunc(t.perGateway, gateway, func(g gatewaySockets, start uint64) int { return cmp.Compare(g.start, start) })
+}
+
+// count changes the number of sockets at a gateway by n.
+func (t *socketTable) count(gateway uint64, n int) {
+	i, found := t.findGateway(gateway)
+	if !found {
+		t.perGateway = slices.Insert(t.perGateway, i, gatewaySockets{start: gateway})
 	}
-	slices.Sort(all)
-	return all
+	if t.perGateway[i].count += n; t.perGateway[i].count == 0 {
+		t.perGateway = slices.Delete(t.perGateway, i, i+1)
+	}
+}
+
+// gateways iterates over the gateways that hold a socket, in ascending order. The loop body must not
+// change the table.
+func (t *socketTable) gateways() iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for _, g := range t.perGateway {
+			if !yield(g.start) {
+				return
+			}
+		}
+	}
 }
 
 func (t *socketTable) atGateway(gateway uint64) (all []*Socket) {
-	if t.perGateway[gateway] == 0 {
+	if _, found := t.findGateway(gateway); !found {
 		return nil
 	}
 	for _, s := range t.list {

@@ -23,7 +23,7 @@ func TestSocketIsFoundByItsConnectionAndSession(t *testing.T) {
 	if table.byConn[id] != nil || table.byConn[next] != s || table.bySession[session] != s {
 		t.Error("the socket is not found by its new connection and its session alone")
 	}
-	if got := table.gateways(); !slices.Equal(got, []uint64{2}) || len(table.atGateway(1)) != 0 || len(table.atGateway(2)) != 1 {
+	if got := slices.Collect(table.gateways()); !slices.Equal(got, []uint64{2}) || len(table.atGateway(1)) != 0 || len(table.atGateway(2)) != 1 {
 		t.Errorf("gateways = %v, want that of the new connection", got)
 	}
 	if lost := table.lostWith(gateways.DeadGateway{Start: 2}); len(lost) != 0 {
@@ -35,6 +35,21 @@ func TestSocketIsFoundByItsConnectionAndSession(t *testing.T) {
 	table.remove(s)
 	if table.len() != 0 || len(table.byConn) != 0 || len(table.bySession) != 0 || len(table.perGateway) != 0 {
 		t.Errorf("after the end of the socket the table has %+v", table)
+	}
+}
+
+func TestGatewaysAreListedInOrderWhileTheyHoldSockets(t *testing.T) {
+	var table socketTable
+	var all []*Socket
+	for i, gateway := range []uint64{5, 2, 9, 2} {
+		all = append(all, &Socket{conn: record.NewSocketID(gateway, uint64(i))})
+		table.add(all[i])
+	}
+	for i, want := range [][]uint64{{2, 5, 9}, {2, 9}, {2, 9}, {2}} {
+		if got := slices.Collect(table.gateways()); !slices.Equal(got, want) {
+			t.Errorf("after %d removals the gateways are %v, want %v", i, got, want)
+		}
+		table.remove(all[i])
 	}
 }
 

@@ -17,12 +17,28 @@ import (
 // watchdog measures how long an event holds the input gate. One timer triggers first the crash mark, then
 // the stack report, then the timeout. Times come from runnerPool.now. It is guarded by activation.mu.
 type watchdog struct {
-	fire     func()        // timer callback; called without the lock
-	timer    *time.Timer   // nil before the first handler
-	on       bool          // false while paused
-	since    time.Duration // when the handler last acquired the gate
-	deadline time.Duration // the handler's deadline
+	fire     func()         // timer callback; called without the lock, possibly when nothing is due
+	timers   *sync.Pool     // *watchdogTimer
+	timer    *watchdogTimer // nil while paused
+	since    time.Duration  // when the handler last acquired the gate
+	deadline time.Duration  // the handler's deadline
 }
+
+// watchdogTimer is lent to one watchdog at a time. A timer that another object has just used is still
+// in the CPU's cache and in the runtime's timer heap, and an idle object needs none.
+type watchdogTimer struct {
+	*time.Timer
+
+	user atomic.Pointer[watchdog] // nil while the timer is in the pool
+}
+
+func (t *watchdogTimer) fire() {
+	if w := t.user.Load(); w != nil {
+		w.fire()
+	}
+}
+
+func (w *watchdog) on() bool { return w.timer != nil }
 
 func (w *watchdog) start(now, limit time.Duration) {
 	w.since, w.deadline = now, now+limit
@@ -37,7 +53,6 @@ func (w *watchdog) restart(now time.Duration) {
 
 // next sets the timer for the crash mark, the stack report or the timeout, whichever is due first.
 func (w *watchdog) next(now time.Duration) {
-	w.on = true
 	next := w.deadline
 	for _, after := range [...]time.Duration{markAfter, reportAfter} {
 		if at := w.since + after; at > now {
@@ -45,22 +60,25 @@ func (w *watchdog) next(now time.Duration) {
 		}
 	}
 	if w.timer == nil {
-		w.timer = time.AfterFunc(next-now, w.fire)
+		w.timer, _ = w.timers.Get().(*watchdogTimer)
+	}
+	if w.timer == nil {
+		w.timer = new(watchdogTimer)
+		w.timer.user.Store(w)
+		w.timer.Timer = time.AfterFunc(next-now, w.timer.fire)
 		return
 	}
+	w.timer.user.Store(w)
 	w.timer.Reset(next - now)
 }
 
-// pause stops the timer and makes a concurrent callback do nothing.
+// pause stops the timer. A callback may already be running.
 func (w *watchdog) pause() {
-	w.on = false
-	w.stop()
-}
-
-// stop stops the timer. A callback may already be running.
-func (w *watchdog) stop() {
 	if w.timer != nil {
 		w.timer.Stop()
+		w.timer.user.Store(nil)
+		w.timers.Put(w.timer)
+		w.timer = nil
 	}
 }
 
@@ -89,6 +107,7 @@ type runnerPool struct {
 
 	count    atomic.Uint64
 	pool     sync.Pool // *eventRunner
+	timers   sync.Pool // *watchdogTimer
 	stuck    atomic.Int64
 	reported atomic.Bool
 
