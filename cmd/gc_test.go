@@ -1,6 +1,13 @@
 package cmd
 
-import "testing"
+import (
+	"math"
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"testing/synctest"
+	"time"
+)
 
 func TestGCTunerLimitsHeadroom(t *testing.T) {
 	const mib = 1 << 20
@@ -21,6 +28,29 @@ func TestGCTunerLimitsHeadroom(t *testing.T) {
 			t.Errorf("%s: GOGC = %d, want %d", c.name, got, c.want)
 		}
 	}
+}
+
+func TestTuneGCFollowsAllocationRate(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	synctest.Test(t, func(t *testing.T) {
+		after := func(d time.Duration) (gogc int) {
+			time.Sleep(d)
+			synctest.Wait()
+			gogc = debug.SetGCPercent(100)
+			debug.SetGCPercent(gogc)
+			return gogc
+		}
+		defer tuneGC()()
+		runtime.KeepAlive(make([]byte, 32<<20))
+		runtime.GC()
+		if got := after(gcTuneInterval); got <= 100 {
+			t.Errorf("after 32 MiB of garbage GOGC = %d, want more than 100", got)
+		}
+		if got := after(5 * time.Minute); got != 100 {
+			t.Errorf("after five idle minutes GOGC = %d, want 100", got)
+		}
+	})
 }
 
 func TestGCTunerReturnsToDefaultAfterLoad(t *testing.T) {
