@@ -1,57 +1,123 @@
 package compute
 
-import "sync"
+import (
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+)
 
-// maxIdleGoroutines limits the goroutines that wait for reuse. Each holds a stack of up to about 16 KiB,
-// until the garbage collector shrinks it.
-const maxIdleGoroutines = 128
+const (
+	// maxIdleGoroutines limits the goroutines that wait for reuse. Each holds a stack of up to about 16 KiB,
+	// until the garbage collector shrinks it.
+	maxIdleGoroutines = 128
+	// maxConsecutive is the number of functions after which a goroutine lets the scheduler run others.
+	maxConsecutive = 16
+	// maxBacklogTime is how long functions may follow each other before the goroutines in Go's global run
+	// queue get a turn. It equals the scheduler's time slice.
+	maxBacklogTime = 10 * time.Millisecond
+)
 
-// Goroutines runs functions, such as handlers, each on a goroutine of its own. It reuses goroutines,
-// because growing a new stack is a large part of a short request. A function that needs a large
-// stack should call GrowStack. The zero value is ready to use. The owner must call Wait.
+// Goroutines runs functions, such as handlers, as if each had a goroutine of its own: none waits for
+// another to return. A function that needs a large stack should call GrowStack. The zero value is ready
+// to use. The owner must call Wait.
+//
+// Functions wait in a queue, and a goroutine that has finished one takes the next. A burst of short
+// functions therefore shares one stack that is already grown and in the CPU cache, and does not fill
+// Go's run queue. While the queue is not empty, at least one more goroutine is runnable. It takes over
+// if a function blocks or is preempted, or if another processor is free.
 type Goroutines struct {
 	running sync.WaitGroup
 
-	mu      sync.Mutex    // guards the following fields
-	idle    []chan func() // the last has the stack that is most likely to be in the CPU cache
-	stopped bool          // goroutines exit instead of becoming idle
+	mu         sync.Mutex // guards the following fields
+	queue      []func()   // FIFO, from index head
+	head       int
+	backlog    time.Time       // since when several functions have been waiting without a yield, or zero
+	woken      int             // runnable goroutines that have not looked at the queue yet
+	processors int             // limits woken; 0 until first use
+	idle       []chan struct{} // the last has the stack that is most likely to be in the CPU cache
+	stopped    bool            // goroutines exit instead of becoming idle
 }
 
 // Go runs f without waiting for it. f may call runtime.Goexit. As with sync.WaitGroup, Go must
 // either happen before Wait or be called by a function that Wait is waiting for.
 func (g *Goroutines) Go(f func()) {
 	g.mu.Lock()
+	if g.processors == 0 {
+		g.processors = runtime.GOMAXPROCS(0)
+	}
+	g.queue = append(g.queue, f)
+	g.wakeAndUnlock()
+}
+
+// wakeAndUnlock makes another goroutine runnable, unless enough are.
+func (g *Goroutines) wakeAndUnlock() {
+	if g.woken >= min(len(g.queue)-g.head, g.processors) {
+		g.mu.Unlock()
+		return
+	}
+	g.woken++
 	n := len(g.idle)
 	if n == 0 {
 		g.mu.Unlock()
-		g.running.Go(func() { g.run(f) })
+		g.running.Go(g.run)
 		return
 	}
-	next := g.idle[n-1]
+	wake := g.idle[n-1]
 	g.idle = g.idle[:n-1]
 	g.mu.Unlock()
-	next <- f
+	wake <- struct{}{}
 }
 
-func (g *Goroutines) run(f func()) {
-	next := make(chan func(), 1)
-	for ; f != nil; f = <-next {
-		f()
-		if !g.addIdle(next) {
+func (g *Goroutines) run() {
+	wake := make(chan struct{}, 1)
+	for woken := true; woken; _, woken = <-wake {
+		g.mu.Lock()
+		g.yieldIfDueLocked()
+		g.woken--
+		for n := 0; n < maxConsecutive && g.head < len(g.queue); n++ {
+			f := g.dequeueLocked()
+			g.wakeAndUnlock()
+			f()
+			g.mu.Lock()
+		}
+		if g.stopped || len(g.idle) >= maxIdleGoroutines {
+			g.mu.Unlock()
 			return
 		}
+		g.idle = append(g.idle, wake)
+		g.mu.Unlock()
 	}
 }
 
-// addIdle offers a goroutine for reuse. If it returns false, the goroutine must exit.
-func (g *Goroutines) addIdle(next chan func()) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.stopped || len(g.idle) >= maxIdleGoroutines {
-		return false
+// yieldIfDueLocked is called by a woken goroutine. Goroutines that wake each other keep their processor's
+// local run queue from becoming empty, and the scheduler then rarely looks at the global one, where
+// goroutines wait after network input. No other goroutine is woken in place of the yielding one.
+func (g *Goroutines) yieldIfDueLocked() {
+	switch {
+	case g.head == len(g.queue):
+	case g.backlog.IsZero():
+		if len(g.queue)-g.head > 1 { // the usual single function needs no clock
+			g.backlog = time.Now()
+		}
+	case time.Since(g.backlog) >= maxBacklogTime:
+		g.mu.Unlock()
+		runtime.Gosched()
+		g.mu.Lock()
+		g.backlog = time.Time{}
 	}
-	g.idle = append(g.idle, next)
-	return true
+}
+
+func (g *Goroutines) dequeueLocked() func() {
+	f := g.queue[g.head]
+	g.queue[g.head] = nil
+	if g.head++; g.head*2 >= len(g.queue) {
+		g.queue, g.head = slices.Delete(g.queue, 0, g.head), 0
+	}
+	if len(g.queue) == 0 {
+		g.backlog = time.Time{}
+	}
+	return f
 }
 
 // Wait waits until all functions have returned and all goroutines have exited. Goroutines are not
@@ -61,8 +127,8 @@ func (g *Goroutines) Wait() {
 	idle := g.idle
 	g.idle, g.stopped = nil, true
 	g.mu.Unlock()
-	for _, next := range idle {
-		close(next)
+	for _, wake := range idle {
+		close(wake)
 	}
 	g.running.Wait()
 }

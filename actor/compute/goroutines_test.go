@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // The bubble fails if a goroutine outlives Wait.
@@ -53,4 +54,87 @@ func TestWaitCoversNestedFunctions(t *testing.T) {
 			t.Error("Wait has not returned")
 		}
 	})
+}
+
+// Whichever functions of a burst block or exit their goroutine, the others must run.
+func TestNoFunctionWaitsForAnother(t *testing.T) {
+	for _, every := range []int{1, 2, maxConsecutive, maxConsecutive + 1, 1000} {
+		synctest.Test(t, func(t *testing.T) {
+			const functions = 10 * maxConsecutive
+			g := Goroutines{processors: 1}
+			var ran atomic.Int64
+			release := make(chan struct{})
+			for i := range functions {
+				g.Go(func() {
+					switch ran.Add(1); {
+					case (i+1)%every != 0:
+					case i%3 == 0:
+						runtime.Goexit()
+					default:
+						<-release
+					}
+				})
+			}
+			if synctest.Wait(); ran.Load() != functions {
+				t.Errorf("if one function in %d does not return, %d of %d run", every, ran.Load(), functions)
+			}
+			close(release)
+			g.Wait()
+		})
+	}
+}
+
+func TestBurstSharesGoroutines(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		var g Goroutines
+		defer g.Wait()
+		for range maxIdleGoroutines {
+			g.Go(func() {})
+		}
+		// Two goroutines take turns. Each preemption can add one.
+		if synctest.Wait(); len(g.idle) > maxIdleGoroutines/4 {
+			t.Errorf("%d short functions ran on %d goroutines", maxIdleGoroutines, len(g.idle))
+		}
+	})
+}
+
+// The test waits in the global run queue, which the scheduler prefers only once in 61 times.
+func TestLongBacklogYields(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const trials = 100
+	for backlog, wantYield := range map[time.Duration]bool{0: false, maxBacklogTime: true} {
+		synctest.Test(t, func(t *testing.T) {
+			yields := 0
+			for range trials {
+				var g Goroutines
+				var ran atomic.Bool
+				for range 2 * maxConsecutive {
+					g.Go(func() { ran.Store(true) })
+				}
+				g.mu.Lock()
+				g.backlog = time.Now().Add(-backlog)
+				g.mu.Unlock()
+				if runtime.Gosched(); !ran.Load() {
+					yields++
+				}
+				g.Wait()
+			}
+			if yields > trials/2 != wantYield {
+				t.Errorf("after a backlog of %v, %d of %d trials yielded", backlog, yields, trials)
+			}
+		})
+	}
+}
+
+func TestBacklogLastsUntilQueueIsEmpty(t *testing.T) {
+	g := Goroutines{queue: make([]func(), 2)}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.yieldIfDueLocked()
+	for _, want := range []bool{true, false} {
+		if g.dequeueLocked(); g.backlog.IsZero() == want {
+			t.Errorf("with %d functions left, the backlog began at %v", len(g.queue)-g.head, g.backlog)
+		}
+	}
 }
