@@ -8,8 +8,10 @@ import (
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
+	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -86,6 +88,7 @@ func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 		act.mu.Unlock()
 		return nil, errPostEnded
 	}
+	act.prefetchLocked(ev)
 	if countsAgainstMailbox(ev.kind) {
 		if full = act.gate.mailbox.full(ev.size, act.class.Mailbox); full != nil {
 			act.mu.Unlock()
@@ -95,6 +98,19 @@ func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 	act.queueLocked(ev)
 	act.grantAndUnlock()
 	return nil, nil
+}
+
+// prefetchLocked prefetches what queuing and running ev is likely to touch outside the activation.
+func (act *activation) prefetchLocked(ev *event) {
+	act.gate.mailbox.waiting.prefetch()
+	act.outputs.queue.prefetch()
+	prefetch.Slice(act.sockets.perGateway)
+	prefetch.Value(act.gate.open.first) // the next tick, if the object has a ticker
+	if ev.kind == events.Message {
+		prefetch.Value(act.sockets.byConn.Get(ev.source.conn))
+	} else if ev.kind == events.Task {
+		prefetch.Value(ev.invocation)
+	}
 }
 
 // queueLocked queues a new event regardless of the mailbox limits.

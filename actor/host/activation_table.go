@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/prefetch"
 )
 
 // activationTable holds the objects that are in memory, and evicts idle ones in LRU order. An
@@ -41,7 +42,9 @@ func newActivationTable(shardOf func(actor.ID) uint32, limit int64) *activationT
 func (a *activationTable) get(object actor.ID) *activation {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.byID[object]
+	act := a.byID[object]
+	prefetch.Value(act)
+	return act
 }
 
 // getOrStart returns the object's live activation, whatever its ownership epoch. If there is none,

@@ -154,7 +154,7 @@ func (act *activation) recordHandledLocked() {
 			unfinished[ev.source.socket] = true
 		}
 	}
-	for _, socket := range act.sockets.byConn {
+	for _, socket := range act.sockets.byConn.All() {
 		handled := socket.number
 		if unfinished[socket] && handled > 0 {
 			handled--

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
@@ -219,7 +220,7 @@ func (act *activation) disconnectLocked(info actor.CloseInfo, sockets ...*Socket
 func (act *activation) endResumedSession(conn actor.SocketID) {
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	old := act.sockets.byConn[conn]
+	old := act.sockets.byConn.Get(conn)
 	if act.lifecycle.ended || old == nil || old.resumedAs == nil || record.Sequenced(conn) {
 		return
 	}
@@ -305,7 +306,7 @@ func (a attachRequest) respondLocked() {
 func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	act, conn := ev.act, ev.source.conn
 	act.mu.Lock()
-	socket := act.sockets.byConn[conn]
+	socket := act.sockets.byConn.Get(conn)
 	if socket == nil || socket.visible().closed {
 		// The object has closed the socket, or the object's record has been deleted. Tell the client to stop sending.
 		if !act.lifecycle.ended {
@@ -321,6 +322,7 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 		act.mu.Unlock()
 		return // a duplicate
 	}
+	prefetch.Slice(socket.tags) // by which most handlers identify the client
 	socket.number = ev.source.number
 	ev.source.socket, ev.identity = socket, socket.visible().identity
 	object := unwrapObject(act.object)
@@ -339,7 +341,7 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 	act := ev.act
 	defer act.host.sockets.autoReplies.forget(id)
 	act.mu.Lock()
-	socket := act.sockets.byConn[id]
+	socket := act.sockets.byConn.Get(id)
 	if socket == nil {
 		socket = ev.source.socket
 	}

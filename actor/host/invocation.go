@@ -184,7 +184,7 @@ func (act *activation) markAppliedLocked(inv *invocation) {
 	case socket == nil:
 	case inv.trigger == events.Close:
 		socket.recordCloseLocked()
-	case act.sockets.byConn[inv.source.conn] == socket && number > socket.recorded:
+	case act.sockets.byConn.Get(inv.source.conn) == socket && number > socket.recorded:
 		socket.storeLocked(record.SocketChange{Op: record.SocketMessage, Socket: socket.id, Number: number})
 	}
 }

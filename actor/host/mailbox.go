@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/smallmap"
 )
 
 // mailbox is the FIFO queue of events that wait for the input gate. Only unstarted events count
@@ -36,7 +37,7 @@ func (m *mailbox) full(size int64, limit int) <-chan struct{} {
 }
 
 func (m *mailbox) add(ev *event) {
-	if l := m.lanes[ev.source.conn]; l == nil || !l.paused || !ev.isFirst() {
+	if l := m.lanes.Get(ev.source.conn); l == nil || !l.paused || !ev.isFirst() {
 		m.events++
 		m.bytes += ev.size
 	}
@@ -50,7 +51,7 @@ func (m *mailbox) add(ev *event) {
 // older messages that must run first. The gateway's send window bounds their number.
 func (m *mailbox) pause(conn actor.SocketID) {
 	paused := &socketEventQueue{paused: true}
-	if old := m.lanes[conn]; old != nil {
+	if old := m.lanes.Get(conn); old != nil {
 		queues := []*queue[*event]{&m.waiting, &old.waiting}
 		if m.sections != nil {
 			queues = slices.Insert(queues, 0, &m.sections.held)
@@ -66,18 +67,15 @@ func (m *mailbox) pause(conn actor.SocketID) {
 			}
 		}
 	}
-	if m.lanes == nil {
-		m.lanes = make(socketEventQueues)
-	}
-	m.lanes[conn] = paused
+	m.lanes.Set(conn, paused)
 }
 
 func (m *mailbox) unpause(conn actor.SocketID) {
-	paused := m.lanes[conn]
+	paused := m.lanes.Get(conn)
 	if paused == nil { // the activation has ended
 		return
 	}
-	delete(m.lanes, conn)
+	m.lanes.Delete(conn)
 	for _, ev := range paused.waiting.takeAll() {
 		m.add(ev)
 	}
@@ -119,7 +117,9 @@ func (m *mailbox) takeAll() []*event {
 // socketEventQueues runs the events of each connection one at a time. An event is queued for the
 // input gate only after the previous one has ended. A connection has a queue (its lane) only while
 // the connection is paused or has an event queued or running.
-type socketEventQueues map[actor.SocketID]*socketEventQueue
+type socketEventQueues struct {
+	smallmap.Map[actor.SocketID, *socketEventQueue]
+}
 
 type socketEventQueue struct {
 	waiting queue[*event]
@@ -131,26 +131,23 @@ func (l *socketEventQueues) admit(ev *event) bool {
 	if !ev.isFirst() || ev.source.conn == (actor.SocketID{}) {
 		return true
 	}
-	if busy, ok := (*l)[ev.source.conn]; ok {
+	if busy, ok := l.Lookup(ev.source.conn); ok {
 		busy.waiting.push(ev)
 		return false
 	}
-	if *l == nil {
-		*l = make(socketEventQueues)
-	}
-	(*l)[ev.source.conn] = &socketEventQueue{}
+	l.Set(ev.source.conn, &socketEventQueue{})
 	return true
 }
 
 func (l *socketEventQueues) next(ev *event) *event {
-	busy, ok := (*l)[ev.source.conn]
+	busy, ok := l.Lookup(ev.source.conn)
 	if !ok || !ev.isFirst() {
 		return nil
 	}
 	if follower := busy.waiting.pop(); follower != nil {
 		return follower
 	}
-	delete(*l, ev.source.conn)
+	l.Delete(ev.source.conn)
 	return nil
 }
 
@@ -163,13 +160,13 @@ func (l *socketEventQueues) takeAll(queued []*event) []*event {
 			continue // a yielded event is woken by activationLifecycle.done
 		}
 		all = append(all, ev)
-		if busy, ok := (*l)[ev.source.conn]; ok && ev.isFirst() {
+		if busy, ok := l.Lookup(ev.source.conn); ok && ev.isFirst() {
 			all = append(all, busy.waiting.takeAll()...)
 		}
 	}
-	for _, busy := range *l {
+	for _, busy := range l.All() {
 		all = append(all, busy.waiting.takeAll()...)
 	}
-	*l = nil
+	*l = socketEventQueues{}
 	return all
 }

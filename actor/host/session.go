@@ -338,7 +338,7 @@ func (act *activation) loadSupersededLocked(records []store.Socket) {
 			continue
 		}
 		old := &Socket{act: act, id: r.Socket, conn: r.Conn, number: r.Number, resumedAs: &Socket{closed: true}}
-		if next := act.sockets.byConn[old.id]; next != nil {
+		if next := act.sockets.byConn.Get(old.id); next != nil {
 			old.resumedAs = next.visible()
 		}
 		old.startDrainLocked()
@@ -363,8 +363,8 @@ func (s *Socket) startDrainLocked() {
 // finishDrainLocked removes a superseded connection and unpauses the connection that replaced it.
 func (s *Socket) finishDrainLocked() {
 	s.resumedAs.superseded--
-	delete(s.act.sockets.byConn, s.conn)
-	if next := s.act.sockets.byConn[s.id]; next != nil && record.Sequenced(s.conn) && !s.act.host.fault.Has(fault.ForgetSequence) {
+	s.act.sockets.byConn.Delete(s.conn)
+	if next := s.act.sockets.byConn.Get(s.id); next != nil && record.Sequenced(s.conn) && !s.act.host.fault.Has(fault.ForgetSequence) {
 		next.number = s.number
 		next.storeLocked(record.SocketChange{Op: record.SocketMessage, Socket: next.id, Number: s.number})
 	}

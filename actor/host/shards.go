@@ -207,7 +207,7 @@ func (s *ShardOwnership) awaitHandover(ctx context.Context, ev *event) error {
 	for {
 		var wait <-chan struct{}
 		act.mu.Lock()
-		if socket := act.sockets.byConn[ev.source.conn]; socket != nil {
+		if socket := act.sockets.byConn.Get(ev.source.conn); socket != nil {
 			wait, socket.paused = socket.paused, nil
 		}
 		if wait == nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/prefetch"
 )
 
 // timerRole tells a reload or handover whether it is worth waiting for a continuation.
@@ -138,11 +139,13 @@ func (t *Timer) Stop() {
 // goroutine that package time starts for each call costs more than a switch to a reused one.
 func (t *Timer) fire() {
 	act := t.act
+	prefetch.Value(act)
 	act.mu.Lock()
 	if t.stopped || act.lifecycle.ended {
 		act.mu.Unlock()
 		return
 	}
+	act.prefetchLocked(t.next)
 	t.next.body = t.body
 	act.gate.mailbox.wait(t.next)
 	act.grantUntrackedAndUnlock()

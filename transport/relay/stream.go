@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
@@ -40,7 +41,9 @@ type gatewayStream struct {
 }
 
 func (st *gatewayStream) messageLocked(socket actor.SocketID, number uint64, m actor.Message) {
-	if s := st.sockets[socket]; s != nil && !s.disconnected { // drop the message if the socket is being closed
+	prefetch.Slice(st.out.ready[:min(cap(st.out.ready), 1)])
+	if s := st.sockets.Get(socket); s != nil && !s.disconnected { // drop the message if the socket is being closed
+		prefetch.Value(s)
 		s.add(unackedMessage{number, m})
 		st.out.add(s)
 	}
@@ -48,12 +51,12 @@ func (st *gatewayStream) messageLocked(socket actor.SocketID, number uint64, m a
 
 // closeLocked queues a socket's close for the owner, after its messages.
 func (st *gatewayStream) closeLocked(socket actor.SocketID, c wire.SocketClosed) {
-	s := st.sockets[socket]
+	s := st.sockets.Get(socket)
 	if s == nil {
 		// The object may have resumed a session on this connection, whose client has seen no frame.
 		s = &socketState{id: socket, session: record.Sequenced(socket), confirmed: st.frames.last}
 		st.frames.sessions = st.frames.sessions || s.session
-		st.sockets[socket] = s
+		st.sockets.Set(socket, s)
 	}
 	if s.closing != nil {
 		return
@@ -128,7 +131,7 @@ func (st *gatewayStream) applyFrame(from ownerRoute, f record.Frame) (v deferred
 		}
 		var s *socketState
 		if f.Socket != (actor.SocketID{}) { // not a broadcast
-			s = st.sockets[f.Socket]
+			s = st.sockets.Get(f.Socket)
 		}
 		if f.Kind == record.FrameOpen && from != st.route && !st.adoptRouteLocked(from) {
 			return
@@ -177,7 +180,7 @@ func (st *gatewayStream) seenLocked(f record.Frame, v *deferredFrameWork) bool {
 	if f.Number <= st.frames.last {
 		return !st.relay.cfg.fault.Has(fault.NoDeduplication)
 	}
-	s := st.sockets[f.Socket]
+	s := st.sockets.Get(f.Socket)
 	missed := s != nil && s.advanceReplay(f.Number) // replayed frames do not count toward the unconfirmed limit
 	now, later := st.frames.advance(f.Number, retainedBytes(f), st.frames.sessions && !missed)
 	if later {
@@ -258,7 +261,7 @@ func (st *gatewayStream) supersedeLocked(s *socketState, f record.Frame) bool {
 	if !connected || s.opening != nil || st.sink.clients == nil {
 		st.closeLocked(f.Socket, wire.SocketClosed{Info: abnormalClose(f.Reason)})
 	}
-	st.sockets[f.Socket].session = false
+	st.sockets.Get(f.Socket).session = false
 	st.relay.acks.schedule(st) // the connection no longer holds back acknowledgements
 	return connected
 }
@@ -267,7 +270,7 @@ func (st *gatewayStream) supersedeLocked(s *socketState, f record.Frame) bool {
 // know.
 func (st *gatewayStream) attachedLocked(from ownerRoute, gone []actor.SocketID) (ended []actor.SocketID) {
 	for _, id := range gone {
-		s := st.sockets[id]
+		s := st.sockets.Get(id)
 		if s == nil || s.opening != nil {
 			continue
 		}
@@ -293,11 +296,11 @@ func (st *gatewayStream) setRouteLocked(from ownerRoute) {
 	st.relay.acks.schedule(st)
 	st.attaching.finish()
 	if !st.relay.cfg.fault.Has(fault.NoResend) {
-		for _, s := range st.sockets {
+		for _, s := range st.sockets.All() {
 			s.sent = 0
 		}
 	}
-	st.out.requeue(st.sockets)
+	st.out.requeue(&st.sockets)
 	st.relay.tasks.spawn(func() {
 		st.resendAutoReplies(from)
 		st.flush()
@@ -311,7 +314,7 @@ func (st *gatewayStream) lostLocked(from ownerRoute) {
 	if st.attaching.to == from {
 		st.attaching.finish()
 	}
-	for _, s := range st.sockets {
+	for _, s := range st.sockets.All() {
 		if s.opening != nil && s.opening.route == from && from.broken() {
 			s.opening.finish(errLinkBroke)
 		}
@@ -335,12 +338,12 @@ func (st *gatewayStream) chargeLocked(s *socketState) {
 }
 
 func (st *gatewayStream) removeLocked(id actor.SocketID) {
-	if s := st.sockets[id]; s != nil {
+	if s := st.sockets.Get(id); s != nil {
 		st.out.release(st.route, s.dropAll())
 		if s.account != nil {
 			s.account.Close()
 		}
-		delete(st.sockets, id)
+		st.sockets.Delete(id)
 		if s.session {
 			st.relay.acks.schedule(st) // the client no longer holds back acknowledgements
 		}
@@ -352,7 +355,7 @@ func (st *gatewayStream) evict(id actor.SocketID) {
 	const reason = "memory budget exceeded"
 	open := false
 	st.relay.streams.withLocked(st, func() {
-		s := st.sockets[id]
+		s := st.sockets.Get(id)
 		if s == nil {
 			return
 		}
@@ -375,7 +378,7 @@ func (st *gatewayStream) markRoutes(busy map[ownerRoute]bool) {
 	defer st.mu.Unlock()
 	busy[st.route] = true
 	busy[st.attaching.to] = true
-	for _, s := range st.sockets {
+	for _, s := range st.sockets.All() {
 		if s.opening != nil {
 			busy[s.opening.route] = true
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
@@ -29,7 +30,9 @@ func (t *streamTable) get(id wire.StreamID) *gatewayStream {
 	slot := t.slot(id)
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	return slot.streams[id]
+	st := slot.streams[id]
+	prefetch.Value(st)
+	return st
 }
 
 // with locks the stream and calls f on it. A missing stream is first created by create, unless
@@ -39,6 +42,7 @@ func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *gateway
 	for {
 		slot.mu.Lock()
 		st := slot.streams[id]
+		prefetch.Value(st)
 		if st == nil {
 			if create == nil {
 				slot.mu.Unlock()
@@ -66,7 +70,7 @@ func (t *streamTable) withLocked(st *gatewayStream, f func()) bool {
 		return false
 	}
 	f()
-	empty := len(st.sockets) == 0
+	empty := st.sockets.Len() == 0
 	st.mu.Unlock()
 	if empty {
 		t.slot(st.id).forget(st)
@@ -79,7 +83,7 @@ func (slot *streamTableSlot) forget(st *gatewayStream) {
 	defer slot.mu.Unlock()
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	if len(st.sockets) > 0 || st.dead {
+	if st.sockets.Len() > 0 || st.dead {
 		return
 	}
 	st.dead = true
