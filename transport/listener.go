@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -11,12 +10,12 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -88,7 +87,7 @@ func (l *limitListener) Accept() (net.Conn, error) {
 		limitSendBuffer(c)
 		l.budget.Add(membudget.Headers, l.cost)
 		l.events.ConnOpened()
-		client := &clientConn{Conn: c, listener: l, from: from}
+		client := &clientConn{Conn: rawsocket.Wrap(c), listener: l, from: from}
 		if l.tls != nil {
 			return &tlsConn{Conn: tls.Server(client, l.tls), client: client}, nil
 		}
@@ -206,13 +205,11 @@ func (c *clientConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// SyscallConn implements syscall.Conn, for the gateway's direct reads and writes. It fails unless the
+// Lend implements rawsocket.Lender, for the gateway's direct reads and writes. It fails unless the
 // connection is plain TCP, because a wrapper may transform the bytes.
-func (c *clientConn) SyscallConn() (syscall.RawConn, error) {
-	if tcp, ok := c.Conn.(*net.TCPConn); ok {
-		return tcp.SyscallConn()
-	}
-	return nil, errors.ErrUnsupported
+func (c *clientConn) Lend(h *rawsocket.Handle) bool {
+	tcp, ok := c.Conn.(*rawsocket.Conn)
+	return ok && tcp.Lend(h)
 }
 
 // CloseWrite half-closes the connection if possible, so that a TCP reset does not discard the last

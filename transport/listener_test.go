@@ -2,8 +2,10 @@ package transport
 
 import (
 	"net"
-	"syscall"
+	"runtime"
 	"testing"
+
+	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 )
 
 // Without access to the socket, the gateway would silently fall back to slower reads and writes.
@@ -26,16 +28,13 @@ func TestClientConnExposesOnlyPlainSockets(t *testing.T) {
 	}
 	defer accepted.Close()
 	exposes := func(c net.Conn) bool {
-		socket, ok := c.(syscall.Conn)
-		if ok {
-			_, err = socket.SyscallConn()
-		}
-		return ok && err == nil
-	}
-	if !exposes(accepted) {
-		t.Error("a TCP connection does not expose its socket")
+		lender, ok := c.(rawsocket.Lender)
+		return ok && lender.Lend(new(rawsocket.Handle))
 	}
 	if exposes(&tlsConn{client: accepted.(*clientConn)}) || exposes(&clientConn{Conn: struct{ net.Conn }{client}}) {
 		t.Error("a wrapped connection exposes its socket, so frames would bypass the wrapper")
+	}
+	if !exposes(accepted) && runtime.GOOS == "linux" {
+		t.Error("a TCP connection does not expose its socket")
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -65,7 +66,7 @@ func (t *broadcastGroupTable) leave(s *socket) {
 
 // broadcastMember holds the state of a socket that its object has accepted.
 type broadcastMember struct {
-	group    *broadcastGroup
+	group    *broadcastGroup // nil until then
 	tags     []string
 	protocol string
 	opened   uint64 // Number of FrameOpen
@@ -140,7 +141,7 @@ func (a *broadcastGroup) broadcast(m *record.Frame, b *broadcastMessage) {
 		return
 	}
 	if len(except) == 0 {
-		for _, s := range a.sockets {
+		for s := range a.prefetched {
 			b.sendTo(s, m)
 		}
 		return
@@ -149,9 +150,25 @@ func (a *broadcastGroup) broadcast(m *record.Frame, b *broadcastMessage) {
 	for _, id := range except {
 		skip[id] = struct{}{}
 	}
-	for _, s := range a.sockets {
+	for s := range a.prefetched {
 		if _, ok := skip[s.id]; !ok {
 			b.sendTo(s, m)
+		}
+	}
+}
+
+// prefetched iterates over the sockets, and prefetches what sendTo needs for several of them at once.
+func (a *broadcastGroup) prefetched(yield func(*socket) bool) {
+	const chunkSockets = 8
+	for chunk := range slices.Chunk(a.sockets, chunkSockets) {
+		for _, s := range chunk {
+			prefetch.Value(&s.id)
+			prefetch.Value(&s.out)
+		}
+		for _, s := range chunk {
+			if !yield(s) {
+				return
+			}
 		}
 	}
 }

@@ -155,7 +155,7 @@ func (g *Gateway) register(target record.Target, class string, kind clientKind, 
 
 func (g *Gateway) unregister(s *socket) {
 	g.sockets.remove(s)
-	if s.member != nil {
+	if s.member.group != nil {
 		g.groups.leave(s)
 	}
 	g.pinger.closed()

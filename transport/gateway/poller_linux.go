@@ -13,6 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdfast-dev/holdfast/actor/compute"
+	"github.com/holdfast-dev/holdfast/actor/prefetch"
+	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 )
 
 // Counts are per processor. See "Suspended readers" in transport/DESIGN.md.
@@ -59,43 +61,41 @@ type readPoller struct {
 	batch   sync.WaitGroup // the resumed readers that have not started to run
 	workers compute.Goroutines
 
-	mu      sync.Mutex      // guards the following fields; leaf lock
-	file    *os.File        // the epoll instance, or nil
-	epoll   int             // the descriptor of file
-	readers []*socketReader // by descriptor
+	mu      sync.Mutex // guards the following fields; leaf lock
+	file    *os.File   // the epoll instance, or nil
+	epoll   int        // the descriptor of file
+	sockets []*socket  // by descriptor
 }
 
-// add watches a reader's socket until it is closed, and returns its descriptor. It must not be
+// add watches a socket until it is closed, and returns its descriptor. It must not be
 // called after close.
-func (p *readPoller) add(r *socketReader, socket syscall.RawConn) (descriptor int, err error) {
-	closed := socket.Control(func(fd uintptr) {
-		descriptor = int(fd)
+func (p *readPoller) add(s *socket, raw *rawsocket.Handle) (descriptor int, err error) {
+	err = raw.Control(func(fd int) error {
+		descriptor = fd
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if err = p.startLocked(); err != nil {
-			return
+		if err := p.startLocked(); err != nil {
+			return err
 		}
 		event := unix.EpollEvent{Events: unix.EPOLLIN | pinEvents | unix.EPOLLET, Fd: int32(fd)}
-		if err = os.NewSyscallError("epoll_ctl", unix.EpollCtl(p.epoll, unix.EPOLL_CTL_ADD, descriptor, &event)); err != nil {
-			return
+		if err := unix.EpollCtl(p.epoll, unix.EPOLL_CTL_ADD, fd, &event); err != nil {
+			return os.NewSyscallError("epoll_ctl", err)
 		}
-		if missing := descriptor + 1 - len(p.readers); missing > 0 {
-			p.readers = slices.Grow(p.readers, missing)[:descriptor+1]
+		if missing := fd + 1 - len(p.sockets); missing > 0 {
+			p.sockets = slices.Grow(p.sockets, missing)[:fd+1]
 		}
-		p.readers[descriptor] = r
+		p.sockets[fd] = s
+		return nil
 	})
-	if closed != nil {
-		return 0, closed
-	}
 	return descriptor, err
 }
 
-// remove forgets a reader. Its descriptor may already belong to another socket.
-func (p *readPoller) remove(r *socketReader, descriptor int) {
+// remove forgets a socket. Its descriptor may already belong to another one.
+func (p *readPoller) remove(s *socket, descriptor int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.readers[descriptor] == r {
-		p.readers[descriptor] = nil
+	if p.sockets[descriptor] == s {
+		p.sockets[descriptor] = nil
 	}
 }
 
@@ -163,16 +163,22 @@ func poll(epoll uintptr, events []unix.EpollEvent) []unix.EpollEvent {
 
 // resume resumes the readers of the events, and waits until each has started to run.
 func (p *readPoller) resume(events []unix.EpollEvent) {
+	// If a descriptor has been reused meanwhile, the new socket's reader wakes, or is pinned, for nothing.
+	sockets := make([]*socket, 0, minBatch)
+	p.mu.Lock()
 	for _, event := range events {
-		// If the descriptor has been reused meanwhile, the new socket's reader wakes, or is pinned, for nothing.
-		p.mu.Lock()
-		r := p.readers[event.Fd]
-		p.mu.Unlock()
-		if r != nil && r.state.wake(event.Events&pinEvents != 0) {
+		sockets = append(sockets, p.sockets[event.Fd])
+		prefetch.Value(p.sockets[event.Fd])
+	}
+	p.mu.Unlock()
+	for i, s := range sockets {
+		if s != nil && s.in.state.wake(events[i].Events&pinEvents != 0) {
+			prefetch.Value(s.account)
+			prefetch.Value(s.member.group)
 			p.batch.Add(1)
 			p.workers.Go(func() {
 				p.batch.Done()
-				r.run()
+				s.in.run()
 			})
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
+	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 )
 
 // pollerTimeout only keeps a failing test from hanging.
@@ -37,6 +38,14 @@ type polledGateway struct {
 	events chan string
 }
 
+// lendingListener accepts connections that implement rawsocket.Lender.
+type lendingListener struct{ net.Listener }
+
+func (l lendingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return rawsocket.Wrap(conn), err
+}
+
 func newPolledGateway(t *testing.T) *polledGateway {
 	t.Helper()
 	gateway, err := New(7, Config{PingInterval: time.Hour, CloseSpread: time.Nanosecond}, slog.New(slog.DiscardHandler))
@@ -45,11 +54,13 @@ func newPolledGateway(t *testing.T) *polledGateway {
 	}
 	g := &polledGateway{Gateway: gateway, t: t, opened: make(chan actor.SocketID, 1), events: make(chan string, 1<<16)}
 	g.SetDispatcher(g)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := g.Serve(&httpio.StatusWriter{ResponseWriter: w}, r, record.Target{}, "Room"); err != nil {
 			t.Error(err)
 		}
 	}))
+	server.Listener = lendingListener{server.Listener}
+	server.Start()
 	t.Cleanup(func() {
 		server.Close()
 		if !t.Failed() { // Close would wait forever for a reader that is not resumed
@@ -82,15 +93,20 @@ func (g *polledGateway) SocketClosed(_ actor.ID, _ actor.SocketID, info actor.Cl
 // dial returns both ends of a new socket, once its reader is suspended.
 func (g *polledGateway) dial() (*net.TCPConn, *socket) {
 	g.t.Helper()
+	conn, s := g.connect()
+	g.awaitSuspended(s)
+	return conn, s
+}
+
+func (g *polledGateway) connect() (*net.TCPConn, *socket) {
+	g.t.Helper()
 	client, response, err := websocket.DefaultDialer.DialContext(g.t.Context(), g.url, nil)
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	response.Body.Close()
 	g.t.Cleanup(func() { client.Close() })
-	s := g.sockets.get(<-g.opened)
-	g.awaitSuspended(s)
-	return client.NetConn().(*net.TCPConn), s
+	return client.NetConn().(*net.TCPConn), g.sockets.get(<-g.opened)
 }
 
 func (g *polledGateway) awaitSuspended(s *socket) {
@@ -148,8 +164,11 @@ func TestIdleReaderIsSuspended(t *testing.T) {
 // control makes a system call on a client's socket.
 func (g *polledGateway) control(conn net.Conn, call func(fd int) error) {
 	g.t.Helper()
-	var err error
-	if closed := rawConnOf(conn).Control(func(fd uintptr) { err = call(int(fd)) }); closed != nil || err != nil {
+	raw, err := conn.(*net.TCPConn).SyscallConn()
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	if closed := raw.Control(func(fd uintptr) { err = call(int(fd)) }); closed != nil || err != nil {
 		g.t.Fatal(closed, err)
 	}
 }
@@ -249,9 +268,28 @@ func TestReadersMissNoMessage(t *testing.T) {
 func TestPollerKeepsReaderOfReusedDescriptor(t *testing.T) {
 	g := newPolledGateway(t)
 	conn, s := g.dial()
-	g.poller.remove(new(socketReader), s.in.descriptor)
+	g.poller.remove(new(socket), s.in.descriptor)
 	g.write(conn, clientFrame(0x81, "m"))
 	g.expect("m")
+}
+
+// epoll_ctl fails, for example, at the limit fs.epoll.max_user_watches.
+func TestReaderKeepsGoroutineIfPollerFails(t *testing.T) {
+	g := newPolledGateway(t)
+	g.dial()
+	g.poller.mu.Lock()
+	g.poller.epoll = -1
+	g.poller.mu.Unlock()
+	conn, s := g.connect()
+	for _, message := range []string{"first", "second"} {
+		g.write(conn, clientFrame(0x81, message))
+		g.expect(message)
+	}
+	if s.in.polled {
+		t.Error("the poller watches the socket")
+	}
+	conn.Close()
+	g.expect("close 1006")
 }
 
 // Each case lets the poller wait for the same time before every batch.

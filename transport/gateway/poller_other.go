@@ -4,14 +4,15 @@ package gateway
 
 import (
 	"errors"
-	"syscall"
+
+	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 )
 
-// readPoller is never used, because rawConnOf returns nil.
+// readPoller is never used, because no connection lends its descriptor.
 type readPoller struct{}
 
-func (*readPoller) add(*socketReader, syscall.RawConn) (int, error) { return 0, errors.ErrUnsupported }
+func (*readPoller) add(*socket, *rawsocket.Handle) (int, error) { return 0, errors.ErrUnsupported }
 
-func (*readPoller) remove(*socketReader, int) {}
+func (*readPoller) remove(*socket, int) {}
 
 func (*readPoller) close() {}

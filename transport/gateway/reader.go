@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -32,31 +33,27 @@ type socketReader struct {
 	socket     *socket
 	slot       *connlimit.SocketSlot // may be nil
 	conn       net.Conn
-	descriptor int  // valid if polled
-	polled     bool // the gateway's poller watches the socket
+	raw        *rawsocket.Handle // may be nil
+	descriptor int               // valid if polled
+	polled     bool              // the gateway's poller watches the socket
 
 	// Owned by the goroutine that runs the reader.
 	reported bool   // the close has been reported
 	drained  bool   // the last read left no data in the socket
-	noWait   bool   // Read returns errWouldBlock instead of waiting
+	noWait   bool   // Read returns rawsocket.ErrWouldBlock instead of waiting
 	last     uint64 // sequence number of the last message
 	early    []byte // bytes buffered during the handshake
-	direct   directReader
 }
 
-var (
-	errWouldBlock = errors.New("no data has arrived")
-	errHungUp     = errors.New("the client has closed the connection")
-)
+var errHungUp = errors.New("the client has closed the connection")
 
 // start starts the reader. It must be called once.
-func (r *socketReader) start(conn net.Conn, early []byte, slot *connlimit.SocketSlot) {
+func (r *socketReader) start(conn net.Conn, raw *rawsocket.Handle, early []byte, slot *connlimit.SocketSlot) {
 	g := r.socket.gateway
-	r.conn, r.early, r.slot = conn, early, slot
-	if raw := rawConnOf(conn); raw != nil {
-		r.direct.socket = raw
+	r.conn, r.raw, r.early, r.slot = conn, raw, early, slot
+	if raw != nil {
 		var err error
-		r.descriptor, err = g.poller.add(r, raw)
+		r.descriptor, err = g.poller.add(r.socket, raw)
 		if r.polled = err == nil; !r.polled {
 			g.log.Debug("socket keeps a goroutine", "socket", r.socket.id.String(), "error", err)
 		}
@@ -88,7 +85,7 @@ func (r *socketReader) run() {
 		case ok:
 			r.dispatch(r.last+1, m)
 		case err == nil: // a control frame
-		case errors.Is(err, errWouldBlock):
+		case errors.Is(err, rawsocket.ErrWouldBlock):
 			d.reset(nil)
 			s.gateway.decoders.Put(d)
 			return
@@ -113,12 +110,12 @@ func (r *socketReader) finish(err error) {
 	r.discard()
 	r.slot.Release()
 	if r.polled {
-		s.gateway.poller.remove(r, r.descriptor)
+		s.gateway.poller.remove(s, r.descriptor)
 	}
 	s.finish()
 }
 
-// next reads a message and returns true, or handles a control frame. errWouldBlock means that the
+// next reads a message and returns true, or handles a control frame. rawsocket.ErrWouldBlock means that the
 // reader is now suspended. After problem.ErrMessageTooLarge or problem.ErrNotText the connection is
 // still readable, so the caller can keep reading until the client's Close frame arrives.
 func (r *socketReader) next(d *frameDecoder) (m actor.Message, ok bool, err error) {
@@ -145,12 +142,12 @@ func (r *socketReader) next(d *frameDecoder) (m actor.Message, ok bool, err erro
 }
 
 // fillOrSuspend reads the data that has arrived into the decoder's empty buffer. If there is none, it
-// suspends the reader and returns errWouldBlock. It does neither if the reader is pinned.
+// suspends the reader and returns rawsocket.ErrWouldBlock. It does neither if the reader is pinned.
 func (r *socketReader) fillOrSuspend(d *frameDecoder) error {
 	for {
 		// Data that arrives after the socket was drained causes a wake, so no further read is needed.
 		if r.drained && r.state.suspend() {
-			return errWouldBlock
+			return rawsocket.ErrWouldBlock
 		}
 		if pinned := r.state.clear(); pinned {
 			return nil
@@ -158,7 +155,7 @@ func (r *socketReader) fillOrSuspend(d *frameDecoder) error {
 		r.noWait = true
 		_, err := d.in.Peek(1)
 		r.noWait = false
-		if !errors.Is(err, errWouldBlock) {
+		if !errors.Is(err, rawsocket.ErrWouldBlock) {
 			return err
 		}
 	}
@@ -172,11 +169,12 @@ func (r *socketReader) Read(p []byte) (n int, err error) {
 		if r.early = r.early[n:]; len(r.early) == 0 {
 			r.early = nil
 		}
-	case r.direct.socket != nil:
-		n, err = r.direct.read(p, !r.noWait)
+	case r.noWait:
+		n, err = r.raw.TryRead(p)
 		r.drained = n < len(p)
 	default:
 		n, err = r.conn.Read(p)
+		r.drained = n < len(p)
 	}
 	if n > 0 {
 		r.socket.liveness.touch()

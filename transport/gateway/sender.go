@@ -4,10 +4,11 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 )
 
 // frameSender writes frames to one client, in order and without gaps. While its queue is not empty,
@@ -21,8 +22,9 @@ type frameSender struct {
 
 	mu      sync.Mutex // guards the following fields
 	queue   sendQueue
-	conn    net.Conn        // nil while the socket is pending
-	raw     syscall.RawConn // nil unless conn is a plain socket that can be written without blocking
+	conn    net.Conn         // nil while the socket is pending
+	raw     rawsocket.Handle // of conn, if direct is set
+	direct  bool             // conn is a plain socket that can be read and written without blocking
 	state   sendState
 	writing bool // a goroutine has its turn to write, or one has been requested
 	watched bool // a stall check is scheduled
@@ -134,13 +136,19 @@ func (s *frameSender) heartbeat(reply []byte) {
 	s.startLocked()
 }
 
-func (s *frameSender) connect(conn net.Conn) {
+// connect returns the handle of conn, or nil if it has none.
+func (s *frameSender) connect(conn net.Conn) *rawsocket.Handle {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.conn, s.raw = conn, rawConnOf(conn)
+	lender, ok := conn.(rawsocket.Lender)
+	s.conn, s.direct = conn, ok && lender.Lend(&s.raw)
 	if s.queue.pending() {
 		s.startLocked()
 	}
+	if !s.direct {
+		return nil
+	}
+	return &s.raw
 }
 
 // close queues the Close frame last and accepts no further frames. Later calls have no effect.
@@ -191,7 +199,7 @@ func (s *frameSender) startLocked() {
 		return
 	}
 	s.writing = true
-	if s.raw != nil {
+	if s.direct {
 		s.writers.enqueue(s)
 	} else {
 		s.writers.running.Go(s.drain)

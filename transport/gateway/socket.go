@@ -33,8 +33,8 @@ type socket struct {
 
 	dispatcher socketDispatcher // the gateway's, unless a Worker serves the socket; set before the socket is accepted
 
-	locate   Locator          // set before the reader starts; nil unless the client may learn node names
-	member   *broadcastMember // set by open when the object accepts the socket
+	locate   Locator         // set before the reader starts; nil unless the client may learn node names
+	member   broadcastMember // set by open when the object accepts the socket
 	liveness clientLiveness
 	in       socketReader
 	out      frameSender // its lock is acquired after mu
@@ -74,10 +74,10 @@ func tryLater(reason string) *closeReason {
 func (s *socket) open(a *broadcastGroup, frame record.Frame) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.done || s.member != nil {
+	if s.done || s.member.group != nil {
 		return false
 	}
-	s.member = &broadcastMember{group: a, tags: frame.Tags, protocol: frame.Protocol, opened: frame.Number, session: frame.Session}
+	s.member = broadcastMember{group: a, tags: frame.Tags, protocol: frame.Protocol, opened: frame.Number, session: frame.Session}
 	return true
 }
 
@@ -85,7 +85,7 @@ func (s *socket) open(a *broadcastGroup, frame record.Frame) bool {
 func (s *socket) accepted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.member != nil
+	return s.member.group != nil
 }
 
 // notOpened returns the error for a 101 response without FrameOpen. If the socket was closed first,
@@ -106,10 +106,10 @@ func (s *socket) connect(conn net.Conn, early []byte, grant Grant, slot *connlim
 		s.armCloseTimerLocked(s.gateway.cfg.CloseWait)
 	}
 	s.checkGrantLocked() // it may have ended during the handshake
-	s.out.connect(conn)
+	raw := s.out.connect(conn)
 	s.mu.Unlock()
 	s.gateway.cfg.Events.SocketOpened(s.class)
-	s.in.start(conn, early, slot)
+	s.in.start(conn, raw, early, slot)
 }
 
 // abandon releases a pending socket whose handshake failed.
@@ -117,7 +117,7 @@ func (s *socket) abandon() {
 	s.mu.Lock()
 	s.done = true
 	s.out.release()
-	report := s.member != nil && (s.closing == nil || !s.closing.byObject)
+	report := s.member.group != nil && (s.closing == nil || !s.closing.byObject)
 	s.mu.Unlock()
 	if report {
 		s.gateway.reportClose(s, &closeReason{info: abnormalClose("the handshake could not be completed"), resumable: true})

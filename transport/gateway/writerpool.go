@@ -44,7 +44,7 @@ func newWriterPool(running *sync.WaitGroup, wrote func(frames, bytes int)) *writ
 	p := &writerPool{running: running, wrote: wrote, maxWorkers: runtime.GOMAXPROCS(0)}
 	p.worker = p.work
 	p.buffers.New = func() any { return new(make([]byte, 0, coalesceBytes)) }
-	p.idle.New = func() any { return &poolWorker{pool: p, socket: newNonblockingWriter()} }
+	p.idle.New = func() any { return &poolWorker{pool: p} }
 	return p
 }
 
@@ -112,7 +112,6 @@ func coalesce(buf []byte, frames []frame) []byte {
 // poolWorker is the reusable state of a writerPool's goroutine.
 type poolWorker struct {
 	pool   *writerPool
-	socket *nonblockingWriter
 	frames [coalesceFrames]frame
 	buffer []byte
 }
@@ -127,9 +126,9 @@ func (w *poolWorker) writeBatch(s *frameSender) {
 	switch {
 	case len(b.frames) > 1:
 		w.buffer = coalesce(w.buffer[:0], b.frames)
-		n = w.socket.write(s.raw, w.buffer)
+		n = s.raw.TryWrite(w.buffer)
 	case b.bytes <= coalesceBytes: // a larger frame would delay the other sockets
-		n = w.socket.write(s.raw, b.frames[0].bytes)
+		n = s.raw.TryWrite(b.frames[0].bytes)
 	}
 	if n < b.bytes {
 		w.pool.finishBatch(s, frameBatch{slices.Clone(b.frames), b.bytes, b.last}, n)

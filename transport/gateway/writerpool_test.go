@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 )
 
 // tcpSenders connects senders to clients over loopback TCP, which the pool writes without blocking.
@@ -58,7 +59,7 @@ func (ts *tcpSenders) connect(observer sendObserver) (s *frameSender, client net
 	client.SetDeadline(time.Now().Add(time.Minute))
 	s = &frameSender{writers: ts.pool, observer: observer, cfg: &Config{QueueFrames: 1 << 30, QueueBytes: 1 << 30}}
 	s.queue.account = ts.budget.Open(membudget.Messages, netip.Addr{}, func() {})
-	if s.connect(server); s.raw == nil && runtime.GOOS == "linux" {
+	if server = rawsocket.Wrap(server); s.connect(server) == nil && runtime.GOOS == "linux" {
 		t.Fatal("a TCP connection is not written by the pool")
 	}
 	t.Cleanup(func() {
