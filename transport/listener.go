@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,7 +125,23 @@ type clientConn struct {
 	// if the deadline has been replaced since.
 	deadlineSet atomic.Int64
 	once        sync.Once
-	idle        bool // owned by connDrainer.connState
+	idle        bool  // owned by connDrainer.connState
+	requests    uint8 // since the last yield; owned by yieldBetweenRequests
+}
+
+// requestsPerYield is how many requests a connection may make before other goroutines get a turn. See
+// "Fair scheduling" in DESIGN.md.
+const requestsPerYield = 4
+
+// yieldBetweenRequests is a ConnState hook. net/http reports StateIdle on the connection's goroutine, after
+// the response has been sent.
+func yieldBetweenRequests(c net.Conn, state http.ConnState) {
+	if client, ok := clientConnOf(c); ok && state == http.StateIdle {
+		if client.requests++; client.requests == requestsPerYield {
+			client.requests = 0
+			runtime.Gosched()
+		}
+	}
 }
 
 type connContextKey struct{}

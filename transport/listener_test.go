@@ -1,10 +1,17 @@
 package transport
 
 import (
+	"io"
 	"net"
+	"net/http"
 	"runtime"
+	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 )
 
@@ -36,5 +43,45 @@ func TestClientConnExposesOnlyPlainSockets(t *testing.T) {
 	}
 	if !exposes(accepted) && runtime.GOOS == "linux" {
 		t.Error("a TCP connection does not expose its socket")
+	}
+}
+
+// longestRun returns the largest increase of done between two of the caller's turns in the global run
+// queue, until done reaches total.
+func longestRun(done *atomic.Int64, total int64) (longest int64) {
+	for seen := int64(0); seen < total; runtime.Gosched() {
+		now := done.Load()
+		longest, seen = max(longest, now-seen), now
+	}
+	return longest
+}
+
+// A client whose next request or frame has always arrived must not keep the processor.
+func TestBusyConnectionYields(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const mask = "\x00\x00\x00\x00"
+	for _, c := range []struct {
+		name, head, unit string
+		units, limit     int64 // the limit allows for the scheduler's reordering
+	}{
+		{"requests", "", "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n", 200, 4 * requestsPerYield},
+		{"messages", handshakeHead, "\x81\x80" + mask, 1000, 128},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var done atomic.Int64
+			dispatcher := new(fakeDispatcher)
+			if c.head == "" {
+				dispatcher.call = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error { done.Add(1); return nil }
+			}
+			sockets := gateway.Config{Events: gateway.MetricHooks{MessageIn: func(int) { done.Add(1) }}}
+			conn, _ := newTestServer(t, dispatcher, loopback, ServerConfig{}, sockets, MetricHooks{}).raw(t, "")
+			defer conn.Close()
+			if _, err := io.WriteString(conn, c.head+strings.Repeat(c.unit, int(c.units))); err != nil {
+				t.Fatal(err)
+			}
+			if longest := longestRun(&done, c.units); longest > c.limit {
+				t.Errorf("%d were handled without a yield, want at most %d", longest, c.limit)
+			}
+		})
 	}
 }

@@ -73,7 +73,10 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 		ErrorLog:                     slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		BaseContext:                  func(l net.Listener) context.Context { return connlimit.WithListener(ctx, l.Addr()) },
 		ConnContext:                  connContext,
-		ConnState:                    s.drainer.connState,
+		ConnState: func(c net.Conn, state http.ConnState) {
+			s.drainer.connState(c, state)
+			yieldBetweenRequests(c, state)
+		},
 	}
 	if cfg.Wrap != nil {
 		s.wrapped = cfg.Wrap(http.HandlerFunc(s.serveWrapped))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -41,6 +42,7 @@ type socketReader struct {
 	reported bool   // the close has been reported
 	drained  bool   // the last read left no data in the socket
 	noWait   bool   // Read returns rawsocket.ErrWouldBlock instead of waiting
+	steps    uint8  // reads and frames since the reader was resumed or has yielded
 	last     uint64 // sequence number of the last message
 	early    []byte // bytes buffered during the handshake
 }
@@ -73,7 +75,9 @@ func (r *socketReader) run() {
 	s := r.socket
 	d, _ := s.gateway.decoders.Get().(*frameDecoder)
 	d.reset(r)
+	r.steps = 0
 	for {
+		r.step()
 		m, ok, err := r.next(d)
 		if ok {
 			r.pace()
@@ -98,6 +102,17 @@ func (r *socketReader) run() {
 			return
 		}
 		r.report() // the socket may have started closing meanwhile
+	}
+}
+
+// stepsPerYield is how many reads and frames a reader may handle before other goroutines get a turn. See
+// "Fair scheduling" in transport/DESIGN.md.
+const stepsPerYield = 32
+
+func (r *socketReader) step() {
+	if r.steps++; r.steps == stepsPerYield {
+		r.steps = 0
+		runtime.Gosched()
 	}
 }
 
@@ -163,6 +178,7 @@ func (r *socketReader) fillOrSuspend(d *frameDecoder) error {
 
 // Read implements clientStream, and records that the client is alive.
 func (r *socketReader) Read(p []byte) (n int, err error) {
+	r.step() // a message can have any number of fragments
 	switch {
 	case len(r.early) > 0:
 		n = copy(p, r.early)

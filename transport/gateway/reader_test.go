@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"net/netip"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor/membudget"
@@ -34,5 +36,20 @@ func TestMessageBuffers(t *testing.T) {
 	}
 	if held := l.Total(); held != 0 || p.message.Load() != messageNone {
 		t.Errorf("%d bytes are held of a message that is too large, and it arrives: %t", held, p.message.Load() != messageNone)
+	}
+}
+
+// A message with endless empty fragments never returns to the reader's loop.
+func TestReaderYieldsWithinMessage(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const reads = 4 * stepsPerYield
+	r := &socketReader{socket: new(socket), early: make([]byte, reads)}
+	var yielded atomic.Bool
+	go yielded.Store(true)
+	for range reads {
+		r.Read(make([]byte, 1))
+	}
+	if !yielded.Load() {
+		t.Errorf("no other goroutine ran during %d reads", reads)
 	}
 }
