@@ -23,7 +23,7 @@ const (
 // to use. The owner must call Wait.
 //
 // Functions wait in a queue, and a goroutine that has finished one takes the next. A burst of short
-// functions therefore shares one stack that is already grown and in the CPU cache, and does not fill
+// functions therefore shares one stack that is already grown and in the CPU cache, and adds little to
 // Go's run queue. While the queue is not empty, at least one more goroutine is runnable. It takes over
 // if a function blocks or is preempted, or if another processor is free.
 type Goroutines struct {
@@ -33,8 +33,9 @@ type Goroutines struct {
 	queue      []func()   // FIFO, from index head
 	head       int
 	backlog    time.Time       // since when several functions have been waiting without a yield, or zero
+	owed       int             // functions that waited for the last yield; there is no other until they have started
 	woken      int             // runnable goroutines that have not looked at the queue yet
-	processors int             // limits woken; 0 until first use
+	processors int             // 0 until first use
 	idle       []chan struct{} // the last has the stack that is most likely to be in the CPU cache
 	stopped    bool            // goroutines exit instead of becoming idle
 }
@@ -50,9 +51,11 @@ func (g *Goroutines) Go(f func()) {
 	g.wakeAndUnlock()
 }
 
-// wakeAndUnlock makes another goroutine runnable, unless enough are.
+// wakeAndUnlock makes another goroutine runnable, unless there is one for each processor and for each
+// maxConsecutive functions. With fewer, a long queue would get too small a share of a busy processor.
 func (g *Goroutines) wakeAndUnlock() {
-	if g.woken >= min(len(g.queue)-g.head, g.processors) {
+	waiting := len(g.queue) - g.head
+	if g.woken >= min(waiting, g.processors+waiting/maxConsecutive) {
 		g.mu.Unlock()
 		return
 	}
@@ -92,7 +95,8 @@ func (g *Goroutines) run() {
 
 // yieldIfDueLocked is called by a woken goroutine. Goroutines that wake each other keep their processor's
 // local run queue from becoming empty, and the scheduler then rarely looks at the global one, where
-// goroutines wait after network input. No other goroutine is woken in place of the yielding one.
+// goroutines wait after network input. No other goroutine is woken in place of the yielding one. A yield
+// can take long, so each function waits for at most one.
 func (g *Goroutines) yieldIfDueLocked() {
 	switch {
 	case g.head == len(g.queue):
@@ -100,17 +104,17 @@ func (g *Goroutines) yieldIfDueLocked() {
 		if len(g.queue)-g.head > 1 { // the usual single function needs no clock
 			g.backlog = time.Now()
 		}
-	case time.Since(g.backlog) >= maxBacklogTime:
+	case g.owed == 0 && time.Since(g.backlog) >= maxBacklogTime:
 		g.mu.Unlock()
 		runtime.Gosched()
 		g.mu.Lock()
-		g.backlog = time.Time{}
+		g.backlog, g.owed = time.Time{}, len(g.queue)-g.head
 	}
 }
 
 func (g *Goroutines) dequeueLocked() func() {
 	f := g.queue[g.head]
-	g.queue[g.head] = nil
+	g.queue[g.head], g.owed = nil, max(g.owed-1, 0)
 	if g.head++; g.head*2 >= len(g.queue) {
 		g.queue, g.head = slices.Delete(g.queue, 0, g.head), 0
 	}

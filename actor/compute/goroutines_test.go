@@ -92,7 +92,7 @@ func TestBurstSharesGoroutines(t *testing.T) {
 		for range maxIdleGoroutines {
 			g.Go(func() {})
 		}
-		// Two goroutines take turns. Each preemption can add one.
+		// There is one per maxConsecutive functions. Each preemption can add another.
 		if synctest.Wait(); len(g.idle) > maxIdleGoroutines/4 {
 			t.Errorf("%d short functions ran on %d goroutines", maxIdleGoroutines, len(g.idle))
 		}
@@ -136,5 +136,34 @@ func TestBacklogLastsUntilQueueIsEmpty(t *testing.T) {
 		if g.dequeueLocked(); g.backlog.IsZero() == want {
 			t.Errorf("with %d functions left, the backlog began at %v", len(g.queue)-g.head, g.backlog)
 		}
+	}
+}
+
+// Behind long handlers, a yield takes one time slice for each of them.
+func TestFunctionWaitsForOneYield(t *testing.T) {
+	g := Goroutines{queue: make([]func(), 2)}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i, want := range []bool{true, false, true} { // the third function arrives after the first yield
+		overdue := time.Now().Add(-maxBacklogTime)
+		g.backlog = overdue
+		if g.yieldIfDueLocked(); g.backlog.Equal(overdue) == want {
+			t.Errorf("before function %d: yielded = %t, want %t", i, !want, want)
+		}
+		g.queue = append(g.queue, nil)
+		g.dequeueLocked()
+	}
+}
+
+// Otherwise all objects together would get the same share of a processor as one long handler.
+func TestLongQueueHasMoreGoroutines(t *testing.T) {
+	const functions = 10 * maxConsecutive
+	g := Goroutines{processors: 2}
+	for range functions {
+		g.idle = append(g.idle, make(chan struct{}, 1)) // stands for a goroutine that gets no processor
+		g.Go(nil)
+	}
+	if g.woken != 2+10 {
+		t.Errorf("%d goroutines are runnable for %d functions and 2 processors, want 12", g.woken, functions)
 	}
 }
