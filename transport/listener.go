@@ -124,14 +124,17 @@ type clientConn struct {
 	// deadlineSet is when Write last set the deadline, as the time since the listener began. It is 0
 	// if the deadline has been replaced since.
 	deadlineSet atomic.Int64
+	fullReads   atomic.Uint32 // reads that filled their buffer, so that more input was probably waiting
 	once        sync.Once
 	idle        bool  // owned by connDrainer.connState
 	requests    uint8 // since the last yield; owned by yieldBetweenRequests
 }
 
-// requestsPerYield is how many requests a connection may make before other goroutines get a turn. See
-// "Fair scheduling" in DESIGN.md.
-const requestsPerYield = 4
+// How much a connection may do before other goroutines get a turn. See "Fair scheduling" in DESIGN.md.
+const (
+	requestsPerYield  = 4
+	fullReadsPerYield = 2
+)
 
 // yieldBetweenRequests is a ConnState hook. net/http reports StateIdle on the connection's goroutine, after
 // the response has been sent.
@@ -219,6 +222,9 @@ func (c *clientConn) SetWriteDeadline(t time.Time) error {
 func (c *clientConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	c.headers.read(c, n)
+	if n == len(p) && c.fullReads.Add(1)%fullReadsPerYield == 0 {
+		runtime.Gosched()
+	}
 	return n, err
 }
 

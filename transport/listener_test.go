@@ -85,3 +85,22 @@ func TestBusyConnectionYields(t *testing.T) {
 		})
 	}
 }
+
+// zeroConn always has input.
+type zeroConn struct{ net.Conn }
+
+func (zeroConn) Read(p []byte) (int, error) { return len(p), nil }
+
+// A request body can be endless, and so can the input that a closing socket discards.
+func TestEndlessInputYields(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	conn := &clientConn{Conn: zeroConn{}}
+	var yielded atomic.Bool
+	go yielded.Store(true)
+	for range 4 * fullReadsPerYield {
+		conn.Read(make([]byte, 16))
+	}
+	if !yielded.Load() {
+		t.Error("no other goroutine ran between the reads")
+	}
+}
