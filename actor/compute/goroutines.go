@@ -96,7 +96,7 @@ func (g *Goroutines) run() {
 // yieldIfDueLocked is called by a woken goroutine. Goroutines that wake each other keep their processor's
 // local run queue from becoming empty, and the scheduler then rarely looks at the global one, where
 // goroutines wait after network input. No other goroutine is woken in place of the yielding one. A yield
-// can take long, so each function waits for at most one.
+// can take long, so the functions that have waited for one start before the next is due.
 func (g *Goroutines) yieldIfDueLocked() {
 	switch {
 	case g.head == len(g.queue):
