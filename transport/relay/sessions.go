@@ -63,7 +63,7 @@ func (st *gatewayStream) detachLocked(socket actor.SocketID, info actor.CloseInf
 // deliveredLocked returns the number up to which the owner may discard retained frames.
 func (st *gatewayStream) deliveredLocked() uint64 {
 	if st.relay.cfg.fault.Has(fault.AckUnconfirmed) {
-		return st.frames.delivered(nil)
+		return st.frames.delivered(new(socketSet))
 	}
 	return st.frames.delivered(&st.sockets)
 }
