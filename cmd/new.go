@@ -180,7 +180,8 @@ func (g moduleGenerator) writeTemplate() error {
 // copySource copies the files that Holdfast's library packages need to build on any platform. It copies only
 // the files that "go list" reports, because a checkout may also hold data directories and keys.
 func (g moduleGenerator) copySource(ctx context.Context) error {
-	list, err := g.runGo(ctx, g.source, "list", "-e", "-find", "-json=Name,ImportPath,GoFiles,IgnoredGoFiles,EmbedFiles", "./...")
+	const fields = "Name,ImportPath,GoFiles,IgnoredGoFiles,SFiles,IgnoredOtherFiles,EmbedFiles"
+	list, err := g.runGo(ctx, g.source, "list", "-e", "-find", "-json="+fields, "./...")
 	if err != nil {
 		return err
 	}
@@ -189,6 +190,7 @@ func (g moduleGenerator) copySource(ctx context.Context) error {
 		var pkg struct {
 			Name, ImportPath                    string
 			GoFiles, IgnoredGoFiles, EmbedFiles []string
+			SFiles, IgnoredOtherFiles           []string // assembly for this and other platforms
 		}
 		if err := decoder.Decode(&pkg); err != nil {
 			return fmt.Errorf("parse the output of go list: %w", err)
@@ -197,7 +199,7 @@ func (g moduleGenerator) copySource(ctx context.Context) error {
 			continue
 		}
 		otherPlatforms := slices.DeleteFunc(pkg.IgnoredGoFiles, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-		for _, name := range slices.Concat(pkg.GoFiles, otherPlatforms, pkg.EmbedFiles) {
+		for _, name := range slices.Concat(pkg.GoFiles, otherPlatforms, pkg.SFiles, pkg.IgnoredOtherFiles, pkg.EmbedFiles) {
 			files = append(files, filepath.Join(strings.TrimPrefix(pkg.ImportPath, holdfastModule), name))
 		}
 	}

@@ -35,6 +35,9 @@ func TestNewFromCheckout(t *testing.T) {
 		t.Errorf("Holdfast is at %s, outside the build context", dir)
 	}
 	runGo("test", "-vet=off", "./...")
+	if assembly, _ := filepath.Glob(filepath.Join(sourceCopyDir, "actor/prefetch/*.s")); len(assembly) < 2 {
+		t.Errorf("the copy has the assembly files %v, want those of all platforms", assembly)
+	}
 	help := runGo("run", ".", "--help")
 	for _, name := range []string{"status", "dev", "build", "deploy", "rollback", "secret"} {
 		if !strings.Contains(help, "\n  "+name+" ") {
