@@ -66,7 +66,7 @@ func (t *broadcastGroupTable) leave(s *socket) {
 
 // broadcastMember holds the state of a socket that its object has accepted.
 type broadcastMember struct {
-	group    *broadcastGroup // nil until then
+	group    *broadcastGroup // nil until the object accepts the socket
 	tags     []string
 	protocol string
 	opened   uint64 // Number of FrameOpen

@@ -148,7 +148,7 @@ func (p *readPoller) run(epoll syscall.RawConn) {
 // poll fills events without blocking, and returns the filled part.
 func poll(epoll uintptr, events []unix.EpollEvent) []unix.EpollEvent {
 	for {
-		// With a timeout of zero the call does not block, so it can bypass the scheduler; see transfer.
+		// With a timeout of zero the call does not block, so it can bypass the scheduler, as rawsocket does.
 		//nolint:gosec // the pointer is converted in the call's argument list, as package unsafe requires
 		n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, epoll, uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), 0, 0, 0)
 		switch errno {
