@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
@@ -96,7 +97,7 @@ func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 		}
 	}
 	act.queueLocked(ev)
-	act.grantAndUnlock()
+	act.grantAtAndUnlock(ev.progress.posted)
 	return nil, nil
 }
 
@@ -119,22 +120,25 @@ func (act *activation) queueLocked(ev *event) {
 	if act.name == "" {
 		act.name = ev.name
 	}
-	act.gate.queue(ev)
+	act.gate.queue(ev, act.host.runners.now())
 }
 
 // grantLocked gives the input gate to the first queued event. It does nothing if the gate is held
 // or the event is throttled. If it returns an event, the caller must run that event.
-func (act *activation) grantLocked() (start *event) {
+func (act *activation) grantLocked(now time.Duration) (start *event) {
 	next := act.gate.next()
-	if next == nil || !act.host.throttle.mayBegin(next) || !act.gate.grant(act.host.runners.now(), next.limit()) {
+	if next == nil || !act.host.throttle.mayBegin(next) || !act.gate.grant(now, next.limit()) {
 		return nil
 	}
 	act.host.work.addRunning(next, 1)
 	return next
 }
 
-func (act *activation) grantAndUnlock() {
-	start := act.grantLocked()
+func (act *activation) grantAndUnlock() { act.grantAtAndUnlock(act.host.runners.now()) }
+
+// grantAtAndUnlock is for a caller that has just read the clock.
+func (act *activation) grantAtAndUnlock(now time.Duration) {
+	start := act.grantLocked(now)
 	act.mu.Unlock()
 	if start != nil {
 		act.host.work.spawnRunner(act.host.runners, start)
@@ -201,7 +205,7 @@ func (act *activation) onWatchdog() {
 	}
 	if due != watchdogNone && act.crashes.mark(ev, record.QuarantineState{
 		Class: act.target.Class, Name: act.name, Marked: act.ownership,
-		Since: act.host.runners.began.Add(act.gate.watchdog.since).UnixMilli(),
+		Since: act.host.runners.origin.Add(act.gate.watchdog.since).UnixMilli(),
 	}) {
 		if act.host.fault.Has(fault.VolatileMarks) {
 			act.crashes.have = act.crashes.want

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
@@ -26,7 +25,7 @@ func (c *countingCommitter) Commit(actor.ID, uint64, []byte, func(error)) { c.ta
 func TestLateWatchdogStoresNothing(t *testing.T) {
 	commits := new(countingCommitter)
 	h := &Host{
-		runners:   &runnerPool{began: time.Now()},
+		runners:   newRunnerPool(nil),
 		conns:     newConnCache(membudget.New(1)),
 		committer: &batchCommitter{Committer: commits, featureLevel: func() int { return levelPages }},
 	}

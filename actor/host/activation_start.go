@@ -58,9 +58,9 @@ func (s *activationStartup) run() {
 		return
 	}
 	act.mu.Lock()
-	s.event.finishLocked()
+	now := s.event.finishLocked()
 	act.mu.Unlock()
-	act.host.eventDone(act, s.event)
+	act.host.eventDone(act, s.event, now)
 	if errors.Is(err, actor.ErrNotOwner) {
 		act.fence(actor.ErrNotOwner, 0)
 		return
@@ -312,7 +312,7 @@ func (s *activationStartup) restoreSockets(records []store.Socket) {
 		act.releaseGatewayLocked(gateway)
 	}
 	act.host.work.add(int64(len(lost)))
-	act.gate.pushFront(lost)
+	act.gate.pushFront(lost, act.host.runners.now())
 	for _, a := range act.sockets.load() {
 		if !act.lifecycle.ended { // otherwise the gateway retries
 			a.respondLocked()

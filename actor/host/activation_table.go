@@ -307,7 +307,7 @@ func (act *activation) evict(now time.Time) evictionResult {
 	defer act.mu.Unlock()
 	h, hasSockets := act.host, act.sockets.len() > 0
 	switch {
-	case act.lifecycle.ended || act.lifecycle.holds > 0 || act.object == nil || !act.gate.idle() || !act.outputs.idle(),
+	case act.lifecycle.ended || act.lifecycle.holds > 0 || act.object == nil || !act.gate.idle(act.host.runners.now()) || !act.outputs.idle(),
 		len(act.sockets.dialled) > 0 && now.Sub(act.lru.used) < taskTimeout,
 		act.class.KeepInMemory && hasSockets, act.sockets.anyTransient(), act.sockets.draining():
 		return evictionResult{}

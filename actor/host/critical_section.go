@@ -77,7 +77,7 @@ func (d drainStage) allows(ev *event) bool {
 		return true
 	case d == drainNew && ev.followUp: // a running handler may be waiting for it
 		return true
-	case d == drainAll, p.began.IsZero():
+	case d == drainAll, p.began == 0:
 		return false
 	default:
 		return d == drainNew || !p.parked || p.timer.role != loopTimer

@@ -249,9 +249,8 @@ func (h *Host) startActivation(act, prev *activation, first *event) *activation 
 	return act
 }
 
-func (h *Host) eventDone(act *activation, ev *event) {
-	now := time.Now()
-	h.activations.touch(act, now)
-	h.events.EventDone(ev.kind, ev.progress.began.Sub(ev.progress.posted), now.Sub(ev.progress.began))
+func (h *Host) eventDone(act *activation, ev *event, now time.Duration) {
+	h.activations.touch(act, h.runners.origin.Add(now))
+	h.events.EventDone(ev.kind, ev.progress.began-ev.progress.posted, now-ev.progress.began)
 	h.work.count(ev, -1)
 }

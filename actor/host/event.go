@@ -44,10 +44,10 @@ type event struct {
 	effects  eventBatchState
 }
 
-// eventProgress is the scheduling state of an event.
+// eventProgress is the scheduling state of an event. Times come from runnerPool.now.
 type eventProgress struct {
-	posted     time.Time
-	began      time.Time        // zero until the event first holds the gate
+	posted     time.Duration
+	began      time.Duration    // zero until the event first holds the gate
 	resume     chan struct{}    // capacity 1; signals that the gate was reacquired
 	section    *criticalSection // the critical section at the last yield point, or nil
 	timer      timerState
@@ -205,9 +205,9 @@ func (ev *event) finishAbnormally(p any) {
 		act.end(act.fault("a handler exited its goroutine", "runtime.Goexit", ""), ev)
 	}
 	act.mu.Lock()
-	ev.finishLocked()
+	now := ev.finishLocked()
 	act.flushAndUnlock()
-	act.host.eventDone(act, ev)
+	act.host.eventDone(act, ev, now)
 }
 
 // finish seals the event's batch and gives the input gate to the next event.
@@ -223,19 +223,21 @@ func (ev *event) finish() (next *event) {
 	act.seal(ev)
 	act.mu.Lock()
 	ev.concludeLocked()
-	ev.finishLocked()
+	now := ev.finishLocked()
 	if act.gate.release(ev) {
-		next = act.grantLocked()
+		next = act.grantLocked(now)
 	}
 	act.flushAndUnlock()
-	act.host.eventDone(act, ev)
+	act.host.eventDone(act, ev, now)
 	return next
 }
 
-func (ev *event) finishLocked() {
+// finishLocked marks the event as finished, and returns the time.
+func (ev *event) finishLocked() (now time.Duration) {
 	host := ev.act.host
+	now = host.runners.now()
 	if ev.isFirst() {
-		ev.completed, ev.finishedAt = true, time.Now()
+		ev.completed, ev.finishedAt = true, now
 	}
 	ev.suspendLocked()
 	host.work.addRunning(ev, -1)
@@ -243,6 +245,7 @@ func (ev *event) finishLocked() {
 		host.runners.returned()
 	}
 	ev.act.maybeDeactivateLocked()
+	return now
 }
 
 // suspendLocked releases the throttle capacity and crash mark of an event that ends or yields.
@@ -297,7 +300,7 @@ func (ev *event) expire() {
 	act := ev.act
 	act.mu.Lock()
 	expired, stuck := act.gate.expire(ev)
-	ran := time.Since(ev.progress.began)
+	ran := act.host.runners.now() - ev.progress.began
 	act.mu.Unlock()
 	if !expired {
 		return

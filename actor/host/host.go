@@ -131,7 +131,7 @@ func New(cfg Config) (*Host, error) {
 		fault:       cfg.fault,
 		activations: newActivationTable(cfg.ShardOf, int64(cfg.MaxActivations)*actor.DefaultObjectBytes),
 		quarantines: quarantine.NewTracker(cfg.Store, committer.Ownership, alarms.Owned),
-		runners:     &runnerPool{began: time.Now(), onUnhealthy: cfg.OnUnhealthy},
+		runners:     newRunnerPool(cfg.OnUnhealthy),
 		conns:       newConnCache(cfg.Budget),
 		callOrder:   callorder.New(cfg.Start),
 		throttle:    newLargeEventThrottle(),

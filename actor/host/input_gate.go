@@ -35,20 +35,20 @@ func (g *inputGate) checkHolder(ev *event) error {
 
 // start gives the gate to the constructor's event, which keeps it even at yield points.
 func (g *inputGate) start(ev *event, now, limit time.Duration) {
-	ev.progress = eventProgress{posted: time.Now(), blockDepth: 1}
+	ev.progress = eventProgress{posted: now, blockDepth: 1}
 	g.holder = ev
 	g.begin(ev, now, limit)
 }
 
-func (g *inputGate) queue(ev *event) {
-	ev.progress = eventProgress{posted: time.Now()}
+func (g *inputGate) queue(ev *event, now time.Duration) {
+	ev.progress = eventProgress{posted: now}
 	g.mailbox.add(ev)
 }
 
 // pushFront puts events at the front of the queue. The events must have size zero.
-func (g *inputGate) pushFront(first []*event) {
+func (g *inputGate) pushFront(first []*event, now time.Duration) {
 	for _, ev := range first {
-		ev.progress = eventProgress{posted: time.Now()}
+		ev.progress = eventProgress{posted: now}
 	}
 	g.mailbox.pushFront(first)
 }
@@ -69,7 +69,7 @@ func (g *inputGate) next() *event {
 func (g *inputGate) grant(now, limit time.Duration) (begins bool) {
 	ev := g.mailbox.waiting.pop()
 	g.holder = ev
-	if ev.progress.began.IsZero() {
+	if ev.progress.began == 0 {
 		g.mailbox.began(ev)
 		g.begin(ev, now, limit)
 		return true
@@ -85,7 +85,7 @@ func (g *inputGate) grant(now, limit time.Duration) (begins bool) {
 }
 
 func (g *inputGate) begin(ev *event, now, limit time.Duration) {
-	ev.progress.began = time.Now()
+	ev.progress.began = now
 	g.open.add(ev)
 	g.watchdog.start(now, limit)
 }
@@ -200,8 +200,8 @@ func (g *inputGate) close() []*event {
 }
 
 // idle reports whether no event is open or queued. Tasks older than taskTimeout are ignored.
-func (g *inputGate) idle() bool {
-	keeps := func(ev *event) bool { return ev.kind != events.Task || time.Since(ev.progress.began) < taskTimeout }
+func (g *inputGate) idle(now time.Duration) bool {
+	keeps := func(ev *event) bool { return ev.kind != events.Task || now-ev.progress.began < taskTimeout }
 	return g.holder == nil && g.mailbox.waiting.len() == 0 && g.mailbox.sections == nil && !g.open.any(keeps)
 }
 
@@ -238,9 +238,8 @@ func (g *inputGate) failures(cause error, b failureBlame, lost commitFailure) (t
 }
 
 // park registers an event that waits to be resumed and has no goroutine until then.
-func (g *inputGate) park(ev *event, of *criticalSection) {
+func (g *inputGate) park(ev *event, of *criticalSection, now time.Duration) {
 	g.parked++
-	now := time.Now()
 	ev.progress = eventProgress{posted: now, began: now, yielded: true, parked: true, section: of}
 	g.open.add(ev)
 }
@@ -280,7 +279,7 @@ func (g *inputGate) shareEffect(batch uint64) {
 func (g *inputGate) onlyLoops() bool {
 	return (g.mailbox.sections == nil || g.mailbox.sections.inner == 0) &&
 		!g.open.any(func(ev *event) bool { return !ev.progress.timer.ofLoop() && !ev.expendable() }) &&
-		!slices.ContainsFunc(g.mailbox.waiting.all(), func(ev *event) bool { return !ev.isFirst() && ev.progress.began.IsZero() })
+		!slices.ContainsFunc(g.mailbox.waiting.all(), func(ev *event) bool { return !ev.isFirst() && ev.progress.began == 0 })
 }
 
 // quiescent is like onlyLoops, but also requires that no tick is in progress.

@@ -14,6 +14,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
+// testTime is a reading of runnerPool.now, which is never zero.
+const testTime = time.Second
+
 // wantEnter checks whether an event holds the gate.
 func wantEnter(t *testing.T, when string, g *inputGate, ev *event, want error) {
 	t.Helper()
@@ -28,7 +31,7 @@ func grantNext(t *testing.T, g *inputGate, want *event, begins bool) {
 	if next := g.next(); next != want {
 		t.Fatalf("the gate can be granted to %p, want %p", next, want)
 	}
-	if want != nil && g.grant(0, time.Hour) != begins {
+	if want != nil && g.grant(testTime, time.Hour) != begins {
 		t.Fatalf("the event begins: %v, want %v", !begins, begins)
 	}
 }
@@ -62,11 +65,54 @@ func TestSharedTimerFiresForItsCurrentWatchdog(t *testing.T) {
 	})
 }
 
+// A watchdog takes over a timer that was set for an earlier one, with a limit of 100 ms.
+func TestReusedTimerExpiresOnTime(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct{ start, limit time.Duration }{
+		"due before the timer": {10 * ms, 20 * ms},
+		"due with the timer":   {10 * ms, 90 * ms},
+		"due after the timer":  {10 * ms, 200 * ms},
+		"timer is firing":      {100 * ms, 20 * ms},
+		"timer has fired":      {150 * ms, 20 * ms},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			origin, timer := time.Now(), new(watchdogTimer)
+			timers := &sync.Pool{New: func() any { return timer }}
+			previous := watchdog{timers: timers, fire: func() { t.Errorf("%s: a paused watchdog fired", name) }}
+			previous.start(0, 100*ms)
+			previous.pause()
+			time.Sleep(c.start)
+
+			var mu sync.Mutex // as activation.mu
+			var expired time.Duration
+			w := watchdog{timers: timers}
+			w.fire = func() {
+				mu.Lock()
+				defer mu.Unlock()
+				if now := time.Since(origin); now < w.deadline {
+					w.next(now)
+				} else {
+					expired = now
+				}
+			}
+			mu.Lock()
+			w.start(c.start, c.limit)
+			mu.Unlock()
+			time.Sleep(time.Minute)
+			mu.Lock()
+			defer mu.Unlock()
+			if expired != c.start+c.limit {
+				t.Errorf("%s: expired at %v, want %v", name, expired, c.start+c.limit)
+			}
+		})
+	}
+}
+
 func TestGateIsHeldByOneEventAtATime(t *testing.T) {
 	g := newTestGate(t)
 	first, second := newEvent(events.Request, nil), newEvent(events.Request, nil)
-	g.queue(first)
-	g.queue(second)
+	g.queue(first, testTime)
+	g.queue(second, testTime)
 	grantNext(t, g, first, true)
 	wantEnter(t, "the first", g, first, nil)
 	wantEnter(t, "the second", g, second, actor.ErrNotInHandler)
@@ -77,11 +123,11 @@ func TestGateIsHeldByOneEventAtATime(t *testing.T) {
 	g.finish(first)
 	wantEnter(t, "an event that has ended", g, first, actor.ErrNotInHandler)
 	grantNext(t, g, second, true)
-	if g.idle() {
+	if g.idle(testTime) {
 		t.Error("the gate is idle while an event runs")
 	}
 	g.release(second)
-	if g.finish(second) || !g.idle() {
+	if g.finish(second) || !g.idle(testTime) {
 		t.Error("the gate is not idle after its last event")
 	}
 }
@@ -89,8 +135,8 @@ func TestGateIsHeldByOneEventAtATime(t *testing.T) {
 func TestGateAfterAYield(t *testing.T) {
 	g := newTestGate(t)
 	waits, other, last := newEvent(events.Request, nil), newEvent(events.Request, nil), newEvent(events.Request, nil)
-	g.queue(waits)
-	g.queue(other)
+	g.queue(waits, testTime)
+	g.queue(other, testTime)
 	grantNext(t, g, waits, true)
 	g.yield(waits)
 	wantEnter(t, "outside", g, waits, actor.ErrNotInHandler)
@@ -99,7 +145,7 @@ func TestGateAfterAYield(t *testing.T) {
 	if err != nil || resume == nil {
 		t.Fatalf("comeBack = %v, %v, want a channel", resume, err)
 	}
-	g.queue(last)
+	g.queue(last, testTime)
 	g.release(other)
 	g.finish(other)
 	grantNext(t, g, waits, false) // it runs before the event that was queued later
@@ -114,8 +160,8 @@ func TestGateAfterAYield(t *testing.T) {
 func TestGateStaysClosedForAnEventThatBlocksOthers(t *testing.T) {
 	g := newTestGate(t)
 	start, other := newEvent(events.Start, nil), newEvent(events.Request, nil)
-	g.start(start, 0, time.Hour)
-	g.queue(other)
+	g.start(start, testTime, time.Hour)
+	g.queue(other, testTime)
 	g.yield(start)
 	grantNext(t, g, nil, false)
 	if resume, err := g.reacquire(start, 0); resume != nil || err != nil {
@@ -128,7 +174,7 @@ func TestGateCloseReturnsUnstartedEvents(t *testing.T) {
 	g := newTestGate(t)
 	runs, away, waits := newEvent(events.Request, nil), newEvent(events.Request, nil), newEvent(events.Request, nil)
 	for _, ev := range []*event{away, runs, waits} {
-		g.queue(ev)
+		g.queue(ev, testTime)
 	}
 	grantNext(t, g, away, true)
 	g.yield(away)
@@ -149,8 +195,8 @@ func TestGateCloseReturnsUnstartedEvents(t *testing.T) {
 func TestWatchdogActions(t *testing.T) {
 	g := newTestGate(t)
 	ev := newEvent(events.Request, nil)
-	g.queue(ev)
-	if next := g.next(); next == nil || !g.grant(0, time.Minute) {
+	g.queue(ev, testTime)
+	if next := g.next(); next == nil || !g.grant(testTime, time.Minute) {
 		t.Fatal("the event does not begin")
 	}
 	for _, tt := range []struct {
@@ -163,7 +209,7 @@ func TestWatchdogActions(t *testing.T) {
 		{reportAfter + 1, watchdogMark}, // its stack is logged once
 		{time.Minute, watchdogExpire},
 	} {
-		if got, _, due := g.checkWatchdog(tt.now); got != ev || due != tt.want {
+		if got, _, due := g.checkWatchdog(testTime + tt.now); got != ev || due != tt.want {
 			t.Errorf("after %v: %v of %p, want %v", tt.now, due, got, tt.want)
 		}
 	}

@@ -35,7 +35,7 @@ type invocation struct {
 	applied    bool   // it has written or made an outgoing call, so it must not run again
 	completed  bool   // the handler has returned, although continuations may remain
 
-	finishedAt time.Time // when the first event finished; zero until then
+	finishedAt time.Duration // when the first event finished, by runnerPool.now; zero until then
 }
 
 // newEvent returns the first event of a new invocation. fail, which may be nil, is called if the
@@ -236,7 +236,7 @@ func (s InvocationScope) Post(f func(ctx context.Context)) {
 	p := PendingOperation{ev: s.inv.continuation(s.act)}
 	s.act.mu.Lock()
 	if !s.act.lifecycle.ended {
-		s.act.gate.park(p.ev, s.section.live())
+		s.act.gate.park(p.ev, s.section.live(), s.act.host.runners.now())
 	}
 	s.act.mu.Unlock()
 	p.Resume(f)

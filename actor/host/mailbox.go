@@ -156,7 +156,7 @@ func (l *socketEventQueues) next(ev *event) *event {
 func (l *socketEventQueues) takeAll(queued []*event) []*event {
 	var all []*event
 	for _, ev := range queued {
-		if !ev.progress.began.IsZero() {
+		if ev.progress.began != 0 {
 			continue // a yielded event is woken by activationLifecycle.done
 		}
 		all = append(all, ev)

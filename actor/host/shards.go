@@ -215,7 +215,7 @@ func (s *ShardOwnership) awaitHandover(ctx context.Context, ev *event) error {
 		}
 		postponed := wait != nil && !act.host.work.isClosing()
 		if ev.progress.postponed {
-			ev.progress.began = time.Now()
+			ev.progress.began = act.host.runners.now()
 		}
 		ev.progress.postponed = postponed
 		act.mu.Unlock()
@@ -245,7 +245,8 @@ func (ev *event) blocksHandover() bool {
 // barrierTimeout. It pauses the sockets of such handlers until resume is closed: otherwise a client
 // that keeps sending slow messages would never leave a moment for the handover.
 func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
-	slow := func(ev *event) bool { return ev.blocksHandover() && time.Since(ev.progress.began) >= barrierTimeout }
+	now := act.host.runners.now()
+	slow := func(ev *event) bool { return ev.blocksHandover() && now-ev.progress.began >= barrierTimeout }
 	act.mu.Lock()
 	for ev := range act.gate.open.all() {
 		if slow(ev) && ev.source.socket != nil {
@@ -254,7 +255,7 @@ func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 	}
 	act.mu.Unlock()
 	return act.any(slow, func(ev *event) bool {
-		return ev.kind == events.Request && time.Since(ev.progress.posted) >= barrierTimeout
+		return ev.kind == events.Request && now-ev.progress.posted >= barrierTimeout
 	})
 }
 
@@ -262,13 +263,14 @@ func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 // such an event is at a yield point. An event that the next owner can rerun, such as an alarm,
 // delays the handover only if it began shortly before the barrier closed.
 func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
+	now, shutAt := act.host.runners.now(), shut.Sub(act.host.runners.origin)
 	background := func(ev *event) bool {
-		return !ev.isFirst() && !ev.expendable() && max(time.Since(ev.finishedAt), time.Since(shut)) < backgroundGrace
+		return !ev.isFirst() && !ev.expendable() && ev.finishedAt != 0 && now-min(ev.finishedAt, shutAt) < backgroundGrace
 	}
 	counts := func(ev *event) bool {
 		began := ev.progress.began
 		return ev.blocksHandover() || background(ev) ||
-			ev.isFirst() && !ev.progress.postponed && began.Before(shut) && time.Since(began) < barrierTimeout
+			ev.isFirst() && !ev.progress.postponed && began < shutAt && now-began < barrierTimeout
 	}
 	waits = act.any(counts, func(ev *event) bool { return ev.kind == events.Request || background(ev) })
 	outside = act.any(func(ev *event) bool { return ev.progress.yielded && counts(ev) }, func(*event) bool { return false })

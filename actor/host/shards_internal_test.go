@@ -19,7 +19,8 @@ func TestLeaveClosesBarrierWhileDraining(t *testing.T) {
 		s.activations = newTestTable(new([]*activation), class)
 		s.activations.shardOf = s.shardOf
 		act := mustBegin(t, s.activations, class, 1)
-		act.gate.open.add(&event{invocation: new(invocation), kind: events.Request, progress: eventProgress{began: time.Now()}})
+		act.host = &Host{runners: newRunnerPool(nil)}
+		act.gate.open.add(&event{invocation: new(invocation), kind: events.Request, progress: eventProgress{began: act.host.runners.now()}})
 		closing := make(chan struct{})
 		entered := make(chan error)
 		go func() {

@@ -216,7 +216,7 @@ func (act *activation) parkLocked(ctx context.Context, timer func(by timerState)
 		return nil, actor.ErrTooMuchPending
 	}
 	ev := by.running().continuation(act)
-	act.gate.park(ev, sectionOf(ctx).live())
+	act.gate.park(ev, sectionOf(ctx).live(), act.host.runners.now())
 	ev.progress.timer = timer(by.progress.timer)
 	return ev, nil
 }

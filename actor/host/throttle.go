@@ -153,7 +153,7 @@ func (t *largeEventThrottle) resetIfStalled() {
 
 // mayBegin reports whether the throttle lets ev take the input gate. The caller holds ev.act.mu.
 func (t *largeEventThrottle) mayBegin(ev *event) bool {
-	if ev.size < largeBytes || !ev.progress.began.IsZero() {
+	if ev.size < largeBytes || ev.progress.began != 0 {
 		return true
 	}
 	ev.progress.throttled = t.tryAcquire(ev.act, ev.size)

@@ -184,7 +184,8 @@ func (t *Timer) repeat(ev *event, due time.Time) {
 		return
 	}
 	t.next, t.due = ev.continuation(act), due
-	act.gate.park(t.next, ev.progress.section.live())
+	now := act.host.runners.now()
+	act.gate.park(t.next, ev.progress.section.live(), now)
 	t.next.progress.timer = ev.progress.timer
-	t.wakeup.Reset(time.Until(due))
+	t.wakeup.Reset(due.Sub(act.host.runners.origin) - now)
 }

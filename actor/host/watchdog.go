@@ -26,13 +26,36 @@ type watchdog struct {
 
 // watchdogTimer is lent to one watchdog at a time. A timer that another object has just used is still
 // in the CPU's cache and in the runtime's timer heap, and an idle object needs none.
+//
+// It keeps running in the pool, so that most events need not set a timer. It then fires too early for
+// its next user, which sets it again. fire clears armed before it reads user, and set stores user before
+// it reads armed. Either fire calls the new user, or set sees that the timer has fired.
 type watchdogTimer struct {
-	*time.Timer
+	user  atomic.Pointer[watchdog] // nil while the timer is in the pool
+	armed atomic.Bool              // fire will be called
 
-	user atomic.Pointer[watchdog] // nil while the timer is in the pool
+	// Owned by the user.
+	timer *time.Timer
+	due   time.Duration
+}
+
+// set makes the timer call w.fire at the given time or earlier.
+func (t *watchdogTimer) set(w *watchdog, now, due time.Duration) {
+	t.user.Store(w)
+	if t.armed.Load() && t.due <= due {
+		return
+	}
+	t.due = due
+	t.armed.Store(true)
+	if t.timer == nil {
+		t.timer = time.AfterFunc(due-now, t.fire)
+	} else {
+		t.timer.Reset(due - now)
+	}
 }
 
 func (t *watchdogTimer) fire() {
+	t.armed.Store(false)
 	if w := t.user.Load(); w != nil {
 		w.fire()
 	}
@@ -64,18 +87,13 @@ func (w *watchdog) next(now time.Duration) {
 	}
 	if w.timer == nil {
 		w.timer = new(watchdogTimer)
-		w.timer.user.Store(w)
-		w.timer.Timer = time.AfterFunc(next-now, w.timer.fire)
-		return
 	}
-	w.timer.user.Store(w)
-	w.timer.Reset(next - now)
+	w.timer.set(w, now, next)
 }
 
-// pause stops the timer. A callback may already be running.
+// pause gives up the timer. A callback may already be running.
 func (w *watchdog) pause() {
 	if w.timer != nil {
-		w.timer.Stop()
 		w.timer.user.Store(nil)
 		w.timers.Put(w.timer)
 		w.timer = nil
@@ -102,7 +120,7 @@ type eventRunner struct {
 
 // runnerPool labels the goroutines that run events, finds their stacks, and counts the stuck ones.
 type runnerPool struct {
-	began       time.Time           // origin of the monotonic clock
+	origin      time.Time           // of the method now
 	onUnhealthy func(reason string) // may be nil
 
 	count    atomic.Uint64
@@ -115,6 +133,10 @@ type runnerPool struct {
 	last time.Time
 }
 
+func newRunnerPool(onUnhealthy func(reason string)) *runnerPool {
+	return &runnerPool{origin: time.Now().Add(-1), onUnhealthy: onUnhealthy}
+}
+
 func (rs *runnerPool) get() *eventRunner {
 	if r, ok := rs.pool.Get().(*eventRunner); ok {
 		return r
@@ -125,7 +147,9 @@ func (rs *runnerPool) get() *eventRunner {
 
 func (rs *runnerPool) put(r *eventRunner) { rs.pool.Put(r) }
 
-func (rs *runnerPool) now() time.Duration { return time.Since(rs.began) }
+// now reads the monotonic clock, which costs half as much as time.Now. The result is positive, so zero
+// can stand for no time.
+func (rs *runnerPool) now() time.Duration { return time.Since(rs.origin) }
 
 // abandon counts a handler that ran into its time limit and has not returned.
 func (rs *runnerPool) abandon() {
