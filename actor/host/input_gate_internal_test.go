@@ -2,6 +2,7 @@ package host
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -105,6 +106,19 @@ func TestReusedTimerExpiresOnTime(t *testing.T) {
 				t.Errorf("%s: expired at %v, want %v", name, expired, c.start+c.limit)
 			}
 		})
+	}
+}
+
+// An overflowed deadline would expire at once, and keep later users from setting the shared timer.
+func TestLargestLimitDoesNotOverflow(t *testing.T) {
+	g := newTestGate(t)
+	g.queue(newEvent(events.Request, nil), testTime)
+	g.grant(testTime, math.MaxInt64)
+	if due := g.watchdog.timer.due; due != testTime+markAfter {
+		t.Errorf("the timer is due at %v, want %v", due, testTime+markAfter)
+	}
+	if _, _, due := g.checkWatchdog(testTime + time.Hour); due == watchdogExpire {
+		t.Error("the event has expired")
 	}
 }
 

@@ -116,3 +116,19 @@ func TestClosesWaitForTheirObject(t *testing.T) {
 		t.Errorf("%d closes are left, want none", got)
 	}
 }
+
+// The zero finishedAt must not count as a recent time on a host that has just started.
+func TestHandoverWaitsOnlyForWorkOfFinishedHandlers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		act := &activation{host: &Host{runners: newRunnerPool(nil)}}
+		ev := act.systemEvent()
+		act.gate.open.add(ev)
+		if waits, _ := drainStatus(act, time.Now()); waits {
+			t.Error("the handover waits for work that no handler has left behind")
+		}
+		ev.finishedAt = act.host.runners.now()
+		if waits, _ := drainStatus(act, time.Now()); !waits {
+			t.Error("the handover does not wait for the work of a handler that has just finished")
+		}
+	})
+}

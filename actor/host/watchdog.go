@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math"
 	"runtime/pprof"
 	"strconv"
 	"strings"
@@ -64,7 +65,7 @@ func (t *watchdogTimer) fire() {
 func (w *watchdog) on() bool { return w.timer != nil }
 
 func (w *watchdog) start(now, limit time.Duration) {
-	w.since, w.deadline = now, now+limit
+	w.since, w.deadline = now, now+min(limit, math.MaxInt64-now) // a class may set the largest limit
 	w.next(now)
 }
 
