@@ -119,9 +119,10 @@ type eventRunner struct {
 	labels context.Context //nolint:containedctx // the profiler reads labels from a context
 }
 
-// runnerPool labels the goroutines that run events, finds their stacks, and counts the stuck ones.
+// runnerPool labels the goroutines that run events, finds their stacks, and counts the stuck ones. It
+// also has the clock by which events are timed.
 type runnerPool struct {
-	origin      time.Time           // of the method now
+	origin      time.Time           // the time at which now would return zero
 	onUnhealthy func(reason string) // may be nil
 
 	count    atomic.Uint64
@@ -148,8 +149,8 @@ func (rs *runnerPool) get() *eventRunner {
 
 func (rs *runnerPool) put(r *eventRunner) { rs.pool.Put(r) }
 
-// now reads the monotonic clock, which costs half as much as time.Now. The result is positive, so zero
-// can stand for no time.
+// now reads only the monotonic clock, whereas time.Now also reads the wall clock. The result is positive
+// even in virtual time, so zero can mean "not set".
 func (rs *runnerPool) now() time.Duration { return time.Since(rs.origin) }
 
 // abandon counts a handler that ran into its time limit and has not returned.

@@ -496,7 +496,8 @@ func (h *closeHandshake) finish() net.Conn {
 	return h.conn
 }
 
-// unackedWindow tracks a socket's unacknowledged messages. The zero value is ready to use.
+// unackedWindow tracks a socket's unacknowledged messages. The zero value is ready to use. It must not be
+// copied after first use.
 type unackedWindow struct {
 	messages []unackedMessage  // oldest first
 	inline   [1]unackedMessage // backs messages in the usual case, which saves an allocation per message
