@@ -41,6 +41,9 @@ func applyMemoryLimit() uint64 {
 // therefore trades a limited amount of memory for fewer collections.
 const (
 	gcTuneInterval = time.Second
+	// minBusyRate is the allocation rate, in bytes per second, below which a node counts as idle. The
+	// heartbeats of 256 shards allocate about 4 MB/s, and 100 game rooms about 8 MB/s.
+	minBusyRate = 8 << 20
 	// gcSpacing is the time between collections at which the tuner aims.
 	gcSpacing = 10 * time.Second
 	// The garbage between two collections is limited to maxGCHeadroom bytes, and to one part in
@@ -65,6 +68,9 @@ func (t *gcTuner) next(allocated, base, limit uint64) int {
 	const minBase = 4 << 20 // GOGC also scales Go's minimum heap size
 	t.rate = max(t.rate*gcRateDecay, float64(allocated-t.allocated)/gcTuneInterval.Seconds())
 	t.allocated = allocated
+	if t.rate < minBusyRate {
+		return percent
+	}
 	headroom := min(uint64(t.rate*gcSpacing.Seconds()), maxGCHeadroom, cmp.Or(limit, math.MaxUint64)/gcHeadroomShare)
 	return max(percent, int(headroom*percent/max(base, minBase))/gcPercentStep*gcPercentStep)
 }

@@ -17,6 +17,7 @@ func TestGCTunerLimitsHeadroom(t *testing.T) {
 		want              int
 	}{
 		{name: "idle", rate: 100 << 10, base: 20 * mib, want: 100},
+		{name: "idle with 256 shards", rate: 5 * mib, base: 20 * mib, want: 100},
 		{name: "moderate load", rate: 10 * mib, base: 20 * mib, want: 500},
 		{name: "high load", rate: 500 * mib, base: 32 * mib, want: 800},
 		{name: "small memory limit", rate: 500 * mib, base: 32 * mib, limit: 512 * mib, want: 200},
