@@ -322,6 +322,7 @@ func (rb *Rebalancer) removeLeftNodes(nodes []voterCandidate) error {
 // stepShards executes at most one step per shard and waits for all of them.
 func (rb *Rebalancer) stepShards(ctx context.Context) (RebalanceProgress, error) {
 	t := rb.group.Table()
+	wanted := t.Wanted()
 	steps := make([]placement.Step, len(t.Shards))
 	numbers := make(map[placement.ShardID]uint64) // shards that have a step to run; the value is the new replica's number, or 0
 	errs := make([]error, len(t.Shards))
@@ -344,7 +345,7 @@ func (rb *Rebalancer) stepShards(ctx context.Context) (RebalanceProgress, error)
 				delete(rb.state.fresh, replica.Number)
 			}
 		}
-		steps[i] = placement.Next(rb.state.roundReports.placementGroup(t, o.Report), t.Wanted()[id])
+		steps[i] = placement.Next(rb.state.roundReports.placementGroup(t, o.Report), wanted[id])
 		if o.Report.Ownership == 0 {
 			continue // only an owner can execute a step
 		}
