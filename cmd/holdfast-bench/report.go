@@ -190,9 +190,20 @@ func (r *clusterReport) update(path string) error {
 		}
 	}
 	for name, content := range files {
-		err = errors.Join(err, os.WriteFile(name, []byte(content), 0o644))
+		err = errors.Join(err, replaceFile(name, content))
 	}
 	return err
+}
+
+// replaceFile leaves the old content in place if it fails, for example because a benchmark has
+// filled the disk.
+func replaceFile(name, content string) error {
+	partial := name + ".partial"
+	if err := os.WriteFile(partial, []byte(content), 0o644); err != nil {
+		_ = os.Remove(partial) // it may not exist
+		return err
+	}
+	return os.Rename(partial, name)
 }
 
 func (r *clusterReport) curves(latency func(sample) time.Duration) (all []curve) {

@@ -2,9 +2,11 @@ package main
 
 import (
 	"encoding/xml"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -80,5 +82,28 @@ func TestStormSessionCountsGaps(t *testing.T) {
 	}
 	if c.missed != 2 || c.behind() != 1 {
 		t.Errorf("%d messages missed and %d outstanding, want 2 and 1", c.missed, c.behind())
+	}
+}
+
+func TestFailedUpdateKeepsFile(t *testing.T) {
+	const full = "/dev/full"
+	if _, err := os.Stat(full); err != nil {
+		t.Skip("this system has no", full)
+	}
+	original, err := os.ReadFile("../../docs/reference/benchmarks.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "benchmarks.md")
+	if err := errors.Join(os.WriteFile(path, original, 0o600), os.Symlink(full, path+".partial")); err != nil {
+		t.Fatal(err)
+	}
+	var r clusterReport
+	r.target("a measure", "a result", "0.50", "≥ 1", false)
+	if err := r.update(path); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("update returned %v, want %v", err, syscall.ENOSPC)
+	}
+	if after, _ := os.ReadFile(path); string(after) != string(original) {
+		t.Error("a failed update changed the file")
 	}
 }
