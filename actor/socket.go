@@ -25,6 +25,8 @@ type Socket interface {
 	//
 	// A message sent after the handler's first write is retained, and arrives exactly once even across
 	// a failover. Messages sent before the first write may be lost or repeated in a failover.
+	//
+	// Send returns ErrOverloaded, and sends nothing, while the node's objects are at their memory limit.
 	Send(ctx context.Context, message Message) error
 	// SendText is Send for a text message.
 	SendText(ctx context.Context, text string) error

@@ -3,12 +3,15 @@ package host
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/prefetch"
 )
+
+var errTableFull = fmt.Errorf("%w: all objects in the node's memory are busy; retry or raise --max-objects", actor.ErrOverloaded)
 
 // activationTable holds the objects that are in memory, and evicts idle ones in LRU order. An
 // object has at most one activation that has not ended.
@@ -68,7 +71,7 @@ func (a *activationTable) getOrStart(
 		return nil, false, actor.ErrClosing
 	}
 	if prev == nil && !a.makeRoomLocked(class) { // a successor reuses the capacity of prev
-		return nil, false, actor.ErrOverloaded
+		return nil, false, errTableFull
 	}
 	act = begin(prev)
 	if prev != nil {

@@ -308,7 +308,9 @@ func TestNodeMemoryLimit(t *testing.T) {
 			wantErr(t, "the first Send", sockets[0].Send(ctx, m), nil)
 			wantErr(t, "the second Send", sockets[0].Send(ctx, m), nil)
 			wantErr(t, "the third Send", sockets[0].Send(ctx, m), actor.ErrOverloaded)
-			wantErr(t, "Broadcast", s.Broadcast(ctx, m, actor.BroadcastOptions{}), actor.ErrOverloaded)
+			err := s.Broadcast(ctx, m, actor.BroadcastOptions{})
+			wantErr(t, "Broadcast", err, actor.ErrOverloaded)
+			want(t, "the error names the flag", strings.Contains(fmt.Sprint(err), "--max-memory-bytes"), true)
 		}
 		asking := b.StartCall(b.Target("Asker", "a"), "GET", "/", "")
 		synctest.Wait()

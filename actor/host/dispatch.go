@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -59,10 +60,14 @@ func (h *Host) reject(err error) error {
 	return err
 }
 
+// errObjectsFull rejects requests and messages to sockets, whichever objects hold the memory.
+var errObjectsFull = fmt.Errorf("%w: the node's objects have reached their memory limit; retry or raise --max-memory-bytes",
+	actor.ErrOverloaded)
+
 // admit checks memory, ownership and class before any work is done for a request.
 func (h *Host) admit(target record.Target) (ownership uint64, class *registeredClass, err error) {
 	if h.budget.ObjectsFull() {
-		return 0, nil, actor.ErrOverloaded
+		return 0, nil, errObjectsFull
 	}
 	if ownership, err = h.committer.Ownership(target.ID); err != nil {
 		return 0, nil, err

@@ -155,7 +155,7 @@ func (s *State) Broadcast(ctx context.Context, message actor.Message, opt actor.
 		return err
 	}
 	if act.host.budget.ObjectsFull() {
-		return actor.ErrOverloaded
+		return errObjectsFull
 	}
 	frame := record.Frame{Kind: record.FrameMessage, Tag: opt.Tag, Message: message.Kind, Data: bytes.Clone(message.Data)}
 	if opt.Only != nil {
@@ -246,7 +246,7 @@ func (s *Socket) Send(ctx context.Context, message actor.Message) error {
 	}
 	return s.use(ctx, func(ev *event) error {
 		if s.act.host.budget.ObjectsFull() {
-			return actor.ErrOverloaded
+			return errObjectsFull
 		}
 		frame := record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: message.Kind, Data: bytes.Clone(message.Data)}
 		if s.act.retainsFramesLocked() && !s.act.hasRoomLocked(writebuffer.FrameGrowth(&frame, 1)) {
