@@ -208,7 +208,8 @@ func (s *ownerSearch) finished() (over bool) {
 
 // giveUp closes the connected sockets if the stream still has no route.
 func (s *ownerSearch) giveUp() {
-	const code, reason = websocket.CloseTryAgainLater, "the object has no owner"
+	// The object may have an owner that rejects the attach, for example during a quarantine.
+	const code, reason = websocket.CloseTryAgainLater, "the object is unavailable"
 	st := s.stream
 	var ended []actor.SocketID
 	s.relay.streams.withLocked(st, func() {
