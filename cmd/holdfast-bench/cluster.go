@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	mathrand "math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
@@ -170,9 +172,10 @@ func (n processCluster) stop() error {
 }
 
 // freeAddresses returns loopback addresses that are free for TCP and UDP. Cluster members need each
-// other's addresses before they start, so they cannot use port 0. The ports are not reserved: if
-// another program takes one first, the member fails to start.
+// other's addresses before they start, so they cannot use port 0. The ports are not reserved. They are
+// below the ephemeral range, so that the kernel assigns none to another socket while its member is down.
 func freeAddresses(ctx context.Context, count int) (addresses []string, err error) {
+	const lowestPort, ports = 10_000, 20_000
 	var listen net.ListenConfig
 	var open []interface{ Close() error }
 	defer func() {
@@ -184,17 +187,21 @@ func freeAddresses(ctx context.Context, count int) (addresses []string, err erro
 		if tries == 10*count {
 			return nil, errors.New("find free ports: too many are taken")
 		}
-		stream, err := listen.Listen(ctx, "tcp", "127.0.0.1:0")
+		address := "127.0.0.1:" + strconv.Itoa(lowestPort+mathrand.IntN(ports))
+		stream, err := listen.Listen(ctx, "tcp", address)
+		if errors.Is(err, syscall.EADDRINUSE) {
+			continue
+		}
 		if err != nil {
 			return nil, fmt.Errorf("find free ports: %w", err)
 		}
 		open = append(open, stream)
-		packets, err := listen.ListenPacket(ctx, "udp", stream.Addr().String())
+		packets, err := listen.ListenPacket(ctx, "udp", address)
 		if err != nil {
 			continue // the UDP port is in use
 		}
 		open = append(open, packets)
-		addresses = append(addresses, stream.Addr().String())
+		addresses = append(addresses, address)
 	}
 	return addresses, nil
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -39,6 +40,9 @@ func TestFreeAddresses(t *testing.T) {
 	}
 	var listen net.ListenConfig
 	for _, address := range addresses {
+		if netip.MustParseAddrPort(address).Port() >= 32768 {
+			t.Errorf("freeAddresses gave %s, which is in Linux's ephemeral port range", address)
+		}
 		listener, err := listen.Listen(t.Context(), "tcp", address)
 		if err != nil {
 			t.Errorf("freeAddresses gave %s: %v", address, err)
