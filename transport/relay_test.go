@@ -269,8 +269,8 @@ func TestOwnerTimeout(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if !websocket.IsCloseError(c.ended, websocket.CloseTryAgainLater) {
-			t.Errorf("the socket ended with %v, want 1013", c.ended)
+		if !websocket.IsCloseError(c.ended, websocket.CloseTryAgainLater) || !strings.Contains(c.ended.Error(), "is unavailable") {
+			t.Errorf("the socket ended with %v, want 1013 for an unavailable object", c.ended)
 		}
 		f.own("a")
 		time.Sleep(5 * time.Second)

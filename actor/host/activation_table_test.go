@@ -3,6 +3,7 @@ package host
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -107,8 +108,9 @@ func TestFullTableEvictsIdleActivations(t *testing.T) {
 			t.Errorf("%d objects hibernate, want the one with sockets", hibernated)
 		}
 		busy = a.all()
-		if _, _, err := a.getOrStart(idOf(10), large, nil); !errors.Is(err, actor.ErrOverloaded) {
-			t.Errorf("with nothing but busy ones: %v, want ErrOverloaded", err)
+		_, _, err := a.getOrStart(idOf(10), large, nil)
+		if !errors.Is(err, actor.ErrOverloaded) || !strings.Contains(err.Error(), "--max-objects") {
+			t.Errorf("with nothing but busy ones: %v, want an ErrOverloaded that names the flag", err)
 		}
 	})
 }
