@@ -46,6 +46,7 @@ type activation struct {
 	outputs   outputGate
 	sockets   socketTable
 	crashes   crashTracker
+	load      writeLoad
 
 	// Guarded by activationTable.mu.
 	lru lruEntry
@@ -127,7 +128,7 @@ func (act *activation) queueLocked(ev *event) {
 // or the event is throttled. If it returns an event, the caller must run that event.
 func (act *activation) grantLocked(now time.Duration) (start *event) {
 	next := act.gate.next()
-	if next == nil || !act.host.throttle.mayBegin(next) || !act.gate.grant(now, next.limit()) {
+	if next == nil || !act.host.throttle.mayRun(next) || !act.gate.grant(now, next.limit()) {
 		return nil
 	}
 	act.host.work.addRunning(next, 1)

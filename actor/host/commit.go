@@ -63,10 +63,12 @@ func (act *activation) seal(ev *event) {
 	host, number := act.host, act.writes.Current()
 	b := act.buildBatchLocked(ev)
 	data := host.committer.encode(b)
+	size := int64(len(data))
 	act.lifecycle.hold()
+	act.load.sealed(size, ev.size)
 	act.mu.Unlock()
 	injectEarlyResponse(act, b)
-	held := int64(len(data))
+	held := size
 	for i := range b.Idempotency {
 		held += int64(len(b.Idempotency[i].Response)) // a second copy stays in memory to answer retries until the commit
 	}
@@ -74,23 +76,19 @@ func (act *activation) seal(ev *event) {
 		host.events.PageSealed(len(b.Pages[i].Patch))
 	}
 	host.budget.Add(membudget.Objects, held)
-	if len(data) >= largeBytes {
-		host.throttle.add(int64(len(data)))
-	}
+	host.throttle.submitted(size)
 	began := time.Now()
 	host.committer.Commit(act.target.ID, act.ownership, data, ev.traceIn(ev).traceCommit(len(data), func(err error) {
 		host.budget.Add(membudget.Objects, -held)
 		took := time.Since(began)
-		if len(data) >= largeBytes {
-			host.throttle.committed(int64(len(data)), took)
-		}
+		host.throttle.resolved(size, took)
 		host.events.BatchDone(len(data), took, err)
 		if err == nil {
 			for i := range b.Idempotency { // schedule their expiry
 				host.keys.timer.Schedule(host.shards.shardOf(act.target.ID), b.Idempotency[i].Expires)
 			}
 		}
-		act.committed(number, err)
+		act.committed(number, size, err)
 	}))
 }
 
@@ -117,14 +115,20 @@ func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 }
 
 // committed handles the outcome of a batch. Outcomes arrive in batch order.
-func (act *activation) committed(number uint64, err error) {
+func (act *activation) committed(number uint64, size int64, err error) {
 	act.mu.Lock()
 	act.lifecycle.release()
+	wasFull := act.load.windowFull()
+	act.load.uncommitted -= size
 	if err == nil {
 		if !act.outputs.lost.covers(number) {
 			act.writes.Confirm(number)
 		}
 		act.flushAndUnlock()
+		if wasFull { // an event may be waiting for this commit
+			act.mu.Lock()
+			act.grantUntrackedAndUnlock()
+		}
 		return
 	}
 	act.mu.Unlock()

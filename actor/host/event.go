@@ -52,13 +52,13 @@ type eventProgress struct {
 	section    *criticalSection // the critical section at the last yield point, or nil
 	timer      timerState
 	blockDepth int32 // nesting depth of BlockConcurrencyWhile
+	reserved   int32 // bytes counted by writeThrottle
 	yielded    bool  // at a yield point
 	parked     bool  // waiting without a goroutine; see PendingOperation
 	awaiting   bool  // in PendingOperation.Await; the effects of other events count as its own
 	reported   bool  // the watchdog has logged its stack
 	finished   bool
 	postponed  bool // it waits for a shard handover, and its handler has not started
-	throttled  bool // counted by largeEventThrottle
 }
 
 // eventBatchState tracks what an event has contributed to the current batch.

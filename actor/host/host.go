@@ -83,7 +83,7 @@ type Host struct {
 	runners     *runnerPool
 	conns       *sqlConnCache
 	callOrder   *callorder.Sequencer
-	throttle    *largeEventThrottle
+	throttle    *writeThrottle
 	work        *workTracker
 
 	recentErrors recentErrors
@@ -134,7 +134,7 @@ func New(cfg Config) (*Host, error) {
 		runners:     newRunnerPool(cfg.OnUnhealthy),
 		conns:       newConnCache(cfg.Budget),
 		callOrder:   callorder.New(cfg.Start),
-		throttle:    newLargeEventThrottle(),
+		throttle:    newWriteThrottle(),
 		work:        newWorkTracker(),
 	}
 	if h.network = cfg.Network; h.network == nil {

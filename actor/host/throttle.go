@@ -2,48 +2,113 @@ package host
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
+// Parameters of the queue for large events.
 const (
 	// largeBytes is the size at which an event or batch counts as large.
 	largeBytes = 16 << 10
-	// maxThrottleLimit caps the adaptive limit on bytes in flight. A single event may exceed it.
-	maxThrottleLimit = 4 << 20
-	// initialThrottleLimit applies until commit latency has been measured.
-	initialThrottleLimit = 256 << 10
+	// bulkBytes is the batch size at which the object's next event is expected to write as much again.
+	// It is well above largeBytes, so that an object with a modest periodic save does not queue.
+	bulkBytes = 128 << 10
+	// The range of the adaptive limit on bytes in flight. A single event may exceed the limit.
+	minThrottleLimit, maxThrottleLimit = 512 << 10, 4 << 20
 	// slowCommit is the commit latency above which the limit is halved.
 	slowCommit = 100 * time.Millisecond
 	// throttleStallTimeout is how long stalled work may delay other large events.
 	throttleStallTimeout = time.Second
 )
 
-// largeEventThrottle limits the bytes of large events in flight. Each takes milliseconds to encode,
-// replicate and apply, so a burst would delay small events and Raft heartbeats.
+// Parameters of the commit window.
+const (
+	// congestedBytes is the total size of a node's uncommitted batches at which the window applies.
+	congestedBytes = 1 << 20
+	// commitWindow is the total size of an object's uncommitted batches at which its events wait.
+	commitWindow = 32 << 10
+)
+
+// writeThrottle delays the events of objects that write a lot. All objects share the logs and the
+// disk, so without it their backlog would delay every commit, and then get batches rejected.
 //
-// An event counts against the limit until its first yield point. A batch counts until it commits.
-// The limit adapts to commit latency (additive increase, multiplicative decrease). Objects are
-// served round-robin. A small event waits only behind a large event of the same object.
-type largeEventThrottle struct {
-	wake chan struct{} // capacity 1; wakes run
+// While the node is congested, an object whose commit window is full runs no event until its own
+// batches commit. Its outputs would have waited for those batches anyway.
+//
+// Large events also wait in a node-wide queue, which serves objects round-robin and limits the bytes
+// in flight. An event is large if its input is, or if it follows a bulk batch of its object. It counts
+// against the limit until its next yield point, and a large batch counts until it commits. The
+// limit adapts to commit latency (additive increase, multiplicative decrease).
+type writeThrottle struct {
+	wake        chan struct{} // capacity 1; wakes run
+	uncommitted atomic.Int64  // bytes of the node's batches of any size that await their outcome
 
 	mu         sync.Mutex // guards the following fields
-	limit      int64      // from 1 (one event at a time) to maxThrottleLimit
+	limit      int64
 	used       int64
 	progressed bool // a large event has started since the last stall check
 	waiting    queue[*activation]
 	queued     map[*activation]struct{}
 	admitted   *activation // may bypass the queue
-	closed     bool        // throttling has ended
+	closed     bool        // the queue no longer holds events back
 }
 
-func newLargeEventThrottle() *largeEventThrottle {
-	return &largeEventThrottle{limit: initialThrottleLimit, wake: make(chan struct{}, 1), queued: make(map[*activation]struct{})}
+func newWriteThrottle() *writeThrottle {
+	return &writeThrottle{limit: minThrottleLimit, wake: make(chan struct{}, 1), queued: make(map[*activation]struct{})}
+}
+
+// writeLoad is an activation's state for the writeThrottle. It is guarded by activation.mu.
+type writeLoad struct {
+	uncommitted int64 // bytes of the sealed batches that await their outcome
+	expected    int64 // size of a bulk batch since which no event has passed the queue, or 0
+}
+
+// sealed records a batch, given the size of the input of the event that wrote it. A batch that is
+// about as large as that input says nothing about the next event, whose own input will be measured.
+func (l *writeLoad) sealed(size, input int64) {
+	l.uncommitted += size
+	if size >= bulkBytes && size > 2*input {
+		l.expected = size
+	}
+}
+
+func (l *writeLoad) windowFull() bool { return l.uncommitted >= commitWindow }
+
+// mayRun reports whether ev may take the input gate. The caller holds ev.act.mu.
+func (t *writeThrottle) mayRun(ev *event) bool {
+	act := ev.act
+	if act.load.windowFull() && t.uncommitted.Load() >= congestedBytes {
+		return false // activation.committed tries again
+	}
+	var size int64
+	if ev.progress.began == 0 {
+		size = ev.size
+	}
+	if act.gate.mailbox.sections == nil { // a drain or critical section has a deadline
+		size = max(size, act.load.expected)
+	}
+	if size < largeBytes {
+		return true
+	}
+	size = min(size, maxThrottleLimit)
+	if !t.tryAcquire(act, size) {
+		return false
+	}
+	ev.progress.reserved, act.load.expected = int32(size), 0
+	return true
+}
+
+// releaseEvent stops counting an event against the limit once the event has ended or yielded.
+func (t *writeThrottle) releaseEvent(ev *event) {
+	if size := ev.progress.reserved; size > 0 {
+		ev.progress.reserved = 0
+		t.release(int64(size))
+	}
 }
 
 // tryAcquire reports whether an event of that size may start. If not, it queues the activation. The
 // caller holds act.mu.
-func (t *largeEventThrottle) tryAcquire(act *activation, size int64) bool {
+func (t *writeThrottle) tryAcquire(act *activation, size int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.closed && (t.used >= t.limit || t.waiting.len() > 0 && t.admitted != act) {
@@ -59,18 +124,26 @@ func (t *largeEventThrottle) tryAcquire(act *activation, size int64) bool {
 	return true
 }
 
-// add counts the bytes of a batch, regardless of the limit.
-func (t *largeEventThrottle) add(size int64) {
+// submitted counts the bytes of a batch, regardless of the limit.
+func (t *writeThrottle) submitted(size int64) {
+	t.uncommitted.Add(size)
+	if size < largeBytes {
+		return
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.used += size
 }
 
-// committed stops counting a batch's bytes, and adjusts the limit based on how long the commit took.
-func (t *largeEventThrottle) committed(size int64, took time.Duration) {
+// resolved stops counting a batch's bytes, and adjusts the limit based on how long the commit took.
+func (t *writeThrottle) resolved(size int64, took time.Duration) {
+	t.uncommitted.Add(-size)
+	if size < largeBytes {
+		return
+	}
 	t.mu.Lock()
 	if took > slowCommit {
-		t.limit = max(1, t.limit/2)
+		t.limit = max(minThrottleLimit, t.limit/2)
 	} else {
 		t.limit = min(t.limit+size/4, maxThrottleLimit)
 	}
@@ -78,7 +151,7 @@ func (t *largeEventThrottle) committed(size int64, took time.Duration) {
 	t.release(size)
 }
 
-func (t *largeEventThrottle) release(size int64) {
+func (t *writeThrottle) release(size int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.used = max(0, t.used-size)
@@ -87,7 +160,7 @@ func (t *largeEventThrottle) release(size int64) {
 	}
 }
 
-func (t *largeEventThrottle) wakeLocked() {
+func (t *writeThrottle) wakeLocked() {
 	select {
 	case t.wake <- struct{}{}:
 	default:
@@ -95,7 +168,7 @@ func (t *largeEventThrottle) wakeLocked() {
 }
 
 // run admits queued activations as capacity frees up. At shutdown it admits all that remain.
-func (t *largeEventThrottle) run(closed <-chan struct{}) {
+func (t *writeThrottle) run(closed <-chan struct{}) {
 	timeout := time.NewTimer(throttleStallTimeout)
 	defer timeout.Stop()
 	for {
@@ -123,7 +196,7 @@ func (t *largeEventThrottle) run(closed <-chan struct{}) {
 }
 
 // admit resumes activations while there is capacity, and reports whether any remain queued.
-func (t *largeEventThrottle) admit() (waiting bool) {
+func (t *writeThrottle) admit() (waiting bool) {
 	for {
 		t.mu.Lock()
 		t.admitted = nil
@@ -142,28 +215,11 @@ func (t *largeEventThrottle) admit() (waiting bool) {
 
 // resetIfStalled resets the count of bytes in flight if no large event has started since the last call.
 // Otherwise a stuck handler, or small events that write large batches, could starve the queue.
-func (t *largeEventThrottle) resetIfStalled() {
+func (t *writeThrottle) resetIfStalled() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.progressed {
 		t.used = 0
 	}
 	t.progressed = false
-}
-
-// mayBegin reports whether the throttle lets ev take the input gate. The caller holds ev.act.mu.
-func (t *largeEventThrottle) mayBegin(ev *event) bool {
-	if ev.size < largeBytes || ev.progress.began != 0 {
-		return true
-	}
-	ev.progress.throttled = t.tryAcquire(ev.act, ev.size)
-	return ev.progress.throttled
-}
-
-// releaseEvent stops counting an event against the limit once the event has ended or yielded.
-func (t *largeEventThrottle) releaseEvent(ev *event) {
-	if ev.progress.throttled {
-		ev.progress.throttled = false
-		t.release(ev.size)
-	}
 }

@@ -1,8 +1,11 @@
 package host_test
 
 import (
+	"context"
 	"errors"
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,11 +15,12 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // Large events wait for earlier large batches to commit. Small events do not.
 func TestLargeEventsAreThrottled(t *testing.T) {
-	large := strings.Repeat("x", 300<<10)
+	large := strings.Repeat("x", 600<<10)
 	serve := routes{"/put": put}
 	inBubble(t, behavior{serve: serve.serve}.class(), func(b *testNode) {
 		objects := b.manyTargets(40)
@@ -120,4 +124,116 @@ func TestLargeEventsDoNotStarve(t *testing.T) {
 			})
 		})
 	}
+}
+
+// grow stores as many KiB as the query says, so a small event writes a large batch.
+func grow(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+	kib, err := strconv.Atoi(r.URL.Query().Get("kib"))
+	return errors.Join(err, s.Storage().Put(r.Context(), "a", make([]byte, kib<<10)))
+}
+
+// startGrowing starts one call of grow per target, and returns the calls and the number of batches they added.
+func (b *testNode) startGrowing(kib int, targets ...record.Target) (calls []*actortest.Call, batches int) {
+	before := b.Committer.Pending()
+	for _, target := range targets {
+		calls = append(calls, b.StartCall(target, http.MethodPost, "/grow?kib="+strconv.Itoa(kib), ""))
+		synctest.Wait()
+	}
+	return calls, b.Committer.Pending() - before
+}
+
+func (b *testNode) releaseAndWait(calls ...[]*actortest.Call) {
+	b.t.Helper()
+	b.Committer.Release()
+	synctest.Wait()
+	for i, call := range slices.Concat(calls...) {
+		if !call.Done() {
+			b.t.Fatalf("call %d has not finished", i)
+		}
+		b.wantBody(call, "a call", "")
+	}
+}
+
+// An object may have many batches in flight, but only a few once the node is congested.
+func TestCommitWindow(t *testing.T) {
+	inBubble(t, behavior{serve: routes{"/grow": grow}.serve}.class(), func(b *testNode) {
+		objects := b.manyTargets(3)
+		for range 2 { // the second round starts uncongested again
+			b.Committer.Hold()
+			first, n := b.startGrowing(15, slices.Repeat(objects[:1], 100)...)
+			if n != 69 {
+				t.Errorf("the first object has %d batches of 15 KiB in flight, want 69, which reach 1 MiB", n)
+			}
+			second, n := b.startGrowing(15, slices.Repeat(objects[1:2], 10)...)
+			if n != 3 {
+				t.Errorf("the second object has %d batches of 15 KiB in flight, want 3, which fill its window", n)
+			}
+			small, n := b.startGrowing(1, slices.Repeat(objects[2:], 10)...)
+			if n != 10 {
+				t.Errorf("%d small batches are in flight, want all 10", n)
+			}
+			b.releaseAndWait(first, second, small)
+		}
+	})
+}
+
+// Events that wait for the window move to the next activation if a batch fails.
+func TestCommitWindowAfterRejection(t *testing.T) {
+	inBubble(t, behavior{serve: routes{"/grow": grow}.serve}.class(), func(b *testNode) {
+		b.Committer.Hold()
+		calls, started := b.startGrowing(15, slices.Repeat([]record.Target{b.thing}, 100)...)
+		b.Committer.NextOwnership()
+		b.releaseAndWait(calls[started:])
+		b.Committer.Hold()
+		calls, n := b.startGrowing(15, slices.Repeat([]record.Target{b.thing}, 50)...)
+		if n != 50 {
+			t.Errorf("%d batches are in flight, want all 50: the rejected ones no longer count", n)
+		}
+		b.releaseAndWait(calls)
+	})
+}
+
+// An object whose small events write bulk batches queues like one with large events.
+func TestBulkWritersQueue(t *testing.T) {
+	inBubble(t, behavior{serve: routes{"/grow": grow, "/put": put}.serve}.class(), func(b *testNode) {
+		objects := b.manyTargets(12)
+		writers, saver, uploader := objects[:10], objects[10], objects[11]
+		for _, object := range writers {
+			b.MustCall(object, http.MethodPost, "/grow?kib=900", "")
+		}
+		b.MustCall(saver, http.MethodPost, "/grow?kib=100", "")
+		b.MustCall(uploader, http.MethodPost, "/put?key=a", strings.Repeat("x", 900<<10))
+
+		b.Committer.Hold()
+		bulk, n := b.startGrowing(900, writers...)
+		if n < 1 || n > 5 {
+			t.Errorf("%d bulk batches of 900 KiB are in flight, want 1 to 5, within the highest limit", n)
+		}
+		others, n := b.startGrowing(1, saver, uploader)
+		if n != 2 {
+			t.Errorf("%d of 2 objects have run whose last batch was modest, or as large as its input", n)
+		}
+		b.releaseAndWait(bulk, others)
+	})
+}
+
+// BeforeDeactivate has a deadline, so it does not queue after a bulk batch.
+func TestHookDoesNotQueue(t *testing.T) {
+	trace := new(traceLog)
+	options := gameOptions{trace: trace, inTick: func(ctx context.Context, s actor.State) error {
+		return s.Storage().Put(ctx, "a", make([]byte, 600<<10))
+	}}
+	inBubble(t, options.class(), func(b *testNode) {
+		b.NewGateway().Dial(b.thing, "/socket")
+		b.Committer.Hold()
+		advance(3 * tickInterval)
+		if n := b.Committer.Pending(); n != 1 {
+			t.Fatalf("%d ticks have run, want 1, whose batch reaches the limit", n)
+		}
+		ctx, cancel := context.WithTimeout(b.t.Context(), 600*time.Millisecond) // less than the queue's stall timeout
+		defer cancel()
+		b.leave(ctx)
+		trace.want(t, string(actor.ReasonMove))
+		b.Committer.Release()
+	})
 }
