@@ -10,7 +10,7 @@
 //	holdfast-bench sql-large  one database of more than 1 GiB
 //	holdfast-bench js         JavaScript classes against Go classes and workerd
 //	holdfast-bench hogs       latency of a Go class while JavaScript objects loop forever
-//	holdfast-bench rooms      20 Hz game rooms against Colyseus, and during a rolling restart
+//	holdfast-bench rooms      20 Hz game rooms against Colyseus, during a rolling restart, and beside heavy writers
 //
 // The default benchmark has three baselines: an empty net/http handler for throughput, one fdatasync
 // for latency, and a plain loop of socket writes for broadcasts. It also reports the memory per

@@ -132,11 +132,11 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		benchmarks = []benchmark{withServers(measureJSMemory, "GOGC=20"), withServers(measureJSSpeed), measureHogs}
 	case "rooms":
 		flags.StringVar(&o.colyseus, "colyseus", "cmd/holdfast-bench/colyseus", "directory of the Colyseus server, after `npm ci`")
-		flags.StringVar(&o.roomRows, "rows", "colyseus,go,bare,js,restart", "measurements to run")
+		flags.StringVar(&o.roomRows, "rows", "colyseus,go,bare,js,restart,writers", "measurements to run")
 		flags.IntVar(&o.rooms, "rooms", 0, "run only this number of rooms, instead of searching for the highest")
-		flags.IntVar(&o.shards, "shards", 0, "number of shards in the rolling restart; 0 selects the nodes' default")
+		flags.IntVar(&o.shards, "shards", 0, "number of shards on three nodes; 0 selects the nodes' default")
 		flags.StringVar(&o.cluster.profiles, "profiles", "", "directory for CPU profiles; profiling lowers the figures")
-		o.program, o.quiet, benchmarks = gameNode, time.Second, []benchmark{measureRooms, measureRestart}
+		o.program, o.quiet, benchmarks = gameNode, time.Second, []benchmark{measureRooms, measureRestart, measureWriters}
 	case "hogs":
 		benchmarks = []benchmark{measureHogs}
 	default:

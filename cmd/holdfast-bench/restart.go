@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// restartRooms is the number of rooms that play during the rolling restart.
-const restartRooms = 50
+// clusterRooms is the number of rooms in the benchmarks with three nodes.
+const clusterRooms = 50
 
 // restartResult describes a rolling restart as the players saw it.
 type restartResult struct {
@@ -34,7 +34,7 @@ func measureRestart(ctx context.Context, o options, dir string, t *resultTable) 
 	if !slices.Contains(strings.Split(o.roomRows, ","), "restart") {
 		return nil
 	}
-	r, err := rollingRestart(ctx, o, dir, restartRooms)
+	r, err := rollingRestart(ctx, o, dir, clusterRooms)
 	if err != nil {
 		return fmt.Errorf("rolling restart: %w", err)
 	}
@@ -59,17 +59,8 @@ func rollingRestart(ctx context.Context, o options, dir string, rooms int) (resu
 	defer func() { err = errors.Join(err, nodes.stop()) }()
 	var addresses atomic.Pointer[[]string]
 	addresses.Store(new(nodes.addresses()))
-
-	playing, stop := context.WithCancel(ctx)
-	var group sync.WaitGroup
-	defer group.Wait()
+	all, stop := startPlayers(ctx, rooms, func() []string { return *addresses.Load() })
 	defer stop()
-	all := make([]*resumingPlayer, rooms*playersPerRoom)
-	for i := range all {
-		path := playerPath("GoRoom", i/playersPerRoom, i%playersPerRoom) + "&" + actor.SessionParameter + "=" + rand.Text()
-		all[i] = &resumingPlayer{path: path, node: i, addresses: &addresses}
-		group.Go(func() { all[i].play(playing) })
-	}
 	if _, err := awaitTicks(ctx, all); err != nil {
 		return result, err
 	}
@@ -100,11 +91,7 @@ func rollingRestart(ctx context.Context, o options, dir string, rooms int) (resu
 		}
 		result.failovers += failovers
 	}
-	for _, p := range all {
-		p.mu.Lock()
-		result.rewinds += p.rewinds
-		p.mu.Unlock()
-	}
+	result.rewinds = countRewinds(all)
 	return result, nil
 }
 
@@ -161,6 +148,31 @@ func countFailovers(ctx context.Context, node *process) (failovers int, err erro
 	return failovers, err
 }
 
+// startPlayers fills rooms with players, who are spread over the nodes and play until stop is called.
+func startPlayers(ctx context.Context, rooms int, addresses func() []string) (all []*resumingPlayer, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var group sync.WaitGroup
+	all = make([]*resumingPlayer, rooms*playersPerRoom)
+	for i := range all {
+		path := playerPath("GoRoom", i/playersPerRoom, i%playersPerRoom) + "&" + actor.SessionParameter + "=" + rand.Text()
+		all[i] = &resumingPlayer{path: path, node: i, addresses: addresses}
+		group.Go(func() { all[i].play(ctx) })
+	}
+	return all, func() {
+		cancel()
+		group.Wait()
+	}
+}
+
+func countRewinds(all []*resumingPlayer) (rewinds int) {
+	for _, p := range all {
+		p.mu.Lock()
+		rewinds += p.rewinds
+		p.mu.Unlock()
+	}
+	return rewinds
+}
+
 // awaitTicks waits until every player has received another tick. It returns the longest pause of
 // each since the previous call.
 func awaitTicks(ctx context.Context, all []*resumingPlayer) (pauses []time.Duration, err error) {
@@ -183,7 +195,7 @@ func awaitTicks(ctx context.Context, all []*resumingPlayer) (pauses []time.Durat
 // When its socket closes, it resumes its session on the next node.
 type resumingPlayer struct {
 	path      string
-	addresses *atomic.Pointer[[]string]
+	addresses func() []string
 	node      int // owned by play
 
 	mu      sync.Mutex // guards the following fields
@@ -195,7 +207,7 @@ type resumingPlayer struct {
 
 func (p *resumingPlayer) play(ctx context.Context) {
 	for ; ctx.Err() == nil; p.node++ {
-		socket, _, err := dialSocket(ctx, (*p.addresses.Load())[p.node%members], p.path)
+		socket, _, err := dialSocket(ctx, p.addresses()[p.node%members], p.path)
 		if err != nil {
 			loadclient.Pause(ctx, 10*time.Millisecond)
 			continue

@@ -75,6 +75,12 @@ func TestRoomsOnRealNodes(t *testing.T) {
 			}
 		}
 	})
+	t.Run("rooms play beside writers", func(t *testing.T) {
+		r, err := playBesideWriters(t.Context(), o, t.TempDir(), 2, 1, 0)
+		if err != nil || len(r.writes.latencies) == 0 || len(r.pauses) != 2*playersPerRoom {
+			t.Errorf("%d writes, %d players, %v, want some writes and all players", len(r.writes.latencies), len(r.pauses), err)
+		}
+	})
 	for _, row := range []string{"go", "js", "bare"} {
 		t.Run("players of a "+row+" room", func(t *testing.T) { testPlayers(t, o, row) })
 	}

@@ -1,5 +1,5 @@
 // Command gamenode is the node that `holdfast-bench rooms` measures. It has the room of the game
-// loop guide, and can run JavaScript.
+// loop guide and a class that saturates replication, and can run JavaScript.
 package main
 
 import (
@@ -10,5 +10,6 @@ import (
 )
 
 func main() {
-	cmd.Main(cmd.Program{Name: "gamenode", Classes: map[string]actor.Class{"GoRoom": gameloop.Class()}, Extend: javascript.Extend})
+	classes := map[string]actor.Class{"GoRoom": gameloop.Class(), "Writer": {New: newWriter}}
+	cmd.Main(cmd.Program{Name: "gamenode", Classes: classes, Extend: javascript.Extend})
 }
