@@ -4,15 +4,18 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
 // Parameters of the queue for large events.
 const (
 	// largeBytes is the size at which an event or batch counts as large.
 	largeBytes = 16 << 10
-	// bulkBytes is the batch size at which the object's next event is expected to write as much again.
-	// It is well above largeBytes, so that an object with a modest periodic save does not queue.
-	bulkBytes = 128 << 10
+	// If an object writes two batches of bulkBytes within fewer than bulkEvents events, its next event is
+	// expected to write as much again. A handler's continuations fit in between, but not the ticks
+	// between two periodic saves, which would make a game room queue after each save.
+	bulkBytes, bulkEvents = 128 << 10, 8
 	// The range of the adaptive limit on bytes in flight. A single event may exceed the limit.
 	minThrottleLimit, maxThrottleLimit = 512 << 10, 4 << 20
 	// slowCommit is the commit latency above which the limit is halved.
@@ -36,7 +39,7 @@ const (
 // batches commit. Its outputs would have waited for those batches anyway.
 //
 // Large events also wait in a node-wide queue, which serves objects round-robin and limits the bytes
-// in flight. An event is large if its input is, or if it follows a bulk batch of its object. It counts
+// in flight. An event is large if its input is, or if it follows repeated bulk batches. It counts
 // against the limit until its next yield point, and a large batch counts until it commits. The
 // limit adapts to commit latency (additive increase, multiplicative decrease).
 type writeThrottle struct {
@@ -60,16 +63,21 @@ func newWriteThrottle() *writeThrottle {
 // writeLoad is an activation's state for the writeThrottle. It is guarded by activation.mu.
 type writeLoad struct {
 	uncommitted int64 // bytes of the sealed batches that await their outcome
-	expected    int64 // size of a bulk batch since which no event has passed the queue, or 0
+	expected    int64 // if not 0, the next event queues, and is expected to write this many bytes
+	recentBulk  int   // number of further events in which a bulk batch counts as a repetition
 }
 
 // sealed records a batch, given the size of the input of the event that wrote it. A batch that is
 // about as large as that input says nothing about the next event, whose own input will be measured.
 func (l *writeLoad) sealed(size, input int64) {
 	l.uncommitted += size
-	if size >= bulkBytes && size > 2*input {
+	if size < bulkBytes || size <= 2*input {
+		return
+	}
+	if l.recentBulk > 0 {
 		l.expected = size
 	}
+	l.recentBulk = bulkEvents
 }
 
 func (l *writeLoad) windowFull() bool { return l.uncommitted >= commitWindow }
@@ -77,6 +85,9 @@ func (l *writeLoad) windowFull() bool { return l.uncommitted >= commitWindow }
 // mayRun reports whether ev may take the input gate. The caller holds ev.act.mu.
 func (t *writeThrottle) mayRun(ev *event) bool {
 	act := ev.act
+	if ev.trigger == events.Deactivate { // a late hook would lose the object's unsaved state
+		return true
+	}
 	if act.load.windowFull() && t.uncommitted.Load() >= congestedBytes {
 		return false // activation.committed tries again
 	}
@@ -87,14 +98,14 @@ func (t *writeThrottle) mayRun(ev *event) bool {
 	if act.gate.mailbox.sections == nil { // a drain or critical section has a deadline
 		size = max(size, act.load.expected)
 	}
-	if size < largeBytes {
-		return true
+	if size >= largeBytes {
+		size = min(size, maxThrottleLimit)
+		if !t.tryAcquire(act, size) {
+			return false
+		}
+		ev.progress.reserved, act.load.expected = int32(size), 0
 	}
-	size = min(size, maxThrottleLimit)
-	if !t.tryAcquire(act, size) {
-		return false
-	}
-	ev.progress.reserved, act.load.expected = int32(size), 0
+	act.load.recentBulk = max(0, act.load.recentBulk-1)
 	return true
 }
 

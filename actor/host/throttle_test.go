@@ -193,32 +193,39 @@ func TestCommitWindowAfterRejection(t *testing.T) {
 	})
 }
 
-// An object whose small events write bulk batches queues like one with large events.
+// An object whose small events keep writing bulk batches queues like one with large events.
 func TestBulkWritersQueue(t *testing.T) {
 	inBubble(t, behavior{serve: routes{"/grow": grow, "/put": put}.serve}.class(), func(b *testNode) {
-		objects := b.manyTargets(12)
-		writers, saver, uploader := objects[:10], objects[10], objects[11]
-		for _, object := range writers {
-			b.MustCall(object, http.MethodPost, "/grow?kib=900", "")
+		objects := b.manyTargets(13)
+		writers, modest, periodic, uploader := objects[:10], objects[10], objects[11], objects[12]
+		for range 2 {
+			for _, object := range writers {
+				b.MustCall(object, http.MethodPost, "/grow?kib=1", "")
+				b.MustCall(object, http.MethodPost, "/grow?kib=900", "")
+			}
+			b.MustCall(modest, http.MethodPost, "/grow?kib=100", "")
+			for range 10 {
+				b.MustCall(periodic, http.MethodPost, "/grow?kib=1", "")
+			}
+			b.MustCall(periodic, http.MethodPost, "/grow?kib=900", "")
+			b.MustCall(uploader, http.MethodPost, "/put?key=a", strings.Repeat("x", 900<<10))
 		}
-		b.MustCall(saver, http.MethodPost, "/grow?kib=100", "")
-		b.MustCall(uploader, http.MethodPost, "/put?key=a", strings.Repeat("x", 900<<10))
 
 		b.Committer.Hold()
 		bulk, n := b.startGrowing(900, writers...)
 		if n < 1 || n > 5 {
 			t.Errorf("%d bulk batches of 900 KiB are in flight, want 1 to 5, within the highest limit", n)
 		}
-		others, n := b.startGrowing(1, saver, uploader)
-		if n != 2 {
-			t.Errorf("%d of 2 objects have run whose last batch was modest, or as large as its input", n)
+		others, n := b.startGrowing(1, modest, periodic, uploader)
+		if n != 3 {
+			t.Errorf("%d of 3 objects have run whose batches are modest, rare, or as large as their input", n)
 		}
 		b.releaseAndWait(bulk, others)
 	})
 }
 
-// BeforeDeactivate has a deadline, so it does not queue after a bulk batch.
-func TestHookDoesNotQueue(t *testing.T) {
+// BeforeDeactivate has a deadline, so it waits neither for the window nor in the queue.
+func TestHookIsNotThrottled(t *testing.T) {
 	trace := new(traceLog)
 	options := gameOptions{trace: trace, inTick: func(ctx context.Context, s actor.State) error {
 		return s.Storage().Put(ctx, "a", make([]byte, 600<<10))
@@ -227,8 +234,8 @@ func TestHookDoesNotQueue(t *testing.T) {
 		b.NewGateway().Dial(b.thing, "/socket")
 		b.Committer.Hold()
 		advance(3 * tickInterval)
-		if n := b.Committer.Pending(); n != 1 {
-			t.Fatalf("%d ticks have run, want 1, whose batch reaches the limit", n)
+		if n := b.Committer.Pending(); n != 2 {
+			t.Fatalf("%d ticks have run, want 2, whose batches congest the node", n)
 		}
 		ctx, cancel := context.WithTimeout(b.t.Context(), 600*time.Millisecond) // less than the queue's stall timeout
 		defer cancel()
