@@ -19,3 +19,33 @@ func TestCriticalSectionDoesNotQueue(t *testing.T) {
 		t.Error("the event after the section does not queue")
 	}
 }
+
+// Ticks and continuations count as events that have already begun, but queue after bulk batches too.
+func TestResumedEventQueues(t *testing.T) {
+	throttle, act := newWriteThrottle(), new(activation)
+	throttle.submitted(minThrottleLimit)
+	ev := &event{invocation: new(invocation), act: act, size: largeBytes, progress: eventProgress{began: 1}}
+	if !throttle.mayRun(ev) {
+		t.Error("a resumed event queues again for its input")
+	}
+	for range 2 {
+		act.load.sealed(bulkBytes, 0)
+	}
+	if throttle.mayRun(ev) {
+		t.Error("a resumed event does not queue after two bulk batches")
+	}
+}
+
+// A slow disk must not reduce the node to one large event at a time.
+func TestSlowCommitsKeepTheLowestLimit(t *testing.T) {
+	throttle := newWriteThrottle()
+	for range 30 {
+		throttle.submitted(bulkBytes)
+		throttle.resolved(bulkBytes, 2*slowCommit)
+	}
+	for i := range 5 {
+		if got, want := throttle.tryAcquire(new(activation), bulkBytes), i < 4; got != want {
+			t.Errorf("tryAcquire() with %d events of 128 KiB in flight = %v, want %v", i, got, want)
+		}
+	}
+}
