@@ -118,16 +118,18 @@ type clientConn struct {
 
 	listener *limitListener
 	from     netip.Addr // client IP
-	headers  headerMemoryAccount
-	aborted  atomic.Bool // all further writes fail
-	closing  atomic.Bool // further writes wait only for closeNotifyTimeout
+	headers  headerMemory
+	// encrypted is set after the TLS handshake, from when tlsConn.Read does the accounting of headers.
+	encrypted bool
+	aborted   atomic.Bool // all further writes fail
+	closing   atomic.Bool // further writes wait only for closeNotifyTimeout
 	// deadlineSet is when Write last set the deadline, as the time since the listener began. It is 0
 	// if the deadline has been replaced since.
 	deadlineSet atomic.Int64
 	fullReads   atomic.Uint32 // reads that filled their buffer, so that more input was probably waiting
 	once        sync.Once
 	idle        bool  // owned by connDrainer.connState
-	requests    uint8 // since the last yield; owned by yieldBetweenRequests
+	requests    uint8 // since the last yield; owned by endRequest
 }
 
 // How much a connection may do before other goroutines get a turn. See "Fair scheduling" in DESIGN.md.
@@ -136,10 +138,16 @@ const (
 	fullReadsPerYield = 2
 )
 
-// yieldBetweenRequests is a ConnState hook. net/http reports StateIdle on the connection's goroutine, after
-// the response has been sent.
-func yieldBetweenRequests(c net.Conn, state http.ConnState) {
-	if client, ok := clientConnOf(c); ok && state == http.StateIdle {
+// endRequest is a ConnState hook. net/http reports StateIdle on the connection's goroutine, after
+// the response has been sent and the rest of the body has been discarded.
+func endRequest(c net.Conn, state http.ConnState) {
+	client, ok := clientConnOf(c)
+	switch {
+	case !ok:
+	case state == http.StateHijacked:
+		client.headers.release()
+	case state == http.StateIdle:
+		client.headers.reset(client)
 		if client.requests++; client.requests == requestsPerYield {
 			client.requests = 0
 			runtime.Gosched()
@@ -220,8 +228,13 @@ func (c *clientConn) SetWriteDeadline(t time.Time) error {
 
 // Read implements net.Conn.
 func (c *clientConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	c.headers.read(c, n)
+	var n int
+	var err error
+	if c.encrypted {
+		n, err = c.Conn.Read(p)
+	} else {
+		n, err = c.headers.read(c, c.Conn, p)
+	}
 	if n == len(p) && c.fullReads.Add(1)%fullReadsPerYield == 0 {
 		runtime.Gosched()
 	}
@@ -248,7 +261,7 @@ func (c *clientConn) CloseWrite() error {
 func (c *clientConn) Close() error {
 	err := c.Conn.Close()
 	c.once.Do(func() {
-		c.headers.close()
+		c.headers.release()
 		c.listener.budget.Add(membudget.Headers, -c.listener.cost)
 		c.listener.open.Release(c.from)
 		c.listener.events.ConnClosed()
@@ -377,69 +390,4 @@ func (d *connDrainer) awaitIdle(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// freeHeaderBytes is the header size that needs no accounting, because ConnectionBytes covers it.
-const freeHeaderBytes = 4 << 10
-
-// headerMemoryAccount counts a request's headers against the memory budget, from their first byte until
-// the response is complete. Bodies and WebSocket messages are counted elsewhere.
-type headerMemoryAccount struct {
-	running atomic.Bool // a handler is running, or the connection was upgraded
-
-	mu      sync.Mutex // guards the following fields
-	bytes   int64
-	account *membudget.Account // nil while the headers are small
-	closed  bool
-}
-
-func (h *headerMemoryAccount) read(c *clientConn, n int) {
-	if n <= 0 || h.running.Load() {
-		return
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.bytes += int64(n)
-	if h.bytes <= freeHeaderBytes || h.closed {
-		return
-	}
-	if h.account == nil {
-		h.account = c.listener.budget.Open(membudget.Headers, c.from, func() { _ = c.Conn.Close() })
-		n = int(h.bytes)
-	}
-	h.account.Add(int64(n))
-}
-
-func (h *headerMemoryAccount) reset() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.bytes = 0
-	if h.account != nil {
-		h.account.Close()
-		h.account = nil
-	}
-}
-
-func (h *headerMemoryAccount) close() {
-	h.mu.Lock()
-	h.closed = true
-	h.mu.Unlock()
-	h.reset()
-}
-
-// headersDone marks the end of the request's headers, so that further reads are not charged.
-func headersDone(ctx context.Context) *headerMemoryAccount {
-	client, ok := ctx.Value(connContextKey{}).(*clientConn)
-	if !ok {
-		return &headerMemoryAccount{}
-	}
-	client.headers.running.Store(true)
-	return &client.headers
-}
-
-// requestDone releases the headers' memory. Unless the connection was upgraded, further reads are
-// charged as the headers of the next request.
-func (h *headerMemoryAccount) requestDone(switched bool) {
-	h.reset()
-	h.running.Store(switched)
 }

@@ -130,6 +130,9 @@ func (c *clientRequest) withSpan(r *http.Request) *http.Request {
 // serve routes and handles the request. If it returns an error, nothing has been written.
 func (c *clientRequest) serve(r *http.Request) error {
 	s := c.server
+	if headerFields(r) > maxHeaderFields {
+		return problem.ErrHeaderFields
+	}
 	c.direct = s.cfg.OwnerURL != nil && r.Header[HeaderDirect] != nil // before the reserved headers are dropped
 	c.backend = c.direct && s.fromBackendAddress(r, c.request.RemoteAddr)
 	r = s.withLocator(r, c.request.RemoteAddr)

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -75,11 +74,11 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 		ConnContext:                  connContext,
 		ConnState: func(c net.Conn, state http.ConnState) {
 			s.drainer.connState(c, state)
-			yieldBetweenRequests(c, state)
+			endRequest(c, state)
 		},
 	}
 	if cfg.Wrap != nil {
-		s.wrapped = cfg.Wrap(http.HandlerFunc(s.serveWrapped))
+		s.wrapped = cfg.Wrap(http.HandlerFunc(s.serveRequest))
 	}
 	gateway.SetDispatcher(dispatcher)
 	return s, nil
@@ -123,25 +122,12 @@ func (s *Server) FinishRequests(ctx context.Context) error {
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if s.wrapped == nil {
-		s.serveRequest(w, r)
-		return
+	if client, ok := r.Context().Value(connContextKey{}).(*clientConn); ok {
+		client.headers.parsed(client, r)
 	}
-	headers, passed := headersDone(r.Context()), new(atomic.Bool)
-	defer func() {
-		if !passed.Load() {
-			headers.requestDone(false)
-		}
-	}()
-	s.wrapped.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), passedKey{}, passed)))
-}
-
-// passedKey is the context key of a flag that is set if ServerConfig.Wrap passes the request on.
-type passedKey struct{}
-
-func (s *Server) serveWrapped(w http.ResponseWriter, r *http.Request) {
-	if passed, ok := r.Context().Value(passedKey{}).(*atomic.Bool); ok {
-		passed.Store(true)
+	if s.wrapped != nil {
+		s.wrapped.ServeHTTP(w, r)
+		return
 	}
 	s.serveRequest(w, r)
 }
@@ -151,11 +137,7 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	if c.Body != nil {
 		defer c.Body.Finish()
 	}
-	headers := headersDone(r.Context())
-	defer func() {
-		headers.requestDone(c.Upgraded)
-		c.socket.Release()
-	}()
+	defer func() { c.socket.Release() }()
 	r = s.proxies.withClientIP(r)
 	from := requestmeta.ClientIP(r.Context())
 	if s.cfg.Admission != nil {

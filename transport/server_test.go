@@ -99,6 +99,9 @@ func TestRawRequests(t *testing.T) {
 		{"BREW /objects/ChatRoom/pot HTTP/1.1\r\nHost: n\r\n\r\n", 200},
 		{"GET /objects/ChatRoom/%zz HTTP/1.1\r\nHost: n\r\n\r\n", 400},
 		{"GET / HTTP/1.1\r\nHost: n\r\nX: " + repeat("x", 16<<10) + "\r\n\r\n", 431},
+		{getHead + fields(maxHeaderFields, ": x\r\n") + "\r\n", 200},
+		{getHead + repeat("X: x\r\n", maxHeaderFields+1) + "\r\n", 431},
+		{chunkedHead + "Trailer: " + fields(maxHeaderFields+1, ",") + "\r\n\r\n0\r\n\r\n", 431},
 		{"GET / HTTP/1.1\r\n\r\n", 400},
 	} {
 		_, br := x.raw(t, tc.request)

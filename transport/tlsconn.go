@@ -33,9 +33,13 @@ func (c *tlsConn) ConnectionState() tls.ConnectionState {
 	if plain, ok := errors.AsType[tls.RecordHeaderError](err); ok && plain.Conn != nil {
 		_, _ = io.WriteString(plain.Conn, plaintextResponse) // fails only if the client is gone
 	}
-	c.client.headers.reset()
+	c.client.encrypted = true
+	c.client.headers.reset(c.client)
 	return c.Conn.ConnectionState()
 }
+
+// Read implements net.Conn.
+func (c *tlsConn) Read(p []byte) (int, error) { return c.client.headers.read(c.client, c.Conn, p) }
 
 // Close implements net.Conn.
 func (c *tlsConn) Close() error {

@@ -77,7 +77,7 @@ func (a *Account) adjust(p usageDelta) {
 	a.shared += p.shared
 	a.charged += p.charged
 	if a.evicted {
-		a.budget.evicting.Add(p.weight - p.shared)
+		a.budget.addEvicting(a.kind, p.weight-p.shared)
 	}
 	relist := a.evictableLocked() != a.candidate
 	a.mu.Unlock()
@@ -104,6 +104,24 @@ func (a *Account) updateCandidates() {
 	} else {
 		delete(a.budget.candidates, a)
 	}
+}
+
+// AllowEviction ends the exemption of a small account, until the account is empty.
+func (a *Account) AllowEviction() {
+	a.mu.Lock()
+	relist := !a.candidate
+	a.candidate = true
+	a.mu.Unlock()
+	if relist {
+		a.updateCandidates()
+	}
+}
+
+// Evicted reports whether the account has been evicted.
+func (a *Account) Evicted() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.evicted
 }
 
 // Held returns the bytes attributed to the account.
@@ -150,7 +168,7 @@ func (a *Account) whenEvicted() <-chan struct{} {
 
 func (a *Account) markEvictedLocked() {
 	a.candidate, a.evicted = false, true
-	a.budget.evicting.Add(a.weight - a.shared)
+	a.budget.addEvicting(a.kind, a.weight-a.shared)
 	if a.wake != nil {
 		close(a.wake)
 	}

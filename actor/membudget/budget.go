@@ -53,6 +53,8 @@ type Budget struct {
 	total     atomic.Int64 // sum of held
 	evictions atomic.Int64
 	evicting  atomic.Int64 // bytes that evicted accounts have yet to release
+	// evictingHeaders is the part of evicting that accounts of kind Headers hold.
+	evictingHeaders atomic.Int64
 
 	waiting atomic.Int32 // callers of Wait
 
@@ -77,8 +79,23 @@ func (b *Budget) Limit() int64 { return b.limit }
 // Total returns the bytes in use. It may briefly exceed the limit.
 func (b *Budget) Total() int64 { return b.total.Load() }
 
-// Unevictable returns the bytes held by objects and by accounts that are already evicted.
-func (b *Budget) Unevictable() int64 { return b.held[Objects].Load() + b.evicting.Load() }
+// Unevictable returns the bytes held by objects and by accounts that are already evicted. It omits
+// evicted headers: they are charged before they are allocated, and most never are.
+func (b *Budget) Unevictable() int64 {
+	return b.held[Objects].Load() + b.evicting.Load() - b.evictingHeaders.Load()
+}
+
+// addEvicting adds n bytes of an account of kind k. The order of the two updates keeps Unevictable
+// from briefly counting headers.
+func (b *Budget) addEvicting(k Kind, n int64) {
+	if k == Headers && n > 0 {
+		b.evictingHeaders.Add(n)
+	}
+	b.evicting.Add(n)
+	if k == Headers && n < 0 {
+		b.evictingHeaders.Add(n)
+	}
+}
 
 // objectQuarters is how many quarters of the limit objects may use.
 const objectQuarters = 3

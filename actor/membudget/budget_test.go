@@ -87,6 +87,21 @@ func TestSmallAccountsAreExempt(t *testing.T) {
 	})
 }
 
+func TestEvictedHeadersDoNotFailObjects(t *testing.T) {
+	for kind, want := range map[Kind]bool{Headers: false, Bodies: true} {
+		l := New(1 << 20)
+		a := l.Open(kind, address(1), func() {})
+		a.Add(2 << 20)
+		if !a.Evicted() || l.ObjectsFull() != want {
+			t.Errorf("%v: Evicted = %v, ObjectsFull = %v, want true, %v", kind, a.Evicted(), l.ObjectsFull(), want)
+		}
+		if a.Close(); l.Unevictable() != 0 {
+			t.Errorf("%v: Unevictable = %d after Close, want 0", kind, l.Unevictable())
+		}
+		l.Close()
+	}
+}
+
 func TestBackpressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)

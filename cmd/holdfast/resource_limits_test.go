@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -21,7 +22,7 @@ import (
 )
 
 // flood sends text on many connections from 127.0.0.2 and reads at most one byte from each.
-func flood(t *testing.T, p *nodeProcess, connections int, text string) {
+func flood(t *testing.T, p *nodeProcess, connections int, text string) (conns []net.Conn) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("needs a second loopback address")
@@ -47,6 +48,9 @@ func flood(t *testing.T, p *nodeProcess, connections int, text string) {
 					return
 				}
 				t.Cleanup(func() { conn.Close() })
+				opening.Lock()
+				conns = append(conns, conn)
+				opening.Unlock()
 				_ = conn.(*net.TCPConn).SetReadBuffer(4096)
 				_ = conn.SetWriteDeadline(time.Now().Add(10 * time.Second))
 				_, _ = io.WriteString(conn, text) // the node may close the connection
@@ -57,6 +61,7 @@ func flood(t *testing.T, p *nodeProcess, connections int, text string) {
 		})
 	}
 	running.Wait()
+	return conns
 }
 
 // startWithMemoryMiB starts a node with the given memory limit. The node's memory budget is half of
@@ -98,9 +103,47 @@ func TestMissingBodiesDoNotBlockOtherClients(t *testing.T) {
 func TestSlowHeadersStayWithinMemoryLimit(t *testing.T) {
 	t.Parallel()
 	const mib = 128
+	for name, headers := range map[string]string{"a long line": "X: " + strings.Repeat("x", 48<<10), "many fields": shortFields(800)} {
+		t.Run(name, func(t *testing.T) {
+			p := startWithMemoryMiB(t, mib)
+			flood(t, p, 3000, "GET / HTTP/1.1\r\nHost: localhost\r\n"+headers)
+			wantHealthy(t, p, mib)
+		})
+	}
+}
+
+// The headers of thousands of connections become readable at the same instant. Evicted connections
+// must free their memory before the others have read theirs.
+func TestHeaderBurstStaysWithinMemoryLimit(t *testing.T) {
+	t.Parallel()
+	const mib = 128
 	p := startWithMemoryMiB(t, mib)
-	flood(t, p, 3000, "GET / HTTP/1.1\r\nHost: localhost\r\nX: "+strings.Repeat("x", 48<<10))
+	conns := flood(t, p, 3000, "GET / HTTP/1.1\r\nHost: localhost\r\n")
+	wantHealthy(t, p, mib) // the node has accepted all earlier connections
+	if err := p.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	headers := shortFields(8000)
+	for _, conn := range conns {
+		_, _ = io.WriteString(conn, headers) // the node may have closed the connection
+	}
+	if err := p.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+		t.Fatal(err)
+	}
+	// The node refuses requests while evicted connections still hold most of the budget.
+	for _, conn := range conns {
+		_, _ = io.Copy(io.Discard, conn) // ends at the eviction, or else at the header timeout
+	}
 	wantHealthy(t, p, mib)
+}
+
+// shortFields returns n header fields, which take 20 times their size once they are parsed.
+func shortFields(n int) string {
+	var fields strings.Builder
+	for i := range n {
+		fmt.Fprintf(&fields, "%x:\n", i)
+	}
+	return fields.String()
 }
 
 func TestUnreadResponsesStayWithinMemoryLimit(t *testing.T) {

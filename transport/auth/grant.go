@@ -16,7 +16,7 @@ type Grant struct {
 	service   *Service
 	resource  Resource
 	client    netip.Addr
-	handshake *http.Request // set only for a WebSocket, and only if there is an Authenticator
+	handshake *http.Request // set only for an authenticated WebSocket, and only if there is an Authenticator
 
 	principal atomic.Pointer[principal] // nil for an anonymous client
 }

@@ -160,7 +160,7 @@ func (s *Service) Authorize(r *http.Request, res Resource, trustedOrigin func(*h
 	if err := s.checkRules(p, &g.resource); err != nil {
 		return g, err
 	}
-	if res.Method == MethodWebSocket && s.cfg.Authenticator != nil {
+	if res.Method == MethodWebSocket && s.cfg.Authenticator != nil && p != nil {
 		g.handshake = r.Clone(context.Background())
 	}
 	return g, nil

@@ -27,6 +27,8 @@ var (
 	ErrBodySlow  = fmt.Errorf("transport: request body stalled: %w", os.ErrDeadlineExceeded)
 	ErrBodyLarge = errors.New("transport: request body too large")
 
+	ErrHeaderFields = errors.New("transport: too many request header fields")
+
 	ErrHandshake = errors.New("transport: not a WebSocket handshake")
 	ErrVersion   = errors.New("transport: unsupported WebSocket version")
 	ErrNoUpgrade = errors.New("transport: status 101 for a request that is not a WebSocket handshake")

@@ -51,6 +51,7 @@ func TestOf(t *testing.T) {
 		{ErrBodySlow, 408, "body_timeout"},
 		{&http.MaxBytesError{Limit: 1}, 413, "body_too_large"},
 		{ErrBodyLarge, 413, "body_too_large"},
+		{ErrHeaderFields, 431, "too_many_headers"},
 		{actor.ErrBody, 400, "bad_body"},
 		{fmt.Errorf("%w: %w", actor.ErrBody, ErrBodySlow), 408, "body_timeout"},
 		{actor.ErrUnknownClass, 404, "unknown_class"},

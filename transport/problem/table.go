@@ -177,6 +177,10 @@ func requestErrors() []errorMapping {
 		{err: actor.ErrBodyTimeout, status: http.StatusRequestTimeout, code: "body_timeout", wireCode: "body_timeout", message: tooSlow},
 		{err: ErrBodySlow, status: http.StatusRequestTimeout, code: "body_timeout", message: tooSlow},
 		{match: is[*http.MaxBytesError], status: http.StatusRequestEntityTooLarge, code: "body_too_large", message: tooLarge},
+		{
+			err: ErrHeaderFields, status: http.StatusRequestHeaderFieldsTooLarge, code: "too_many_headers",
+			message: "A request may have at most 256 header fields, including announced trailers.",
+		},
 		{err: ErrBodyLarge, status: http.StatusRequestEntityTooLarge, code: "body_too_large", message: tooLarge},
 		{
 			err: actor.ErrBody, status: http.StatusBadRequest, code: "bad_body", wireCode: "bad_body",
