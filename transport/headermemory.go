@@ -19,8 +19,9 @@ const (
 	headerByteCost = 3
 	// headerLineCost covers a field's map entry and its slice of values.
 	headerLineCost = 128
-	// freeHeaderCost needs no accounting, because ConnectionBytes covers it.
-	freeHeaderCost = 4 << 10
+	// Ordinary headers count as part of ConnectionBytes and RequestBytes, so they are never evicted.
+	freeHeaderBytes = 4 << 10
+	freeHeaderLines = 48
 )
 
 // maxHeaderFields limits a request's header fields and announced trailers, and so the cost of every
@@ -50,22 +51,29 @@ func headerFields(r *http.Request) int {
 type headerMemory struct {
 	mu      sync.Mutex // guards the following fields
 	phase   requestPhase
-	cost    int64
-	account *membudget.Account // nil while cost is at most freeHeaderCost
+	bytes   int
+	lines   int
+	cost    int                // of bytes and lines, as charged to account
+	account *membudget.Account // nil while cost is 0
 
-	lines int // read as headers of the current request
-	// buffered is an upper limit on the lines in net/http's read buffer. They may belong to a
-	// pipelined request, which net/http parses without another read.
-	buffered int
+	// requestLine is the size of the last request line, which net/http keeps until the next request.
+	requestLine int
 	// trailerRoom is how many more lines of a chunked body are charged as possible trailers.
 	trailerRoom int
+	// buffered is an upper limit on the lines that a pipelined request has in net/http's read buffer.
+	buffered int
 }
 
 type requestPhase uint8
 
+// The phases follow net/http's calls. After a response it sets the idle deadline and waits for data.
+// It sets another deadline once the next request has begun. If it has not read in between, the
+// request was pipelined, and is parsed from the buffer.
 const (
 	readingHeaders requestPhase = iota
 	handling
+	responded
+	idle
 	released // the connection is closed or hijacked
 )
 
@@ -76,7 +84,7 @@ const (
 // allocate ahead of it.
 func (h *headerMemory) read(c *clientConn, from io.Reader, p []byte) (int, error) {
 	n, err := from.Read(p)
-	if account := h.charge(c, p, n); account != nil {
+	if account := h.received(c, p, n); account != nil {
 		account.Wait(context.Background()) // at most a second
 		if account.Evicted() {
 			return 0, &net.OpError{Op: "read", Err: net.ErrClosed} // for which net/http sends no response
@@ -85,8 +93,8 @@ func (h *headerMemory) read(c *clientConn, from io.Reader, p []byte) (int, error
 	return n, err
 }
 
-// charge counts the first n bytes of buffer. It returns the account, if any, if they are headers.
-func (h *headerMemory) charge(c *clientConn, buffer []byte, n int) *membudget.Account {
+// received counts the first n bytes of buffer. It returns the account, if any, if they are headers.
+func (h *headerMemory) received(c *clientConn, buffer []byte, n int) *membudget.Account {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.phase == released || h.phase == handling && len(buffer) > readBufferBytes || n <= 0 {
@@ -97,15 +105,12 @@ func (h *headerMemory) charge(c *clientConn, buffer []byte, n int) *membudget.Ac
 		h.buffered = max(h.buffered, lines)
 		trailers := min(lines, h.trailerRoom)
 		h.trailerRoom -= trailers
-		h.chargeLocked(c, trailers*headerLineCost)
+		h.addLocked(c, 0, trailers)
 		return nil
 	}
-	headers, complete := cutHeaders(buffer[:n])
-	h.lines, h.buffered = h.lines+lines, lines
-	h.chargeLocked(c, len(headers)*headerByteCost+countLines(headers)*headerLineCost)
-	if !complete {
-		h.allowEvictionLocked()
-	}
+	headers := cutHeaders(buffer[:n])
+	h.phase, h.buffered = readingHeaders, lines
+	h.addLocked(c, len(headers), countLines(headers))
 	return h.account
 }
 
@@ -113,47 +118,54 @@ func countLines(p []byte) int { return bytes.Count(p, []byte{'\n'}) }
 
 // cutHeaders returns p up to the empty line that ends the headers, or all of p. It may miss an empty
 // line at the start of p, which only raises the estimate.
-func cutHeaders(p []byte) (headers []byte, complete bool) {
+func cutHeaders(p []byte) []byte {
 	rest := bytes.TrimLeft(p, "\r\n") // net/http skips empty lines before a request
 	for line := range bytes.Lines(rest) {
 		if string(line) == "\r\n" || string(line) == "\n" {
-			return p[:len(p)-len(rest)], true
+			return p[:len(p)-len(rest)]
 		}
 		rest = rest[len(line):]
 	}
-	return p, false
+	return p
 }
 
 // parsed marks the end of the headers of r.
 func (h *headerMemory) parsed(c *clientConn, r *http.Request) {
-	const otherLines = 2 // the request line and the empty line
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.phase == released {
 		return
 	}
-	h.phase, h.trailerRoom = handling, 0
-	h.buffered = min(h.buffered, h.lines-(headerFields(r)-len(r.Trailer))-otherLines)
+	h.phase, h.requestLine, h.trailerRoom = handling, len(r.Method)+len(r.RequestURI), 0
 	if r.ContentLength < 0 {
 		h.trailerRoom = maxTrailerLines
 	}
-	h.chargeLocked(c, len(r.Trailer)*headerLineCost) // one line can announce thousands
+	h.addLocked(c, 0, len(r.Trailer)) // one line can announce thousands
 }
 
-// reset releases the memory of the last request or TLS handshake, and starts on the next request.
-func (h *headerMemory) reset(c *clientConn) {
+// reset releases the memory of the last request or TLS handshake, and enters the next phase.
+func (h *headerMemory) reset(c *clientConn, next requestPhase) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.phase == released {
-		return
+	if h.phase != released {
+		h.phase = next
+		h.freeLocked()
+		h.addLocked(c, h.requestLine, 0)
 	}
-	if h.phase != handling {
-		h.buffered = 0 // a handshake leaves nothing in net/http's buffer
+}
+
+// deadlineSet detects a pipelined request; see the phases.
+func (h *headerMemory) deadlineSet(c *clientConn) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch h.phase {
+	case responded:
+		h.phase = idle
+	case idle:
+		h.phase = readingHeaders
+		h.addLocked(c, 0, h.buffered)
+	case readingHeaders, handling, released:
 	}
-	h.freeLocked()
-	h.phase, h.lines = readingHeaders, max(h.buffered, 0)
-	h.chargeLocked(c, h.lines*headerLineCost)
-	h.allowEvictionLocked()
 }
 
 // release ends the accounting.
@@ -164,28 +176,21 @@ func (h *headerMemory) release() {
 	h.freeLocked()
 }
 
-func (h *headerMemory) chargeLocked(c *clientConn, cost int) {
-	h.cost += int64(cost)
-	switch {
-	case cost == 0 || h.cost <= freeHeaderCost:
-	case h.account == nil:
+func (h *headerMemory) addLocked(c *clientConn, size, lines int) {
+	h.bytes, h.lines = h.bytes+size, h.lines+lines
+	cost := max(h.bytes-freeHeaderBytes, 0)*headerByteCost + max(h.lines-freeHeaderLines, 0)*headerLineCost
+	if cost == h.cost {
+		return
+	}
+	if h.account == nil {
 		h.account = c.listener.budget.Open(membudget.Headers, c.from, func() { _ = c.Conn.Close() })
-		h.account.Add(h.cost)
-	default:
-		h.account.Add(int64(cost))
 	}
-}
-
-// allowEvictionLocked makes even small headers evictable while the node waits for their end. Thousands
-// of them could otherwise fill the budget and get other clients evicted.
-func (h *headerMemory) allowEvictionLocked() {
-	if h.account != nil {
-		h.account.AllowEviction()
-	}
+	h.account.Add(int64(cost - h.cost))
+	h.cost = cost
 }
 
 func (h *headerMemory) freeLocked() {
-	h.cost = 0
+	h.bytes, h.lines, h.cost = 0, 0, 0
 	if h.account != nil {
 		h.account.Close()
 		h.account = nil

@@ -39,12 +39,13 @@ func liveHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-// holdRequests reads the body of a POST. If that is chunked, it then waits for the client to leave.
+// holdRequests ignores the body of a GET and reads any other. After a chunked POST, it waits
+// for the client to leave.
 func holdRequests(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
-	if r.Method == http.MethodPost {
+	if r.Method != http.MethodGet {
 		_, _ = io.Copy(io.Discard, r.Body)
 	}
-	if r.ContentLength < 0 {
+	if r.Method == http.MethodPost && r.ContentLength < 0 {
 		<-r.Context().Done()
 	}
 	return nil
@@ -83,6 +84,7 @@ func TestHeaderMemoryEstimate(t *testing.T) {
 		"one repeated field":   getHead + repeat("a:\n", 1300),
 		"a pipelined request":  getHead + "\r\n" + getHead + fields(750, ":\n"),
 		"empty lines first":    "POST /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\nContent-Length: 1\r\n\r\n\x00" + "\r\n\r\n" + getHead + fields(750, ":\n"),
+		"an idle connection":   "GET /objects/ChatRoom/x?" + repeat("x", 48<<10) + " HTTP/1.1\r\nHost: n\r\n\r\n",
 		"announced trailers":   chunkedHead + "Trailer: " + fields(8000, ",") + "\r\n\r\n",
 		"unannounced trailers": chunkedHead + "\r\n" + fmt.Sprintf("1000\r\n%s\r\n0\r\n", repeat("x", 0x1000)) + fields(600, ":\r\n") + "\r\n",
 	} {
@@ -91,7 +93,7 @@ func TestHeaderMemoryEstimate(t *testing.T) {
 			_, encrypted := measure(t, secure, overTLS(memory), text)
 			heap, charged, encrypted = heap-baseHeap, charged-baseCharged, encrypted-baseCharged-TLSBytes
 			t.Logf("%d bytes on the wire, %d on the heap, %d charged, %d with TLS", len(text), heap, charged, encrypted)
-			if least := heap - ConnectionBytes; charged < least || encrypted < least {
+			if least := heap - RequestBytes; charged < least || encrypted < least {
 				t.Errorf("%d bytes are charged, and %d with TLS, but the headers take %d", charged, encrypted, heap)
 			}
 		})
@@ -108,6 +110,8 @@ func TestHeaderMemoryIsReleased(t *testing.T) {
 		for _, next := range []string{
 			getHead + fields(200, ": x\r\n") + "\r\n",
 			getHead + fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(body), body), // the server discards the body
+			getHead + "Content-Length: 1000\r\n\r\n" + repeat("\n", 1000),
+			strings.Replace(chunkedHead, "POST", "PUT", 1) + "\r\n" + repeat("1\r\nx\r\n", 1000) + "0\r\n\r\n",
 			getHead + fields(8000, ":\n"),
 		} {
 			response, err := http.ReadResponse(responses, nil)
@@ -131,26 +135,37 @@ func TestHeaderMemoryIsReleased(t *testing.T) {
 	})
 }
 
-func TestSocketIsNotChargedForItsHandshake(t *testing.T) {
+func TestSocketDoesNotKeepItsHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		budget := membudget.New(1 << 30)
 		x := newTestServer(t, &fakeDispatcher{}, memory, ServerConfig{Budget: budget}, gateway.Config{}, MetricHooks{})
 		defer x.stop()
-		send(t, x.open(t, lobbyPath, http.Header{"X": {repeat("x", 20<<10)}}), "%s", repeat("\n", 2000))
-		synctest.Wait()
-		if held := budget.Held(membudget.Headers); held != ConnectionBytes {
-			t.Errorf("a socket is charged %d bytes, want %d", held, ConnectionBytes)
+		const sockets = 16
+		open := func(query string) (heap int64) {
+			before := liveHeap()
+			for range sockets {
+				send(t, x.open(t, lobbyPath+query, nil), "%s", repeat("\n", 2000))
+			}
+			synctest.Wait()
+			return (liveHeap() - before) / sockets
+		}
+		if short, long := open(""), open("?"+repeat("x", 60<<10)); long > short+30<<10 {
+			t.Errorf("a socket takes %d bytes, but %d with a long URL", short, long)
+		}
+		if held := budget.Held(membudget.Headers); held != 2*sockets*ConnectionBytes {
+			t.Errorf("a socket is charged %d bytes, want %d", held/2/sockets, ConnectionBytes)
 		}
 	})
 }
 
-// Incomplete headers are evicted even if each is smaller than the budget's exemption.
-func TestSmallIncompleteHeadersAreEvicted(t *testing.T) {
+// Headers are evicted even if each is smaller than the budget's exemption. Together they could
+// otherwise fill the budget, and get other clients evicted.
+func TestSmallHeadersAreEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		budget := membudget.New(1 << 20)
-		x := newTestServer(t, &fakeDispatcher{}, memory, ServerConfig{Budget: budget}, gateway.Config{}, MetricHooks{})
-		for range 100 {
-			x.raw(t, getHead+fields(100, ":\n"))
+		x := newTestServer(t, &fakeDispatcher{call: holdRequests}, memory, ServerConfig{Budget: budget}, gateway.Config{}, MetricHooks{})
+		for range 34 {
+			x.raw(t, chunkedHead+fields(150, ":\n")+"\r\n")
 			synctest.Wait()
 		}
 		if held := budget.Total(); held > budget.Limit() {
@@ -197,10 +212,10 @@ func FuzzCutHeaders(f *testing.F) {
 		if _, err := http.ReadRequest(buffer); err != nil {
 			return
 		}
-		headers, complete := cutHeaders([]byte(text))
+		headers := cutHeaders([]byte(text))
 		parsed := len(text) - source.Len() - buffer.Buffered()
-		if extra := parsed - len(headers); !complete || extra < 1 || extra > len("\r\n") {
-			t.Errorf("cutHeaders = %q, %v, but net/http parsed %q", headers, complete, text[:parsed])
+		if extra := parsed - len(headers); extra < 1 || extra > len("\r\n") {
+			t.Errorf("cutHeaders = %q, but net/http parsed %q", headers, text[:parsed])
 		}
 	})
 }

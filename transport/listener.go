@@ -147,7 +147,7 @@ func endRequest(c net.Conn, state http.ConnState) {
 	case state == http.StateHijacked:
 		client.headers.release()
 	case state == http.StateIdle:
-		client.headers.reset(client)
+		client.headers.reset(client, responded)
 		if client.requests++; client.requests == requestsPerYield {
 			client.requests = 0
 			runtime.Gosched()
@@ -214,6 +214,12 @@ func (c *clientConn) extendWriteDeadline(timeout time.Duration) error {
 func (c *clientConn) SetDeadline(t time.Time) error {
 	defer c.deadlineSet.Store(0)
 	return c.Conn.SetDeadline(t)
+}
+
+// SetReadDeadline implements net.Conn.
+func (c *clientConn) SetReadDeadline(t time.Time) error {
+	c.headers.deadlineSet(c)
+	return c.Conn.SetReadDeadline(t)
 }
 
 // SetWriteDeadline implements net.Conn. A deadline in the past fails the current write and all

@@ -69,6 +69,8 @@ func parseRoute(escaped string) (parsedRoute, error) {
 	if rt.object, err = url.PathUnescape(object); err != nil {
 		return parsedRoute{}, actor.ErrBadName
 	}
+	// Sockets and activations keep the names. A substring would keep the whole request line in memory.
+	rt.class, rt.object = strings.Clone(rt.class), strings.Clone(rt.object)
 	return rt, nil
 }
 

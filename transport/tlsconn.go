@@ -34,7 +34,7 @@ func (c *tlsConn) ConnectionState() tls.ConnectionState {
 		_, _ = io.WriteString(plain.Conn, plaintextResponse) // fails only if the client is gone
 	}
 	c.client.encrypted = true
-	c.client.headers.reset(c.client)
+	c.client.headers.reset(c.client, readingHeaders)
 	return c.Conn.ConnectionState()
 }
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/http"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -50,6 +51,7 @@ type Socket struct {
 // AcceptSocket implements actor.State.
 func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.SocketOptions) (actor.Socket, error) {
 	act := s.act
+	opt.Protocol = strings.Clone(opt.Protocol) // usually a substring of the client's whole list
 	tags, err := checkTags(opt.Tags)
 	if err != nil {
 		return nil, err
@@ -112,6 +114,9 @@ func offered(r *http.Request, protocol string) bool {
 
 func checkTags(tags []string) ([]string, error) {
 	tags = slices.Clone(tags)
+	for i, tag := range tags {
+		tags[i] = strings.Clone(tag) // a substring of the URL would keep all of it in memory
+	}
 	slices.Sort(tags)
 	tags = slices.Compact(tags)
 	if len(tags) > actor.MaxTags {

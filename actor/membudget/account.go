@@ -87,9 +87,10 @@ func (a *Account) adjust(p usageDelta) {
 }
 
 // evictableLocked reports whether the account should be an eviction candidate. An account remains a
-// candidate until it is empty, which avoids updating the set for every message.
+// candidate until it is empty, which avoids updating the set for every message. An account
+// of Headers is never exempt, because ordinary headers are not charged in the first place.
 func (a *Account) evictableLocked() bool {
-	return !a.evicted && (a.weight > smallBytes || a.candidate && a.weight > 0)
+	return !a.evicted && (a.weight > smallBytes || (a.candidate || a.kind == Headers) && a.weight > 0)
 }
 
 // updateCandidates adds the account to the eviction candidates or removes it. It decides while
@@ -103,17 +104,6 @@ func (a *Account) updateCandidates() {
 		a.budget.candidates[a] = struct{}{}
 	} else {
 		delete(a.budget.candidates, a)
-	}
-}
-
-// AllowEviction ends the exemption of a small account, until the account is empty.
-func (a *Account) AllowEviction() {
-	a.mu.Lock()
-	relist := !a.candidate
-	a.candidate = true
-	a.mu.Unlock()
-	if relist {
-		a.updateCandidates()
 	}
 }
 
