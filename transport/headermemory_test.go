@@ -55,6 +55,7 @@ func holdRequests(_ http.ResponseWriter, r *http.Request, _ record.Target, _ act
 func TestHeaderMemoryEstimate(t *testing.T) {
 	const connections = 16
 	measure := func(t *testing.T, config ServerConfig, network network, text string) (heap, charged int64) {
+		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			config.Budget = membudget.New(1 << 30)
 			x := newTestServer(t, &fakeDispatcher{call: holdRequests}, network, config, gateway.Config{}, MetricHooks{})
