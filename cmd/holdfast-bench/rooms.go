@@ -34,6 +34,7 @@ const (
 // Parameters of the search for the highest number of rooms.
 const (
 	firstRooms      = 100
+	warmUpSteps     = 4
 	roomsResolution = 1.06 // the search ends when its bounds are within this factor
 	roomsSettle     = 700 * time.Millisecond
 	joinTimeout     = 10 * time.Second
@@ -166,7 +167,15 @@ type roomStep struct {
 
 // searchRooms raises the number of rooms until a step fails, and then bisects. A step fails only if
 // it fails twice in a row, so that a single disturbance does not end the search.
+//
+// The first steps do not count. A Node.js process that has just started often has high jitter, and a
+// failure of the first step would limit the whole search to fewer than firstRooms.
 func searchRooms(try func(rooms int) (roomStep, error)) (held int, err error) {
+	for range warmUpSteps {
+		if _, err := try(firstRooms); err != nil {
+			return 0, err
+		}
+	}
 	failed := 0
 	for rooms := firstRooms; rooms > held; {
 		step, err := try(rooms)
