@@ -11,6 +11,10 @@ const (
 	// smallBytes is the usage up to which an account is exempt from backpressure and eviction. It
 	// is comparable to the fixed cost of a connection.
 	smallBytes = 16 << 10
+	// Sockets are numerous enough to fill the budget with smallBytes each. Once their buffers take
+	// 1/socketShare of it, only those up to tinyBytes stay exempt from eviction.
+	tinyBytes   = 2 << 10
+	socketShare = 8
 	// maxWait limits one Wait, so that sustained memory pressure slows a node but does not stall
 	// it.
 	maxWait = time.Second
@@ -90,7 +94,15 @@ func (a *Account) adjust(p usageDelta) {
 // candidate until it is empty, which avoids updating the set for every message. An account
 // of Headers is never exempt, because ordinary headers are not charged in the first place.
 func (a *Account) evictableLocked() bool {
-	return !a.evicted && (a.weight > smallBytes || (a.candidate || a.kind == Headers) && a.weight > 0)
+	switch b := a.budget; {
+	case a.evicted:
+		return false
+	case a.candidate || a.kind == Headers:
+		return a.weight > 0
+	case a.kind == Messages && a.weight > tinyBytes && b.Held(Messages)+b.Held(Frames) > b.limit/socketShare:
+		return true
+	}
+	return a.weight > smallBytes
 }
 
 // updateCandidates adds the account to the eviction candidates or removes it. It decides while

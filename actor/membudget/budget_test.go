@@ -74,8 +74,15 @@ func TestSmallAccountsAreExempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(1 << 20)
 		var evictions atomic.Int32
+		l.Add(Objects, 2<<20)
 		for range 200 {
+			l.Open(Bodies, address(1), func() { evictions.Add(1) }).Add(smallBytes)
+		}
+		for range l.Limit() / socketShare / smallBytes {
 			hold(l, address(1), smallBytes, &evictions)
+		}
+		for range 200 {
+			hold(l, address(1), tinyBytes, &evictions)
 		}
 		small := hold(l, address(1), 1, &evictions)
 		began := time.Now()
@@ -85,6 +92,25 @@ func TestSmallAccountsAreExempt(t *testing.T) {
 			t.Errorf("evicted %d small accounts and waited %v, want neither", evictions.Load(), waited)
 		}
 	})
+}
+
+func TestSmallSocketsCannotFillTheBudget(t *testing.T) {
+	for _, kind := range []Kind{Messages, Frames} {
+		synctest.Test(t, func(t *testing.T) {
+			l := New(1 << 20)
+			var honest atomic.Int32
+			hold(l, address(1), 64<<10, &honest)
+			for range 200 {
+				var a *Account
+				a = l.Open(Messages, address(2), func() { a.AddOther(kind, -smallBytes) })
+				a.AddOther(kind, smallBytes)
+				synctest.Wait()
+			}
+			if l.Total() > l.Limit() || honest.Load() != 0 {
+				t.Errorf("%v: %d of %d bytes are in use, and %d other clients were evicted", kind, l.Total(), l.Limit(), honest.Load())
+			}
+		})
+	}
 }
 
 func TestEvictedHeadersDoNotFailObjects(t *testing.T) {
