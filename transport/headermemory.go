@@ -143,12 +143,19 @@ func (h *headerMemory) parsed(c *clientConn, r *http.Request) {
 	h.addLocked(c, 0, len(r.Trailer)) // one line can announce thousands
 }
 
-// reset releases the memory of the last request or TLS handshake, and enters the next phase.
-func (h *headerMemory) reset(c *clientConn, next requestPhase) {
+// charged returns the current request's cost in bytes.
+func (h *headerMemory) charged() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.cost
+}
+
+// endResponse releases the memory of the last request.
+func (h *headerMemory) endResponse(c *clientConn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.phase != released {
-		h.phase = next
+		h.phase = responded
 		h.freeLocked()
 		h.addLocked(c, h.requestLine, 0)
 	}
@@ -183,7 +190,7 @@ func (h *headerMemory) addLocked(c *clientConn, size, lines int) {
 		return
 	}
 	if h.account == nil {
-		h.account = c.listener.budget.Open(membudget.Headers, c.from, func() { _ = c.Conn.Close() })
+		h.account = c.openAccount()
 	}
 	h.account.Add(int64(cost - h.cost))
 	h.cost = cost

@@ -90,7 +90,7 @@ func (l *limitListener) Accept() (net.Conn, error) {
 		l.events.ConnOpened()
 		client := &clientConn{Conn: rawsocket.Wrap(c), listener: l, from: from}
 		if l.tls != nil {
-			return &tlsConn{Conn: tls.Server(client, l.tls), client: client}, nil
+			return newTLSConn(client, l.tls), nil
 		}
 		return client, nil
 	}
@@ -119,10 +119,8 @@ type clientConn struct {
 	listener *limitListener
 	from     netip.Addr // client IP
 	headers  headerMemory
-	// encrypted is set after the TLS handshake, from when tlsConn.Read does the accounting of headers.
-	encrypted bool
-	aborted   atomic.Bool // all further writes fail
-	closing   atomic.Bool // further writes wait only for closeNotifyTimeout
+	aborted  atomic.Bool // all further writes fail
+	closing  atomic.Bool // further writes wait only for closeNotifyTimeout
 	// deadlineSet is when Write last set the deadline, as the time since the listener began. It is 0
 	// if the deadline has been replaced since.
 	deadlineSet atomic.Int64
@@ -130,6 +128,11 @@ type clientConn struct {
 	once        sync.Once
 	idle        bool  // owned by connDrainer.connState
 	requests    uint8 // since the last yield; owned by endRequest
+}
+
+// openAccount returns an account whose eviction closes the connection.
+func (c *clientConn) openAccount() *membudget.Account {
+	return c.listener.budget.Open(membudget.Headers, c.from, func() { _ = c.Conn.Close() })
 }
 
 // How much a connection may do before other goroutines get a turn. See "Fair scheduling" in DESIGN.md.
@@ -147,7 +150,7 @@ func endRequest(c net.Conn, state http.ConnState) {
 	case state == http.StateHijacked:
 		client.headers.release()
 	case state == http.StateIdle:
-		client.headers.reset(client, responded)
+		client.headers.endResponse(client)
 		if client.requests++; client.requests == requestsPerYield {
 			client.requests = 0
 			runtime.Gosched()
@@ -236,7 +239,7 @@ func (c *clientConn) SetWriteDeadline(t time.Time) error {
 func (c *clientConn) Read(p []byte) (int, error) {
 	var n int
 	var err error
-	if c.encrypted {
+	if c.listener.tls != nil { // tlsConn.Read counts the headers
 		n, err = c.Conn.Read(p)
 	} else {
 		n, err = c.headers.read(c, c.Conn, p)

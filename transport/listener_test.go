@@ -94,7 +94,7 @@ func (zeroConn) Read(p []byte) (int, error) { return len(p), nil }
 // A request body can be endless, and so can the input that a closing socket discards.
 func TestEndlessInputYields(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	conn := &clientConn{Conn: zeroConn{}}
+	conn := &clientConn{Conn: zeroConn{}, listener: &limitListener{}}
 	var yielded atomic.Bool
 	go yielded.Store(true)
 	for range 4 * fullReadsPerYield {

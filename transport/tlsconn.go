@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// TLSBytes is the estimated memory that TLS adds to a connection: its keys and record buffers.
+// TLSBytes is the estimated memory that TLS adds to a connection: its keys, and buffers for small
+// records. Larger buffers are charged when they are needed.
 const TLSBytes = 24 << 10
 
 // closeNotifyTimeout limits how long Close waits to send the TLS alert that ends a connection.
@@ -23,6 +24,12 @@ type tlsConn struct {
 	*tls.Conn
 
 	client *clientConn // the underlying connection
+	input  *tlsInput
+}
+
+func newTLSConn(client *clientConn, config *tls.Config) *tlsConn {
+	input := &tlsInput{clientConn: client}
+	return &tlsConn{Conn: tls.Server(input, config), client: client, input: input}
 }
 
 // ConnectionState completes the handshake. net/http calls it on the connection's goroutine, before
@@ -33,13 +40,18 @@ func (c *tlsConn) ConnectionState() tls.ConnectionState {
 	if plain, ok := errors.AsType[tls.RecordHeaderError](err); ok && plain.Conn != nil {
 		_, _ = io.WriteString(plain.Conn, plaintextResponse) // fails only if the client is gone
 	}
-	c.client.encrypted = true
-	c.client.headers.reset(c.client, readingHeaders)
+	c.input.progressed()
 	return c.Conn.ConnectionState()
 }
 
 // Read implements net.Conn.
-func (c *tlsConn) Read(p []byte) (int, error) { return c.client.headers.read(c.client, c.Conn, p) }
+func (c *tlsConn) Read(p []byte) (int, error) {
+	n, err := c.client.headers.read(c.client, c.Conn, p)
+	if n > 0 {
+		c.input.progressed()
+	}
+	return n, err
+}
 
 // Close implements net.Conn.
 func (c *tlsConn) Close() error {
