@@ -51,7 +51,11 @@ func (c *clientRequest) authorize(r *http.Request, resource auth.Resource) (*htt
 	}
 	ctx := actor.WithIdentity(r.Context(), grant.Identity())
 	if upgrade {
-		ctx = gateway.WithGrant(ctx, grant)
+		size := 0 // a grant keeps the path and the claims, and the whole handshake for an Authenticator
+		if client, ok := ctx.Value(connContextKey{}).(*clientConn); ok {
+			size = client.headers.charged()
+		}
+		ctx = gateway.WithGrant(ctx, grant, size)
 	}
 	r, err := c.limitRate(r.WithContext(ctx)) // denied requests count too, which slows the guessing of names
 	if err = cmp.Or(err, denied); err != nil {

@@ -159,6 +159,37 @@ func TestSocketDoesNotKeepItsHandshake(t *testing.T) {
 	})
 }
 
+// Under authentication, a socket keeps parts of its handshake.
+func TestSocketIsChargedForItsGrant(t *testing.T) {
+	long := repeat("x", 48<<10)
+	for name, tc := range map[string]struct {
+		path   string
+		header http.Header
+	}{
+		"the path of an anonymous client":  {path: lobbyPath + "/" + long},
+		"the query of a Worker":            {"/worker?" + long, http.Header{"Authorization": {"Bearer user-a"}}},
+		"the headers for an Authenticator": {lobbyPath, http.Header{"Authorization": {"Bearer user-a"}, "X": {long}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				budget := membudget.New(1 << 30)
+				x := newLimitedServer(t, ServerConfig{Budget: budget}, true)
+				defer x.stop()
+				conn := x.open(t, tc.path, tc.header)
+				synctest.Wait()
+				if held := budget.Total(); held < int64(len(long)) {
+					t.Errorf("the socket is charged %d bytes, but keeps %d", held, len(long))
+				}
+				conn.Close()
+				synctest.Wait()
+				if held := budget.Total(); held != 0 {
+					t.Errorf("%d bytes are charged after the socket has closed", held)
+				}
+			})
+		})
+	}
+}
+
 // Headers are evicted even if each is smaller than the budget's exemption. Together they could
 // otherwise fill the budget, and get other clients evicted.
 func TestSmallHeadersAreEvicted(t *testing.T) {

@@ -67,7 +67,7 @@ func newLimitedServer(t *testing.T, cfg ServerConfig, authenticate bool) *limite
 			}
 		})
 	}
-	x.testServer = newTestServer(t, s, memory, cfg, gateway.Config{}, MetricHooks{RateLimited: count})
+	x.testServer = newTestServer(t, s, memory, cfg, gateway.Config{Budget: cfg.Budget}, MetricHooks{RateLimited: count})
 	return x
 }
 

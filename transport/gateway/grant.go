@@ -22,9 +22,15 @@ type Grant interface {
 
 type grantKey struct{}
 
-// WithGrant returns a context for a handshake. The socket is closed when the grant ends.
-func WithGrant(ctx context.Context, grant Grant) context.Context {
-	return context.WithValue(ctx, grantKey{}, grant)
+type sizedGrant struct {
+	grant Grant
+	size  int
+}
+
+// WithGrant returns a context for a handshake. The socket is closed when the grant ends. For as long as
+// it is open, size bytes are charged to the memory budget for the grant.
+func WithGrant(ctx context.Context, grant Grant, size int) context.Context {
+	return context.WithValue(ctx, grantKey{}, sizedGrant{grant, size})
 }
 
 // refreshPrefix starts a text message that carries a new token. The gateway consumes such a message

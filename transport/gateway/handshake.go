@@ -92,8 +92,9 @@ func (g *Gateway) upgrade(a *httpio.StatusWriter, r *http.Request, s *socket) (c
 		s.locate = locatorOf(r.Context())
 		_, _ = w.conn.Write(s.hello()) // precedes the queued frames; after an error, the reader fails too
 	}
-	grant, _ := r.Context().Value(grantKey{}).(Grant)
-	s.connect(w.conn, w.early, grant, connlimit.RetainSocketSlot(r.Context()))
+	granted, _ := r.Context().Value(grantKey{}).(sizedGrant)
+	s.account.Add(int64(granted.size))
+	s.connect(w.conn, w.early, granted.grant, connlimit.RetainSocketSlot(r.Context()))
 	return true, nil
 }
 
