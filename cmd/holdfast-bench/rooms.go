@@ -34,10 +34,12 @@ const (
 // Parameters of the search for the highest number of rooms.
 const (
 	firstRooms      = 100
-	warmUpSteps     = 4
 	roomsResolution = 1.06 // the search ends when its bounds are within this factor
 	roomsSettle     = 700 * time.Millisecond
 	joinTimeout     = 10 * time.Second
+	// settleSlices is how many slices are not measured after the number of rooms has changed. Colyseus
+	// has high jitter for up to 14 s after rooms were added, and an overloaded node has a backlog of inputs.
+	settleSlices = 6
 )
 
 // gameServer is a server whose rooms are measured.
@@ -167,15 +169,7 @@ type roomStep struct {
 
 // searchRooms raises the number of rooms until a step fails, and then bisects. A step fails only if
 // it fails twice in a row, so that a single disturbance does not end the search.
-//
-// The first steps do not count. A Node.js process that has just started often has high jitter, and a
-// failure of the first step would limit the whole search to fewer than firstRooms.
 func searchRooms(try func(rooms int) (roomStep, error)) (held int, err error) {
-	for range warmUpSteps {
-		if _, err := try(firstRooms); err != nil {
-			return 0, err
-		}
-	}
 	failed := 0
 	for rooms := firstRooms; rooms > held; {
 		step, err := try(rooms)
@@ -251,11 +245,15 @@ func (l *roomLoad) leave(rooms [][]*players.Player) {
 
 // try runs the given number of rooms for one slice, and prints the result to standard error.
 func (l *roomLoad) try(ctx context.Context, rooms int) (roomStep, error) {
+	settle := roomsSettle
+	if rooms != len(l.rooms) {
+		settle += settleSlices * l.slice
+	}
 	if err := l.resize(ctx, rooms); err != nil {
 		fmt.Fprintf(os.Stderr, "%-8s %5d rooms: %v\n", l.server.name, rooms, err)
 		return roomStep{failure: err.Error()}, context.Cause(ctx)
 	}
-	loadclient.Pause(ctx, roomsSettle)
+	loadclient.Pause(ctx, settle)
 	l.pool.Sample(0)
 	meter, profiled := startMeter(processCluster{l.server.process}), func() error { return nil }
 	if l.server.adminAddr != "" {

@@ -11,11 +11,10 @@ import (
 
 func TestSearchRooms(t *testing.T) {
 	for _, capacity := range []int{0, 30, 100, 777, 5000} {
-		const coldSteps = 5 // the warm-up, and one disturbance
 		steps := 0
 		got, err := searchRooms(func(rooms int) (roomStep, error) {
 			step := roomStep{cpu: float64(rooms) / float64(capacity+1)}
-			if steps++; rooms > capacity || steps <= coldSteps {
+			if steps++; rooms > capacity || steps == 1 { // one disturbance
 				step.failure = "too much jitter"
 			}
 			return step, nil
