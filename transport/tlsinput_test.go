@@ -18,6 +18,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/gorilla/websocket"
 	"golang.org/x/crypto/chacha20poly1305"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -192,6 +193,24 @@ func TestTLSInputLimitAdmitsUploads(t *testing.T) {
 			if n := <-received; n != size {
 				t.Errorf("records of %d bytes: the object received %d bytes, want %d", recordBytes, n, size)
 			}
+		})
+	}
+}
+
+// After the upgrade, the gateway's reads must reset the limit as those of net/http did.
+func TestTLSInputLimitAdmitsSocketMessages(t *testing.T) {
+	config := testTLS()
+	for _, size := range []int{500, maxRecordBytes, 5 * maxTLSInput} {
+		synctest.Test(t, func(t *testing.T) {
+			x := newTestServer(t, &fakeDispatcher{}, overTLS(memory), ServerConfig{TLS: config}, gateway.Config{}, MetricHooks{})
+			conn := x.open(t, lobbyPath, nil)
+			messages := 2 + 3*maxTLSInput/size
+			for i := range messages {
+				if err := conn.WriteMessage(websocket.BinaryMessage, make([]byte, size)); err != nil {
+					t.Fatalf("message %d of %d bytes: %v", i, size, err)
+				}
+			}
+			x.until(t, "all messages were received", func() bool { return len(x.in) == messages })
 		})
 	}
 }
