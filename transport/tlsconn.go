@@ -28,7 +28,7 @@ type tlsConn struct {
 }
 
 func newTLSConn(client *clientConn, config *tls.Config) *tlsConn {
-	input := &tlsInput{clientConn: client}
+	input := newTLSInput(client)
 	return &tlsConn{Conn: tls.Server(input, config), client: client, input: input}
 }
 

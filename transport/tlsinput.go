@@ -1,26 +1,36 @@
 package transport
 
 import (
+	"bufio"
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
+	"io"
 	"net"
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// maxTLSInput limits a client's part of the handshake, and afterwards the input between two pieces
-// of application data. The largest record has 18 KiB (RFC 5246 6.2.3), and a browser's handshake
-// about 2 KiB. crypto/tls alone would buffer a handshake message of 256 KiB, at any time.
+// maxTLSInput limits a client's part of the handshake. Afterwards, twice as much may arrive between
+// two pieces of application data, which admits a padded KeyUpdate before a full record. The largest
+// record has 18 KiB (RFC 5246 6.2.3), and a browser's handshake about 2 KiB. crypto/tls alone would
+// buffer a handshake message of 256 KiB, at any time.
 const maxTLSInput = 20 << 10
+
+const (
+	recordHeaderBytes = 5       // ends with the length of the payload (RFC 8446 5.1)
+	tlsReadAhead      = 2 << 10 // lets one system call read a header and a small payload
+)
 
 // The memory that crypto/tls allocates per byte of input. TestTLSMemoryEstimate compares these
 // estimates with the heap.
 const (
 	// handshakeByteCost covers a parsed ClientHello, in which two bytes can become a string.
 	handshakeByteCost = 18
-	// recordByteCost covers the record buffer, which grows to hold more than two records.
-	recordByteCost = 4
+	// messageByteCost covers the buffer of a later handshake message, which grows by doubling.
+	messageByteCost = 3
 	// freeTLSInput counts as part of TLSBytes.
 	freeTLSInput = 4 << 10
 )
@@ -30,8 +40,16 @@ var errTLSInput = errors.New("transport: too much TLS input without application 
 // tlsInput is the connection below crypto/tls. It limits the input that crypto/tls can accumulate,
 // and charges the memory budget for it. The buffers of crypto/tls never shrink, so the highest
 // charge lasts until the connection closes.
+//
+// After the handshake, a read never crosses the end of a record, because the record buffer would
+// then grow to hold more than two records. The handshake is read without that restriction: every
+// further read can yield or wait for the budget, which lets a flood of handshakes pile up.
 type tlsInput struct {
 	*clientConn
+
+	// crypto/tls serializes the reads, which alone use these fields.
+	reader  *bufio.Reader // empty until the handshake has ended
+	records recordTracker
 
 	mu          sync.Mutex // guards the following fields
 	established bool       // the handshake has ended
@@ -41,13 +59,22 @@ type tlsInput struct {
 	account     *membudget.Account // nil while cost is 0
 }
 
+func newTLSInput(client *clientConn) *tlsInput {
+	return &tlsInput{clientConn: client, reader: bufio.NewReaderSize(client, tlsReadAhead)}
+}
+
 // Read implements net.Conn.
 func (in *tlsInput) Read(p []byte) (int, error) {
-	room := in.room()
+	room, established := in.room()
 	if room == 0 {
 		return 0, errTLSInput
 	}
-	n, err := in.clientConn.Read(p[:min(len(p), room)])
+	var source io.Reader = in.clientConn
+	if established {
+		source, room = in.reader, min(room, in.records.toBoundary())
+	}
+	n, err := source.Read(p[:min(len(p), room)])
+	in.records.advance(p[:n])
 	if account := in.received(n); account != nil {
 		account.Wait(context.Background()) // before the handshake is parsed; see headerMemory.read
 		if account.Evicted() {
@@ -57,10 +84,14 @@ func (in *tlsInput) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (in *tlsInput) room() int {
+// room returns how many more bytes may arrive without progress.
+func (in *tlsInput) room() (n int, established bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	return maxTLSInput - in.pending
+	if in.established {
+		return 2*maxTLSInput - in.pending, true
+	}
+	return maxTLSInput - in.pending, false
 }
 
 // received counts n bytes. It returns the account, if any, if they belong to the handshake.
@@ -68,11 +99,13 @@ func (in *tlsInput) received(n int) *membudget.Account {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.pending += n
-	byteCost := handshakeByteCost
+	cost := (in.pending - freeTLSInput) * handshakeByteCost
 	if in.established {
-		byteCost = recordByteCost
+		// Earlier records that yielded no application data are parts of a handshake message.
+		earlier := max(0, in.pending-(in.records.size-in.records.unread))
+		cost = in.records.bufferBytes + earlier*messageByteCost - freeTLSInput
 	}
-	if cost := (in.pending - freeTLSInput) * byteCost; cost > in.cost && !in.closed {
+	if cost > in.cost && !in.closed {
 		if in.account == nil {
 			in.account = in.openAccount()
 		}
@@ -102,4 +135,44 @@ func (in *tlsInput) Close() error {
 		in.account = nil
 	}
 	return err
+}
+
+// recordTracker follows the record boundaries in a TLS stream.
+type recordTracker struct {
+	header      [recordHeaderBytes]byte
+	headerLen   int // bytes so far of an incomplete header
+	size        int // of the last record with a complete header, including that header
+	unread      int // bytes left of that record
+	largest     int // highest size so far
+	bufferBytes int // estimated capacity of the record buffer of crypto/tls
+}
+
+// toBoundary returns the number of bytes up to the end of the current header or payload.
+func (t *recordTracker) toBoundary() int {
+	if t.unread > 0 {
+		return t.unread
+	}
+	return recordHeaderBytes - t.headerLen
+}
+
+// advance consumes the next bytes of the stream.
+func (t *recordTracker) advance(p []byte) {
+	for len(p) > 0 {
+		n := min(len(p), t.toBoundary())
+		if t.unread > 0 {
+			t.unread -= n
+		} else if t.headerLen += copy(t.header[t.headerLen:], p); t.headerLen == recordHeaderBytes {
+			t.startRecord()
+		}
+		p = p[n:]
+	}
+}
+
+func (t *recordTracker) startRecord() {
+	t.headerLen, t.unread = 0, int(binary.BigEndian.Uint16(t.header[3:]))
+	if t.size = recordHeaderBytes + t.unread; t.size > t.largest {
+		// The buffer is a bytes.Buffer. If it is too small for the record, it at least doubles.
+		need := min(t.size, maxTLSInput) + bytes.MinRead // crypto/tls rejects a larger record by its header
+		t.largest, t.bufferBytes = t.size, max(t.bufferBytes, need, 2*min(t.bufferBytes, need))
+	}
 }

@@ -144,6 +144,14 @@ func TestTLSMemoryEstimate(t *testing.T) {
 	hello := func(protocols int) client {
 		return func(t *testing.T, conn net.Conn) { t.Helper(); sendClientHello(t, conn, protocols) }
 	}
+	growing := func(t *testing.T, conn net.Conn) {
+		t.Helper()
+		w := handshake(t, conn, "")
+		for _, size := range []int{7000, 15000, maxRecordBytes} {
+			w.add(dataRecord, upload(100<<10), size)
+		}
+		sendRecords(conn, w)
+	}
 	baseHeap, baseCharged := measure(t, records("", upload(0), 0))
 	if baseCharged != ConnectionBytes+TLSBytes {
 		t.Errorf("an ordinary connection is charged %d bytes, want %d", baseCharged, ConnectionBytes+TLSBytes)
@@ -153,6 +161,7 @@ func TestTLSMemoryEstimate(t *testing.T) {
 		"the largest ClientHello":          hello(30000),
 		"a long server name":               records(repeat("x", 18<<10), upload(0), 0),
 		"an upload":                        records("", upload(512<<10), 0),
+		"records of growing sizes":         growing,
 		"an unfinished message":            records("", upload(0), 19<<10),
 		"an unfinished message after data": records("", upload(512<<10), 19<<10),
 		"the largest unfinished message":   records("", upload(0), 255<<10),
@@ -215,6 +224,36 @@ func TestTLSInputLimitAdmitsSocketMessages(t *testing.T) {
 	}
 }
 
+// The charge lasts as long as the socket, so a high one would get idle sockets evicted.
+func TestLargeMessageIsChargedOneTLSRecord(t *testing.T) {
+	config := testTLS()
+	synctest.Test(t, func(t *testing.T) {
+		budget := membudget.New(1 << 30)
+		x := newTestServer(t, &fakeDispatcher{}, memory, ServerConfig{TLS: config, Budget: budget}, gateway.Config{}, MetricHooks{})
+		conn, err := x.dial(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		w := handshake(t, conn, "")
+		w.add(dataRecord, "GET "+lobbyPath+" HTTP/1.1\r\nHost: n\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"+
+			"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n", maxRecordBytes)
+		sendRecords(conn, w)
+		synctest.Wait()
+		before := budget.Total()
+		const header = "\x82\xfe\xff\xff\x00\x00\x00\x00" // a binary frame of 65,535 bytes, masked with zeros
+		w.add(dataRecord, header+repeat("x", 65535), maxRecordBytes)
+		if _, err := w.wire.WriteTo(conn); err != nil {
+			t.Fatal(err)
+		}
+		x.until(t, "the message was received", func() bool { return len(x.in) == 1 })
+		synctest.Wait()
+		if added := budget.Total() - before; added <= 0 || added > maxRecordBytes {
+			t.Errorf("the idle socket is charged %d more bytes, want 1 to %d", added, maxRecordBytes)
+		}
+	})
+}
+
 func TestLargeTLSHandshakesAreEvicted(t *testing.T) {
 	config := testTLS()
 	synctest.Test(t, func(t *testing.T) {
@@ -231,6 +270,21 @@ func TestLargeTLSHandshakesAreEvicted(t *testing.T) {
 		}
 		if budget.Evictions() == 0 || budget.Total() > budget.Limit() {
 			t.Errorf("%d evictions, with %d of %d bytes in use", budget.Evictions(), budget.Total(), budget.Limit())
+		}
+	})
+}
+
+// The tracker must reach the same state however the stream is split into reads.
+func FuzzRecordTracker(f *testing.F) {
+	f.Add([]byte("\x16\x03\x03\x00\x02ab\x17\x03\x03\x00\x00\x17\x03\x03\x01\x00abc"), uint8(2))
+	f.Fuzz(func(t *testing.T, stream []byte, readSize uint8) {
+		var whole, split recordTracker
+		whole.advance(stream)
+		for part := range slices.Chunk(stream, int(readSize)+1) {
+			split.advance(part)
+		}
+		if whole != split || whole.toBoundary() <= 0 {
+			t.Errorf("one read gives %+v, and several give %+v", whole, split)
 		}
 	})
 }
