@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/internal/deployments"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
@@ -22,6 +24,9 @@ import (
 
 // MaxNodes limits Server.Nodes. Each kind of listener gets this many consecutive ports.
 const MaxNodes = 9
+
+// stopTimeout limits the graceful stop of the nodes. It includes the 2 s of BeforeDeactivate.
+const stopTimeout = 10 * time.Second
 
 // localCluster runs nodes as child processes that watch one bundle file. Nodes are numbered from 1.
 type localCluster struct {
@@ -32,7 +37,7 @@ type localCluster struct {
 	mu      sync.Mutex  // guards the following fields
 	running []*exec.Cmd // by node number
 	started bool
-	closing bool
+	closing atomic.Bool // also read without mu
 	wg      sync.WaitGroup
 }
 
@@ -69,7 +74,7 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 		c.Args = append(c.Args, "--name", "node-"+name, "--data", filepath.Join(data, "cluster", name),
 			"--http", addToPort(s.HTTPAddr, i), "--admin", addToPort(admin, i),
 			"--peer-addr", addToPort(peer, i), "--gossip", addToPort(gossip, i))
-		c.Stderr, c.SysProcAttr = newChildLogWriter(s.Stderr, "node "+name), childProcAttr()
+		c.Stderr, c.SysProcAttr = newChildLogWriter(s.Stderr, "node "+name, &lc.closing), childProcAttr()
 		return c
 	}
 	printf(s.Stdout, "Enter a node's number to kill it, and again to restart it. Ctrl-C stops all nodes.\n")
@@ -122,7 +127,7 @@ func (lc *localCluster) startLocked(number int) error {
 		lc.mu.Lock()
 		defer lc.mu.Unlock()
 		lc.running[number] = nil
-		if !lc.closing {
+		if !lc.closing.Load() {
 			printf(lc.out, "node %d exited: %v\n", number, err)
 		}
 	})
@@ -134,7 +139,7 @@ func (lc *localCluster) toggle(number int) error {
 	lc.mu.Lock()
 	defer lc.mu.Unlock()
 	switch c := lc.running[number]; {
-	case lc.closing || !lc.started:
+	case lc.closing.Load() || !lc.started:
 		return nil
 	case c != nil:
 		return c.Process.Kill()
@@ -143,18 +148,24 @@ func (lc *localCluster) toggle(number int) error {
 	return lc.startLocked(number)
 }
 
-// close kills all nodes. A graceful stop is unnecessary: no node would remain to take over the
-// shards, and acknowledged writes are already on disk.
+// close stops all nodes gracefully, so that objects can save their state in BeforeDeactivate. It kills
+// the nodes that still run after stopTimeout.
 func (lc *localCluster) close() {
+	lc.stopAll(stopChild)
+	kill := time.AfterFunc(stopTimeout, func() { lc.stopAll((*os.Process).Kill) })
+	defer kill.Stop()
+	lc.wg.Wait()
+}
+
+func (lc *localCluster) stopAll(stop func(*os.Process) error) {
 	lc.mu.Lock()
-	lc.closing = true
+	defer lc.mu.Unlock()
+	lc.closing.Store(true)
 	for _, c := range lc.running {
 		if c != nil {
-			_ = c.Process.Kill() // it may have exited
+			_ = stop(c.Process) // it may have exited
 		}
 	}
-	lc.mu.Unlock()
-	lc.wg.Wait()
 }
 
 // readCommands reads one node number per line, and kills or restarts that node.

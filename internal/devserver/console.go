@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mattn/go-isatty"
@@ -109,10 +110,12 @@ type childLogWriter struct {
 	to   io.Writer
 	log  slog.Handler
 	part []byte // an incomplete line
+	// stopping is set once all nodes stop. Their warnings about each other are then expected.
+	stopping *atomic.Bool
 }
 
-func newChildLogWriter(to io.Writer, name string) *childLogWriter {
-	return &childLogWriter{to: to, log: NewConsoleLogger(to).With("process", name).Handler()}
+func newChildLogWriter(to io.Writer, name string, stopping *atomic.Bool) *childLogWriter {
+	return &childLogWriter{to: to, stopping: stopping, log: NewConsoleLogger(to).With("process", name).Handler()}
 }
 
 // Write implements io.Writer.
@@ -143,7 +146,8 @@ func (l *childLogWriter) print(line []byte) error {
 		_, err := l.to.Write(append(slices.Clone(line), '\n')) // not a log record; for example, a panic
 		return err
 	}
-	if level < slog.LevelWarn && entry["script"] == nil && entry["span_id"] == nil && !strings.Contains(text("class"), "/") {
+	quiet := level < slog.LevelWarn || level == slog.LevelWarn && l.stopping.Load() && entry["class"] == nil
+	if quiet && entry["script"] == nil && entry["span_id"] == nil && !strings.Contains(text("class"), "/") {
 		return nil
 	}
 	at, err := time.Parse(time.RFC3339Nano, text("time"))

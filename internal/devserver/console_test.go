@@ -3,6 +3,7 @@ package devserver
 import (
 	"bytes"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -20,7 +21,8 @@ func TestConsoleLogger(t *testing.T) {
 
 func TestChildLogWriter(t *testing.T) {
 	var out strings.Builder
-	l := newChildLogWriter(&out, "node 2")
+	var stopping atomic.Bool
+	l := newChildLogWriter(&out, "node 2", &stopping)
 	for _, part := range []string{
 		`{"time":"2026-12-24T21:52:37Z","level":"INFO","msg":"node is up"}` + "\n" + `{"time":"2026-12-24T21:52:38.5Z","level":"INFO","msg":"hel`,
 		`lo","class":"chat/Room","object":"0123456789ab"}` + "\n",
@@ -31,6 +33,10 @@ func TestChildLogWriter(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	stopping.Store(true)
+	if _, err := l.Write([]byte(`{"level":"WARN","msg":"peer down"}` + "\n" + `{"level":"WARN","msg":"failed","class":"Go"}` + "\n")); err != nil {
+		t.Fatal(err)
+	}
 	var got []string
 	for line := range strings.Lines(out.String()) {
 		if _, output, ok := strings.Cut(line, "  "); ok {
@@ -39,7 +45,7 @@ func TestChildLogWriter(t *testing.T) {
 		got = append(got, line)
 	}
 	want := "node 2 chat/Room 01234567  hello\nnode 2  span  name=commit  span_id=00f0\n" +
-		"node 2  WARN  peer does not respond  peer=node-1  tries=3\npanic: oh\n"
+		"node 2  WARN  peer does not respond  peer=node-1  tries=3\npanic: oh\nnode 2 Go  WARN  failed\n"
 	if strings.Join(got, "") != want {
 		t.Errorf("the developer sees %q, want %q", got, want)
 	}
