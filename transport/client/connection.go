@@ -199,6 +199,9 @@ func (c *connection) hello(ctx context.Context, number uint64, payload []byte) e
 		if !resumed && s.session != "" {
 			reset = &ResetError{Unconfirmed: s.buffer.discard()}
 			s.reset, s.buffer.settled = reset, s.buffer.last
+			if len(reset.Unconfirmed) > 0 {
+				s.unreported = append(s.unreported, reset)
+			}
 		}
 		s.buffer.windowMessages, s.buffer.windowBytes = g.WindowMessages, g.WindowBytes
 		s.status = Status{State: Open, Endpoint: c.endpoint, Gateway: g.Gateway, Owner: g.Owner}
@@ -207,7 +210,7 @@ func (c *connection) hello(ctx context.Context, number uint64, payload []byte) e
 		s.session, s.lastReceived = g.Session, 0
 	}
 	if reset != nil {
-		c.deliver(ctx, inbound{err: reset})
+		c.deliver(ctx, inbound{reset: reset})
 	}
 	c.greeted, c.progress = true, time.Now()
 	return nil

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -109,18 +110,19 @@ type Socket struct {
 	failures     int    // connections and attempts since the last sign of progress
 	patience     int    // timeouts are doubled this often, so that a large message crosses a slow link in the end
 
-	mu      sync.Mutex // guards the following fields
-	status  Status
-	buffer  resendBuffer
-	reset   *ResetError   // the last reset, if any
-	closed  *CloseError   // nil until the socket is closed
-	changed chan struct{} // closed when buffer or closed changes; nil if nobody waits
+	mu         sync.Mutex // guards the following fields
+	status     Status
+	buffer     resendBuffer
+	reset      *ResetError   // the last reset, if any
+	unreported []*ResetError // resets with unconfirmed messages that no method has returned yet
+	closed     *CloseError   // nil until the socket is closed
+	changed    chan struct{} // closed when buffer or closed changes; nil if nobody waits
 }
 
 // inbound is a result of Receive.
 type inbound struct {
 	message actor.Message
-	err     error
+	reset   *ResetError // if set, there is no message
 }
 
 // Connect opens a socket in the background. The socket reconnects until it is closed, or until the
@@ -190,25 +192,32 @@ func (s *Socket) pushLocked(m actor.Message, volatile bool) {
 func (s *Socket) Receive(ctx context.Context) (actor.Message, error) {
 	select {
 	case in, ok := <-s.received:
-		if ok {
-			return in.message, in.err
+		if ok && in.reset == nil {
+			return in.message, nil
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return actor.Message{}, s.closed
+		if !ok {
+			return actor.Message{}, s.closed
+		}
+		s.unreported = slices.DeleteFunc(s.unreported, func(reset *ResetError) bool { return reset == in.reset })
+		return actor.Message{}, in.reset
 	case <-ctx.Done():
 		return actor.Message{}, context.Cause(ctx)
 	}
 }
 
 // Flush waits until the object has acknowledged all messages queued so far. It returns a
-// [*ResetError] or [*CloseError] if the session ends first.
+// [*ResetError] or [*CloseError] if the session ends first. It also returns a ResetError at once if
+// earlier resets have discarded messages, and neither Receive nor Flush has reported them yet.
 func (s *Socket) Flush(ctx context.Context) error {
 	s.mu.Lock()
 	last, reset := s.buffer.lastReliable, s.reset
 	s.mu.Unlock()
 	return s.await(ctx, func() (bool, error) {
 		switch {
+		case len(s.unreported) > 0:
+			return false, s.takeUnreportedLocked()
 		case s.reset != reset:
 			return false, s.reset
 		case s.buffer.settled >= last:
@@ -220,16 +229,37 @@ func (s *Socket) Flush(ctx context.Context) error {
 	})
 }
 
+// takeUnreportedLocked combines the unreported resets, of which there must be at least one.
+func (s *Socket) takeUnreportedLocked() *ResetError {
+	all := s.unreported[0]
+	for _, reset := range s.unreported[1:] {
+		all = &ResetError{Unconfirmed: slices.Concat(all.Unconfirmed, reset.Unconfirmed)}
+	}
+	s.unreported = nil
+	return all
+}
+
 // Close flushes the socket until ctx ends, and then ends the session with code 1000. It returns an
-// error only if messages remain unconfirmed: a [*CloseError] or [*ResetError] that holds them.
+// error only if messages remain unconfirmed: a [*CloseError] or [*ResetError] that holds them,
+// including those of resets that neither Receive nor Flush has reported.
 func (s *Socket) Close(ctx context.Context) error {
-	err := s.Flush(ctx)
+	var discarded []actor.Message
+	for {
+		reset, ok := errors.AsType[*ResetError](s.Flush(ctx))
+		if !ok {
+			break
+		}
+		discarded = append(discarded, reset.Unconfirmed...)
+	}
 	s.cancel()
 	<-s.done
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if reset, ok := errors.AsType[*ResetError](err); ok && len(reset.Unconfirmed) > 0 {
-		return reset
+	if len(s.unreported) > 0 {
+		discarded = append(discarded, s.takeUnreportedLocked().Unconfirmed...)
+	}
+	if len(discarded) > 0 {
+		return &ResetError{Unconfirmed: append(discarded, s.closed.Unconfirmed...)}
 	}
 	if len(s.closed.Unconfirmed) > 0 {
 		return s.closed

@@ -15,9 +15,11 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Package transport tests sockets against real gateways. These tests cover handshakes and tokens.
+// Package transport tests sockets against real gateways. These tests cover handshakes, resets and tokens.
 
 // pipeWriter lets a handler hijack one end of a pipe.
 type pipeWriter struct {
@@ -96,6 +98,49 @@ func TestSocketCloseInterruptsHandshake(t *testing.T) {
 			t.Errorf("Close = %v after %v, want nil at once", err, time.Since(began))
 		}
 	})
+}
+
+// A program that has not read a reset learns of the discarded messages when it flushes or closes.
+func TestSocketReportsUnreadResets(t *testing.T) {
+	// session greets the client with a new session, and ends the connection at the first message.
+	session := func(id string) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			if ws, err := new(websocket.Upgrader).Upgrade(w, r, nil); err == nil {
+				ws.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, `H0 {"session":%q,"windowMessages":1,"windowBytes":1}`, id))
+				ws.ReadMessage()
+			}
+		}
+	}
+	receive := func(s *Socket, ctx context.Context) error { //nolint:revive // the signature of a method expression
+		_, err := s.Receive(ctx)
+		return err
+	}
+	for name, tt := range map[string]struct {
+		first func(*Socket, context.Context) error
+		want  []int // unconfirmed messages in the errors of first and of a later Close
+	}{
+		"Flush":   {(*Socket).Flush, []int{2, 0}},
+		"Close":   {(*Socket).Close, []int{2, 0}},
+		"Receive": {receive, []int{1, 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := connectTo(t, Config{}, session("a"), session("b"), session("c"))
+				for range 2 {
+					if err := s.Send(t.Context(), actor.Message{Kind: actor.Text, Data: []byte("m")}); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(5 * time.Second)
+				}
+				for i, err := range []error{tt.first(s, t.Context()), s.Close(t.Context())} {
+					reset, ok := errors.AsType[*ResetError](err)
+					if ok && len(reset.Unconfirmed) != tt.want[i] || !ok && (err != nil || tt.want[i] > 0) {
+						t.Errorf("call %d = %v, want %d unconfirmed messages", i+1, err, tt.want[i])
+					}
+				}
+			})
+		})
+	}
 }
 
 // The socket replaces its token before it expires, and before every reconnect.

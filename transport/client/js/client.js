@@ -3,7 +3,7 @@ export class CallError extends Error {
   constructor(outcome, response) {
     const { status, body } = "status" in response ? response : { status: 0, body: "" };
     const { code, message } = parseError(body);
-    super("cause" in response ? String(response.cause) : `${status} ${message || body.slice(0, 200)}`.trim(), response);
+    super("cause" in response ? describe(response.cause) : `${status} ${message || body.slice(0, 200)}`.trim(), response);
     this.outcome = outcome;
     this.status = status;
     this.code = code;
@@ -18,6 +18,11 @@ export class CallError extends Error {
   body;
   /** The key that the call used, if any. */
   idempotencyKey;
+}
+function describe(error) {
+  const cause = error?.cause;
+  const reason = cause?.message || cause?.code;
+  return reason ? `${String(error)}: ${reason}` : String(error);
 }
 function parseError(body) {
   try {
@@ -245,6 +250,7 @@ async function attempt(cluster, url, init) {
 export class BufferFullError extends Error {
   name = "BufferFullError";
 }
+const notResumed = "holdfast: the session could not be resumed";
 export class SessionEndedError extends Error {
   name = "SessionEndedError";
 }
@@ -270,6 +276,7 @@ export class Socket {
   #lastNumber = 0;
   #buffer = [];
   #bufferBytes = 0;
+  #unreportedReset = false;
   #waiters = [];
   /** @internal */
   constructor(cluster, path, options) {
@@ -334,8 +341,15 @@ export class Socket {
   ready(bytes = 1) {
     return this.#wait(() => this.#hasRoom(bytes), false);
   }
-  /** Resolves when the object has acknowledged all messages sent so far. */
+  /**
+   * Resolves when the object has acknowledged all messages sent so far. It rejects if the session ends
+   * first, or if an earlier reset has discarded messages and no listener or `flush` has reported it.
+   */
   flush() {
+    if (this.#unreportedReset) {
+      this.#unreportedReset = false;
+      return Promise.reject(new SessionEndedError(notResumed));
+    }
     const last = this.#lastNumber;
     return this.#wait(() => !this.#buffer.some((m) => !m.volatile && m.number <= last), true);
   }
@@ -438,7 +452,9 @@ export class Socket {
     const reset = !resumed && this.#session !== void 0;
     this.#session = greeting.session;
     if (!resumed) this.#lastReceived = 0;
-    const unconfirmed = reset ? this.#discard("holdfast: the session could not be resumed") : void 0;
+    const reported = this.#listeners.get("reset")?.size || this.#waiters.some((w) => w.flush);
+    const unconfirmed = reset ? this.#discard(notResumed) : void 0;
+    if (unconfirmed?.length && !reported) this.#unreportedReset = true;
     c.greeting = greeting;
     clearTimeout(c.timer);
     c.timer = setInterval(() => this.#heartbeat(c), this.#options.heartbeat);

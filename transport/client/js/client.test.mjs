@@ -33,7 +33,8 @@ async function setup(t, clientOptions = {}, socketOptions = {}) {
   const client = new Client({ endpoints: ["http://a", "https://b"], WebSocket: FakeWebSocket, ...clientOptions })
   const socket = client.object("Room", "r 1").connect("?x=1", socketOptions)
   const events = []
-  for (const name of ["message", "state", "reset", "close"]) socket.on(name, (value) => events.push(value))
+  const unlisten = {}
+  for (const name of ["message", "state", "reset", "close"]) unlisten[name] = socket.on(name, (value) => events.push(value))
   const advance = async (ms) => {
     for (let passed = 0; passed <= ms; passed += 50) {
       await new Promise(setImmediate)
@@ -41,7 +42,7 @@ async function setup(t, clientOptions = {}, socketOptions = {}) {
     }
     return connections.at(-1)
   }
-  return { socket, events, advance, first: await advance(0) }
+  return { socket, events, unlisten, advance, first: await advance(0) }
 }
 
 test("resends within the window, and drops replayed messages", async (t) => {
@@ -159,4 +160,23 @@ test("does not mistake the rejection of a redirect's target for its own", async 
   const client = new Client({ endpoints: [`http://127.0.0.1:${server.address().port}`] })
   await assert.rejects(client.object("Form", "a").call("submit"), (error) => error.status === 303 && error.outcome !== "rejected")
   assert.deepEqual(paths, ["/objects/Form/a/submit"])
+})
+
+test("a failed connection names the address and the reason", async (t) => {
+  const cause = Object.assign(new Error("connect ECONNREFUSED 10.0.0.1:80"), { code: "ECONNREFUSED" })
+  t.mock.method(globalThis, "fetch", () => Promise.reject(new TypeError("fetch failed", { cause })))
+  const object = new Client({ endpoints: ["http://a"], timeout: 50 }).object("Form", "a")
+  await assert.rejects(object.call("submit"), { outcome: "rejected", message: `TypeError: fetch failed: ${cause.message}` })
+})
+
+test("flush reports a reset that had no listener", async (t) => {
+  const { socket, advance, first, unlisten } = await setup(t)
+  unlisten.reset()
+  first.hello("s", 1)
+  socket.send("a")
+  first.onclose({ code: 1006, reason: "" })
+  const second = await advance(100)
+  second.hello("other", 1)
+  await assert.rejects(socket.flush(), /could not be resumed/)
+  await socket.flush()
 })

@@ -62,11 +62,18 @@ export class CallError extends Error {
   ) {
     const { status, body } = "status" in response ? response : { status: 0, body: "" }
     const { code, message } = parseError(body)
-    super("cause" in response ? String(response.cause) : `${status} ${message || body.slice(0, 200)}`.trim(), response as ErrorOptions)
+    super("cause" in response ? describe(response.cause) : `${status} ${message || body.slice(0, 200)}`.trim(), response as ErrorOptions)
     this.status = status
     this.code = code
     this.body = body
   }
+}
+
+/** Node's fetch says only "fetch failed", and has the address and the reason in its cause. */
+function describe(error: unknown): string {
+  const cause = (error as { cause?: { message?: string; code?: string } } | undefined)?.cause
+  const reason = cause?.message || cause?.code
+  return reason ? `${String(error)}: ${reason}` : String(error)
 }
 
 function parseError(body: string): { code: string; message: string } {
@@ -388,6 +395,8 @@ export class BufferFullError extends Error {
   override readonly name = "BufferFullError"
 }
 
+const notResumed = "holdfast: the session could not be resumed"
+
 /** Thrown by `send`, `ready` and `flush` on a closed socket, and by a `flush` whose session is reset. */
 export class SessionEndedError extends Error {
   override readonly name = "SessionEndedError"
@@ -451,6 +460,7 @@ export class Socket {
   #lastNumber = 0
   #buffer: Outgoing[] = []
   #bufferBytes = 0
+  #unreportedReset = false
   #waiters: { done: () => boolean; flush: boolean; resolve: () => void; reject: (error: Error) => void }[] = []
 
   /** @internal */
@@ -524,8 +534,15 @@ export class Socket {
     return this.#wait(() => this.#hasRoom(bytes), false)
   }
 
-  /** Resolves when the object has acknowledged all messages sent so far. */
+  /**
+   * Resolves when the object has acknowledged all messages sent so far. It rejects if the session ends
+   * first, or if an earlier reset has discarded messages and no listener or `flush` has reported it.
+   */
   flush(): Promise<void> {
+    if (this.#unreportedReset) {
+      this.#unreportedReset = false
+      return Promise.reject(new SessionEndedError(notResumed))
+    }
     const last = this.#lastNumber
     return this.#wait(() => !this.#buffer.some((m) => !m.volatile && m.number <= last), true)
   }
@@ -639,7 +656,9 @@ export class Socket {
     const reset = !resumed && this.#session !== undefined
     this.#session = greeting.session
     if (!resumed) this.#lastReceived = 0
-    const unconfirmed = reset ? this.#discard("holdfast: the session could not be resumed") : undefined
+    const reported = this.#listeners.get("reset")?.size || this.#waiters.some((w) => w.flush)
+    const unconfirmed = reset ? this.#discard(notResumed) : undefined
+    if (unconfirmed?.length && !reported) this.#unreportedReset = true
     c.greeting = greeting
     clearTimeout(c.timer)
     c.timer = setInterval(() => this.#heartbeat(c), this.#options.heartbeat)
