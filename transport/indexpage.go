@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"html/template"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -15,8 +16,10 @@ import (
 
 // IndexPageContent is the content of the server's index page.
 type IndexPageContent struct {
-	Classes []ClassSummary // sorted by name
-	Docs    string         // URL
+	Classes []ClassSummary
+	Docs    string // URL
+	// Deployed, if set, returns the names of further classes, which may change while the server runs.
+	Deployed func() []string
 }
 
 // ClassSummary describes a class on the index page. Only Name is required.
@@ -33,11 +36,24 @@ type ExampleRequest struct {
 	Body   string `json:"body,omitempty"`
 }
 
-// Names returns the names of the classes.
+// all returns Classes and the deployed classes, sorted by name. It never returns nil, which would
+// encode as null.
+func (h *IndexPageContent) all() []ClassSummary {
+	classes := append([]ClassSummary{}, h.Classes...)
+	if h.Deployed != nil {
+		for _, name := range h.Deployed() {
+			classes = append(classes, ClassSummary{Name: name})
+		}
+	}
+	slices.SortFunc(classes, func(a, b ClassSummary) int { return strings.Compare(a.Name, b.Name) })
+	return classes
+}
+
+// Names returns the sorted names of all classes.
 func (h *IndexPageContent) Names() []string {
-	names := make([]string, len(h.Classes))
-	for i, class := range h.Classes {
-		names[i] = class.Name
+	names := []string{}
+	for _, class := range h.all() {
+		names = append(names, class.Name)
 	}
 	return names
 }
@@ -53,7 +69,6 @@ type indexPage struct {
 }
 
 func newIndexPage(index IndexPageContent) *indexPage {
-	index.Classes = append([]ClassSummary{}, index.Classes...) // encodes as [] instead of null
 	_, rest, _ := strings.Cut(indexSource, "<style>")
 	style, _, _ := strings.Cut(rest, "</style>")
 	hash := sha256.Sum256([]byte(style))
@@ -92,7 +107,7 @@ func (p *indexPage) serve(w http.ResponseWriter, r *http.Request, kind routeKind
 			Call    string         `json:"call"`
 			Classes []ClassSummary `json:"classes"`
 			Docs    string         `json:"docs,omitempty"`
-		}{"holdfast", "/objects/{class}/{name}/{path}", p.index.Classes, p.index.Docs})
+		}{"holdfast", "/objects/{class}/{name}/{path}", p.index.all(), p.index.Docs})
 	}
 	_, _ = w.Write(body) // fails only if the client is gone
 	return nil
@@ -105,10 +120,9 @@ func (p *indexPage) render(r *http.Request) []byte {
 	}
 	var page bytes.Buffer
 	err := p.page.Execute(&page, struct {
-		IndexPageContent
-
-		Base string
-	}{p.index, scheme + "://" + r.Host})
+		Classes    []ClassSummary
+		Docs, Base string
+	}{p.index.all(), p.index.Docs, scheme + "://" + r.Host})
 	if err != nil {
 		panic(err) // the template is embedded, so this is a bug
 	}

@@ -18,9 +18,9 @@ func TestIndexPage(t *testing.T) {
 				Name: "ChatRoom", About: "Rooms <b>",
 				Try: &ExampleRequest{Method: "POST", Path: "/objects/ChatRoom/lobby/messages", Body: `{"text":"hello"}`},
 			},
-			{Name: "Counter"},
 		},
-		Docs: "https://docs.example",
+		Deployed: func() []string { return []string{"Counter"} },
+		Docs:     "https://docs.example",
 	}}, gateway.Config{}, MetricHooks{})
 	const browser = "Accept: text/html,application/xhtml+xml,*/*;q=0.8\nSec-Fetch-Site: none"
 	for _, tc := range []struct {
@@ -36,6 +36,7 @@ func TestIndexPage(t *testing.T) {
 			"https://node/objects/ChatRoom/lobby/messages",
 		},
 		{browserRequest{"text", "GET", browser, 200}, "/", "text/html; charset=utf-8", "Rooms &lt;b&gt;"},
+		{browserRequest{"a deployed class", "GET", browser, 200}, "/", "text/html; charset=utf-8", "Counter"},
 		{browserRequest{"a program", "GET", "", 200}, "/", "application/json", `"docs":"https://docs.example"}`},
 		{browserRequest{"its head", "HEAD", "", 200}, "/", "application/json", ""},
 		{browserRequest{"the classes", "GET", browser, 200}, "/objects", "application/json", `{"classes":["ChatRoom","Counter"]}`},

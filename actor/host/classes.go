@@ -137,6 +137,18 @@ func (t *ClassRegistry) List() []record.ClassInfo {
 	return all
 }
 
+// Aliases returns the aliases by which clients can reach a class, in no particular order.
+func (t *ClassRegistry) Aliases() []string {
+	now := t.current.Load()
+	var aliases []string
+	for alias, c := range now.byAlias {
+		if now.byName[alias] == nil && !c.Internal {
+			aliases = append(aliases, alias)
+		}
+	}
+	return aliases
+}
+
 // nameOf returns the name of a class, or idName if it is not registered.
 func (t *ClassRegistry) nameOf(idName string) string {
 	if c, ok := t.current.Load().byIDName[idName]; ok {

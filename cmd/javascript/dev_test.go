@@ -155,6 +155,22 @@ func TestDevReloads(t *testing.T) {
 	}
 }
 
+func TestUnknownClassListsDeployedClasses(t *testing.T) {
+	dir := t.TempDir()
+	source, _, _ := strings.Cut(counterSource(""), "export default")
+	writeProject(t, dir, source+"export class Room { fetch() {} }")
+	config := wranglerFile + "[[durable_objects.bindings]]\nname = 'ROOM'\nclass_name = 'Room'\n"
+	if err := os.WriteFile(filepath.Join(dir, "wrangler.toml"), []byte(config), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	// A Go class has the name Counter too.
+	if got := get(t, address+"/objects/Rom/a"); strings.Count(got, " Room") != 1 || strings.Count(got, " Counter") != 1 {
+		t.Errorf("the response is %q, want Room and Counter once each", got)
+	}
+}
+
 func TestDevRejectsNonProject(t *testing.T) {
 	dir := t.TempDir()
 	d := &devserver.Server{Stdout: io.Discard, Stderr: io.Discard, Dir: dir, HTTPAddr: "127.0.0.1:0", Nodes: 1}

@@ -305,7 +305,7 @@ func (n *nodeBuilder) openServer() (err error) {
 		n.servers.run(rpc.Serve)
 		n.peers.link.Handle(link.ProtocolAdmin, rpc.Accept)
 	}
-	public.Index, public.Classes = homePage(cfg), n.api.Classes
+	public.Index, public.Classes = homePage(cfg, n.host.Classes().Aliases), n.api.Classes
 	public.Auth, public.Tracer = n.auth, n.tracer
 	public.Admission, public.OwnerURL = n.admission.Clients, n.router.OwnerURL
 	public.Locate = func(object actor.ID) (self, owner string) {
@@ -324,11 +324,12 @@ const documentation = "https://github.com/holdfast-dev/holdfast#readme"
 
 // homePage returns the content of the page served at the root of the public listener. The page
 // needs no credential, so it lists the classes only if authentication is disabled.
-func homePage(cfg *Config) transport.IndexPageContent {
+func homePage(cfg *Config, deployed func() []string) transport.IndexPageContent {
 	home := transport.IndexPageContent{Docs: documentation}
 	if cfg.Auth.Enabled() {
 		return home
 	}
+	home.Deployed = deployed
 	for _, name := range slices.Sorted(maps.Keys(cfg.Classes)) {
 		if cfg.Classes[name].Internal {
 			continue
