@@ -212,6 +212,9 @@ func TestLobby(t *testing.T) {
 		wantRooms(first)
 		report(first, ``)
 		wantRooms()
+		if status, body, err := lobby.Call("POST", "/mach", ""); status != 404 {
+			t.Errorf("a mistyped method = %d %s, %v, want 404", status, body, err)
+		}
 		if status, _, _ := lobby.Call("POST", "/report", `{"room":"x","players":["a"]}`); status == 200 {
 			t.Error("a client may report a room")
 		}

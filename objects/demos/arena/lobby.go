@@ -81,7 +81,9 @@ func (l *Lobby) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 
 // ServeHTTP accepts the WebSocket of a visitor.
 func (l *Lobby) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if _, err := l.state.AcceptSocket(w, r, actor.SocketOptions{}); err != nil {
+	if r.URL.Path != "/" { // such as a mistyped method
+		http.NotFound(w, r)
+	} else if _, err := l.state.AcceptSocket(w, r, actor.SocketOptions{}); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	} else if err := l.publish(r.Context()); err != nil {
 		panic(err) // discards the handler's writes; the client connects again
