@@ -147,7 +147,54 @@ func (c *ClientSocket) Send(ctx context.Context, m actor.Message) error {
 
 // Drain implements actor.ClientSocket.
 func (c *ClientSocket) Drain(ctx context.Context) error {
-	more := c.backlog()
+	return c.await(ctx, func() bool { return c.closed != nil || c.gated+c.unsent.len() == 0 })
+}
+
+// Forward sends the message that the running SocketMessage handler has received, on behalf of a proxy.
+// The proxy must have called Listen, and must close its client's socket when this one closes.
+//
+// If the message comes from a sequenced client or another object, its acknowledgement must mean that the
+// final receiver has handled it. Forward then waits for that receiver's acknowledgement, and the message
+// is never acknowledged if the socket closes first. Otherwise Forward waits as Drain does.
+func (c *ClientSocket) Forward(ctx context.Context, m actor.Message) error {
+	source := &eventOf(ctx).source
+	if !record.Sequenced(source.conn) && !record.IsObjectGateway(source.conn.Gateway()) {
+		if err := c.Send(ctx, m); err != nil {
+			return err
+		}
+		return c.Drain(ctx)
+	}
+	withholdAck := func(withhold bool) {
+		c.act.mu.Lock()
+		defer c.act.mu.Unlock()
+		source.acked = withhold
+	}
+	withholdAck(true)
+	if err := c.Send(ctx, m); err != nil && !errors.Is(err, actor.ErrSocketClosed) {
+		return err
+	}
+	// A redelivery is acknowledged as a duplicate once this handler returns. If the socket closes,
+	// the handler therefore waits until the proxy has closed its client's socket.
+	handled := false
+	err := c.await(ctx, func() bool {
+		handled = c.closed == nil && c.gated+c.unsent.len()+c.window.len() == 0
+		return handled || c.listener.done
+	})
+	withholdAck(err != nil || !handled)
+	return err
+}
+
+// await yields until done, which is called with c.mu held, returns true.
+func (c *ClientSocket) await(ctx context.Context, done func() bool) error {
+	changed := func() <-chan struct{} {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if done() {
+			return nil
+		}
+		return c.change.waitLocked()
+	}
+	more := changed()
 	if more == nil {
 		return nil
 	}
@@ -155,7 +202,7 @@ func (c *ClientSocket) Drain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for ; more != nil; more = c.backlog() {
+	for ; more != nil; more = changed() {
 		select {
 		case <-more:
 		case <-c.act.lifecycle.done:
@@ -163,16 +210,6 @@ func (c *ClientSocket) Drain(ctx context.Context) error {
 		}
 	}
 	return ev.reacquire()
-}
-
-// backlog returns nil if Drain need not wait. Otherwise it returns a channel that signals progress.
-func (c *ClientSocket) backlog() <-chan struct{} {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.closed != nil || c.gated+c.unsent.len() == 0 {
-		return nil
-	}
-	return c.change.waitLocked()
 }
 
 // Close implements actor.ClientSocket.
@@ -290,7 +327,6 @@ func (c *ClientSocket) sendNextLocked(mayBlock bool) error {
 	c.window.push(len(m.Data))
 	c.windowBytes += len(m.Data)
 	c.acknowledgeLocked(c.acked) // the acknowledgement may have arrived already
-	c.change.broadcast()
 	return nil
 }
 
@@ -299,6 +335,7 @@ func (c *ClientSocket) acknowledgeLocked(number uint64) {
 	for c.window.len() > 0 && c.sent-uint64(c.window.len()) < c.acked {
 		c.windowBytes -= c.window.pop()
 	}
+	c.change.broadcast()
 }
 
 func (c *ClientSocket) receive(m actor.Message) {
@@ -464,6 +501,7 @@ type socketListener struct {
 	receive func(ctx context.Context, m actor.Message, err error)
 	section *criticalSection // the critical section in which Listen was called
 	posted  bool             // an event is pending, or the final one has run; guarded by ClientSocket.mu
+	done    bool             // the final event has run; guarded by ClientSocket.mu
 }
 
 // Listen implements actor.ClientSocket.
@@ -500,7 +538,10 @@ func (c *ClientSocket) wakeListener() {
 		m, _, err := c.next()
 		l.receive(ctx, m, err)
 		c.mu.Lock()
-		l.posted = err != nil
+		l.posted, l.done = err != nil, err != nil
+		if l.done {
+			c.change.broadcast()
+		}
 		c.mu.Unlock()
 		c.wakeListener()
 	})

@@ -54,6 +54,9 @@ func ClientGateway(start uint64) uint64 { return start << 1 }
 // ObjectGateway returns the ID of the gateway for sockets dialed by objects.
 func ObjectGateway(start uint64) uint64 { return start<<1 | 1 }
 
+// IsObjectGateway reports whether a gateway ID comes from ObjectGateway.
+func IsObjectGateway(gateway uint64) bool { return gateway&1 == 1 }
+
 // StartOf returns the start number in a gateway ID.
 func StartOf(gateway uint64) uint64 { return gateway >> 1 }
 

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/transport/client"
 )
 
 var deployedSockets = flag.Int("sockets", 60, "hibernating sockets that live through deployments")
@@ -156,5 +159,45 @@ func TestDeployKeepsSockets(t *testing.T) {
 		if want := fmt.Sprint(newest, " ", g.sent, " ", totals[g.room]+1); err != nil || string(response) != want {
 			t.Errorf("room %d responds %q, %v, want %q", g.room, response, err, want)
 		}
+	}
+}
+
+// After Flush, the object behind a proxy has stored every message.
+func TestFlushWaitsForObjectBehindProxy(t *testing.T) {
+	dir := t.TempDir()
+	writeProject(t, dir, `
+export class Counter {
+	constructor(state, env) { this.state = state; this.env = env }
+	fetch(request) {
+		if (this.state.id.name === "proxy") return this.env.COUNTER.getByName("room").fetch(request)
+		if (!request.headers.has("Upgrade")) return Response.json(this.state.storage.kv.get("n") ?? 0)
+		const { 0: client, 1: server } = new WebSocketPair()
+		this.state.acceptWebSocket(server)
+		return new Response(null, { status: 101, webSocket: client })
+	}
+	async webSocketMessage(socket, message) {
+		await scheduler.wait(20)
+		this.state.storage.kv.put("n", Number(message))
+	}
+}
+export default { fetch: (request, env) => env.COUNTER.getByName("proxy").fetch(request) }`)
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	c, err := client.New(client.Config{Endpoints: []string{address}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	socket := c.Object("Worker", "any").Connect(client.SocketOptions{})
+	defer socket.Close(t.Context())
+	for i := range 10 {
+		if err := socket.Send(t.Context(), actor.Message{Kind: actor.Text, Data: fmt.Append(nil, i+1)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := socket.Flush(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := get(t, address); got != "10" {
+		t.Errorf("the room has stored message %s, want 10", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
@@ -38,7 +39,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 		switch other := behind.(type) {
 		case *stubSocket:
 			maps.Copy(w.Header(), response.Header)
-			return o.proxy(w, r, protocol, other.live, other.listen)
+			return o.proxy(w, r, protocol, other.live.(*host.ClientSocket), other.listen) //nolint:forcetypeassert // the only implementation
 		case *unmanagedSocket:
 			maps.Copy(w.Header(), response.Header)
 			return o.proxy(w, r, protocol, unmanagedUpstream{other, o}, func(receive func(context.Context, actor.Message, error)) error {
@@ -81,10 +82,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 // SocketMessage implements actor.SocketMessageHandler.
 func (o *object) SocketMessage(ctx context.Context, live actor.Socket, message actor.Message) error {
 	if upstream := o.sockets.upstream(live); upstream != nil {
-		if err := upstream.Send(ctx, message); err != nil {
-			return unlessClosed(err)
-		}
-		return upstream.Drain(ctx) // passes backpressure on to the client
+		return unlessClosed(upstream.Forward(ctx, message))
 	}
 	return o.socketEvent(ctx, live, "webSocketMessage", func() []engine.Value {
 		if message.Kind == actor.Binary {

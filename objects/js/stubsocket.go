@@ -70,10 +70,9 @@ func (d *stubSocket) dispatch(ctx context.Context, message actor.Message, end er
 	o.checkHung(ctx)
 }
 
-// upstreamSocket is the part of actor.ClientSocket that a proxy sends to.
+// upstreamSocket is the part of host.ClientSocket that a proxy sends to.
 type upstreamSocket interface {
-	Send(ctx context.Context, m actor.Message) error
-	Drain(ctx context.Context) error
+	Forward(ctx context.Context, m actor.Message) error
 	Close(ctx context.Context, code int, reason string) error
 }
 

@@ -4,8 +4,10 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // echoRoom is a class that sends "hello" to each new socket, echoes messages, and closes the socket
@@ -72,4 +74,35 @@ func TestProxiedSocket(t *testing.T) {
 		}
 		expectResponse(t, lobby, "/closed", "1006")
 	})
+}
+
+// A proxy stores nothing, so only the final receiver's acknowledgement says that a message is safe.
+func TestProxyAcknowledgesOnlyHandledMessages(t *testing.T) {
+	const members = `front() { return this.env.ROOM.getByName("middle").fetch("http://r/middle", upgrade) }
+		middle() { return this.other.fetch("http://r/socket", upgrade) }
+		async webSocketMessage(ws, message) { await scheduler.wait(100); message === "bye" ? ws.close(4000) : this.increment() }
+		static { globalThis.upgrade = { headers: { Upgrade: "websocket" } } }`
+	for name, then := range map[string]func(n *roomNode){
+		"the receiver closes": func(*roomNode) { time.Sleep(time.Second) },
+		"the owner fails":     (*roomNode).failover,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, members, func(n *roomNode) {
+				sender := n.NewRemoteGateway(record.ObjectGateway(99))
+				socket := sender.Dial(n.Target("Room", "a"), "/front")
+				for _, message := range []string{"1", "2", "bye", "dropped"} {
+					if err := socket.Send(message); err != nil {
+						t.Fatal(err)
+					}
+				}
+				time.Sleep(250 * time.Millisecond)
+				then(n)
+				synctest.Wait()
+				n.expect("other", "/dump", "n=2")
+				if _, closed := socket.Closed(); !closed || !slices.Equal(socket.Acked(), []uint64{1, 2}) {
+					t.Errorf("closed = %v, acknowledged %v, want a close after 1 and 2", closed, socket.Acked())
+				}
+			})
+		})
+	}
 }

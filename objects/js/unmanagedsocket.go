@@ -267,13 +267,11 @@ func (u unmanagedUpstream) output(ctx context.Context, out socketOutput) error {
 	return err
 }
 
-// Send implements upstreamSocket.
-func (u unmanagedUpstream) Send(ctx context.Context, m actor.Message) error {
+// Forward implements upstreamSocket. It does not wait, because another server sends no acknowledgements
+// and the send queue has its own limit.
+func (u unmanagedUpstream) Forward(ctx context.Context, m actor.Message) error {
 	return u.output(ctx, socketOutput{message: m})
 }
-
-// Drain implements upstreamSocket. The send queue has its own limit.
-func (unmanagedUpstream) Drain(context.Context) error { return nil }
 
 // Close implements upstreamSocket.
 func (u unmanagedUpstream) Close(ctx context.Context, code int, reason string) error {
