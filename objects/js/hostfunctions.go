@@ -184,6 +184,13 @@ func (h webAPIHost) Log(level slog.Level, text string) {
 	}
 }
 
+// ReportError implements web.Host.
+func (h webAPIHost) ReportError(exception engine.Value) {
+	if t := h.vm.turn; t != nil && t.mayLog() {
+		h.vm.script.report(t.origin(), "error", thrown(exception))
+	}
+}
+
 // Flag implements web.Host.
 func (h webAPIHost) Flag(name string) bool { return h.vm.script.bundle.HasFlag(name) }
 

@@ -22,6 +22,9 @@ type Host interface {
 	AfterCommit(f func(err error))
 	// Log records a console entry of at most 16 KiB, which may span several lines.
 	Log(level slog.Level, text string)
+	// ReportError records an exception that no caller receives, such as that of a timer or an event
+	// listener. It borrows exception.
+	ReportError(exception engine.Value)
 	// Flag reports whether a compatibility flag is enabled.
 	Flag(name string) bool
 	// Now is the clock of performance.now.

@@ -151,6 +151,10 @@ func (a *API) globalFunctions() map[string]engine.HostFunction {
 			a.host.Log(level, truncateLog(arg(args, 1).Text()))
 			return engine.Undefined(), nil
 		},
+		"reportError": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			a.host.ReportError(arg(args, 0))
+			return engine.Undefined(), nil
+		},
 		"clone": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			return arg(args, 0).Clone()
 		},

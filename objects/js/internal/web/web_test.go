@@ -85,6 +85,13 @@ func (w *testHost) BeginTimer(bool) (AsyncOp, error) { return w.Begin() }
 func (w *testHost) Log(level slog.Level, text string) {
 	w.logged = append(w.logged, level.String()+" "+text)
 }
+
+func (w *testHost) ReportError(exception engine.Value) {
+	message, _ := exception.Get("message") // undefined if it is not an Error
+	defer message.Free()
+	w.Log(slog.LevelError, message.Text())
+}
+
 func (w *testHost) Flag(string) bool                    { return true }
 func (w *testHost) Now() time.Time                      { return w.now() }
 func (w *testHost) SocketPair() (Socket, Socket, error) { return w.sockets[0], w.sockets[1], nil }

@@ -25,13 +25,13 @@ function queueMicrotask(callback) {
 
 const globalEvents = new EventTarget();
 
-// reportError dispatches an uncaught error to the global error listeners, and logs it unless one
-// cancels the event.
+// reportError dispatches an uncaught error to the global error listeners, and reports it to the host
+// unless one cancels the event.
 function reportError(error) {
 	requireArguments(arguments.length, 1, 'reportError');
 	const event = new ErrorEvent('error', { __proto__: null, error, message: isObject(error) ? `${error.message}` : `${String(error)}`, cancelable: true });
 	if (shared.hasListeners(globalEvents, 'error') && !globalEvents.dispatchEvent(shared.trust(event))) return;
-	host.log('error', `Uncaught ${inspect(error)}`);
+	host.reportError(error);
 }
 
 // structuredClone copies with the storage serializer, and then detaches the transferred buffers.
