@@ -113,19 +113,18 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 // has timers and stored sockets. Its clients may be waiting for the next tick and send nothing.
 //
 // If ownership has changed, the gateways activate the object when they attach to its new owner. An
-// object that has failed by its own fault is not restarted, because it could fail forever.
+// object that has failed by its own fault could fail forever, so only the next reload restarts it.
 func (act *activation) restartLocked(cause error, b failureBlame) func() {
-	stored := func(s *Socket) bool { return !s.transient }
 	if act.object == nil || errors.Is(cause, actor.ErrNotOwner) || errors.Is(cause, actor.ErrClosing) || errors.Is(cause, errEvicted) ||
-		!act.lifecycle.hadTimers && !act.gate.hasTimers() || !slices.ContainsFunc(act.sockets.list, stored) {
-		return func() {}
-	}
-	planned := errors.Is(cause, errReloaded)
-	if !planned && !act.lifecycle.hadTimers && b != (failureBlame{}) { // a failed hook does not prevent the restart
+		!act.lifecycle.hadTimers && !act.gate.hasTimers() || !act.sockets.hasStored() {
 		return func() {}
 	}
 	h := act.host
 	h.shards.restarts.add(act.target)
+	planned := errors.Is(cause, errReloaded)
+	if !planned && !act.lifecycle.hadTimers && b != (failureBlame{}) { // a failed hook does not prevent the restart
+		return func() {}
+	}
 	done := func() bool { // any other error means that this node can no longer run the object
 		_, _, err := h.activation(act.target, nil)
 		return !errors.Is(err, actor.ErrOverloaded)

@@ -211,6 +211,11 @@ func TestLoopRestartsOnlyIfBlameless(t *testing.T) {
 				advance(2 * time.Second)
 				want(t, "the loop runs", len(s.Received()) > 0, restarts)
 				d.want(t, "")
+				if !restarts {
+					b.reload()
+					advance(time.Second)
+					wantErr(t, "ticks after a reload", checkTicks(s, 20), nil)
+				}
 			})
 		})
 	}

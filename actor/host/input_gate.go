@@ -275,14 +275,16 @@ func (g *inputGate) shareEffect(batch uint64) {
 }
 
 // onlyLoops reports whether all work in progress belongs to loops or is expendable. Events that have
-// not started do not count if they can move to the next activation.
-func (g *inputGate) onlyLoops() bool {
+// not started do not count if they can move to the next activation. If indirect is set, the timers that
+// a tick has set belong to its loop, and so does everything that they start.
+func (g *inputGate) onlyLoops(indirect bool) bool {
+	ofLoop := func(s timerState) bool { return s.ofLoop() || indirect && s.inTick }
 	return (g.mailbox.sections == nil || g.mailbox.sections.inner == 0) &&
-		!g.open.any(func(ev *event) bool { return !ev.progress.timer.ofLoop() && !ev.expendable() }) &&
+		!g.open.any(func(ev *event) bool { return !ofLoop(ev.progress.timer) && !ev.expendable() }) &&
 		!slices.ContainsFunc(g.mailbox.waiting.all(), func(ev *event) bool { return !ev.isFirst() && ev.progress.began == 0 })
 }
 
 // quiescent is like onlyLoops, but also requires that no tick is in progress.
 func (g *inputGate) quiescent() bool {
-	return g.onlyLoops() && !g.open.any(func(ev *event) bool { return !ev.expendable() })
+	return g.onlyLoops(false) && !g.open.any(func(ev *event) bool { return !ev.expendable() })
 }

@@ -28,12 +28,13 @@ var errReloaded = errors.New("actor: the activation ended for a reload")
 // It returns when all those activations have ended, or with ErrClosing if the host stops first.
 //
 // Until ctx ends, Reload waits for each object to become idle. A ticker does not count as work, so an
-// object with a ticker is reloaded between two ticks. After ctx has ended, Reload holds back new events
-// and gives running handlers 10 s to finish. Slower handlers are interrupted as in a failover. Queued
+// object with a ticker is reloaded between two ticks. If it also has stored sockets, the calls and timers
+// that its ticks have started get 400 ms to finish. After ctx has ended, Reload holds back new events
+// and gives running handlers 10 s to finish. Slower work is interrupted as in a failover. Queued
 // events move to the next activation in order. Only NoHibernate sockets are closed, with code 1012.
 //
-// BeforeDeactivate runs last. An object that has timers and stored sockets starts again at once. If
-// its constructor then fails, the next Reload tries again.
+// BeforeDeactivate runs last. An object that has timers and stored sockets starts again at once. So does
+// one whose loop has been stopped by a failure, such as that of a tick or of its constructor.
 func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
 	// Objects with timers have a queue of their own, so that they do not wait behind many idle objects.
 	var timed, others queue[*pendingReload]
@@ -96,8 +97,8 @@ func (s *State) Reload() {
 	})
 }
 
-// pendingRestarts lists the objects whose loop was stopped by the runtime, and whose constructor has
-// not succeeded since. The zero value is empty.
+// pendingRestarts lists the objects whose loop has stopped with their activation, and whose constructor
+// has not succeeded since. The zero value is empty.
 type pendingRestarts struct {
 	mu      sync.Mutex // guards the following field; leaf lock
 	targets map[actor.ID]record.Target
@@ -133,11 +134,15 @@ func (p *pendingRestarts) all() []record.Target {
 type pendingReload struct {
 	act   *activation
 	since time.Time // when the mailbox began to hold back new events, or zero
+	// paused is when the loop of an object with stored sockets was paused, or zero. Clients are then
+	// waiting for the next tick.
+	paused time.Time
 }
 
 // tryEnd ends the activation if it is idle. It reports whether the activation has ended, or will
 // once its hook has run. If force is set or only a tick is in progress, the activation gets
-// reloadGrace to finish and is then ended by a later call.
+// reloadGrace to finish and is then ended by a later call. If clients are waiting for the next tick,
+// the work that ticks have started gets only backgroundGrace, as in a handover.
 func (r *pendingReload) tryEnd(force bool) bool {
 	act := r.act
 	act.mu.Lock()
@@ -145,15 +150,20 @@ func (r *pendingReload) tryEnd(force bool) bool {
 		act.mu.Unlock()
 		return true
 	}
-	onlyLoops := act.object != nil && act.gate.onlyLoops()
+	watched := !r.paused.IsZero() || act.gate.hasLoop() && act.sockets.hasStored()
+	onlyLoops := act.object != nil && act.gate.onlyLoops(watched)
 	if (onlyLoops || force) && r.since.IsZero() {
 		r.since = time.Now()
 		act.gate.mailbox.drain(drainNew)
 	}
 	if onlyLoops { // not earlier, because a handler may be waiting for a tick
 		act.pauseLoopsLocked()
+		if watched && r.paused.IsZero() {
+			r.paused = time.Now()
+		}
 	}
-	switch ready := onlyLoops && act.gate.quiescent(); {
+	graceOver := watched && act.gate.holder == nil && (act.lifecycle.hasHook || time.Since(r.paused) >= backgroundGrace) // runHook waits itself
+	switch ready := onlyLoops && (graceOver || act.gate.quiescent()); {
 	case !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace):
 		act.mu.Unlock()
 		return false

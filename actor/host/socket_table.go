@@ -219,3 +219,8 @@ func (t *socketTable) takeDialled() []*ClientSocket {
 func (t *socketTable) anyTransient() bool {
 	return slices.ContainsFunc(t.list, func(s *Socket) bool { return s.transient })
 }
+
+// hasStored reports whether any socket outlives the activation.
+func (t *socketTable) hasStored() bool {
+	return slices.ContainsFunc(t.list, func(s *Socket) bool { return !s.transient })
+}

@@ -103,6 +103,7 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 		identity: actor.IdentityOf(ctx), pipe: newResponsePipe(),
 	}
 	c.pipe.span = tracing.SpanOf(ctx).Call(s.target.Class, s.target.ID)
+	c.refused = s.act.host.work.isClosing() && s.act.runsLoop(ctx)
 	err = s.act.emit(ctx, true, c.send)
 	if err != nil {
 		c.pipe.span.End(err)
@@ -136,6 +137,9 @@ type Call struct {
 	whole    []byte    // a buffered body
 	pump     *bodyPump // a streamed body, or nil
 	pipe     *responsePipe
+	// refused is set for a loop's call during Host.Close, which could otherwise wait forever for the
+	// calls of ever new ticks.
+	refused bool
 
 	dials  *ClientSocket // the client end of socket, or nil
 	number uint64        // position in sequence, assigned when the call is sent
@@ -154,6 +158,9 @@ func (c *Call) send(err error) {
 }
 
 func (c *Call) dispatch() error {
+	if c.refused {
+		return actor.ErrClosing
+	}
 	h := c.act.host
 	ownership, _, err := h.admit(c.target)
 	standalone := h.standalone()

@@ -26,7 +26,7 @@ const loopChain = 5
 type timerState struct {
 	role   timerRole
 	chain  uint8       // one-shot timers in the chain that ends with this one, up to loopChain
-	inTick bool        // a tick has set this one-shot timer, or an earlier one of the chain, and may be awaiting it
+	inTick bool        // it is, or descends from, a one-shot timer that a tick has set and may be awaiting
 	wakeup *time.Timer // stopped if the activation ends first; nil unless the event belongs to a Timer
 }
 
@@ -63,6 +63,19 @@ func (ev *event) expendable() bool {
 // hasTimers reports whether any timer is waiting or running.
 func (g *inputGate) hasTimers() bool {
 	return g.open.any(func(ev *event) bool { return ev.progress.timer.role != notTimer })
+}
+
+// hasLoop reports whether a ticker or a long chain of timers is waiting or running.
+func (g *inputGate) hasLoop() bool {
+	return g.open.any(func(ev *event) bool { return ev.progress.timer.ofLoop() })
+}
+
+// runsLoop reports whether the code of ctx is a tick or was started by one, and no handler is waiting for it.
+func (act *activation) runsLoop(ctx context.Context) bool {
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	ev, err := act.holderLocked(ctx)
+	return err == nil && (ev.progress.timer.ofLoop() || ev.progress.timer.inTick) && ev.running().finishedAt != 0
 }
 
 // PendingTimer is Pending for an interpreter that schedules its own timers. If repeats is set, the

@@ -134,6 +134,75 @@ func TestReloadReplacesLoopThatAwaitsCalls(t *testing.T) {
 	})
 }
 
+// Work that the ticks keep starting must neither hold up a reload nor freeze the room for long.
+func TestReloadLimitsWorkOfTicks(t *testing.T) {
+	for name, work := range map[string]string{
+		"call in a later turn": `setTimeout(() => this.other.slow(120))`,
+		"calls after a sleep":  `await scheduler.wait(5); await this.other.slow(100); await this.other.slow(100)`,
+		"timeout of a call":    `AbortSignal.timeout(5000)`,
+		"slow call":            `if (this.n === 1) await this.other.slow(8000)`,
+		"slow waitUntil":       `this.ctx.waitUntil(scheduler.wait(8000))`,
+	} {
+		for _, hook := range []string{"beforeDeactivate", "noHook"} {
+			t.Run(name+" "+hook, func(t *testing.T) {
+				members := strings.Replace(loopMembers, "beforeDeactivate", hook, 1) + `slow(ms) { return scheduler.wait(ms) }
+					start() { setInterval(async () => { this.tick(); ` + work + ` }, 50) }`
+				withRoom(t, members, func(n *roomNode) {
+					socket := n.dial()
+					n.expect("a", "/start", "")
+					time.Sleep(1010 * time.Millisecond)
+					ctx, cancel := context.WithTimeout(n.t.Context(), 30*time.Second)
+					defer cancel()
+					began := time.Now()
+					err := n.Host.Reload(ctx, "Room", func(id actor.ID) bool { return id == n.Target("Room", "a").ID })
+					if err != nil || time.Since(began) > 500*time.Millisecond {
+						t.Errorf("Reload = %v after %v", err, time.Since(began))
+					}
+					time.Sleep(1010 * time.Millisecond)
+					synctest.Wait()
+					if ticks := len(socket.Received()); ticks != 40 {
+						t.Errorf("%d ticks, want 20 of each version", ticks)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestCloseDoesNotWaitForCallsOfNewTicks(t *testing.T) {
+	withRoom(t, `slow() { return scheduler.wait(120) }
+		start() { setInterval(() => this.other.slow().catch(() => {}), 50) }`, func(n *roomNode) {
+		n.expect("a", "/start", "")
+		time.Sleep(1010 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(n.t.Context(), time.Second)
+		defer cancel()
+		if err := n.Host.Close(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// A room without a hook saves in a timer. The reload waits for it, whether a tick or a request has set it.
+func TestReloadWaitsForSaveOfRoom(t *testing.T) {
+	for name, start := range map[string]string{
+		"by a tick":      `setInterval(() => { if (++this.n === 1) setTimeout(() => this.increment(), 300) }, 50)`,
+		"by a last tick": `const id = setInterval(() => { clearInterval(id); setTimeout(() => this.increment(), 3000) }, 50)`,
+		"by a request":   `setInterval(() => {}, 50); setTimeout(() => this.increment(), 3000)`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `n = 0; start() { `+start+` }`, func(n *roomNode) {
+				n.dial()
+				n.expect("a", "/start", "")
+				time.Sleep(60 * time.Millisecond)
+				if err := n.Host.Reload(n.t.Context(), "Room", func(actor.ID) bool { return true }); err != nil {
+					t.Error(err)
+				}
+				n.expect("a", "/dump", "n=1")
+			})
+		})
+	}
+}
+
 // Without a hook, a reload still does not wait for an interval, but does wait for a debounced write.
 func TestReloadWaitsForTimeoutButNotInterval(t *testing.T) {
 	withRoom(t, `run() { setInterval(() => {}, 50); setTimeout(() => this.increment(), 2000) }`, func(n *roomNode) {
@@ -155,4 +224,25 @@ func TestHookRunsOnEvictionAndIsNotAnRPCMethod(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 		n.expect("a", "/dump", "idle=1")
 	})
+}
+
+// No caller receives these exceptions, so the history is the only place that has their source position.
+func TestCallbackErrorsAreRecorded(t *testing.T) {
+	for name, start := range map[string]string{
+		"setTimeout":     `setTimeout(fail)`,
+		"setInterval":    `const id = setInterval(() => { clearInterval(id); fail() }, 50)`,
+		"queueMicrotask": `queueMicrotask(fail)`,
+		"listener":       `const target = new EventTarget(); target.addEventListener("x", fail); target.dispatchEvent(new Event("x"))`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `start() { function fail() { throw new RangeError("on purpose") }; `+start+` }`, func(n *roomNode) {
+				n.expect("a", "/start", "")
+				time.Sleep(time.Second)
+				got := n.script.runtime.Failures(n.script.bundle.Script)
+				if len(got) != 1 || got[0].Message != "RangeError: on purpose" || got[0].Class != "Room" || !strings.Contains(got[0].Stack, "at fail") {
+					t.Errorf("failures = %+v, want the RangeError of the room with its stack", got)
+				}
+			})
+		})
+	}
 }
