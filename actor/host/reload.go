@@ -162,7 +162,8 @@ func (r *pendingReload) tryEnd(force bool) bool {
 			r.paused = time.Now()
 		}
 	}
-	graceOver := watched && act.gate.holder == nil && (act.lifecycle.hasHook || time.Since(r.paused) >= backgroundGrace) // runHook waits itself
+	// With a hook, runHook provides the grace period.
+	graceOver := watched && act.gate.holder == nil && (act.lifecycle.hasHook || time.Since(r.paused) >= backgroundGrace)
 	switch ready := onlyLoops && (graceOver || act.gate.quiescent()); {
 	case !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace):
 		act.mu.Unlock()

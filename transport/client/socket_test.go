@@ -111,7 +111,7 @@ func TestSocketReportsUnreadResets(t *testing.T) {
 			}
 		}
 	}
-	receive := func(s *Socket, ctx context.Context) error { //nolint:revive // the signature of a method expression
+	receive := func(s *Socket, ctx context.Context) error {
 		_, err := s.Receive(ctx)
 		return err
 	}
