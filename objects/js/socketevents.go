@@ -39,7 +39,8 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 		switch other := behind.(type) {
 		case *stubSocket:
 			maps.Copy(w.Header(), response.Header)
-			return o.proxy(w, r, protocol, other.live.(*host.ClientSocket), other.listen) //nolint:errcheck,forcetypeassert // the only implementation
+			upstream := other.live.(*host.ClientSocket) //nolint:errcheck,forcetypeassert // the only implementation
+			return o.proxy(w, r, protocol, upstream, other.listen)
 		case *unmanagedSocket:
 			maps.Copy(w.Header(), response.Header)
 			return o.proxy(w, r, protocol, unmanagedUpstream{other, o}, func(receive func(context.Context, actor.Message, error)) error {
