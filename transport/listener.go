@@ -253,7 +253,7 @@ func (c *clientConn) Read(p []byte) (int, error) {
 // Lend implements rawsocket.Lender, for the gateway's direct reads and writes. It fails unless the
 // connection is plain TCP, because a wrapper may transform the bytes.
 func (c *clientConn) Lend(h *rawsocket.Handle) bool {
-	tcp, ok := c.Conn.(*rawsocket.Conn)
+	tcp, ok := c.Conn.(rawsocket.Lender)
 	return ok && tcp.Lend(h)
 }
 

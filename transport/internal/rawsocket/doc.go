@@ -5,5 +5,9 @@
 // and holds the descriptor itself. The descriptor's number can be reused as soon as the connection is
 // closed, so [Conn.Close] first revokes the handle.
 //
+// A connection that has lent its descriptor also leaves Go's network poller, until a read or write has
+// to wait. That poller reports input even if no goroutine waits for it, and a busy process takes only
+// 128 of its events every 10 ms. Thousands of unneeded events would delay those of Raft and HTTP.
+//
 // Handles work only on Linux.
 package rawsocket

@@ -9,8 +9,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const supported = true
-
 // TryWrite returns how many bytes of the non-empty p the kernel has accepted without waiting. That is 0
 // after any error, which a write to the connection then reports.
 func (h *Handle) TryWrite(p []byte) int {

@@ -4,7 +4,8 @@ package rawsocket
 
 import "net"
 
-const supported = false
+// Wrap returns c.
+func Wrap(c net.Conn) net.Conn { return c }
 
 // TryWrite writes nothing, because the handle is never valid.
 func (*Handle) TryWrite([]byte) int { return 0 }
