@@ -83,7 +83,7 @@ func Open(cfg Config) (*DB, error) {
 	cache := pebble.NewCache(logCacheBytes)
 	defer cache.Unref()
 	opts := &pebble.Options{
-		FS:                    cfg.FS,
+		FS:                    withYieldingSync(cfg.FS),
 		Cache:                 cache,
 		FormatMajorVersion:    pebble.FormatNewest,
 		MemTableSize:          logMemTableBytes,
