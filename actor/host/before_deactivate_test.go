@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -58,6 +60,12 @@ func (g *game) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		"/input": func(actor.State, http.ResponseWriter, *http.Request) error { g.saved.Inputs++; return nil },
 		"/inputs": func(actor.State, http.ResponseWriter, *http.Request) error {
 			_, err := fmt.Fprint(w, g.saved.Inputs)
+			return err
+		},
+		"/yield": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			d, _ := time.ParseDuration(r.URL.RawQuery)
+			err := s.Yield(r.Context(), func() { sleep(d) })
+			g.saved.Inputs++
 			return err
 		},
 		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -169,6 +177,53 @@ func TestLoopRestartsWithoutAnEvent(t *testing.T) {
 				advance(time.Second)
 				d.want(t, tt.hook)
 				wantErr(t, "ticks", checkTicks(s, 40), nil)
+			})
+		})
+	}
+}
+
+// Requests that take 200 ms arrive every 50 ms, so the room is never idle.
+func TestReloadLoopWithOverlappingHandlers(t *testing.T) {
+	const ms = time.Millisecond
+	for _, tt := range []struct {
+		name            string
+		slowFrom, slow  time.Duration // one further request; the reload begins at 1 s
+		reload, latency time.Duration // upper limits
+		delayed         int           // upper limit of the requests that wait at a barrier
+	}{
+		{"only short handlers", 0, 0, 250 * ms, 450 * ms, 5},
+		{"a handler that is known to be slow", 0, 3000 * ms, 2250 * ms, 450 * ms, 5},
+		{"a handler that turns out to be slow", 900 * ms, 1000 * ms, 3250 * ms, 700 * ms, 15},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			inBubble(t, gameOptions{}.class(), func(b *testNode) {
+				s := b.NewGateway().Dial(b.thing, "/socket")
+				var clients sync.WaitGroup
+				call := func(at, yield time.Duration, latency *time.Duration) {
+					clients.Go(func() {
+						sleep(at)
+						began := time.Now()
+						b.get("/yield?" + yield.String())
+						*latency = time.Since(began)
+					})
+				}
+				latencies := make([]time.Duration, 120)
+				for i := range latencies {
+					call(time.Duration(i)*tickInterval+ms, 200*ms, &latencies[i])
+				}
+				call(tt.slowFrom, tt.slow, new(time.Duration))
+				sleep(time.Second)
+				if took := b.reload(); took > tt.reload {
+					t.Errorf("Reload took %v, want at most %v", took, tt.reload)
+				}
+				clients.Wait()
+				want(t, "inputs", b.get("/inputs"), "121")
+				wantErr(t, "ticks", checkTicks(s, 120), nil)
+				longest := slices.Max(latencies)
+				delayed := len(slices.DeleteFunc(latencies, func(d time.Duration) bool { return d == 200*ms }))
+				if longest > tt.latency || delayed > tt.delayed {
+					t.Errorf("%d requests were delayed, to up to %v; want at most %d and %v", delayed, longest, tt.delayed, tt.latency)
+				}
 			})
 		})
 	}

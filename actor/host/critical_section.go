@@ -65,22 +65,23 @@ func (s *criticalSectionRoot) allows(ev *event) bool {
 type drainStage uint8
 
 const (
-	drainNone  drainStage = iota
-	drainNew              // events that have not started, except follow-up calls
-	drainLoops            // also follow-up calls, and the next tick of each loop
-	drainAll              // everything but the hook
+	drainNone    drainStage = iota
+	drainBarrier            // events that have not started, except follow-up calls; openBarrier reverses it
+	drainNew                // the same events, until the activation ends
+	drainLoops              // also follow-up calls, and the next tick of each loop
+	drainAll                // everything but the hook
 )
 
 func (d drainStage) allows(ev *event) bool {
 	switch p := &ev.progress; {
 	case d == drainNone, ev.trigger == events.Deactivate && (ev.isFirst() || !ev.completed):
 		return true
-	case d == drainNew && ev.followUp: // a running handler may be waiting for it
+	case d <= drainNew && ev.followUp: // a running handler may be waiting for it
 		return true
 	case d == drainAll, p.began == 0:
 		return false
 	default:
-		return d == drainNew || !p.parked || p.timer.role != loopTimer
+		return d <= drainNew || !p.parked || p.timer.role != loopTimer
 	}
 }
 
@@ -126,13 +127,28 @@ func (m *mailbox) hookRun() *hookRun {
 	return m.sections.hook
 }
 
-// drain advances to the given stage. There is no way back: the activation must end.
+func (m *mailbox) stage() drainStage {
+	if m.sections == nil {
+		return drainNone
+	}
+	return m.sections.stage
+}
+
+// drain advances to the given stage. Beyond drainBarrier, the activation must end.
 func (m *mailbox) drain(stage drainStage) {
 	if m.sections == nil {
 		m.sections = new(criticalSectionRoot)
 	}
 	m.sections.stage = max(m.sections.stage, stage)
 	m.requeue()
+}
+
+// openBarrier releases the events that drainBarrier has held back. It does nothing in any other stage.
+func (m *mailbox) openBarrier() {
+	if m.stage() == drainBarrier {
+		m.sections.stage = drainNone
+		m.requeue()
+	}
 }
 
 // requeue reevaluates which events are held back, preserving their order.

@@ -278,9 +278,8 @@ func (g *inputGate) shareEffect(batch uint64) {
 // not started do not count if they can move to the next activation. If indirect is set, the timers that
 // a tick has set belong to its loop, and so does everything that they start.
 func (g *inputGate) onlyLoops(indirect bool) bool {
-	ofLoop := func(s timerState) bool { return s.ofLoop() || indirect && s.inTick }
 	return (g.mailbox.sections == nil || g.mailbox.sections.inner == 0) &&
-		!g.open.any(func(ev *event) bool { return !ofLoop(ev.progress.timer) && !ev.expendable() }) &&
+		!g.open.any(func(ev *event) bool { return ev.delaysReload(indirect) }) &&
 		!slices.ContainsFunc(g.mailbox.waiting.all(), func(ev *event) bool { return !ev.isFirst() && ev.progress.began == 0 })
 }
 

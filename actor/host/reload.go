@@ -19,6 +19,8 @@ const (
 	reloadsPerRound = 10
 	// reloadGrace is how long running handlers may continue once a reload is forced.
 	reloadGrace = 10 * time.Second
+	// reloadBarrierInterval is the minimum time between the starts of two barriers of one reload.
+	reloadBarrierInterval = 3 * time.Second
 )
 
 var errReloaded = errors.New("actor: the activation ended for a reload")
@@ -29,7 +31,8 @@ var errReloaded = errors.New("actor: the activation ended for a reload")
 //
 // Until ctx ends, Reload waits for each object to become idle. A ticker does not count as work, so an
 // object with a ticker is reloaded between two ticks. If it also has stored sockets, the calls and timers
-// that its ticks have started get 400 ms to finish. After ctx has ended, Reload holds back new events
+// that its ticks have started get 400 ms to finish, and new events wait up to 500 ms at a time so that
+// overlapping handlers can finish. After ctx has ended, Reload holds back new events
 // and gives running handlers 10 s to finish. Slower work is interrupted as in a failover. Queued
 // events move to the next activation in order. Only NoHibernate sockets are closed, with code 1012.
 //
@@ -56,10 +59,24 @@ func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bo
 	stopped := fmt.Errorf("actor: reload objects of class %q: %w", class, actor.ErrClosing)
 	pause := time.NewTicker(reloadInterval)
 	defer pause.Stop()
-	for timed.len()+others.len() > 0 {
+	var urgent []*pendingReload // checked in every round, however long the queues are
+	for timed.len()+others.len()+len(urgent) > 0 {
+		force := ctx.Err() != nil
+		urgent = slices.DeleteFunc(urgent, func(r *pendingReload) bool {
+			ended := r.tryEnd(force)
+			if ended || r.delaysClients() {
+				return ended
+			}
+			timed.push(r)
+			return true
+		})
 		for _, waiting := range [...]*queue[*pendingReload]{&timed, &others} {
 			for range min(reloadsPerRound, waiting.len()) {
-				if r := waiting.pop(); !r.tryEnd(ctx.Err() != nil) {
+				switch r := waiting.pop(); {
+				case r.tryEnd(force):
+				case r.delaysClients():
+					urgent = append(urgent, r)
+				default:
 					waiting.push(r)
 				}
 			}
@@ -136,7 +153,32 @@ type pendingReload struct {
 	since time.Time // when the mailbox began to hold back new events, or zero
 	// paused is when the loop of an object with stored sockets was paused, or zero. Clients are then
 	// waiting for the next tick.
-	paused time.Time
+	paused  time.Time
+	barrier time.Time // when the last barrier was closed, or zero
+}
+
+// delaysClients reports whether the reload is holding back the ticks or the input of a loop.
+func (r *pendingReload) delaysClients() bool {
+	return !r.paused.IsZero() || time.Since(r.barrier) < barrierTimeout
+}
+
+// tryBarrierLocked holds back new events for barrierTimeout, because an object whose handlers overlap is
+// never idle. As in a handover, the barrier stays open while a slow handler is in progress. It also
+// reopens, because a handler may be waiting for one of the events.
+func (r *pendingReload) tryBarrierLocked() {
+	act := r.act
+	now := act.host.runners.now()
+	slow := func(ev *event) bool { return ev.delaysReload(true) && now-ev.progress.began >= barrierTimeout }
+	if act.gate.mailbox.stage() != drainNone || time.Since(r.barrier) < reloadBarrierInterval || act.gate.open.any(slow) {
+		return
+	}
+	r.barrier = time.Now()
+	act.gate.mailbox.drain(drainBarrier)
+	time.AfterFunc(barrierTimeout, func() {
+		act.mu.Lock()
+		act.gate.mailbox.openBarrier()
+		act.grantUntrackedAndUnlock()
+	})
 }
 
 // tryEnd ends the activation if it is idle. It reports whether the activation has ended, or will
@@ -155,6 +197,9 @@ func (r *pendingReload) tryEnd(force bool) bool {
 	if (onlyLoops || force) && r.since.IsZero() {
 		r.since = time.Now()
 		act.gate.mailbox.drain(drainNew)
+	}
+	if watched && act.object != nil {
+		r.tryBarrierLocked()
 	}
 	if onlyLoops { // not earlier, because a handler may be waiting for a tick
 		act.pauseLoopsLocked()

@@ -60,6 +60,13 @@ func (ev *event) expendable() bool {
 	return ev.progress.parked && (role == loopTimer || role == oneShot && ev.act.lifecycle.hasHook)
 }
 
+// delaysReload reports whether an open event neither belongs to a loop nor is expendable. See
+// inputGate.onlyLoops for indirect. The caller holds activation.mu.
+func (ev *event) delaysReload(indirect bool) bool {
+	ofLoop := ev.progress.timer.ofLoop() || indirect && ev.progress.timer.inTick
+	return !ofLoop && !ev.expendable()
+}
+
 // hasTimers reports whether any timer is waiting or running.
 func (g *inputGate) hasTimers() bool {
 	return g.open.any(func(ev *event) bool { return ev.progress.timer.role != notTimer })
