@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -209,7 +210,7 @@ func failureOf(response *http.Response, body []byte) *Error {
 	default:
 		e.temporary = isTemporary(status)
 	}
-	e.Message = messageOf(status, body)
+	e.Message = messageOf(response, body)
 	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16); err == nil {
 		e.retryAfter = time.Duration(seconds) * time.Second
 	}
@@ -221,11 +222,14 @@ func isTemporary(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable
 }
 
-// messageOf returns the message of an error response.
-func messageOf(status int, body []byte) string {
+// messageOf returns the message of an error response. Of a plain text body, that is the first 200 characters.
+func messageOf(response *http.Response, body []byte) string {
 	var parsed struct{ Error struct{ Message string } }
-	if json.Unmarshal(body, &parsed) != nil || parsed.Error.Message == "" {
-		return http.StatusText(status)
+	if json.Unmarshal(body, &parsed) == nil && parsed.Error.Message != "" {
+		return parsed.Error.Message
 	}
-	return parsed.Error.Message
+	if text := bytes.TrimSpace(body); len(text) > 0 && strings.HasPrefix(response.Header.Get("Content-Type"), "text/plain") {
+		return fmt.Sprintf("%.200s", text)
+	}
+	return http.StatusText(response.StatusCode)
 }

@@ -123,7 +123,7 @@ func (s *Socket) dial(ctx context.Context, endpoint string) (*websocket.Conn, ac
 		return ws, token, nil
 	}
 	body, _ := io.ReadAll(response.Body) // the library has read it already
-	status, code, message := response.StatusCode, response.Header.Get(headerProblem), messageOf(response.StatusCode, body)
+	status, code, message := response.StatusCode, response.Header.Get(headerProblem), messageOf(response, body)
 	nextToken := status == http.StatusUnauthorized && renewed && code != "token_revoked"
 	if status < http.StatusInternalServerError && !isTemporary(status) && !nextToken {
 		return nil, token, &CloseError{Status: status, Reason: message}

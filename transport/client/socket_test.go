@@ -89,6 +89,16 @@ func TestSocketStopsAtPermanentRefusal(t *testing.T) {
 	})
 }
 
+func TestSocketReportsTextOfRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := connectTo(t, Config{}, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "the room is full", http.StatusConflict) })
+		_, err := s.Receive(t.Context())
+		if closed, ok := errors.AsType[*CloseError](err); !ok || closed.Reason != "the room is full" {
+			t.Errorf("Receive = %v, want the object's text", err)
+		}
+	})
+}
+
 func TestSocketCloseInterruptsHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := connectTo(t, Config{}, func(http.ResponseWriter, *http.Request) { <-t.Context().Done() })
