@@ -220,8 +220,10 @@ func TestDeadlinesOfLentSocket(t *testing.T) {
 			awaitReadable(t, h)
 			server.SetDeadline(time.Now().Add(timeout))
 			total, err := 0, error(nil)
-			for n, p := 0, make([]byte, 1<<20); err == nil; total += n {
+			for p := make([]byte, 1<<20); err == nil; {
+				var n int
 				n, err = call(server, p)
+				total += n
 			}
 			if !errors.Is(err, os.ErrDeadlineExceeded) || timeout < 0 && total > 0 {
 				t.Errorf("%s with a timeout of %v = %d, %v", name, timeout, total, err)
