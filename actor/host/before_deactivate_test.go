@@ -229,6 +229,28 @@ func TestReloadLoopWithOverlappingHandlers(t *testing.T) {
 	}
 }
 
+// One pass through the queue of 600 busy rooms takes longer than a barrier stays closed.
+func TestReloadOfManyBusyLoops(t *testing.T) {
+	inBubble(t, gameOptions{}.class(), func(b *testNode) {
+		var clients sync.WaitGroup
+		gateway := b.NewGateway()
+		for _, room := range b.manyTargets(600) {
+			gateway.Dial(room, "/socket")
+			for i := range 7 {
+				clients.Go(func() {
+					sleep(time.Duration(i) * 200 * time.Millisecond)
+					b.MustCall(room, "GET", "/yield?250ms", "")
+				})
+			}
+		}
+		sleep(time.Millisecond)
+		if took := b.reload(); took > time.Second {
+			t.Errorf("Reload took %v, want at most 1s", took)
+		}
+		clients.Wait()
+	})
+}
+
 // A rollback restarts the loop that a broken deployment has stopped.
 func TestLoopRestartsAfterFailedReload(t *testing.T) {
 	var broken atomic.Bool
