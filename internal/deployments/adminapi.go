@@ -127,6 +127,7 @@ func toAdminError(err error) error {
 		{actor.ErrNotOwner, http.StatusServiceUnavailable, "unavailable"},
 		{actor.ErrOutcomeUnknown, http.StatusServiceUnavailable, "unknown"},
 		{context.DeadlineExceeded, http.StatusServiceUnavailable, "unknown"},
+		{actor.ErrClosing, http.StatusServiceUnavailable, "unavailable"},
 	} {
 		if errors.Is(err, mapping.err) {
 			return &admin.Error{Status: mapping.status, Code: mapping.code, Message: err.Error(), Err: err}
