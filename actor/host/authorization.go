@@ -48,7 +48,7 @@ func (w *responseWriter) authorize(r *http.Request) bool {
 	if !ok {
 		return true
 	}
-	access := actor.Access{Identity: w.ev.identity, Kind: actor.AccessRequest, Method: r.Method, Path: r.URL.Path, FromObject: w.fromObject}
+	access := actor.Access{Identity: w.ev.identity, Kind: actor.AccessRequest, Method: r.Method, Path: r.URL.Path, FromObject: w.ev.fromObject}
 	if w.upgrade != (actor.SocketID{}) {
 		access.Kind = actor.AccessSocket
 	}

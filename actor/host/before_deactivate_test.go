@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,6 +68,20 @@ func (g *game) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			err := s.Yield(r.Context(), func() { sleep(d) })
 			g.saved.Inputs++
 			return err
+		},
+		// After 100 ms, /call?NAME/PATH calls PATH of the object NAME.
+		"/call": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			name, path, _ := strings.Cut(r.URL.RawQuery, "/")
+			things, _ := s.Namespace("Thing")
+			callee, _ := things.Named(name)
+			if err := s.Yield(r.Context(), func() { sleep(100 * time.Millisecond) }); err != nil {
+				return err
+			}
+			response, err := callee.Do(r.Context(), httptest.NewRequest(http.MethodGet, "/"+path, nil))
+			if err != nil {
+				return err
+			}
+			return response.Body.Close()
 		},
 		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			return s.Yield(r.Context(), func() { <-r.Context().Done() })
@@ -193,7 +208,7 @@ func TestReloadLoopWithOverlappingHandlers(t *testing.T) {
 	}{
 		{"only short handlers", 0, 0, 250 * ms, 450 * ms, 5},
 		{"a handler that is known to be slow", 0, 3000 * ms, 2250 * ms, 450 * ms, 5},
-		{"a handler that turns out to be slow", 900 * ms, 1000 * ms, 3250 * ms, 700 * ms, 15},
+		{"a handler that turns out to be slow", 900 * ms, 1000 * ms, 1250 * ms, 700 * ms, 15},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			inBubble(t, gameOptions{}.class(), func(b *testNode) {
@@ -227,6 +242,61 @@ func TestReloadLoopWithOverlappingHandlers(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A reload must admit the calls that its handlers wait for, but not an endless series of other calls.
+func TestReloadWithObjectCalls(t *testing.T) {
+	for _, tt := range []struct{ name, caller, path string }{
+		{"call cycles", "room", "/call?lobby/call?room/input"},
+		{"overlapping calls", "lobby", "/call?room/yield?200ms"},
+	} {
+		for _, timeout := range []time.Duration{0, 30 * time.Second} {
+			t.Run(fmt.Sprint(tt.name, ", timeout ", timeout), func(t *testing.T) {
+				inBubble(t, gameOptions{}.class(), func(b *testNode) {
+					room := b.Target("Thing", "room")
+					b.NewGateway().Dial(room, "/socket")
+					var clients sync.WaitGroup
+					for i := range 60 {
+						clients.Go(func() {
+							sleep(time.Duration(i)*tickInterval + time.Millisecond)
+							b.MustCall(b.Target("Thing", tt.caller), "GET", tt.path, "")
+						})
+					}
+					sleep(time.Second)
+					ctx, cancel := context.WithTimeout(b.t.Context(), timeout)
+					defer cancel()
+					began := time.Now()
+					wantErr(t, "Reload", b.Host.Reload(ctx, "Thing", func(id actor.ID) bool { return id == room.ID }), nil)
+					if took := time.Since(began); took > 500*time.Millisecond {
+						t.Errorf("Reload took %v, want at most 500ms", took)
+					}
+					clients.Wait()
+					want(t, "inputs", b.MustCall(room, "GET", "/inputs", ""), "60")
+				})
+			})
+		}
+	}
+}
+
+// The call at 4 s passes and needs more than the reload's own 10 s. The one at 6 s waits for the new code.
+func TestForcedReloadLetsAdmittedCallFinish(t *testing.T) {
+	inBubble(t, gameOptions{}.class(), func(b *testNode) {
+		var clients sync.WaitGroup
+		for _, at := range []time.Duration{0, 5 * time.Second, 7 * time.Second} {
+			clients.Go(func() {
+				sleep(at)
+				b.MustCall(b.Target("Thing", "lobby"), "GET", "/call?a/yield?9s", "")
+			})
+		}
+		sleep(time.Second)
+		ctx, cancel := context.WithCancel(b.t.Context())
+		cancel()
+		began := time.Now()
+		wantErr(t, "Reload", b.Host.Reload(ctx, "Thing", func(id actor.ID) bool { return id == b.thing.ID }), nil)
+		want(t, "duration", time.Since(began).Round(time.Second), 13*time.Second)
+		clients.Wait()
+		want(t, "inputs", b.get("/inputs"), "3")
+	})
 }
 
 // One pass through the queue of 600 busy rooms takes longer than a barrier stays closed.

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -46,6 +47,10 @@ type criticalSectionRoot struct {
 	hook   *hookRun     // nil until the hook is about to run
 	object http.Handler // the constructed object, until the constructor's sections end
 
+	// See mailbox.holdNew.
+	heldSince time.Duration
+	callsPass bool
+
 	suspended *SuspendedTransaction // non-nil while a transaction waits for an event of its section
 }
 
@@ -57,7 +62,7 @@ func (s *criticalSectionRoot) allows(ev *event) bool {
 	case of != nil:
 		return of.inner == 0
 	default:
-		return s.inner == 0 && s.stage.allows(ev)
+		return s.inner == 0 && (s.stage.allows(ev) || s.stage <= drainNew && s.callsPass && ev.fromObject)
 	}
 }
 
@@ -141,6 +146,16 @@ func (m *mailbox) drain(stage drainStage) {
 	}
 	m.sections.stage = max(m.sections.stage, stage)
 	m.requeue()
+}
+
+// holdNew advances to drainBarrier or drainNew. Calls from objects pass until inputGate.holdCalls stops
+// them, because a running handler may be waiting for one, as in a call cycle.
+func (m *mailbox) holdNew(stage drainStage, now time.Duration) {
+	if m.stage() == drainNone {
+		m.sections = cmp.Or(m.sections, new(criticalSectionRoot))
+		m.sections.heldSince, m.sections.callsPass = now, true
+	}
+	m.drain(stage)
 }
 
 // openBarrier releases the events that drainBarrier has held back. It does nothing in any other stage.

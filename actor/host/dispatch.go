@@ -137,15 +137,15 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 	if err != nil {
 		return err
 	}
-	a, socket, pump, fromObject := c.pipe, c.socket, c.pump, c.fromObject
+	a, socket, pump := c.pipe, c.socket, c.pump
 	ev := newEvent(events.Request, a.fail)
 	ev.size, ev.requestBody, ev.name, ev.epoch = int64(len(whole)), c.body, c.target.Name, c.epoch
 	ev.key, ev.identity, ev.caller.skip, ev.parentSpan = key, c.identity, a.abandoned, c.span
-	ev.followUp = requestmeta.IsFollowUp(r)
+	ev.followUp, ev.fromObject = requestmeta.IsFollowUp(r), c.fromObject
 	ev.body = func(ctx context.Context, ev *event) {
 		w := &responseWriter{
 			act: ev.act, ev: ev, ctx: ctx, pipe: a, upgrade: socket, session: session, head: r.Method == http.MethodHead,
-			fromObject: fromObject, header: make(http.Header),
+			header: make(http.Header),
 		}
 		w.serve(r, pump)
 	}

@@ -81,6 +81,9 @@ func (e *eventBatchState) inTransaction() bool { return e.transaction != nil || 
 // ones that specify no ownership epoch.
 func (ev *event) fromClient() bool { return ev.kind == events.Request && ev.epoch == 0 }
 
+// calledAfter reports whether the event belongs to a call from an object, and began after the given time.
+func (ev *event) calledAfter(t time.Duration) bool { return ev.fromObject && ev.progress.began > t }
+
 func (ev *event) responseReserve() int {
 	if ev.key == nil {
 		return 0

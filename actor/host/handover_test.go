@@ -278,3 +278,29 @@ func TestHandoverHoldsBackWorkerCalls(t *testing.T) {
 		want(b.t, "started after it was canceled", b.stored("started"), "2")
 	})
 }
+
+// The first attempt admits all these calls, so only the second can succeed.
+func TestLeaveWithOverlappingObjectCalls(t *testing.T) {
+	inBubble(t, behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
+		s.Yield(r.Context(), func() { sleep(150 * time.Millisecond) })
+	}}.class(), func(b *testNode) {
+		took := make(chan time.Duration, 1)
+		var calls []*actortest.Call
+		for i := range uint64(60) {
+			position := callorder.Position{Start: 99, Stub: i + 1, Number: 1, Base: 1}
+			ctx := callorder.WithPosition(b.t.Context(), func() callorder.Position { return position })
+			calls = append(calls, b.StartRequest(b.thing, httptest.NewRequestWithContext(ctx, http.MethodPost, "/", nil)))
+			if advance(50 * time.Millisecond); i == 0 {
+				go func() { took <- b.leave(b.t.Context()) }()
+			}
+		}
+		if d := <-took; d > 1500*time.Millisecond {
+			t.Errorf("Leave took %v, want at most 1.5s", d)
+		}
+		b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
+		advance(time.Second)
+		for _, call := range calls {
+			b.wantErr(call, "a call", nil)
+		}
+	})
+}

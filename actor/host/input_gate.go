@@ -283,6 +283,20 @@ func (g *inputGate) onlyLoops(indirect bool) bool {
 		!slices.ContainsFunc(g.mailbox.waiting.all(), func(ev *event) bool { return !ev.isFirst() && ev.progress.began == 0 })
 }
 
+// holdCalls stops the calls that mailbox.holdNew lets pass, once the earlier handlers have finished or
+// half of reloadGrace is over. The calls that have passed do not count, because they could overlap forever.
+func (g *inputGate) holdCalls(now time.Duration) {
+	s := g.mailbox.sections
+	if s == nil || !s.callsPass {
+		return
+	}
+	earlier := func(ev *event) bool { return ev.delaysReload(true) && !ev.calledAfter(s.heldSince) }
+	if now-s.heldSince >= reloadGrace/2 || !g.open.any(earlier) {
+		s.callsPass = false
+		g.mailbox.requeue()
+	}
+}
+
 // quiescent is like onlyLoops, but also requires that no tick is in progress.
 func (g *inputGate) quiescent() bool {
 	return g.onlyLoops(false) && !g.open.any(func(ev *event) bool { return !ev.expendable() })

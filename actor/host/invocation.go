@@ -18,10 +18,11 @@ import (
 // idempotency key. It also records the effects so far, which decide whether a failure counts as a rejection.
 //
 // The first event of an invocation runs the handler; its continuations have the kind events.Task.
-// Fields other than trigger, key, identity and trace are guarded by activation.mu.
+// Fields other than trigger, fromObject, key, identity and trace are guarded by activation.mu.
 type invocation struct {
-	trigger events.Kind      // the kind of the first event
-	key     *idempotency.Key // nil unless it is a request with an idempotency key
+	trigger    events.Kind      // the kind of the first event
+	fromObject bool             // it is a request from an object
+	key        *idempotency.Key // nil unless it is a request with an idempotency key
 
 	identity actor.Identity // of the request's caller, or of the socket; set before the handler starts
 

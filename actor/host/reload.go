@@ -19,8 +19,6 @@ const (
 	reloadsPerRound = 10
 	// reloadGrace is how long running handlers may continue once a reload is forced.
 	reloadGrace = 10 * time.Second
-	// reloadBarrierInterval is the minimum time between the starts of two barriers of one reload.
-	reloadBarrierInterval = 3 * time.Second
 )
 
 var errReloaded = errors.New("actor: the activation ended for a reload")
@@ -33,8 +31,9 @@ var errReloaded = errors.New("actor: the activation ended for a reload")
 // object with a ticker is reloaded between two ticks. If it also has stored sockets, the calls and timers
 // that its ticks have started get 400 ms to finish, and new events wait up to 500 ms at a time so that
 // overlapping handlers can finish. After ctx has ended, Reload holds back new events
-// and gives running handlers 10 s to finish. Slower work is interrupted as in a failover. Queued
-// events move to the next activation in order. Only NoHibernate sockets are closed, with code 1012.
+// and gives running handlers 10 s to finish; calls from objects, which those handlers may be waiting for,
+// pass for up to 5 s and get 10 s each. Slower work is interrupted as in a failover. Queued events move to
+// the next activation in order. Only NoHibernate sockets are closed, with code 1012.
 //
 // BeforeDeactivate runs last. An object that has timers and stored sockets starts again at once. So does
 // one whose loop has been stopped by a failure, such as that of a tick or of its constructor.
@@ -154,7 +153,8 @@ type pendingReload struct {
 	// paused is when the loop of an object with stored sockets was paused, or zero. Clients are then
 	// waiting for the next tick.
 	paused  time.Time
-	barrier time.Time // when the last barrier was closed, or zero
+	barrier time.Time     // when the last barrier was closed, or zero
+	backoff time.Duration // minimum time from then until the next barrier
 }
 
 // delaysClients reports whether the reload is holding back the ticks or the input of a loop.
@@ -165,15 +165,14 @@ func (r *pendingReload) delaysClients() bool {
 // tryBarrierLocked holds back new events for barrierTimeout, because an object whose handlers overlap is
 // never idle. As in a handover, the barrier stays open while a slow handler is in progress. It also
 // reopens, because a handler may be waiting for one of the events.
-func (r *pendingReload) tryBarrierLocked() {
+func (r *pendingReload) tryBarrierLocked(now time.Duration) {
 	act := r.act
-	now := act.host.runners.now()
 	slow := func(ev *event) bool { return ev.delaysReload(true) && now-ev.progress.began >= barrierTimeout }
-	if act.gate.mailbox.stage() != drainNone || time.Since(r.barrier) < reloadBarrierInterval || act.gate.open.any(slow) {
+	if act.gate.mailbox.stage() != drainNone || time.Since(r.barrier) < r.backoff || act.gate.open.any(slow) {
 		return
 	}
-	r.barrier = time.Now()
-	act.gate.mailbox.drain(drainBarrier)
+	r.barrier, r.backoff = time.Now(), 2*max(r.backoff, barrierTimeout)
+	act.gate.mailbox.holdNew(drainBarrier, now)
 	time.AfterFunc(barrierTimeout, func() {
 		act.mu.Lock()
 		act.gate.mailbox.openBarrier()
@@ -192,15 +191,17 @@ func (r *pendingReload) tryEnd(force bool) bool {
 		act.mu.Unlock()
 		return true
 	}
+	now := act.host.runners.now()
 	watched := !r.paused.IsZero() || act.gate.hasLoop() && act.sockets.hasStored()
 	onlyLoops := act.object != nil && act.gate.onlyLoops(watched)
 	if (onlyLoops || force) && r.since.IsZero() {
 		r.since = time.Now()
-		act.gate.mailbox.drain(drainNew)
+		act.gate.mailbox.holdNew(drainNew, now)
 	}
 	if watched && act.object != nil {
-		r.tryBarrierLocked()
+		r.tryBarrierLocked(now)
 	}
+	act.gate.holdCalls(now)
 	if onlyLoops { // not earlier, because a handler may be waiting for a tick
 		act.pauseLoopsLocked()
 		if watched && r.paused.IsZero() {
@@ -209,8 +210,9 @@ func (r *pendingReload) tryEnd(force bool) bool {
 	}
 	// With a hook, runHook provides the grace period.
 	graceOver := watched && act.gate.holder == nil && (act.lifecycle.hasHook || time.Since(r.paused) >= backgroundGrace)
+	recentCall := func(ev *event) bool { return ev.isFirst() && !ev.followUp && ev.calledAfter(now-reloadGrace) }
 	switch ready := onlyLoops && (graceOver || act.gate.quiescent()); {
-	case !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace):
+	case !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace || act.gate.open.any(recentCall)):
 		act.mu.Unlock()
 		return false
 	case !act.lifecycle.hasHook:

@@ -19,14 +19,13 @@ import (
 // the output gate on Flush, when the buffer is full, or when the handler returns.
 type responseWriter struct {
 	// Immutable.
-	act        *activation
-	ev         *event
-	ctx        context.Context
-	pipe       *responsePipe
-	upgrade    actor.SocketID // non-zero for a WebSocket upgrade
-	session    record.Session // zero if the client has no session
-	head       bool           // the request's method is HEAD
-	fromObject bool           // another object is the caller
+	act     *activation
+	ev      *event
+	ctx     context.Context
+	pipe    *responsePipe
+	upgrade actor.SocketID // non-zero for a WebSocket upgrade
+	session record.Session // zero if the client has no session
+	head    bool           // the request's method is HEAD
 
 	// Touched only by the event.
 	header   http.Header

@@ -108,11 +108,11 @@ func (s *ShardOwnership) drain(ctx context.Context, shard uint32) {
 	defer cancel()
 	returned := make(chan struct{})
 	defer close(returned)
-	for {
+	for strict := false; ; strict = !strict {
 		s.await(attempts, shard, openPollInterval, func(busy []*activation) []*activation {
 			return slices.DeleteFunc(busy, func(act *activation) bool { return !hasSlowHandler(act, returned) })
 		})
-		if s.tryDrain(ctx, shard) || attempts.Err() != nil {
+		if s.tryDrain(ctx, shard, strict) || attempts.Err() != nil {
 			return
 		}
 		s.barriers.open(shard)
@@ -127,7 +127,10 @@ func (s *ShardOwnership) drain(ctx context.Context, shard uint32) {
 
 // tryDrain closes the barrier and reports whether the shard became idle in time. While a handler is at a
 // yield point, object calls still pass the barrier, because the handler may be waiting for them.
-func (s *ShardOwnership) tryDrain(ctx context.Context, shard uint32) bool {
+//
+// If strict is set, the calls that have passed do not let further calls pass. Only such an attempt drains
+// an object whose calls always overlap, but it fails if one of them needs another call into the shard.
+func (s *ShardOwnership) tryDrain(ctx context.Context, shard uint32, strict bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
 	began := time.Now()
@@ -135,7 +138,7 @@ func (s *ShardOwnership) tryDrain(ctx context.Context, shard uint32) bool {
 	return s.await(ctx, shard, closedPollInterval, func(busy []*activation) []*activation {
 		outside := false
 		busy = slices.DeleteFunc(busy, func(act *activation) bool {
-			waits, out := drainStatus(act, began)
+			waits, out := drainStatus(act, began, strict)
 			outside = outside || out
 			return !waits
 		})
@@ -261,8 +264,8 @@ func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 
 // drainStatus reports whether the handover must wait for any event of the activation, and whether
 // such an event is at a yield point. An event that the next owner can rerun, such as an alarm,
-// delays the handover only if it began shortly before the barrier closed.
-func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
+// delays the handover only if it began shortly before the barrier closed. See tryDrain for strict.
+func drainStatus(act *activation, shut time.Time, strict bool) (waits, outside bool) {
 	now, shutAt := act.host.runners.now(), shut.Sub(act.host.runners.origin)
 	background := func(ev *event) bool {
 		return !ev.isFirst() && !ev.expendable() && ev.finishedAt != 0 && now-min(ev.finishedAt, shutAt) < backgroundGrace
@@ -273,7 +276,8 @@ func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
 			ev.isFirst() && !ev.progress.postponed && began < shutAt && now-began < barrierTimeout
 	}
 	waits = act.any(counts, func(ev *event) bool { return ev.kind == events.Request || background(ev) })
-	outside = act.any(func(ev *event) bool { return ev.progress.yielded && counts(ev) }, func(*event) bool { return false })
+	needsCalls := func(ev *event) bool { return ev.progress.yielded && counts(ev) && (!strict || !ev.calledAfter(shutAt)) }
+	outside = act.any(needsCalls, func(*event) bool { return false })
 	return waits, outside
 }
 

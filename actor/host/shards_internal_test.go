@@ -123,11 +123,11 @@ func TestHandoverWaitsOnlyForWorkOfFinishedHandlers(t *testing.T) {
 		act := &activation{host: &Host{runners: newRunnerPool(nil)}}
 		ev := act.systemEvent()
 		act.gate.open.add(ev)
-		if waits, _ := drainStatus(act, time.Now()); waits {
+		if waits, _ := drainStatus(act, time.Now(), false); waits {
 			t.Error("the handover waits for work that no handler has left behind")
 		}
 		ev.finishedAt = act.host.runners.now()
-		if waits, _ := drainStatus(act, time.Now()); !waits {
+		if waits, _ := drainStatus(act, time.Now(), false); !waits {
 			t.Error("the handover does not wait for the work of a handler that has just finished")
 		}
 	})
