@@ -27,6 +27,7 @@ type timerState struct {
 	role   timerRole
 	chain  uint8       // one-shot timers in the chain that ends with this one, up to loopChain
 	inTick bool        // it is, or descends from, a one-shot timer that a tick has set and may be awaiting
+	unref  bool        // see TimerOptions.Unref
 	wakeup *time.Timer // stopped if the activation ends first; nil unless the event belongs to a Timer
 }
 
@@ -56,8 +57,8 @@ func (s timerState) ofLoop() bool { return s.role == loopTimer || s.role == tick
 // of waiting for it. A loop would never finish, and an object with BeforeDeactivate saves its state
 // there. The caller holds activation.mu.
 func (ev *event) expendable() bool {
-	role := ev.progress.timer.role
-	return ev.progress.parked && (role == loopTimer || role == oneShot && ev.act.lifecycle.hasHook)
+	t := &ev.progress.timer
+	return ev.progress.parked && (t.role == loopTimer || t.unref || t.role == oneShot && ev.act.lifecycle.hasHook)
 }
 
 // delaysReload reports whether an open event neither belongs to a loop nor is expendable. See
@@ -85,16 +86,26 @@ func (act *activation) runsLoop(ctx context.Context) bool {
 	return err == nil && (ev.progress.timer.ofLoop() || ev.progress.timer.inTick) && ev.running().finishedAt != 0
 }
 
-// PendingTimer is Pending for an interpreter that schedules its own timers. If repeats is set, the
-// operation is the next run of a ticker. Reloads and handovers treat it like a [Timer].
-func (s *State) PendingTimer(ctx context.Context, repeats bool) (actor.PendingOperation, error) {
+// TimerOptions describes a timer of an interpreter.
+type TimerOptions struct {
+	// Repeats marks the next run of a ticker.
+	Repeats bool
+	// Unref marks a timer that no reload or handover waits for. It suits the timeout of another
+	// operation: they wait for that operation, and once it has finished the timeout has no purpose.
+	Unref bool
+}
+
+// PendingTimer is Pending for an interpreter that schedules its own timers. Reloads and handovers
+// treat the operation like a [Timer].
+func (s *State) PendingTimer(ctx context.Context, options TimerOptions) (actor.PendingOperation, error) {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	ev, err := act.parkLocked(ctx, func(by timerState) timerState { return by.ofTimer(repeats) })
+	ev, err := act.parkLocked(ctx, func(by timerState) timerState { return by.ofTimer(options.Repeats) })
 	if err != nil {
 		return nil, err
 	}
+	ev.progress.timer.unref = options.Unref
 	return &PendingOperation{ev: ev}, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
@@ -156,10 +157,12 @@ func (h webAPIHost) Begin() (web.AsyncOp, error) {
 }
 
 // BeginTimer implements web.Host.
-func (h webAPIHost) BeginTimer(repeats bool) (web.AsyncOp, error) {
+func (h webAPIHost) BeginTimer(options web.TimerOptions) (web.AsyncOp, error) {
 	if t := h.vm.turn; t != nil {
 		if o, ok := t.turnOwner.(*object); ok {
-			return o.beginWith(t.ctx, func(ctx context.Context) (actor.PendingOperation, error) { return o.state.PendingTimer(ctx, repeats) })
+			return o.beginWith(t.ctx, func(ctx context.Context) (actor.PendingOperation, error) {
+				return o.state.PendingTimer(ctx, host.TimerOptions(options))
+			})
 		}
 	}
 	return h.Begin()

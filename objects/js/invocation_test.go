@@ -84,6 +84,10 @@ func withRoom(t *testing.T, members string, test func(n *roomNode)) {
 
 func (n *roomNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	n.fetches.Add(1)
+	if r.URL.Host == "slow" {
+		<-r.Context().Done()
+		return nil, r.Context().Err()
+	}
 	response := httptest.NewRecorder().Result()
 	response.Request = r
 	return response, nil

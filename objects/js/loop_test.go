@@ -203,6 +203,37 @@ func TestReloadWaitsForSaveOfRoom(t *testing.T) {
 	}
 }
 
+// A timeout cannot be cleared, so it outlives its operation. A reload waits only for the operation.
+func TestReloadDoesNotWaitForAbortTimeout(t *testing.T) {
+	const expired = `await new Promise((resolve) => AbortSignal.timeout(2000).addEventListener("abort", resolve))`
+	const timedOut = `await fetch("http://slow/", { signal: AbortSignal.timeout(2000) }).catch(() => {})`
+	for _, tt := range []struct {
+		name, handler string
+		want          time.Duration
+	}{
+		{"finished fetch", `await fetch("http://a/", { signal: AbortSignal.timeout(5000) }); this.increment()`, 0},
+		{"handler that awaits the signal", expired + `; this.increment()`, 2 * time.Second},
+		{"task that awaits the signal", `this.ctx.waitUntil((async () => { ` + expired + `; this.increment() })())`, 2 * time.Second},
+		{"background fetch that times out", `(async () => { ` + timedOut + `; this.increment() })()`, 2 * time.Second},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			withRoom(t, `async run() { setInterval(() => {}, 50); `+tt.handler+` }`, func(n *roomNode) {
+				n.dial()
+				call := n.start("a", "/run")
+				began := time.Now()
+				err := n.Host.Reload(n.t.Context(), "Room", func(actor.ID) bool { return true })
+				if took := time.Since(began).Round(time.Second); err != nil || took != tt.want {
+					t.Errorf("Reload = %v after %v, want nil after %v", err, took, tt.want)
+				}
+				if _, _, err := call.Wait(); err != nil {
+					t.Error(err)
+				}
+				n.expect("a", "/dump", "n=1")
+			})
+		})
+	}
+}
+
 // Without a hook, a reload still does not wait for an interval, but does wait for a debounced write.
 func TestReloadWaitsForTimeoutButNotInterval(t *testing.T) {
 	withRoom(t, `run() { setInterval(() => {}, 50); setTimeout(() => this.increment(), 2000) }`, func(n *roomNode) {

@@ -14,8 +14,8 @@ type Host interface {
 	// Begin registers an asynchronous operation of the current object. If Begin fails, its error is
 	// thrown in JavaScript.
 	Begin() (AsyncOp, error)
-	// BeginTimer is Begin for a timer. repeats is true for each run of an interval.
-	BeginTimer(repeats bool) (AsyncOp, error)
+	// BeginTimer is Begin for a timer.
+	BeginTimer(options TimerOptions) (AsyncOp, error)
 	// AfterCommit calls f once all writes up to the end of this turn are durable. If they fail to
 	// commit, f receives an error. f may run on any goroutine. If the activation ends in this turn,
 	// f may never run.

@@ -80,7 +80,7 @@ func (w *testHost) Begin() (AsyncOp, error) {
 	return &testOp{w: w}, nil
 }
 
-func (w *testHost) BeginTimer(bool) (AsyncOp, error) { return w.Begin() }
+func (w *testHost) BeginTimer(TimerOptions) (AsyncOp, error) { return w.Begin() }
 
 func (w *testHost) Log(level slog.Level, text string) {
 	w.logged = append(w.logged, level.String()+" "+text)

@@ -317,7 +317,8 @@ class AbortSignal extends EventTarget {
 		delay = Number(delay);
 		if (!(delay >= 0 && delay <= Number.MAX_SAFE_INTEGER)) throw new TypeError('AbortSignal.timeout: the delay is out of range.');
 		const signal = new AbortSignal(internal);
-		host.setTimer(delay, () => shared.abort(signal, new DOMException('The operation was aborted due to timeout', 'TimeoutError')));
+		const expire = () => shared.abort(signal, new DOMException('The operation was aborted due to timeout', 'TimeoutError'));
+		host.setTimer(delay, expire, 0, /* repeats */ false, /* unref */ true);
 		return signal;
 	}
 
