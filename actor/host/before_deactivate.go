@@ -195,6 +195,23 @@ func runHooks(ctx context.Context, acts []*activation, reason actor.Deactivation
 	}
 }
 
+// warnInterrupted logs that a planned deactivation has stopped waiting for the object's work.
+func (act *activation) warnInterrupted(reason actor.DeactivationReason) {
+	act.log().Warn("handlers did not finish in time; the deactivation interrupts them", "reason", string(reason))
+}
+
+// warnUnfinished calls warnInterrupted for each activation with a request or socket event in progress.
+func warnUnfinished(acts []*activation, reason actor.DeactivationReason) {
+	for _, act := range acts {
+		act.mu.Lock()
+		busy := !act.lifecycle.ended && act.gate.open.any((*event).blocksHandover)
+		act.mu.Unlock()
+		if busy {
+			act.warnInterrupted(reason)
+		}
+	}
+}
+
 // reserveForHooks returns a context that ends early enough to leave time for hooks before the
 // deadline of ctx. The hooks get at most half of the remaining time.
 func reserveForHooks(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -456,6 +456,47 @@ func TestHookRunsAlthoughARequestNeverEnds(t *testing.T) {
 	})
 }
 
+// Callers of an interrupted handler get an unknown outcome, so the log must name the object and the cause.
+func TestInterruptedHandlersAreLogged(t *testing.T) {
+	for reason, deactivate := range map[actor.DeactivationReason]func(context.Context, *testNode){
+		actor.ReasonMove: func(ctx context.Context, b *testNode) {
+			b.leave(ctx)
+			b.Host.Disown(b.thing.ID)
+		},
+		actor.ReasonReload: func(ctx context.Context, b *testNode) {
+			b.Host.Reload(ctx, "Thing", func(actor.ID) bool { return true })
+		},
+		actor.ReasonShutdown: func(ctx context.Context, b *testNode) { b.Host.Close(ctx) },
+	} {
+		for path, warnings := range map[string]int{"/yield?1s": 0, "/wait": 1} {
+			t.Run(string(reason)+path, func(t *testing.T) {
+				inBubble(t, gameOptions{}.class(), func(b *testNode) {
+					b.begin(path, "")
+					ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Second)
+					defer cancel()
+					deactivate(ctx, b)
+					log := b.Log.String()
+					want(t, "warnings", strings.Count(log, "the deactivation interrupts them"), warnings)
+					want(t, "warnings with the cause", strings.Count(log, b.thing.ID.String()+" reason="+string(reason)), warnings)
+				})
+			})
+		}
+	}
+}
+
+func TestSlowReloadOfLoopIsLoggedOnce(t *testing.T) {
+	for path, warnings := range map[string]int{"/yield?1s": 0, "/yield?8s": 1} {
+		t.Run(path, func(t *testing.T) {
+			inBubble(t, gameOptions{}.class(), func(b *testNode) {
+				b.NewGateway().Dial(b.thing, "/socket")
+				b.begin(path, "")
+				b.reload()
+				want(t, "warnings", strings.Count(b.Log.String(), "reload is waiting for slow handlers"), warnings)
+			})
+		})
+	}
+}
+
 // An object that starts after the hooks of its shard have run must not tick on this node.
 func TestObjectStartedDuringHandoverDoesNotTick(t *testing.T) {
 	inBubble(t, gameOptions{}.class(), func(b *testNode) {

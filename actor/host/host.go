@@ -199,6 +199,7 @@ func (h *Host) Close(ctx context.Context) error {
 	}
 	defer cancel()
 	h.work.awaitIdle(finishing)
+	warnUnfinished(h.activations.all(), actor.ReasonShutdown)
 	runHooks(ctx, h.shards.hooks.all(), actor.ReasonShutdown)
 	h.work.end()
 	for _, act := range h.activations.close() {

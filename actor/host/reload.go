@@ -19,6 +19,8 @@ const (
 	reloadsPerRound = 10
 	// reloadGrace is how long running handlers may continue once a reload is forced.
 	reloadGrace = 10 * time.Second
+	// slowReload is how long handlers may delay the reload of a loop before the host logs a warning.
+	slowReload = 2 * time.Second
 )
 
 var errReloaded = errors.New("actor: the activation ended for a reload")
@@ -155,6 +157,24 @@ type pendingReload struct {
 	paused  time.Time
 	barrier time.Time     // when the last barrier was closed, or zero
 	backoff time.Duration // minimum time from then until the next barrier
+	delayed time.Time     // when a handler was first seen to delay the reload of a loop, or zero
+	warned  bool          // that delay has been logged
+}
+
+// reportDelay logs once why a loop that clients are watching still runs the old code.
+func (r *pendingReload) reportDelay(hasHook bool) {
+	if r.delayed.IsZero() {
+		r.delayed = time.Now()
+	}
+	if r.warned || time.Since(r.delayed) < slowReload {
+		return
+	}
+	r.warned = true
+	if hasHook {
+		r.act.log().Warn("reload is waiting for slow handlers")
+	} else {
+		r.act.log().Warn("reload is waiting for slow handlers or their timers; it skips the timers of a class with BeforeDeactivate")
+	}
 }
 
 // delaysClients reports whether the reload is holding back the ticks or the input of a loop.
@@ -211,11 +231,18 @@ func (r *pendingReload) tryEnd(force bool) bool {
 	// With a hook, runHook provides the grace period.
 	graceOver := watched && act.gate.holder == nil && (act.lifecycle.hasHook || time.Since(r.paused) >= backgroundGrace)
 	recentCall := func(ev *event) bool { return ev.isFirst() && !ev.followUp && ev.calledAfter(now-reloadGrace) }
-	switch ready := onlyLoops && (graceOver || act.gate.quiescent()); {
-	case !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace || act.gate.open.any(recentCall)):
+	ready, hasHook := onlyLoops && (graceOver || act.gate.quiescent()), act.lifecycle.hasHook
+	if !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace || act.gate.open.any(recentCall)) {
 		act.mu.Unlock()
+		if watched && !onlyLoops {
+			r.reportDelay(hasHook)
+		}
 		return false
-	case !act.lifecycle.hasHook:
+	}
+	if !ready {
+		defer act.warnInterrupted(actor.ReasonReload) // after the lock is released
+	}
+	if !hasHook {
 		act.endAndUnlock(errReloaded, failureBlame{})
 		return true
 	}

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -95,12 +96,14 @@ func (s *ShardOwnership) Leave(ctx context.Context, shard uint32) {
 		draining, cancel = reserveForHooks(ctx)
 	}
 	defer cancel()
-	s.drain(draining, shard)
+	if !s.drain(draining, shard) && !errors.Is(ctx.Err(), context.Canceled) {
+		warnUnfinished(s.activations.ofShard(shard), actor.ReasonMove)
+	}
 	runHooks(ctx, s.hooks.setLeaving(shard, true), actor.ReasonMove)
 }
 
 // drain returns with the barrier closed, once the shard is idle or ctx has ended.
-func (s *ShardOwnership) drain(ctx context.Context, shard uint32) {
+func (s *ShardOwnership) drain(ctx context.Context, shard uint32) (idle bool) {
 	attempts, cancel := ctx, context.CancelFunc(func() {})
 	if end, ok := ctx.Deadline(); ok { // reserve time for a last attempt
 		attempts, cancel = context.WithDeadline(ctx, end.Add(-barrierTimeout))
@@ -112,8 +115,8 @@ func (s *ShardOwnership) drain(ctx context.Context, shard uint32) {
 		s.await(attempts, shard, openPollInterval, func(busy []*activation) []*activation {
 			return slices.DeleteFunc(busy, func(act *activation) bool { return !hasSlowHandler(act, returned) })
 		})
-		if s.tryDrain(ctx, shard, strict) || attempts.Err() != nil {
-			return
+		if idle = s.tryDrain(ctx, shard, strict); idle || attempts.Err() != nil {
+			return idle
 		}
 		s.barriers.open(shard)
 		pause := time.NewTimer(barrierTimeout) // serve the requests that waited at the barrier
