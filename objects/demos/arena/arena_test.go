@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 func newRoom(t *testing.T) *actortest.Object {
@@ -120,6 +121,21 @@ func TestSeats(t *testing.T) {
 		if stored := room.Stored(); len(stored) > 0 {
 			t.Errorf("the empty room stores %v", stored)
 		}
+	})
+}
+
+// A room that the page cannot join would stay in the lobby, and be matched with every player.
+func TestRoomNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := actortest.New(t, host.Config{Classes: Classes()})
+		gateway := node.NewGateway()
+		for _, name := range []string{"..", "a/b", "a b", "a\n", strings.Repeat("a", 33)} {
+			_, call := gateway.StartDial(node.Target("Arena", name), "/?name=mallory", nil)
+			if response, _, err := call.Wait(); err != nil || response.StatusCode != 400 {
+				t.Errorf("joining room %q = %v, %v, want 400", name, response, err)
+			}
+		}
+		gateway.Dial(node.Target("Arena", "Friday_night-2"), "/?name=ada")
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -13,10 +14,14 @@ import (
 )
 
 const (
-	maxNameBytes   = 96 // of a player or a room
+	maxNameBytes   = 96 // of a player
 	reportInterval = 5 * time.Second
 	closeFull      = 4000 // the close code for a player who finds no free seat
 )
+
+// roomName matches the names that the page accepts. The lobby would keep sending players to a room
+// with any other name, because none of them could join it.
+var roomName = regexp.MustCompile(`^[\w-]{1,32}$`)
 
 // Room runs one game. A player opens a WebSocket to /?name=ada and receives {"seat":0}, and then
 // the [World] 20 times per second. The player sends directions such as {"x":1,"y":0}, and repeats
@@ -45,8 +50,12 @@ func NewRoom(ctx context.Context, state actor.State) (http.Handler, error) {
 // ServeHTTP accepts a player's WebSocket. It does not run when a session resumes.
 func (r *Room) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	ctx, name := req.Context(), req.URL.Query().Get("name")
-	if name == "" || len(name) > maxNameBytes || r.state.Name() == "" || len(r.state.Name()) > maxNameBytes {
-		http.Error(w, fmt.Sprintf("The room and the player (?name=) need names of up to %d bytes.", maxNameBytes), http.StatusBadRequest)
+	if !roomName.MatchString(r.state.Name()) {
+		http.Error(w, "A room needs a name of up to 32 letters, digits, hyphens and underscores.", http.StatusBadRequest)
+		return
+	}
+	if name == "" || len(name) > maxNameBytes {
+		http.Error(w, fmt.Sprintf("The player (?name=) needs a name of up to %d bytes.", maxNameBytes), http.StatusBadRequest)
 		return
 	}
 	seat := slices.IndexFunc(r.world.Players[:], func(p Player) bool { return p.Name == "" })
