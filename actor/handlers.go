@@ -47,7 +47,8 @@ type SocketErrorHandler interface {
 // its writes. If it writes, the messages handled before it are not redelivered.
 //
 // It is limited to [DeactivateTimeout]. Calls to other objects may not finish in that time, because
-// those objects may be moving too, so write first. A returned error is logged and keeps the writes.
+// those objects may be moving too, so write first. Timers and calls that earlier events have started
+// do not continue, so it must not wait for them. A returned error is logged and keeps the writes.
 // It is not called after a crash, a failover, a panic or Abort, and its writes can be lost like any
 // others if the node fails before they commit.
 type BeforeDeactivateHandler interface {
