@@ -86,12 +86,13 @@ func TestLinksReconnectTogether(t *testing.T) {
 			}
 			time.Sleep(down)
 			c.run(next)
-			for links.control.connection() == nil {
+			// A connection is not enough: the heartbeat that caused the dial may expire before it is sent.
+			for conn := links.control.connection(); conn == nil || conn.received.Load() == 0; conn = links.control.connection() {
 				time.Sleep(time.Millisecond)
 			}
 			time.Sleep(allowed)
 			if links.appends.connection() == nil {
-				t.Errorf("the append link is still down %v after the control link has connected", allowed)
+				t.Errorf("the append link is still down %v after the first response on the control link", allowed)
 			}
 		})
 	}
