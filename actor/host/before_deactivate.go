@@ -197,7 +197,7 @@ func runHooks(ctx context.Context, acts []*activation, reason actor.Deactivation
 
 // warnInterrupted logs that a planned deactivation has stopped waiting for the object's work.
 func (act *activation) warnInterrupted(reason actor.DeactivationReason) {
-	act.log().Warn("handlers did not finish in time; the deactivation interrupts them", "reason", string(reason))
+	act.log().Warn("handlers did not finish in time; the deactivation may interrupt them", "reason", string(reason))
 }
 
 // warnUnfinished calls warnInterrupted for each activation with a request or socket event in progress.

@@ -476,12 +476,25 @@ func TestInterruptedHandlersAreLogged(t *testing.T) {
 					defer cancel()
 					deactivate(ctx, b)
 					log := b.Log.String()
-					want(t, "warnings", strings.Count(log, "the deactivation interrupts them"), warnings)
+					want(t, "warnings", strings.Count(log, "handlers did not finish in time"), warnings)
 					want(t, "warnings with the cause", strings.Count(log, b.thing.ID.String()+" reason="+string(reason)), warnings)
 				})
 			})
 		}
 	}
+}
+
+func TestCanceledHandoverLogsNoInterruption(t *testing.T) {
+	inBubble(t, gameOptions{}.class(), func(b *testNode) {
+		call := b.begin("/yield?3s", "")
+		ctx, cancel := context.WithCancel(b.t.Context())
+		time.AfterFunc(time.Second, cancel)
+		b.leave(ctx)
+		b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
+		advance(3 * time.Second)
+		b.wantErr(call, "the request", nil)
+		want(t, "warnings", strings.Count(b.Log.String(), "handlers did not finish in time"), 0)
+	})
 }
 
 func TestSlowReloadOfLoopIsLoggedOnce(t *testing.T) {

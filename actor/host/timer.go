@@ -55,7 +55,7 @@ func (s timerState) ofLoop() bool { return s.role == loopTimer || s.role == tick
 
 // expendable reports whether the event is a waiting timer that a planned deactivation drops instead
 // of waiting for it. A loop would never finish, and an object with BeforeDeactivate saves its state
-// there. The caller holds activation.mu.
+// there. See also TimerOptions.Unref. The caller holds activation.mu.
 func (ev *event) expendable() bool {
 	t := &ev.progress.timer
 	return ev.progress.parked && (t.role == loopTimer || t.unref || t.role == oneShot && ev.act.lifecycle.hasHook)

@@ -203,6 +203,19 @@ func TestReloadWaitsForSaveOfRoom(t *testing.T) {
 	}
 }
 
+func TestReloadDelayedByTimerSuggestsHook(t *testing.T) {
+	withRoom(t, `start() { setInterval(() => {}, 50); setTimeout(() => {}, 5000) }`, func(n *roomNode) {
+		n.dial()
+		n.expect("a", "/start", "")
+		if err := n.Host.Reload(n.t.Context(), "Room", func(actor.ID) bool { return true }); err != nil {
+			t.Error(err)
+		}
+		if log := n.Log.String(); !strings.Contains(log, "a class with BeforeDeactivate") {
+			t.Errorf("the log does not suggest the hook:\n%s", log)
+		}
+	})
+}
+
 // A timeout cannot be cleared, so it outlives its operation. A reload waits only for the operation.
 func TestReloadDoesNotWaitForAbortTimeout(t *testing.T) {
 	const expired = `await new Promise((resolve) => AbortSignal.timeout(2000).addEventListener("abort", resolve))`
