@@ -150,6 +150,10 @@ else
 	$(SIM) -test.run='TestCluster(Explore|Scenarios|CatchesBugs|Growth)$$|TestSuiteOnCluster' -days -explore -seeds=$(SEEDS) -seed=$(SEED)
 endif
 
+.PHONY: library-calls
+library-calls: ## make 500,000 calls on one object with each client library, over two simulated days (needs Node.js)
+	$(GO) test -count=1 -timeout=120m -run=TestLibraryCallsScale ./internal/node -library-calls=500000 -library-pause=15m -v
+
 .PHONY: sim-efficiency
 sim-efficiency: ## count the simulation runs needed to detect BUGS, with and without coverage guidance
 	$(SIM) -test.run='TestExplorerEfficiency/($(BUGS))' -efficiency-runs=$(RUNS)

@@ -263,8 +263,8 @@ type Limits struct {
 
 	// IdleTimeout is how long an idle object stays in memory. Default: 1 minute.
 	IdleTimeout time.Duration
-	// IdempotencyTTL is how long the response to a request with an Idempotency-Key is stored.
-	// Default: 24 hours.
+	// IdempotencyTTL is how long the response to a request with an Idempotency-Key is stored, unless
+	// a client library has generated the key. Default: 24 hours.
 	IdempotencyTTL time.Duration
 	// StopTimeout is how long shutdown waits for requests in flight. A negative value disables the
 	// wait. Default: 20 s.

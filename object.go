@@ -73,7 +73,7 @@ func (o *Object) ClearQuarantine(ctx context.Context) (admin.ObjectRef, error) {
 	return o.node.Admin().ClearQuarantine(ctx, o.handle)
 }
 
-// ClearIdempotencyKeys deletes the object's idempotency keys and stored responses. A request that
+// ClearIdempotencyKeys deletes the idempotency keys that the object's clients have chosen. A request that
 // is retried with one of those keys runs again. Errors are like those of [Object.ClearQuarantine].
 func (o *Object) ClearIdempotencyKeys(ctx context.Context) (admin.ObjectRef, error) {
 	return o.node.Admin().ClearIdempotencyKeys(ctx, o.handle)

@@ -111,12 +111,12 @@ var (
 	// ErrPartiallyApplied rejects a retry because the original request was interrupted, and some of
 	// its writes may have committed.
 	ErrPartiallyApplied = errors.New("actor: a request with this Idempotency-Key was interrupted and may be partially applied")
-	// ErrTooManyIdempotencyKeys rejects a request because the object cannot store another
-	// idempotency key.
-	ErrTooManyIdempotencyKeys = errors.New("actor: the object has reached its limit of stored idempotency keys")
-	// ErrResponseTooLarge means that the response cannot be stored under its idempotency key.
-	// Writes since the last yield point are discarded.
-	ErrResponseTooLarge = errors.New("actor: the response is too large to be stored under its Idempotency-Key")
+	// ErrResponseNotStored answers a retry whose original request has completed, if the response was too
+	// large to store or has been deleted with the object.
+	ErrResponseNotStored = errors.New("actor: a request with this Idempotency-Key has completed, but its response was not stored")
+	// ErrTooManyIdempotencyKeys rejects a request because its client has too many idempotency keys in
+	// the object.
+	ErrTooManyIdempotencyKeys = errors.New("actor: the client has reached its limit of idempotency keys in this object")
 	// ErrHandlerTimeout means that a handler exceeded its time limit. Writes since the last yield
 	// point are discarded.
 	ErrHandlerTimeout = errors.New("actor: the handler timed out")

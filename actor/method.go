@@ -162,6 +162,16 @@ type Caller interface {
 	Do(ctx context.Context, r *http.Request) (*http.Response, error)
 }
 
+// WithIdempotencyKey returns a context that gives a call an idempotency key of up to 255 bytes. Of the
+// calls to one object with the same key and identity, only the first runs, and the others get its
+// response; if they differ from it, they fail with [ErrKeyReused]. Use the context for one call only.
+//
+// An Idempotency-Key header has no such effect on a call, so a handler can pass on a client's headers
+// without letting that client replay the call's response.
+func WithIdempotencyKey(ctx context.Context, key string) context.Context {
+	return requestmeta.WithCallKey(ctx, key)
+}
+
 // Invoke calls a typed method of a Go or JavaScript object and waits for the result:
 //
 //	reply, err := actor.Invoke[JoinReply](ctx, stub, "join", JoinRequest{Player: name})

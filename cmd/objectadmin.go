@@ -73,7 +73,8 @@ func newClearKeysCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "clear-idempotency-keys CLASS NAME",
 		Short: "Delete the idempotency keys of an object",
-		Long: `Delete an object's idempotency keys and stored responses. Any node accepts this command.
+		Long: `Delete the idempotency keys that an object's clients have chosen, and their stored responses.
+Keys that the client libraries have generated stay. Any node accepts this command.
 
 A request that is retried with one of these keys RUNS AGAIN, so the exactly-once guarantee
 is lost for it. Use this command only if the object returns 429 too_many_idempotency_keys

@@ -286,8 +286,7 @@ func TestKeysOfDeletedObjectCanBeCleared(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	request.Header.Set("Idempotency-Key", "first")
-	response, err := n.Object("Note", "a").Do(t.Context(), request)
+	response, err := n.Object("Note", "a").Do(actor.WithIdempotencyKey(t.Context(), "first"), request)
 	if err != nil {
 		t.Fatal(err)
 	}

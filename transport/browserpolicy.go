@@ -58,7 +58,7 @@ func newBrowserPolicy(cfg *ServerConfig) (*browserPolicy, error) {
 			AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
 			AllowedHeaders: []string{"*"},
 			// With credentials, browsers do not treat * as a wildcard.
-			ExposedHeaders: []string{"*", "Retry-After", "Idempotency-Replayed", problem.Header},
+			ExposedHeaders: []string{"*", "Retry-After", "Idempotency-Replayed", problem.Header, problem.HeaderSource, problem.HeaderTime},
 			// Listed origins may send cookies, for example to an authenticating proxy.
 			AllowCredentials:    !d.all,
 			AllowPrivateNetwork: true,

@@ -63,8 +63,8 @@ type ServerConfig struct {
 	// Middleware, if set, is called for each request. It returns the handler for the request, or
 	// nil to let the server route the request by its path. The handler receives requests from all
 	// origins and is responsible for CORS. It can pass a WebSocket request on to an object; see
-	// [gateway.Gateway.ServeMiddleware]. If a request has an idempotency key, its body is limited
-	// to 1 MiB and is buffered before the handler runs.
+	// [gateway.Gateway.ServeMiddleware]. Idempotency keys do not apply to the handler, so it
+	// never gets a client library's retry of a request whose outcome is unknown.
 	Middleware func(r *http.Request) http.Handler
 	// Wrap, if set, wraps the server's handler. It runs before all limits and checks, and must not
 	// hijack connections.

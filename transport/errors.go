@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -73,6 +74,9 @@ func setStatusHeaders(h http.Header, status int, err error) {
 		h.Set("Connection", "Upgrade")
 	case http.StatusRequestTimeout, http.StatusRequestEntityTooLarge:
 		h.Set("Connection", "close") // the rest of the body is not worth reading
+	}
+	if wrong, ok := errors.AsType[*idempotency.TimeError](err); ok {
+		h.Set(problem.HeaderTime, strconv.FormatInt(wrong.Now, 10))
 	}
 	if errors.Is(err, problem.ErrHandshake) || errors.Is(err, problem.ErrVersion) {
 		h.Set("Sec-Websocket-Version", "13") // required by RFC 6455 4.4

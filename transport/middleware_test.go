@@ -103,19 +103,14 @@ func TestMiddlewareReceivesCrossOriginRequests(t *testing.T) {
 	}
 }
 
-func TestMiddlewareLimitsKeyedBody(t *testing.T) {
-	echo := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })
-	cfg := ServerConfig{Middleware: func(r *http.Request) http.Handler {
-		r.Header.Set("Idempotency-Key", "k")
-		return echo
-	}}
+func TestMiddlewareGetsNoRetryOfUnknownOutcome(t *testing.T) {
+	accept := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) })
+	cfg := ServerConfig{Middleware: func(*http.Request) http.Handler { return accept }}
 	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, MetricHooks{})
-	largest := strings.Repeat("x", 1<<20)
-	if _, body := x.do(t, "POST", "/", strings.NewReader(largest)); body != largest {
-		t.Errorf("the middleware read %d bytes, want %d", len(body), len(largest))
-	}
-	chunked := io.MultiReader(strings.NewReader(largest + "x"))
-	if resp, _ := x.do(t, "POST", "/", chunked); resp.StatusCode != http.StatusRequestEntityTooLarge {
-		t.Errorf("status for a larger body = %d, want 413", resp.StatusCode)
+	for key, want := range map[string]int{"k": 202, "not, a key": 202, "k;t=1": 202, "k;retry": 409, "k;t=1;retry": 409} {
+		resp, _ := x.browse(t, browserRequest{method: "POST", header: "Idempotency-Key: " + key + "\n"}, "/")
+		if resp.StatusCode != want || resp.Header.Get("Holdfast-Source") != "" {
+			t.Errorf("key %s: status %d with %v, want %d and no Holdfast-Source", key, resp.StatusCode, resp.Header, want)
+		}
 	}
 }

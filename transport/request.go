@@ -13,7 +13,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
@@ -70,6 +70,9 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpio.TimeoutBod
 func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
 	if !c.middleware {
 		c.server.policy.setHeaders(h, c.request)
+	}
+	if c.object != (actor.ID{}) && h[problem.Header] == nil {
+		h[problem.HeaderSource] = []string{"object"}
 	}
 	if c.direct && (c.backend || c.apiKey) && c.object != (actor.ID{}) {
 		if owner := c.server.cfg.OwnerURL(c.object); owner != "" {
@@ -240,6 +243,8 @@ func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (
 		return nil
 	case err != nil:
 		return err
+	case idempotency.IsRetry(r):
+		return idempotency.ErrNotRepeatable
 	}
 	r, c.middleware = allowed, true
 	if r.ContentLength > c.server.cfg.BodyBytes {
@@ -252,11 +257,7 @@ func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (
 		if c.Body != nil {
 			r.Body = c.Body
 		}
-		release, unread := host.BufferKeyedBody(c.server.cfg.Budget, &c.StatusWriter, r)
-		defer release()
-		if unread != nil {
-			err = unread
-		} else if handler.ServeHTTP(&c.StatusWriter, r); c.Upgraded {
+		if handler.ServeHTTP(&c.StatusWriter, r); c.Upgraded {
 			err = problem.ErrNoUpgrade
 		}
 	}

@@ -59,20 +59,25 @@ const (
 	IdempotencyInProgress                           // the original request is still running
 	IdempotencyPartial                              // the original request started but stored no response
 	IdempotencyKeyReused                            // the key was used for a different request
-	IdempotencyNoRoom                               // the limit on stored responses was reached
+	IdempotencyNotStored                            // the original request completed, but its response was not stored
+	IdempotencyExpired                              // a library's retry arrived too late
+	IdempotencyBadTime                              // a library's first attempt disagreed with this node's clock
+	IdempotencyNoRoom                               // the client has reached its limit of keys
 	IdempotencyFailed                               // the key's record could not be read
 )
 
 // String returns the metric label value.
 func (v IdempotencyOutcome) String() string {
-	return [...]string{"run", "replayed", "in_progress", "partially_applied", "key_reused", "no_room", "failed"}[v]
+	return [...]string{
+		"run", "replayed", "in_progress", "partially_applied", "key_reused", "not_stored", "expired", "bad_time", "no_room", "failed",
+	}[v]
 }
 
 // IdempotencyOutcomes returns all idempotency outcomes.
 func IdempotencyOutcomes() []IdempotencyOutcome {
 	return []IdempotencyOutcome{
 		IdempotencyRun, IdempotencyReplayed, IdempotencyInProgress, IdempotencyPartial,
-		IdempotencyKeyReused, IdempotencyNoRoom, IdempotencyFailed,
+		IdempotencyKeyReused, IdempotencyNotStored, IdempotencyExpired, IdempotencyBadTime, IdempotencyNoRoom, IdempotencyFailed,
 	}
 }
 

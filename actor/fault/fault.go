@@ -23,6 +23,8 @@ const (
 	EarlyResponse
 	// Rerun runs an idempotent request again although it has already started.
 	Rerun
+	// LateRetry runs a request although the record of its timed idempotency key may have expired.
+	LateRetry
 	// OneFingerprint treats all requests with the same idempotency key as identical.
 	OneFingerprint
 	// EagerReplay replays a stored response without confirming ownership.

@@ -6,16 +6,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/netip"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
-	"github.com/holdfast-dev/holdfast/actor/host"
-	"github.com/holdfast-dev/holdfast/actor/idempotency"
-	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
 // guarded is an object whose Authorize method is given by the test.
@@ -64,30 +59,6 @@ func TestAuthorizeHasNoEffects(t *testing.T) {
 	}
 	if fmt.Sprint(seen) != fmt.Sprint(want) {
 		t.Errorf("Authorize saw %v, want %v", seen, want)
-	}
-}
-
-func TestIdempotencyQuotaFollowsIdentity(t *testing.T) {
-	if testing.Short() {
-		t.Skip("sends 5,000 requests")
-	}
-	allow := func(context.Context, actor.State, actor.Access) error { return nil }
-	n := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Object": guardedClass(allow)}})
-	post := func(subject string, key int) error {
-		ctx := actor.WithIdentity(requestmeta.WithClientIP(t.Context(), netip.MustParseAddr("192.0.2.1")), actor.Identity{Subject: subject})
-		r := httptest.NewRequestWithContext(ctx, "POST", "/", nil)
-		r.Header.Set("Idempotency-Key", fmt.Sprint(key))
-		return n.StartRequest(n.Target("Object", "a"), r).Err()
-	}
-	var err error
-	for key := 0; err == nil && key < idempotency.MaxKeys; key++ {
-		err = post("mallory", key)
-	}
-	if !errors.Is(err, actor.ErrTooManyIdempotencyKeys) {
-		t.Fatalf("mallory's last request: %v, want ErrTooManyIdempotencyKeys", err)
-	}
-	if err := post("alice", 0); err != nil {
-		t.Errorf("another user at the same address: %v", err)
 	}
 }
 

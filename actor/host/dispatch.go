@@ -122,7 +122,7 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 		return err
 	}
 	whole := c.body.bytes()
-	key, err := idempotency.KeyOf(c.request, c.socket, whole)
+	key, err := idempotency.KeyOf(c.request, c.socket, c.identity, whole)
 	if err == nil && key != nil && c.pump != nil {
 		err = actor.ErrKeyedBody
 	}
@@ -130,8 +130,7 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 		return err
 	}
 	if key != nil {
-		key.Scope(c.identity)
-		key.Client = h.keys.clientOf(c.request, c.identity)
+		key.Client = key.ClientOf(h.keys.secret, c.identity, requestmeta.ClientIP(c.request.Context()))
 	}
 	session, r, err := sessionOf(c.request, c.socket, c.identity)
 	if err != nil {

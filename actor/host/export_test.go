@@ -60,9 +60,9 @@ func (h *Host) UndeliveredCloses() int { return h.sockets.undelivered.count() }
 // BudgetUsed returns the bytes charged to the memory budget.
 func (h *Host) BudgetUsed() int64 { return h.budget.Total() }
 
-// LimitIdempotencyKeys sets the per-object limits. The host must be idle.
-func (h *Host) LimitIdempotencyKeys(keys, bytes int) {
-	h.keys.limits.Keys, h.keys.limits.Bytes = keys, bytes
+// LimitIdempotencyKeys sets the quota per client. The host must be idle.
+func (h *Host) LimitIdempotencyKeys(keys, bytes uint64) {
+	h.keys.quota.Keys, h.keys.quota.Bytes = keys, bytes
 }
 
 // EndWork puts the host into the moment of Close in which it starts no more goroutines, but has not

@@ -41,7 +41,7 @@ type Config struct {
 
 	IdleTimeout    time.Duration     // default for Class.IdleTimeout; 0 means DefaultIdleTimeout
 	MaxActivations int               // how many objects of default size fit in memory; 0 means DefaultMaxActivations
-	KeyTTL         time.Duration     // lifetime of idempotency records; 0 means idempotency.DefaultTTL
+	KeyTTL         time.Duration     // retention of chosen idempotency keys; 0 means idempotency.DefaultTTL
 	StorageBytes   int64             // default for Class.StorageBytes; 0 means no quota
 	Budget         *membudget.Budget // nil means a private budget of the default size
 	Events         events.Hooks
@@ -142,7 +142,7 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.gateways = gateways.NewRegistry(h.network.GatewayOver, h.standalone())
 	h.keys = &idempotencySweeper{
-		limits: idempotency.Limits{Keys: idempotency.MaxKeys, Bytes: idempotency.MaxBytes, TTL: cfg.KeyTTL},
+		quota: idempotency.DefaultQuota(), ttl: cfg.KeyTTL,
 		secret: cfg.Secret, store: cfg.Store, committer: committer, log: cfg.Log, timer: expiries,
 	}
 	h.alarms = &alarmScheduler{

@@ -457,6 +457,7 @@ func TestIdempotentRequestThatFails(t *testing.T) {
 	})
 }
 
+// A response that is too large to store is delivered, and its request does not run again.
 func TestResponseTooLargeToStore(t *testing.T) {
 	class := behavior{serve: routes{
 		"/body": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
@@ -486,22 +487,20 @@ func TestResponseTooLargeToStore(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
+	starts, construct := 0, class.New
+	class.New = func(ctx context.Context, s actor.State) (http.Handler, error) { starts++; return construct(ctx, s) }
 	inBubble(t, class, func(b *testNode) {
 		limit := strings.Repeat("x", idempotency.MaxResponseBytes)
-		b.wantResponse("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), limit, false)
-		b.wantResponse("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), limit, true)
-		for range 2 {
-			b.wantErr(
-				b.beginKeyed("more", http.MethodPost, fmt.Sprint("/body?n=", idempotency.MaxResponseBytes+1), ""),
-				"a response with a byte more", actor.ErrResponseTooLarge,
-			)
-			b.wantErr(b.beginKeyed("header", http.MethodPost, "/header", ""), "a response with a long header", actor.ErrResponseTooLarge)
+		b.wantResponse("most", fmt.Sprint("/body?n=", len(limit)), limit, false)
+		b.wantResponse("most", fmt.Sprint("/body?n=", len(limit)), limit, true)
+		for i, tt := range []struct{ path, body string }{
+			{fmt.Sprint("/body?n=", len(limit)+1), limit + "x"}, {fmt.Sprint("/body?late&n=", 4*len(limit)), strings.Repeat(limit, 4)}, {"/header", ""},
+		} {
+			b.wantResponse(fmt.Sprint(i), tt.path, tt.body, false)
+			b.wantErr(b.beginKeyed(fmt.Sprint(i), http.MethodPost, tt.path, ""), "the retry of "+tt.path, actor.ErrResponseNotStored)
 		}
-		want(t, "the count", b.stored("a"), "1")
-		late := fmt.Sprint("/body?late&n=", idempotency.MaxResponseBytes+1)
-		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "a long response after a batch", actor.ErrResponseTooLarge)
-		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "its retry", actor.ErrPartiallyApplied)
-		want(t, "the count", b.stored("a"), "2")
+		want(t, "the count", b.stored("a"), "5")
+		want(t, "activations", starts, 1)
 	})
 }
 
@@ -573,8 +572,8 @@ func TestIdempotentObjectCall(t *testing.T) {
 			body = io.MultiReader(body)
 		}
 		inner, _ := http.NewRequest(http.MethodPost, "/add", body)
-		inner.Header.Set("Idempotency-Key", "inner")
-		resp, err := stub.Do(req.Context(), inner)
+		inner.Header.Set("Idempotency-Key", "passed-on")
+		resp, err := stub.Do(actor.WithIdempotencyKey(req.Context(), req.URL.Query().Get("key")), inner)
 		if err != nil {
 			return err
 		}
@@ -583,9 +582,11 @@ func TestIdempotentObjectCall(t *testing.T) {
 		return err
 	}
 	inBubble(t, behavior{serve: r.serve}.class(), func(b *testNode) {
-		want(t, "the call", b.get("/via"), "201 1 ")
-		want(t, "the call again", b.get("/via"), "201 1 true")
-		_, body, err := b.begin("/via?stream", "").Wait()
+		want(t, "the call", b.get("/via?key=k"), "201 1 ")
+		want(t, "the call again", b.get("/via?key=k"), "201 1 true")
+		want(t, "a call with only the header", b.get("/via"), "201 2 ")
+		want(t, "that call again", b.get("/via"), "201 3 ")
+		_, body, err := b.begin("/via?key=s&stream", "").Wait()
 		want(t, "a streamed body", fmt.Sprint(body, err), actor.ErrKeyedBody.Error()+"\n<nil>")
 	})
 }
@@ -617,20 +618,19 @@ func TestIdempotencyKeysExpire(t *testing.T) {
 	})
 }
 
-// An expired key can be reused before its deletion commits. The late deletion must not remove the new record.
+// An expired key can be reused once its deletion has committed. A late deletion must not remove the new record.
 func TestLateRemovalOfAKey(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *testNode) {
 		b.wantResponse("k", "/add", "1", false)
-		b.Committer.Hold()
+		old, err := b.Store().IdempotencyRecords(b.thing.ID, "", 1)
+		if err != nil {
+			t.Fatal(err)
+		}
 		advance(time.Hour + time.Second)
-		want(t, "batches that wait", b.Committer.Pending(), 1)
-		anew := b.beginKeyed("k", http.MethodPost, "/add", "")
-		b.Committer.Release()
-		b.wantKeyedResponse(anew, "the call after the expiry", "2", false)
-		b.wantResponse("k", "/add", "2", true)
-		late := &record.Batch{Object: b.thing.ID, Idempotency: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "k", Expires: 1}}}
-		b.Committer.Commit(b.thing.ID, 1, late.Append(nil), func(error) {})
+		b.wantResponse("k", "/add", "2", false)
+		old[0].Op = record.IdempotencyExpired
+		b.Committer.Commit(b.thing.ID, 1, (&record.Batch{Object: b.thing.ID, Idempotency: old}).Append(nil), func(error) {})
 		synctest.Wait()
 		b.wantResponse("k", "/add", "2", true)
 	})
@@ -659,27 +659,6 @@ func TestSweeperTriesAgain(t *testing.T) {
 	})
 }
 
-// At the limit, new keys are rejected and stored ones are kept.
-func TestIdempotencyKeyLimit(t *testing.T) {
-	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *testNode) {
-		b.Host.LimitIdempotencyKeys(3, idempotency.MaxBytes)
-		for i := range 3 {
-			b.wantResponse(fmt.Sprint(i), "/add", fmt.Sprint(i+1), false)
-		}
-		b.wantErr(b.beginKeyed("more", http.MethodPost, "/add", ""), "one key more", actor.ErrTooManyIdempotencyKeys)
-		b.wantBody(b.begin("/add", ""), "a call without a key", "4")
-		for i := range 3 {
-			b.wantResponse(fmt.Sprint(i), "/add", fmt.Sprint(i+1), true)
-		}
-		advance(time.Hour + time.Second)
-		b.wantResponse("more", "/add", "5", false)
-		b.Host.LimitIdempotencyKeys(3, 10)
-		b.wantErr(b.beginKeyed("bytes", http.MethodPost, "/add", ""), "a key beyond the byte limit", actor.ErrTooManyIdempotencyKeys)
-		b.wantResponse("more", "/add", "5", true)
-	})
-}
-
 func TestRollbackKeepsIdempotencyRecord(t *testing.T) {
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		err := s.Storage().Transaction(r.Context(), func(ctx context.Context, tx actor.Transaction) error {
@@ -699,10 +678,11 @@ func TestRollbackKeepsIdempotencyRecord(t *testing.T) {
 func TestClearIdempotencyKeys(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *testNode) {
-		const keys = 300 // more than one batch
-		b.Host.LimitIdempotencyKeys(keys, idempotency.MaxBytes)
+		const keys = 600 // more than one batch
+		b.Host.LimitIdempotencyKeys(keys, 1<<20)
 		call := func(object record.Target, key string) error {
-			r := httptest.NewRequest(http.MethodPost, "/add", http.NoBody)
+			ctx := requestmeta.WithClientIP(b.t.Context(), netip.MustParseAddr("10.0.0.1"))
+			r := httptest.NewRequestWithContext(ctx, http.MethodPost, "/add", http.NoBody)
 			r.Header.Set("Idempotency-Key", key)
 			return b.StartRequest(object, r).Err()
 		}
@@ -712,7 +692,7 @@ func TestClearIdempotencyKeys(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := errors.Join(call(other, "a"), call(b.thing, "0")); err != nil {
+		if err := errors.Join(call(other, "a"), call(b.thing, "0"), call(b.thing, timedKey("kept"))); err != nil {
 			t.Fatal(err)
 		}
 		if err := call(b.thing, "new"); !errors.Is(err, actor.ErrTooManyIdempotencyKeys) {
@@ -723,7 +703,7 @@ func TestClearIdempotencyKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.Restart()
-		for object, want := range map[record.Target]uint64{b.thing: 0, other: 1} {
+		for object, want := range map[record.Target]uint64{b.thing: 1, other: 1} {
 			if totals, err := b.Store().IdempotencyTotals(object.ID); err != nil || totals.Keys != want {
 				t.Errorf("%s has %d keys after a restart, %v, want %d", object.Name, totals.Keys, err, want)
 			}
@@ -741,46 +721,105 @@ func TestClearIdempotencyKeys(t *testing.T) {
 	})
 }
 
-// A single client can use only about half of an object's idempotency keys.
-func TestClientsShareIdempotencyKeys(t *testing.T) {
-	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *testNode) {
-		const limit = 100
-		b.Host.LimitIdempotencyKeys(limit, idempotency.MaxBytes)
-		call := func(client int, key string) error {
-			from := netip.AddrFrom4([4]byte{10, 0, 0, byte(client)})
-			r := httptest.NewRequestWithContext(requestmeta.WithClientIP(context.Background(), from), http.MethodPost, "/add", http.NoBody)
+// A client at its limits affects neither other clients nor its own stored keys.
+func TestQuotaIsPerClient(t *testing.T) {
+	r := keyedRoutes()
+	r["/large"] = func(_ actor.State, w http.ResponseWriter, _ *http.Request) error {
+		_, err := w.Write(make([]byte, 2*idempotency.SmallResponseBytes))
+		return err
+	}
+	inBubble(t, behavior{serve: r.serve}.class(), func(b *testNode) {
+		b.Host.LimitIdempotencyKeys(4, idempotency.SmallResponseBytes)
+		call := func(address, subject, key, path string, want error) {
+			t.Helper()
+			ctx := actor.WithIdentity(requestmeta.WithClientIP(b.t.Context(), netip.MustParseAddr(address)), actor.Identity{Subject: subject})
+			r := httptest.NewRequestWithContext(ctx, http.MethodPost, path, http.NoBody)
 			r.Header.Set("Idempotency-Key", key)
-			return b.StartRequest(b.thing, r).Err()
+			if err := b.StartRequest(b.thing, r).Err(); !errors.Is(err, want) {
+				t.Errorf("%s at %s: %s with the key %s = %v, want %v", subject, address, path, key, err, want)
+			}
 		}
-		use := func(client int) (keys int) {
-			for ; keys < 2*limit; keys++ {
-				if err := call(client, fmt.Sprint(client, "-", time.Now().Unix(), "-", keys)); errors.Is(err, actor.ErrTooManyIdempotencyKeys) {
-					return keys
-				} else if err != nil {
-					t.Fatal(err)
+		for i, client := range [][2]string{{"10.0.0.1", ""}, {"10.0.0.2", ""}, {"10.0.0.1", "ada"}, {"10.0.0.1", "bob"}} {
+			address, subject, key := client[0], client[1], fmt.Sprint(i)
+			for range 2 {
+				call(address, subject, key+"a", "/large", nil)
+			}
+			call(address, subject, key+"b", "/large", nil)
+			call(address, subject, key+"b", "/large", actor.ErrResponseNotStored)
+			call(address, subject, key+"c", "/add", nil)
+			call(address, subject, key+"d", "/add", nil)
+			call(address, subject, key+"e", "/add", actor.ErrTooManyIdempotencyKeys)
+			call(address, subject, key+"c", "/add", nil)
+			for j := range 10 {
+				call(address, subject, timedKey(fmt.Sprint(key, j)), "/add", nil)
+			}
+		}
+		want(t, "the count", b.stored("a"), "48")
+	})
+}
+
+// timedKey returns a key like those of the client libraries.
+func timedKey(text string) string { return fmt.Sprint(text, ";t=", time.Now().UnixMilli()) }
+
+func TestFirstAttemptWithoutEffectCommitsNothing(t *testing.T) {
+	inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *testNode) {
+		b.wantResponse(timedKey("write"), "/add", "1", false)
+		b.Committer.Hold()
+		key := timedKey("read")
+		b.wantResponse(key, "/value?key=a", "1", false)
+		want(t, "batches", b.Committer.Pending(), 0)
+		b.Committer.Release()
+
+		// The result of a retry is stored, so that a delayed first attempt does not run after it.
+		key = timedKey("delayed")
+		b.wantResponse(key+";retry", "/value?key=a", "1", false)
+		b.wantResponse(timedKey("other"), "/add", "2", false)
+		b.wantResponse(key, "/value?key=a", "1", true)
+	})
+}
+
+// However late an attempt with a timed key arrives, it does not run a second time.
+func TestTimedKeyNeverRunsTwice(t *testing.T) {
+	for name, broken := range map[string]bool{"sound": false, "the age is not checked": true} {
+		t.Run(name, func(t *testing.T) {
+			if broken {
+				needsFaults(t)
+			}
+			inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *testNode) {
+				if broken {
+					b.Host.InjectBug(fault.LateRetry)
 				}
-			}
-			return keys
+				key := timedKey("k")
+				b.wantResponse(key, "/add", "1", false)
+				var first, retry error
+				for range 100 {
+					advance(5 * time.Second)
+					first, retry = b.beginKeyed(key, http.MethodPost, "/add", "").Err(), b.beginKeyed(key+";retry", http.MethodPost, "/add", "").Err()
+				}
+				var err error
+				if count := b.stored("a"); count != "1" || !errors.As(first, new(*idempotency.TimeError)) || !errors.Is(retry, idempotency.ErrExpired) {
+					err = fmt.Errorf("%w: the count is %s after %w and %w", errVariant, count, first, retry)
+				} else if totals, _ := b.Store().IdempotencyTotals(b.thing.ID); totals.Keys != 0 {
+					t.Errorf("%d records remain", totals.Keys)
+				}
+				wantVariant(t, err, broken)
+			})
+		})
+	}
+}
+
+// Deleting an object removes its responses, even if they are more than fit into a batch.
+func TestDeleteObjectOmitsAllResponses(t *testing.T) {
+	inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *testNode) {
+		const keys = 600
+		for i := range keys {
+			b.wantResponse(fmt.Sprint(i), "/add", fmt.Sprint(i+1), false)
 		}
-		want(t, "keys of the first client", fmt.Sprint(use(1)), "50")
-		want(t, "keys of the second", fmt.Sprint(use(2)), "25")
-		if err := call(3, "k"); err != nil {
-			t.Errorf("a third client: %v, want room", err)
+		if err := b.Host.DeleteObject(b.t.Context(), b.thing.ID); err != nil {
+			t.Fatal(err)
 		}
-		// Later, only the oldest keys of the same client are evicted.
-		advance(11 * time.Minute)
-		for i := range 60 {
-			if err := call(1, fmt.Sprint("later-", i)); err != nil && i < 20 {
-				t.Errorf("key %d after 11 minutes: %v, want that an old one goes", i, err)
-			}
-		}
-		totals, err := b.Store().IdempotencyTotals(b.thing.ID)
-		if err != nil || totals.Keys > 76 {
-			t.Errorf("the object keeps %d keys, %v, want those of the first client to be replaced", totals.Keys, err)
-		}
-		if _, ok, err := b.Store().IdempotencyRecord(b.thing.ID, "k"); !ok || err != nil {
-			t.Errorf("the third client's key: %v, %v, want it kept", ok, err)
+		for i := range keys {
+			b.wantErr(b.beginKeyed(fmt.Sprint(i), http.MethodPost, "/add", ""), "a retry", actor.ErrResponseNotStored)
 		}
 	})
 }

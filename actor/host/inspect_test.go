@@ -128,7 +128,7 @@ func TestDeleteObjectKeepsRequestsFromRunningAgain(t *testing.T) {
 		b.Committer.Release()
 		wantErr(t, "DeleteObject", <-done, nil)
 		b.wantBody(queued, "a request behind the deletion", "1")
-		b.wantErr(b.beginKeyed("k", http.MethodPost, "/add", ""), "a retry", actor.ErrPartiallyApplied)
+		b.wantErr(b.beginKeyed("k", http.MethodPost, "/add", ""), "a retry", actor.ErrResponseNotStored)
 		b.wantBody(b.begin("/add", ""), "the next request", "2")
 	})
 }

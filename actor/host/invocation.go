@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -28,8 +29,9 @@ type invocation struct {
 
 	trace atomic.Pointer[invocationTrace] // nil unless the handler has started and belongs to a trace
 
-	caller waitingCaller
-	source socketEventSource
+	caller  waitingCaller
+	source  socketEventSource
+	request *writebuffer.IdempotentRequest // nil until the handler of a request with a key starts
 
 	firstBatch uint64 // the first sealed batch that may hold its writes; 0 if there is none
 	escaped    bool   // an effect may be visible outside the object, so the invocation cannot be rejected
@@ -73,8 +75,9 @@ func (inv *invocation) outcome(cause error, lost commitFailure) error {
 	}
 }
 
-// addBatch notes that the batch may hold writes of the invocation.
+// addBatch notes that the batch, which is being sealed, may hold writes of the invocation.
 func (inv *invocation) addBatch(batch uint64) {
+	inv.request.Record()
 	if inv.firstBatch == 0 {
 		inv.firstBatch = batch
 	}
@@ -163,9 +166,10 @@ func (ev *event) forgetWritersLocked(n int) {
 	}
 }
 
-// beginSideEffectLocked must be called before an outgoing call is queued. It adds the message
-// number to the current batch, so that the output gate holds the call until the number is durable.
+// beginSideEffectLocked must be called before an outgoing call is queued. It adds the message number
+// or idempotency key to the current batch, so that the output gate holds the call until that is durable.
 func (ev *event) beginSideEffectLocked() {
+	ev.recordKeysLocked()
 	for _, inv := range ev.attributionLocked() {
 		ev.addWriter(inv)
 		ev.act.markAppliedLocked(inv)

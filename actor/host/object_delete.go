@@ -30,7 +30,8 @@ var errDeleted = fmt.Errorf("%w: the object was deleted", errLocked)
 //
 // The object's idempotency keys stay until they expire, so that a retry does not repeat a request,
 // but their stored responses are deleted. DeleteObject returns [store.ErrNoObject] if there was
-// nothing to delete. If the outcome is unknown, the object is either unchanged or deleted.
+// nothing to delete. If the outcome is unknown, the object is either unchanged or deleted, and
+// repeating the call deletes any remaining responses.
 func (h *Host) DeleteObject(ctx context.Context, object actor.ID) error {
 	lock, err := h.lockObject(ctx, object, true)
 	if err != nil {
@@ -38,7 +39,14 @@ func (h *Host) DeleteObject(ctx context.Context, object actor.ID) error {
 	}
 	defer lock.release()
 	found, err := lock.deleteObject(ctx)
-	if err == nil && !found && !lock.wasActive {
+	if err != nil {
+		return err
+	}
+	lock.committed = nil
+	// An object can have more responses than fit into one batch.
+	hadResponses, err := h.keys.rewrite(object, omitResponses, func(b *record.Batch) error { return lock.commit(ctx, b) })
+	h.keys.timer.ScheduleNow(h.activations.shardOf(object)) // a batch may have rewritten a record that the sweeper just deleted
+	if err == nil && !found && !hadResponses && !lock.wasActive {
 		return store.ErrNoObject
 	}
 	return err
@@ -57,12 +65,9 @@ func (l *adminWriteLock) deleteObject(ctx context.Context) (found bool, err erro
 		if sockets, err = h.store.Sockets(l.object); err != nil {
 			return err
 		}
-		if b.Idempotency, err = h.store.ResponseDeletions(l.object); err != nil {
-			return err
-		}
 		quarantine, quarantineErr := h.store.QuarantineState(l.object)
 		damaged, damageErr := h.store.Damaged(l.object)
-		found = found || len(b.Idempotency) > 0 || quarantine != record.QuarantineState{} || damaged
+		found = found || quarantine != record.QuarantineState{} || damaged
 		return errors.Join(quarantineErr, damageErr)
 	})
 	if err != nil {
@@ -91,7 +96,6 @@ func (l *adminWriteLock) deleteObject(ctx context.Context) (found bool, err erro
 	l.committed = func() {
 		forget()
 		h.sockets.undelivered.take(l.object)
-		h.keys.timer.ScheduleNow(h.activations.shardOf(l.object)) // the batch may have rewritten a record that the sweeper just deleted
 		for i := range sockets {
 			conn := sockets[i].Conn
 			h.gateways.Deliver(conn.Gateway(), l.object,

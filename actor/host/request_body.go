@@ -50,18 +50,6 @@ func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (w
 	return whole, nil, nil
 }
 
-// BufferKeyedBody reads the body of a request with an idempotency key into memory, and replaces the body
-// with that copy. The limits for requests to objects apply. It is for handlers that fingerprint the
-// request before they choose an object. The caller must call release, even after an error.
-func BufferKeyedBody(budget *membudget.Budget, w http.ResponseWriter, r *http.Request) (release func(), err error) {
-	if !idempotency.HasKey(r, actor.SocketID{}) {
-		return func() {}, nil
-	}
-	whole, _, err := prepareBody(budget, w, r)
-	r.Body = io.NopCloser(bytes.NewReader(whole.bytes()))
-	return whole.release, err
-}
-
 // ReadBody reads a small body of known length. It enforces the same upload rate, and returns the same
 // errors, as a request to a local object. The returned bytes are not charged to the budget.
 func ReadBody(budget *membudget.Budget, w http.ResponseWriter, r *http.Request) ([]byte, error) {

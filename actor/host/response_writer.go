@@ -34,6 +34,7 @@ type responseWriter struct {
 	buffer   []byte
 	headSent bool
 	accepted bool // the upgrade was accepted
+	storable bool // the response is held back whole, so that it can be stored under an idempotency key
 }
 
 func (w *responseWriter) Header() http.Header { return w.header }
@@ -72,11 +73,9 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 	if !bodyAllowed(w.status) {
 		return 0, http.ErrBodyNotAllowed
 	}
-	if ev.key != nil && len(w.buffer)+len(p) > idempotency.MaxResponseBytes {
-		return 0, w.tooLarge()
-	}
+	w.storable = w.storable && len(w.buffer)+len(p) <= idempotency.MaxResponseBytes
 	over := len(w.buffer) > 0 && len(w.buffer)+len(p) > limit
-	if over && ev.key == nil && !ev.effects.inTransaction() { // a flush seals the batch, which a transaction forbids
+	if over && !w.storable && !ev.effects.inTransaction() { // a flush seals the batch, which a transaction forbids
 		if err := w.FlushError(); err != nil {
 			return 0, err
 		}
@@ -100,8 +99,8 @@ func (w *responseWriter) FlushError() error {
 		return err
 	}
 	w.WriteHeader(http.StatusOK)
-	if ev.key != nil {
-		return nil // an idempotent response is sent whole or not at all
+	if w.storable {
+		return nil
 	}
 	if err := w.awaitRoom(len(w.buffer)); err != nil {
 		return err
@@ -142,10 +141,6 @@ func (w *responseWriter) finish() {
 	if !w.headSent && !w.head && bodyAllowed(w.status) && !framed && len(w.trailer()) == 0 {
 		w.sent.Set("Content-Length", strconv.Itoa(len(w.buffer)))
 	}
-	if w.ev.key != nil && headerBytes(w.header)+headerBytes(w.sent) > idempotency.MaxHeaderBytes {
-		_ = w.tooLarge() // also fails the request
-		return
-	}
 	w.emit(true)
 }
 
@@ -161,18 +156,17 @@ func (w *responseWriter) emit(end bool) {
 		p.header = w.trailer()
 	}
 	w.buffer = nil
+	var stored []byte
+	if end && w.ev.key != nil {
+		stored = w.encodeForReplay(p)
+	}
 	w.act.mu.Lock()
 	defer w.act.flushAndUnlock()
 	if w.act.lifecycle.ended {
 		return // the request has already been failed
 	}
-	switch {
-	case !end || w.ev.key == nil:
-	case p.status == http.StatusServiceUnavailable && !w.ev.applied && !w.act.writes.ChangesObject():
-		w.act.writes.ReleaseRequest(w.ev.key.Text) // 503 tells the client to retry
-	default:
-		kept := idempotency.Response{Status: p.status, Header: p.header, Body: p.body}
-		w.act.writes.CompleteRequest(w.ev.key.Text, kept.Append(nil))
+	if stored != nil {
+		w.endKeyedLocked(stored)
 	}
 	w.act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) { w.release(p, err) }})
 }
@@ -188,7 +182,7 @@ func (w *responseWriter) abort() bool {
 		return false
 	}
 	if ev.key != nil {
-		act.writes.AbortRequest(ev.key.Text)
+		w.endKeyedLocked(nil)
 	}
 	failure := act.fault("handler aborted its response", http.ErrAbortHandler.Error(), "")
 	act.emitLocked(gatedOutput{ev: ev, send: func(err error) { w.pipe.fail(cmp.Or(err, failure)) }})
@@ -261,6 +255,10 @@ func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
 	}
 	r = r.WithContext(w.ctx)
 	r.Body = wholeBody(whole)
+	if r.Header[requestmeta.HeaderCallKey] != nil {
+		r.Header = maps.Clone(r.Header) // the caller needs it if the call is resent
+		delete(r.Header, requestmeta.HeaderCallKey)
+	}
 	if pump != nil {
 		if pump.conn == nil {
 			defer pump.stop() // a local object call has no Dispatch to stop it

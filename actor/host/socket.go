@@ -386,6 +386,7 @@ func (act *activation) releaseGatewayLocked(gateway uint64) {
 
 // sendFrameLocked queues a frame for a gateway at the output gate, and retains it if required.
 func (act *activation) sendFrameLocked(ev *event, gateway uint64, frame record.Frame) {
+	ev.recordKeysLocked()
 	if act.retainsFramesLocked() && act.host.gateways.NeedsRetention(gateway, len(act.sockets.bySession) > 0) {
 		act.writes.RetainFrame(gateway, &frame)
 	}
@@ -413,7 +414,7 @@ func (act *activation) retainsFramesLocked() bool {
 		return true
 	}
 	inv := act.gate.holder.running()
-	return !inv.completed && (inv.applied || inv.trigger == events.Close)
+	return !inv.completed && (inv.applied || inv.key != nil || inv.trigger == events.Close)
 }
 
 // multicastLocked sends a message to the sockets in opt.Only. Each gateway gets either one frame

@@ -95,7 +95,7 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 	}
 	inner := r.Clone(context.Background())
 	inner.RequestURI, inner.GetBody = r.URL.RequestURI(), nil
-	requestmeta.CleanCallHeader(inner.Header, r.Context())
+	requestmeta.CleanCallHeader(ctx, r.Context(), inner.Header)
 	requestmeta.DropReservedHeaders(inner.Trailer)
 	inner.Host = cmp.Or(inner.Host, r.URL.Host)
 	c := &Call{

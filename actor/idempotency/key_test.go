@@ -3,31 +3,48 @@ package idempotency
 import (
 	"net/http"
 	"net/http/httptest"
-	"strings"
+	"slices"
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// A call gets the same derived key and fingerprint whether or not it carried the client's key.
-func TestDeriveKeepsReplacedKey(t *testing.T) {
-	for _, text := range []string{"a", "a.b.c", strings.Repeat("x", maxKeyBytes)} {
-		derive := func(header http.Header) *Key {
-			call := httptest.NewRequest(http.MethodPost, "/", http.NoBody)
-			call.Header = header
-			(&Key{Text: text}).Derive(call, CallKey{1})
-			key, err := KeyOf(call, actor.SocketID{}, nil)
-			if err != nil {
-				t.Fatalf("KeyOf(%q) = %v", header.Get(headerKey), err)
-			}
-			return key
+func TestKeyOf(t *testing.T) {
+	keyOf := func(id actor.Identity, key string, headers ...string) *Key {
+		r := httptest.NewRequest(http.MethodPost, "/", http.NoBody)
+		r.Header.Set("Idempotency-Key", key)
+		for header := range slices.Chunk(headers, 2) {
+			r.Header.Set(header[0], header[1])
 		}
-		plain, forwarded := derive(http.Header{}), derive(http.Header{headerKey: {text}})
-		if plain.Replaced != "" || forwarded.Replaced != text {
-			t.Errorf("Replaced = %q and %q, want none and %q", plain.Replaced, forwarded.Replaced, text)
+		k, err := KeyOf(r, actor.SocketID{}, id, nil)
+		if err != nil {
+			t.Fatalf("KeyOf(%q) = %v", key, err)
 		}
-		if plain.Text != forwarded.Text || plain.Fingerprint != forwarded.Fingerprint {
-			t.Errorf("keys differ: %+v and %+v", plain, forwarded)
+		return k
+	}
+	nobody, ada := actor.Identity{}, actor.Identity{Subject: "ada"}
+	plain := keyOf(nobody, "k")
+	for name, tt := range map[string]struct {
+		a, b                 *Key
+		sameKey, sameRequest bool
+	}{
+		"quoted":          {plain, keyOf(nobody, `"k"`), true, true},
+		"retry":           {plain, keyOf(nobody, `"k";retry`), true, true},
+		"timed retry":     {keyOf(nobody, "k;t=5"), keyOf(nobody, "k;t=5;retry"), true, true},
+		"another time":    {keyOf(nobody, "k;t=5"), keyOf(nobody, "k;t=6"), false, true},
+		"timed or not":    {plain, keyOf(nobody, "k;t=5"), false, true},
+		"key of a call":   {plain, keyOf(nobody, "k", "Holdfast-Call-Key", "k"), false, true},
+		"identity":        {plain, keyOf(ada, "k"), false, true},
+		"claims":          {keyOf(ada, "k"), keyOf(actor.Identity{Subject: "ada", Claims: `{"role":"admin"}`}, "k"), true, false},
+		"Authorization":   {plain, keyOf(nobody, "k", "Authorization", "x"), true, false},
+		"Cookie":          {plain, keyOf(nobody, "k", "Cookie", "x"), true, false},
+		"custom header":   {plain, keyOf(nobody, "k", "X-Player", "x"), true, false},
+		"proxy's user":    {plain, keyOf(nobody, "k", "X-Forwarded-User", "x"), true, false},
+		"RPC method":      {plain, keyOf(nobody, "k", "Holdfast-Rpc", "x"), true, false},
+		"proxy's headers": {plain, keyOf(nobody, "k", "X-Forwarded-For", "x", "X-Amzn-Trace-Id", "x", "X-Request-Id", "x", "Cf-Ray", "x"), true, true},
+	} {
+		if key, request := tt.a.Name == tt.b.Name, tt.a.Fingerprint == tt.b.Fingerprint; key != tt.sameKey || request != tt.sameRequest {
+			t.Errorf("%s: same key %v, same request %v, want %v and %v", name, key, request, tt.sameKey, tt.sameRequest)
 		}
 	}
 }
@@ -36,18 +53,14 @@ func FuzzParseKey(f *testing.F) {
 	for _, value := range []string{``, `""`, `abc`, `"abc"`, `"a\"b\\c"`, `"a`, `a"b`, `"a\n"`, `a b`, `"a b"`, `a,b`, "\"\x7f\"", `"a";p=1`} {
 		f.Add(value)
 	}
-	f.Add(derivedPrefix + "a.b.Yw")
+	f.Add("a;t=1;retry")
 	f.Fuzz(func(t *testing.T, value string) {
-		value, replaced := cutReplaced(value)
-		if len(replaced) > maxKeyBytes {
-			t.Errorf("the replaced key has %d bytes", len(replaced))
-		}
-		text, ok := parse(value)
+		text, created, _, ok := parse(value)
 		if !ok {
 			return
 		}
-		if text == "" || len(text) > maxKeyBytes {
-			t.Errorf("parse(%q) has %d bytes", value, len(text))
+		if created < 0 {
+			t.Errorf("parse(%q) has the time %d", value, created)
 		}
 		quoted := []byte{'"'}
 		for _, c := range []byte(text) {
@@ -56,7 +69,7 @@ func FuzzParseKey(f *testing.F) {
 			}
 			quoted = append(quoted, c)
 		}
-		if again, ok := parse(string(append(quoted, '"'))); !ok || again != text {
+		if again, _, _, ok := parse(string(append(quoted, '"'))); !ok || again != text {
 			t.Errorf("parse(%q) = %q, its quoted form gives %q, %v", value, text, again, ok)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -35,8 +36,12 @@ func (r *Response) Append(dst []byte) []byte {
 	return append(dst, r.Body...)
 }
 
-// DecodeResponse is the inverse of Append. The body aliases data.
+// DecodeResponse is the inverse of Append. The body aliases data. For record.ResponseOmitted, the
+// error is actor.ErrResponseNotStored.
 func DecodeResponse(data []byte) (*Response, error) {
+	if string(data) == record.ResponseOmitted {
+		return nil, actor.ErrResponseNotStored
+	}
 	r := record.NewReader(data)
 	if r.Byte() != responseVersion {
 		r.Fail()
@@ -67,10 +72,4 @@ func (r *Response) ReplayHeader() http.Header {
 	header := r.Header.Clone()
 	header.Set(headerReplayed, "true")
 	return header
-}
-
-// MayBeReleased reports whether the key of the request may have been released, so that a retry runs
-// the handler although this response was received.
-func MayBeReleased(response *http.Response) bool {
-	return response.StatusCode == http.StatusServiceUnavailable && response.Header.Get(headerReplayed) == ""
 }

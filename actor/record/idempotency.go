@@ -15,11 +15,14 @@ const (
 	IdempotencyExpired   IdempotencyOp = 3 // delete the record if its expiry equals Expires
 )
 
+// ResponseOmitted takes the place of a completed request's response if that is not stored.
+const ResponseOmitted = "\x00"
+
 // ClientID identifies a client for idempotency quotas. The zero value is an unknown client.
 type ClientID [16]byte
 
 // Fingerprint detects reuse of an idempotency key for a different request. It is the SHA-256 of the
-// method, path, query and body.
+// method, path, query, credentials and body.
 type Fingerprint [32]byte
 
 // IdempotencyTotals is the count and size of a set of idempotency records.

@@ -1,6 +1,7 @@
 package requestmeta
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/netip"
@@ -81,11 +82,43 @@ func IsFollowUp(r *http.Request) bool {
 	return len(method) > 0 && strings.HasPrefix(method[0], escapedPrefix)
 }
 
-// CleanCallHeader deletes the reserved headers of an outgoing call, and then sets HeaderRPC if the
-// caller's context names a method.
-func CleanCallHeader(h http.Header, caller context.Context) { //nolint:revive // the context is a value here
+// HeaderIdempotencyKey carries the idempotency key of a client's request. On a call it is an ordinary header.
+const HeaderIdempotencyKey = "Idempotency-Key"
+
+// HeaderCallKey carries the idempotency key of a call, and overrides HeaderIdempotencyKey even if it is empty.
+const HeaderCallKey = "Holdfast-Call-Key"
+
+type callKeyKey struct{}
+
+// WithCallKey implements actor.WithIdempotencyKey.
+func WithCallKey(ctx context.Context, key string) context.Context {
+	return context.WithValue(ctx, callKeyKey{}, key)
+}
+
+// CallKey returns the key that WithCallKey has put into ctx, or "".
+func CallKey(ctx context.Context) string {
+	key, _ := ctx.Value(callKeyKey{}).(string)
+	return key
+}
+
+// CallKeyOf returns the key in HeaderCallKey, and whether r has that header.
+func CallKeyOf(r *http.Request) (key string, ok bool) {
+	values := r.Header[HeaderCallKey]
+	if len(values) == 0 {
+		return "", false
+	}
+	key, _ = url.PathUnescape(values[0]) // only CleanCallHeader sets it
+	return key, true
+}
+
+// CleanCallHeader deletes the reserved headers of an outgoing call, and then sets those that carry its
+// RPC method and idempotency key. ctx is the caller's context, and request that of the call's request.
+func CleanCallHeader(ctx, request context.Context, h http.Header) {
 	DropReservedHeaders(h)
-	if method := RPCMethod(caller); method != "" {
+	if method := RPCMethod(request); method != "" {
 		h.Set(HeaderRPC, url.PathEscape(method))
+	}
+	if key := cmp.Or(CallKey(request), CallKey(ctx)); key != "" || h[HeaderIdempotencyKey] != nil {
+		h.Set(HeaderCallKey, url.PathEscape(key))
 	}
 }

@@ -113,7 +113,7 @@ func (e *objectEdit) changeIdempotencyKey(a *applier, c *record.IdempotencyChang
 	if old.exists {
 		totals.Keys, totals.Bytes = totals.Keys-1, totals.Bytes-old.bytes
 		a.key = appendExpiryKey(a.key[:0], a.shard, old.expires, e.id, c.Key)
-		if err := errors.Join(a.out.Delete(a.key, nil), e.changeClient(a, c.Key, old, false)); err != nil {
+		if err := errors.Join(a.out.Delete(a.key, nil), e.changeClient(a, old, false)); err != nil {
 			return err
 		}
 	}
@@ -132,7 +132,7 @@ func (e *objectEdit) changeIdempotencyKey(a *applier, c *record.IdempotencyChang
 		return err
 	}
 	a.key = appendExpiryKey(a.key[:0], a.shard, c.Expires, e.id, c.Key)
-	return errors.Join(a.out.Set(a.key, nil, nil), e.changeClient(a, c.Key, now, true))
+	return errors.Join(a.out.Set(a.key, nil, nil), e.changeClient(a, now, true))
 }
 
 // loadIdempotency returns the current state of a record. It loads the totals on first use.
@@ -215,50 +215,34 @@ func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []Exp
 	return expired, next, nil
 }
 
-// IdempotencyDeletions returns the changes that delete all of an object's idempotency records.
-func (s *Store) IdempotencyDeletions(id actor.ID) (all []record.IdempotencyChange, err error) {
+// IdempotencyRecords returns up to limit of an object's idempotency records, as the changes that would
+// store them. They are sorted by key, and follow the key after.
+func (s *Store) IdempotencyRecords(id actor.ID, after string, limit int) (page []record.IdempotencyChange, err error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindIdempotency, id)
-	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), 0), UpperBound: prefixEnd(prefix)} // skip the totals
-	err = s.scan(span, false, func(key, value []byte) (bool, error) {
-		stored, err := decodeIdempotencyRecord(value)
-		all = append(all, record.IdempotencyChange{Op: record.IdempotencyExpired, Key: string(key[len(prefix):]), Expires: stored.Expires})
-		return true, err
-	})
-	return all, err
-}
-
-// ResponseDeletions returns the changes that delete the responses in an object's idempotency records.
-// The records remain, as for requests that have only started.
-func (s *Store) ResponseDeletions(id actor.ID) (all []record.IdempotencyChange, err error) {
-	prefix := appendObjectKey(nil, s.shardOf(id), kindIdempotency, id)
-	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), 0), UpperBound: prefixEnd(prefix)} // skip the totals
+	span := pebble.IterOptions{LowerBound: slices.Concat(prefix, []byte(after), []byte{0}), UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
 		k, err := decodeIdempotencyRecord(value)
-		if k.Response != nil {
-			all = append(all, record.IdempotencyChange{
-				Op: record.IdempotencyStarted, Key: string(key[len(prefix):]), Expires: k.Expires, Client: k.Client, Fingerprint: k.Fingerprint,
-			})
+		c := record.IdempotencyChange{
+			Op: record.IdempotencyStarted, Key: string(key[len(prefix):]), Expires: k.Expires, Client: k.Client, Fingerprint: k.Fingerprint,
 		}
-		return true, err
+		if k.Response != nil {
+			c.Op, c.Response = record.IdempotencyCompleted, slices.Clone(k.Response)
+		}
+		page = append(page, c)
+		return len(page) < limit, err
 	})
-	return all, err
+	return page, err
 }
 
-// clientKeyBytes is the length of the key under which a client's totals are stored. The keys of the
-// client's expiry index start with the same bytes.
+// clientKeyBytes is the length of the key under which a client's totals are stored.
 const clientKeyBytes = objectKeyBytes + len(record.ClientID{})
 
 func appendClientKey(dst []byte, shard uint32, id actor.ID, client record.ClientID) []byte {
 	return append(appendObjectKey(dst, shard, kindClient, id), client[:]...)
 }
 
-func appendClientExpiryKey(dst []byte, shard uint32, id actor.ID, client record.ClientID, expires int64, key string) []byte {
-	dst = binary.BigEndian.AppendUint64(appendClientKey(dst, shard, id, client), uint64(expires)^1<<63)
-	return append(dst, key...)
-}
-
-// changeClient adds a record to its client's totals and expiry index, or removes it.
-func (e *objectEdit) changeClient(a *applier, key string, k idempotencyEdit, exists bool) error {
+// changeClient adds a record to its client's totals, or removes it.
+func (e *objectEdit) changeClient(a *applier, k idempotencyEdit, exists bool) error {
 	if k.client == (record.ClientID{}) {
 		return nil
 	}
@@ -275,13 +259,13 @@ func (e *objectEdit) changeClient(a *applier, key string, k idempotencyEdit, exi
 	if e.idempotency.clients == nil {
 		e.idempotency.clients = make(map[record.ClientID]record.IdempotencyTotals)
 	}
-	a.key = appendClientExpiryKey(a.key[:0], a.shard, e.id, k.client, k.expires, key)
 	if exists {
-		e.idempotency.clients[k.client] = record.IdempotencyTotals{Keys: totals.Keys + 1, Bytes: totals.Bytes + k.bytes}
-		return a.out.Set(a.key, nil, nil)
+		totals.Keys, totals.Bytes = totals.Keys+1, totals.Bytes+k.bytes
+	} else {
+		totals.Keys, totals.Bytes = totals.Keys-1, totals.Bytes-k.bytes
 	}
-	e.idempotency.clients[k.client] = record.IdempotencyTotals{Keys: totals.Keys - 1, Bytes: totals.Bytes - k.bytes}
-	return a.out.Delete(a.key, nil)
+	e.idempotency.clients[k.client] = totals
+	return nil
 }
 
 // flushClients writes the per-client totals. The keys are distinct, so map order does not matter.
@@ -309,19 +293,4 @@ func (s *Store) ClientIdempotencyTotals(id actor.ID, client record.ClientID) (re
 		return record.IdempotencyTotals{}, err
 	}
 	return decodeTotals(data)
-}
-
-// OldestKeys returns a client's records that expire by the given time, oldest first and at most limit of them.
-func (s *Store) OldestKeys(id actor.ID, client record.ClientID, until int64, limit int) (oldest []ExpiredIdempotencyKey, err error) {
-	prefix := appendClientKey(nil, s.shardOf(id), id, client)
-	span := pebble.IterOptions{LowerBound: append(prefix[:clientKeyBytes:clientKeyBytes], 0), UpperBound: prefixEnd(prefix)}
-	err = s.scan(span, false, func(key, _ []byte) (bool, error) {
-		expires := int64(binary.BigEndian.Uint64(key[clientKeyBytes:]) ^ 1<<63)
-		if expires > until || len(oldest) == limit {
-			return false, nil
-		}
-		oldest = append(oldest, ExpiredIdempotencyKey{Object: id, Key: string(key[clientKeyBytes+8:]), Expires: expires})
-		return true, nil
-	})
-	return oldest, err
 }

@@ -14,7 +14,6 @@ import (
 //	'a' object (32)                               alarm
 //	'b' object (32) number (4)                    page
 //	'c' object (32) client (16)                   a client's idempotency totals
-//	'c' object (32) client (16) expires (8) key   a client's idempotency keys by expiry
 //	'd' due (8) object (32)                       alarms by due time
 //	'e' expires (8) object (32) key               idempotency keys by expiry
 //	'h' object (32) number (4)                    page checksum

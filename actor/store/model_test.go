@@ -206,7 +206,6 @@ func (m *storeModel) records() int {
 			for _, stored := range o.idempotency {
 				if stored.Client != (record.ClientID{}) {
 					clients[stored.Client] = true
-					n++
 				}
 			}
 			n += len(clients)

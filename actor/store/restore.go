@@ -157,7 +157,7 @@ func objectOfKey(key []byte) (actor.ID, error) {
 	case kindOutbox:
 		wrong = len(key) != outboxKeyBytes && len(key) != objectKeyBytes
 	case kindClient:
-		wrong = len(key) < clientKeyBytes || len(key) > clientKeyBytes && len(key) <= clientKeyBytes+8
+		wrong = len(key) != clientKeyBytes
 	case kindPage, kindChecksum:
 		wrong = len(key) != pageKeyBytes
 	case kindSocket:

@@ -37,12 +37,12 @@ func TestBindingsOnProcesses(t *testing.T) {
 		"api/wrangler.json": `{"name": "api", "main": "index.js", "compatibility_date": "2026-12-01", "workers_dev": false,
 			"kv_namespaces": [{"binding": "KV"}], "d1_databases": [{"binding": "DB", "database_name": "shop"}],
 			"triggers": {"crons": ["0 12 1 7 *"]}}`,
-		"api/migrations/0001_orders.sql": "CREATE TABLE orders (item TEXT);",
+		"api/migrations/0001_orders.sql": "CREATE TABLE orders (item TEXT UNIQUE);",
 		"api/index.js": `import { WorkerEntrypoint } from "cloudflare:workers";
 			export default class extends WorkerEntrypoint {
 				scheduled() {}
 				async order(item) {
-					await this.env.DB.prepare("INSERT INTO orders VALUES (?)").bind(item).run();
+					await this.env.DB.prepare("INSERT OR IGNORE INTO orders VALUES (?)").bind(item).run();
 					await this.env.KV.put(item, "");
 					return [await this.env.DB.prepare("SELECT count(*) AS n FROM orders").first("n"), (await this.env.KV.list()).keys.length];
 				}
@@ -63,7 +63,7 @@ func TestBindingsOnProcesses(t *testing.T) {
 	}
 	run(0, "deploy", filepath.Join(dir, "web"))
 
-	// order retries with one idempotency key, and checks the numbers of rows and keys.
+	// order retries until it sees the numbers of rows and keys.
 	order := func(node, n int) {
 		t.Helper()
 		want, got := fmt.Sprintf("[%d,%d]", n, n), ""
@@ -72,7 +72,6 @@ func TestBindingsOnProcesses(t *testing.T) {
 				t.Fatalf("order %d got %s, want %s\n%s", n, got, want, c.logs(-1))
 			}
 			r, _ := http.NewRequest(http.MethodPost, fmt.Sprint(c.url(node), "/item-", n), nil)
-			r.Header.Set("Idempotency-Key", fmt.Sprint("order-", n))
 			r.Close = true
 			if response, err := new(http.Client).Do(r); err == nil {
 				body, _ := io.ReadAll(response.Body)

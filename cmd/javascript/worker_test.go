@@ -83,14 +83,14 @@ export default { fetch: (request, env) => env.COUNTER.getByName("x").fetch(reque
 	awaitPrefix(t, address+"/state", "left")
 }
 
-// A request with an idempotency key takes effect once, no matter how the Worker forwards the request body.
+// A call with an idempotency key takes effect once, no matter how the Worker passes its body.
 func TestIdempotencyKeyThroughWorker(t *testing.T) {
 	dir := t.TempDir()
 	writeProject(t, dir, `export class Counter { said = ""; async fetch(request) { return new Response(this.said += await request.text()) } }
 export default { async fetch(_, env) {
-	const init = () => ({ method: "POST", headers: { "Idempotency-Key": "k" }, body: new Response("once").body })
-	await env.COUNTER.getByName("x").fetch("http://a/", init())
-	return env.COUNTER.getByName("x").fetch("http://a/", new Request("http://b/", init()))
+	const init = () => ({ method: "POST", body: new Response("once").body })
+	await env.COUNTER.getByName("x", { idempotencyKey: "k" }).fetch("http://a/", init())
+	return env.COUNTER.getByName("x", { idempotencyKey: "k" }).fetch("http://a/", new Request("http://b/", init()))
 } }`)
 	address, output := startDev(t, dir)
 	expectLine(t, output, "clicks runs")

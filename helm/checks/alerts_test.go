@@ -139,6 +139,10 @@ func alertCases() map[string]alertCase {
 				series("holdfast_alarm_delay_seconds_bucket", nodeB+`,le="+Inf"`, "0+10x90")),
 			buckets("holdfast_alarm_delay_seconds", "", "0+99x90", "0+100x90"), math.NaN(),
 		},
+		"HoldfastIdempotencyKeysFull": {
+			series("holdfast_idempotent_requests_total", nodeA+`,outcome="no_room"`, "0+1x90"),
+			series("holdfast_idempotent_requests_total", nodeA+`,outcome="run"`, "0+1x90"), math.NaN(),
+		},
 		"HoldfastAlarmsDropped": {
 			series("holdfast_alarm_runs_total", nodeA+`,retry="true",outcome="dropped"`, "0x40 1x50"),
 			lines(series("holdfast_alarm_runs_total", nodeA+`,retry="true",outcome="dropped"`, "3x90"),

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -32,6 +33,8 @@ func (h *ScriptHost) route(r *http.Request) http.Handler {
 	reserved := *h.reserved.Load() // read before calling match, or a project that becomes active in between would be missed
 	now, length := h.match(r)
 	switch {
+	case class != "" && h.exposesClass(class) && idempotency.IsRetry(r) && h.recentlyRemovedWorker():
+		return http.HandlerFunc(serveNotReady) // the node refuses to pass on a retry, so this handler does not run
 	case class != "" && h.exposesClass(class):
 		return nil
 	case slices.ContainsFunc(reserved, func(c routeReservation) bool { return c.covers(r, length) }):
@@ -51,6 +54,13 @@ func (h *ScriptHost) exposesClass(class string) bool {
 	return slices.ContainsFunc(*h.active.Load(), func(r runningReleases) bool {
 		return r.release.exposesClasses() && slices.Contains(r.release.bundle.Classes(), class)
 	})
+}
+
+// recentlyRemovedWorker reports whether the first attempt of a retried request may have gone through a
+// Worker, in which case the object has no record of it.
+func (h *ScriptHost) recentlyRemovedWorker() bool {
+	at := h.workerRemoved.Load()
+	return at != nil && time.Since(*at) < idempotency.RetryWindow
 }
 
 // awaitReady waits up to readyTimeout for the first projects to be activated.
@@ -76,6 +86,7 @@ func serveNotReady(w http.ResponseWriter, r *http.Request) {
 
 func writeError(w http.ResponseWriter, r *http.Request, status int, code, message string) {
 	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set(problem.Header, code)
 	w.WriteHeader(status)
 	detail := problem.Detail{Code: code, Message: message, TraceID: tracing.SpanOf(r.Context()).TraceID()}
 	_, _ = w.Write(problem.Response{Error: detail}.JSON()) // the client may be gone
@@ -125,10 +136,7 @@ func (r *loadedRelease) serve(w http.ResponseWriter, request *http.Request, obje
 		return false
 	}
 	defer r.requests.Done()
-	if err := r.script.ServeWorker(w, request, objects); err != nil {
-		p := problem.Of(err)
-		writeError(w, request, p.Status, p.Code, p.Message)
-	}
+	r.script.ServeWorker(w, request, objects)
 	return true
 }
 
@@ -240,6 +248,13 @@ type runningReleases struct {
 	release *loadedRelease
 	stable  *loadedRelease // nil unless the rollout is gradual
 	percent int            // percentage of keys that get the new release in a gradual rollout
+}
+
+// keepsWorkerIn reports whether the project has a Worker in next.
+func (r runningReleases) keepsWorkerIn(next []runningReleases) bool {
+	return slices.ContainsFunc(next, func(n runningReleases) bool {
+		return n.release.bundle.Script == r.release.bundle.Script && n.release.servesRequests()
+	})
 }
 
 // releaseFor selects the release for an object ID or a request key. Raising the percentage never

@@ -47,7 +47,8 @@ type ScriptHost struct {
 
 	node *holdfast.Node // nil until Attach
 
-	stoppedWaiting atomic.Bool // the node counts as ready even if no project has been activated
+	workerRemoved  atomic.Pointer[time.Time] // when a project last lost its Worker; nil if never
+	stoppedWaiting atomic.Bool               // the node counts as ready even if no project has been activated
 
 	ready     chan struct{} // closed by the first successful call of activate
 	readyOnce sync.Once
@@ -130,7 +131,6 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	}
 	h.systemClasses = map[string]actor.Class{
 		builtin.KVClassName: builtin.KVClass(), builtin.D1ClassName: builtin.D1Class(), builtin.CronClassName: builtin.CronClass(cronHost{h}),
-		builtin.CallLogClassName: builtin.CallLogClass(),
 	}
 	close(h.reloaded)
 	h.active.Store(new([]runningReleases))
@@ -244,6 +244,9 @@ func (h *ScriptHost) activate(next []runningReleases) error {
 	}
 	if err := h.node.SetClasses(classes); err != nil {
 		return fmt.Errorf("register the projects' classes: %w", err)
+	}
+	if slices.ContainsFunc(last, func(old runningReleases) bool { return old.release.servesRequests() && !old.keepsWorkerIn(next) }) {
+		h.workerRemoved.Store(new(time.Now()))
 	}
 	h.active.Store(&next)
 	h.markReady()

@@ -62,11 +62,11 @@ func d1Store(scripts ...string) bundle.Store {
 	return store
 }
 
-// Each client writes with one idempotency key until it succeeds, and the owner is killed meanwhile.
+// Each client repeats its write until it succeeds, and the owner is killed meanwhile.
 func TestStoresSurviveTheirOwner(t *testing.T) {
 	for class, name := range map[string]string{builtin.D1ClassName: "db", builtin.KVClassName: "kv"} {
 		runCluster(t, "a b c", func(c *testCluster) {
-			c.deploy(newProject("app", evalWorker, kvStore("kv"), d1Store("CREATE TABLE t (client, part)")))
+			c.deploy(newProject("app", evalWorker, kvStore("kv"), d1Store("CREATE TABLE t (client, part, UNIQUE (client, part))")))
 			c.Network.Default.Delay = 2 * time.Millisecond
 			owner := c.Owner(class, name)
 			if c.entry == owner {
@@ -77,14 +77,14 @@ func TestStoresSurviveTheirOwner(t *testing.T) {
 			for i := range clients {
 				running.Go(func() {
 					time.Sleep(time.Duration(i) * time.Millisecond)
-					write := fmt.Sprintf(`[await env.DB.batch([1, 2].map((part) => env.DB.prepare("INSERT INTO t VALUES (%d, ?)").bind(part))),
+					write := fmt.Sprintf(`[await env.DB.batch([1, 2].map((part) => env.DB.prepare("INSERT OR IGNORE INTO t VALUES (%d, ?)").bind(part))),
 						await env.KV.put("k%d", "v")].length`, i, i)
 					for range 30 {
-						status, body := c.eval(fmt.Sprint("key-", i), write)
+						status, body := c.eval("", write)
 						if status == http.StatusOK {
 							return
 						}
-						if !strings.Contains(body, "outcome_unknown") {
+						if !strings.Contains(body, "outcome unknown") {
 							c.t.Errorf("client %d got %d %s, want success or an unknown outcome", i, status, body)
 						}
 						time.Sleep(time.Second)
@@ -99,36 +99,6 @@ func TestStoresSurviveTheirOwner(t *testing.T) {
 			c.expect(`[(await env.KV.list()).keys.length]`, "[40]")
 		})
 	}
-}
-
-func TestStoresWithIdempotencyKey(t *testing.T) {
-	runCluster(t, "a", func(c *testCluster) {
-		c.deploy(newProject("app", evalWorker, kvStore("kv"), d1Store("CREATE TABLE t (v)")))
-		for i, test := range []struct{ expression, want string }{
-			{`env.DB.prepare("INSERT INTO t VALUES (1) RETURNING rowid").raw()`, "[[1]]"},
-			{`env.DB.prepare("WITH x AS (SELECT 2) INSERT INTO t SELECT * FROM x RETURNING rowid").raw()`, "[[2]]"},
-			{`env.DB.prepare("SELECT 1; INSERT INTO t VALUES (3) RETURNING rowid").raw()`, "[[3]]"},
-			{`env.DB.exec("INSERT INTO t VALUES (4)").then(({ count }) => count)`, "1"},
-			{`env.KV.put("k", "x".repeat(100000))`, "null"},
-			// Reads are not stored, so the limit of stored responses does not apply to them.
-			{`(await env.KV.get("k")).length`, "100000"},
-			{`(await env.DB.prepare("SELECT hex(zeroblob(50000)) AS h").first("h")).length`, "100000"},
-			{`env.DB.prepare("INSERT INTO t VALUES (5) RETURNING hex(zeroblob(50000))").run()`, "limited to 65536 bytes"},
-		} {
-			for range 2 {
-				if _, got := c.eval(fmt.Sprint("key-", i), test.expression); !strings.Contains(got, test.want) {
-					c.t.Errorf("%s = %.200s, want %s", test.expression, got, test.want)
-				}
-			}
-		}
-		c.expect(`env.DB.prepare("SELECT v FROM t").raw()`, "[[1],[2],[3],[4]]")
-
-		// A late retry does not undo a later write.
-		c.eval("put", `env.KV.put("k", "old")`)
-		c.eval("", `env.KV.put("k", "new")`)
-		c.eval("put", `env.KV.put("k", "old")`)
-		c.expect(`env.KV.get("k")`, `"new"`)
-	})
 }
 
 func TestStoreLimitsAndOrder(t *testing.T) {

@@ -278,7 +278,7 @@ func (c *checker) checkResponses(id int, h handler) {
 		switch _, ok := finished(h, r); {
 		case ok && h.fails():
 			c.fail(ruleResponse, "handler %d fails, but its response reports success", id)
-		case ok && first != "" && r.Body != first:
+		case ok && first != "" && r.Body != first && (!c.program.timedKey(id) || len(c.effective(id)) > 0):
 			c.fail(ruleResponse, "handler %d: one key got the responses %s and %s", id, first, r.Body)
 		case ok:
 			first = r.Body

@@ -222,13 +222,18 @@ func (c *client) trigger(ctx context.Context) {
 		case h.On == onMessage:
 			c.send(j)
 		case h.On == onKeyed && c.repeatKeyed:
-			key := fmt.Sprintf("%s-%d", c.name, id)
+			first := fmt.Sprintf("%s-%d", c.name, id)
+			key := first
+			if c.program.timedKey(id) {
+				first += fmt.Sprint(";t=", time.Now().UnixMilli())
+				key = first + ";retry"
+			}
 			requests.Go(func() {
 				time.Sleep(10 * time.Millisecond)
 				post(key) // this duplicate usually arrives while the first attempt is running
 			})
 			requests.Go(func() {
-				if !poll(func() bool { return !post(key).retryable() }) {
+				if post(first).retryable() && !poll(func() bool { return !post(key).retryable() }) {
 					c.fail(ruleProgress, "handler %d: retries never got a final response", id)
 				}
 				post(key)

@@ -239,3 +239,6 @@ func generateHandler(r *rand.Rand) handler {
 	}
 	return h
 }
+
+// timedKey reports whether a handler's idempotency key is like that of a client library.
+func (p program) timedKey(id int) bool { return p.Target != targetWorker && id%2 == 0 }

@@ -186,7 +186,7 @@ func rejectReason(err error) string {
 // endCauses lists every label value that endCause can return.
 func endCauses() []string {
 	return []string{
-		"fault", "handler_timeout", "aborted", "response_too_large", "outcome_unknown",
+		"fault", "handler_timeout", "aborted", "outcome_unknown",
 		"quarantined", "class_outdated", "object_damaged", "not_owner", "overloaded", "storage_full", "closing", "rejected", "other",
 	}
 }
@@ -200,8 +200,6 @@ func endCause(err error) string {
 		return "handler_timeout"
 	case errors.Is(err, actor.ErrAborted):
 		return "aborted"
-	case errors.Is(err, actor.ErrResponseTooLarge):
-		return "response_too_large"
 	case errors.Is(err, actor.ErrOutcomeUnknown):
 		return "outcome_unknown"
 	default:

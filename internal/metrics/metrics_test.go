@@ -89,7 +89,7 @@ func TestLabelsOfEvents(t *testing.T) {
 		in("proposal", commitOutcomes(), proposalOutcome(err))
 	}
 	for _, err := range []error{
-		&actor.FaultError{}, actor.ErrHandlerTimeout, actor.ErrAborted, actor.ErrResponseTooLarge, actor.ErrOutcomeUnknown,
+		&actor.FaultError{}, actor.ErrHandlerTimeout, actor.ErrAborted, actor.ErrOutcomeUnknown,
 		&host.QuarantineError{}, &host.StorageVersionError{}, actor.ErrDamaged,
 		actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRejected, errors.New("anything"),
 	} {

@@ -180,7 +180,7 @@ func toServerRequest(ctx context.Context, r *http.Request) *http.Request {
 	case inner.Body != http.NoBody && inner.ContentLength == 0:
 		inner.ContentLength = -1 // 0 means unknown in a client request, but empty in a server request
 	}
-	requestmeta.CleanCallHeader(inner.Header, r.Context())
+	requestmeta.CleanCallHeader(ctx, r.Context(), inner.Header)
 	return inner
 }
 

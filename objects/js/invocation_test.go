@@ -19,7 +19,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
-	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 )
 
 // roomSource declares a class with helpers; %s is replaced by further members. The path of a request
@@ -47,11 +46,7 @@ globalThis.runs = 0;
 export default { async fetch(request, env) {
 	const stub = env.ROOM.getByName("a");
 	switch (new URL(request.url).pathname) {
-	case "/rpc": { const key = await request.text(); return Response.json([await stub.increment(key), await stub.increment(key)]) }
-	case "/buy": return Response.json([await stub.increment(), await env.ROOM.getByName(await request.text()).increment()]);
 	case "/worker": return globalThis.worker(stub);
-	case "/get": return stub.fetch("http://room/increment");
-	case "/caught": return stub.slow().then(() => new Response(), () => new Response(null, { status: 500 }));
 	default: return stub.fetch(request);
 	}
 } }`
@@ -74,9 +69,6 @@ func withRoom(t *testing.T, members string, test func(n *roomNode)) {
 		class := n.script.Classes()["Room"]
 		class.IdleTimeout = time.Hour
 		n.Node = actortest.New(t, host.Config{Classes: map[string]actor.Class{"Room": class}})
-		if err := n.Host.Classes().Set(map[string]actor.Class{builtin.CallLogClassName: builtin.CallLogClass()}); err != nil {
-			t.Fatal(err)
-		}
 		n.gateway = n.NewGateway()
 		test(n)
 	})
@@ -516,9 +508,9 @@ func (n *roomNode) Object(class, name, _ string) (ObjectHandle, error) {
 func (s roomStub) ID() actor.ID { return s.target.ID }
 
 func (s roomStub) Start(_ context.Context, r *http.Request, done func(*http.Response, error)) error {
-	requestmeta.CleanCallHeader(r.Header, r.Context())
+	requestmeta.CleanCallHeader(r.Context(), r.Context(), r.Header)
 	go func() {
-		if isBookkeeping(requestmeta.RPCOf(r)) {
+		if method := requestmeta.RPCOf(r); method == targetControl || method == targetPoll {
 			time.Sleep(time.Millisecond) // a real handle keeps a poll behind its call
 		}
 		resp, body, err := s.node.StartRequest(s.target, r).Wait()
@@ -530,46 +522,36 @@ func (s roomStub) Start(_ context.Context, r *http.Request, done func(*http.Resp
 	return nil
 }
 
-func TestIdempotencyKeyBehindWorker(t *testing.T) {
-	withRoom(t, `slow() { return scheduler.wait(1000) }`, func(n *roomNode) {
-		try := func(key, path, body, want string, wantErr error) {
-			w := httptest.NewRecorder()
-			err := n.script.ServeWorker(w, keyedRequest(key, path, body), n)
-			if !errors.Is(err, wantErr) || w.Body.String() != want {
-				t.Errorf("%s with key %s = %q, %v, want %q, %v", path, key, w.Body, err, want, wantErr)
-			}
-		}
-		for range 2 {
-			try("1", "/rpc", "n", "[1,2]", nil)
-			try("2", "/get", "", "3", nil)
-			try("3", "/increment", "", "4", nil)
-		}
-		try("1", "/rpc", "different", "", actor.ErrKeyReused)
-		try("3", "/increment", "different", "", actor.ErrKeyReused)
-		for _, path := range []string{"/slow", "/caught"} {
-			go try(path, path, "", "", nil)
-			synctest.Wait()
-			try(path, path, "", "", actor.ErrKeyInProgress)
-			time.Sleep(2 * time.Second)
-		}
-		n.expect("a", "/dump", "n=4")
-	})
-}
-
-// A client must not be able to pay once and have that call replayed for a different purchase.
-func TestDerivedKeyIsBoundToClientRequest(t *testing.T) {
-	withRoom(t, "", func(n *roomNode) {
-		for _, tt := range []struct {
-			path, item string
-			want       error
-		}{{"/buy", "x", nil}, {"/buy", "x", nil}, {"/buy", "y", actor.ErrKeyReused}, {"/buy?more", "x", actor.ErrKeyReused}} {
-			if err := n.script.ServeWorker(httptest.NewRecorder(), keyedRequest("k", tt.path, tt.item), n); !errors.Is(err, tt.want) {
-				t.Errorf("%s %s = %v, want %v", tt.path, tt.item, err, tt.want)
-			}
-		}
-		n.expect("x", "/dump", "n=1")
-		n.expect("y", "/dump", "")
-	})
+// The first attempt with a library's key is stored exactly if it has an effect, however indirect.
+func TestFirstAttemptIsStoredIfItHasAnEffect(t *testing.T) {
+	for name, tt := range map[string]struct {
+		body   string
+		stored bool
+	}{
+		"read":            {`await this.storage.get("n")`, false},
+		"read after wait": {`await scheduler.wait(10); await this.storage.get("n")`, false},
+		"rolled back":     {`await this.storage.transaction((tx) => { this.increment(); tx.rollback() })`, false},
+		"write":           {`this.increment()`, true},
+		"late write":      {`await scheduler.wait(10); this.increment()`, true},
+		"write by timer":  {`setTimeout(() => this.increment(), 10)`, true},
+		"call":            {`await this.other.increment()`, true},
+		"fetch":           {`await fetch("http://example.com")`, true},
+		"frame":           {`this.ctx.getWebSockets()[0].send("x")`, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `async run() { `+tt.body+` }`, func(n *roomNode) {
+				n.dial()
+				key := fmt.Sprint("k;t=", time.Now().UnixMilli())
+				for _, key := range []string{key, key + ";retry"} {
+					resp, _, err := n.StartRequest(n.Target("Room", "a"), keyedRequest(key, "/run", "")).Wait()
+					want := tt.stored && strings.HasSuffix(key, "retry")
+					if err != nil || resp.StatusCode != http.StatusOK || (resp.Header.Get("Idempotency-Replayed") != "") != want {
+						t.Errorf("%s = %v, %v, want status 200, replayed: %v", key, resp, err, want)
+					}
+				}
+			})
+		})
+	}
 }
 
 func TestAbandonedTransactionCannotWrite(t *testing.T) {

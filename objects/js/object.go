@@ -443,13 +443,10 @@ func (o *object) checkHung(ctx context.Context) {
 	if o.waiting == 0 || o.hungCheckScheduled || o.operations.busy() {
 		return
 	}
-	pending, err := o.state.Pending(ctx)
-	if err != nil {
-		return // the object has reached its limit of pending work, so it is not hung
-	}
 	o.hungCheckScheduled = true
+	scope := o.state.Scope(ctx) // not a pending operation, which would count as an effect of the handler
 	time.AfterFunc(hungAfter, func() {
-		pending.Resume(func(ctx context.Context) {
+		scope.Post(func(ctx context.Context) {
 			o.hungCheckScheduled = false
 			if o.waiting > 0 && !o.operations.busy() {
 				_ = o.run(ctx, func() error { o.vm.js.CollectGarbage(); return nil }) // runs no JavaScript

@@ -29,9 +29,6 @@ func targetMethod(number int64) string {
 	return [...]string{targetCall, targetControl, targetPoll}[number]
 }
 
-// isBookkeeping reports whether a call is the runtime's own. It gets no idempotency key.
-func isBookkeeping(method string) bool { return method == targetControl || method == targetPoll }
-
 // headerCallbacks has the token of the queue for a Worker's targets. It is not in the payload, so
 // that a retry with the same idempotency key has the same fingerprint.
 const headerCallbacks = "Js-Callbacks"

@@ -67,9 +67,7 @@ func withWorker(t *testing.T, members, body string, test func(n *roomNode, serve
 		static worker = globalThis.worker = async (stub) => { `+body+` }`, func(n *roomNode) {
 		test(n, func() *httptest.ResponseRecorder {
 			w := httptest.NewRecorder()
-			if err := n.script.ServeWorker(w, httptest.NewRequestWithContext(n.t.Context(), "GET", "/worker", nil), n); err != nil {
-				n.t.Error(err)
-			}
+			n.script.ServeWorker(w, httptest.NewRequestWithContext(n.t.Context(), "GET", "/worker", nil), n)
 			return w
 		})
 		time.Sleep(time.Minute) // let the Worker's last calls finish
@@ -91,7 +89,7 @@ func TestUndeliveredTargetsAreDisposed(t *testing.T) {
 	t.Run("the caller has left", func(t *testing.T) {
 		withWorker(t, keeper+` async slow() { await scheduler.wait(1000); return this.function() }`, `stub.slow(); return new Response()`,
 			func(n *roomNode, _ func() *httptest.ResponseRecorder) {
-				_ = n.script.ServeWorker(httptest.NewRecorder(), httptest.NewRequest("GET", "/worker", nil), impatientHandles{n})
+				n.script.ServeWorker(httptest.NewRecorder(), httptest.NewRequest("GET", "/worker", nil), impatientHandles{n})
 				time.Sleep(2 * time.Second)
 				n.expect("a", "/dump", "disposed=1")
 			})
@@ -155,9 +153,9 @@ func TestCallbacksAtTheLimitOfOpenCalls(t *testing.T) {
 			w := httptest.NewRecorder()
 			ctx, cancel := context.WithTimeout(n.t.Context(), 10*time.Second)
 			defer cancel()
-			err := n.script.ServeWorker(w, httptest.NewRequestWithContext(ctx, "GET", "/worker", nil), limitedHandles{n, 5})
-			if got := w.Body.String(); err != nil || got != "[1,2,3]" {
-				t.Errorf("the Worker responded with %q, %v, want [1,2,3]", got, err)
+			n.script.ServeWorker(w, httptest.NewRequestWithContext(ctx, "GET", "/worker", nil), limitedHandles{n, 5})
+			if got := w.Body.String(); got != "[1,2,3]" {
+				t.Errorf("the Worker responded with %q, want [1,2,3]", got)
 			}
 		})
 }

@@ -25,7 +25,7 @@ func (s *Script) RunScheduled(ctx context.Context, cron string, scheduled time.T
 }
 
 func (s *Script) runScheduled(ctx context.Context, cron string, scheduled time.Time, objects ObjectResolver) error {
-	c, err := s.newWorkerRequest(ctx, objects, nil)
+	c, err := s.newWorkerRequest(ctx, objects)
 	if err != nil {
 		return err
 	}

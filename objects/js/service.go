@@ -49,8 +49,7 @@ type serviceCall struct {
 	caller  *vm
 	binding *bundle.Service
 	method  string
-	chain   *serviceChain          // of the callee
-	keyed   *idempotencyKeyDeriver // for the callee's object calls; may be nil
+	chain   *serviceChain // of the callee
 
 	handshake record.Handshake // nil unless the call is a WebSocket upgrade
 }
@@ -78,9 +77,6 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 		return engine.Undefined(), err
 	}
 	s := &stub{vm: v, owner: t.turnOwner, service: call}
-	if worker, ok := t.turnOwner.(*workerRequest); ok && worker.keyed != nil {
-		call.keyed = worker.keyed.nested(binding.Binding + "/" + call.method)
-	}
 	return s.startWithTargets(r, v.result, targets)
 }
 
@@ -149,7 +145,7 @@ func (c *serviceCall) serve(
 	if span.Sampled() {
 		lifetime = tracing.WithSpan(lifetime, span)
 	}
-	callee, err := s.newWorkerRequest(lifetime, objects, c.keyed)
+	callee, err := s.newWorkerRequest(lifetime, objects)
 	if err != nil {
 		_ = r.Body.Close()
 		reply(nil, fmt.Errorf("%w: %w", actor.ErrOverloaded, err))

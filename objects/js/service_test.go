@@ -69,9 +69,9 @@ func TestTargetsBetweenWorkersAreRefused(t *testing.T) {
 		script := loadBundle(t, Config{}, b)
 		script.options.Services = &countingServices{script: script}
 		w := httptest.NewRecorder()
-		err := script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), nil)
-		if got, want := w.Body.String(), "DataCloneError: A Worker cannot pass a function"; err != nil || !strings.HasPrefix(got, want) {
-			t.Errorf("%s = %q, %v, want %q", call, got, err, want)
+		script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), nil)
+		if got, want := w.Body.String(), "DataCloneError: A Worker cannot pass a function"; !strings.HasPrefix(got, want) {
+			t.Errorf("%s = %q, want %q", call, got, want)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (v *vm) bindStores() error {
 }
 
 // callStore calls the object of a store, and returns a promise of the response's JSON and data. The
-// arguments are the operation, whether it may write, and the request's JSON and data. JavaScript
+// arguments are the operation and the request's JSON and data. JavaScript
 // never names the class or the object, so a script reaches only the stores that it binds.
 func (v *vm) callStore(index int, args arguments) (engine.Value, error) {
 	if v.turn == nil || v.turn.turnOwner == nil {
@@ -49,16 +49,12 @@ func (v *vm) callStore(index int, args arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	data, _ := args.at(3).Data()
-	r, err := builtin.NewRequest(context.Background(), methodHost, operation, builtin.Message{JSON: []byte(args.at(2).Text()), Data: data})
+	data, _ := args.at(2).Data()
+	r, err := builtin.NewRequest(context.Background(), methodHost, operation, builtin.Message{JSON: []byte(args.at(1).Text()), Data: data})
 	if err != nil {
 		return engine.Undefined(), engine.RangeError("Cannot call %s: %v.", v.script.bundle.Stores[index].Binding, err)
 	}
 	s := &stub{vm: v, owner: owner, target: target} // a new stub, because a failed call must not break the binding
-	// A read gets no idempotency key, because storing its response would turn it into a write.
-	if c, ok := owner.(*workerRequest); ok && c.keyed != nil && args.at(1).Truthy() {
-		r = c.keyed.withKey(target.ID(), operation, r)
-	}
 	return s.start(r, func(a callResult) (engine.Value, error) {
 		m := builtin.ParseMessage(a.body.Bytes)
 		result, err := v.parseJSON(string(m.JSON))

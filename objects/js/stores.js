@@ -1,4 +1,4 @@
-// The bindings of KV namespaces and D1 databases. Each has a function call(operation, writes, json,
+// The bindings of KV namespaces and D1 databases. Each has a function call(operation, json,
 // data) that reaches its object; package builtin has the other side.
 function storeClasses() {
 	const { parse, stringify } = JSON;
@@ -35,8 +35,8 @@ function storeClasses() {
 			this.#call = call;
 		}
 
-		async #send(name, operation, writes, request, data) {
-			const response = await this.#call(operation, writes, stringify(request), data);
+		async #send(name, operation, request, data) {
+			const response = await this.#call(operation, stringify(request), data);
 			const { status, error } = response[0];
 			if (error !== undefined) throw new Error(`KV ${name} failed: ${status} ${error}`);
 			return response;
@@ -47,7 +47,7 @@ function storeClasses() {
 			const type = (typeof options === "string" ? options : options?.type) ?? "text";
 			if (!(type in readers)) throw new TypeError('Unknown response type. Possible types are "text", "arrayBuffer", "json", and "stream".');
 			if (types && !types.includes(type)) throw new Error(`KV ${name} failed: 400 "${type}" is not a valid type. Use "json" or "text"`);
-			const [{ items }, data] = await this.#send(name, "get", false, { keys });
+			const [{ items }, data] = await this.#send(name, "get", { keys });
 			let offset = 0;
 			return items.map((item) => item && {
 				value: readers[type](data.slice(offset, offset += item.bytes)),
@@ -88,16 +88,16 @@ function storeClasses() {
 				}
 				value = await new Response(value).arrayBuffer();
 			}
-			await this.#send("PUT", "put", true, request, value);
+			await this.#send("PUT", "put", request, value);
 		}
 
 		async delete(key) {
-			await this.#send("DELETE", "delete", true, { key: checkedKey(key) });
+			await this.#send("DELETE", "delete", { key: checkedKey(key) });
 		}
 
 		async list(options) {
 			const request = { prefix: `${options?.prefix ?? ""}`, cursor: `${options?.cursor ?? ""}`, limit: integer(options?.limit) };
-			const [{ items, cursor }] = await this.#send("GET", "list", false, request);
+			const [{ items, cursor }] = await this.#send("GET", "list", request);
 			const keys = items.map(({ name, expiration, metadata }) => ({
 				name, ...(expiration && { expiration }), ...(metadata && { metadata: parse(metadata) }),
 			}));
@@ -116,13 +116,9 @@ function storeClasses() {
 		throw d1Error("D1_TYPE_ERROR", `Type '${typeof value}' not supported for value '${String(value)}'`);
 	}
 
-	// mayWrite is false only for SQL that certainly does not write: one SELECT, possibly after WITH.
-	const mayWrite = ({ sql }) =>
-		/;\s*\S/.test(sql) || !(/^\s*select\b/i.test(sql) || /^\s*with\b/i.test(sql) && !/\b(insert|update|delete|into)\b/i.test(sql));
-
 	// query runs statements in one transaction.
 	async function query(call, statements) {
-		const [{ results, error }] = await call("query", statements.some(mayWrite), stringify({ statements }));
+		const [{ results, error }] = await call("query", stringify({ statements }));
 		if (error !== undefined) throw d1Error("D1_ERROR", error);
 		return results;
 	}
@@ -211,7 +207,7 @@ function storeClasses() {
 		async exec(script) {
 			const began = Date.now();
 			const statements = `${script}`.trim().split("\n").map((sql, i) => ({ sql, line: i + 1 })).filter(({ sql }) => !/^\s*(--|$)/.test(sql));
-			const [{ error, statement }] = await this.#call("query", true, stringify({ statements, discard: true }));
+			const [{ error, statement }] = await this.#call("query", stringify({ statements, discard: true }));
 			if (error === undefined) return { count: statements.length, duration: Date.now() - began };
 			const failed = statements[statement - 1];
 			throw d1Error("D1_EXEC_ERROR", failed ? `Error in line ${failed.line}: ${failed.sql}: ${error}` : error);

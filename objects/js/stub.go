@@ -37,19 +37,24 @@ type stub struct {
 	vm     *vm
 	owner  turnOwner
 	target callee
-	native bool  // the class is written in Go
-	broken error // set when a call gets no response; later calls then fail, so that none takes effect out of order
+	key    string // the idempotency key of its calls; may be empty
+	native bool   // the class is written in Go
+	broken error  // set when a call gets no response; later calls then fail, so that none takes effect out of order
 
 	service *serviceCall // if not nil, the stub makes this one call and has no target
 }
 
-// newStub returns a DurableObjectStub. Its arguments are a class number and an object name or ID.
+// newStub returns a DurableObjectStub. Its arguments are a class number, an object name or ID, and
+// optionally an idempotency key.
 func (v *vm) newStub(args arguments) (engine.Value, error) {
 	target, err := v.resolve(args)
 	if err != nil {
 		return engine.Undefined(), err
 	}
 	s := &stub{vm: v, owner: v.turn.turnOwner, target: target, native: v.script.targets[args.at(0).Int()].native}
+	if !args.at(3).IsUndefined() {
+		s.key = args.at(3).Text()
+	}
 	return v.classes.stub.New(v.js.Handle(s, s.invoke), args.at(0), args.at(1).Dup(), args.at(2).Dup())
 }
 
@@ -86,8 +91,8 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 		return engine.Undefined(), err
 	}
 	v.script.runtime.serviceCounters.send(v.turn.scope.chain, r)
-	if c, ok := s.owner.(*workerRequest); ok && c.keyed != nil && !isBookkeeping(name) {
-		r = c.keyed.withKey(s.target.ID(), name, r)
+	if s.key != "" && args.at(0).Type() != engine.TypeNumber {
+		r = r.WithContext(actor.WithIdempotencyKey(r.Context(), s.key))
 	}
 	return s.startWithTargets(r, read, targets)
 }
@@ -163,6 +168,15 @@ func (v *vm) callError(err error) engine.Value {
 	case errors.Is(err, actor.ErrRejected), errors.Is(err, actor.ErrNotOwner),
 		errors.Is(err, actor.ErrStorageFull), errors.Is(err, actor.ErrClosing):
 		value.Set("retryable", engine.Bool(true))
+	}
+	for code, keyErr := range map[string]error{
+		"idempotency_in_progress": actor.ErrKeyInProgress, "idempotency_key_reused": actor.ErrKeyReused,
+		"partially_applied": actor.ErrPartiallyApplied, "already_completed": actor.ErrResponseNotStored,
+		"too_many_idempotency_keys": actor.ErrTooManyIdempotencyKeys,
+	} {
+		if errors.Is(err, keyErr) {
+			value.Set("code", v.js.String(code))
+		}
 	}
 	return value
 }

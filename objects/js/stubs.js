@@ -18,10 +18,10 @@ function stubClasses(host, { pipelined }) {
 		}
 
 		static {
-			stubOf = (classNumber, id) => {
+			stubOf = (classNumber, id, key) => {
 				if (typeof id !== "object" || id === null || !(#hex in id)) throw new TypeError("get() requires a DurableObjectId, such as the result of idFromName().");
 				if (id.#class !== classNumber) throw new TypeError("get called with an object ID that is for a different Durable Object namespace.");
-				return host.stub(classNumber, id.#name, id.#hex);
+				return host.stub(classNumber, id.#name, id.#hex, key);
 			};
 		}
 
@@ -83,6 +83,13 @@ function stubClasses(host, { pipelined }) {
 		}
 	}
 
+	// The option idempotencyKey is an extension, which Cloudflare ignores.
+	function keyOf(options) {
+		const key = options?.idempotencyKey ?? undefined; // headers.get returns null
+		if (key !== undefined && (typeof key !== "string" || key === "")) throw new TypeError("idempotencyKey must be a string that is not empty.");
+		return key;
+	}
+
 	class DurableObjectNamespace {
 		#class;
 
@@ -103,12 +110,12 @@ function stubClasses(host, { pipelined }) {
 			return new DurableObjectId(this.#class, undefined, host.id(this.#class));
 		}
 
-		get(id) {
-			return stubOf(this.#class, id);
+		get(id, options) {
+			return stubOf(this.#class, id, keyOf(options));
 		}
 
-		getByName(name) {
-			return host.stub(this.#class, `${name}`);
+		getByName(name, options) {
+			return host.stub(this.#class, `${name}`, undefined, keyOf(options));
 		}
 
 		jurisdiction(name) {

@@ -233,8 +233,8 @@ func TestServedSocketLifetime(t *testing.T) {
 		client, server := newMemoryConns()
 		ctx := record.WithHandshake(t.Context(), acceptedHandshake{server})
 		w := httptest.NewRecorder()
-		if err := script.ServeWorker(w, httptest.NewRequestWithContext(ctx, "GET", "/", nil), nil); err != nil || w.Code != 101 {
-			t.Fatalf("ServeWorker = %v with status %d, want status 101", err, w.Code)
+		if script.ServeWorker(w, httptest.NewRequestWithContext(ctx, "GET", "/", nil), nil); w.Code != 101 {
+			t.Fatalf("status = %d, want 101", w.Code)
 		}
 		time.Sleep(time.Hour)
 		client.Send(messageOf("late", nil, false))

@@ -21,41 +21,29 @@ const maxBufferedBody = 16 << 10
 
 // ServeWorker serves a request with the script's default export. Object calls inherit the values of
 // the request's context, so that a WebSocket upgrade can be forwarded.
-//
-// If the request has an Idempotency-Key, each of the Worker's object calls gets a derived key.
-// ServeWorker returns an error if the key is malformed, or if both a keyed call and the Worker
-// fail. It then writes no response, and the caller must report the error. The body of a keyed
-// request is read in full, so the caller must limit its size; see host.BufferKeyedBody.
-func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects ObjectResolver) error {
-	keyed, err := newIdempotencyKeyDeriver(r, s.bundle.Script, objects)
-	if err != nil {
-		return err
-	}
+func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects ObjectResolver) {
 	span := tracing.SpanOf(r.Context()).Worker(s.bundle.Script, s.options.Version)
 	defer span.End(nil)
 	if span.Sampled() {
 		r = r.WithContext(tracing.WithSpan(r.Context(), span))
 	}
-	err = s.serveWorker(w, r, objects, keyed)
+	err := s.serveWorker(w, r, objects)
 	span.Fail(err)
 	switch {
 	case err == nil:
 	case r.Context().Err() != nil:
 		panic(http.ErrAbortHandler) // the client has left
-	case keyed.err() != nil:
-		return keyed.err()
 	default:
 		s.fail(w, s.origin().in(span), err)
 	}
-	return nil
 }
 
-func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects ObjectResolver, keyed *idempotencyKeyDeriver) (err error) {
+func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects ObjectResolver) (err error) {
 	body, err := clientBodyOf(r)
 	if err != nil {
 		return err
 	}
-	c, err := s.newWorkerRequest(r.Context(), objects, keyed)
+	c, err := s.newWorkerRequest(r.Context(), objects)
 	if err != nil {
 		return err
 	}
@@ -72,12 +60,6 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	if err != nil {
 		return err
 	}
-	if response.Status == http.StatusInternalServerError && keyed.err() != nil { // frameworks often turn a failed call into a 500
-		if response.Body.Stream != nil {
-			_ = response.Body.Stream.Close()
-		}
-		return keyed.err()
-	}
 	if err := writeResponse(client, w, r, response, func(read func()) error { read(); return nil }); err != nil {
 		s.report(c.origin(), fetchMethod, err)
 		panic(http.ErrAbortHandler)
@@ -87,8 +69,8 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 
 // newWorkerRequest assigns a VM to a new request, which has the values of ctx but outlasts it. The
 // caller must call handle and then linger.
-func (s *Script) newWorkerRequest(ctx context.Context, objects ObjectResolver, keyed *idempotencyKeyDeriver) (*workerRequest, error) {
-	c := &workerRequest{objects: objects, keyed: keyed, open: 1} // the first turn counts as pending work
+func (s *Script) newWorkerRequest(ctx context.Context, objects ObjectResolver) (*workerRequest, error) {
+	c := &workerRequest{objects: objects, open: 1} // the first turn counts as pending work
 	c.own.turnOwner = c
 	c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	s.background.Add(1)
@@ -126,9 +108,6 @@ type workerHandler func(about engine.Value, settled handlerDoneFunc) error
 // handle starts a handler and waits until it has finished or left is closed. consume receives the
 // handler's result, in the turn in which the handler finishes.
 func (c *workerRequest) handle(left <-chan struct{}, event string, start workerHandler, consume func(engine.Value) error) error {
-	if c.keyed != nil {
-		c.keyed.attempt.join(c)
-	}
 	err := c.vm.do(c.ctx, c, func() error {
 		c.usage = resourceUsage{turnOwnerID: c.vm.nextTurnOwnerID(), event: event}
 		about, err := c.vm.classes.context.New(engine.Number(float64(c.usage.turnOwnerID)))

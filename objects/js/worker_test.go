@@ -50,7 +50,7 @@ func TestWaitUntilOfAWorker(t *testing.T) {
 		} }`)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := script.serveWorker(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil), nil, nil); err == nil {
+		if err := script.serveWorker(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil), nil); err == nil {
 			t.Error("a client that left got a response")
 		}
 		time.Sleep(time.Minute)

@@ -30,9 +30,8 @@ type workerRequest struct {
 	vm      *vm
 	objects ObjectResolver
 	own     continuationScope
-	keyed   *idempotencyKeyDeriver // nil if the request has no idempotency key
-	service *serviceCall           // nil unless a service binding made the request
-	ctx     context.Context        // ends with the request
+	service *serviceCall    // nil unless a service binding made the request
+	ctx     context.Context // ends with the request
 	cancel  context.CancelFunc
 
 	releases     map[string]func() bool // see releaseAtEnd; changed only in turns
@@ -65,16 +64,6 @@ func (c *workerRequest) count(open, held int) {
 	case !c.result.isSettled() && open < 0:
 		time.AfterFunc(hungAfter, c.checkHung)
 	}
-}
-
-// operations returns the number of unfinished operations that can resume the request by themselves.
-func (c *workerRequest) operations() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.ended {
-		return 0
-	}
-	return c.open - c.polls
 }
 
 // checkHung detects a handler whose promise can never settle; see object.checkHung.
@@ -192,9 +181,7 @@ func (c *workerRequest) call(ctx context.Context, target callee, r *http.Request
 		}
 	}
 	handle := target.(ObjectHandle) //nolint:errcheck // Workers resolve to nothing else
-	if c.keyed != nil {
-		c.keyed.attempt.start(ctx, c.vm.script, handle, r, done, func(err error) { work.Resume(callResult{err: err}.completion(settle)) })
-	} else if err := handle.Start(ctx, r, done); err != nil {
+	if err := handle.Start(ctx, r, done); err != nil {
 		work.Resume(callResult{err: err}.completion(settle))
 	}
 	return nil

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -17,14 +18,20 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
 const (
 	headerKey      = "Idempotency-Key"
 	headerReplayed = "Idempotency-Replayed"
 	headerProblem  = "Holdfast-Problem"
+	headerSource   = "Holdfast-Source"
+	headerTime     = "Holdfast-Time"
 	headerDirect   = "Holdfast-Direct"
 	headerOwnerURL = "Holdfast-Owner-Url"
+
+	// paramRetry follows a key once an attempt has an unknown outcome.
+	paramRetry = ";retry"
 
 	maxResponseBytes = 64 << 20
 )
@@ -34,7 +41,8 @@ const (
 // if any of its attempts was.
 type Error struct {
 	Unknown bool
-	// IdempotencyKey is the key of the call, if any. Repeating the call with this key is safe.
+	// IdempotencyKey is the key of the call, if any. Repeating the call with this key is safe if the
+	// call reaches its object directly, or if the key was generated; see [actor.WithIdempotencyKey].
 	IdempotencyKey string
 
 	Status  int    // HTTP status; 0 if there was no response
@@ -45,6 +53,7 @@ type Error struct {
 
 	temporary  bool          // a later attempt may have another result
 	retryAfter time.Duration // the delay that the server asked for
+	serverTime int64         // in Unix milliseconds, if the server has refused the time in a key
 }
 
 // Error implements error.
@@ -71,8 +80,9 @@ func (e *Error) Unwrap() error { return e.Err }
 // path and query of r.URL matter, and they are relative to the object. Both bodies are held in
 // memory; the response may have up to 64 MiB. If there is no response, the error is an [*Error].
 //
-// Unless the method is GET, HEAD or OPTIONS, a request without an Idempotency-Key header gets a
-// random one. Its body is then limited to 1 MiB and its response to 64 KiB; see [Object.WithoutKeys].
+// Unless the method is GET, HEAD or OPTIONS, the request has an idempotency key, which limits its body to
+// 1 MiB. The key is that of [actor.WithIdempotencyKey] or of the Idempotency-Key header, or else a
+// generated one; see also [Object.WithoutKeys].
 func (o Object) Do(ctx context.Context, r *http.Request) (*http.Response, error) {
 	target := *r.URL
 	target.Scheme, target.Host, target.Opaque = "", "", ""
@@ -85,11 +95,13 @@ func (o Object) Do(ctx context.Context, r *http.Request) (*http.Response, error)
 			return nil, &Error{Err: fmt.Errorf("read the request body: %w", err)}
 		}
 	}
-	readOnly := r.Method == "" || r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
-	if !readOnly && !o.noKeys && c.header.Get(headerKey) == "" {
-		c.header.Set(headerKey, rand.Text())
+	c.safe = r.Method == "" || r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+	if !c.safe {
+		c.key = cmp.Or(requestmeta.CallKey(r.Context()), requestmeta.CallKey(ctx), c.header.Get(headerKey))
+		c.key, c.unsure = strings.CutSuffix(c.key, paramRetry)
+		c.generated = c.key == "" && !o.noKeys
+		c.header.Del(headerKey)
 	}
-	c.repeatable = readOnly || c.header.Get(headerKey) != ""
 	if !o.client.cfg.NoDirectRouting {
 		c.header.Set(headerDirect, "1")
 	}
@@ -111,8 +123,11 @@ type call struct {
 	object, path string // escaped
 	header       http.Header
 	body         []byte
-	repeatable   bool // a second execution is harmless or impossible
+	safe         bool // a second execution is harmless
+	generated    bool // the library chooses the key
 
+	key     string // without paramRetry; may be empty
+	unsure  bool   // an attempt has an unknown outcome
 	token   string // used by the last attempt
 	refused string // the token that got status 401, if any
 }
@@ -123,16 +138,16 @@ func (c *call) run(ctx context.Context) (*http.Response, error) {
 	defer cancel()
 	var result *Error
 	for attempts := 1; ; attempts++ {
+		if c.generated && c.key == "" {
+			c.key = fmt.Sprintf("%s;t=%d", rand.Text(), time.Now().UnixMilli()+c.client.clockOffset.Load())
+		}
 		base, direct := routes.route(c.object)
 		response, failure := c.attempt(ctx, base)
 		if failure == nil {
 			routes.learn(c.object, base, response.Header.Get(headerOwnerURL))
 			return response, nil
 		}
-		if result == nil || failure.Unknown || !result.Unknown { // a rejection says nothing about earlier attempts
-			result = failure
-		}
-		result.IdempotencyKey = c.header.Get(headerKey)
+		result = c.report(result, failure)
 		delay := backoff(attempts - 1)
 		if attempts > 1 { // the first retry goes to another node
 			delay += failure.retryAfter
@@ -142,15 +157,32 @@ func (c *call) run(ctx context.Context) (*http.Response, error) {
 			return nil, result
 		case failure.Status == http.StatusUnauthorized && c.token != "" && c.refused == "":
 			c.refused, delay = c.token, 0
+		case failure.serverTime != 0 && c.generated && !c.unsure:
+			c.client.clockOffset.Store(failure.serverTime - time.Now().UnixMilli())
+			c.key = ""
 		case failure.temporary, direct && failure.Status == http.StatusMisdirectedRequest:
 			routes.failed(base)
 		default:
 			return nil, result
 		}
-		if failure.Unknown && !c.repeatable || attempts == cfg.MaxAttempts || !sleep(ctx, delay) {
+		if c.unsure && !c.safe && c.key == "" || attempts == cfg.MaxAttempts || !sleep(ctx, delay) {
 			return nil, result
 		}
 	}
+}
+
+// report returns the error of the call so far, given the previous one and the failure of another attempt.
+// A rejection says nothing about earlier attempts.
+func (c *call) report(previous, failure *Error) *Error {
+	if c.unsure && previous != nil && !failure.Unknown {
+		return previous
+	}
+	c.unsure = c.unsure || failure.Unknown
+	failure.Unknown, failure.IdempotencyKey = c.unsure, c.key
+	if c.unsure && strings.Contains(c.key, ";t=") {
+		failure.IdempotencyKey += paramRetry
+	}
+	return failure
 }
 
 // attempt sends the request to one node.
@@ -162,7 +194,7 @@ func (c *call) attempt(ctx context.Context, base string) (*http.Response, *Error
 		return nil, &Error{Err: err, temporary: true}
 	}
 	// A request can have an effect as soon as it has a connection. If that connection breaks, net/http
-	// may repeat the request on another.
+	// may repeat a safe request on another.
 	var conns atomic.Int32
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { conns.Add(1) }})
 	r, err := http.NewRequestWithContext(ctx, c.method, base+c.object+c.path, bytes.NewReader(c.body))
@@ -170,6 +202,17 @@ func (c *call) attempt(ctx context.Context, base string) (*http.Response, *Error
 		return nil, &Error{Err: err}
 	}
 	r.Header = c.header.Clone()
+	if key := c.key; key != "" {
+		if c.unsure {
+			key += paramRetry
+		}
+		// net/http repeats a request by itself if the header map has these names in their canonical form.
+		r.Header[strings.ToLower(headerKey)] = []string{key}
+	}
+	if values := r.Header["X-"+headerKey]; values != nil {
+		r.Header.Del("X-" + headerKey)
+		r.Header[strings.ToLower("X-"+headerKey)] = values
+	}
 	if c.token = token.text; c.token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.token)
 	}
@@ -184,7 +227,7 @@ func (c *call) attempt(ctx context.Context, base string) (*http.Response, *Error
 	if len(body) > maxResponseBytes {
 		return nil, &Error{Unknown: true, Err: fmt.Errorf("the response exceeds %d bytes", maxResponseBytes)}
 	}
-	if failure := failureOf(response, body); failure != nil {
+	if failure := c.failureOf(response, body); failure != nil {
 		failure.Unknown = failure.Unknown || conns.Load() > 1
 		return nil, failure
 	}
@@ -192,24 +235,29 @@ func (c *call) attempt(ctx context.Context, base string) (*http.Response, *Error
 	return response, nil
 }
 
-// failureOf returns nil if the response comes from the object.
-func failureOf(response *http.Response, body []byte) *Error {
+// failureOf returns nil if the response is the result of the call.
+func (c *call) failureOf(response *http.Response, body []byte) *Error {
 	status, code := response.StatusCode, response.Header.Get(headerProblem)
 	e := &Error{Status: status, Code: code, Body: body}
+	fromObject := response.Header.Get(headerSource) == "object"
 	switch {
-	case code == "":
-		// The object or a proxy has responded. A retry tells them apart, because an object's response is replayed.
-		if status < http.StatusBadGateway || status > http.StatusGatewayTimeout || response.Header.Get(headerReplayed) != "" {
-			return nil
-		}
+	case fromObject && (status != http.StatusServiceUnavailable || response.Header.Get(headerReplayed) != ""):
+		return nil
+	case code == "" && status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout:
 		e.Unknown, e.temporary = true, true
+	case code == "" && (c.safe || status < http.StatusInternalServerError && !c.unsure):
+		return nil
+	case code == "": // a Worker or a proxy has failed, or has answered without knowing of the earlier attempt
+		e.Unknown, e.temporary = true, isTemporary(status)
 	case status == http.StatusGatewayTimeout, code == "idempotency_in_progress":
 		e.Unknown, e.temporary = true, true
-	case status == http.StatusInternalServerError, code == "partially_applied":
+	case status == http.StatusInternalServerError, code == "partially_applied", code == "already_completed",
+		code == "idempotency_key_expired", code == "idempotency_key_reused":
 		e.Unknown = true
 	default:
 		e.temporary = isTemporary(status)
 	}
+	e.serverTime, _ = strconv.ParseInt(response.Header.Get(headerTime), 10, 64) // usually absent
 	e.Message = messageOf(response, body)
 	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16); err == nil {
 		e.retryAfter = time.Duration(seconds) * time.Second

@@ -21,29 +21,40 @@ import (
 )
 
 // callScripts maps the responses to successive attempts to the outcome of the call. A response is
-// a status with the runtime's error code, a status from the object or a proxy, or "cut". A call
+// a status with the runtime's error code or its source, a status from a Worker or proxy, or "cut". A call
 // must make exactly these attempts.
 func callScripts() map[string]string {
 	return map[string]string{
-		"200":                                  "ok",
-		"409":                                  "failed",
-		"500":                                  "failed",
-		"503:overloaded 429:rate_limited 200":  "ok",
-		"504:outcome_unknown cut 502 200":      "ok",
-		"409:idempotency_in_progress 200":      "ok",
-		"503 503:replayed":                     "failed",
-		"404:unknown_class":                    "rejected",
-		"503:closing 507:storage_full":         "rejected",
-		"504:outcome_unknown 507:storage_full": "unknown",
-		"cut 403:forbidden":                    "unknown",
-		"500:object_failed":                    "unknown",
-		"cut 409:partially_applied":            "unknown",
-		"401:token_expired 200":                "ok",
-		"401:token_expired 401:token_expired":  "rejected",
-		"nokey 503:not_owner 200":              "ok",
-		"nokey 504:outcome_unknown":            "unknown",
-		"nokey cut":                            "unknown",
-		"nokey 503":                            "unknown",
+		"200":                                    "ok",
+		"409":                                    "failed",
+		"409:object":                             "failed",
+		"500:object":                             "failed",
+		"502:object":                             "failed",
+		"500":                                    "unknown",
+		"503:overloaded 429:rate_limited 200":    "ok",
+		"504:outcome_unknown cut 502 200:object": "ok",
+		"409:idempotency_in_progress 200:object": "ok",
+		"503:object 503:replayed":                "failed",
+		"404:unknown_class":                      "rejected",
+		"503:closing 507:storage_full":           "rejected",
+		"504:outcome_unknown 507:storage_full":   "unknown",
+		"cut 403:forbidden":                      "unknown",
+		"cut 404":                                "unknown",
+		"cut 429 200":                            "unknown",
+		"cut 409:object":                         "failed",
+		"cut 409:not_repeatable":                 "unknown",
+		"500:object_failed":                      "unknown",
+		"cut 409:partially_applied":              "unknown",
+		"409:already_completed":                  "unknown",
+		"422:idempotency_key_reused":             "unknown",
+		"400:idempotency_key_time 200:object":    "ok",
+		"cut 400:idempotency_key_time":           "unknown",
+		"401:token_expired 200":                  "ok",
+		"401:token_expired 401:token_expired":    "rejected",
+		"nokey 503:not_owner 200":                "ok",
+		"nokey 504:outcome_unknown":              "unknown",
+		"nokey cut":                              "unknown",
+		"nokey 503":                              "unknown",
 	}
 }
 
@@ -62,11 +73,18 @@ func startScriptServer(t *testing.T) string {
 		if step == "cut" {
 			panic(http.ErrAbortHandler)
 		}
-		w.Header().Set("Connection", "close") // net/http would repeat a request on a reused connection
 		status, code, _ := strings.Cut(step, ":")
-		if code == "replayed" {
+		switch code {
+		case "":
+		case "replayed":
 			w.Header().Set(headerReplayed, "true")
-		} else if code != "" {
+			fallthrough
+		case "object":
+			w.Header().Set(headerSource, "object")
+		case "idempotency_key_time":
+			w.Header().Set(headerTime, "1000000")
+			fallthrough
+		default:
 			w.Header().Set(headerProblem, code)
 		}
 		number, _ := strconv.Atoi(status)
@@ -81,9 +99,22 @@ func startScriptServer(t *testing.T) string {
 				t.Errorf("%q: %d attempts, want %d", script, len(seen[script]), len(steps))
 				continue
 			}
+			key := seen[script][0].Get(headerKey)
+			if strings.Contains(key, ";t=") == strings.HasPrefix(script, "nokey") {
+				t.Errorf("%q: the key is %q", script, key)
+			}
 			for i, h := range seen[script] {
-				if key := h.Get(headerKey); key != seen[script][0].Get(headerKey) || (key == "") != strings.HasPrefix(script, "nokey") {
-					t.Errorf("%q: attempt %d has the key %q", script, i+1, key)
+				switch last := steps[max(i-1, 0)]; {
+				case i == 0, key == "":
+				case strings.HasSuffix(last, "key_time"):
+					if key = h.Get(headerKey); len(key)-strings.Index(key, ";t=") != len(";t=1000000") {
+						t.Errorf("%q: the key %q does not have the server's time", script, key)
+					}
+				case last == "cut", last == "503:object", last == "504:outcome_unknown", strings.HasSuffix(last, "in_progress"):
+					key = strings.TrimSuffix(key, paramRetry) + paramRetry
+				}
+				if h.Get(headerKey) != key {
+					t.Errorf("%q: attempt %d has the key %q, want %q", script, i+1, h.Get(headerKey), key)
 				}
 				if got, want := h.Get("Authorization"), fmt.Sprint("Bearer token-", token); got != want {
 					t.Errorf("%q: attempt %d has Authorization %q, want %q", script, i+1, got, want)
@@ -161,9 +192,9 @@ func TestCallOutcomes(t *testing.T) {
 	})
 }
 
-// net/http repeats a keyed request by itself if a reused connection breaks. A rejection of the
-// repetition says nothing about the first request.
-func TestHiddenRetryIsNotARejection(t *testing.T) {
+// net/http would repeat a request with a key by itself if a reused connection breaks, and a Worker would
+// then run twice.
+func TestTransportDoesNotRepeatCalls(t *testing.T) {
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		switch requests.Add(1) {
@@ -194,6 +225,7 @@ func TestRouting(t *testing.T) {
 			if r.Header.Get(headerDirect) != "" {
 				w.Header().Set(headerOwnerURL, owner.URL)
 			}
+			w.Header().Set(headerSource, "object")
 			fmt.Fprintf(w, `"%s %s"`, name, r.RequestURI)
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"time"
 )
 
@@ -42,6 +43,8 @@ type Client struct {
 	cfg    Config
 	routes *routeTable
 	tokens *tokenCache
+
+	clockOffset atomic.Int64 // milliseconds to add to the local time in generated keys
 }
 
 // New returns a client. It does not connect yet.
@@ -91,7 +94,7 @@ func (c *Client) ObjectByID(class, id string) Object {
 // NewID returns the ID of a new object. The object's first write creates it. If the class is
 // unknown, the error is an [*Error] with status 404.
 func (c *Client) NewID(ctx context.Context, class string) (string, error) {
-	request := &call{client: c, method: http.MethodPost, object: "/ids/" + url.PathEscape(class), header: http.Header{}, repeatable: true}
+	request := &call{client: c, method: http.MethodPost, object: "/ids/" + url.PathEscape(class), header: http.Header{}, safe: true}
 	response, err := request.run(ctx)
 	if err != nil {
 		return "", err
@@ -105,8 +108,8 @@ func (c *Client) NewID(ctx context.Context, class string) (string, error) {
 	return created.ID, nil
 }
 
-// WithoutKeys returns a reference whose calls get no automatic idempotency key. They are not bound
-// by the limits on keys, but a write is then retried only after a rejection.
+// WithoutKeys returns a reference whose calls get no automatic idempotency key. Their bodies may exceed
+// 1 MiB, but a write is then retried only after a rejection.
 func (o Object) WithoutKeys() Object {
 	o.noKeys = true
 	return o

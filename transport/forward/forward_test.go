@@ -424,7 +424,7 @@ func TestForwardCarriesErrors(t *testing.T) {
 	h := newHop(t)
 	for _, want := range []error{
 		actor.ErrOutcomeUnknown, actor.ErrHandlerTimeout, actor.ErrAborted, actor.ErrMailboxFull, actor.ErrStuck, actor.ErrOverloaded,
-		actor.ErrStorageFull, actor.ErrRejected, actor.ErrResponseTooLarge, actor.ErrPartiallyApplied, actor.ErrKeyInProgress,
+		actor.ErrStorageFull, actor.ErrRejected, actor.ErrResponseNotStored, actor.ErrPartiallyApplied, actor.ErrKeyInProgress,
 		actor.ErrKeyReused, actor.ErrTooManyIdempotencyKeys, actor.ErrIdempotencyKey, actor.ErrSession, actor.ErrKeyedBody, actor.ErrBodyTimeout,
 		actor.ErrBody, actor.ErrBadID, actor.ErrInternalOnly, &actor.FaultError{ID: "0123"},
 	} {

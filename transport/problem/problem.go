@@ -23,12 +23,21 @@ type Problem struct {
 // described at Of.
 const Header = "Holdfast-Problem"
 
+// Further response headers on the public listener, which objects cannot set either.
+const (
+	// HeaderSource is "object" if the request has reached an object directly and this is its response.
+	// Without it and Header, the response comes from a Worker or a proxy.
+	HeaderSource = "Holdfast-Source"
+	// HeaderTime accompanies the code idempotency_key_time. It has the owner's time in Unix milliseconds.
+	HeaderTime = "Holdfast-Time"
+)
+
 // internal is the code of errors that are not in the table.
 const internal = "internal"
 
 // Of returns the Problem for err. Statuses 503 and 507 guarantee that the request had no effect. So
-// do idempotency key errors, except response_too_large and partially_applied. Status 504 means that
-// the outcome is unknown. Other statuses do not indicate whether the request took effect.
+// do idempotency key errors, although an earlier attempt may have had one. Status 504 means that the
+// outcome is unknown. Other statuses do not indicate whether the request took effect.
 func Of(err error) Problem {
 	for _, part := range tables() {
 		for _, r := range part() {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
 )
 
 func TestOf(t *testing.T) {
@@ -40,7 +41,10 @@ func TestOf(t *testing.T) {
 		{ErrClosed, 503, "closing"},
 		{actor.ErrRejected, 503, "rejected"},
 		{actor.ErrStorageFull, 507, "storage_full"},
-		{actor.ErrResponseTooLarge, 500, "response_too_large"},
+		{idempotency.ErrExpired, 409, "idempotency_key_expired"},
+		{idempotency.ErrNotRepeatable, 409, "not_repeatable"},
+		{&idempotency.TimeError{}, 400, "idempotency_key_time"},
+		{actor.ErrResponseNotStored, 409, "already_completed"},
 		{actor.ErrPartiallyApplied, 409, "partially_applied"},
 		{actor.ErrKeyInProgress, 409, "idempotency_in_progress"},
 		{actor.ErrKeyReused, 422, "idempotency_key_reused"},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
 )
 
 // errorMapping is one row of the error table.
@@ -51,9 +52,19 @@ func failures() []errorMapping {
 			message: "The object was reset while it handled the request.",
 		},
 		{
-			err: actor.ErrResponseTooLarge, status: http.StatusInternalServerError, code: "response_too_large", wireCode: "answer_too_large",
-			message: "The response is too large to store for an Idempotency-Key, so the request's last writes were discarded. " +
-				"Request less data, or omit the key.",
+			err: actor.ErrResponseNotStored, status: http.StatusConflict, code: "already_completed", wireCode: "already_completed",
+			message: "A request with this Idempotency-Key has completed and was not run again. Its response was too large to store, " +
+				"or has been deleted with the object. Read the object's state instead.",
+		},
+		{
+			err: idempotency.ErrExpired, status: http.StatusConflict, code: "idempotency_key_expired", wireCode: "key_expired",
+			message: "This retry has arrived too late to tell whether an earlier attempt took effect, and was not run. " +
+				"Check the object's state before you send the operation with a new key.",
+		},
+		{
+			err: idempotency.ErrNotRepeatable, status: http.StatusConflict, code: "not_repeatable",
+			message: "An earlier attempt may have taken effect. This retry was not run, because a Worker or middleware " +
+				"handles the route, and idempotency keys apply only to objects.",
 		},
 		{
 			err: actor.ErrPartiallyApplied, status: http.StatusConflict, code: "partially_applied", wireCode: "partially_applied",
@@ -138,8 +149,8 @@ func rejections() []errorMapping {
 		},
 		{
 			err: actor.ErrTooManyIdempotencyKeys, status: http.StatusTooManyRequests, code: "too_many_idempotency_keys", wireCode: "too_many_keys",
-			message: "The object has reached its limit of stored idempotency keys. Nothing was done; try again when some have " +
-				"expired.",
+			message: "You have too many idempotency keys in this object. Nothing was done. Let a client library generate the keys, " +
+				"or try again when some have expired.",
 		},
 	}
 }
@@ -163,8 +174,14 @@ func requestErrors() []errorMapping {
 	return []errorMapping{
 		{
 			err: actor.ErrKeyReused, status: http.StatusUnprocessableEntity, code: "idempotency_key_reused", wireCode: "key_reused",
-			message: "This Idempotency-Key was used with a different method, path or body, or the Worker made a different call this time. " +
+			message: "This Idempotency-Key was used with a different method, path, body, credential or custom header. " +
 				"The earlier attempt may have taken effect. Check that before you send the same operation with a new key.",
+		},
+		{
+			match: is[*idempotency.TimeError], status: http.StatusBadRequest, code: "idempotency_key_time",
+			wireCode: "key_time:", details: timeDetails, parse: parseTime,
+			message: "The time in the Idempotency-Key differs from the server's by over a minute. Nothing was done. " +
+				"Generate a new key with the time in the header Holdfast-Time.",
 		},
 		{
 			err: actor.ErrIdempotencyKey, status: http.StatusBadRequest, code: "bad_idempotency_key", wireCode: "bad_key",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
 )
 
 // Response headers that carry a runtime error between nodes.
@@ -112,4 +113,14 @@ func parseVersion(text string) error {
 	newer := new(host.StorageVersionError)
 	_, _ = fmt.Sscanf(text, "%d %d", &newer.Stored, &newer.Known) // malformed details do not change the kind of error
 	return newer
+}
+
+func timeDetails(err error) string {
+	t, _ := errors.AsType[*idempotency.TimeError](err)
+	return strconv.FormatInt(t.Now, 10)
+}
+
+func parseTime(text string) error {
+	now, _ := strconv.ParseInt(text, 10, 64) // malformed details do not change the kind of error
+	return &idempotency.TimeError{Now: now}
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
@@ -41,9 +40,7 @@ type metadataChanges struct {
 	sockets  []record.SocketChange
 	bytes    int // upper bound on the encoded size of sockets
 	auto     *record.AutoReplyChange
-	migrated bool                       // the data was migrated to the current class version
-	key      *record.IdempotencyChange  // the open batch's idempotency change, or nil
-	evicted  []record.IdempotencyChange // records deleted to make room for key
+	migrated bool // the data was migrated to the current class version
 }
 
 // batchOverhead bounds the encoded size of a batch's object ID, class, name, alarm and auto-reply.
@@ -63,10 +60,12 @@ func (w *Buffer) Load(object store.ObjectRecord, empty bool, parts []*outbox.Bat
 }
 
 // Size returns an upper bound on the encoded size of the open batch.
-func (w *Buffer) Size() int { return batchOverhead + w.bytes + w.changes.bytes + w.Frames.bytes }
+func (w *Buffer) Size() int {
+	return batchOverhead + w.bytes + w.changes.bytes + w.Frames.bytes + w.Requests.size()
+}
 
 // Unsealed reports whether the open batch is non-empty.
-func (w *Buffer) Unsealed() bool { return w.changes.key != nil || w.ChangesObject() }
+func (w *Buffer) Unsealed() bool { return len(w.Requests.changed) > 0 || w.ChangesObject() }
 
 // ChangesObject reports whether the open batch contains anything besides idempotency records.
 func (w *Buffer) ChangesObject() bool {
@@ -184,34 +183,6 @@ func (w *Buffer) EndTransaction(s Savepoint, keep bool) (undone bool) {
 	return w.socketChanges == s.sockets
 }
 
-// StartRequest records in the open batch that the request with key has started.
-func (w *Buffer) StartRequest(key *idempotency.Key) {
-	req := w.Requests.start(key)
-	w.changes.evicted = key.Evicted
-	w.changes.key = req.change(record.IdempotencyStarted)
-}
-
-// CompleteRequest stores a request's encoded response in the open batch.
-func (w *Buffer) CompleteRequest(key string, response []byte) {
-	req := w.Requests.Find(key)
-	req.Response, req.State = response, RequestCompleted
-	w.changes.key = req.change(record.IdempotencyCompleted)
-}
-
-// AbortRequest ends a request without a response. Its record stays in the started state.
-func (w *Buffer) AbortRequest(key string) {
-	req := w.Requests.Find(key)
-	req.State = RequestAborted
-	w.changes.key = req.change(record.IdempotencyStarted)
-}
-
-// ReleaseRequest ends a request that had no effect, and deletes its record.
-func (w *Buffer) ReleaseRequest(key string) {
-	req := w.Requests.Find(key)
-	req.State = RequestReleased
-	w.changes.key = &record.IdempotencyChange{Op: record.IdempotencyExpired, Key: key, Expires: req.expires}
-}
-
 // RetainFrame adds a frame to the open batch.
 func (w *Buffer) RetainFrame(gateway uint64, frame *record.Frame) {
 	w.modifySockets()
@@ -246,19 +217,13 @@ func (w *Buffer) Migrated() { w.changes.migrated = true }
 func (w *Buffer) HasRecord() bool { return w.stored.exists }
 
 // Seal returns the open batch and starts a new one. Call Frames.Post first. version is the class
-// version, keyTTL is the retention time of idempotency records, and withAcks allows the batch to
+// version, keyTTL is the retention time of chosen idempotency keys, and withAcks allows the batch to
 // include gateway positions.
 func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, withAcks bool) *record.Batch {
 	c := &w.changes
 	b := &record.Batch{Object: object.ID, Alarm: c.alarm, Sockets: c.sockets, Auto: c.auto}
 	b.Frame, b.Outbox = w.Frames.seal(withAcks)
-	if c.key != nil {
-		if c.key.Op != record.IdempotencyExpired {
-			c.key.Expires = time.Now().Add(keyTTL).UnixMilli()
-		}
-		b.Idempotency = append(c.evicted, *c.key)
-		w.Requests.seal(c.key, w.batch)
-	}
+	b.Idempotency = w.Requests.seal(w.batch, keyTTL)
 	if w.ChangesObject() { // idempotency records alone do not create an object record
 		w.stored.addMetadata(b, object.Class, object.Name, version)
 	}

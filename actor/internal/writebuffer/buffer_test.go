@@ -105,29 +105,31 @@ func TestBatchSize(t *testing.T) {
 
 func TestRequestIsTrackedUntilCommitted(t *testing.T) {
 	w := New(membudget.New(1))
-	key := &idempotency.Key{Text: "k", Evicted: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "old"}}}
-	w.StartRequest(key)
+	request := w.Requests.Start(&idempotency.Key{Name: "k"})
+	if w.Unsealed() {
+		t.Error("Start has changed the open batch")
+	}
+	request.Record()
 	if !w.Unsealed() || w.ChangesObject() {
-		t.Error("after StartRequest, want Unsealed and not ChangesObject")
+		t.Error("after Record, want Unsealed and not ChangesObject")
 	}
 	started := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
-	if len(started.Idempotency) != 2 || started.Idempotency[1].Op != record.IdempotencyStarted || started.Idempotency[1].Expires == 0 {
-		t.Errorf("first batch = %+v, want one eviction and the started record", started.Idempotency)
+	if len(started.Idempotency) != 1 || started.Idempotency[0].Op != record.IdempotencyStarted || started.Idempotency[0].Expires == 0 {
+		t.Errorf("first batch = %+v, want the started record", started.Idempotency)
 	}
 	w.Confirm(1)
-	w.CompleteRequest("k", []byte("response"))
+	request.End([]byte("response"))
 	completed := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
 	if len(completed.Idempotency) != 1 || completed.Idempotency[0].Op != record.IdempotencyCompleted ||
 		string(completed.Idempotency[0].Response) != "response" {
 		t.Errorf("last batch = %+v, want the response", completed.Idempotency)
 	}
-	records := func() []record.IdempotencyChange { return []record.IdempotencyChange{{Key: "k"}, {Key: "old"}} }
-	if all, own := w.Requests.Count(record.ClientID{1}); all != 1 || own != 0 || len(w.Requests.Without(records())) != 1 {
-		t.Errorf("%d calls are known, %d of another client, want 1 and 0", all, own)
+	if w.Requests.Find("k") == nil {
+		t.Error("the request is unknown before its commit")
 	}
 	w.Confirm(2)
-	if all, _ := w.Requests.Count(record.ClientID{}); all != 0 || len(w.Requests.Without(records())) != 2 {
-		t.Errorf("%d calls are known after the commit, want none", all)
+	if w.Requests.Find("k") != nil || w.Requests.AnyUnrecorded() {
+		t.Error("the request is known after its commit")
 	}
 }
 

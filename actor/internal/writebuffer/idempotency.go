@@ -1,7 +1,7 @@
 package writebuffer
 
 import (
-	"slices"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/record"
@@ -10,80 +10,110 @@ import (
 // IdempotentRequests tracks requests with an idempotency key until their result is committed. It is
 // guarded by the activation's mutex.
 type IdempotentRequests struct {
-	byKey  map[string]*IdempotentRequest
-	sealed []*IdempotentRequest // in batch order
+	byName     map[string]*IdempotentRequest
+	changed    []*IdempotentRequest // those whose records the open batch writes
+	sealed     []*IdempotentRequest // those that have ended, in batch order
+	unrecorded int                  // running requests whose keys are in no batch
 }
 
 // IdempotentRequest is a request with an idempotency key whose result is not yet committed.
 type IdempotentRequest struct {
 	Key      *idempotency.Key
-	Response []byte // encoded; nil until completed
-	batch    uint64 // the sealed batch that records the result
-	State    RequestState
+	Response []byte // encoded; nil unless the request has completed
 
-	expires int64 // expiry of the record in Unix milliseconds; 0 until a batch has recorded it
+	all      *IdempotentRequests
+	recorded bool // a batch holds its key
+	changed  bool // the open batch does
+	ended    bool
+	batch    uint64 // the sealed batch that records its end
 }
 
-// RequestState is the progress of an IdempotentRequest.
-type RequestState uint8
+// Find returns the request whose key has the given name, or nil.
+func (r *IdempotentRequests) Find(name string) *IdempotentRequest { return r.byName[name] }
 
-// Request states.
-const (
-	RequestRunning   RequestState = iota
-	RequestCompleted              // retries get the stored response
-	RequestAborted                // it ended without a response, and may have had effects
-	RequestReleased               // it ended without effects, so a retry runs
-)
-
-func (c *IdempotentRequest) change(op record.IdempotencyOp) *record.IdempotencyChange {
-	return &record.IdempotencyChange{Op: op, Key: c.Key.Text, Client: c.Key.Client, Fingerprint: c.Key.Fingerprint, Response: c.Response}
-}
-
-// Find returns the request with the given key, or nil.
-func (r *IdempotentRequests) Find(key string) *IdempotentRequest { return r.byKey[key] }
-
-func (r *IdempotentRequests) start(key *idempotency.Key) *IdempotentRequest {
-	if r.byKey == nil {
-		r.byKey = make(map[string]*IdempotentRequest)
+// Start registers a running request. It adds nothing to the open batch.
+func (r *IdempotentRequests) Start(key *idempotency.Key) *IdempotentRequest {
+	if r.byName == nil {
+		r.byName = make(map[string]*IdempotentRequest)
 	}
-	req := &IdempotentRequest{Key: key}
-	r.byKey[key.Text] = req
+	req := &IdempotentRequest{Key: key, all: r}
+	r.byName[key.Name] = req
+	r.unrecorded++
 	return req
 }
 
-func (r *IdempotentRequests) seal(change *record.IdempotencyChange, batch uint64) {
-	req := r.byKey[change.Key]
-	req.expires = change.Expires
-	if req.State != RequestRunning {
-		req.batch = batch
-		r.sealed = append(r.sealed, req)
+// AnyUnrecorded reports whether Record would change the open batch for some request.
+func (r *IdempotentRequests) AnyUnrecorded() bool { return r.unrecorded > 0 }
+
+// startedBytes bounds the encoded size of a change without a response.
+const startedBytes = 128
+
+// size returns an upper bound on what the open batch may need for records, apart from responses.
+func (r *IdempotentRequests) size() int { return (r.unrecorded + len(r.changed)) * startedBytes }
+
+// Running reports whether the request has neither ended nor been released.
+func (c *IdempotentRequest) Running() bool { return !c.ended }
+
+// Recorded reports whether a batch holds the request's key.
+func (c *IdempotentRequest) Recorded() bool { return c.recorded }
+
+// Record adds the key of a running request to the open batch, unless a batch already holds it. A retry
+// does not run once that batch has committed. c may be nil.
+func (c *IdempotentRequest) Record() {
+	if c != nil && !c.recorded && !c.ended {
+		c.change()
 	}
+}
+
+// End adds the request's encoded response to the open batch. nil means that the request was aborted.
+func (c *IdempotentRequest) End(response []byte) {
+	c.Response, c.ended = response, true
+	c.change()
+}
+
+// Release ends a request that is not recorded, and forgets it, so that a retry runs.
+func (c *IdempotentRequest) Release() {
+	c.ended = true
+	c.all.unrecorded--
+	delete(c.all.byName, c.Key.Name)
+}
+
+func (c *IdempotentRequest) change() {
+	if !c.recorded {
+		c.all.unrecorded--
+	}
+	if !c.changed {
+		c.all.changed = append(c.all.changed, c)
+	}
+	c.recorded, c.changed = true, true
+}
+
+// seal returns the changes of the open batch, which has the given number.
+func (r *IdempotentRequests) seal(batch uint64, ttl time.Duration) (changes []record.IdempotencyChange) {
+	for _, req := range r.changed {
+		key, op := req.Key, record.IdempotencyStarted
+		if req.Response != nil {
+			op = record.IdempotencyCompleted
+		}
+		changes = append(changes, record.IdempotencyChange{
+			Op: op, Key: key.Name, Expires: key.Expires(time.Now(), ttl), Client: key.Client, Fingerprint: key.Fingerprint, Response: req.Response,
+		})
+		if req.changed = false; req.ended {
+			req.batch = batch
+			r.sealed = append(r.sealed, req)
+		}
+	}
+	r.changed = nil
+	return changes
 }
 
 // commit drops the requests whose results are in batches up to number.
 func (r *IdempotentRequests) commit(number uint64) {
 	for len(r.sealed) > 0 && r.sealed[0].batch <= number {
-		if req := r.sealed[0]; r.byKey[req.Key.Text] == req { // a retry may have replaced the entry of a released key
-			delete(r.byKey, req.Key.Text)
-		}
+		delete(r.byName, r.sealed[0].Key.Name)
 		r.sealed = r.sealed[1:]
 	}
 	if len(r.sealed) == 0 {
 		r.sealed = nil
 	}
-}
-
-// Count returns the number of requests in total and for client.
-func (r *IdempotentRequests) Count(client record.ClientID) (all, own uint64) {
-	for _, req := range r.byKey {
-		if req.Key.Client == client {
-			own++
-		}
-	}
-	return uint64(len(r.byKey)), own
-}
-
-// Without filters records in place, dropping those whose request is still tracked.
-func (r *IdempotentRequests) Without(records []record.IdempotencyChange) []record.IdempotencyChange {
-	return slices.DeleteFunc(records, func(c record.IdempotencyChange) bool { return r.byKey[c.Key] != nil })
 }

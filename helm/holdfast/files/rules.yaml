@@ -335,6 +335,14 @@ groups:
           summary: '{{ $value }} objects in the replicas on {{ $labels.instance }} are damaged.'
           description: A committed write could not be applied. Requests to these objects get 503 until an operator repairs them.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastdamagedobjects
+      - alert: HoldfastIdempotencyKeysFull
+        expr: sum by (namespace, job) (increase(holdfast_idempotent_requests_total{outcome="no_room"}[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A client of {{ $labels.job }} has too many idempotency keys.
+          description: In the last 15 minutes, {{ $value | humanize }} requests were rejected because their client had no room for a key.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastidempotencykeysfull
       - alert: HoldfastAlarmsLate
         expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(holdfast_alarm_delay_seconds_bucket[10m]))) > 60
         for: 10m

@@ -27,9 +27,14 @@ export default {
   async fetch(request, env) {
     const url = new URL(request.url);
     const [, , name, path] = url.pathname.split("/");
-    const stub = env.Interpreter.getByName(name);
+    const idempotencyKey = request.headers.get("Idempotency-Key");
+    const stub = env.Interpreter.getByName(name, { idempotencyKey });
     if (path === "relay") return relay(stub);
-    if (path === "rpc") return execute(stub, await request.json());
-    return stub.fetch(`${url.origin}/${path}${url.search}`, request);
+    try {
+      return await (path === "rpc" ? execute(stub, await request.json()) : stub.fetch(`${url.origin}/${path}${url.search}`, request));
+    } catch (error) {
+      if (!idempotencyKey || error.remote || error.durableObjectReset) throw error;
+      return new Response(error.code ?? error.message, { status: error.code ? 409 : 504 });
+    }
   },
 };

@@ -12,7 +12,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
-	"github.com/holdfast-dev/holdfast/actor/idempotency"
 )
 
 // MaxMessageBytes limits the body of a request or response.
@@ -61,7 +60,6 @@ func failure(status int, format string, args ...any) error {
 type exchange struct {
 	request  Message
 	response Message
-	keyed    bool // the response will be stored under an idempotency key
 }
 
 func (x *exchange) decode(into any) error {
@@ -78,13 +76,8 @@ func (x *exchange) respond(result any, data []byte) error {
 	if err != nil {
 		return err
 	}
-	switch size := len(text) + 1 + len(data); {
-	case size > MaxMessageBytes:
+	if len(text)+1+len(data) > MaxMessageBytes {
 		return errResultTooLarge()
-	case x.keyed && size > idempotency.MaxResponseBytes:
-		return failure(http.StatusRequestEntityTooLarge,
-			"The result of a write is limited to %d bytes if the request has an Idempotency-Key. Read the rows in a separate query.",
-			idempotency.MaxResponseBytes)
 	}
 	x.response = Message{text, data}
 	return nil
@@ -97,13 +90,12 @@ func errResultTooLarge() error {
 // An operation runs in a transaction, which is rolled back if it returns an error.
 type operation func(ctx context.Context, x *exchange) error
 
-// maxErrorBytes keeps an error response below idempotency.MaxResponseBytes, even if JSON escapes
-// every byte. SQLite's messages can quote the statement.
+// maxErrorBytes limits an error message, because SQLite's messages can quote the statement.
 const maxErrorBytes = 4 << 10
 
 // serve runs the operation that the request's path names.
 func serve(w http.ResponseWriter, r *http.Request, storage actor.Storage, operations map[string]operation) {
-	x := &exchange{keyed: idempotency.HasKey(r, actor.SocketID{})}
+	x := new(exchange)
 	run := operations[r.URL.Path]
 	body, err := readBody(r)
 	switch {
@@ -138,7 +130,7 @@ func readBody(r *http.Request) ([]byte, error) {
 		body, err = io.ReadAll(io.LimitReader(stream, MaxMessageBytes+1))
 	}
 	switch {
-	case err != nil: // status 503 releases an idempotency key
+	case err != nil:
 		return nil, failure(http.StatusServiceUnavailable, "The request did not arrive completely: %v", err)
 	case len(body) > MaxMessageBytes:
 		return nil, failure(http.StatusRequestEntityTooLarge, "The request exceeds %d bytes. Split it.", MaxMessageBytes)

@@ -91,6 +91,8 @@ class Cluster {
   attemptTimeout;
   WebSocket;
   tokens;
+  /** Milliseconds to add to the local time in generated keys. */
+  clockOffset = 0;
   #endpoints;
   #current = 0;
   constructor(options) {
@@ -182,42 +184,58 @@ function sleep(ms, signal) {
   }), done)).catch(() => {
   });
 }
+const retryParam = ";retry";
 function send(cluster, path, options) {
   return withTimeout(options.signal, options.timeout ?? cluster.timeout, async (signal) => {
     const method = (options.method ?? "GET").toUpperCase();
-    const readOnly = ["GET", "HEAD", "OPTIONS"].includes(method);
+    const safe = ["GET", "HEAD", "OPTIONS"].includes(method);
     const headers = new Headers(options.headers);
-    const key = readOnly || options.idempotencyKey === false ? void 0 : options.idempotencyKey || headers.get("Idempotency-Key") || randomKey();
+    const keyed = !safe && options.idempotencyKey !== false;
+    const chosen = keyed && (options.idempotencyKey || headers.get("Idempotency-Key")) || void 0;
+    let unsure = chosen?.endsWith(retryParam) ?? false;
+    let key = unsure ? chosen.slice(0, -retryParam.length) : chosen;
+    if (!safe) headers.delete("Idempotency-Key");
     if (key) headers.set("Idempotency-Key", key);
     new Request(cluster.endpoint + path, { method, headers, body: options.body });
-    let unknown;
+    let reported;
     let renewed = false;
     for (let failures = 0; ; failures++) {
+      if (keyed) {
+        key ??= `${randomKey()};t=${Date.now() + cluster.clockOffset}`;
+        headers.set("Idempotency-Key", unsure ? key + retryParam : key);
+      }
       const endpoint = cluster.endpoint;
       const result = await withTimeout(
         signal,
         cluster.attemptTimeout,
-        (signal2) => attempt(cluster, endpoint + path, { method, headers, body: options.body, signal: signal2 })
+        (signal2) => attempt(cluster, endpoint + path, { method, headers, body: options.body, signal: signal2 }, safe, unsure)
       );
       if (result instanceof Response) return result;
       const { error } = result;
-      if (error.outcome === "unknown") unknown = error;
+      if (!unsure || !reported || error.outcome === "unknown") reported = error;
+      unsure ||= error.outcome === "unknown";
+      if (unsure) reported.outcome = "unknown";
+      reported.idempotencyKey = unsure && key?.includes(";t=") ? key + retryParam : key;
       if (error.status === 401 && cluster.tokens.renewable && !renewed) {
         renewed = true;
         cluster.tokens.get(true).catch(() => {
         });
         continue;
       }
-      if (result.temporary && (error.outcome === "rejected" || readOnly || key)) {
+      if (result.serverTime && !chosen && !unsure) {
+        cluster.clockOffset = result.serverTime - Date.now();
+        key = void 0;
+      } else if (result.temporary && (!unsure || safe || keyed)) {
         cluster.failed(endpoint);
-        await sleep(backoff(failures) + (failures > 0 ? result.retryAfter ?? 0 : 0), signal);
-        if (!signal.aborted) continue;
+      } else {
+        throw reported;
       }
-      throw Object.assign(unknown ?? error, { idempotencyKey: key });
+      await sleep(backoff(failures) + (failures > 0 ? result.retryAfter ?? 0 : 0), signal);
+      if (signal.aborted) throw reported;
     }
   });
 }
-async function attempt(cluster, url, init) {
+async function attempt(cluster, url, init, safe, unsure) {
   try {
     const token = await abortable(cluster.tokens.get(false), init.signal);
     if (token) init.headers.set("Authorization", `Bearer ${token}`);
@@ -235,17 +253,22 @@ async function attempt(cluster, url, init) {
   }
   const { status } = response;
   const problem = response.headers.get("Holdfast-Problem");
-  const failure = (outcome, temporary) => ({
+  const failure = (outcome, temporary2) => ({
     error: new CallError(outcome, { status, body }),
-    temporary,
-    retryAfter: 1e3 * (Number(response.headers.get("Retry-After")) || 0)
+    temporary: temporary2,
+    retryAfter: 1e3 * (Number(response.headers.get("Retry-After")) || 0),
+    serverTime: Number(response.headers.get("Holdfast-Time"))
   });
+  const temporary = [408, 429, 503].includes(status);
+  if (response.headers.get("Holdfast-Source") === "object" && (status !== 503 || response.headers.has("Idempotency-Replayed"))) return response;
   if (problem === null) {
-    return [502, 503, 504].includes(status) && !response.headers.has("Idempotency-Replayed") ? failure("unknown", true) : response;
+    if ([502, 503, 504].includes(status)) return failure("unknown", true);
+    if (safe || status < 500 && !unsure) return response;
+    return failure("unknown", temporary);
   }
   if (status === 504 || problem === "idempotency_in_progress") return failure("unknown", true);
-  if (status === 500 || problem === "partially_applied") return failure("unknown", false);
-  return failure("rejected", [408, 429, 503].includes(status));
+  const ranBefore = ["partially_applied", "already_completed", "idempotency_key_expired", "idempotency_key_reused"].includes(problem);
+  return status === 500 || ranBefore ? failure("unknown", false) : failure("rejected", temporary);
 }
 export class BufferFullError extends Error {
   name = "BufferFullError";

@@ -24,7 +24,7 @@ export interface CallOptions {
   method?: string
   headers?: HeadersInit
   /**
-   * The key that makes retries safe. The default is a random key, except for GET, HEAD and OPTIONS.
+   * The key that makes retries safe. The default is a generated key, except for GET, HEAD and OPTIONS.
    * With `false`, the request has no key and is retried only after a rejection.
    */
   idempotencyKey?: string | false
@@ -40,8 +40,9 @@ export interface FetchOptions extends CallOptions {
 
 /**
  * - `rejected`: the call certainly had no effect.
- * - `unknown`: it may have had one. Repeating it with the same idempotency key is safe.
- * - `failed`: the object handled the call and responded with an error status.
+ * - `unknown`: it may have had one. Repeating it with the error's `idempotencyKey` is safe, unless
+ *   that is a key of your own and a Worker handles the call.
+ * - `failed`: the object or Worker handled the call and responded with an error status.
  */
 export type Outcome = "rejected" | "unknown" | "failed"
 
@@ -164,6 +165,8 @@ class Cluster {
   readonly attemptTimeout: number
   readonly WebSocket: typeof WebSocket | undefined
   readonly tokens: TokenCache
+  /** Milliseconds to add to the local time in generated keys. */
+  clockOffset = 0
   readonly #endpoints: string[]
   #current = 0
 
@@ -280,43 +283,69 @@ interface Failure {
   temporary: boolean
   /** The delay in milliseconds that the server asked for. */
   retryAfter?: number
+  /** In Unix milliseconds, if the server has refused the time in a key. */
+  serverTime?: number
 }
+
+/** Follows a key once an attempt has an unknown outcome. */
+const retryParam = ";retry"
 
 function send(cluster: Cluster, path: string, options: FetchOptions): Promise<Response> {
   return withTimeout(options.signal, options.timeout ?? cluster.timeout, async (signal) => {
     const method = (options.method ?? "GET").toUpperCase()
-    const readOnly = ["GET", "HEAD", "OPTIONS"].includes(method)
+    const safe = ["GET", "HEAD", "OPTIONS"].includes(method)
     const headers = new Headers(options.headers)
-    const key = readOnly || options.idempotencyKey === false ? undefined : options.idempotencyKey || headers.get("Idempotency-Key") || randomKey()
+    const keyed = !safe && options.idempotencyKey !== false
+    const chosen = (keyed && (options.idempotencyKey || headers.get("Idempotency-Key"))) || undefined
+    let unsure = chosen?.endsWith(retryParam) ?? false // an attempt has an unknown outcome
+    let key = unsure ? chosen!.slice(0, -retryParam.length) : chosen
+    if (!safe) headers.delete("Idempotency-Key")
     if (key) headers.set("Idempotency-Key", key)
     new Request(cluster.endpoint + path, { method, headers, body: options.body }) // throws for invalid arguments, which no retry would fix
 
-    let unknown: CallError | undefined // a later rejection says nothing about this attempt
+    let reported: CallError | undefined
     let renewed = false
     for (let failures = 0; ; failures++) {
+      if (keyed) {
+        key ??= `${randomKey()};t=${Date.now() + cluster.clockOffset}`
+        headers.set("Idempotency-Key", unsure ? key + retryParam : key)
+      }
       const endpoint = cluster.endpoint
       const result = await withTimeout(signal, cluster.attemptTimeout, (signal) =>
-        attempt(cluster, endpoint + path, { method, headers, body: options.body, signal }),
+        attempt(cluster, endpoint + path, { method, headers, body: options.body, signal }, safe, unsure),
       )
       if (result instanceof Response) return result
       const { error } = result
-      if (error.outcome === "unknown") unknown = error
+      if (!unsure || !reported || error.outcome === "unknown") reported = error // a rejection says nothing about earlier attempts
+      unsure ||= error.outcome === "unknown"
+      if (unsure) reported.outcome = "unknown"
+      reported.idempotencyKey = unsure && key?.includes(";t=") ? key + retryParam : key
       if (error.status === 401 && cluster.tokens.renewable && !renewed) {
         renewed = true
         cluster.tokens.get(true).catch(() => {}) // the next attempt waits for the token
         continue
       }
-      if (result.temporary && (error.outcome === "rejected" || readOnly || key)) {
+      if (result.serverTime && !chosen && !unsure) {
+        cluster.clockOffset = result.serverTime - Date.now()
+        key = undefined
+      } else if (result.temporary && (!unsure || safe || keyed)) {
         cluster.failed(endpoint)
-        await sleep(backoff(failures) + (failures > 0 ? (result.retryAfter ?? 0) : 0), signal)
-        if (!signal.aborted) continue
+      } else {
+        throw reported
       }
-      throw Object.assign(unknown ?? error, { idempotencyKey: key })
+      await sleep(backoff(failures) + (failures > 0 ? (result.retryAfter ?? 0) : 0), signal)
+      if (signal.aborted) throw reported
     }
   })
 }
 
-async function attempt(cluster: Cluster, url: string, init: RequestInit & { headers: Headers; signal: AbortSignal }): Promise<Response | Failure> {
+async function attempt(
+  cluster: Cluster,
+  url: string,
+  init: RequestInit & { headers: Headers; signal: AbortSignal },
+  safe: boolean,
+  unsure: boolean,
+): Promise<Response | Failure> {
   try {
     const token = await abortable(cluster.tokens.get(false), init.signal)
     if (token) init.headers.set("Authorization", `Bearer ${token}`)
@@ -340,14 +369,18 @@ async function attempt(cluster: Cluster, url: string, init: RequestInit & { head
     error: new CallError(outcome, { status, body }),
     temporary,
     retryAfter: 1000 * (Number(response.headers.get("Retry-After")) || 0),
+    serverTime: Number(response.headers.get("Holdfast-Time")),
   })
+  const temporary = [408, 429, 503].includes(status)
+  if (response.headers.get("Holdfast-Source") === "object" && (status !== 503 || response.headers.has("Idempotency-Replayed"))) return response
   if (problem === null) {
-    // The object or a proxy has responded. A retry tells them apart, because an object's response is replayed.
-    return [502, 503, 504].includes(status) && !response.headers.has("Idempotency-Replayed") ? failure("unknown", true) : response
+    if ([502, 503, 504].includes(status)) return failure("unknown", true)
+    if (safe || (status < 500 && !unsure)) return response
+    return failure("unknown", temporary) // a Worker or a proxy has failed, or has answered without knowing of the earlier attempt
   }
   if (status === 504 || problem === "idempotency_in_progress") return failure("unknown", true)
-  if (status === 500 || problem === "partially_applied") return failure("unknown", false)
-  return failure("rejected", [408, 429, 503].includes(status))
+  const ranBefore = ["partially_applied", "already_completed", "idempotency_key_expired", "idempotency_key_reused"].includes(problem)
+  return status === 500 || ranBefore ? failure("unknown", false) : failure("rejected", temporary)
 }
 
 export type SocketState = "connecting" | "open" | "reconnecting" | "closed"
