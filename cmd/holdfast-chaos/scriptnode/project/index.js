@@ -138,7 +138,7 @@ export class ChaosAwaits extends DurableObject {
 }
 
 // This Worker provides the same routes that a node has for Go classes: POST /ids/Class creates an
-// ID, and /ids/Class/ID/path is forwarded to the object.
+// ID, and /ids/Class/ID/path is forwarded to the object, with its idempotency key.
 export default {
   async fetch(request, env) {
     const url = new URL(request.url);
@@ -146,6 +146,10 @@ export default {
     if (ids !== "ids" || !Object.hasOwn(env, name)) return notFound();
     if (!id) return Response.json({ id: env[name].newUniqueId().toString() });
     url.pathname = `/${path.join("/")}`;
-    return env[name].get(env[name].idFromString(id)).fetch(new Request(url, request));
+    const stub = env[name].get(env[name].idFromString(id), { idempotencyKey: request.headers.get("Idempotency-Key") });
+    return stub.fetch(new Request(url, request)).catch((error) => {
+      if (error.code !== "partially_applied") throw error;
+      return Response.json({ error: { code: error.code } }, { status: 409 }); // a retry cannot change this outcome
+    });
   },
 };
