@@ -41,6 +41,9 @@ func (m MethodOf[T]) Internal() MethodOf[T] {
 // Objects call it with [Invoke], and clients with POST /{name}. In and Out are encoded as JSON, and
 // limited to 1 MiB and 8 MiB. A method has the same guarantees as any other handler.
 //
+// Unknown fields of the argument and of the result are ignored, so either can gain a field in a
+// rolling upgrade.
+//
 // A returned [Error] reaches the caller unchanged. Any other error is logged, and the caller gets
 // only its ID. Returning an error keeps the method's writes; a panic discards them.
 func Method[T, In, Out any](name string, method func(object T, ctx context.Context, in In) (Out, error)) MethodOf[T] {
@@ -55,7 +58,8 @@ func Method[T, In, Out any](name string, method func(object T, ctx context.Conte
 
 // ClassOf returns a class with the constructor start and the given typed methods. If T implements
 // http.Handler, it receives all other requests. Otherwise an unknown path gets a 404 that lists the
-// methods, except for internal ones.
+// methods, except for internal ones. So does a POST that the handler takes for a failed WebSocket
+// upgrade.
 func ClassOf[T any](start func(ctx context.Context, state State) (T, error), methods ...MethodOf[T]) Class {
 	table, internal := make(map[string]MethodOf[T], len(methods)), make(map[string]bool)
 	var names []string
@@ -111,15 +115,31 @@ func (h *methodHandler[T]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.respond(w, name, reply, err)
 	case h.fallback != nil:
 		h.fallback.ServeHTTP(w, r)
+		// A misspelled call has reached a handler that expects only WebSockets.
+		if object, ok := w.(requestmeta.ObjectWriter); ok && r.Method == http.MethodPost && len(h.methods) > 0 && object.RetractUpgradeError() {
+			h.respond(w, name, nil, h.unknown(name))
+		}
 	case known && !method.internal:
 		w.Header().Set("Allow", http.MethodPost)
-		h.respond(w, name, nil, &Error{Status: http.StatusMethodNotAllowed, Code: "method_not_allowed", Message: "Use POST to call a method."})
+		h.respond(w, name, nil, rejectCall(http.StatusMethodNotAllowed, "method_not_allowed", "Use POST to call a method."))
 	default:
-		h.respond(w, name, nil, &Error{
-			Status: http.StatusNotFound, Code: "unknown_method",
-			Message: fmt.Sprintf("Unknown method. Available methods: %q.", h.names),
-		})
+		h.respond(w, name, nil, h.unknown(name))
 	}
+}
+
+func (h *methodHandler[T]) unknown(name string) error {
+	return rejectCall(http.StatusNotFound, "unknown_method", "Unknown method %.100q. Available methods: %q.", name, h.names)
+}
+
+// callRejection says why a method has not run. It is not a RuntimeError, because a method may return
+// one that it has got from another object, after it has had effects of its own.
+type callRejection struct{ response Error }
+
+// Error implements error.
+func (e *callRejection) Error() string { return e.response.Error() }
+
+func rejectCall(status int, code, format string, args ...any) error {
+	return &callRejection{Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}}
 }
 
 // respond writes a result or an error. If the result cannot be encoded, it writes an error.
@@ -132,29 +152,34 @@ func (h *methodHandler[T]) respond(w http.ResponseWriter, method string, reply a
 		err = fmt.Errorf("a reply of %d bytes, want at most %d", len(body), maxReplyBytes)
 	}
 	if err != nil {
-		appErr, ok := errors.AsType[*Error](err)
-		switch {
-		case ok:
-		case errors.Is(err, ErrObjectFull):
-			appErr = &Error{Status: http.StatusInsufficientStorage, Code: "object_full", Message: "The object has reached its storage quota."}
-		default:
-			appErr = h.fault(method, err)
+		response, ofRuntime := h.responseTo(method, err)
+		if ofRuntime {
+			requestmeta.MarkProblem(w, response.Code)
 		}
-		status, body = appErr.encode()
+		status, body = response.encode()
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_, _ = w.Write(append(body, '\n')) // fails only if the response can no longer be delivered
 }
 
-// fault logs an internal error and returns an Error that reveals only its ID.
-func (h *methodHandler[T]) fault(method string, err error) *Error {
+// responseTo returns what the caller may know of err. It logs an internal error, and reveals only its ID.
+func (h *methodHandler[T]) responseTo(method string, err error) (response *Error, ofRuntime bool) {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal, false
+	}
+	if rejection, ok := errors.AsType[*callRejection](err); ok {
+		return &rejection.response, true
+	}
+	if errors.Is(err, ErrObjectFull) {
+		return &Error{Status: http.StatusInsufficientStorage, Code: "object_full", Message: "The object has reached its storage quota."}, false
+	}
 	id := NewFaultError().ID
 	h.state.Log().Error("method failed", "method", method, "fault", id, "error", err)
 	return &Error{
 		Status: http.StatusInternalServerError, Code: "method_failed", ID: id,
 		Message: "The method failed. The node's log has the details under this id.",
-	}
+	}, true
 }
 
 // Caller sends requests to one object. [Stub] and holdfast.Object implement it.
@@ -176,9 +201,8 @@ func WithIdempotencyKey(ctx context.Context, key string) context.Context {
 //
 //	reply, err := actor.Invoke[JoinReply](ctx, stub, "join", JoinRequest{Player: name})
 //
-// It is a yield point, with the ordering and outcomes of [Stub.Do]. An error response from the
-// object is returned as an [*Error]. Unknown fields in the result are ignored, so the callee can be
-// upgraded first.
+// It is a yield point, with the ordering and outcomes of [Stub.Do]. The error is an [*Error]
+// only if the method has refused the call; see also [RuntimeError].
 func Invoke[Out any](ctx context.Context, object Caller, method string, in any) (out Out, err error) {
 	body, err := encodeJSON(in)
 	if err != nil {
@@ -197,6 +221,9 @@ func Invoke[Out any](ctx context.Context, object Caller, method string, in any) 
 	if err = errors.Join(err, resp.Body.Close()); err != nil {
 		return out, err
 	}
+	if resp.Header.Get(requestmeta.HeaderProblem) != "" {
+		return out, (*RuntimeError)(decodeError(resp.StatusCode, reply))
+	}
 	if resp.StatusCode != http.StatusOK {
 		return out, decodeError(resp.StatusCode, reply)
 	}
@@ -211,7 +238,7 @@ func Invoke[Out any](ctx context.Context, object Caller, method string, in any) 
 //
 //	{"error":{"code":"quiz_full","message":"The quiz has 8 players already.","id":""}}
 //
-// Runtime errors such as [ErrOutcomeUnknown] and [ErrOverloaded] are never of this type.
+// Errors of the runtime, such as [ErrOverloaded] or an unknown method, are never of this type.
 type Error struct {
 	Status  int    // HTTP status from 400 to 599; other values become 500
 	Code    string // machine-readable, such as "quiz_full"
@@ -225,6 +252,23 @@ func (e *Error) Error() string {
 		return fmt.Sprintf("%s: %s (%s)", e.Code, e.Message, e.ID)
 	}
 	return e.Code + ": " + e.Message
+}
+
+// RuntimeError reports that a call has reached its object, but has got neither a result nor an [Error]
+// from the method. It matches [ErrOutcomeUnknown] if the method has failed ("method_failed"), and
+// [ErrRejected] if it has not run, as with the codes "unknown_method" and "bad_argument". A retry
+// helps only if Status is 503.
+type RuntimeError Error
+
+// Error implements error.
+func (e *RuntimeError) Error() string { return "actor: " + (*Error)(e).Error() }
+
+// Is reports whether target is the outcome of the call.
+func (e *RuntimeError) Is(target error) bool {
+	if e.Status == http.StatusInternalServerError {
+		return target == ErrOutcomeUnknown
+	}
+	return target == ErrRejected
 }
 
 // errorBody is the JSON format of an Error. Runtime errors use the same format.
@@ -280,10 +324,7 @@ func methodBody(r *http.Request) ([]byte, error) {
 		switch kind, _, _ := mime.ParseMediaType(text); kind {
 		case "application/json", "application/x-www-form-urlencoded", "text/plain":
 		default:
-			return nil, &Error{
-				Status: http.StatusUnsupportedMediaType, Code: "unsupported_type",
-				Message: fmt.Sprintf("The argument of a method must be JSON, not %q.", text),
-			}
+			return nil, rejectCall(http.StatusUnsupportedMediaType, "unsupported_type", "The argument of a method must be JSON, not %.100q.", text)
 		}
 	}
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxArgumentBytes+1))
@@ -291,28 +332,19 @@ func methodBody(r *http.Request) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case len(body) > maxArgumentBytes:
-		return nil, &Error{
-			Status: http.StatusRequestEntityTooLarge, Code: "body_too_large",
-			Message: fmt.Sprintf("The argument of a method must not exceed %d bytes.", maxArgumentBytes),
-		}
+		return nil, rejectCall(
+			http.StatusRequestEntityTooLarge, "body_too_large", "The argument of a method must not exceed %d bytes.", maxArgumentBytes,
+		)
 	}
 	return body, nil
 }
 
-// decodeArgument decodes a JSON argument. Unknown fields are errors, so that a misspelled field is
-// not silently ignored. An empty body is the zero value.
+// decodeArgument decodes a JSON argument. An empty body is the zero value.
 func decodeArgument(body []byte, in any) error {
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil
 	}
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	decoder.DisallowUnknownFields()
-	err := decoder.Decode(in)
-	if err == nil {
-		if _, more := decoder.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("unexpected data after the value")
-		}
-	}
+	err := json.Unmarshal(body, in)
 	if err == nil {
 		return nil
 	}
@@ -320,7 +352,7 @@ func decodeArgument(body []byte, in any) error {
 	if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		reason = fmt.Sprintf("%s is a JSON %s, want %s", fieldName(typeErr.Field), typeErr.Value, jsonTypeName(typeErr.Type))
 	}
-	return &Error{Status: http.StatusBadRequest, Code: "bad_argument", Message: "Invalid argument: " + reason + "."}
+	return rejectCall(http.StatusBadRequest, "bad_argument", "Invalid argument: %s.", reason)
 }
 
 func jsonTypeName(t reflect.Type) string {

@@ -68,7 +68,7 @@ func TestErrorsDoNotRevealInternalMethods(t *testing.T) {
 		actor.Method("open", nothing), actor.Method("secret", nothing).Internal())
 	o := actortest.NewObject(t, class, nil)
 	for _, path := range []string{"/missing", "/secret"} {
-		if status, got, _ := o.Call("GET", path, ""); status != http.StatusNotFound || !strings.Contains(got, "open") || strings.Contains(got, "secret") {
+		if status, got, _ := o.Call("GET", path, ""); status != http.StatusNotFound || !strings.Contains(got, `methods: [\"open\"].`) {
 			t.Errorf("GET %s = %d %s, want 404 with only the public method", path, status, got)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -94,7 +95,7 @@ func quizBubble(t *testing.T, test func(n *actortest.Node, call func(method, pat
 func TestMethodsOfAClass(t *testing.T) {
 	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
 		for _, c := range []struct{ method, path, body, want string }{
-			{"POST", "/join", `{"Player":"ada","Seat":1}`, `200 {"Players":["ada"]}`},
+			{"POST", "/join", `{"Player":"ada","Seat":1,"FieldOfTheNextVersion":true}`, `200 {"Players":["ada"]}`},
 			{"POST", "/join", ``, `200 {"Players":["ada",""]}`},
 			{"POST", "/join", `{"Player":"grace"}`, `409 {"error":{"code":"quiz_full","message":"The quiz has 2 players.","id":""}}`},
 			{
@@ -106,25 +107,21 @@ func TestMethodsOfAClass(t *testing.T) {
 				`400 {"error":{"code":"bad_argument","message":"Invalid argument: it is a JSON number, want object.","id":""}}`,
 			},
 			{
-				"POST", "/join", `{"Plaer":"x"}`,
-				`400 {"error":{"code":"bad_argument","message":"Invalid argument: unknown field \"Plaer\".","id":""}}`,
-			},
-			{
 				"POST", "/join", `{} {}`,
-				`400 {"error":{"code":"bad_argument","message":"Invalid argument: unexpected data after the value.","id":""}}`,
+				`400 {"error":{"code":"bad_argument","message":"Invalid argument: invalid character '{' after top-level value.","id":""}}`,
 			},
 			{
 				"POST", "/join", `{"Player":`,
-				`400 {"error":{"code":"bad_argument","message":"Invalid argument: unexpected EOF.","id":""}}`,
+				`400 {"error":{"code":"bad_argument","message":"Invalid argument: unexpected end of JSON input.","id":""}}`,
 			},
 			{"GET", "/join", ``, `405 {"error":{"code":"method_not_allowed","message":"Use POST to call a method.","id":""}}`},
 			{
 				"POST", "/leave", ``,
-				`404 {"error":{"code":"unknown_method","message":"Unknown method. Available methods: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
+				`404 {"error":{"code":"unknown_method","message":"Unknown method \"leave\". Available methods: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
 			},
 			{
 				"POST", "/join/", ``,
-				`404 {"error":{"code":"unknown_method","message":"Unknown method. Available methods: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
+				`404 {"error":{"code":"unknown_method","message":"Unknown method \"join/\". Available methods: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
 			},
 			{"POST", "/invite", `{"Player":"bob"}`, `200 {"Players":["bob"]}`},
 			{"POST", "/invite", `{"Player":"eve"}`, `200 {"Players":["bob","eve"]}`},
@@ -147,6 +144,91 @@ func TestMethodErrorsAreNotLeaked(t *testing.T) {
 		}
 		if log := n.Log.String(); !strings.Contains(log, "the password is x") {
 			t.Errorf("the log does not have the error:\n%s", log)
+		}
+	})
+}
+
+// callerFunc is an actor.Caller.
+type callerFunc func(r *http.Request) (*http.Response, error)
+
+func (f callerFunc) Do(_ context.Context, r *http.Request) (*http.Response, error) { return f(r) }
+
+func TestInvokeTellsRefusalsFromRuntimeErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		relay := actor.Method("relay", func(q *quiz, ctx context.Context, method string) (joinReply, error) {
+			ns, _ := q.state.Namespace("Quiz")
+			return actor.Invoke[joinReply](ctx, ns.Unique(), method, nil)
+		})
+		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Quiz": actor.ClassOf(newQuiz, append(quizMethods(), relay)...)}})
+		quiz := callerFunc(func(r *http.Request) (*http.Response, error) {
+			response, body, err := n.StartRequest(n.Target("Quiz", "a"), r).Wait()
+			if err == nil {
+				response.Body = io.NopCloser(strings.NewReader(body))
+			}
+			return response, err
+		})
+		for _, c := range []struct {
+			method  string
+			in      any
+			code    string
+			outcome error
+		}{
+			{"join", 5, "bad_argument", actor.ErrRejected},
+			{"join", strings.Repeat("x", 1<<20), "body_too_large", actor.ErrRejected},
+			{"jion", nil, "unknown_method", actor.ErrRejected},
+			{"broken", nil, "method_failed", actor.ErrOutcomeUnknown},
+			{"relay", "jion", "method_failed", actor.ErrOutcomeUnknown}, // not the rejection of the inner call
+		} {
+			_, err := actor.Invoke[joinReply](t.Context(), quiz, c.method, c.in)
+			failure, ok := errors.AsType[*actor.RuntimeError](err)
+			if _, refusal := errors.AsType[*actor.Error](err); refusal || !ok || failure.Code != c.code || !errors.Is(err, c.outcome) {
+				t.Errorf("Invoke(%s) = %#v, want a RuntimeError %s that matches %q", c.method, err, c.code, c.outcome)
+			}
+		}
+		var err error
+		for range 3 {
+			_, err = actor.Invoke[joinReply](t.Context(), quiz, "join", nil)
+		}
+		if refusal, ok := errors.AsType[*actor.Error](err); !ok || refusal.Code != "quiz_full" || errors.Is(err, actor.ErrRejected) {
+			t.Errorf("Invoke(join) of a full quiz = %#v, want the method's Error", err)
+		}
+	})
+}
+
+// socketRoom has a typed method, and takes every other request for a WebSocket upgrade.
+type socketRoom struct{ state actor.State }
+
+func (socketRoom) count(context.Context, struct{}) (int, error) { return 0, nil }
+
+func (s socketRoom) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch r.URL.RawQuery {
+	case "checks":
+		http.Error(w, "expected a WebSocket", http.StatusUpgradeRequired)
+		return
+	case "writes":
+		_ = s.state.Storage().Put(r.Context(), "visited", nil)
+	}
+	if _, err := s.state.AcceptSocket(w, r, actor.SocketOptions{}); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	}
+}
+
+func TestMisspelledMethodOfAClassWithSockets(t *testing.T) {
+	start := func(_ context.Context, state actor.State) (socketRoom, error) { return socketRoom{state}, nil }
+	inBubble(t, actor.ClassOf(start, actor.Method("count", socketRoom.count)), func(b *testNode) {
+		const unknown = `404 unknown_method {"error":{"code":"unknown_method","message":"Unknown method \"cuont\". Available methods: [\"count\"].","id":""}}`
+		for _, c := range []struct{ method, path, want string }{
+			{"POST", "/cuont", unknown},
+			{"POST", "/cuont?checks", unknown},
+			{"POST", "/cuont?writes", "400  actor: the request is not a WebSocket upgrade: POST /cuont"}, // it has had an effect
+			{"GET", "/watch", "400  actor: the request is not a WebSocket upgrade: GET /watch"},
+		} {
+			response, body, err := b.StartCall(b.thing, c.method, c.path, "").Wait()
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := fmt.Sprint(response.StatusCode, " ", response.Header.Get("Holdfast-Problem"), " ", strings.TrimSpace(body))
+			want(t, c.method+" "+c.path, got, c.want)
 		}
 	})
 }

@@ -35,6 +35,9 @@ type responseWriter struct {
 	headSent bool
 	accepted bool // the upgrade was accepted
 	storable bool // the response is held back whole, so that it can be stored under an idempotency key
+
+	wantedUpgrade bool   // AcceptSocket was called for a request that is not an upgrade
+	problem       string // see MarkProblem
 }
 
 func (w *responseWriter) Header() http.Header { return w.header }
@@ -51,6 +54,27 @@ func (w *responseWriter) WriteHeader(status int) {
 	}
 	w.status, w.sent = status, w.header.Clone()
 	requestmeta.DropReservedHeaders(w.sent)
+	if w.problem != "" {
+		w.sent.Set(requestmeta.HeaderProblem, w.problem)
+	}
+}
+
+// MarkProblem implements requestmeta.ObjectWriter.
+func (w *responseWriter) MarkProblem(code string) { w.problem = code }
+
+// RetractUpgradeError implements requestmeta.ObjectWriter.
+func (w *responseWriter) RetractUpgradeError() bool {
+	if w.headSent || !w.wantedUpgrade && w.status != http.StatusUpgradeRequired {
+		return false
+	}
+	w.act.mu.Lock()
+	defer w.act.mu.Unlock()
+	if w.ev.applied || w.ev.escaped || w.act.writes.ChangesObject() {
+		return false
+	}
+	clear(w.header)
+	w.status, w.sent, w.buffer = 0, nil, nil
+	return true
 }
 
 // Write buffers p, first flushing earlier data if the buffer would overflow. If the client reads

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"net/http"
 	"slices"
@@ -69,8 +70,11 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	switch {
 	case err != nil:
 		return nil, err
-	case !ok || rw.ev != ev || rw.upgrade == actor.SocketID{} || rw.began():
+	case !ok || rw.ev != ev || rw.began():
 		return nil, actor.ErrNotUpgrade
+	case rw.upgrade == actor.SocketID{}:
+		rw.wantedUpgrade = true
+		return nil, fmt.Errorf("%w: %s %.100s", actor.ErrNotUpgrade, r.Method, r.URL.EscapedPath())
 	case act.sockets.len() >= act.class.Sockets:
 		return nil, actor.ErrTooManySockets
 	case act.host.gateways.Get(rw.upgrade.Gateway()) == nil:

@@ -122,3 +122,24 @@ func CleanCallHeader(ctx, request context.Context, h http.Header) {
 		h.Set(HeaderCallKey, url.PathEscape(key))
 	}
 }
+
+// HeaderProblem holds the code of an error response that comes from the runtime, not from a class.
+const HeaderProblem = "Holdfast-Problem"
+
+// ObjectWriter is the response writer that an object gets.
+type ObjectWriter interface {
+	// MarkProblem adds HeaderProblem to the response. It must be called before WriteHeader.
+	MarkProblem(code string)
+	// RetractUpgradeError discards the response if the handler has had no effect and has failed because
+	// the request is not a WebSocket upgrade. It reports whether it has done so.
+	RetractUpgradeError() bool
+}
+
+// MarkProblem marks the response that is about to be written as an error of the runtime.
+func MarkProblem(w http.ResponseWriter, code string) {
+	if object, ok := w.(ObjectWriter); ok {
+		object.MarkProblem(code)
+	} else {
+		w.Header().Set(HeaderProblem, code)
+	}
+}

@@ -170,7 +170,7 @@ func (s *bundleStorageObject) Reports(ctx context.Context, trial int) ([]TrialLo
 
 func pinBundle(ctx context.Context, object actor.Caller, id string, revision uint64) error {
 	found, err := actor.Invoke[bool](ctx, object, "pin", projectRevision{revision})
-	if methodErr, ok := errors.AsType[*actor.Error](err); ok && methodErr.Status == http.StatusNotFound {
+	if methodErr, ok := errors.AsType[*actor.RuntimeError](err); ok && methodErr.Status == http.StatusNotFound {
 		return nil // during a rolling upgrade, the owner may not have the method yet
 	}
 	if err == nil && !found {

@@ -21,6 +21,8 @@ type remoteError struct {
 	Overloaded bool            `json:"overloaded,omitempty"` // the handler did not run
 	Custom     bool            `json:"custom,omitempty"`     // Name is the program's own, and not that of a DOMException
 	Properties []errorProperty `json:"properties,omitempty"`
+
+	ofRuntime bool // not the refusal of a Go method; see actor.RuntimeError
 }
 
 // errorProperty is an own property of an exception.
@@ -57,7 +59,9 @@ func (e *remoteError) value(vm *engine.VM) engine.Value {
 			value.Set(p.Name, property)
 		}
 	}
-	value.Set("remote", engine.Bool(true))
+	if !e.ofRuntime {
+		value.Set("remote", engine.Bool(true))
+	}
 	if e.Code != "" {
 		value.Set("code", vm.String(e.Code))
 	}

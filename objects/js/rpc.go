@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -162,6 +163,7 @@ func (v *vm) typedResult(a callResult) (engine.Value, error) {
 	if json.Unmarshal(a.body.Bytes, &remote) != nil || remote.Error == nil {
 		remote.Error = &remoteError{Message: fmt.Sprintf("Status %d: check that the class has this method.", a.response.StatusCode)}
 	}
+	remote.Error.ofRuntime = a.response.Header.Get(requestmeta.HeaderProblem) != ""
 	return engine.Undefined(), remote.Error
 }
 
@@ -170,7 +172,12 @@ func (o *object) serveTyped(w http.ResponseWriter, r *http.Request, method strin
 	var reply string
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRPC))
 	if err == nil {
-		args := func() (engine.Value, error) { return o.vm.parseJSON("[" + string(body) + "]") }
+		args := func() (engine.Value, error) {
+			if err := o.checkMethod(method); err != nil {
+				return engine.Undefined(), err
+			}
+			return o.vm.parseJSON("[" + string(body) + "]")
+		}
 		err = o.callMethod(r.Context(), method, args, func(value engine.Value) (streams bool, err error) {
 			reply, err = o.vm.toJSON(value)
 			return false, err
@@ -183,11 +190,30 @@ func (o *object) serveTyped(w http.ResponseWriter, r *http.Request, method strin
 	}
 	from := o.origin().in(tracing.SpanOf(r.Context()))
 	if rejection := rejectionOf(err); rejection != nil {
-		writeError(w, from, rejection)
+		writeProblem(w, from, rejection)
 		return
 	}
+	// An exception is how a JavaScript method refuses a call, so it is not marked as a problem.
 	failure := o.class.script.report(from, method, err)
 	writeError(w, from, &actor.Error{Status: http.StatusInternalServerError, Code: codeException, Message: failure.Message, ID: failure.ID})
+}
+
+// unknownMethodError is the reason why an object has no callable method of some name.
+type unknownMethodError string
+
+// Error implements error.
+func (e unknownMethodError) Error() string { return string(e) }
+
+// checkMethod returns an unknownMethodError unless a stub may call the method. It runs in a turn.
+func (o *object) checkMethod(method string) error {
+	name := o.vm.js.String(method)
+	defer name.Free()
+	member, err := o.vm.classes.memberOf.Call(engine.Undefined(), o.this, name)
+	member.Free()
+	if exception, ok := errors.AsType[*engine.Exception](err); ok {
+		return unknownMethodError(exception.Message)
+	}
+	return err
 }
 
 // toJSON encodes a value, and rejects types that JSON would silently lose, such as Map.

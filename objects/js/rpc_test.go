@@ -3,6 +3,7 @@ package js
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -105,10 +106,11 @@ func TestCallErrorProperties(t *testing.T) {
 func TestGoAndJavaScriptCallEachOther(t *testing.T) {
 	b := bundleOf(`import { DurableObject } from "cloudflare:workers";
 		export class Callee extends DurableObject { double({ n }) { if (n < 0) throw new RangeError("negative"); return { n: 2 * n } } }
-		`+classWithFetch(`const stub = this.env.GO.getByName("x"), told = (e) => e.code ?? e.name;
+		`+classWithFetch(`const stub = this.env.GO.getByName("x"), told = (e) => e.remote ? "refused" : e.code ?? e.name;
 			return Response.json([
 				await stub.relay({ n: 21 }), await stub.relay({ n: -1 }).catch((e) => [e.message, e.remote]), await stub.relay("text").catch(told),
 				await stub.other().catch(told), await stub.relay({ n: new Map() }).catch(told), await stub.relay(1, 2).catch(told),
+				await stub.misspell(),
 			]);`), "Thing", "Callee")
 	b.Objects = append(b.Objects, bundle.Binding{Name: "GO", Class: "Relay", Script: bundle.NativeScript})
 	classes := loadBundle(t, Config{}, b).Classes()
@@ -122,9 +124,14 @@ func TestGoAndJavaScriptCallEachOther(t *testing.T) {
 		},
 		actor.Method("relay", func(callee actor.Stub, ctx context.Context, in map[string]int) (map[string]int, error) {
 			return actor.Invoke[map[string]int](ctx, callee, "double", in)
+		}),
+		actor.Method("misspell", func(callee actor.Stub, ctx context.Context, _ struct{}) (string, error) {
+			_, err := actor.Invoke[int](ctx, callee, "dobule", nil)
+			return fmt.Sprint(errors.Is(err, actor.ErrRejected), " ", err), nil
 		}))
 	expectResponse(t, actortest.NewObject(t, classes["Thing"], classes), "/",
-		`[{"n":42},["RangeError: negative",true],"bad_argument","unknown_method","TypeError","TypeError"]`)
+		`[{"n":42},["RangeError: negative",true],"bad_argument","unknown_method","TypeError","TypeError",`+
+			`"true actor: unknown_method: The RPC receiver does not implement the method \"dobule\"."]`)
 }
 
 func FuzzRPCPayload(f *testing.F) {

@@ -163,15 +163,16 @@ func copyStream(caller context.Context, w http.ResponseWriter, stream io.ReadClo
 // Config.ShowErrors is set.
 func (s *Script) fail(w http.ResponseWriter, from LogSource, err error) {
 	if rejection := rejectionOf(err); rejection != nil {
-		writeError(w, from, rejection)
+		writeProblem(w, from, rejection)
 		return
 	}
 	failure := s.report(from, fetchMethod, err)
 	if s.runtime.cfg.ShowErrors {
+		requestmeta.MarkProblem(w, codeException)
 		http.Error(w, failure.Stack, http.StatusInternalServerError)
 		return
 	}
-	writeError(w, from, &actor.Error{
+	writeProblem(w, from, &actor.Error{
 		Status: http.StatusInternalServerError, Code: codeException, ID: failure.ID,
 		Message: "The script threw an exception. The node's log has it under this id.",
 	})
@@ -183,6 +184,9 @@ const codeException = "uncaught_exception"
 // rejectionOf returns an error response if err means that the handler did not run. Otherwise it
 // returns nil.
 func rejectionOf(err error) *actor.Error {
+	if unknown, ok := errors.AsType[unknownMethodError](err); ok {
+		return &actor.Error{Status: http.StatusNotFound, Code: "unknown_method", Message: string(unknown)}
+	}
 	switch {
 	case errors.Is(err, ErrBusy), errors.Is(err, errHeaps):
 		return &actor.Error{Status: http.StatusServiceUnavailable, Code: "overloaded", Message: "The script is overloaded. Try again later."}
@@ -190,6 +194,12 @@ func rejectionOf(err error) *actor.Error {
 		return &actor.Error{Status: http.StatusBadRequest, Code: "bad_body", Message: "The body of the request did not arrive. Send it again."}
 	}
 	return nil
+}
+
+// writeProblem writes an error that clients must not take for the script's own response.
+func writeProblem(w http.ResponseWriter, from LogSource, e *actor.Error) {
+	requestmeta.MarkProblem(w, e.Code)
+	writeError(w, from, e)
 }
 
 // writeError writes an error in the node's JSON format.

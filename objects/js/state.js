@@ -182,6 +182,23 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		throw new TypeError(`Values between JavaScript and Go are JSON, which has no ${type}: convert ${key ? `"${key}"` : "it"} first.`);
 	}
 
+	// memberOf returns the method that a stub calls, or the property that it reads. Only prototype
+	// members are reachable, and handlers such as alarm cannot be called.
+	function memberOf(object, name, reads) {
+		if (!(object instanceof DurableObject)) {
+			throw new TypeError('The receiving Durable Object does not support RPC, because its class was not declared with ' +
+				'`extends DurableObject`. In order to enable RPC, make sure your class extends the special class `DurableObject`, ' +
+				'which can be imported from the module "cloudflare:workers".');
+		}
+		const member = hasOwn(object, name) ? undefined : object[name];
+		if (reads && member !== undefined) return member;
+		if (typeof member !== "function" || member === objectPrototype[name]) {
+			throw new TypeError(`The RPC receiver does not implement the method "${name}".`);
+		}
+		if (reserved.has(name)) throw new TypeError(`'${name}' is a reserved method and cannot be called over RPC.`);
+		return member;
+	}
+
 	return {
 		DurableObject, DurableObjectState, WorkerEntrypoint,
 		WorkflowEntrypoint,
@@ -200,21 +217,11 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 			if (typeof worker.fetch !== "function") throw new TypeError("Handler does not export a fetch() function.");
 			return worker === exported ? worker.fetch(request, env, ctx) : worker.fetch(request);
 		},
-		// rpc calls a method for a stub or, without arguments, reads a property. Only prototype
-		// members are reachable, and handlers such as alarm are not.
+		memberOf,
+		// rpc calls a method for a stub or, without arguments, reads a property.
 		rpc: (object, name, args) => withArguments(args, () => {
-			if (!(object instanceof DurableObject)) {
-				throw new TypeError('The receiving Durable Object does not support RPC, because its class was not declared with ' +
-					'`extends DurableObject`. In order to enable RPC, make sure your class extends the special class `DurableObject`, ' +
-					'which can be imported from the module "cloudflare:workers".');
-			}
-			const method = hasOwn(object, name) ? undefined : object[name];
-			if (args === undefined && method !== undefined) return method;
-			if (typeof method !== "function" || method === objectPrototype[name]) {
-				throw new TypeError(`The RPC receiver does not implement the method "${name}".`);
-			}
-			if (reserved.has(name)) throw new TypeError(`'${name}' is a reserved method and cannot be called over RPC.`);
-			return apply(method, object, args);
+			const member = memberOf(object, name, args === undefined);
+			return args === undefined ? member : apply(member, object, args);
 		}),
 	};
 }

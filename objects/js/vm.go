@@ -39,7 +39,7 @@ type vm struct {
 }
 
 type preludeEntryPoints struct {
-	construct, serve, namespace, files, rpc, toJSON, parseJSON engine.Value
+	construct, serve, namespace, files, rpc, memberOf, toJSON, parseJSON engine.Value
 
 	store, scheduled, service, serviceFetch, serviceRPC engine.Value
 

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // workerResponse returns the body of the Worker's response.
@@ -98,6 +101,27 @@ func TestWorkerCannotSetReservedHeaders(t *testing.T) {
 	script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "POST", "/", nil), nil)
 	if h := w.Header(); h.Get("Holdfast-Problem") != "" || h.Get("Own") != "y" {
 		t.Errorf("the response has the headers %v, want only the Worker's own", h)
+	}
+}
+
+// An uncaught exception is not the application's response.
+func TestUncaughtExceptionIsAProblem(t *testing.T) {
+	const source = `export class Thing { fetch() { throw new Error("x") } }
+		export default { fetch() { throw new Error("x") } }`
+	for _, show := range []bool{false, true} {
+		script := load(t, Config{ShowErrors: show}, source, "Thing")
+		w := httptest.NewRecorder()
+		script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "POST", "/", nil), nil)
+		n := actortest.New(t, host.Config{Classes: script.Classes()})
+		response, _, err := n.StartCall(n.Target("Thing", "a"), "POST", "/", "").Wait()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for who, header := range map[string]http.Header{"Worker": w.Header(), "object": response.Header} {
+			if got := header.Get("Holdfast-Problem"); got != "uncaught_exception" {
+				t.Errorf("ShowErrors %v: Holdfast-Problem of the %s = %q, want uncaught_exception", show, who, got)
+			}
+		}
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
 // Problem is the client-visible form of an error.
@@ -21,7 +23,7 @@ type Problem struct {
 // Header holds the Code of an error response on the public listener. Objects cannot set it, so it
 // tells a client that the response comes from the runtime and that its status has the meaning
 // described at Of.
-const Header = "Holdfast-Problem"
+const Header = requestmeta.HeaderProblem
 
 // Further response headers on the public listener, which objects cannot set either.
 const (
