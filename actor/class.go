@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"reflect"
 	"strings"
 	"time"
 )
 
 // Class defines a kind of durable object. Only New is required. A node does not start with an
-// invalid class; see [Class.Validate].
+// invalid class; see [Class.Validate]. Prefer [ClassOf], which lets that check see the object's type.
 type Class struct {
 	// New constructs the object at the start of each activation, before any other event. It may use
 	// storage with ctx. If it fails or takes more than 30 s, the queued events fail and the next
@@ -87,6 +88,7 @@ type Class struct {
 
 	internalMethods map[string]bool // by method name; see MethodOf.Internal
 	methodsErr      error           // invalid arguments of ClassOf, reported by Validate
+	methodTypes     []reflect.Type  // of the typed methods, with their receivers
 }
 
 // Example describes a class, with a sample request that works on a new object.

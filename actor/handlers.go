@@ -20,7 +20,7 @@ type AlarmInfo struct {
 
 // SocketMessageHandler is implemented by objects that receive WebSocket messages. The messages of one
 // socket are handled one at a time, in order; different sockets interleave at yield points. A
-// returned error is only logged.
+// returned error is only logged. If an object lacks this method, a message closes its socket with 1003.
 //
 // After a failover a message is redelivered unless its handler has written or made an outgoing call.
 // A handler that does all of its writing between two yield points therefore takes effect exactly once.

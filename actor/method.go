@@ -22,6 +22,7 @@ import (
 type MethodOf[T any] struct {
 	name     string
 	call     func(object T, ctx context.Context, body []byte) (reply any, err error)
+	function reflect.Type
 	internal bool
 }
 
@@ -47,7 +48,7 @@ func (m MethodOf[T]) Internal() MethodOf[T] {
 // A returned [Error] reaches the caller unchanged. Any other error is logged, and the caller gets
 // only its ID. Returning an error keeps the method's writes; a panic discards them.
 func Method[T, In, Out any](name string, method func(object T, ctx context.Context, in In) (Out, error)) MethodOf[T] {
-	return MethodOf[T]{name: name, call: func(object T, ctx context.Context, body []byte) (any, error) {
+	return MethodOf[T]{name: name, function: reflect.TypeOf(method), call: func(object T, ctx context.Context, body []byte) (any, error) {
 		var in In
 		if err := decodeArgument(body, &in); err != nil {
 			return nil, err
@@ -63,8 +64,10 @@ func Method[T, In, Out any](name string, method func(object T, ctx context.Conte
 func ClassOf[T any](start func(ctx context.Context, state State) (T, error), methods ...MethodOf[T]) Class {
 	table, internal := make(map[string]MethodOf[T], len(methods)), make(map[string]bool)
 	var names []string
+	var types []reflect.Type
 	var errs []error
 	for _, m := range methods {
+		types = append(types, m.function)
 		if !methodName.MatchString(m.name) {
 			errs = append(errs, fmt.Errorf("method %q: the name must be a letter followed by up to 63 letters, digits, '-' or '_'", m.name))
 		}
@@ -85,7 +88,9 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 		handler, _ := any(object).(http.Handler)
 		return &methodHandler[T]{object: object, state: state, methods: table, names: names, fallback: handler}, nil
 	}
-	return Class{New: construct, internalMethods: internal, methodsErr: errors.Join(errs...)}
+	class := Class{New: construct, internalMethods: internal, methodTypes: types}
+	class.methodsErr = errors.Join(append(errs, class.ValidateType(reflect.TypeFor[T]()))...)
+	return class
 }
 
 var methodName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)

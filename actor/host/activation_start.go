@@ -338,6 +338,8 @@ func (s *activationStartup) construct(ctx context.Context, ev *event) {
 	}
 	if open := ev.unfinished(); open != "" { // the object exists, so it still gets Deactivate
 		act.end(act.fault("a constructor failed", open, ""), ev)
+	} else if err := act.class.validateObject(unwrapObject(object)); err != nil {
+		act.end(act.fault("the class is invalid", err.Error(), ""), ev)
 	}
 	act.mu.Lock()
 	defer act.mu.Unlock()

@@ -84,10 +84,6 @@ func (s *Socket) authorizeMessage(ctx context.Context, object any) bool {
 	if !errors.Is(denied, actor.ErrForbidden) {
 		info = actor.CloseInfo{Code: closeInternal, Reason: "authorization failed"}
 	}
-	act.mu.Lock()
-	defer act.flushAndUnlock()
-	if !act.lifecycle.ended && !s.closed {
-		act.disconnectLocked(info, s)
-	}
+	s.refuseMessage(eventOf(ctx), info)
 	return false
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -200,6 +201,21 @@ type registeredClass struct {
 	name string
 	ids  record.IDSource
 	lru  lruEntry // sentinel of the class's LRU list; guarded by activationTable.mu
+
+	validTypes sync.Map // the types of objects that have passed ValidateType, as keys
+}
+
+// validateObject checks the optional methods of what the constructor has returned.
+func (c *registeredClass) validateObject(object any) error {
+	t := reflect.TypeOf(object)
+	if _, valid := c.validTypes.Load(t); valid || t == nil {
+		return nil
+	}
+	err := c.ValidateType(t)
+	if err == nil {
+		c.validTypes.Store(t, true)
+	}
+	return err
 }
 
 func (c *registeredClass) setDefaults(cfg *Config) {

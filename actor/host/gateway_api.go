@@ -327,13 +327,36 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	ev.source.socket, ev.identity = socket, socket.visible().identity
 	object := unwrapObject(act.object)
 	act.mu.Unlock()
-	messenger, ok := object.(actor.SocketMessageHandler)
-	if !ok || !socket.visible().authorizeMessage(ctx, object) {
+	if !socket.visible().authorizeMessage(ctx, object) {
 		return
 	}
-	if err := messenger.SocketMessage(ctx, socket.visible(), message); err != nil && !errors.Is(err, actor.ErrEnded) {
-		tracing.SpanOf(ctx).Fail(err)
-		act.log().WarnContext(ctx, "socket message handler failed", "socket", socket.id.String(), "error", err)
+	err := ErrNoMessageHandler
+	if messenger, ok := object.(actor.SocketMessageHandler); ok {
+		err = messenger.SocketMessage(ctx, socket.visible(), message)
+	}
+	if err == nil || errors.Is(err, actor.ErrEnded) {
+		return
+	}
+	tracing.SpanOf(ctx).Fail(err)
+	act.log().WarnContext(ctx, "socket message handler failed", "socket", socket.id.String(), "error", err)
+	if errors.Is(err, ErrNoMessageHandler) {
+		socket.visible().refuseMessage(ev, actor.CloseInfo{Code: closeUnsupported, Reason: "the class has no handler for messages"})
+	}
+}
+
+// ErrNoMessageHandler closes the socket of a message that no code can take. SocketMessage returns it
+// for an interpreted class that lacks a handler.
+var ErrNoMessageHandler = errors.New("the class has no handler for messages, so the socket is closed")
+
+// refuseMessage closes both ends of the socket whose message is ev. The Close frame precedes the
+// acknowledgement, which therefore never reaches the client.
+func (s *Socket) refuseMessage(ev *event, info actor.CloseInfo) {
+	act := s.act
+	act.mu.Lock()
+	defer act.flushAndUnlock()
+	if !act.lifecycle.ended && !s.closed {
+		act.sendFrameLocked(ev, s.conn.Gateway(), record.Frame{Kind: record.FrameClose, Socket: s.conn, Code: info.Code, Reason: info.Reason})
+		act.disconnectLocked(info, s)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 func TestFailureAfterAcceptIsSeenByTheClient(t *testing.T) {
@@ -224,5 +227,50 @@ func TestMessagesKeepTheirOrderOverAPanic(t *testing.T) {
 		advance(time.Minute)
 		d.want(t, wanted)
 		want(t, "messages acknowledged", len(one.Acked()), 51)
+	})
+}
+
+// listener accepts sockets and stores their close codes, but has no SocketMessage.
+type listener struct{ state actor.State }
+
+func (l listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if _, err := l.state.AcceptSocket(w, r, actor.SocketOptions{}); err != nil {
+		_ = value(l.state, w, r)
+	}
+}
+
+func (l listener) SocketClose(ctx context.Context, _ actor.Socket, info actor.CloseInfo) error {
+	return l.state.Storage().Put(ctx, "closed", []byte(strconv.Itoa(info.Code)))
+}
+
+func TestMessageWithoutAHandlerClosesTheSocket(t *testing.T) {
+	inBubble(t, actor.Class{New: func(_ context.Context, s actor.State) (http.Handler, error) { return listener{s}, nil }}, func(b *testNode) {
+		gateway := b.NewGateway()
+		socket := gateway.Dial(b.thing, "/")
+		if err := socket.Send("hello"); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		info, _ := socket.Closed()
+		want(t, "the client's close code", info.Code, 1003)
+		want(t, "the object's close code", b.get("/?key=closed"), "1003")
+		answer := func(f record.Frame) bool { return f.Kind == record.FrameClose || f.Kind == record.FrameAck }
+		frames := gateway.Frames()
+		want(t, "the first answer", frames[slices.IndexFunc(frames, answer)].Kind, record.FrameClose)
+	})
+}
+
+type deafListener struct{ listener }
+
+func (deafListener) SocketMessage(context.Context, actor.Socket, string) error { return nil }
+
+// Without ClassOf, the type of an object is known only when the constructor returns.
+func TestWrongSignatureFailsTheActivation(t *testing.T) {
+	class := actor.Class{New: func(_ context.Context, s actor.State) (http.Handler, error) { return deafListener{listener{s}}, nil }}
+	inBubble(t, class, func(b *testNode) {
+		b.wantFault(b.begin("/?key=k", ""), "the first request")
+		if log := b.Log.String(); !strings.Contains(log, "want SocketMessage(context.Context, actor.Socket, actor.Message) error") {
+			t.Errorf("the log does not name the signature:\n%s", log)
+		}
 	})
 }

@@ -76,7 +76,7 @@ func (v *vm) loadPrelude() (engine.Value, error) {
 	for name, place := range map[string]*engine.Value{
 		"construct": &v.classes.construct, "serve": &v.classes.serve, "toJSON": &v.classes.toJSON, "parseJSON": &v.classes.parseJSON,
 		"namespace": &v.classes.namespace, "files": &v.classes.files, "rpc": &v.classes.rpc, "store": &v.classes.store,
-		"memberOf": &v.classes.memberOf,
+		"memberOf":  &v.classes.memberOf,
 		"scheduled": &v.classes.scheduled,
 		"service":   &v.classes.service, "serviceFetch": &v.classes.serviceFetch, "serviceRPC": &v.classes.serviceRPC,
 	} {

@@ -196,6 +196,9 @@ func (o *object) method(name string, args func() ([]engine.Value, error)) func(h
 				settled(engine.Undefined(), nil)
 				return nil
 			}
+			if name == messageMethod {
+				return fmt.Errorf("%w: add the method %s", host.ErrNoMessageHandler, name)
+			}
 			return engine.TypeError("Handler does not export a %s() function.", name)
 		}
 		list, err := args()

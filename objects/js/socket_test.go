@@ -147,3 +147,35 @@ func TestServerCloseFiresCloseEvent(t *testing.T) {
 		})
 	}
 }
+
+func TestMessageWithoutAHandlerClosesTheSocket(t *testing.T) {
+	for _, c := range []struct {
+		name, accept, method string
+		code                 int
+	}{
+		{"misspelled method", `this.ctx.acceptWebSocket(server)`, "websocketMessage", 1003},
+		{"method without acceptWebSocket", `server.accept()`, "webSocketMessage", 1003},
+		{"removed listener", `server.accept(); server.addEventListener("message", () => {}, { once: true })`, "unused", 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				socket := startObject(t, Config{}, `export class Thing {
+					constructor(ctx) { this.ctx = ctx }
+					fetch() {
+						const [client, server] = Object.values(new WebSocketPair());
+						`+c.accept+`;
+						return new Response(null, { status: 101, webSocket: client });
+					}
+					`+c.method+`() {}
+				}`).Dial("/")
+				for range 2 {
+					_ = socket.Send("hello") // fails once the socket is closed
+					synctest.Wait()
+				}
+				if info, _ := socket.Closed(); info.Code != c.code {
+					t.Errorf("the close code is %d, want %d", info.Code, c.code)
+				}
+			})
+		})
+	}
+}

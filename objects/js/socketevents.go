@@ -2,6 +2,8 @@ package js
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 
@@ -80,17 +82,25 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 	})
 }
 
+const messageMethod = "webSocketMessage"
+
 // SocketMessage implements actor.SocketMessageHandler.
 func (o *object) SocketMessage(ctx context.Context, live actor.Socket, message actor.Message) error {
 	if upstream := o.sockets.upstream(live); upstream != nil {
 		return unlessClosed(upstream.Forward(ctx, message))
 	}
-	return o.socketEvent(ctx, live, "webSocketMessage", func() []engine.Value {
+	return o.socketEvent(ctx, live, messageMethod, func() []engine.Value {
 		if message.Kind == actor.Binary {
 			return []engine.Value{o.vm.js.Bytes(message.Data)}
 		}
 		return []engine.Value{o.vm.js.String(string(message.Data))}
-	}, func(value engine.Value) error { return o.vm.dispatchMessage(value, message) })
+	}, func(value engine.Value) error {
+		err := o.vm.dispatchMessage(value, message)
+		if errors.Is(err, web.ErrNoListener) {
+			return fmt.Errorf("%w: %w; only ctx.acceptWebSocket() delivers to %s", host.ErrNoMessageHandler, err, messageMethod)
+		}
+		return err
+	})
 }
 
 func (v *vm) dispatchMessage(socket engine.Value, message actor.Message) error {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // Close codes of RFC 6455.
@@ -60,7 +61,10 @@ func (d *stubSocket) dispatch(ctx context.Context, message actor.Message, end er
 		value := o.sockets.toObjects[d]
 		code, reason, closed := actor.IsSocketClosed(end)
 		if !closed {
-			return o.vm.dispatchMessage(value, message)
+			if err := o.vm.dispatchMessage(value, message); !errors.Is(err, web.ErrNoListener) { // a client may only send
+				return err
+			}
+			return nil
 		}
 		d.state = stateClosed
 		delete(o.sockets.toObjects, d)

@@ -27,7 +27,7 @@ var page []byte
 type Lobby struct{ state actor.State }
 
 // NewLobby activates a lobby.
-func NewLobby(_ context.Context, state actor.State) (http.Handler, error) {
+func NewLobby(_ context.Context, state actor.State) (*Lobby, error) {
 	return &Lobby{state}, nil
 }
 

@@ -13,11 +13,11 @@ func main() { cmd.Main(cmd.Program{Name: "quiz", Classes: classes()}) }
 
 // classes returns the program's classes, keyed by the name used in URLs.
 func classes() map[string]actor.Class {
+	lobby := actor.ClassOf(NewLobby)
+	lobby.Example = &actor.Example{Description: "Where players meet. Open it in a browser to play.", Method: http.MethodGet, Path: "main/"}
 	return map[string]actor.Class{
-		"Lobby": {New: NewLobby, Example: &actor.Example{
-			Description: "Where players meet. Open it in a browser to play.", Method: http.MethodGet, Path: "main/",
-		}},
-		"Room": {New: NewRoom},
+		"Lobby": lobby,
+		"Room":  actor.ClassOf(NewRoom),
 		"Leaderboard": actor.ClassOf(NewLeaderboard,
 			actor.Method("record", (*Leaderboard).Record).Internal(), // clients must not submit scores
 			actor.Method("top", (*Leaderboard).Top),

@@ -24,7 +24,7 @@ const (
 type Room struct{ state actor.State }
 
 // NewRoom activates a room.
-func NewRoom(_ context.Context, state actor.State) (http.Handler, error) {
+func NewRoom(_ context.Context, state actor.State) (*Room, error) {
 	return &Room{state}, nil
 }
 

@@ -17,7 +17,7 @@ const (
 )
 
 // Class returns the class of a room.
-func Class() actor.Class { return actor.Class{New: newRoom} }
+func Class() actor.Class { return actor.ClassOf(newRoom) }
 
 // World is the state of a room. It is broadcast on every tick.
 type World struct {
@@ -54,7 +54,7 @@ type room struct {
 	savedAt time.Time
 }
 
-func newRoom(ctx context.Context, state actor.State) (http.Handler, error) {
+func newRoom(ctx context.Context, state actor.State) (*room, error) {
 	world, found, err := actor.Get[World](ctx, state.Storage(), "world")
 	if err != nil {
 		return nil, err

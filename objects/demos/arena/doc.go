@@ -14,7 +14,7 @@ import (
 // Classes returns the game's classes, keyed by the names used in URLs.
 func Classes() map[string]actor.Class {
 	return map[string]actor.Class{
-		"Arena": {New: NewRoom},
+		"Arena": actor.ClassOf(NewRoom),
 		"ArenaLobby": actor.ClassOf(NewLobby,
 			actor.Method("match", (*Lobby).Match),
 			actor.Method("report", (*Lobby).Report).Internal()), // only rooms may report

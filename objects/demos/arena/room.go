@@ -35,7 +35,7 @@ type Room struct {
 }
 
 // NewRoom activates a room. After a failover or a move, it continues the game on the new owner.
-func NewRoom(ctx context.Context, state actor.State) (http.Handler, error) {
+func NewRoom(ctx context.Context, state actor.State) (*Room, error) {
 	world, found, err := actor.Get[World](ctx, state.Storage(), "world")
 	if err != nil {
 		return nil, err

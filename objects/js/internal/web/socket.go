@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -65,6 +66,9 @@ func (a *API) SocketOf(v engine.Value) (Socket, bool) {
 	return socket, ok
 }
 
+// ErrNoListener is returned by DispatchMessage for a socket that has never had a listener for messages.
+var ErrNoListener = errors.New("the WebSocket has no listener for messages")
+
 // DispatchMessage fires a message event with text, or with data if binary is true. Listeners run in
 // this turn, and their exceptions are logged.
 func (a *API) DispatchMessage(socket engine.Value, text string, data []byte, binary bool) error {
@@ -87,6 +91,9 @@ func (a *API) DispatchError(socket engine.Value, message string) error {
 
 func (a *API) dispatch(socket engine.Value, kind string, values ...engine.Value) error {
 	result, err := a.call("dispatchSocket", append([]engine.Value{socket.Dup(), a.vm.String(kind)}, values...)...)
-	result.Free()
+	defer result.Free()
+	if err == nil && result.Truthy() {
+		return ErrNoListener
+	}
 	return err
 }

@@ -187,6 +187,7 @@ class EventTarget {
 	}
 
 	static {
+		shared.hadListeners = (target, type) => target.#listeners?.has(type) ?? false;
 		shared.hasListeners = (target, type) => (target.#listeners?.get(type)?.length ?? 0) > 0;
 	}
 }

@@ -155,7 +155,8 @@ class WebSocketRequestResponsePair {
 }
 defineInterface(WebSocketRequestResponsePair);
 
-// dispatchSocket fires a message, close or error event at an accepted socket.
+// dispatchSocket fires a message, close or error event at an accepted socket. It returns true for a
+// message to a socket that has never had a listener for messages.
 function dispatchSocket(socket, kind, a, b, c) {
 	let event;
 	switch (kind) {
@@ -169,4 +170,5 @@ function dispatchSocket(socket, kind, a, b, c) {
 			event = new ErrorEvent('error', { __proto__: null, message: `${a}`, error: new Error(`${a}`) });
 	}
 	socket.dispatchEvent(shared.trust(event));
+	return kind === 'message' && !shared.hadListeners(socket, kind);
 }
