@@ -25,7 +25,7 @@ type State interface {
 	// Name returns the object's name. The name is empty for an object with a unique ID. It is also
 	// empty for a named object that has stored nothing and was addressed only by ID.
 	Name() string
-	// Log returns a logger that adds the class and ID to each entry.
+	// Log returns a logger that adds the class, the name and the ID to each entry.
 	Log() *slog.Logger
 	// Storage returns the object's private storage.
 	Storage() Storage

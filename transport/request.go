@@ -232,7 +232,7 @@ func (c *clientRequest) serveObject(r *http.Request, rt parsedRoute, ids record.
 	} else {
 		err = c.dispatch(or, target)
 	}
-	return c.finish(r, err, "object", target.ID.String())
+	return c.finish(r, err, target)
 }
 
 func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (err error) {
@@ -261,18 +261,23 @@ func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (
 			err = problem.ErrNoUpgrade
 		}
 	}
-	return c.finish(r, err, "path", r.URL.Path)
+	return c.finish(r, err, record.Target{})
 }
 
 // finish returns the error to send to the client, or aborts the response if it has already begun.
-func (c *clientRequest) finish(r *http.Request, err error, key, value string) error {
+// target is zero for a middleware.
+func (c *clientRequest) finish(r *http.Request, err error, target record.Target) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, actor.ErrCallerLeft):
 		panic(http.ErrAbortHandler) // otherwise net/http would send a 200
 	case c.Status != 0:
-		c.server.cfg.Tracer.Logger(c.server.log).ErrorContext(r.Context(), "response aborted", key, value, "error", err)
+		source := []any{"path", r.URL.Path}
+		if !c.middleware {
+			source = record.LogAttrs(c.class, target.Name, target.ID.String())
+		}
+		c.server.cfg.Tracer.Logger(c.server.log).ErrorContext(r.Context(), "response aborted", append(source, "error", err)...)
 		panic(http.ErrAbortHandler)
 	}
 	c.Upgraded = false

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -36,10 +37,11 @@ type activation struct {
 	ownership uint64
 	state     State
 
+	learnedName atomic.Pointer[string] // set at most once, and only if target has no name
+
 	mu sync.Mutex // guards the following fields
 
 	object    http.Handler // nil while starting
-	name      string
 	lifecycle activationLifecycle
 	gate      inputGate
 	writes    writebuffer.Buffer
@@ -54,7 +56,7 @@ type activation struct {
 
 func newActivation(h *Host, t record.Target, class *registeredClass, ownership uint64) *activation {
 	act := &activation{
-		host: h, target: t, class: class, ownership: ownership, name: t.Name,
+		host: h, target: t, class: class, ownership: ownership,
 		lifecycle: newLifecycle(), writes: writebuffer.New(h.budget),
 	}
 	act.state.act = act
@@ -63,9 +65,24 @@ func newActivation(h *Host, t record.Target, class *registeredClass, ownership u
 	return act
 }
 
+// name returns the object's name, or "" if it has none or has so far been addressed only by its ID.
+func (act *activation) name() string {
+	if name := act.learnedName.Load(); name != nil {
+		return *name
+	}
+	return act.target.Name
+}
+
+func (act *activation) learnName(name string) {
+	if name != "" && act.name() == "" {
+		learned := name // only this copy escapes to the heap
+		act.learnedName.Store(&learned)
+	}
+}
+
 func (act *activation) log() *slog.Logger {
 	recorder := errorRecorder{next: act.host.log.Handler(), errors: &act.host.recentErrors, object: act.target.ID}
-	return slog.New(recorder).With("class", act.class.name, "object", act.target.ID.String())
+	return slog.New(recorder).With(record.LogAttrs(act.class.name, act.name(), act.target.ID.String())...)
 }
 
 // fault logs a failure of the object's code and returns the error for its caller.
@@ -118,9 +135,7 @@ func (act *activation) prefetchLocked(ev *event) {
 // queueLocked queues a new event regardless of the mailbox limits.
 func (act *activation) queueLocked(ev *event) {
 	ev.act = act
-	if act.name == "" {
-		act.name = ev.name
-	}
+	act.learnName(ev.name)
 	act.gate.queue(ev, act.host.runners.now())
 }
 
@@ -205,7 +220,7 @@ func (act *activation) onWatchdog() {
 		return
 	}
 	if due != watchdogNone && act.crashes.mark(ev, record.QuarantineState{
-		Class: act.target.Class, Name: act.name, Marked: act.ownership,
+		Class: act.target.Class, Name: act.name(), Marked: act.ownership,
 		Since: act.host.runners.origin.Add(act.gate.watchdog.since).UnixMilli(),
 	}) {
 		if act.host.fault.Has(fault.VolatileMarks) {

@@ -224,6 +224,7 @@ func (s *activationStartup) load() error {
 	if err != nil {
 		return err
 	}
+	act.learnName(object.Name)
 	if object.Swapping {
 		return errSwapping
 	}
@@ -259,9 +260,6 @@ func (s *activationStartup) load() error {
 		return &StorageVersionError{Stored: object.Version, Known: act.class.Version}
 	}
 	act.mu.Lock()
-	if act.name == "" {
-		act.name = object.Name
-	}
 	act.writes.Load(object, empty, parts, acknowledged)
 	if object.Frame == 0 {
 		act.writes.Frames.StartAfter(act.host.frameFloor.number.Load())

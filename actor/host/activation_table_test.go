@@ -24,7 +24,7 @@ func newTestTable(busy *[]*activation, classes ...*registeredClass) *activationT
 		if slices.Contains(*busy, act) {
 			return evictionResult{}
 		}
-		return evictionResult{done: true, sockets: act.name == "with sockets", settled: true}
+		return evictionResult{done: true, sockets: act.name() == "with sockets", settled: true}
 	}
 	return a
 }
@@ -97,7 +97,7 @@ func TestFullTableEvictsIdleActivations(t *testing.T) {
 		}
 		busy = []*activation{all[0]}
 		a.touch(all[1], time.Now().Add(time.Second))
-		all[2].name = "with sockets"
+		all[2].learnName("with sockets")
 		mustBegin(t, a, large, 9)
 		for i, want := range []bool{true, true, false, false, false} {
 			if got := a.get(idOf(byte(i)+1)) != nil; got != want {

@@ -110,7 +110,7 @@ func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 		act.host.events.OutboxOverrun(act.class.name, len(sockets))
 		act.disconnectLocked(actor.CloseInfo{Code: closeTryLater, Reason: "the gateway is too far behind"}, sockets...)
 	}
-	object := record.Target{Class: act.target.Class, ID: act.target.ID, Name: act.name}
+	object := record.Target{Class: act.target.Class, ID: act.target.ID, Name: act.name()}
 	return w.Seal(object, act.class.Version, act.host.keys.ttl, act.host.committer.hasGatewayAcks())
 }
 

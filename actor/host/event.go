@@ -321,7 +321,7 @@ func (ev *event) expire() {
 func (ev *event) report(ran time.Duration, expired bool) {
 	act := ev.act
 	stack := act.host.runners.stack(ev.runner.Load())
-	act.log().WarnContext(ev.traceContext(), "slow handler", "name", act.state.Name(), "kind", ev.kind.String(),
+	act.log().WarnContext(ev.traceContext(), "slow handler", "kind", ev.kind.String(),
 		"ran", ran.Round(time.Millisecond), "ended", expired, "stack", stack)
 	act.host.events.StackLogged(act.class.name)
 }

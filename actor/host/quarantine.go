@@ -209,7 +209,7 @@ func (ev *event) countFailure() {
 		return
 	}
 	act.updateQuarantineState(func(s *crashTracker) {
-		p, counted := s.strike(act.target.Class, act.name, now)
+		p, counted := s.strike(act.target.Class, act.name(), now)
 		if !counted {
 			return
 		}
@@ -222,7 +222,7 @@ func (ev *event) countFailure() {
 
 func reportStrikeLocked(act *activation, p record.QuarantineState, reason string, since int64) {
 	wait, rejected := p.Remaining(time.Now())
-	act.log().Warn("object received a quarantine strike", "name", act.name, "reason", reason, "since", time.UnixMilli(since).UTC(),
+	act.log().Warn("object received a quarantine strike", "reason", reason, "since", time.UnixMilli(since).UTC(),
 		"strikes", p.Strikes, "quarantined", rejected, "quarantine", wait)
 	act.host.events.Strike(act.class.name, rejected)
 }

@@ -22,11 +22,7 @@ func (s *State) ID() actor.ID { return s.act.target.ID }
 func (s *State) Class() string { return s.act.class.name }
 
 // Name implements actor.State.
-func (s *State) Name() string {
-	s.act.mu.Lock()
-	defer s.act.mu.Unlock()
-	return s.act.name
-}
+func (s *State) Name() string { return s.act.name() }
 
 // Storage implements actor.State.
 func (s *State) Storage() actor.Storage { return &Storage{act: s.act} }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -381,5 +382,21 @@ func TestPauseTimeout(t *testing.T) {
 		c = b.begin("/late", "")
 		advance(2 * time.Hour)
 		b.wantErr(c, "a handler that ran for 31 s besides", actor.ErrHandlerTimeout)
+	})
+}
+
+func TestLogNamesTheObject(t *testing.T) {
+	inBubble(t, handler(func(s actor.State, _ http.ResponseWriter, r *http.Request) {
+		s.Log().Info("visited", "by", r.URL.Path)
+		_ = s.Storage().Put(r.Context(), "k", nil)
+	}), func(b *testNode) {
+		b.get("/name")
+		b.Restart()
+		b.MustCall(record.Target{Class: b.thing.Class, ID: b.thing.ID}, "GET", "/id", "")
+		for _, by := range []string{"/name", "/id"} {
+			if line := "class=Thing object_name=a object=" + b.thing.ID.String() + " by=" + by; !strings.Contains(b.Log.String(), line) {
+				t.Errorf("the log lacks %q:\n%s", line, b.Log.String())
+			}
+		}
 	})
 }

@@ -40,7 +40,7 @@ func TestSlowHandlerIsReported(t *testing.T) {
 		advance(2 * time.Second)
 		log := b.Log.String()
 		if !strings.Contains(log, "stuckHandler") || strings.Contains(log, "innocentHandler") || strings.Count(log, "\n") != 1 ||
-			!strings.Contains(log, "name=a kind=request ran=5s ended=false") {
+			!strings.Contains(log, " object_name=a ") || !strings.Contains(log, " kind=request ran=5s ended=false") {
 			t.Errorf("the log after 6 s, want one report of stuckHandler:\n%s", log)
 		}
 		innocent.open()

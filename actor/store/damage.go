@@ -125,7 +125,7 @@ func (a *applier) markDamaged(e *objectEdit, cause error) error {
 	mark := DamageMark{Class: e.record.Class, Name: e.record.Name}
 	a.cacheMark(e.id, mark)
 	a.store.log.Error("object damaged: a committed write could not be applied; see HoldfastDamagedObjects in docs/operations/runbook.md",
-		"class", mark.Class, "name", mark.Name, "object", e.id.String(), "shard", a.shard, "error", cause)
+		"class", mark.Class, record.LogKeyName, mark.Name, "object", e.id.String(), "shard", a.shard, "error", cause)
 	a.value = appendDamageMark(a.value[:0], mark)
 	return a.out.Set(a.objectKey(kindDamage, e.id), a.value, nil)
 }

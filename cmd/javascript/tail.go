@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
@@ -99,7 +100,7 @@ func (pc *projectClient) printEntry(ctx context.Context, s cmd.IOStreams, printe
 	if e.Class == "" {
 		r.AddAttrs(slog.String("script", pc.name))
 	} else {
-		r.AddAttrs(slog.String("class", e.Class), slog.String("object", e.Object))
+		r.Add(record.LogAttrs(e.Class, e.Name, e.Object)...)
 	}
 	return printer.Handle(ctx, r)
 }

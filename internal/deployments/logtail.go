@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // 'holdfast tail' polls one node, but objects run on all of them. A subscription is therefore
@@ -183,6 +184,7 @@ type LogEntry struct {
 	Level  slog.Level `json:"level"`
 	Class  string     `json:"class,omitempty"`  // empty for the Worker
 	Object string     `json:"object,omitempty"` // the object's ID
+	Name   string     `json:"name,omitempty"`   // the object's name, if it has one
 	Text   string     `json:"text"`
 }
 
@@ -296,6 +298,8 @@ func (h *logCaptureHandler) record(r slog.Record) {
 			}
 		case "object":
 			e.Object = a.Value.String()
+		case record.LogKeyName:
+			e.Name = a.Value.String()
 		default:
 			if ShowAttr(a, r.Level) {
 				e.Text += "  " + a.String()

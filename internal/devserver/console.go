@@ -2,6 +2,7 @@ package devserver
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,13 +12,16 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode"
 
 	"github.com/mattn/go-isatty"
 
+	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
 )
 
@@ -65,13 +69,17 @@ func (l *consoleHandler) WithGroup(string) slog.Handler { return l }
 // Handle implements slog.Handler.
 func (l *consoleHandler) Handle(_ context.Context, r slog.Record) error {
 	var source, rest []string
+	var id, name string
 	add := func(a slog.Attr) bool {
 		switch a.Key {
 		case "process", "script", "class":
 			source = append(source, a.Value.String())
 		case "object":
-			id := a.Value.String()
-			source = append(source, id[:min(8, len(id))])
+			id = a.Value.String()
+		case record.LogKeyName:
+			if name = a.Value.String(); strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
+				name = strconv.Quote(name) // clients choose names
+			}
 		default:
 			if deployments.ShowAttr(a, r.Level) {
 				rest = append(rest, fmt.Sprintf("%s=%v", a.Key, a.Value))
@@ -83,6 +91,9 @@ func (l *consoleHandler) Handle(_ context.Context, r slog.Record) error {
 		add(a)
 	}
 	r.Attrs(add)
+	if id != "" {
+		source = append(source, cmp.Or(name, id[:min(8, len(id))]))
+	}
 	line := strings.Join(append([]string{r.Message}, rest...), "  ")
 	if r.Level >= slog.LevelWarn {
 		line = r.Level.String() + "  " + line
@@ -155,7 +166,7 @@ func (l *childLogWriter) print(line []byte) error {
 		at = time.Now()
 	}
 	record := slog.NewRecord(at.Local(), level, text("msg"), 0)
-	for _, key := range slices.Sorted(maps.Keys(entry)) { // sorting prints the class before the object ID
+	for _, key := range slices.Sorted(maps.Keys(entry)) {
 		if !slices.Contains([]string{"time", "level", "msg"}, key) {
 			record.Add(key, entry[key])
 		}

@@ -50,3 +50,13 @@ func TestChildLogWriter(t *testing.T) {
 		t.Errorf("the developer sees %q, want %q", got, want)
 	}
 }
+
+func TestConsoleShowsTheNameOfAnObject(t *testing.T) {
+	for name, want := range map[string]string{"lobby": "lobby", "a\x1b[2J": `"a\x1b[2J"`} {
+		var out strings.Builder
+		NewConsoleLogger(&out).With("class", "chat/Room", "object_name", name, "object", strings.Repeat("ab", 32)).Info("hello")
+		if !strings.HasSuffix(out.String(), "  chat/Room "+want+"  hello\n") {
+			t.Errorf("the line of object %q is %q, want the name %s", name, &out, want)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
@@ -110,6 +111,7 @@ type LogSource struct {
 	Version string `json:"version,omitempty"`
 	Class   string `json:"class,omitempty"` // the node's name for the class; empty for the Worker
 	Object  string `json:"object,omitempty"`
+	Name    string `json:"name,omitempty"` // the object's name, if it has one
 	TraceID string `json:"trace_id,omitempty"`
 
 	state *host.State // nil for the Worker
@@ -191,7 +193,7 @@ func (s *Script) origin() LogSource {
 func (rt *Runtime) log(from LogSource, event string) *slog.Logger {
 	who := []any{"script", from.Script}
 	if from.Class != "" {
-		who = []any{"class", from.Class, "object", from.Object}
+		who = record.LogAttrs(from.Class, from.Name, from.Object)
 	}
 	if from.TraceID != "" {
 		who = append(who, tracing.LogKey, from.TraceID)

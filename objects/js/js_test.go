@@ -387,7 +387,7 @@ func TestConsoleUsesScriptLog(t *testing.T) {
 	var output strings.Builder
 	log := slog.New(slog.NewTextHandler(&output, nil))
 	expectResponse(t, startObject(t, Config{Log: log}, classWithFetch(`console.log("hello", path); return new Response("")`)), "/x", "")
-	if !strings.Contains(output.String(), `msg="hello /x" class=Thing object=`) {
+	if !strings.Contains(output.String(), `msg="hello /x" class=Thing object_name=a object=`) {
 		t.Errorf("the log has %q", output.String())
 	}
 }

@@ -100,6 +100,7 @@ func (o *object) origin() LogSource {
 	s := o.class.script
 	from := s.origin()
 	from.Class, from.Object, from.state = s.targets[o.class.number].name, o.state.ID().String(), o.state
+	from.Name = o.state.Name()
 	return from
 }
 

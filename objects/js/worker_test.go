@@ -143,3 +143,14 @@ func TestWorkerClientDisconnect(t *testing.T) {
 	}()
 	script.ServeWorker(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil), nil)
 }
+
+func TestLogNamesTheObject(t *testing.T) {
+	var log bytes.Buffer
+	o := startObject(t, Config{Log: slog.New(slog.NewTextHandler(&log, nil))}, classWithFetch(`console.log("hello"); throw new Error("x")`))
+	if _, _, err := o.Call("GET", "/", ""); err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Count(log.String(), " object_name=a "); got != 2 {
+		t.Errorf("%d lines have the object's name, want 2:\n%s", got, &log)
+	}
+}
