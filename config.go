@@ -68,6 +68,9 @@ type Config struct {
 	// why the embedding program cannot serve clients yet, or nil. It is called concurrently, and must
 	// not block.
 	ReadyCheck func() error
+	// FinishWork, if set, is called during [Node.Shutdown] when all clients are gone, but objects can still
+	// be called. It should wait for the embedding program's background work, and must return when ctx ends.
+	FinishWork func(ctx context.Context)
 	// AuditLog, if set, receives one JSON line per Write before and after each admin request that
 	// changes the cluster or accesses data. If the first Write fails, the request is rejected.
 	AuditLog io.Writer
@@ -266,8 +269,8 @@ type Limits struct {
 	// IdempotencyTTL is how long the response to a request with an Idempotency-Key is stored, unless
 	// a client library has generated the key. Default: 24 hours.
 	IdempotencyTTL time.Duration
-	// StopTimeout is how long shutdown waits for requests in flight. A negative value disables the
-	// wait. Default: 20 s.
+	// StopTimeout is how long shutdown waits for requests in flight and for background work such as
+	// waitUntil, in total. A negative value disables the wait. Default: 20 s.
 	StopTimeout time.Duration
 	// CloseSpread is the period over which shutdown closes WebSockets, so that clients do not all
 	// reconnect at once. A negative value closes them together. Default: 1 s.
@@ -557,8 +560,8 @@ func (c Config) nodeConfig() *node.Config {
 	return &node.Config{
 		Dir: c.Dir, Name: c.Name, DefaultName: hostNodeName(), Classes: c.Classes, Shards: c.Shards, FeatureLevel: c.FeatureLevel,
 		HTTPAddr: c.HTTPAddr, HTTP: c.HTTP.serverConfig(), AdminAddr: c.AdminAddr, AdminToken: c.AdminToken, AdminHandlers: c.AdminHandlers,
-		ReadyCheck: c.ReadyCheck,
-		HTTPTLS:    node.TLSFiles(c.HTTP.TLS), AdminTLS: node.TLSFiles(c.AdminTLS), AdminTokensFile: c.AdminTokensFile, AuditLog: c.AuditLog,
+		ReadyCheck: c.ReadyCheck, FinishWork: c.FinishWork,
+		HTTPTLS: node.TLSFiles(c.HTTP.TLS), AdminTLS: node.TLSFiles(c.AdminTLS), AdminTokensFile: c.AdminTokensFile, AuditLog: c.AuditLog,
 		Cluster: (*node.ClusterConfig)(c.Cluster), Limits: node.Limits(c.Limits), Platform: node.Platform(c.Platform),
 		Backup: (*backup.Schedule)(c.Backup), Restore: (*node.RestoreConfig)(c.Restore), Auth: c.Auth,
 		Version: c.Build.Version, Revision: c.Build.Revision, GoVersion: c.Build.Go, Log: c.Log, Metrics: c.Metrics,

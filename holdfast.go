@@ -43,9 +43,9 @@ func Start(ctx context.Context, config Config) (*Node, error) {
 }
 
 // Shutdown stops the node gracefully. It hands the shards over, stops accepting requests, waits for
-// requests in flight, closes WebSockets with code 1012, and commits pending writes. Each phase has
-// a timeout. Work is aborted when that timeout expires or ctx is done. The admin listener closes
-// last, and no goroutine is left running.
+// requests in flight, closes WebSockets with code 1012, waits for background work, and commits pending
+// writes. Each phase has a timeout. Work is aborted when that timeout expires or ctx is done. The admin
+// listener closes last, and no goroutine is left running.
 //
 // Further calls wait for the first one and return its result.
 func (n *Node) Shutdown(ctx context.Context) error { return n.node.Shutdown(ctx) }

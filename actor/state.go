@@ -56,8 +56,9 @@ type State interface {
 	// compute or read. Calling Yield does not keep a message from being redelivered after a failover.
 	Yield(ctx context.Context, wait func()) error
 	// WaitUntil queues f as a separate event and does not delay the response. f keeps the object in
-	// memory for up to 15 minutes. If the activation ends, f is lost, so use an alarm for work that
-	// must happen. WaitUntil may return ErrMailboxFull.
+	// memory for up to 15 minutes, and a move or shutdown waits for it as for a request. If the activation
+	// ends anyway, f is lost with a warning, so use an alarm for work that must happen. WaitUntil may
+	// return ErrMailboxFull.
 	WaitUntil(ctx context.Context, f func(ctx context.Context)) error
 	// Pending registers an asynchronous operation, such as a timer, that completes in a later
 	// event. The operation keeps the object in memory for up to 15 minutes. If MaxPending

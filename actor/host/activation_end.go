@@ -61,6 +61,7 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 	if open := act.gate.mailbox.sections; object == nil && open != nil {
 		object = open.object // constructed, but not installed yet
 	}
+	dropsWork := act.gate.any((*event).isWaitUntil, (*event).isWaitUntil)
 	queued, dialled := act.closeLocked()
 	if evicted {
 		act.finishEvictionLocked()
@@ -91,6 +92,9 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 
 	commit()
 	cut()
+	if dropsWork {
+		act.log().Warn("unfinished waitUntil work was dropped; use an alarm for work that must finish", "reason", cause)
+	}
 	if !evicted {
 		act.host.events.Ended(act.class.name, cause)
 	}

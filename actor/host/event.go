@@ -24,6 +24,7 @@ type event struct {
 	kind        events.Kind
 	activates   bool // it was queued before the object was constructed
 	followUp    bool // see requestmeta.FollowUpPrefix
+	waitUntil   bool // a handler has asked to keep the object running for it; see wait_until.go
 	body        func(ctx context.Context, ev *event)
 	size        int64         // bytes counted against the mailbox
 	charge      func(int64)   // charges a message to the memory budget; may be nil

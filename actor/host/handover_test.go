@@ -43,8 +43,8 @@ func TestLeave(t *testing.T) {
 		{"a call that is young by then, and takes long", "/outside?for=3s", 100 * time.Millisecond, 2900 * time.Millisecond},
 		{"a call that takes long, and holds the gate", "/inside?for=4s", 1100 * time.Millisecond, 2900 * time.Millisecond},
 		{"a call that does not end", "/outside?for=1h", 1100 * time.Millisecond, leaveTimeout},
-		{"a task that takes long", "/task?for=1h", 400 * time.Millisecond, 0},
-		{"a recent task that takes long", "/task?for=1h", 100 * time.Millisecond, 300 * time.Millisecond},
+		{"a task that takes long", "/task?for=3s", 100 * time.Millisecond, 2900 * time.Millisecond},
+		{"a task that does not end", "/task?for=1h", 1100 * time.Millisecond, leaveTimeout},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			over := newLatch()

@@ -80,9 +80,9 @@ const (
 	openPollInterval   = 20 * time.Millisecond
 )
 
-// Leave drains a shard before a planned handover. It returns when all requests and socket events
-// have finished and their outputs are sent, or when ctx ends. Leave waits up to 500 ms for alarms,
-// and up to 400 ms for a handler's background work. New requests then wait until Stay or
+// Leave drains a shard before a planned handover. It returns when all requests, socket events and
+// WaitUntil work have finished and their outputs are sent, or when ctx ends. Leave waits up to 500 ms for
+// alarms, and up to 400 ms for a handler's other background work. New requests then wait until Stay or
 // SetOwnership, and are rejected if the shard has moved.
 //
 // Finally Leave calls BeforeDeactivate on the objects that have it, and waits for their writes to
@@ -150,19 +150,24 @@ func (s *ShardOwnership) tryDrain(ctx context.Context, shard uint32, strict bool
 	})
 }
 
-// await polls until no activation of the shard matches filter. It returns false if ctx ends first.
-// Each poll checks only the previous matches; once none is left, it scans the whole shard again.
+// await is awaitNone for the activations of a shard.
 func (s *ShardOwnership) await(ctx context.Context, shard uint32, every time.Duration, filter func([]*activation) []*activation) bool {
+	return awaitNone(ctx, every, func() []*activation { return s.activations.ofShard(shard) }, filter)
+}
+
+// awaitNone polls until filter keeps none of the listed activations. It returns false if ctx ends first.
+// Each poll checks only the previous matches; once none is left, it lists them all again.
+func awaitNone(ctx context.Context, every time.Duration, list func() []*activation, filter func([]*activation) []*activation) bool {
 	poll := time.NewTicker(every)
 	defer poll.Stop()
-	for busy := filter(s.activations.ofShard(shard)); len(busy) > 0; {
+	for busy := filter(list()); len(busy) > 0; {
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
 			return false
 		}
 		if busy = filter(busy); len(busy) == 0 {
-			busy = filter(s.activations.ofShard(shard))
+			busy = filter(list())
 		}
 	}
 	return true
@@ -260,8 +265,10 @@ func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 		}
 	}
 	act.mu.Unlock()
-	return act.any(slow, func(ev *event) bool {
-		return ev.kind == events.Request && now-ev.progress.posted >= barrierTimeout
+	// The age of WaitUntil work is that of its handler's end, so that a chain of short tasks counts as slow.
+	late := func(ev *event) bool { return ev.waitUntil && ev.finishedAt != 0 && now-ev.finishedAt >= barrierTimeout }
+	return act.any(func(ev *event) bool { return slow(ev) || late(ev) }, func(ev *event) bool {
+		return late(ev) || ev.kind == events.Request && now-ev.progress.posted >= barrierTimeout
 	})
 }
 
@@ -271,7 +278,7 @@ func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
 func drainStatus(act *activation, shut time.Time, strict bool) (waits, outside bool) {
 	now, shutAt := act.host.runners.now(), shut.Sub(act.host.runners.origin)
 	background := func(ev *event) bool {
-		return !ev.isFirst() && !ev.expendable() && ev.finishedAt != 0 && now-min(ev.finishedAt, shutAt) < backgroundGrace
+		return ev.waitUntil || !ev.isFirst() && !ev.expendable() && ev.finishedAt != 0 && now-min(ev.finishedAt, shutAt) < backgroundGrace
 	}
 	counts := func(ev *event) bool {
 		began := ev.progress.began

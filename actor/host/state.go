@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -72,26 +71,6 @@ func (s *State) BlockConcurrencyWhile(ctx context.Context, f func(ctx context.Co
 		ev.startWatchdogLocked()
 	}
 	return nil
-}
-
-// WaitUntil implements actor.State.
-func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) error {
-	act := s.act
-	act.mu.Lock()
-	by, err := act.holderLocked(ctx)
-	if err == nil {
-		by.escaped = true
-	}
-	act.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	ev := by.running().continuation(act)
-	ev.body = func(ctx context.Context, _ *event) { f(ctx) }
-	if _, err = act.post(ev); errors.Is(err, errPostEnded) {
-		return actor.ErrEnded
-	}
-	return err
 }
 
 // PauseTimeout calls the wait function with the handler timeout paused. No other event runs

@@ -39,7 +39,7 @@ func (s timerState) ofTimer(repeats bool) timerState {
 	case s.chain+1 >= loopChain:
 		return timerState{role: loopTimer, chain: loopChain}
 	}
-	return timerState{role: oneShot, chain: s.chain + 1, inTick: s.inTick || s.ofLoop()}
+	return timerState{role: oneShot, chain: s.chain + 1, inTick: s.ofTick()}
 }
 
 // ofOperation returns the state of any other operation that is started by an event in state s. The
@@ -52,6 +52,9 @@ func (s timerState) ofOperation() timerState {
 }
 
 func (s timerState) ofLoop() bool { return s.role == loopTimer || s.role == tickWork }
+
+// ofTick reports whether the event is a tick or descends from one.
+func (s timerState) ofTick() bool { return s.ofLoop() || s.inTick }
 
 // expendable reports whether the event is a waiting timer that a planned deactivation drops instead
 // of waiting for it. A loop would never finish, and an object with BeforeDeactivate saves its state
@@ -83,7 +86,7 @@ func (act *activation) runsLoop(ctx context.Context) bool {
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	ev, err := act.holderLocked(ctx)
-	return err == nil && (ev.progress.timer.ofLoop() || ev.progress.timer.inTick) && ev.running().finishedAt != 0
+	return err == nil && ev.progress.timer.ofTick() && ev.running().finishedAt != 0
 }
 
 // TimerOptions describes a timer of an interpreter.

@@ -112,8 +112,8 @@ type ScriptHostOptions struct {
 	Development bool
 }
 
-// NewScriptHost returns a host without projects, and sets the middleware, the admin handlers and the
-// readiness check of config. Call Attach once the node has started.
+// NewScriptHost returns a host without projects, and sets the middleware, the admin handlers, the
+// readiness check and the shutdown hook of config. Call Attach once the node has started.
 func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHost {
 	// Workers run in UTC. The engine reads TZ once, when it creates its first VM. Make Go read the
 	// original TZ first, so that log timestamps keep the local time zone.
@@ -137,6 +137,13 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	h.reserved.Store(new([]routeReservation))
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	config.HTTP.Middleware, config.AdminHandlers = h.route, h.inspectHandlers(nil)
+	finishOwn := config.FinishWork
+	config.FinishWork = func(ctx context.Context) {
+		h.runtime.AwaitWorkers(ctx)
+		if finishOwn != nil {
+			finishOwn(ctx)
+		}
+	}
 	own := config.ReadyCheck
 	config.ReadyCheck = func() error {
 		if !h.isReady() && !h.stoppedWaiting.Load() {

@@ -37,6 +37,7 @@ type Config struct {
 	Classes        map[string]actor.Class
 	AdminHandlers  map[string]admin.Operation
 	ReadyCheck     func() error
+	FinishWork     func(ctx context.Context)
 	Cluster        *ClusterConfig
 	HTTP           transport.ServerConfig
 	Auth           *auth.Config

@@ -41,6 +41,7 @@ type Node struct {
 	activity    *activity.Service
 	api         *adminapi.API
 	stopTimeout time.Duration
+	finishWork  func(context.Context) // may be nil
 
 	// The components are listed in start order, and do not change after Start. If Start fails, the
 	// components that it did not create are nil.
@@ -85,7 +86,7 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	n := &Node{
 		log: cfg.Log, servers: newServerGroup(bound), budget: membudget.New(cfg.Limits.MemoryBytes), stopTimeout: cfg.Limits.StopTimeout,
 	}
-	n.files = files
+	n.files, n.finishWork = files, cfg.FinishWork
 	files.watch(n.log)
 	var drain func(context.Context) error
 	if cfg.Cluster != nil {

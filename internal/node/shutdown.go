@@ -12,6 +12,7 @@ import (
 //	drainTimeout    shards are handed over
 //	StopTimeout     requests in flight finish
 //	CloseSpread     WebSockets are closed with code 1012
+//	(StopTimeout)   background work finishes, in the time that the requests have left
 //	cleanupTimeout  close handshakes finish; objects and peers are notified
 //
 // Closing the replicas adds up to group.CloseTimeout if a quorum is stalled.
@@ -51,6 +52,7 @@ func (n *Node) shutdown(ctx context.Context) error {
 	if n.gateway != nil {
 		n.gateway.Close()
 	}
+	left = n.finishBackground(ctx, left)
 	ctx, cancel := context.WithTimeout(ctx, max(left, minCloseTimeout))
 	defer cancel()
 	return errors.Join(err, n.closeComponents(ctx))
@@ -64,9 +66,24 @@ func (n *Node) finishRequests(ctx context.Context) (left time.Duration, err erro
 		ctx, cancel := context.WithTimeout(ctx, n.stopTimeout)
 		defer cancel()
 		err = n.server.FinishRequests(ctx)
-		n.objects.Close(ctx)
 	}
 	return n.stopTimeout - time.Since(began), err
+}
+
+// finishBackground waits up to limit for the work that outlasts responses and sockets, such as waitUntil.
+// It then rejects the embedding program's calls, and returns the unused part of limit.
+func (n *Node) finishBackground(ctx context.Context, limit time.Duration) (left time.Duration) {
+	began := time.Now()
+	if n.server != nil {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		if n.finishWork != nil {
+			n.finishWork(ctx)
+		}
+		n.host.AwaitWaitUntil(ctx)
+		n.objects.Close(ctx)
+	}
+	return limit - time.Since(began)
 }
 
 // closeComponents closes the components in reverse start order.

@@ -164,6 +164,9 @@ func (h webAPIHost) BeginTimer(options web.TimerOptions) (web.AsyncOp, error) {
 				return o.state.PendingTimer(ctx, host.TimerOptions(options))
 			})
 		}
+		if c, ok := t.turnOwner.(*workerRequest); ok {
+			return c.beginTimer(t.ctx)
+		}
 	}
 	return h.Begin()
 }

@@ -106,7 +106,7 @@ func (o *object) origin() LogSource {
 
 // hold implements turnOwner.
 func (o *object) hold(ctx context.Context) (release func(), err error) {
-	pending, err := o.state.Pending(ctx)
+	pending, err := o.state.PendingWaitUntil(ctx)
 	return func() { pending.Resume(nil) }, err
 }
 

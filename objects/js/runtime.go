@@ -2,11 +2,14 @@ package js
 
 import (
 	"cmp"
+	"context"
 	_ "embed"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,6 +78,29 @@ func New(cfg Config) *Runtime {
 
 // age returns a monotonic, nonzero timestamp.
 func (rt *Runtime) age() time.Duration { return time.Since(rt.began) + 1 }
+
+// workerPollInterval is how often AwaitWorkers looks for unfinished work.
+const workerPollInterval = 20 * time.Millisecond
+
+// AwaitWorkers returns when ctx ends, or when no Worker has a running handler, an unfinished call or an
+// unsettled waitUntil promise. A stopping node calls it while objects can still be reached.
+func (rt *Runtime) AwaitWorkers(ctx context.Context) {
+	poll := time.NewTicker(workerPollInterval)
+	defer poll.Stop()
+	for {
+		rt.mu.Lock()
+		scripts := slices.Collect(maps.Keys(rt.scripts))
+		rt.mu.Unlock()
+		if !slices.ContainsFunc(scripts, func(s *Script) bool { return slices.ContainsFunc(s.workerRequests(), (*workerRequest).working) }) {
+			return
+		}
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
 
 // Close closes all scripts. The node must have stopped.
 func (rt *Runtime) Close() {

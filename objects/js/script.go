@@ -171,6 +171,23 @@ func (s *Script) Close() {
 	s.runtime.mu.Unlock()
 }
 
+// workerRequests returns the Worker requests that have not ended.
+func (s *Script) workerRequests() (requests []*workerRequest) {
+	s.mu.Lock()
+	all := slices.Clone(s.all)
+	s.mu.Unlock()
+	for _, v := range all {
+		v.mu.Lock()
+		for member := range v.turnOwners {
+			if c, ok := member.(*workerRequest); ok {
+				requests = append(requests, c)
+			}
+		}
+		v.mu.Unlock()
+	}
+	return requests
+}
+
 // abort cancels the background work of Worker requests.
 func (s *Script) abort() {
 	s.mu.Lock()

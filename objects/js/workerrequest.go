@@ -2,6 +2,7 @@ package js
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"runtime"
 	"sync"
@@ -23,6 +24,8 @@ const (
 	disconnectGrace = 100 * time.Millisecond
 )
 
+var errLingered = fmt.Errorf("%w: the time after the response has run out", errEnded)
+
 // workerRequest is one request to the Worker. It has no input gate: the requests of a VM interleave
 // at every await.
 type workerRequest struct {
@@ -42,6 +45,7 @@ type workerRequest struct {
 	mu      sync.Mutex    // guards the following fields
 	open    int           // the number of unfinished operations
 	polls   int           // how many of them wait for callbacks; see polling
+	timers  int           // how many of them are timers
 	held    int           // the number of unsettled promises passed to waitUntil
 	resumed []func(error) // completions waiting for a turn; the first is running
 	timer   *time.Timer   // ends the request; nil until the response is complete
@@ -64,6 +68,14 @@ func (c *workerRequest) count(open, held int) {
 	case !c.result.isSettled() && open < 0:
 		time.AfterFunc(hungAfter, c.checkHung)
 	}
+}
+
+// working reports whether a stopping node should wait for the request. A timer alone, such as the
+// timeout of a finished call, is no reason.
+func (c *workerRequest) working() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.ended && (c.held > 0 || c.open > c.polls+c.timers || !c.result.isSettled())
 }
 
 // checkHung detects a handler whose promise can never settle; see object.checkHung.
@@ -92,7 +104,7 @@ func (c *workerRequest) linger(limit time.Duration, clientLeft bool) {
 		if clientLeft && c.held == 0 {
 			limit = disconnectGrace
 		}
-		c.timer = time.AfterFunc(limit, func() { c.fail(errEnded) })
+		c.timer = time.AfterFunc(limit, func() { c.fail(errLingered) })
 	}
 	c.mu.Unlock()
 	if !busy {
@@ -104,7 +116,7 @@ func (c *workerRequest) linger(limit time.Duration, clientLeft bool) {
 // sent.
 func (c *workerRequest) fail(cause error) {
 	c.mu.Lock()
-	over := c.ended
+	over, dropsWork := c.ended, c.held > 0
 	c.ended = true
 	if c.timer != nil {
 		c.timer.Stop()
@@ -112,6 +124,9 @@ func (c *workerRequest) fail(cause error) {
 	c.mu.Unlock()
 	if over {
 		return
+	}
+	if dropsWork {
+		c.vm.script.runtime.log(c.origin(), "waitUntil").Warn("unfinished waitUntil work was dropped", "reason", cause)
 	}
 	c.result.settle(cause)
 	c.cancel()
@@ -154,6 +169,21 @@ func (c *workerRequest) begin(context.Context) (web.AsyncOp, error) {
 	}
 	c.open++
 	return workerAsyncOperation{c}, nil
+}
+
+// beginTimer is begin for a timer.
+func (c *workerRequest) beginTimer(ctx context.Context) (web.AsyncOp, error) {
+	if _, err := c.begin(ctx); err != nil {
+		return nil, err
+	}
+	c.countTimers(1)
+	return workerTimer{workerAsyncOperation{c}}, nil
+}
+
+func (c *workerRequest) countTimers(delta int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.timers += delta
 }
 
 // call implements turnOwner. The call starts, or is queued, in this turn, which keeps the calls of a stub
@@ -255,4 +285,18 @@ func (t workerAsyncOperation) Resume(finish func(ended error)) {
 	if t.request.enqueue(finish) {
 		go t.request.runResumed() // Script.Close waits for this goroutine
 	}
+}
+
+type workerTimer struct{ workerAsyncOperation }
+
+// Cancel implements web.AsyncOp.
+func (t workerTimer) Cancel() {
+	t.request.countTimers(-1)
+	t.workerAsyncOperation.Cancel()
+}
+
+// Resume implements web.AsyncOp.
+func (t workerTimer) Resume(finish func(ended error)) {
+	t.request.countTimers(-1)
+	t.workerAsyncOperation.Resume(finish)
 }
