@@ -399,3 +399,66 @@ func TestSequencedHandshakeRejections(t *testing.T) {
 		}
 	})
 }
+
+// The object learns of a Close at once, even if the socket has no connection at that moment.
+func TestSequencedCloseWithoutAConnection(t *testing.T) {
+	for name, tt := range map[string]struct {
+		offline time.Duration
+		want    string
+	}{
+		"the session is alive":    {10 * time.Second, "[open close 1000 true]"},
+		"the session has expired": {time.Minute, "[open close 1006 false]"}, // and no new one begins
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
+				f.joinSequenced("b", client.SocketOptions{}, func(m *sequencedMember) {
+					m.offline.Store(true)
+					m.current().Close()
+					time.Sleep(tt.offline)
+					synctest.Wait()
+					m.offline.Store(false)
+					m.Close(f.t.Context())
+					time.Sleep(time.Second)
+					if got := fmt.Sprint(slices.Concat(f.saw("open"), f.saw("close"))); got != tt.want {
+						t.Errorf("the object saw %s, want %s", got, tt.want)
+					}
+				})
+			})
+		})
+	}
+}
+
+// slowConn delays the first read, and thus the response to a handshake.
+type slowConn struct {
+	net.Conn
+
+	once sync.Once
+}
+
+func (c *slowConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.once.Do(func() { time.Sleep(time.Second) })
+	return n, err
+}
+
+func TestSequencedCloseDuringTheHandshake(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
+		dials := 0
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+			dials++
+			conn, err := f.nodes["b"].publicListener.dial(ctx)
+			return &slowConn{Conn: conn}, err
+		}
+		c, err := client.New(client.Config{Endpoints: []string{"http://b"}, Transport: &http.Transport{DialContext: dial}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		socket := c.Object("ChatRoom", "r").Connect(client.SocketOptions{Path: "socket"})
+		time.Sleep(500 * time.Millisecond)
+		socket.Close(f.t.Context())
+		time.Sleep(time.Second)
+		if got := fmt.Sprint(f.saw("open"), f.saw("close"), dials); got != "[open] [close 1000 true] 1" {
+			t.Errorf("events and connections are %s, want one connection that closes with 1000", got)
+		}
+	})
+}

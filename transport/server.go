@@ -125,6 +125,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if client, ok := r.Context().Value(connContextKey{}).(*clientConn); ok {
 		client.headers.parsed(client, r)
 	}
+	if !asksForRefusal(r) {
+		s.serveWrapped(w, r)
+		return
+	}
+	refusal, trusted := &refusalWriter{ResponseWriter: w}, s.policy.checkOrigin(r) == nil
+	s.serveWrapped(refusal, r)
+	refusal.send(r, trusted)
+}
+
+func (s *Server) serveWrapped(w http.ResponseWriter, r *http.Request) {
 	if s.wrapped != nil {
 		s.wrapped.ServeHTTP(w, r)
 		return

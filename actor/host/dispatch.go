@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -137,6 +138,7 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 		return err
 	}
 	a, socket, pump := c.pipe, c.socket, c.pump
+	resumeOnly := socket != actor.SocketID{} && slices.Contains(offers(c.request), resumeProtocol)
 	ev := newEvent(events.Request, a.fail)
 	ev.size, ev.requestBody, ev.name, ev.epoch = int64(len(whole)), c.body, c.target.Name, c.epoch
 	ev.key, ev.identity, ev.caller.skip, ev.parentSpan = key, c.identity, a.abandoned, c.span
@@ -144,7 +146,7 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 	ev.body = func(ctx context.Context, ev *event) {
 		w := &responseWriter{
 			act: ev.act, ev: ev, ctx: ctx, pipe: a, upgrade: socket, session: session, head: r.Method == http.MethodHead,
-			header: make(http.Header),
+			header: make(http.Header), resumeOnly: resumeOnly,
 		}
 		w.serve(r, pump)
 	}

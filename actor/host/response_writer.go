@@ -27,6 +27,8 @@ type responseWriter struct {
 	session record.Session // zero if the client has no session
 	head    bool           // the request's method is HEAD
 
+	resumeOnly bool // see resumeProtocol
+
 	// Touched only by the event.
 	header   http.Header
 	status   int         // 0 = WriteHeader was not called
@@ -290,6 +292,10 @@ func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
 		r.Body = &streamedBody{act: w.act, ctx: w.ctx, pump: pump}
 	}
 	if w.resume(r) {
+		return
+	}
+	if w.resumeOnly {
+		w.refuseNewSession()
 		return
 	}
 	defer func() {

@@ -32,6 +32,7 @@ const (
 	sessionProtocol        = "holdfast.session." // followed by the key
 	PlainProtocol          = "holdfast.v1"       // selected if the class selects none, because browsers require a selection
 	SequencedProtocol      = "holdfast.v2"       // like PlainProtocol, but both sides number their messages
+	resumeProtocol         = "holdfast.resume"   // the handshake may resume a session, but not begin one
 	reservedProtocolPrefix = "holdfast."
 )
 
@@ -204,6 +205,13 @@ func (w *responseWriter) resume(r *http.Request) bool {
 			return true // the activation has ended and has failed the request
 		}
 	}
+}
+
+// refuseNewSession responds to a handshake that has offered resumeProtocol and could not resume.
+func (w *responseWriter) refuseNewSession() {
+	w.MarkProblem("no_session")
+	w.WriteHeader(http.StatusGone)
+	w.finish()
 }
 
 // tryResume is one attempt of resume. retry reports that the outbox has no room for the replay yet.

@@ -48,6 +48,10 @@ func (s *Socket) connect(ctx context.Context, endpoint string) error {
 	if err != nil {
 		return err
 	}
+	if ctx.Err() != nil {
+		endSession(ws)
+		return errClosed()
+	}
 	ws.SetReadLimit(actor.MaxFrameBytes + envelope.MaxHeaderBytes)
 	c := &connection{socket: s, endpoint: endpoint, ws: ws, confirm: make(chan uint64, 1), refresh: make(chan string)}
 	reading, stop := context.WithCancel(context.Background())
@@ -59,7 +63,7 @@ func (s *Socket) connect(ctx context.Context, endpoint string) error {
 	stop()
 	helpers.Wait()
 	if ctx.Err() != nil {
-		return ctx.Err()
+		return errClosed()
 	}
 	if os.IsTimeout(err) {
 		s.patience = min(s.patience+1, maxPatience)
@@ -68,6 +72,32 @@ func (s *Socket) connect(ctx context.Context, endpoint string) error {
 		return &CloseError{Code: closed.Code, Reason: closed.Text}
 	}
 	return err
+}
+
+func errClosed() *CloseError { return &CloseError{Code: websocket.CloseNormalClosure} }
+
+// leave ends the session of a socket that was closed between two connections. If it fails, the
+// session expires.
+func (s *Socket) leave() {
+	if s.reached && s.alive.Err() == nil {
+		if ws, _, err := s.dial(s.alive, s.client.routes.endpoint(), "holdfast.resume"); err == nil {
+			endSession(ws)
+		}
+	}
+}
+
+// endSession closes a connection that has not been used, and waits up to closeWait for the reply.
+func endSession(ws *websocket.Conn) {
+	defer ws.Close()
+	deadline := time.Now().Add(closeWait)
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	writing.Go(func() { // the gateway may be writing too
+		_ = ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), deadline)
+	})
+	for err := ws.SetReadDeadline(deadline); err == nil; {
+		_, _, err = ws.NextReader()
+	}
 }
 
 func mayReconnect(e *websocket.CloseError) bool {
@@ -79,22 +109,26 @@ func mayReconnect(e *websocket.CloseError) bool {
 	return e.Code == closeUnauthorized && e.Text != "token_revoked"
 }
 
-func (s *Socket) dial(ctx context.Context, endpoint string) (*websocket.Conn, accessToken, error) {
+// dial makes one handshake. Ending ctx stops the wait for a token, but not a handshake: the object may
+// accept that, and must then be told that the socket is closed.
+func (s *Socket) dial(ctx context.Context, endpoint string, protocols ...string) (*websocket.Conn, accessToken, error) {
 	cfg := &s.client.cfg
-	ctx, cancel := context.WithTimeout(ctx, cfg.AttemptTimeout)
+	deadline := time.Now().Add(cfg.AttemptTimeout)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	token, err := s.client.tokens.get(ctx, s.token)
 	if err != nil {
 		return nil, token, err
 	}
-	renewed := token.text != s.token
 	s.token = token.text
+	ctx, cancel = context.WithDeadline(s.alive, deadline)
+	defer cancel()
 	header := http.Header{}
 	maps.Copy(header, s.opt.Header)
 	if token.text != "" {
 		header.Set("Authorization", "Bearer "+token.text)
 	}
-	keep := func() bool { return true }
+	keep, connected := func() bool { return true }, false
 	dial := func(dialing context.Context, network, address string) (conn net.Conn, err error) {
 		if cfg.Transport.DialContext != nil {
 			conn, err = cfg.Transport.DialContext(dialing, network, address)
@@ -102,13 +136,13 @@ func (s *Socket) dial(ctx context.Context, endpoint string) (*websocket.Conn, ac
 			conn, err = new(net.Dialer).DialContext(dialing, network, address)
 		}
 		if err == nil { // the library does not watch ctx during the handshake
-			keep = context.AfterFunc(ctx, func() { _ = conn.Close() })
+			keep, connected = context.AfterFunc(ctx, func() { _ = conn.Close() }), true
 		}
 		return conn, err
 	}
 	dialer := websocket.Dialer{
 		NetDialContext: dial, Proxy: cfg.Transport.Proxy, TLSClientConfig: cfg.Transport.TLSClientConfig.Clone(),
-		Subprotocols: append(slices.Clone(s.opt.Protocols), "holdfast.v2", "holdfast.session."+s.key),
+		Subprotocols: slices.Concat(s.opt.Protocols, []string{"holdfast.v2", "holdfast.session." + s.key}, protocols),
 	}
 	if dialer.TLSClientConfig != nil {
 		dialer.TLSClientConfig.NextProtos = nil // the transport may have added HTTP/2
@@ -116,19 +150,29 @@ func (s *Socket) dial(ctx context.Context, endpoint string) (*websocket.Conn, ac
 	ws, response, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(endpoint, "http")+s.object.path+relative(s.opt.Path), header)
 	keep() // if it is too late, the first read fails
 	if response == nil {
+		s.reached = s.reached || connected
 		return ws, token, err
 	}
 	defer response.Body.Close()
 	if err == nil {
+		s.reached, s.unauthorized = true, false
 		return ws, token, nil
 	}
+	return nil, token, s.refusal(response)
+}
+
+// refusal returns the error of a refused handshake, which is a *CloseError if a retry would not help.
+func (s *Socket) refusal(response *http.Response) error {
 	body, _ := io.ReadAll(response.Body) // the library has read it already
 	status, code, message := response.StatusCode, response.Header.Get(headerProblem), messageOf(response, body)
-	nextToken := status == http.StatusUnauthorized && renewed && code != "token_revoked"
+	nextToken := status == http.StatusUnauthorized && s.client.cfg.Token != nil && !s.unauthorized && code != "token_revoked"
+	s.unauthorized = status == http.StatusUnauthorized
 	if status < http.StatusInternalServerError && !isTemporary(status) && !nextToken {
-		return nil, token, &CloseError{Status: status, Reason: message}
+		return &CloseError{Status: status, Problem: code, Reason: message}
 	}
-	return nil, token, &Error{Status: status, Code: code, Message: message, Body: body, Unknown: !isTemporary(status) && !nextToken}
+	unknown := !isTemporary(status) && !nextToken
+	s.reached = s.reached || unknown
+	return &Error{Status: status, Code: code, Message: message, Body: body, Unknown: unknown}
 }
 
 // closeWhen closes the connection when reading has ended. If the socket is closed first, it sends

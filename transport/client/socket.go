@@ -13,8 +13,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/gorilla/websocket"
-
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
@@ -73,7 +71,10 @@ func (e *ResetError) Error() string {
 type CloseError struct {
 	Code   int // WebSocket close code; 0 if the handshake was refused
 	Reason string
-	Status int // HTTP status of the refused handshake
+	// Status is the HTTP status of a refused handshake. Problem is the runtime's error code, such as
+	// "token_invalid", or empty if the application has refused.
+	Status  int
+	Problem string
 	// Unconfirmed holds the messages that the object may or may not have handled.
 	Unconfirmed []actor.Message
 }
@@ -99,7 +100,9 @@ type Socket struct {
 	object   Object
 	opt      SocketOptions
 	key      string
-	cancel   context.CancelFunc
+	cancel   context.CancelFunc // makes run end the session
+	alive    context.Context    // ends when Close no longer waits for that
+	abort    context.CancelFunc
 	done     chan struct{} // closed when run has returned
 	received chan inbound  // closed when run has returned
 
@@ -107,6 +110,8 @@ type Socket struct {
 	session      string // from the last greeting
 	lastReceived uint64
 	token        string // the last one sent; during a connection, refreshTokens owns it
+	reached      bool   // an attempt may have reached the object, which may thus have a session
+	unauthorized bool   // the last attempt got status 401
 	failures     int    // connections and attempts since the last sign of progress
 	patience     int    // timeouts are doubled this often, so that a large message crosses a slow link in the end
 
@@ -137,6 +142,7 @@ func (o Object) Connect(opt SocketOptions) *Socket {
 		done: make(chan struct{}), received: make(chan inbound, receiveQueue), status: Status{State: Connecting},
 		buffer: resendBuffer{maxMessages: cmp.Or(opt.BufferMessages, 1024), maxBytes: cmp.Or(opt.BufferBytes, 4<<20)},
 	}
+	s.alive, s.abort = context.WithCancel(context.Background())
 	go s.run(ctx)
 	return s
 }
@@ -242,6 +248,9 @@ func (s *Socket) takeUnreportedLocked() *ResetError {
 // Close flushes the socket until ctx ends, and then ends the session with code 1000. It returns an
 // error only if messages remain unconfirmed: a [*CloseError] or [*ResetError] that holds them,
 // including those of resets that neither Receive nor Flush has reported.
+//
+// A socket that has no connection needs one to tell the object. Close waits for that up to
+// Config.AttemptTimeout, but for no more than a second after ctx has ended.
 func (s *Socket) Close(ctx context.Context) error {
 	var discarded []actor.Message
 	for {
@@ -251,8 +260,7 @@ func (s *Socket) Close(ctx context.Context) error {
 		}
 		discarded = append(discarded, reset.Unconfirmed...)
 	}
-	s.cancel()
-	<-s.done
+	s.stop(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.unreported) > 0 {
@@ -265,6 +273,19 @@ func (s *Socket) Close(ctx context.Context) error {
 		return s.closed
 	}
 	return nil
+}
+
+// stop makes run end the session, and waits until it has returned.
+func (s *Socket) stop(ctx context.Context) {
+	s.cancel()
+	ctx, cancel := context.WithTimeout(ctx, s.client.cfg.AttemptTimeout)
+	defer cancel()
+	select {
+	case <-s.done:
+	case <-ctx.Done():
+		defer time.AfterFunc(closeWait, s.abort).Stop()
+		<-s.done
+	}
 }
 
 // await calls step with s.mu held, again after each change, until it reports true or an error.
@@ -316,6 +337,7 @@ func (s *Socket) update(f func()) {
 func (s *Socket) run(ctx context.Context) {
 	defer close(s.done)
 	defer close(s.received)
+	defer s.abort()
 	var closed *CloseError
 	for closed == nil {
 		endpoint := s.client.routes.endpoint()
@@ -334,7 +356,8 @@ func (s *Socket) run(ctx context.Context) {
 			})
 		}
 		if s.failures++; !sleep(ctx, backoff(s.failures-1)) {
-			closed = &CloseError{Code: websocket.CloseNormalClosure}
+			s.leave()
+			closed = errClosed()
 		}
 	}
 	s.update(func() {

@@ -3,6 +3,7 @@ package client
 import (
 	"bufio"
 	"context"
+	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -99,13 +100,29 @@ func TestSocketReportsTextOfRefusal(t *testing.T) {
 	})
 }
 
-func TestSocketCloseInterruptsHandshake(t *testing.T) {
+// A source of tokens may return a new invalid one every time.
+func TestSocketStopsAtTheSecondInvalidToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		token := func(context.Context) (string, error) { return rand.Text(), nil }
+		s := connectTo(t, Config{Token: token}, refuse(401, "token_invalid"), refuse(401, "token_invalid"))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := s.Receive(ctx)
+		if closed, ok := errors.AsType[*CloseError](err); !ok || closed.Problem != "token_invalid" {
+			t.Errorf("Receive = %v, want a refusal with token_invalid", err)
+		}
+	})
+}
+
+func TestSocketCloseAbandonsAHandshakeThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := connectTo(t, Config{}, func(http.ResponseWriter, *http.Request) { <-t.Context().Done() })
 		synctest.Wait()
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
 		began := time.Now()
-		if err := s.Close(t.Context()); err != nil || time.Since(began) > 0 {
-			t.Errorf("Close = %v after %v, want nil at once", err, time.Since(began))
+		if err := s.Close(ctx); err != nil || time.Since(began) != closeWait {
+			t.Errorf("Close = %v after %v, want nil after %v", err, time.Since(began), closeWait)
 		}
 	})
 }

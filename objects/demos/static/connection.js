@@ -89,7 +89,11 @@ export class Connection {
         logEvent("The session expired")
         onReset?.(event)
       }),
-      socket.on("close", (event) => (onClose ? onClose(event) : notify("The connection was closed. Reload the page to continue."))),
+      socket.on("close", (event) => {
+        if (event.error) notify(`The connection was refused: ${event.reason}`)
+        else if (onClose) onClose(event)
+        else notify("The connection was closed. Reload the page to continue.")
+      }),
     ]
   }
 }

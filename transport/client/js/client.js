@@ -270,6 +270,18 @@ async function attempt(cluster, url, init, safe, unsure) {
   const ranBefore = ["partially_applied", "already_completed", "idempotency_key_expired", "idempotency_key_reused"].includes(problem);
   return status === 500 || ranBefore ? failure("unknown", false) : failure("rejected", temporary);
 }
+export class RefusedError extends Error {
+  constructor(status, problem, body) {
+    super(`${status} ${parseError(body).message || body.slice(0, 200)}`.trim());
+    this.status = status;
+    this.problem = problem;
+    this.body = body;
+  }
+  status;
+  problem;
+  body;
+  name = "RefusedError";
+}
 export class BufferFullError extends Error {
   name = "BufferFullError";
 }
@@ -279,6 +291,8 @@ export class SessionEndedError extends Error {
 }
 const closeResuming = 4012;
 const closeUnauthorized = 3e3;
+const closeRefused = 1008;
+const handshaking = 0;
 const temporaryCloses = [1001, 1006, 1011, 1012, 1013, 1014];
 const maxHeaderBytes = 18;
 export class Socket {
@@ -292,6 +306,11 @@ export class Socket {
   #connection;
   #retryTimer;
   #failures = 0;
+  /** An attempt that has ended may have left a session at the object. */
+  #reached = false;
+  /** The last attempt got status 401. */
+  #unauthorized = false;
+  #closedMessage = "holdfast: the socket is closed";
   /** Multiplies the timeouts. It doubles at each timeout, so that a large message crosses a slow link in the end. */
   #patience = 1;
   #session;
@@ -346,7 +365,7 @@ export class Socket {
   send(message, { volatile = false } = {}) {
     if (this.#state === "closed") {
       if (volatile) return false;
-      throw new SessionEndedError("holdfast: the socket is closed");
+      throw new SessionEndedError(this.#closedMessage);
     }
     const data = typeof message === "string" ? message : copyBytes(message);
     const bytes = typeof data === "string" ? encoder.encode(data).length : data.length;
@@ -376,20 +395,35 @@ export class Socket {
     const last = this.#lastNumber;
     return this.#wait(() => !this.#buffer.some((m) => !m.volatile && m.number <= last), true);
   }
-  /** Ends the session. To be sure that all messages are handled, wait for `flush` first. */
+  /**
+   * Ends the session. To be sure that all messages are handled, wait for `flush` first. A socket that has
+   * no connection makes one in the background to tell the object.
+   */
   close(code = 1e3, reason = "") {
     if (this.#state === "closed") return;
     if (code !== 1e3 && (code < 3e3 || code > 4999 || code === closeResuming) || encoder.encode(reason).length > 123) {
       throw new RangeError("holdfast: want close code 1000 or 3000 to 4999 except 4012, and a reason of at most 123 bytes");
     }
-    this.#finish(code, reason, code);
+    void this.#leave(this.#connection?.ws, code, reason);
+    this.#finish(code, reason);
+  }
+  /** Sends the Close frame. Closing a WebSocket during its handshake would send none, and leave the session to expire. */
+  async #leave(ws, code, reason) {
+    if (ws && ws.readyState !== handshaking) return ws.close(code, reason);
+    if (!ws && !this.#reached) return;
+    await withTimeout(void 0, this.#cluster.attemptTimeout, async (signal) => {
+      ws ??= this.#dial(this.#cluster.endpoint, await abortable(this.#cluster.tokens.get(false), signal), "holdfast.resume");
+      await abortable(new Promise((resolve) => ws.onopen = ws.onerror = ws.onclose = resolve), signal);
+    }).catch(() => {
+    });
+    ws?.close(code, reason);
   }
   #hasRoom(bytes) {
     const { length } = this.#buffer;
     return length === 0 || length < this.#options.bufferMessages && this.#bufferBytes + bytes <= this.#options.bufferBytes;
   }
   #wait(done, flush) {
-    if (this.#state === "closed") return Promise.reject(new SessionEndedError("holdfast: the socket is closed"));
+    if (this.#state === "closed") return Promise.reject(new SessionEndedError(this.#closedMessage));
     return done() ? Promise.resolve() : new Promise((resolve, reject) => this.#waiters.push({ done, flush, resolve, reject }));
   }
   #wake() {
@@ -419,17 +453,34 @@ export class Socket {
     try {
       const token = await cluster.tokens.get(again);
       if (c !== this.#connection) return;
-      const protocols = [...this.#options.protocols, "holdfast.v2", `holdfast.session.${this.#key}`];
-      if (token) protocols.push(`holdfast.bearer.${token}`);
-      const ws = c.ws = new cluster.WebSocket(c.endpoint.replace(/^http/, "ws") + this.#path, protocols);
+      const ws = c.ws = this.#dial(c.endpoint, token);
       ws.binaryType = "arraybuffer";
       ws.onmessage = (event) => c === this.#connection && this.#receive(c, event.data);
       ws.onclose = (event) => this.#closed(c, event.code, event.reason);
       ws.onerror = () => this.#lost(c, "the connection failed");
       this.#refreshLater(c, refreshDelay(token));
     } catch (cause) {
-      this.#lost(c, "cannot connect", cause);
+      if (c !== this.#connection) return;
+      if (cause instanceof InvalidHandshake) return this.#finish(closeRefused, cause.message);
+      this.#lost(c, `cannot get a token: ${String(cause)}`, cause);
     }
+  }
+  #dial(endpoint, token, ...more) {
+    const protocols = [...this.#options.protocols, "holdfast.v2", `holdfast.session.${this.#key}`, "holdfast.refusal", ...more];
+    if (token) protocols.push(`holdfast.bearer.${token}`);
+    try {
+      return new this.#cluster.WebSocket(endpoint.replace(/^http/, "ws") + this.#path, protocols);
+    } catch (error) {
+      throw new InvalidHandshake(token ? String(error).replaceAll(token, "(token)") : String(error));
+    }
+  }
+  #refused(c, status, { problem, body }) {
+    const error = new RefusedError(status, problem, body);
+    const nextToken = status === 401 && this.#cluster.tokens.renewable && !this.#unauthorized && problem !== "token_revoked";
+    this.#unauthorized = status === 401;
+    if (nextToken || status >= 500 || status === 408 || status === 429) return this.#lost(c, error);
+    c.ws.close();
+    this.#finish(closeRefused, error.message, error);
   }
   #refreshLater(c, delay) {
     if (c !== this.#connection || !this.#cluster.tokens.renewable || delay === Infinity) return;
@@ -448,8 +499,10 @@ export class Socket {
   }
   #receive(c, raw) {
     const message = decode(raw);
+    if (message?.kind === "R" && !c.greeting) return this.#refused(c, message.number, JSON.parse(message.data));
     if (!message || message.kind === "H" === (c.greeting !== void 0)) {
-      return this.#finish(1002, "the server does not speak holdfast.v2", 1e3);
+      c.ws.close(1e3);
+      return this.#finish(1002, "the server does not speak holdfast.v2");
     }
     c.silent = 0;
     const { kind, number, data } = message;
@@ -474,6 +527,7 @@ export class Socket {
     const resumed = greeting.session === this.#session && (number === 0 || number > this.#lastReceived);
     const reset = !resumed && this.#session !== void 0;
     this.#session = greeting.session;
+    this.#unauthorized = false;
     if (!resumed) this.#lastReceived = 0;
     const reported = this.#listeners.get("reset")?.size || this.#waiters.some((w) => w.flush);
     const unconfirmed = reset ? this.#discard(notResumed) : void 0;
@@ -532,12 +586,13 @@ export class Socket {
     if (c !== this.#connection) return;
     this.#detach();
     c.ws?.close(closeResuming);
+    this.#reached ||= c.ws !== void 0;
     this.#cluster.failed(c.endpoint);
     this.#buffer = this.#buffer.filter((m) => !m.volatile);
     this.#bufferBytes = this.#buffer.reduce((sum, m) => sum + m.bytes, 0);
     this.#retryTimer = setTimeout(() => this.#connect(true), backoff(this.#failures++));
     this.#wake();
-    this.#emit("error", new Error(`holdfast: ${c.endpoint}: ${why}`, { cause }));
+    this.#emit("error", why instanceof RefusedError ? why : new Error(`holdfast: ${c.endpoint}: ${why}`, { cause }));
     if (this.#session !== void 0) this.#setState("reconnecting");
   }
   #detach() {
@@ -557,14 +612,15 @@ export class Socket {
     }
     return unconfirmed;
   }
-  /** Closes the socket for good. `send` is the code of the Close frame to send, if any. */
-  #finish(code, reason, send2) {
-    const ws = this.#connection?.ws;
+  /** Closes the socket for good. It sends nothing. */
+  #finish(code, reason, error) {
     this.#detach();
-    if (send2) ws?.close(send2, reason);
+    if (reason) this.#closedMessage += `: ${reason}`;
     this.#setState("closed");
-    this.#emit("close", { code, reason, unconfirmed: this.#discard("holdfast: the socket is closed") });
+    this.#emit("close", { code, reason, unconfirmed: this.#discard(this.#closedMessage), ...error && { error } });
   }
+}
+class InvalidHandshake extends Error {
 }
 function fitsWindow(c, bytes) {
   const limits = c.greeting;

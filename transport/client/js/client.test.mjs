@@ -5,7 +5,7 @@ import { once } from "node:events"
 import { createServer } from "node:http"
 import { test } from "node:test"
 
-import { BufferFullError, Client, SessionEndedError } from "./client.js"
+import { BufferFullError, Client, RefusedError, SessionEndedError } from "./client.js"
 
 /** Connects a socket to fake WebSockets, and records its events. */
 async function setup(t, clientOptions = {}, socketOptions = {}) {
@@ -13,6 +13,7 @@ async function setup(t, clientOptions = {}, socketOptions = {}) {
   const connections = []
   class FakeWebSocket {
     sent = []
+    readyState = 0
     constructor(url, protocols) {
       Object.assign(this, { url, protocols })
       connections.push(this)
@@ -26,7 +27,16 @@ async function setup(t, clientOptions = {}, socketOptions = {}) {
     receive(...messages) {
       for (const data of messages) this.onmessage({ data })
     }
+    open() {
+      this.readyState = 1
+      this.onopen?.()
+    }
+    refuse(status, problem, message) {
+      this.open()
+      this.receive(`R${status} ${JSON.stringify({ problem, body: JSON.stringify({ error: { message } }) })}`)
+    }
     hello(session, number = 0) {
+      this.open()
       this.receive(`H${number} ${JSON.stringify({ session, windowMessages: 2, windowBytes: 100, gateway: "", owner: "" })}`)
     }
   }
@@ -108,6 +118,51 @@ test("does not reconnect after the object has closed the socket", async (t) => {
   assert.equal(await advance(20_000), first)
   assert.deepEqual(events, ["open", "closed", { code: 4000, reason: "bye", unconfirmed: ["a"] }])
   assert.throws(() => socket.send("b"), SessionEndedError)
+})
+
+test("reports refusals, and stops at a permanent one", async (t) => {
+  const { socket, events, advance, first } = await setup(t)
+  const errors = []
+  socket.on("error", (error) => errors.push(error))
+  socket.send("a")
+  const flushed = assert.rejects(socket.flush(), /404 Unknown class/)
+  first.refuse(503, "not_owner", "Try again.")
+  const second = await advance(100)
+  second.refuse(404, "unknown_class", "Unknown class.")
+  assert.equal(await advance(20_000), second)
+  await flushed
+  const { code, error, unconfirmed } = events.at(-1)
+  assert.ok(error instanceof RefusedError)
+  assert.deepEqual([errors.map((e) => e.problem), code, error.problem, unconfirmed], [["not_owner"], 1008, "unknown_class", ["a"]])
+})
+
+test("tries one new token after status 401", async (t) => {
+  const { socket, advance, first } = await setup(t, { token: () => `${Math.random()}` })
+  first.refuse(401, "token_invalid", "")
+  const second = await advance(100)
+  assert.notEqual(second, first)
+  second.refuse(401, "token_invalid", "")
+  assert.equal(socket.state, "closed")
+})
+
+test("sends its Close frame when it is closed during the handshake", async (t) => {
+  const { socket, events, advance, first } = await setup(t)
+  socket.close(4000)
+  assert.deepEqual([socket.state, first.closedWith], ["closed", undefined])
+  first.hello("s")
+  await advance(0)
+  assert.deepEqual([first.closedWith, events.length], [4000, 2])
+})
+
+test("ends its session when it is closed between two connections", async (t) => {
+  const { socket, advance, first } = await setup(t)
+  first.hello("s")
+  first.onerror()
+  socket.close()
+  const last = await advance(0)
+  last.open()
+  assert.equal(await advance(20_000), last)
+  assert.deepEqual([last.protocols, last.closedWith], [[...first.protocols, "holdfast.resume"], 1000])
 })
 
 test("leaves a silent connection without ending the session", async (t) => {

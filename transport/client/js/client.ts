@@ -416,11 +416,27 @@ export interface SocketEvents {
    * missed. The object may or may not have handled the unconfirmed messages; they are not resent.
    */
   reset: { unconfirmed: Data[] }
-  /** A connection or an attempt to connect has failed, and the socket will try again. */
+  /** A connection or an attempt to connect has failed, and the socket will try again. May be a RefusedError. */
   error: Error
-  /** The socket is closed and does not reconnect. */
-  close: { code: number; reason: string; unconfirmed: Data[] }
+  /** The socket is closed and does not reconnect. If a handshake was refused, the code is 1008 and `error` is set. */
+  close: { code: number; reason: string; unconfirmed: Data[]; error?: RefusedError }
   nodes: Nodes
+}
+
+/** The response to a socket's handshake that the cluster or the application has refused. */
+export class RefusedError extends Error {
+  override readonly name = "RefusedError"
+
+  constructor(
+    /** The HTTP status. */
+    readonly status: number,
+    /** The runtime's error code, such as "token_invalid", or "" if the application has refused. */
+    readonly problem: string,
+    /** Up to 4 KiB of the response. An application's body is withheld from origins that the nodes do not trust. */
+    readonly body: string,
+  ) {
+    super(`${status} ${parseError(body).message || body.slice(0, 200)}`.trim())
+  }
 }
 
 /** Thrown by `send` when the resend buffer is full. The message was not accepted. */
@@ -466,6 +482,9 @@ interface Connection {
 /** The close code with which a client leaves a connection but keeps its session. */
 const closeResuming = 4012
 const closeUnauthorized = 3000
+const closeRefused = 1008
+/** The readyState of a WebSocket during its handshake. */
+const handshaking = 0
 const temporaryCloses = [1001, 1006, 1011, 1012, 1013, 1014]
 const maxHeaderBytes = 18
 
@@ -485,6 +504,11 @@ export class Socket {
   #connection: Connection | undefined
   #retryTimer: ReturnType<typeof setTimeout> | undefined
   #failures = 0
+  /** An attempt that has ended may have left a session at the object. */
+  #reached = false
+  /** The last attempt got status 401. */
+  #unauthorized = false
+  #closedMessage = "holdfast: the socket is closed"
   /** Multiplies the timeouts. It doubles at each timeout, so that a large message crosses a slow link in the end. */
   #patience = 1
 
@@ -547,7 +571,7 @@ export class Socket {
   send(message: string | ArrayBuffer | ArrayBufferView, { volatile = false } = {}): boolean {
     if (this.#state === "closed") {
       if (volatile) return false
-      throw new SessionEndedError("holdfast: the socket is closed")
+      throw new SessionEndedError(this.#closedMessage)
     }
     const data = typeof message === "string" ? message : copyBytes(message)
     const bytes = typeof data === "string" ? encoder.encode(data).length : data.length
@@ -580,13 +604,28 @@ export class Socket {
     return this.#wait(() => !this.#buffer.some((m) => !m.volatile && m.number <= last), true)
   }
 
-  /** Ends the session. To be sure that all messages are handled, wait for `flush` first. */
+  /**
+   * Ends the session. To be sure that all messages are handled, wait for `flush` first. A socket that has
+   * no connection makes one in the background to tell the object.
+   */
   close(code = 1000, reason = ""): void {
     if (this.#state === "closed") return
     if ((code !== 1000 && (code < 3000 || code > 4999 || code === closeResuming)) || encoder.encode(reason).length > 123) {
       throw new RangeError("holdfast: want close code 1000 or 3000 to 4999 except 4012, and a reason of at most 123 bytes")
     }
-    this.#finish(code, reason, code)
+    void this.#leave(this.#connection?.ws, code, reason)
+    this.#finish(code, reason)
+  }
+
+  /** Sends the Close frame. Closing a WebSocket during its handshake would send none, and leave the session to expire. */
+  async #leave(ws: WebSocket | undefined, code: number, reason: string): Promise<void> {
+    if (ws && ws.readyState !== handshaking) return ws.close(code, reason)
+    if (!ws && !this.#reached) return
+    await withTimeout(undefined, this.#cluster.attemptTimeout, async (signal) => {
+      ws ??= this.#dial(this.#cluster.endpoint, await abortable(this.#cluster.tokens.get(false), signal), "holdfast.resume")
+      await abortable(new Promise((resolve) => (ws!.onopen = ws!.onerror = ws!.onclose = resolve)), signal)
+    }).catch(() => {}) // the session then expires
+    ws?.close(code, reason)
   }
 
   #hasRoom(bytes: number): boolean {
@@ -595,7 +634,7 @@ export class Socket {
   }
 
   #wait(done: () => boolean, flush: boolean): Promise<void> {
-    if (this.#state === "closed") return Promise.reject(new SessionEndedError("holdfast: the socket is closed"))
+    if (this.#state === "closed") return Promise.reject(new SessionEndedError(this.#closedMessage))
     return done() ? Promise.resolve() : new Promise((resolve, reject) => this.#waiters.push({ done, flush, resolve, reject }))
   }
 
@@ -629,17 +668,37 @@ export class Socket {
     try {
       const token = await cluster.tokens.get(again)
       if (c !== this.#connection) return
-      const protocols = [...this.#options.protocols, "holdfast.v2", `holdfast.session.${this.#key}`]
-      if (token) protocols.push(`holdfast.bearer.${token}`)
-      const ws = (c.ws = new cluster.WebSocket!(c.endpoint.replace(/^http/, "ws") + this.#path, protocols))
+      const ws = (c.ws = this.#dial(c.endpoint, token))
       ws.binaryType = "arraybuffer"
       ws.onmessage = (event) => c === this.#connection && this.#receive(c, event.data)
       ws.onclose = (event) => this.#closed(c, event.code, event.reason)
       ws.onerror = () => this.#lost(c, "the connection failed") // Node does not always fire close afterwards
       this.#refreshLater(c, refreshDelay(token))
     } catch (cause) {
-      this.#lost(c, "cannot connect", cause)
+      if (c !== this.#connection) return
+      if (cause instanceof InvalidHandshake) return this.#finish(closeRefused, cause.message)
+      this.#lost(c, `cannot get a token: ${String(cause)}`, cause)
     }
+  }
+
+  #dial(endpoint: string, token: string, ...more: string[]): WebSocket {
+    const protocols = [...this.#options.protocols, "holdfast.v2", `holdfast.session.${this.#key}`, "holdfast.refusal", ...more]
+    if (token) protocols.push(`holdfast.bearer.${token}`)
+    try {
+      return new this.#cluster.WebSocket!(endpoint.replace(/^http/, "ws") + this.#path, protocols)
+    } catch (error) {
+      // For example, a token has a space, or a secure page uses an insecure endpoint. The message may quote the token.
+      throw new InvalidHandshake(token ? String(error).replaceAll(token, "(token)") : String(error))
+    }
+  }
+
+  #refused(c: Connection, status: number, { problem, body }: { problem: string; body: string }): void {
+    const error = new RefusedError(status, problem, body)
+    const nextToken = status === 401 && this.#cluster.tokens.renewable && !this.#unauthorized && problem !== "token_revoked"
+    this.#unauthorized = status === 401
+    if (nextToken || status >= 500 || status === 408 || status === 429) return this.#lost(c, error)
+    c.ws!.close()
+    this.#finish(closeRefused, error.message, error)
   }
 
   #refreshLater(c: Connection, delay: number): void {
@@ -660,8 +719,10 @@ export class Socket {
 
   #receive(c: Connection, raw: string | ArrayBuffer): void {
     const message = decode(raw)
+    if (message?.kind === "R" && !c.greeting) return this.#refused(c, message.number, JSON.parse(message.data as string))
     if (!message || (message.kind === "H") === (c.greeting !== undefined)) {
-      return this.#finish(1002, "the server does not speak holdfast.v2", 1000)
+      c.ws!.close(1000)
+      return this.#finish(1002, "the server does not speak holdfast.v2")
     }
     c.silent = 0
     const { kind, number, data } = message
@@ -688,6 +749,7 @@ export class Socket {
     const resumed = greeting.session === this.#session && (number === 0 || number > this.#lastReceived)
     const reset = !resumed && this.#session !== undefined
     this.#session = greeting.session
+    this.#unauthorized = false
     if (!resumed) this.#lastReceived = 0
     const reported = this.#listeners.get("reset")?.size || this.#waiters.some((w) => w.flush)
     const unconfirmed = reset ? this.#discard(notResumed) : undefined
@@ -749,16 +811,17 @@ export class Socket {
   }
 
   /** Abandons a connection and schedules the next attempt. */
-  #lost(c: Connection, why: string, cause?: unknown): void {
+  #lost(c: Connection, why: string | RefusedError, cause?: unknown): void {
     if (c !== this.#connection) return
     this.#detach()
     c.ws?.close(closeResuming)
+    this.#reached ||= c.ws !== undefined
     this.#cluster.failed(c.endpoint)
     this.#buffer = this.#buffer.filter((m) => !m.volatile)
     this.#bufferBytes = this.#buffer.reduce((sum, m) => sum + m.bytes, 0)
     this.#retryTimer = setTimeout(() => this.#connect(true), backoff(this.#failures++))
     this.#wake()
-    this.#emit("error", new Error(`holdfast: ${c.endpoint}: ${why}`, { cause }))
+    this.#emit("error", why instanceof RefusedError ? why : new Error(`holdfast: ${c.endpoint}: ${why}`, { cause }))
     if (this.#session !== undefined) this.#setState("reconnecting")
   }
 
@@ -781,15 +844,17 @@ export class Socket {
     return unconfirmed
   }
 
-  /** Closes the socket for good. `send` is the code of the Close frame to send, if any. */
-  #finish(code: number, reason: string, send?: number): void {
-    const ws = this.#connection?.ws
+  /** Closes the socket for good. It sends nothing. */
+  #finish(code: number, reason: string, error?: RefusedError): void {
     this.#detach()
-    if (send) ws?.close(send, reason)
+    if (reason) this.#closedMessage += `: ${reason}`
     this.#setState("closed")
-    this.#emit("close", { code, reason, unconfirmed: this.#discard("holdfast: the socket is closed") })
+    this.#emit("close", { code, reason, unconfirmed: this.#discard(this.#closedMessage), ...(error && { error }) })
   }
 }
+
+/** The WebSocket constructor has thrown, as it would in every attempt. */
+class InvalidHandshake extends Error {}
 
 function fitsWindow(c: Connection, bytes: number): boolean {
   const limits = c.greeting

@@ -9,9 +9,10 @@ import (
 // Kind is the first byte of a message, an upper-case letter.
 type Kind byte
 
-// The kinds of message. Only the gateway sends Hello and Ack.
+// The kinds of message. Only the gateway sends Hello, Refused and Ack.
 const (
 	Hello     Kind = 'H' // the first message; the payload is a Greeting
+	Refused   Kind = 'R' // the only message after a failed handshake: its HTTP status, and a Refusal
 	Message   Kind = 'M' // an application message and its sequence number
 	Ack       Kind = 'A' // the object has handled the client's messages up to the number
 	Confirm   Kind = 'C' // the client echoes it to confirm that it has all earlier messages
@@ -27,6 +28,15 @@ const (
 	// A browser cannot drop a connection without sending a Close frame.
 	CloseResuming = 4012
 )
+
+// RefusalProtocol is the subprotocol that a client offers to get Refused instead of an HTTP error.
+const RefusalProtocol = "holdfast.refusal"
+
+// Refusal is the payload of Refused.
+type Refusal struct {
+	Problem string `json:"problem"` // the response's Holdfast-Problem; empty if the application has responded
+	Body    string `json:"body"`    // the beginning of the response's body; may be withheld
+}
 
 // Nodes names the nodes that serve a socket. A name is empty if it is unknown or not disclosed.
 type Nodes struct {
