@@ -257,6 +257,7 @@ func allAttacks() []clusterAttack {
 		{"gossip without the key", gossipStreams},
 		{"silent peers", partialHeaders("peer-addr", 300, 0)},
 		{"partial headers on the admin listener", partialHeaders("admin", 2000, 100)},
+		{"missing bodies on the admin listener", missingAdminBodies},
 	}
 }
 
@@ -328,6 +329,39 @@ func partialHeaders(port string, connections, size int) func(ctx context.Context
 			}
 			return awaitClose(conn)
 		})
+	}
+}
+
+// missingAdminBodies starts requests that need no token, and withholds their bodies. Probes and scrapes
+// from another address must still be answered.
+func missingAdminBodies(ctx context.Context, a *attacker) {
+	const connections = 100
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, path := range []string{"/console/console.css", "/metrics"} {
+		running.Go(func() {
+			a.each(ctx, "admin", connections, func(conn net.Conn) error {
+				if err := sendHeaders(conn, http.MethodGet, path, "Content-Length: 1"); err != nil {
+					return err
+				}
+				return awaitClose(conn)
+			})
+		})
+	}
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
+	for ctx.Err() == nil && !a.t.Failed() {
+		sleepRealTime(a.t, 200*time.Millisecond)
+		for _, path := range []string{"/livez", "/readyz", "/metrics"} {
+			response, err := client.Get("http://" + a.address("admin") + path)
+			if err != nil {
+				a.t.Errorf("GET %s during the attack: %v", path, err)
+				continue
+			}
+			response.Body.Close()
+			if response.StatusCode != http.StatusOK {
+				a.t.Errorf("GET %s during the attack = %s, want 200", path, response.Status)
+			}
+		}
 	}
 }
 

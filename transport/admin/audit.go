@@ -8,6 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -42,6 +45,8 @@ type auditLog struct {
 
 	mu  sync.Mutex // keeps concurrent records from being interleaved
 	out io.Writer
+
+	denials sync.Map // operator's name to *rate.Limiter
 }
 
 func (a *auditLog) newRecord(r *http.Request, who operator, required Role) *auditRecord {
@@ -63,6 +68,24 @@ func (a *auditLog) write(record *auditRecord, stage string) bool {
 		a.log.Error("cannot write the audit log", "error", err, "record", string(line))
 	}
 	return err == nil
+}
+
+// Limits on the denied requests of one operator.
+const (
+	denialsPerSecond = 1
+	denialBurst      = 50
+)
+
+// writeDenial records a denied request, or reports false if its operator has too many. Denials are
+// limited in size and rate, because a full disk would block the requests of all operators.
+func (a *auditLog) writeDenial(record *auditRecord) bool {
+	limiter, _ := a.denials.LoadOrStore(record.Operator, rate.NewLimiter(denialsPerSecond, denialBurst))
+	if !limiter.(*rate.Limiter).Allow() { //nolint:errcheck // the map holds nothing else
+		return false
+	}
+	record.Status, record.Path, record.Query = http.StatusForbidden, connlimit.Truncate(record.Path), connlimit.Truncate(record.Query)
+	a.write(record, stageDenied)
+	return true
 }
 
 // serve runs h only after the request has been recorded, so that neither a crash nor a full disk

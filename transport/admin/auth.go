@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -22,8 +23,10 @@ type authenticator struct {
 	audit      *auditLog
 	log        *slog.Logger
 	origin     *http.CrossOriginProtection
-	rejections *connlimit.RejectionLog
+	rejections *connlimit.RejectionLog // of clients without a valid token
+	limited    *connlimit.RejectionLog // of operators
 	failures   connlimit.FailureLimiter
+	requests   requestLimiter
 }
 
 func newAuthenticator(cfg *Config, log *slog.Logger) *authenticator {
@@ -31,15 +34,14 @@ func newAuthenticator(cfg *Config, log *slog.Logger) *authenticator {
 		token: cfg.Token, tokens: cfg.Tokens, log: log, origin: http.NewCrossOriginProtection(),
 		audit:      &auditLog{out: cfg.Audit, node: cfg.Node, failed: cfg.AuditFailed, log: log},
 		rejections: connlimit.NewRejectionLog(log, slog.LevelInfo, "unauthenticated admin request rejected", cfg.Rejected),
+		limited:    connlimit.NewRejectionLog(log, slog.LevelInfo, "admin request exceeds a limit", nil),
 	}
 	g.origin.SetDenyHandler(http.HandlerFunc(g.rejectCrossOrigin))
 	return g
 }
 
-// rejectCrossOrigin counts no failure, because any page in an operator's browser could otherwise
-// lock that operator out.
 func (a *authenticator) rejectCrossOrigin(w http.ResponseWriter, r *http.Request) {
-	a.writeRejection(w, r, &Error{
+	reject(w, r, a.rejections, &Error{
 		Status: http.StatusForbidden, Code: "origin_not_allowed",
 		Message: "Cross-origin admin requests are not allowed. Use the holdfast command or curl.",
 	})
@@ -62,41 +64,51 @@ func (a *authenticator) protect(required Role, h http.Handler) http.Handler {
 			if err.Status == http.StatusUnauthorized {
 				w.Header().Set("WWW-Authenticate", `Bearer realm="holdfast"`)
 			}
-			a.reject(w, r, err)
+			reject(w, r, a.rejections, err)
 			return
 		}
+		if !who.has(required) {
+			a.deny(w, r, who, required)
+			return
+		}
+		release, ok := a.requests.acquire(r.Context(), who.name)
+		if !ok {
+			reject(w, r, a.limited, &Error{
+				Status: http.StatusServiceUnavailable, Code: "overloaded",
+				Message: fmt.Sprintf("The token of %s has %d requests in flight. Nothing was done; try again.", who.name, maxRequests),
+			})
+			return
+		}
+		defer release()
 		w.Header().Set("Cache-Control", "no-store")
 		r = r.WithContext(context.WithValue(r.Context(), operatorKey{}, who))
-		switch {
-		case !who.has(required):
-			a.deny(w, r, who, required)
-		case required == RoleRead:
+		if required == RoleRead {
 			h.ServeHTTP(w, r)
-		default:
-			a.audit.serve(w, r, a.audit.newRecord(r, who, required), h)
+			return
 		}
+		a.audit.serve(w, r, a.audit.newRecord(r, who, required), h)
 	})
 }
 
 func (a *authenticator) deny(w http.ResponseWriter, r *http.Request, who operator, required Role) {
 	record := a.audit.newRecord(r, who, required)
-	record.Status = http.StatusForbidden
-	a.audit.write(record, stageDenied)
-	a.log.Info("admin request denied", "error_id", record.ID, "operator", who.name, "method", r.Method, "path", r.URL.Path)
+	if !a.audit.writeDenial(record) {
+		reject(w, r, a.limited, &Error{
+			Status: http.StatusTooManyRequests, Code: "too_many_failures",
+			Message: fmt.Sprintf("The token of %s has made too many requests for which it lacks the role.", who.name),
+		})
+		return
+	}
+	a.log.Info("admin request denied", "error_id", record.ID, "operator", who.name, "method", r.Method, "path", record.Path)
 	writeError(w, &Error{
 		Status: http.StatusForbidden, Code: "role_required",
 		Message: fmt.Sprintf("This request needs the role %s, but the token of %s has the role %s.", required, who.name, who.role),
 	}, record.ID)
 }
 
-func (a *authenticator) reject(w http.ResponseWriter, r *http.Request, err *Error) {
-	a.failures.Record(connlimit.ParseAddress(r.RemoteAddr), connlimit.DefaultFailureRate)
-	a.writeRejection(w, r, err)
-}
-
-func (a *authenticator) writeRejection(w http.ResponseWriter, r *http.Request, err *Error) {
+func reject(w http.ResponseWriter, r *http.Request, log *connlimit.RejectionLog, err *Error) {
 	id := problem.NewID()
-	a.rejections.Record(r.RemoteAddr, "error_id", id, "status", err.Status, "code", err.Code, "method", r.Method, "path", r.URL.Path)
+	log.Record(r.RemoteAddr, "error_id", id, "status", err.Status, "code", err.Code, "method", r.Method, "path", r.URL.Path)
 	writeError(w, err, id)
 }
 
@@ -104,18 +116,33 @@ func (a *authenticator) authenticate(r *http.Request) (operator, *Error) {
 	if a.token == "" && a.tokens == nil {
 		return operator{name: localName, role: allRoles}, a.authenticateLocal(r)
 	}
-	// Throttle guessing: after too many failures the token is not checked at all.
-	if a.failures.Exceeded(connlimit.ParseAddress(r.RemoteAddr)) {
-		return operator{}, &Error{
-			Status: http.StatusTooManyRequests, Code: "too_many_failures",
-			Message: "Too many failed requests from your IP address. Wait a few seconds, then send a valid admin token.",
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if token = strings.TrimSpace(token); token == "" || !strings.EqualFold(scheme, "Bearer") {
+		return operator{}, tokenRequired()
+	}
+	address := connlimit.ParseAddress(r.RemoteAddr)
+	if a.failures.Exceeded(address) {
+		select {
+		case <-time.After(guessDelay):
+		case <-r.Context().Done():
+			return operator{}, tokenRequired()
 		}
 	}
-	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if who, ok := a.lookup(strings.TrimSpace(token)); ok && strings.EqualFold(scheme, "Bearer") {
-		return who, nil
+	who, ok := a.lookup(token)
+	if !ok {
+		a.failures.Record(address, connlimit.DefaultFailureRate)
+		return operator{}, tokenRequired()
 	}
-	return operator{}, &Error{
+	return who, nil
+}
+
+// guessDelay is how long a token waits to be checked if its address sends many wrong ones. With
+// maxPerAddress, it limits the rate of guesses. A rejection would also lock out the operators who share
+// the address, as all users of a sidecar or tunnel do.
+const guessDelay = time.Second
+
+func tokenRequired() *Error {
+	return &Error{
 		Status: http.StatusUnauthorized, Code: "token_required",
 		Message: "The admin token is missing or wrong. Pass --admin-token-file FILE to holdfast, or send the header " +
 			"\"Authorization: Bearer TOKEN\".",

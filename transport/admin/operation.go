@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -81,7 +83,8 @@ func (e *Error) Unwrap() error { return e.Err }
 func Handler(do OperationFunc, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
-			log.Info("admin request", "method", r.Method, "path", r.URL.Path, "query", r.URL.RawQuery, "remote", r.RemoteAddr)
+			log.Info("admin request", "method", r.Method, "path", connlimit.Truncate(r.URL.Path),
+				"query", connlimit.Truncate(r.URL.RawQuery), "remote", r.RemoteAddr)
 		}
 		response, err := do(r)
 		if err != nil {
@@ -116,7 +119,7 @@ func fail(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
 		level = slog.LevelError
 	}
 	log.Log(r.Context(), level, "admin request failed", "error_id", id, "status", adminErr.Status, "code", adminErr.Code,
-		"method", r.Method, "path", r.URL.Path, "remote", r.RemoteAddr, "error", err)
+		"method", r.Method, "path", connlimit.Truncate(r.URL.Path), "remote", r.RemoteAddr, "error", err)
 	writeError(w, adminErr, id)
 }
 
@@ -142,7 +145,7 @@ func jsonNotFound(mux *http.ServeMux, auth *authenticator) http.Handler {
 			mux.ServeHTTP(w, r)
 			return
 		}
-		recorder := &statusRecorder{header: w.Header()}
+		recorder := &responseRecorder{header: w.Header()}
 		miss.ServeHTTP(recorder, r)
 		err := &Error{
 			Status: http.StatusNotFound, Code: "not_found",
@@ -154,18 +157,20 @@ func jsonNotFound(mux *http.ServeMux, auth *authenticator) http.Handler {
 				Message: "This path supports " + w.Header().Get("Allow") + " only.",
 			}
 		}
-		auth.reject(w, r, err)
+		reject(w, r, auth.rejections, err)
 	})
 }
 
-type statusRecorder struct {
+// responseRecorder keeps a response in memory.
+type responseRecorder struct {
 	header http.Header
 	status int
+	body   bytes.Buffer
 }
 
-func (m *statusRecorder) Header() http.Header         { return m.header }
-func (m *statusRecorder) Write(p []byte) (int, error) { return len(p), nil }
-func (m *statusRecorder) WriteHeader(status int)      { m.status = status }
+func (m *responseRecorder) Header() http.Header         { return m.header }
+func (m *responseRecorder) Write(p []byte) (int, error) { return m.body.Write(p) }
+func (m *responseRecorder) WriteHeader(status int)      { m.status = status }
 
 // streamTimeout limits the duration of each read and write of a StreamingResult.
 const streamTimeout = 20 * time.Second

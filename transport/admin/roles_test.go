@@ -14,6 +14,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/transport/reload"
@@ -152,6 +153,61 @@ func TestAuditLog(t *testing.T) {
 	}
 	if strings.Contains(audit.String(), tokenOf("")) {
 		t.Errorf("the audit log has a token: %s", &audit)
+	}
+}
+
+func TestDenialsCannotFillTheAuditLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var audit strings.Builder
+		s := newRoleServer(t, &audit, allTokenLines())
+		statuses := map[int]int{}
+		for range 200 {
+			statuses[s.get("/both?"+strings.Repeat("<", 15_000), tokenOf("data"))]++
+		}
+		if records := strings.Count(audit.String(), "\n"); records != statuses[403] || statuses[429] != 200-denialBurst || audit.Len() > 100<<10 {
+			t.Errorf("statuses %v wrote %d records of %d bytes, want one per 403 and at most 100 KiB", statuses, records, audit.Len())
+		}
+		if own, other := s.get("/data", tokenOf("data")), s.get("/both", tokenOf("operate")); own != 200 || other != 403 {
+			t.Errorf("afterwards, an allowed request = %d and another operator's denied one = %d, want 200 and 403", own, other)
+		}
+	})
+}
+
+func TestTokenGuessingIsThrottled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, began := newRoleServer(t, nil, allTokenLines()), time.Now()
+		for range 1000 {
+			s.get("/read", "")
+			s.get("/missing", "")
+		}
+		if got := s.get("/read", tokenOf("read")); got != 200 || time.Since(began) != 0 {
+			t.Errorf("after requests without a token, an operator gets %d after %v, want 200 at once", got, time.Since(began))
+		}
+		for i := range 1050 {
+			if got := s.get("/read", fmt.Sprint("guess-", i)); got != 401 {
+				t.Fatalf("a wrong token = %d, want 401", got)
+			}
+		}
+		if took := time.Since(began); took < 90*time.Second {
+			t.Errorf("1,000 guesses beyond the burst took %v, want about 100 s", took)
+		}
+		if got := s.get("/read", tokenOf("read")); got != 200 {
+			t.Errorf("an operator at the address of the guesses gets %d, want 200", got)
+		}
+	})
+}
+
+func TestRequestsAreLimitedPerOperator(t *testing.T) {
+	var l requestLimiter
+	var release func()
+	for range maxRequests {
+		release, _ = l.acquire(t.Context(), "alice")
+	}
+	_, alice := l.acquire(t.Context(), "alice")
+	_, bob := l.acquire(t.Context(), "bob")
+	release()
+	if _, again := l.acquire(t.Context(), "alice"); alice || !bob || !again {
+		t.Errorf("admitted: at the limit %t, another operator %t, after a release %t; want false, true, true", alice, bob, again)
 	}
 }
 

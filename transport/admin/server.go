@@ -25,7 +25,6 @@ const (
 	headerBytes  = 16 << 10
 	readTimeout  = 10 * time.Second
 	writeTimeout = 30 * time.Second // pprof extends this timeout by the profile's duration
-	maxScrapes   = 4                // concurrent scrapes; further ones get a 503
 )
 
 // HealthChecks holds the health checks. Each returns nil, or an error whose text becomes the response.
@@ -75,10 +74,9 @@ func New(cfg Config, log *slog.Logger) (*Server, error) {
 	mux.HandleFunc("GET /livez", healthHandler(cfg.Health.Live))
 	mux.HandleFunc("GET /readyz", healthHandler(cfg.Health.Ready))
 	mux.HandleFunc("GET /startupz", healthHandler(cfg.Health.Started))
-	mux.Handle("GET /metrics", promhttp.HandlerFor(cfg.Metrics, promhttp.HandlerOpts{
-		ErrorLog:            slog.NewLogLogger(log.Handler(), slog.LevelError),
-		MaxRequestsInFlight: maxScrapes,
-	}))
+	mux.Handle("GET /metrics", serialize(promhttp.HandlerFor(cfg.Metrics, promhttp.HandlerOpts{
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelError),
+	})))
 	auth := newAuthenticator(&cfg, log)
 	operations := make(map[string]Operation)
 	maps.Copy(operations, cfg.Operations)
@@ -100,7 +98,7 @@ func New(cfg Config, log *slog.Logger) (*Server, error) {
 		mux.Handle("GET /debug/pprof/"+path, auth.protect(RoleData, profile))
 	}
 	return &Server{tls: cfg.TLS, http: &http.Server{
-		Handler:           limitRequests(inertResponses(auth.sameOrigin(jsonNotFound(mux, auth)))),
+		Handler:           inertResponses(auth.sameOrigin(jsonNotFound(mux, auth))),
 		ConnContext:       withConn,
 		BaseContext:       func(l net.Listener) context.Context { return connlimit.WithListener(context.Background(), l.Addr()) },
 		ReadHeaderTimeout: readTimeout,
@@ -114,7 +112,7 @@ func New(cfg Config, log *slog.Logger) (*Server, error) {
 
 // Serve accepts connections from l and closes l on return. It returns nil after Shutdown.
 func (a *Server) Serve(l net.Listener) error {
-	l = &evictingListener{Listener: l, idle: connlimit.NewPreAuthLimiter(maxConnections, maxPerAddress, &connlimit.KnownPeers{})}
+	l = &evictingListener{Listener: l, limiter: connlimit.NewPreAuthLimiter(maxConnections, maxPerAddress, &connlimit.KnownPeers{})}
 	if a.tls != nil {
 		l = tls.NewListener(l, a.tls)
 	}
@@ -142,6 +140,26 @@ func inertResponses(h http.Handler) http.Handler {
 		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		h.ServeHTTP(w, r)
+	})
+}
+
+// serialize runs h for one request at a time, in order of arrival, which bounds the CPU that clients
+// without a token can use. The response is sent afterwards, so a slow client delays no other.
+func serialize(h http.Handler) http.Handler {
+	running := make(chan struct{}, 1)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case running <- struct{}{}:
+		case <-r.Context().Done():
+			panic(http.ErrAbortHandler) // otherwise net/http would send an empty 200
+		}
+		response := &responseRecorder{header: w.Header(), status: http.StatusOK}
+		func() {
+			defer func() { <-running }()
+			h.ServeHTTP(response, r)
+		}()
+		w.WriteHeader(response.status)
+		_, _ = response.body.WriteTo(w) // fails only if the client is gone
 	})
 }
 

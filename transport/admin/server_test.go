@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -32,7 +33,7 @@ func newTestServer(t *testing.T, where network, token string) *testServer {
 	t.Helper()
 	registry := prometheus.NewRegistry()
 	counter := prometheus.NewCounter(prometheus.CounterOpts{Name: "holdfast_test_total", Help: "A test."})
-	registry.MustRegister(counter)
+	registry.MustRegister(counter, collectors.NewGoCollector()) // a response that net/http cannot buffer
 	counter.Add(3)
 	yes := func(context.Context) error { return nil }
 	s := &testServer{t: t, log: &logBuffer{}}
@@ -186,26 +187,28 @@ func TestAdminConnectionLimit(t *testing.T) {
 	}
 }
 
-func TestTokenGuessingIsThrottled(t *testing.T) {
-	const burst = 50 // the burst of connlimit.RejectionLog
-	s := newTestServer(t, loopback, testToken)
-	compared := 0
-	for i := range 5 * burst {
-		switch resp, body := s.call("GET", "/show", "Authorization", fmt.Sprint("Bearer ", i)); resp.StatusCode {
-		case http.StatusUnauthorized:
-			compared++
-		case http.StatusTooManyRequests:
-		default:
-			t.Fatalf("GET /show with a wrong token = %d %q, want 401 or 429", resp.StatusCode, body)
+// Clients without a token hold no resource that probes, scrapes or operators need.
+func TestTokenlessRequestsBlockNobody(t *testing.T) {
+	for _, path := range []string{"/console/console.css", "/metrics"} {
+		var dial func(context.Context) (net.Conn, error)
+		s := newTestServer(t, func(tb testing.TB) (l net.Listener, _ func(context.Context) (net.Conn, error)) {
+			tb.Helper()
+			l, dial = loopback(tb)
+			return l, dial
+		}, testToken)
+		for range maxRequests + 6 {
+			conn, err := dial(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { conn.Close() })
+			fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\n", path)
+			// The round trip gives the server time to start the request.
+			for _, needed := range []string{"/livez", "/metrics", "/show"} {
+				if resp, body := s.call("GET", needed, "Authorization", "Bearer "+testToken); resp.StatusCode != 200 {
+					t.Fatalf("GET %s while requests for %s withhold their bodies = %d %q, want 200", needed, path, resp.StatusCode, body)
+				}
+			}
 		}
-	}
-	if compared > 3*burst { // on a slow machine, the rate limiter refills during the loop
-		t.Errorf("%d of %d guesses were looked at, want about %d", compared, 5*burst, burst)
-	}
-	if got := strings.Count(s.log.String(), "\n"); got > 2 {
-		t.Errorf("the guesses have %d lines in the log, want one a minute\n%s", got, s.log)
-	}
-	if resp, _ := s.call("GET", "/livez"); resp.StatusCode != 200 {
-		t.Errorf("GET /livez during token guessing = %d, want 200", resp.StatusCode)
 	}
 }

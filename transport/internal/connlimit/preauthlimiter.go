@@ -15,8 +15,9 @@ var ErrEvicted = errors.New("transport: too many unauthenticated connections; cl
 
 // PreAuthLimiter limits connections that have not authenticated yet.
 //
-// At a limit it closes the oldest connection, so an attacker cannot lock others out by holding
-// connections open. Addresses of known peers have a separate pool, without a per-address limit.
+// At a limit it closes the oldest connection of the address that has the most, so an attacker cannot
+// lock others out by holding connections open. Addresses of known peers have a separate pool, without
+// a per-address limit.
 type PreAuthLimiter struct {
 	limit, perAddress int
 	known             *KnownPeers
@@ -64,23 +65,23 @@ func (s *PreAuthLimiter) Admit(conn net.Conn) (next *PreAuthConn, ok bool) {
 
 // victimLocked returns the connection to evict in favor of next, or nil.
 func (s *PreAuthLimiter) victimLocked(next *PreAuthConn) *PreAuthConn {
-	var samePool, sameAddress []*PreAuthConn
+	pool, counts := 0, map[netip.Addr]int{next.address: 1}
 	for _, w := range s.waiting {
-		if w.known != next.known {
-			continue
-		}
-		samePool = append(samePool, w)
-		if w.address == next.address {
-			sameAddress = append(sameAddress, w)
+		if w.known == next.known {
+			pool++
+			counts[w.address]++
 		}
 	}
-	switch {
-	case !next.known && len(sameAddress) >= s.perAddress:
-		return sameAddress[0]
-	case len(samePool) >= s.limit:
-		return samePool[0]
+	if pool < s.limit && (next.known || counts[next.address] <= s.perAddress) {
+		return nil
 	}
-	return nil
+	var victim *PreAuthConn
+	for _, w := range s.waiting {
+		if w.known == next.known && (victim == nil || counts[w.address] > counts[victim.address]) {
+			victim = w
+		}
+	}
+	return victim
 }
 
 func (s *PreAuthLimiter) removeLocked(w *PreAuthConn) {

@@ -60,8 +60,7 @@ func TestPendingConnsEvictOldest(t *testing.T) {
 		{"10.0.0.1", "1 2 "},
 		{"10.0.0.1", "0 1 2 "},
 		{"2001:db8::1", "0 1 2 3 "},
-		{"2001:db8::2", "0 1 2 3 4 "},
-		{"2001:db8::3", "0 1 2 3 4 11 "}, // addresses in the same /64 share a limit
+		{"2001:db8::2", "0 1 2 3 11 "}, // addresses in the same /64 count as one
 	} {
 		admit(step.ip)
 		if got := gone(); got != step.gone {
@@ -95,5 +94,16 @@ func TestKnownPeersLimit(t *testing.T) {
 	if known.has(ClientAddress(ParseAddress(address(0)))) || !known.has(ClientAddress(ParseAddress(address(1)))) ||
 		len(known.addresses) != maxKnown {
 		t.Errorf("%d addresses are known, want the last %d", len(known.addresses), maxKnown)
+	}
+}
+
+func TestBusyAddressesCannotEvictAnother(t *testing.T) {
+	s, probe := NewPreAuthLimiter(8, 4, &KnownPeers{}), connFrom("10.0.0.1")
+	s.Admit(probe)
+	for i := range 100 {
+		s.Admit(connFrom(fmt.Sprint("10.9.0.", i%3)))
+	}
+	if probe.closed || len(s.waiting) != 8 {
+		t.Errorf("the only connection of an address is closed: %t, and %d are open; want false and 8", probe.closed, len(s.waiting))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
+	"strings"
 	"sync"
 	"time"
 )
@@ -41,7 +42,7 @@ func NewRejectionLog(log *slog.Logger, level slog.Level, message string, count f
 }
 
 // Record counts a rejection of peer (host:port), and logs it with args unless the line is
-// suppressed.
+// suppressed. Strings are truncated.
 func (r *RejectionLog) Record(peer string, args ...any) {
 	r.count()
 	suppressed, due := r.due(ClientAddress(ParseAddress(peer)), time.Now())
@@ -52,7 +53,24 @@ func (r *RejectionLog) Record(peer string, args ...any) {
 	if suppressed > 0 {
 		line = append(line, "suppressed", suppressed)
 	}
-	r.log.Log(context.Background(), r.level, r.message, append(line, args...)...) //nolint:sloglint // callers pass a constant
+	for _, arg := range args {
+		if text, ok := arg.(string); ok {
+			arg = Truncate(text)
+		}
+		line = append(line, arg)
+	}
+	r.log.Log(context.Background(), r.level, r.message, line...) //nolint:sloglint // callers pass a constant
+}
+
+// maxLoggedBytes limits each text of a client's choice in a log.
+const maxLoggedBytes = 256
+
+// Truncate shortens a text that a client has chosen, so that it can be logged.
+func Truncate(text string) string {
+	if len(text) <= maxLoggedBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxLoggedBytes], "") + "..."
 }
 
 // due reports whether to log now, and how many lines were suppressed.
