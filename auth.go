@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -21,6 +22,9 @@ type (
 	Authenticator = auth.Authenticator
 	// Credential is the result of an [Authenticator].
 	Credential = auth.Credential
+	// Worker gives a handler of HTTPConfig.Middleware the name by which rules know it. Only a rule with
+	// "worker": "*" covers a handler without a name.
+	Worker = transport.Worker
 )
 
 // ErrAuthUnavailable is for an [Authenticator] that cannot decide, for example because its database
@@ -28,16 +32,17 @@ type (
 var ErrAuthUnavailable = problem.ErrAuthUnavailable
 
 // Revoke rejects the credentials that a subject has been issued so far, and closes the subject's
-// WebSockets on all nodes. The revocation is durable when Revoke returns. Errors have type [*admin.Error].
+// WebSockets on all nodes. The revocation is durable when Revoke returns. The subject of an API key is
+// "key:NAME", and any other subject is a user. Errors have type [*admin.Error].
 func (n *Node) Revoke(ctx context.Context, subject string) error {
-	_, err := n.node.Admin().Revoke(ctx, subject)
+	_, err := n.node.Admin().Revoke(ctx, subject, true)
 	return err
 }
 
 func (c Config) validateAuth() error {
-	if c.Auth == nil && c.HTTPAddr != "" && isExposed(c.HTTPAddr) {
-		return fieldError("Auth", "is required, because other machines can reach %s. Choose how clients are authenticated, "+
-			"or set Auth.Disabled to let everyone call every object", c.HTTPAddr)
+	if through := c.Exposure(); c.Auth == nil && through != "" {
+		return fieldError("Auth", "is required, because other machines can reach the node through %s. Choose how clients are "+
+			"authenticated, or set Auth.Disabled to let everyone call every object", through)
 	}
 	var errs []error
 	for _, invalid := range c.Auth.Check() {
@@ -47,6 +52,27 @@ func (c Config) validateAuth() error {
 		errs = append(errs, fieldError("Auth.Cookie", "cannot be used if all origins are allowed: list the origins of your pages"))
 	}
 	return errors.Join(errs...)
+}
+
+// Exposure names a way in which other machines can reach the public listener, or returns "" if the
+// configuration shows none. A public host name or a proxy exposes even a loopback address.
+func (c Config) Exposure() string {
+	address := c.HTTPAddr
+	if l := c.Platform.HTTPListener; l != nil {
+		address = ""
+		if tcp, ok := l.Addr().(*net.TCPAddr); ok {
+			address = tcp.String()
+		}
+	}
+	switch {
+	case isExposed(address):
+		return "the address " + address
+	case len(c.HTTP.Hosts) > 0:
+		return "the public host " + c.HTTP.Hosts[0]
+	case len(c.HTTP.TrustedProxies) > 0:
+		return "the proxy at " + c.HTTP.TrustedProxies[0]
+	}
+	return ""
 }
 
 // isExposed reports whether a valid listen address may be reachable from other machines.

@@ -80,7 +80,8 @@ type Config struct {
 	// HTTP configures host and origin checks, reverse proxies and middleware.
 	HTTP HTTPConfig
 	// Auth selects how clients are authenticated and what they may access. If it is nil, every client
-	// may call every object, and HTTPAddr must be empty or a loopback address.
+	// may call every object, and nothing may suggest that other machines reach the node: HTTPAddr must be
+	// empty or a loopback address, and HTTP.Hosts and HTTP.TrustedProxies must be empty.
 	Auth *AuthConfig
 	// Limits sets resource limits and timeouts.
 	Limits Limits
@@ -221,6 +222,10 @@ type HTTPConfig struct {
 	// TrustedProxies lists the networks of reverse proxies, such as "10.0.0.0/8". For requests from
 	// these networks, the client IP is taken from the X-Forwarded-For or Forwarded header.
 	TrustedProxies []string
+	// TrustedHeaders lists the request headers that those proxies set or remove, such as
+	// "X-Forwarded-User". Handlers and the Authenticator see them only in requests from TrustedProxies.
+	// They never see a client's other X-Forwarded-*, CF-* or similar headers.
+	TrustedHeaders []string
 	// TrustedBackends lists the networks of clients that may ask for an object's owner with the
 	// Holdfast-Direct header. Clients with an API key are also trusted, and so is loopback unless
 	// authentication is enabled.
@@ -232,10 +237,11 @@ type HTTPConfig struct {
 	// route r to an object by its path. The handler reaches objects with [Object.Do] or
 	// [Object.Start]. Intercepted requests are not checked against Origins, so the handler must
 	// implement CORS itself, including preflight requests. If authentication is enabled, a rule with
-	// "worker": true must allow the request. The handler's calls to objects are not checked by rules.
+	// "worker" must allow the request; see [Worker]. The handler's calls to objects are not checked by rules.
 	Middleware func(r *http.Request) http.Handler
-	// Wrap, if set, is ordinary HTTP middleware around the public listener. It sees every request
-	// before any limit or check applies. It can authenticate a request by passing it on with a context
+	// Wrap, if set, is ordinary HTTP middleware around the public listener. It sees every well-formed
+	// request, with a normalized URL but with all of the client's headers, before any limit or check
+	// applies. It can authenticate a request by passing it on with a context
 	// from [actor.WithIdentity]. If it wraps the http.ResponseWriter, the wrapper needs an Unwrap
 	// method; see [http.ResponseController]. It must not hijack connections.
 	Wrap func(next http.Handler) http.Handler
@@ -572,6 +578,6 @@ func (c Config) nodeConfig() *node.Config {
 func (c HTTPConfig) serverConfig() transport.ServerConfig {
 	return transport.ServerConfig{
 		TrustedProxies: c.TrustedProxies, TrustedBackends: c.TrustedBackends, Hosts: c.Hosts, Origins: c.Origins, Middleware: c.Middleware,
-		Wrap: c.Wrap, DiscloseNodes: c.DiscloseNodes,
+		TrustedHeaders: c.TrustedHeaders, Wrap: c.Wrap, DiscloseNodes: c.DiscloseNodes,
 	}
 }

@@ -80,7 +80,7 @@ func (f *fakeNode) address() string { return strings.TrimPrefix(f.URL, "http://"
 func TestStatusTable(t *testing.T) {
 	for worst, wantCode := range map[cluster.Condition]int{
 		cluster.ConditionOK: 0, cluster.ConditionMoving: 0, cluster.ConditionReduced: 0,
-		cluster.ConditionUnknown: exitDegraded, cluster.ConditionNoOwner: exitDegraded, cluster.ConditionNoQuorum: exitDegraded,
+		cluster.ConditionUnknown: exitNegative, cluster.ConditionNoOwner: exitNegative, cluster.ConditionNoQuorum: exitNegative,
 	} {
 		node := newFakeNode(t, http.StatusOK, overviewOf(worst))
 		code, stdout, stderr := runCommand(t, nil, "status", "--admin", node.address())

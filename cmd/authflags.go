@@ -21,7 +21,8 @@ type authFlags struct {
 
 func (f *authFlags) add(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&f.modes, "auth", nil,
-		"how clients are authenticated: none, or a list of jwt, keys and custom; required unless --http is a loopback address")
+		"how clients are authenticated: none, or a list of jwt, keys and custom; "+
+			"required unless --http is a loopback address without --public-host and --trusted-proxies")
 	flags.StringVar(&f.config.RulesFile, "auth-rules", "", "JSON file of rules that allow access to objects; reloaded on change")
 	flags.StringVar(&f.jwt.Issuer, "auth-issuer", "",
 		"iss claim of accepted tokens; without --auth-jwks and --auth-secret-file, also the URL for OpenID Connect discovery")
@@ -36,7 +37,7 @@ func (f *authFlags) add(flags *pflag.FlagSet) {
 }
 
 // authChoices follows the flag name in the error for a missing --auth.
-const authChoices = `is required, because other machines can reach --http %s. Choose one:
+const authChoices = `is required, because other machines can reach the node through %s. Choose one:
   --auth jwt --auth-issuer URL --auth-audience NAME --auth-rules FILE   tokens of an OpenID Connect provider
   --auth jwt --auth-secret-file FILE --auth-rules FILE                  tokens that your backend signs
   --auth keys --auth-keys-file FILE --auth-rules FILE                   API keys for backends
@@ -45,9 +46,9 @@ const authChoices = `is required, because other machines can reach --http %s. Ch
 The environment variable is HOLDFAST_AUTH. See docs/guides/authentication.md`
 
 // explainMissingAuth replaces the message about Config.Auth with one that shows the flags.
-func explainMissingAuth(err error, httpAddr string) error {
+func explainMissingAuth(err error, exposure string) error {
 	if missing := command.FindFieldError(err, "Auth"); missing != nil {
-		missing.Err = fmt.Errorf(authChoices, httpAddr)
+		missing.Err = fmt.Errorf(authChoices, exposure)
 	}
 	return err
 }

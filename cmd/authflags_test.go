@@ -17,7 +17,9 @@ import (
 
 func TestUnsafeAuthFlagsAreRejected(t *testing.T) {
 	for args, want := range map[string]string{
-		"--http 0.0.0.0:8080":              "--auth is required, because other machines can reach --http 0.0.0.0:8080. Choose one:",
+		"--http 0.0.0.0:8080":              "--auth is required, because other machines can reach the node through the address 0.0.0.0:8080. Choose",
+		"--public-host example.com":        "through the public host example.com",
+		"--trusted-proxies 127.0.0.1":      "through the proxy at 127.0.0.1",
 		"--http :8080":                     "--auth none ",
 		"--http [2001:db8::1]:8080":        "--auth jwt --auth-issuer URL",
 		"--http node.example.com:8080":     "--auth keys --auth-keys-file FILE",
@@ -39,12 +41,19 @@ func TestUnsafeAuthFlagsAreRejected(t *testing.T) {
 			t.Errorf("holdfast %s: exit code %d, %q; want a usage error with %q", args, code, stderr, want)
 		}
 	}
+	if err := (holdfast.Config{Platform: holdfast.Platform{HTTPListener: openListener{}}}).Validate(); command.FindFieldError(err, "Auth") == nil {
+		t.Errorf("a program's own listener on a public address without authentication: %v", err)
+	}
 	for _, address := range []string{"127.0.0.9:1", "[::1]:1", "localhost:1"} {
 		if err := (holdfast.Config{Classes: map[string]actor.Class{}, HTTPAddr: address}).Validate(); err != nil {
 			t.Errorf("%s without authentication: %v", address, err)
 		}
 	}
 }
+
+type openListener struct{ net.Listener }
+
+func (openListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Port: 8080} }
 
 func TestProgramWithAuthenticatorAndMiddleware(t *testing.T) {
 	if testing.Short() {

@@ -69,9 +69,13 @@ func parseClaims(texts []string) (map[string]any, error) {
 		if !ok || name == "" {
 			return nil, fmt.Errorf("--claim is %q: want NAME=VALUE", text)
 		}
-		if claims[name] = value; json.Valid([]byte(value)) {
-			claims[name] = json.RawMessage(value)
+		var decoded any = value
+		if json.Valid([]byte(value)) {
+			decoder := json.NewDecoder(strings.NewReader(value))
+			decoder.UseNumber()
+			_ = decoder.Decode(&decoded) // the value is valid
 		}
+		claims[name] = decoded
 	}
 	return claims, nil
 }
@@ -133,7 +137,7 @@ func appendLine(path, line string) error {
 }
 
 func newRevokeCommand(s IOStreams) *cobra.Command {
-	var undo, list bool
+	var undo, list, user bool
 	cmd := &cobra.Command{
 		Use:   "revoke SUBJECT",
 		Short: "Revoke a user's tokens and close the user's WebSockets",
@@ -141,8 +145,10 @@ func newRevokeCommand(s IOStreams) *cobra.Command {
 on all nodes. The revocation survives restarts. Tokens that are issued later are accepted, so
 also disable the account at your identity provider.
 
-The subject key:NAME blocks all API keys with that name until the revocation is undone.`,
+The subject key:NAME blocks all API keys with that name until the revocation is undone. The bare name
+of a key is refused, unless --user confirms that it also names a user.`,
 		Example: `  holdfast revoke alice
+  holdfast revoke key:billing
   holdfast revoke --list
   holdfast revoke alice --undo`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -156,6 +162,7 @@ The subject key:NAME blocks all API keys with that name until the revocation is 
 		},
 	}
 	cmd.Flags().BoolVar(&undo, "undo", false, "remove the subject from the revocation list")
+	cmd.Flags().BoolVar(&user, "user", false, "the subject is a user, even if an API key has the same name")
 	cmd.Flags().BoolVar(&list, "list", false, "print the revocation list")
 	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
 		if list {
@@ -167,6 +174,9 @@ The subject key:NAME blocks all API keys with that name until the revocation is 
 				return err
 			}
 			return node.Printf(struct{}{}, "%q is not revoked.\n", args[0])
+		}
+		if user {
+			path += "&user=true"
 		}
 		var entry auth.Revocation
 		if err := node.Call(ctx, http.MethodPost, path, &entry); err != nil {

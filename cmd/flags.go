@@ -84,7 +84,7 @@ func (c *serveConfig) nodeConfig() (holdfast.Config, error) {
 	}
 	var authErr error
 	node.Auth, authErr = c.auth.nodeConfig()
-	errs = append(errs, authErr, withFlagNames(explainMissingAuth(node.Validate(), node.HTTPAddr)))
+	errs = append(errs, authErr, withFlagNames(explainMissingAuth(node.Validate(), node.Exposure())))
 	if err := errors.Join(errs...); err != nil {
 		return node, command.Usage(err)
 	}
@@ -232,6 +232,9 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 		"origins allowed to send cross-origin (CORS) requests and open WebSockets, such as https://example.com or *")
 	flags.StringSliceVar(&cfg.node.HTTP.TrustedProxies, "trusted-proxies", cfg.node.HTTP.TrustedProxies,
 		"reverse proxy networks, such as 10.0.0.0/8, whose X-Forwarded-For or Forwarded header determines the client IP")
+	flags.StringSliceVar(&cfg.node.HTTP.TrustedHeaders, "trusted-headers", cfg.node.HTTP.TrustedHeaders,
+		"headers that the trusted proxies set or remove, such as X-Forwarded-User; handlers see them only from those proxies, "+
+			"and see no other X-Forwarded-* or CF-* header")
 	flags.StringSliceVar(&cfg.node.HTTP.TrustedBackends, "trusted-backends", cfg.node.HTTP.TrustedBackends,
 		"client networks that may learn the URL of an object's owner for direct routing; "+
 			"clients with an API key always may, and so may loopback without authentication")

@@ -38,7 +38,7 @@ func flagGroups(c *cobra.Command) []flagGroup {
 	}
 	return []flagGroup{
 		{"Node", "name data shards feature-level stop-timeout close-spread log-*"},
-		{"Public listener", "http http-* public-host origin trusted-* demos demo-*"},
+		{"Public listener", "http http-* public-host origin trusted-* builtin-classes demos demo-*"},
 		{"Admin listener", "admin admin-* audit-log"},
 		{"Client authentication", "auth auth-*"},
 		{"Rate limit", "max-*-rate max-*sockets"},

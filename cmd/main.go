@@ -24,7 +24,7 @@ import (
 const (
 	exitFailure  = 1
 	exitUsage    = 2
-	exitDegraded = 3
+	exitNegative = 3
 )
 
 // Program describes a server binary with its own classes. It has the same flags, environment
@@ -64,8 +64,8 @@ type RunningExtension interface {
 }
 
 // Main runs the command line in os.Args and exits. The exit code is 1 for a failure, 2 for a usage
-// error, and 3 if the status command finds the cluster degraded. Unless GOGC is set, Main adapts
-// the garbage collector to the load.
+// error, and 3 if the status command finds the cluster degraded or 'rules explain' a request denied.
+// Unless GOGC is set, Main adapts the garbage collector to the load.
 func Main(p Program) {
 	restrictUmask()
 	ctx, cancel := context.WithCancelCause(context.Background())
@@ -123,8 +123,8 @@ func Run(ctx context.Context, p Program, args []string, s IOStreams) int {
 		root.PrintErrf("Run '%s --help' for usage.\n", p.Name)
 		return exitUsage
 	}
-	if errors.Is(err, errDegraded) {
-		return exitDegraded
+	if errors.Is(err, errDegraded) || errors.Is(err, errDenied) {
+		return exitNegative
 	}
 	return exitFailure
 }
@@ -145,7 +145,7 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	addGroup(root, "Objects", newObjectsCommand(s), newTopCommand(s), newClassesCommand(s), newSQLCommand(s))
 	addGroup(root, "Backups", newBackupCommand(s), newRestoreCommand(s))
 	addGroup(root, "Credentials",
-		newTokenCommand(s), newAPIKeyCommand(s), newRevokeCommand(s), newAdminTokenCommand(s), newMakeSecretCommand(s))
+		newTokenCommand(s), newAPIKeyCommand(s), newRevokeCommand(s), newRulesCommand(s), newAdminTokenCommand(s), newMakeSecretCommand(s))
 	root.AddCommand(newVersionCommand(s, p))
 	if p.Extend != nil {
 		for _, extra := range p.Extend(p, s).Commands() {

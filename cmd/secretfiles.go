@@ -9,6 +9,7 @@ import (
 	"runtime"
 
 	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 const maxSecretBytes = 64 << 10
@@ -45,10 +46,7 @@ func readSecret(path string) ([]byte, error) {
 }
 
 // Group permissions are not checked, because Kubernetes mounts Secrets with group access.
-const (
-	othersRead  = 0o004
-	othersWrite = 0o002
-)
+const othersRead = 0o004
 
 // checkSecretPermissions warns about world-readable secret files. It rejects world-writable ones,
 // which would let any local user impersonate a peer or operator.
@@ -69,15 +67,10 @@ func checkSecretPermissions(c *serveConfig, log *slog.Logger) error {
 		if file.path == "" {
 			continue
 		}
-		info, err := os.Stat(file.path)
-		if err != nil {
+		if err := reload.CheckWriters(file.path); err != nil {
 			return fmt.Errorf("--%s: %w", file.flag, err)
 		}
-		if info.Mode()&othersWrite != 0 {
-			return fmt.Errorf("--%s: %s is world-writable: run chmod 600 on it, and rotate the secret if it may have been changed", file.flag,
-				file.path)
-		}
-		if info.Mode()&othersRead != 0 {
+		if info, err := os.Stat(file.path); err == nil && info.Mode()&othersRead != 0 {
 			log.Warn("secret file is world-readable", "flag", file.flag, "file", file.path, "mode", info.Mode().Perm().String())
 		}
 	}

@@ -27,8 +27,9 @@ An object is addressed by class and name, and is created by its first request:
   holdfast &
   curl %s
 
-By default the node listens on loopback and does not authenticate clients. Any other address
-requires --auth, which selects JSON Web Tokens, API keys or, explicitly, none.
+By default the node listens on loopback and does not authenticate clients. Any other address,
+--public-host and --trusted-proxies require --auth, which selects JSON Web Tokens, API keys or,
+explicitly, none.
 
 Every flag has an environment variable, such as HOLDFAST_MAX_BODY_BYTES for
 --max-body-bytes. Flags take precedence. The standard OTEL_* variables enable tracing.
@@ -117,11 +118,11 @@ func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStr
 		}
 	}
 	log.Info("node is up", "name", node.Name(), "cluster", node.ClusterID(), "took", time.Since(started).Round(time.Millisecond))
-	if !cfg.Auth.Enabled() {
-		warnIfExposed(log, "http", node.HTTPAddr())
+	if through := cfg.Exposure(); through != "" && !cfg.Auth.Enabled() {
+		log.Warn(exposedMessage, "flag", "http", "address", node.HTTPAddr().String(), "through", through)
 	}
-	if cfg.AdminToken == "" && cfg.AdminTokensFile == "" {
-		warnIfExposed(log, "admin", node.AdminAddr())
+	if tcp, ok := node.AdminAddr().(*net.TCPAddr); ok && !tcp.IP.IsLoopback() && cfg.AdminToken == "" && cfg.AdminTokensFile == "" {
+		log.Warn(exposedMessage, "flag", "admin", "address", tcp.String())
 	}
 	if flags.cluster.Insecure {
 		log.Warn("peer authentication and encryption are disabled", "flag", "insecure-peers")
@@ -175,11 +176,7 @@ func exampleRequest(cfg holdfast.Config, clients string) string {
 	return clients + "/"
 }
 
-func warnIfExposed(log *slog.Logger, flag string, address net.Addr) {
-	if tcp, ok := address.(*net.TCPAddr); ok && !tcp.IP.IsLoopback() {
-		log.Warn("listener is reachable from other machines and authentication is disabled", "flag", flag, "address", tcp.String())
-	}
-}
+const exposedMessage = "listener is reachable from other machines and authentication is disabled"
 
 func newLogger(w io.Writer, cfg *serveConfig) (*slog.Logger, error) {
 	level, err := parseLevel(cfg.logLevel)

@@ -19,7 +19,7 @@ import (
 // maxProblems limits how many problems the table shows. The JSON output lists all of them.
 const maxProblems = 10
 
-// errDegraded makes the program exit with the code exitDegraded.
+// errDegraded makes the program exit with the code exitNegative.
 var errDegraded = errors.New("the cluster is degraded: some shards may be unavailable")
 
 // clusterSummary is the JSON output of the status command.

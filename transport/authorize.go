@@ -2,50 +2,77 @@ package transport
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
+	"net/url"
 
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
+	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// authorizeObject checks a request for an object. It runs before the class is looked up, so a denial
-// does not reveal whether the class exists.
-func (c *clientRequest) authorizeObject(r *http.Request, rt parsedRoute) (*http.Request, error) {
-	resource := auth.Resource{Class: rt.class, Path: rt.rest}
-	if rt.kind == routeNamed {
-		resource.Name = rt.object
-	}
-	r, err := c.authorize(r, resource)
-	if err == nil && c.server.cfg.Auth != nil {
-		c.server.cfg.Auth.RemoveCredentials(r.Header)
-	}
-	return r, err
+// Worker is a handler of ServerConfig.Middleware that rules can name. Only a rule for all Workers covers
+// any other handler.
+type Worker struct {
+	http.Handler
+
+	Name string
 }
 
-// authorizeWorker checks a request that a middleware has claimed. The request keeps its credentials,
-// which the handler may want to verify itself.
-func (c *clientRequest) authorizeWorker(r *http.Request) (*http.Request, error) {
-	return c.authorize(r, auth.Resource{Worker: true, Path: r.URL.EscapedPath()})
+// Rejection is a handler of ServerConfig.Middleware that needs no rule, because it only tells the
+// client that the request cannot be served.
+type Rejection struct{ http.Handler }
+
+// workerName returns the name under which rules know a handler.
+func workerName(handler http.Handler) string {
+	worker, _ := handler.(Worker)
+	return cmp.Or(worker.Name, "*")
+}
+
+// ResourceOf returns what the rules see of a request for a URL or path. The request is for the named
+// Worker, or for an object if worker is empty. The method of a handshake is auth.MethodWebSocket. An
+// error is the reason why a node rejects the request before it checks the rules.
+func ResourceOf(method, target, worker string) (auth.Resource, error) {
+	u, err := url.ParseRequestURI(target)
+	if err == nil {
+		u, err = normalizeTarget(u)
+	}
+	if err != nil {
+		return auth.Resource{}, errors.Join(problem.ErrBadTarget, err)
+	}
+	resource := auth.Resource{Worker: worker, Path: u.EscapedPath()}
+	if worker == "" {
+		rt, err := parseRoute(resource.Path)
+		if err != nil || rt.class == "" {
+			return auth.Resource{}, cmp.Or(err, problem.ErrNoRoute)
+		}
+		resource = rt.resource()
+	}
+	resource.Method = method
+	return resource, nil
 }
 
 // authorize authenticates r, and checks the rules and the client's rate limits. It returns r with the
-// client's identity and the request's span in its context.
+// client's identity and the request's span in its context. For an object it runs before the class is
+// looked up, so a denial does not reveal whether the class exists.
 func (c *clientRequest) authorize(r *http.Request, resource auth.Resource) (*http.Request, error) {
 	s := c.server
-	if s.cfg.Auth == nil {
-		return c.limitRate(c.startTrace(r))
-	}
 	upgrade := websocket.IsWebSocketUpgrade(r)
 	if resource.Method = r.Method; upgrade {
 		resource.Method = auth.MethodWebSocket
-	} else if r.Method == auth.MethodWebSocket {
+	}
+	c.resource = resource
+	switch {
+	case s.cfg.Auth == nil:
+		return c.limitClient(c.startTrace(r))
+	case r.Method == auth.MethodWebSocket:
 		return nil, actor.ErrForbidden // it would match the rules for handshakes
 	}
-	grant, denied := s.cfg.Auth.Authorize(r, resource, s.policy.cookieAllowed)
-	c.apiKey = grant != nil && grant.IsAPIKey()
+	grant, denied := s.cfg.Auth.Authorize(r, resource, c.cookieAllowed)
+	c.grant = grant
 	if r = c.startTrace(r); grant == nil {
 		return nil, denied
 	}
@@ -57,9 +84,19 @@ func (c *clientRequest) authorize(r *http.Request, resource auth.Resource) (*htt
 		}
 		ctx = gateway.WithGrant(ctx, grant, size)
 	}
-	r, err := c.limitRate(r.WithContext(ctx)) // denied requests count too, which slows the guessing of names
+	r, err := c.limitClient(r.WithContext(ctx))
 	if err = cmp.Or(err, denied); err != nil {
 		return nil, err
 	}
 	return r, nil
 }
+
+// identity returns the client, which is anonymous until it has been authenticated.
+func (c *clientRequest) identity() actor.Identity {
+	if c.grant == nil {
+		return actor.Identity{}
+	}
+	return c.grant.Identity()
+}
+
+func (c *clientRequest) hasAPIKey() bool { return c.grant != nil && c.grant.IsAPIKey() }

@@ -9,12 +9,11 @@ import (
 
 	"github.com/rs/cors"
 
-	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// browserPolicy checks a request's method, host and origin before any object is activated. It
+// browserPolicy checks a request's host and origin before any object is activated. It
 // prevents cross-site request forgery, in which another site's page sends requests with a visitor's
 // cookies or from inside the visitor's private network.
 type browserPolicy struct {
@@ -68,18 +67,12 @@ func newBrowserPolicy(cfg *ServerConfig) (*browserPolicy, error) {
 	return d, nil
 }
 
-// checkRequest validates the method and host, and strips the headers reserved for peers.
-func (p *browserPolicy) checkRequest(r *http.Request) error {
-	switch r.Method {
-	case http.MethodConnect, http.MethodTrace, "TRACK":
-		return problem.ErrTunnel
-	}
+// checkHost rejects a host name that an attacker may have pointed at this node.
+func (p *browserPolicy) checkHost(r *http.Request) error {
 	listener := connlimit.ListenerOf(r.Context())
 	if !p.hosts.allows(r.Host, listener) {
 		return problem.ErrHost
 	}
-	requestmeta.DropReservedHeaders(r.Header)
-	requestmeta.DropReservedHeaders(r.Trailer)
 	return nil
 }
 
@@ -137,7 +130,10 @@ func (p *browserPolicy) refersToTrusted(r *http.Request) bool {
 // uses TLS or a proxy has set X-Forwarded-Proto.
 func isOwnOrigin(r *http.Request, origin string) bool {
 	u, err := url.Parse(origin)
-	if err != nil || u.Host == "" || !strings.EqualFold(u.Host, r.Host) {
+	if err != nil || u.Host == "" {
+		return false
+	}
+	if host, ok := normalizeHost(u.Host); !ok || host != r.Host {
 		return false
 	}
 	scheme := forwardedScheme(r)

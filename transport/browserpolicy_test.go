@@ -319,7 +319,7 @@ func FuzzBrowserPolicy(f *testing.F) {
 			Method: http.MethodPost, Host: host,
 			Header: http.Header{"Origin": {origin}, "Sec-Fetch-Site": {site}, "X-Forwarded-Proto": {proto}},
 		}).WithContext(ctx)
-		if d.checkRequest(r) != nil {
+		if d.checkHost(r) != nil {
 			return
 		}
 		if name := canonicalHost(host); host != "" && !connlimit.IsLocalHost(host) && !strings.HasSuffix(name, ".example.com") {

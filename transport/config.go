@@ -34,6 +34,9 @@ type ServerConfig struct {
 	// TrustedProxies lists the IP addresses and CIDR ranges of reverse proxies that report the
 	// client IP in X-Forwarded-For or Forwarded. By default these headers are ignored.
 	TrustedProxies []string
+	// TrustedHeaders lists the headers that the trusted proxies set or remove. Handlers see them only in
+	// requests from those proxies, and never see the other headers of proxies, such as CF-*.
+	TrustedHeaders []string
 	// TrustedBackends lists the IP addresses and CIDR ranges of clients that may use direct routing;
 	// see HeaderDirect. Clients with an API key are also trusted, and so is loopback if Auth is nil.
 	TrustedBackends []string
@@ -61,13 +64,13 @@ type ServerConfig struct {
 	// Index is the content of / and /objects.
 	Index IndexPageContent
 	// Middleware, if set, is called for each request. It returns the handler for the request, or
-	// nil to let the server route the request by its path. The handler receives requests from all
+	// nil to let the server route the request by its path; see also [Worker] and [Rejection]. The handler receives requests from all
 	// origins and is responsible for CORS. It can pass a WebSocket request on to an object; see
 	// [gateway.Gateway.ServeMiddleware]. Idempotency keys do not apply to the handler, so it
 	// never gets a client library's retry of a request whose outcome is unknown.
 	Middleware func(r *http.Request) http.Handler
-	// Wrap, if set, wraps the server's handler. It runs before all limits and checks, and must not
-	// hijack connections.
+	// Wrap, if set, wraps the server's handler. It gets normalized requests before all limits and
+	// checks, and must not hijack connections.
 	Wrap func(http.Handler) http.Handler
 	// Auth authenticates and authorizes clients. If it is nil, every client may call every object.
 	Auth *auth.Service
@@ -102,9 +105,10 @@ func (c *ServerConfig) Validate() error {
 	connlimit.DefaultBudget(&c.Budget)
 	_, proxies := parseTrustedProxies(c.TrustedProxies)
 	_, backends := parseNetworks("trusted backend", c.TrustedBackends)
+	_, headers := parseTrustedHeaders(c)
 	_, policy := newBrowserPolicy(c)
 	return errors.Join(
-		proxies, backends, policy,
+		proxies, backends, headers, policy,
 		connlimit.Default(&c.HeaderBytes, 64<<10, "HeaderBytes"),
 		connlimit.Default(&c.BodyBytes, 1<<30, "BodyBytes"),
 		connlimit.Default(&c.Connections, 65536, "Connections"),

@@ -22,23 +22,26 @@ const (
 )
 
 // withLocator lets the client of a WebSocket request learn the names of nodes, if it may.
-func (s *Server) withLocator(r *http.Request, peer string) *http.Request {
-	if s.cfg.Locate == nil || !websocket.IsWebSocketUpgrade(r) || !s.cfg.DiscloseNodes && !s.fromBackendAddress(r, peer) {
+func (c *clientRequest) withLocator(r *http.Request) *http.Request {
+	cfg := &c.server.cfg
+	if cfg.Locate == nil || !websocket.IsWebSocketUpgrade(r) || !cfg.DiscloseNodes && !c.fromBackendAddress() {
 		return r
 	}
-	return r.WithContext(gateway.WithLocator(r.Context(), s.cfg.Locate))
+	return r.WithContext(gateway.WithLocator(r.Context(), cfg.Locate))
 }
 
-// fromBackendAddress reports whether r comes from the address of a trusted backend. peer is the address
-// of the connection, and r.RemoteAddr that of the client. A node that authenticates its clients does
-// not trust loopback by default, because a tunnel or sidecar can make every client appear there.
-func (s *Server) fromBackendAddress(r *http.Request, peer string) bool {
-	client := knownClient(r, peer)
-	return client.IsLoopback() && s.cfg.Auth == nil || s.backends.contains(client)
+// fromBackendAddress reports whether the client has the address of a trusted backend. A node that
+// authenticates its clients does not trust loopback by default, because a tunnel or sidecar can make
+// every client appear there.
+func (c *clientRequest) fromBackendAddress() bool {
+	return c.address.IsLoopback() && c.server.cfg.Auth == nil || c.server.backends.contains(c.address)
 }
+
+func (c *clientRequest) isBackend() bool { return c.hasAPIKey() || c.fromBackendAddress() }
 
 // knownClient returns the address of r's client. It returns the zero value if r comes through a proxy
 // that is not trusted or names no client, because the proxy's address says nothing about the client.
+// peer is the address of the connection.
 func knownClient(r *http.Request, peer string) netip.Addr {
 	if r.RemoteAddr == peer && proxied(r.Header) {
 		return netip.Addr{}

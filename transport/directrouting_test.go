@@ -59,7 +59,7 @@ func TestNodeNamesAreDisclosedOnlyToBackends(t *testing.T) {
 	}{{"127.0.0.1:1", false, true}, {"192.0.2.1:1", false, false}, {"192.0.2.1:1", true, true}} {
 		s := &Server{cfg: ServerConfig{DiscloseNodes: tc.disclose, Locate: func(actor.ID) (self, owner string) { return "a", "b" }}}
 		r := &http.Request{RemoteAddr: tc.peer, Header: http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}}}
-		if got := s.withLocator(r, tc.peer) != r; got != tc.want {
+		if got := (&clientRequest{server: s, address: knownClient(r, tc.peer)}).withLocator(r) != r; got != tc.want {
 			t.Errorf("from %s with DiscloseNodes %t: disclosed = %t, want %t", tc.peer, tc.disclose, got, tc.want)
 		}
 	}

@@ -15,12 +15,13 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// writeError sends the error response for err, and logs the details under the same error ID. The
-// caller must not have written to w. If rejections is not nil, it rate-limits the logging of errors
-// that clients can provoke.
-func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, rejections *connlimit.RejectionLog, err error) problem.Problem {
-	p := problem.Of(err)
-	id := problem.NewID()
+// writeError sends the error response for err, and logs the details under the same error ID, which
+// it returns. The caller must not have written to w. If rejections is not nil, it rate-limits the
+// logging of errors that clients can provoke.
+func writeError(
+	w http.ResponseWriter, r *http.Request, log *slog.Logger, rejections *connlimit.RejectionLog, err error,
+) (p problem.Problem, id string) {
+	p, id = problem.Of(err), problem.NewID()
 	if fault, ok := errors.AsType[*actor.FaultError](err); ok {
 		id = fault.ID
 	}
@@ -28,7 +29,7 @@ func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, reject
 	if isLoadShedding(err) {
 		level = slog.LevelDebug
 	}
-	line := []any{"error_id", id, "status", p.Status, "code", p.Code, "method", r.Method, "error", err}
+	line := []any{"error_id", id, "status", p.Status, "code", p.Code, "method", connlimit.Truncate(r.Method), "error", err}
 	traceID := tracing.SpanOf(r.Context()).TraceID()
 	if traceID != "" {
 		line = append(line, tracing.LogKey, traceID)
@@ -47,7 +48,7 @@ func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, reject
 	w.WriteHeader(p.Status)
 	response := problem.Response{Error: problem.Detail{Code: p.Code, Message: p.Message, ID: id, TraceID: traceID}}
 	_, _ = w.Write(response.JSON()) // fails only if the client is gone
-	return p
+	return p, id
 }
 
 // setStatusHeaders sets the headers that HTTP requires with a status.

@@ -12,7 +12,7 @@ import (
 )
 
 func TestIndexPage(t *testing.T) {
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Index: IndexPageContent{
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{TrustedProxies: []string{"127.0.0.1"}, Index: IndexPageContent{
 		Classes: []ClassSummary{
 			{
 				Name: "ChatRoom", About: "Rooms <b>",

@@ -7,6 +7,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -31,8 +32,8 @@ type RateLimits struct {
 // ClientLimits are the limits of one client. Each rate allows a burst of twice as many.
 type ClientLimits struct {
 	Requests int // per second, including WebSocket handshakes; further ones get status 429
-	Sockets  int // open WebSockets; further handshakes get status 429
-	Messages int // per second over all its WebSockets; further ones are delayed
+	Sockets  int // WebSockets that are open or await a resume; further handshakes get status 429
+	Messages int // per second over all its WebSockets, including pings; further ones are delayed
 }
 
 func (c ClientLimits) resolve(defaults connlimit.Rates, useDefaults bool) connlimit.Rates {
@@ -71,37 +72,60 @@ func RateLimitNames() []string {
 	return []string{limitRequests, limitSockets, limitMessages, limitAuthFailures}
 }
 
-// limitsOf returns the client of an authenticated or anonymous request, and its limits.
-func (c *clientRequest) limitsOf(r *http.Request) (connlimit.Client, connlimit.Rates) {
-	s := c.server
-	if len(s.backends) > 0 && s.backends.contains(knownClient(r, c.request.RemoteAddr)) {
-		return connlimit.Client{}, connlimit.Rates{}
+// limitedClient returns the client against which a request counts: its identity, or else its address.
+// A request with an expired or revoked token counts against the address, so that a stolen token cannot
+// use up the limits of its former owner.
+func (c *clientRequest) limitedClient(r *http.Request) connlimit.Client {
+	id := c.identity()
+	if c.server.cfg.Auth == nil {
+		id = actor.IdentityOf(r.Context()) // set by the program's middleware
 	}
-	if id := actor.IdentityOf(r.Context()); !id.Anonymous() {
-		defaults := connlimit.Rates{Requests: 500, Sockets: 256, Messages: 200}
-		return connlimit.Client{Issuer: id.Issuer, Subject: id.Subject}, s.cfg.Rates.Identity.resolve(defaults, s.cfg.Auth != nil && !c.apiKey)
+	if id.Anonymous() {
+		return connlimit.Client{Address: requestmeta.ClientIP(r.Context())}
 	}
-	address := requestmeta.ClientIP(r.Context())
-	if !address.IsValid() {
-		return connlimit.Client{}, connlimit.Rates{}
-	}
-	defaults := connlimit.Rates{Requests: 100, Sockets: 256, Messages: 500}
-	return connlimit.Client{Address: address}, s.cfg.Rates.Anonymous.resolve(defaults, s.cfg.Auth != nil && isPublic(address))
+	return connlimit.Client{Issuer: id.Issuer, Subject: id.Subject}
 }
 
-// limitRate counts a request against its client's limits. For a handshake, it reserves
-// c.socket and adds it to the request's context.
-func (c *clientRequest) limitRate(r *http.Request) (*http.Request, error) {
+func (c *clientRequest) limitsOf(client connlimit.Client) connlimit.Rates {
 	s := c.server
-	client, limits := c.limitsOf(r)
-	if !s.rates.AllowRequest(client, limits) {
-		s.cfg.Events.RateLimited(limitRequests)
-		return nil, problem.ErrRateLimited
+	switch {
+	case s.backends.contains(c.address):
+	case client.Subject != "":
+		defaults := connlimit.Rates{Requests: 500, Sockets: 256, Messages: 200}
+		return s.cfg.Rates.Identity.resolve(defaults, s.cfg.Auth != nil && !c.hasAPIKey())
+	case client.Address.IsValid():
+		defaults := connlimit.Rates{Requests: 100, Sockets: 256, Messages: 500}
+		return s.cfg.Rates.Anonymous.resolve(defaults, s.cfg.Auth != nil && isPublic(client.Address))
 	}
-	if limits.Sockets == 0 && limits.Messages == 0 || !websocket.IsWebSocketUpgrade(r) {
+	return connlimit.Rates{}
+}
+
+// count counts a request against its client's request rate, unless it has been counted.
+func (c *clientRequest) count(r *http.Request) error {
+	if c.counted {
+		return nil
+	}
+	c.counted = true
+	if client := c.limitedClient(r); !c.server.rates.AllowRequest(client, c.limitsOf(client)) {
+		c.server.cfg.Events.RateLimited(limitRequests)
+		return problem.ErrRateLimited
+	}
+	return nil
+}
+
+// limitClient counts a request. For a handshake, it also reserves c.socket and adds it to the request's
+// context.
+func (c *clientRequest) limitClient(r *http.Request) (*http.Request, error) {
+	if err := c.count(r); err != nil || !websocket.IsWebSocketUpgrade(r) {
+		return r, err
+	}
+	s, client := c.server, c.limitedClient(r)
+	limits := c.limitsOf(client)
+	if limits.Sockets == 0 && limits.Messages == 0 {
 		return r, nil
 	}
-	if c.socket = s.rates.OpenSocket(client, limits, func() { s.cfg.Events.RateLimited(limitMessages) }); c.socket == nil {
+	c.socket = s.rates.OpenSocket(client, limits, host.SessionHint(r), func() { s.cfg.Events.RateLimited(limitMessages) })
+	if c.socket == nil {
 		s.cfg.Events.RateLimited(limitSockets)
 		return nil, problem.ErrClientSockets
 	}

@@ -25,8 +25,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// limitedServer admits everyone to Counter and ChatRoom, within its rate limits. It accepts one API
-// key, and tokens of the form "user-NAME".
+// limitedServer admits everyone to Counter and ChatRoom, within its rate limits.
 type limitedServer struct {
 	*testServer
 
@@ -45,7 +44,8 @@ func newLimitedServer(t *testing.T, cfg ServerConfig, authenticate bool) *limite
 		x.limited[limit]++
 	}
 	if authenticate {
-		cfg.Auth = x.newAuth(t, NewAuthThrottle(cfg.Rates, count))
+		cfg.Auth, x.apiKey = startAuth(t, `{"rules": [{"who": "anyone", "class": "Counter", "name": "*"},
+			{"who": "anyone", "class": "ChatRoom", "name": "*"}, {"worker": "*"}]}`, NewAuthThrottle(cfg.Rates, count))
 	}
 	s := &fakeDispatcher{}
 	s.call = func(w http.ResponseWriter, _ *http.Request, target record.Target, socket actor.SocketID) error {
@@ -71,20 +71,22 @@ func newLimitedServer(t *testing.T, cfg ServerConfig, authenticate bool) *limite
 	return x
 }
 
-func (x *limitedServer) newAuth(t *testing.T, throttle auth.Throttle) *auth.Service {
-	t.Helper()
+func discardLog() *slog.Logger { return slog.New(slog.DiscardHandler) }
+
+// startAuth returns a service that accepts one API key, and tokens of the form "user-NAME", also in the
+// cookie "token". The token of the user "expired" has expired, and the user "revoked" is revoked.
+func startAuth(tb testing.TB, rules string, throttle auth.Throttle) (_ *auth.Service, apiKey string) {
+	tb.Helper()
 	file := func(content string) string {
-		path := filepath.Join(t.TempDir(), "file")
+		path := filepath.Join(tb.TempDir(), "file")
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 		return path
 	}
 	key, line, _ := auth.NewAPIKey("backend")
-	x.apiKey = key
 	service, err := auth.New(auth.Config{
-		RulesFile: file(`{"rules": [{"who": "anyone", "class": "Counter", "name": "*"}, {"who": "anyone", "class": "ChatRoom", "name": "*"},
-			{"worker": true}]}`),
+		RulesFile: file(rules), Cookie: "token",
 		KeysFile: file(line),
 		Authenticator: func(_ *http.Request, token string) (auth.Credential, error) {
 			name, ok := strings.CutPrefix(token, "user-")
@@ -94,15 +96,20 @@ func (x *limitedServer) newAuth(t *testing.T, throttle auth.Throttle) *auth.Serv
 			if !ok {
 				return auth.Credential{}, nil
 			}
-			return auth.Credential{Identity: actor.Identity{Issuer: "test", Subject: name}}, nil
+			credential := auth.Credential{Identity: actor.Identity{Issuer: "test", Subject: name}}
+			if name == "expired" {
+				credential.Expires = time.Now()
+			}
+			return credential, nil
 		},
-	}, auth.Options{Log: slog.New(slog.DiscardHandler), Throttle: throttle})
+	}, auth.Options{Log: discardLog(), Throttle: throttle})
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	service.Start(t.Context(), func() ([]byte, <-chan struct{}) { return nil, nil }, func() {})
-	t.Cleanup(service.Close)
-	return service
+	revoked, _ := auth.Revocations{{Subject: "revoked", Time: time.Now()}}.Encode()
+	service.Start(tb.Context(), func() ([]byte, <-chan struct{}) { return revoked, nil }, func() {})
+	tb.Cleanup(service.Close)
+	return service, key
 }
 
 func (x *limitedServer) count(limit string) int {
@@ -139,7 +146,7 @@ func TestRequestRateLimits(t *testing.T) {
 		Rates:           RateLimits{Identity: ClientLimits{Requests: 5}, Anonymous: ClientLimits{Requests: 3}, AuthFailures: 1},
 		TrustedBackends: []string{"10.9.0.0/16"},
 	}
-	off := ServerConfig{Rates: RateLimits{Identity: ClientLimits{Requests: -1}, AuthFailures: -1}}
+	off := ServerConfig{Rates: RateLimits{Identity: ClientLimits{Requests: -1}, Anonymous: ClientLimits{Requests: -1}, AuthFailures: -1}}
 	for _, tc := range []struct {
 		name                 string
 		cfg                  ServerConfig
@@ -150,6 +157,12 @@ func TestRequestRateLimits(t *testing.T) {
 		{"default for an identity", ServerConfig{}, true, object, private, "user-alice", 1000},
 		{"default for an address", ServerConfig{}, true, object, public, "", 200},
 		{"default for failures", ServerConfig{}, true, object, public, "wrong", 50},
+		{"expired token", ServerConfig{}, true, object, public, "user-expired", 200},
+		{"revoked token", ServerConfig{}, true, object, public, "user-revoked", 200},
+		{"index page", ServerConfig{}, true, "/", public, "", 200},
+		{"client library", ServerConfig{}, true, clientModulePath, public, "", 200},
+		{"unknown path", ServerConfig{}, true, "/missing", public, "", 200},
+		{"malformed request", ServerConfig{}, true, "/objects/%43ounter/a", public, "", 200},
 		{"no default without authentication", ServerConfig{}, false, object, public, "", manyRequests},
 		{"no default for a proxy", ServerConfig{}, true, object, private, "", manyRequests},
 		{"no default for a proxy's failures", ServerConfig{}, true, object, "100.64.0.1", "wrong", manyRequests},
@@ -192,6 +205,43 @@ func TestRateLimitsAreSeparateAndRefill(t *testing.T) {
 		got = append(got, send("10.0.0.1", "user-alice"), send("10.0.0.3", "wrong"))
 		if want := []int{10, 0, 10, 6, 6, 5, 0, 10, 10, 5, 1}; !slices.Equal(got, want) {
 			t.Errorf("requests before the limit = %v, want %v", got, want)
+		}
+	})
+}
+
+func TestPreflightsAndCrossOriginRequestsAreCounted(t *testing.T) {
+	for _, request := range []string{"OPTIONS /objects/Counter/a", "OPTIONS /worker", "POST /objects/Counter/a"} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := ServerConfig{Rates: RateLimits{Anonymous: ClientLimits{Requests: 1}}}
+			method, path, _ := strings.Cut(request, " ")
+			if method == http.MethodOptions {
+				cfg.Origins = []string{"*"}
+			}
+			x, ctx := newLimitedServer(t, cfg, true), requestmeta.WithClientIP(t.Context(), netip.MustParseAddr("10.0.0.1"))
+			for i := range 3 {
+				r, w := httptest.NewRequestWithContext(ctx, method, path, http.NoBody), httptest.NewRecorder()
+				r.Header = http.Header{"Origin": {"https://other.example"}, "Access-Control-Request-Method": {"POST"}}
+				if x.server.ServeHTTP(w, r); (w.Code == http.StatusTooManyRequests) != (i == 2) {
+					t.Errorf("%s, number %d with a burst of 2 = %d", request, i+1, w.Code)
+				}
+			}
+		})
+	}
+}
+
+func TestPingsCountAsMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newLimitedServer(t, ServerConfig{Rates: RateLimits{Identity: ClientLimits{Messages: 10}}}, true)
+		c, began := x.open(t, "/objects/ChatRoom/a", asUser("alice")), time.Now()
+		defer c.Close()
+		go io.Copy(io.Discard, c.NetConn())
+		for range 71 {
+			if err := c.WriteMessage(websocket.PingMessage, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if took := time.Since(began); took < 4*time.Second {
+			t.Errorf("50 pings beyond the burst took %v, want 5 s", took)
 		}
 	})
 }

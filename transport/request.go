@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
+	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -35,9 +36,13 @@ type clientRequest struct {
 	problem    string        // the runtime's error code, if it responded with an error
 	middleware bool          // a middleware handles the request
 	direct     bool          // the client asks for the owner of object
-	backend    bool          // the client's address is that of a trusted backend
-	apiKey     bool          // the client has presented an API key
 	object     actor.ID      // zero until the request is routed
+
+	address       netip.Addr    // the client's, or zero behind a proxy that is not trusted
+	cookieAllowed bool          // the request's origin may use the client's cookies
+	resource      auth.Resource // zero until the request is authorized
+	grant         *auth.Grant   // nil unless the node has checked the rules for the client
+	counted       bool          // the request has been counted against a rate limit
 
 	socket *connlimit.SocketSlot // nil unless a handshake counts against a limit
 
@@ -74,7 +79,7 @@ func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
 	if c.object != (actor.ID{}) && h[problem.Header] == nil {
 		h[problem.HeaderSource] = []string{"object"}
 	}
-	if c.direct && (c.backend || c.apiKey) && c.object != (actor.ID{}) {
+	if c.direct && c.isBackend() && c.object != (actor.ID{}) {
 		if owner := c.server.cfg.OwnerURL(c.object); owner != "" {
 			h[HeaderOwnerURL] = []string{owner}
 		}
@@ -105,8 +110,11 @@ func (c *clientRequest) shed(r *http.Request, from netip.Addr) {
 const shedBody = `{"error":{"code":"overloaded","message":"The node is overloaded. Nothing was done; try again."}}` + "\n"
 
 func (c *clientRequest) fail(r *http.Request, err error) problem.Problem {
-	p := writeError(&c.StatusWriter, c.withSpan(r), c.server.log, c.server.rejections, err)
-	c.problem = p.Code
+	r = c.withSpan(r)
+	p, id := writeError(&c.StatusWriter, r, c.server.log, c.server.rejections, err)
+	if c.problem = p.Code; p.Status == http.StatusForbidden {
+		c.logDenial(r, p, id)
+	}
 	return p
 }
 
@@ -117,7 +125,7 @@ func (c *clientRequest) startTrace(r *http.Request) *http.Request {
 	if s.cfg.Tracer == nil {
 		return r
 	}
-	trusted := r.Header["Traceparent"] != nil && (c.apiKey || s.fromBackendAddress(r, c.request.RemoteAddr))
+	trusted := r.Header["Traceparent"] != nil && c.isBackend()
 	c.span = s.cfg.Tracer.Request(r, c.arrived, trusted)
 	c.span.WaitedUntil(tracing.AdmissionWait, c.arrived, c.admitted)
 	return c.withSpan(r)
@@ -136,35 +144,34 @@ func (c *clientRequest) serve(r *http.Request) error {
 	if headerFields(r) > maxHeaderFields {
 		return problem.ErrHeaderFields
 	}
-	c.direct = s.cfg.OwnerURL != nil && r.Header[HeaderDirect] != nil // before the reserved headers are dropped
-	c.backend = c.direct && s.fromBackendAddress(r, c.request.RemoteAddr)
-	r = s.withLocator(r, c.request.RemoteAddr)
-	if err := s.policy.checkRequest(r); err != nil {
+	if err := s.policy.checkHost(r); err != nil {
 		return err
 	}
-	if s.cfg.Middleware != nil && r.URL.Path != clientModulePath {
+	// These checks read headers that are then dropped.
+	c.direct = s.cfg.OwnerURL != nil && r.Header[HeaderDirect] != nil
+	c.cookieAllowed = s.cfg.Auth != nil && s.policy.cookieAllowed(r)
+	crossOrigin := s.policy.checkOrigin(r)
+	c.dropUntrustedHeaders(r)
+	r = c.withLocator(r)
+	if s.cfg.Middleware != nil && r.URL.EscapedPath() != clientModulePath {
 		if handler := s.cfg.Middleware(r); handler != nil {
 			return c.serveMiddleware(r, handler)
 		}
 	}
-	if err := s.policy.checkOrigin(r); err != nil {
-		return err
+	if crossOrigin != nil {
+		return crossOrigin
 	}
 	if isPreflight(r) {
-		c.WriteHeader(http.StatusNoContent)
-		return nil
+		return c.servePreflight(r)
 	}
 	rt, err := parseRoute(r.URL.EscapedPath())
 	if err != nil {
 		return err
 	}
-	if rt.kind == routeClientModule {
-		return s.module.serve(&c.StatusWriter, r)
-	}
 	if rt.class == "" {
-		return s.index.serve(&c.StatusWriter, r, rt.kind)
+		return c.servePage(r, rt.kind)
 	}
-	if r, err = c.authorizeObject(r, rt); err != nil {
+	if r, err = c.authorize(r, rt.resource()); err != nil {
 		return err
 	}
 	ids, err := s.lookupClass(r.Context(), rt.class)
@@ -179,6 +186,25 @@ func (c *clientRequest) serve(r *http.Request) error {
 		return c.newID(r, ids)
 	}
 	return c.serveObject(r, rt, ids)
+}
+
+func (c *clientRequest) servePreflight(r *http.Request) error {
+	err := c.count(r)
+	if err == nil {
+		c.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
+
+// servePage serves one of the node's own pages, which need no credential.
+func (c *clientRequest) servePage(r *http.Request, kind routeKind) error {
+	if err := c.count(r); err != nil {
+		return err
+	}
+	if kind == routeClientModule {
+		return c.server.module.serve(&c.StatusWriter, r)
+	}
+	return c.server.index.serve(&c.StatusWriter, r, kind)
 }
 
 // lookupClass finds a class by name, on this node or a peer.
@@ -223,10 +249,7 @@ func (c *clientRequest) serveObject(r *http.Request, rt parsedRoute, ids record.
 	if r.ContentLength > s.cfg.BodyBytes {
 		return problem.ErrBodyLarge
 	}
-	or, err := rt.objectRequest(r)
-	if err != nil {
-		return err
-	}
+	or := rt.objectRequest(r)
 	if websocket.IsWebSocketUpgrade(r) {
 		err = s.gateway.Serve(&c.StatusWriter, or, target, rt.class)
 	} else {
@@ -236,11 +259,15 @@ func (c *clientRequest) serveObject(r *http.Request, rt parsedRoute, ids record.
 }
 
 func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (err error) {
-	allowed, err := c.authorizeWorker(r)
+	allowed, err := r, error(nil)
+	if _, rejects := handler.(Rejection); rejects {
+		err = c.count(r)
+	} else {
+		allowed, err = c.authorize(r, auth.Resource{Worker: workerName(handler), Path: r.URL.EscapedPath()})
+	}
 	switch {
-	case err != nil && isPreflight(r): // a preflight never has a credential
-		c.WriteHeader(http.StatusNoContent)
-		return nil
+	case err != nil && isPreflight(r) && !errors.Is(err, problem.ErrRateLimited): // a preflight never has a credential
+		return c.servePreflight(r)
 	case err != nil:
 		return err
 	case idempotency.IsRetry(r):
@@ -273,7 +300,7 @@ func (c *clientRequest) finish(r *http.Request, err error, target record.Target)
 	case errors.Is(err, actor.ErrCallerLeft):
 		panic(http.ErrAbortHandler) // otherwise net/http would send a 200
 	case c.Status != 0:
-		source := []any{"path", r.URL.Path}
+		source := []any{"path", connlimit.Truncate(r.URL.Path)}
 		if !c.middleware {
 			source = record.LogAttrs(c.class, target.Name, target.ID.String())
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -25,12 +26,23 @@ const (
 // parsedRoute is a parsed path. Its class may not exist.
 type parsedRoute struct {
 	kind   routeKind
-	class  string // left escaped, so that proxy rules need to match only one spelling
+	class  string // as in the path
 	object string // name or hexadecimal ID, decoded; "" with routeNewID
 	rest   string // the escaped path that the object sees
 }
 
-// parseRoute splits an escaped path without cleaning it. http.ServeMux cannot be used because it
+// classPrefix returns the part of a path that selects a class, or "" if the path is not an object's.
+func classPrefix(path string) string {
+	for _, prefix := range [...]string{"/objects/", "/ids/"} {
+		if rest, ok := strings.CutPrefix(path, prefix); ok {
+			class, _, _ := strings.Cut(rest, "/")
+			return path[:len(prefix)+len(class)+min(len(rest)-len(class), 1)]
+		}
+	}
+	return ""
+}
+
+// parseRoute splits a normal path without cleaning it. http.ServeMux cannot be used because it
 // cleans paths, and an object name may be "." or ".." or contain "%2F".
 func parseRoute(escaped string) (parsedRoute, error) {
 	var rt parsedRoute
@@ -74,6 +86,15 @@ func parseRoute(escaped string) (parsedRoute, error) {
 	return rt, nil
 }
 
+// resource returns what the rules see of a request for an object, except for its method.
+func (rt parsedRoute) resource() auth.Resource {
+	resource := auth.Resource{Class: rt.class, Path: rt.rest}
+	if rt.kind == routeNamed {
+		resource.Name = rt.object
+	}
+	return resource
+}
+
 // target derives the object's ID. This is the only place that validates a client's names and IDs.
 func (rt parsedRoute) target(ids record.IDSource) (record.Target, error) {
 	t := record.Target{Class: ids.IDName()}
@@ -91,17 +112,9 @@ func (rt parsedRoute) target(ids record.IDSource) (record.Target, error) {
 }
 
 // objectRequest returns a copy of r whose URL is relative to the object.
-func (rt parsedRoute) objectRequest(r *http.Request) (*http.Request, error) {
-	decoded, err := url.PathUnescape(rt.rest)
-	if err != nil {
-		return nil, problem.ErrNoRoute
-	}
-	u := &url.URL{Path: decoded, RawQuery: r.URL.RawQuery, ForceQuery: r.URL.ForceQuery}
-	if u.EscapedPath() != rt.rest {
-		u.RawPath = rt.rest
-	}
+func (rt parsedRoute) objectRequest(r *http.Request) *http.Request {
 	r = r.WithContext(r.Context())
-	r.URL = u
-	r.RequestURI = u.RequestURI()
-	return r, nil
+	r.URL = withPath(r.URL, rt.rest)
+	r.RequestURI = r.URL.RequestURI()
+	return r
 }

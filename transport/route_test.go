@@ -88,7 +88,9 @@ func FuzzRoute(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, uri, name string) {
 		if u, err := url.ParseRequestURI(uri); err == nil {
-			checkRoute(t, u)
+			if u, err = normalizeTarget(u); err == nil {
+				checkRoute(t, u)
+			}
 		}
 		if name == "" {
 			return
@@ -111,10 +113,7 @@ func checkRoute(t *testing.T, u *url.URL) {
 		t.Fatalf("parseRoute(%q).rest = %q, want the end of the path", sent, rt.rest)
 	}
 	r := (&http.Request{URL: u}).WithContext(t.Context())
-	or, err := rt.objectRequest(r)
-	if err != nil {
-		t.Fatalf("objectRequest(%q) = %v", sent, err)
-	}
+	or := rt.objectRequest(r)
 	if got := or.URL.EscapedPath(); got != rt.rest {
 		t.Fatalf("path of the object for %q = %q, want %q", sent, got, rt.rest)
 	}

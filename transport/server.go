@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,9 @@ type Server struct {
 	backends   networks
 	limiter    *requestLimiter
 	rates      connlimit.RateLimiter
+	denials    *denialLog
+
+	trustedHeaders []string
 }
 
 // NewServer returns a server. It takes ownership of the gateway and sets its dispatcher.
@@ -51,6 +55,10 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 	if err != nil {
 		return nil, err
 	}
+	headers, err := parseTrustedHeaders(&cfg)
+	if err != nil {
+		return nil, err
+	}
 	policy, err := newBrowserPolicy(&cfg)
 	if err != nil {
 		return nil, err
@@ -59,7 +67,7 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 	s := &Server{
 		cfg: cfg, dispatcher: dispatcher, gateway: gateway, log: log,
 		policy: policy, index: newIndexPage(cfg.Index), drainer: &connDrainer{wait: cfg.DrainWait}, cancel: cancel,
-		proxies: trusted, backends: backends, module: newClientModule(),
+		proxies: trusted, backends: backends, trustedHeaders: headers, module: newClientModule(), denials: newDenialLog(),
 		rejections: connlimit.NewRejectionLog(log, slog.LevelWarn, "request rejected or failed", nil),
 	}
 	s.limiter = newRequestLimiter(cfg.Requests, cfg.Budget, &s.cfg.Events)
@@ -78,7 +86,7 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 		},
 	}
 	if cfg.Wrap != nil {
-		s.wrapped = cfg.Wrap(http.HandlerFunc(s.serveRequest))
+		s.wrapped = cfg.Wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serveRequest(w, r, nil) }))
 	}
 	gateway.SetDispatcher(dispatcher)
 	return s, nil
@@ -125,30 +133,33 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if client, ok := r.Context().Value(connContextKey{}).(*clientConn); ok {
 		client.headers.parsed(client, r)
 	}
+	r, malformed := normalize(r)
 	if !asksForRefusal(r) {
-		s.serveWrapped(w, r)
+		s.serveWrapped(w, r, malformed)
 		return
 	}
 	refusal, trusted := &refusalWriter{ResponseWriter: w}, s.policy.checkOrigin(r) == nil
-	s.serveWrapped(refusal, r)
+	s.serveWrapped(refusal, r, malformed)
 	refusal.send(r, trusted)
 }
 
-func (s *Server) serveWrapped(w http.ResponseWriter, r *http.Request) {
-	if s.wrapped != nil {
+func (s *Server) serveWrapped(w http.ResponseWriter, r *http.Request, malformed error) {
+	if s.wrapped != nil && malformed == nil {
 		s.wrapped.ServeHTTP(w, r)
 		return
 	}
-	s.serveRequest(w, r)
+	s.serveRequest(w, r, malformed)
 }
 
-func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
+// serveRequest admits and serves a request. malformed is the error of normalize.
+func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request, malformed error) {
 	c := s.newRequest(w, r)
 	if c.Body != nil {
 		defer c.Body.Finish()
 	}
 	defer func() { c.socket.Release() }()
 	r = s.proxies.withClientIP(r)
+	c.address = knownClient(r, c.request.RemoteAddr)
 	from := requestmeta.ClientIP(r.Context())
 	if s.cfg.Admission != nil {
 		acquire := (*admission.Queue).Acquire
@@ -175,8 +186,12 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 		s.cfg.Events.RequestDone(c.class, c.Status, c.problem, time.Since(c.admitted))
 		c.span.EndRequest(r.Method, c.class, c.Status, c.problem)
 	}()
-	if err := c.serve(r); err != nil {
-		c.fail(r, err)
+	err := malformed
+	if err == nil {
+		err = c.serve(r)
+	}
+	if err != nil {
+		c.fail(r, cmp.Or(c.count(r), err)) // a request counts even if it fails before its client is known
 	}
 }
 

@@ -49,8 +49,8 @@ func TestRouteToObject(t *testing.T) {
 		{"GET", "/objects/ChatRoom/%FF", 400, `"bad_name"`},
 		{"GET", "/objects/ChatRoom/" + repeat("n", 1025), 400, `"bad_name"`},
 		{"GET", "/objects/Nothing/x", 404, `"unknown_class"`},
-		{"GET", "/objects/Chat%52oom/x", 404, `"unknown_class"`},
-		{"GET", "/ids/%43hatRoom/" + id, 404, `"unknown_class"`},
+		{"GET", "/objects/Chat%52oom/x", 400, `"bad_url"`},
+		{"GET", "/ids/%43hatRoom/" + id, 400, `"bad_url"`},
 		{"POST", "/ids/Nothing", 404, `"unknown_class"`},
 		{"GET", "/ids/ChatRoom", 405, `"method_not_allowed"`},
 		{"GET", "/nothing", 404, `"not_found"`},
@@ -94,7 +94,7 @@ func TestRawRequests(t *testing.T) {
 		status  int
 	}{
 		{"GET http://other/objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n", 200},
-		{"OPTIONS * HTTP/1.1\r\nHost: n\r\n\r\n", 404},
+		{"OPTIONS * HTTP/1.1\r\nHost: n\r\n\r\n", 400},
 		{"CONNECT n:80 HTTP/1.1\r\nHost: n:80\r\n\r\n", 405},
 		{"BREW /objects/ChatRoom/pot HTTP/1.1\r\nHost: n\r\n\r\n", 200},
 		{"GET /objects/ChatRoom/%zz HTTP/1.1\r\nHost: n\r\n\r\n", 400},

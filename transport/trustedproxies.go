@@ -43,6 +43,11 @@ func parseTrustedProxies(texts []string) (trustedProxies, error) {
 	return trustedProxies{p}, err
 }
 
+// containsPeer reports whether a connection from host:port is that of a trusted proxy.
+func (p trustedProxies) containsPeer(address string) bool {
+	return len(p.networks) > 0 && p.contains(connlimit.ParseAddress(address))
+}
+
 // clientIP returns the rightmost forwarded address that is not a trusted proxy, or the zero value.
 // Addresses further left may be forged.
 //
@@ -82,7 +87,7 @@ func parseForwarded(hop string) netip.Addr {
 
 // withClientIP attributes a request from a trusted proxy to the original client.
 func (p trustedProxies) withClientIP(r *http.Request) *http.Request {
-	if len(p.networks) == 0 || !p.contains(connlimit.ParseAddress(r.RemoteAddr)) {
+	if !p.containsPeer(r.RemoteAddr) {
 		return r
 	}
 	ip := p.clientIP(r.Header)

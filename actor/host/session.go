@@ -42,6 +42,17 @@ func HasSession(r *http.Request) (bool, error) {
 	return key != "", err
 }
 
+// SessionHint returns a number that is the same for handshakes with the same session key and path, or 0
+// if a request has no valid key.
+func SessionHint(r *http.Request) uint64 {
+	key, _, _ := sessionKey(r)
+	if key == "" {
+		return 0
+	}
+	session := hashSession(key, r.URL.EscapedPath(), actor.Identity{})
+	return binary.BigEndian.Uint64(session[:])
+}
+
 // OffersPlainProtocol reports whether the client offers PlainProtocol.
 func OffersPlainProtocol(r *http.Request) bool { return slices.Contains(offers(r), PlainProtocol) }
 

@@ -36,6 +36,16 @@ func IsReservedHeader(name string) bool {
 	return len(name) >= len(reservedPrefix) && strings.EqualFold(name[:len(reservedPrefix)], reservedPrefix)
 }
 
+// ScriptPrefix starts the names of the headers that the JavaScript runtime adds to calls between objects.
+// Unlike reserved headers, they pass through stubs.
+const ScriptPrefix = "Js-"
+
+// IsRuntimeHeader reports whether the runtime believes a request header, which a client therefore must
+// not be able to set. name is in canonical form.
+func IsRuntimeHeader(name string) bool {
+	return IsReservedHeader(name) || strings.HasPrefix(name, ScriptPrefix)
+}
+
 // DropReservedHeaders deletes all reserved headers from h.
 func DropReservedHeaders(h http.Header) {
 	for name := range h {

@@ -147,7 +147,7 @@ func TestAuthenticationWithTheBinary(t *testing.T) {
 		return strings.TrimSpace(string(output))
 	}
 	secret, keys, bundle := file("secret", strings.Repeat("s", 32)), filepath.Join(dir, "keys"), filepath.Join(dir, "bundle")
-	rules := file("rules", `{"rules": [{"class": "*", "name": "*"}, {"worker": true}]}`)
+	rules := file("rules", `{"rules": [{"class": "*", "name": "*"}, {"worker": "*"}]}`)
 	key := run("api-key", "billing", "--keys-file", keys)
 	alice, mallory := run("token", "--secret-file", secret, "--subject", "alice"), run("token", "--secret-file", secret, "--subject", "mallory")
 	run("build", "../../deploy/examples/typescript", "--output", bundle)
@@ -164,6 +164,14 @@ func TestAuthenticationWithTheBinary(t *testing.T) {
 	checkBuiltInUsers(t, as(alice), as(mallory))
 	as(key).expect("POST /Counter/c/increment", "", `{"value":1}`)
 	as(key+"x").expect("POST /Counter/c/increment", "", "token_invalid")
+	if output, err := exec.Command(program, "revoke", "billing", "--admin", p.adminURL).CombinedOutput(); err == nil ||
+		!strings.Contains(string(output), "revoke key:billing") {
+		t.Errorf("revoke with the bare name of a key: %v, %s; want an error with the key's subject", err, output)
+	}
+	run("revoke", "billing", "--user", "--admin", p.adminURL)
+	as(key).expect("GET /Counter/c/get", "", `{"value":1}`)
+	run("revoke", "key:billing", "--admin", p.adminURL)
+	as(key).expect("GET /Counter/c/get", "", "token_revoked")
 	socket := as(mallory).mustDial("/ChatRoom/r/")
 	run("revoke", "mallory", "--admin", p.adminURL)
 	socket.await("close 3000: token_revoked")

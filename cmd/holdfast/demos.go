@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/http"
 	"slices"
 
@@ -17,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/demos/arena"
 )
 
-// extend adds JavaScript support and the demos to the program.
+// extend adds JavaScript support, the choice of built-in classes and the demos to the program.
 func extend(p cmd.Program, s cmd.IOStreams) cmd.Extension {
 	return &demoExtension{Extension: javascript.Extend(p, s)}
 }
@@ -26,26 +25,34 @@ func extend(p cmd.Program, s cmd.IOStreams) cmd.Extension {
 type demoExtension struct {
 	cmd.Extension
 
-	mode      string // on, off or auto
+	classes   []string // --builtin-classes
+	mode      string   // on, off or auto
 	endpoints []string
 }
 
 // AddFlags implements cmd.Extension.
 func (e *demoExtension) AddFlags(flags *pflag.FlagSet) {
 	e.Extension.AddFlags(flags)
+	flags.StringSliceVar(&e.classes, "builtin-classes", []string{"all"},
+		"built-in classes to serve: all, none, or a list such as Counter,ChatRoom; use the same value on all nodes")
 	flags.StringVar(&e.mode, "demos", "auto",
 		"serve the demos at /: on, off, or auto, which is on for a loopback --http without authentication, "+
-			"--public-host or --trusted-proxies; use the same value on all nodes")
+			"--public-host, --trusted-proxies or --builtin-classes; use the same value on all nodes")
 	flags.StringSliceVar(&e.endpoints, "demo-endpoints", nil,
 		"URLs of all nodes, to which the demos reconnect if their own node fails; they are also accepted as --origin")
 }
 
 // Configure implements cmd.Extension.
 func (e *demoExtension) Configure(config *holdfast.Config) (cmd.RunningExtension, error) {
-	enabled, err := e.enabled(config)
+	selected, err := selectClasses(config.Classes, e.classes)
 	if err != nil {
 		return nil, err
 	}
+	enabled, err := e.enabled(config, len(selected) == len(config.Classes))
+	if err != nil {
+		return nil, err
+	}
+	config.Classes = selected
 	if !enabled {
 		return e.Extension.Configure(config)
 	}
@@ -72,20 +79,20 @@ func (e *demoExtension) Configure(config *holdfast.Config) (cmd.RunningExtension
 	return running, nil
 }
 
-func (e *demoExtension) enabled(config *holdfast.Config) (bool, error) {
+func (e *demoExtension) enabled(config *holdfast.Config, allClasses bool) (bool, error) {
 	switch e.mode {
 	case "on":
 		if config.Auth.Enabled() {
 			return false, errors.New("--demos on requires --auth none, because the demos do not sign in")
 		}
+		if !allClasses {
+			return false, errors.New("--demos on requires --builtin-classes all, because the demos use those classes")
+		}
 		return true, nil
 	case "off":
 		return false, nil
 	case "auto":
-		// A public host name or a proxy means that other machines reach even a loopback listener.
-		host, _, _ := net.SplitHostPort(config.HTTPAddr)
-		loopback := host == "localhost" || net.ParseIP(host).IsLoopback()
-		return loopback && !config.Auth.Enabled() && len(config.HTTP.Hosts) == 0 && len(config.HTTP.TrustedProxies) == 0, nil
+		return config.Exposure() == "" && !config.Auth.Enabled() && allClasses, nil
 	}
 	return false, fmt.Errorf("--demos is %q: want on, off or auto", e.mode)
 }

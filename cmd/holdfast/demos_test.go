@@ -1,12 +1,19 @@
 package main
 
 import (
+	"fmt"
+	"maps"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
+
 	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/cmd"
+	"github.com/holdfast-dev/holdfast/objects"
 )
 
 func TestDemosAreOnlyOnLoopbackByDefault(t *testing.T) {
@@ -29,15 +36,43 @@ func TestDemosAreOnlyOnLoopbackByDefault(t *testing.T) {
 		{"off", holdfast.Config{HTTPAddr: loopback}, false},
 		{"on", holdfast.Config{HTTPAddr: "0.0.0.0:8080"}, true},
 	} {
-		if got, err := (&demoExtension{mode: tc.mode}).enabled(&tc.config); got != tc.want || err != nil {
+		if got, err := (&demoExtension{mode: tc.mode}).enabled(&tc.config, true); got != tc.want || err != nil {
 			t.Errorf("--demos %s on %s with %+v = %t, %v, want %t", tc.mode, tc.config.HTTPAddr, tc.config.HTTP, got, err, tc.want)
 		}
 	}
-	if _, err := (&demoExtension{mode: "yes"}).enabled(&holdfast.Config{}); err == nil {
+	if _, err := (&demoExtension{mode: "yes"}).enabled(&holdfast.Config{}, true); err == nil {
 		t.Error("--demos yes is accepted")
 	}
-	if _, err := (&demoExtension{mode: "on"}).enabled(&holdfast.Config{Auth: keys}); err == nil {
+	if _, err := (&demoExtension{mode: "on"}).enabled(&holdfast.Config{Auth: keys}, true); err == nil {
 		t.Error("--demos on is accepted with authentication")
+	}
+}
+
+func TestBuiltinClassesFlag(t *testing.T) {
+	for args, want := range map[string]string{
+		"":                                   "ArenaLobby",
+		"--builtin-classes none":             "[]",
+		"--builtin-classes Counter,ChatRoom": "[ChatRoom Counter]",
+		"--builtin-classes=":                 "want all, none, or a list of ChatRoom, ",
+		"--builtin-classes none,Counter":     "want all, none",
+		"--builtin-classes Countr":           "want all, none",
+		"--builtin-classes none --demos on":  "--demos on requires --builtin-classes all",
+	} {
+		e, flags := extend(cmd.Program{}, cmd.IOStreams{}), pflag.NewFlagSet("", pflag.ContinueOnError)
+		e.AddFlags(flags)
+		if err := flags.Parse(strings.Fields(args)); err != nil {
+			t.Fatal(err)
+		}
+		config := holdfast.Config{Classes: objects.Classes(), HTTPAddr: "127.0.0.1:8080"}
+		running, err := e.Configure(&config)
+		got := fmt.Sprint(err)
+		if err == nil {
+			running.Close()
+			got = fmt.Sprint(slices.Sorted(maps.Keys(config.Classes)))
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%q serves %s, want %s", args, got, want)
+		}
 	}
 }
 

@@ -40,7 +40,8 @@ func TestNginx(t *testing.T) {
 	if out, err := exec.Command(program, "build", "testdata/proxyecho", "--output", bundle).CombinedOutput(); err != nil {
 		t.Fatalf("holdfast build: %v\n%s", err, out)
 	}
-	c := startProcesses(t, 3, "--shards", "4", "--script", bundle, "--public-host", "app.example.com", "--trusted-proxies", "127.0.0.1")
+	c := startProcesses(t, 3, "--shards", "4", "--script", bundle, "--auth", "none",
+		"--public-host", "app.example.com", "--trusted-proxies", "127.0.0.1")
 	proxy := startNginx(t, c)
 
 	t.Run("client IP and URL", func(t *testing.T) {

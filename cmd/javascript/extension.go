@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 // Extend adds the JavaScript commands and flags to a program. Assign it to [cmd.Program.Extend].
@@ -99,6 +100,9 @@ func (e *extension) secretsKey(config *holdfast.Config) (*holdfast.Key, error) {
 			return nil, errors.New("--secrets-key-file cannot be combined with --cluster-key-file, which already encrypts secrets")
 		}
 		secret, err := os.ReadFile(e.secretsKeyFile)
+		if err == nil {
+			err = reload.CheckWriters(e.secretsKeyFile)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("--secrets-key-file: %w", err)
 		}

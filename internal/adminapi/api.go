@@ -87,8 +87,8 @@ func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operat
 			return a.Revocations()
 		}),
 		"POST /revocations": admin.JSON(operate, "Revoke a subject's credentials", func(r *http.Request) (auth.Revocation, error) {
-			return a.Revoke(r.Context(), r.URL.Query().Get("subject"))
-		}, subject),
+			return a.Revoke(r.Context(), r.URL.Query().Get("subject"), r.URL.Query().Get("user") == "true")
+		}, subject, admin.Parameter{Name: "user", Description: "true if the subject is a user who has the name of an API key"}),
 		"DELETE /revocations": admin.JSON(operate, "Undo a revocation", func(r *http.Request) (struct{}, error) {
 			return struct{}{}, a.UndoRevocation(r.Context(), r.URL.Query().Get("subject"))
 		}, subject),

@@ -25,12 +25,18 @@ func (a *API) Revocations() (auth.Revocations, error) {
 	return auth.DecodeRevocations(entries[RevocationsEntry].Body)
 }
 
-// Revoke durably revokes the credentials that a subject has been issued so far.
-func (a *API) Revoke(ctx context.Context, subject string) (auth.Revocation, error) {
+// Revoke durably revokes the credentials that a subject has been issued so far. user confirms that the
+// subject is a user; see auth.Service.CheckSubject.
+func (a *API) Revoke(ctx context.Context, subject string, user bool) (auth.Revocation, error) {
 	if a.Auth == nil {
 		return auth.Revocation{}, &admin.Error{
 			Status: http.StatusConflict, Code: "auth_disabled",
 			Message: "This node does not authenticate clients, so there is nothing to revoke. Start it with --auth.",
+		}
+	}
+	if err := a.Auth.CheckSubject(subject, user); err != nil && subject != "" {
+		return auth.Revocation{}, &admin.Error{
+			Status: http.StatusBadRequest, Code: "bad_subject", Message: fmt.Sprintf("Nothing was revoked, because %v.", err),
 		}
 	}
 	entry := a.Auth.NewRevocation(subject)

@@ -64,7 +64,7 @@ var rules = []rule{
 	{packages: "transport/reload", only: nothing},
 	{packages: "transport/problem transport/admission", only: "actor"},
 	{packages: "transport/admin transport/link", only: "actor placement transport/problem transport/internal transport/reload"},
-	{packages: "transport/auth", only: "actor transport/problem transport/reload"},
+	{packages: "transport/auth", only: "actor transport/problem transport/reload transport/internal/urlpath"},
 	{packages: "transport/gateway transport/relay", only: "actor transport/problem transport/internal transport/link transport/reload"},
 	{packages: "transport/client", only: "actor$ actor/requestmeta transport/internal/envelope"},
 	{packages: "objects/js", only: "actor"},

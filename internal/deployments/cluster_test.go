@@ -29,7 +29,7 @@ type testCluster struct {
 }
 
 // runCluster runs test on a new cluster of the named nodes.
-func runCluster(t *testing.T, nodes string, test func(c *testCluster)) {
+func runCluster(t *testing.T, nodes string, test func(c *testCluster), changes ...func(*holdfast.Config)) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts a cluster")
@@ -40,6 +40,9 @@ func runCluster(t *testing.T, nodes string, test func(c *testCluster)) {
 		c.Cluster = clustertest.New(t, 1, func(node string, config *holdfast.Config) {
 			config.Log, config.Shards = slog.New(slog.DiscardHandler), 4 // few shards make idle minutes cheap
 			config.Classes = map[string]actor.Class{}
+			for _, change := range changes {
+				change(config)
+			}
 			controller, err := NewController(config, ScriptHostOptions{ReloadTimeout: DefaultReloadTimeout, Development: true}, nil)
 			c.check(err)
 			t.Cleanup(controller.Close)

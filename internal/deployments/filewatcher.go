@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
 // FileWatcher runs the bundle in a file, and reloads it when the file changes.
@@ -44,6 +45,9 @@ func (f *FileWatcher) read() (*bundle.Bundle, error) {
 	}
 	f.stamp = seen
 	data, err := os.ReadFile(f.file)
+	if err == nil {
+		err = reload.CheckWriters(f.file)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("--script: %w", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 	"github.com/holdfast-dev/holdfast/objects/js"
+	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -27,8 +28,9 @@ func (h *ScriptHost) route(r *http.Request) http.Handler {
 	if _, native := h.goClasses[class]; native {
 		return nil
 	}
+	notReady := transport.Rejection{Handler: http.HandlerFunc(serveNotReady)}
 	if !h.awaitReady(r.Context()) {
-		return http.HandlerFunc(serveNotReady)
+		return notReady
 	}
 	reserved := *h.reserved.Load() // read before calling match, or a project that becomes active in between would be missed
 	now, length := h.match(r)
@@ -38,15 +40,16 @@ func (h *ScriptHost) route(r *http.Request) http.Handler {
 	case class != "" && h.exposesClass(class):
 		return nil
 	case slices.ContainsFunc(reserved, func(c routeReservation) bool { return c.covers(r, length) }):
-		return http.HandlerFunc(serveNotReady) // the request may belong to a project that failed to load
+		return notReady // the request may belong to a project that failed to load
 	case length < 0:
 		return nil
 	}
-	key := rolloutKey(r)
-	if files := now.releaseFor(key).script.Files(r); files != nil {
-		return files
+	key, project := rolloutKey(r), now.release.bundle.Script
+	handler := now.releaseFor(key).script.Files(r)
+	if handler == nil {
+		handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.serveWorker(w, r, project, key) })
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.serveWorker(w, r, key) })
+	return holdfast.Worker{Name: project, Handler: handler}
 }
 
 // exposesClass reports whether a project without a Worker has the class.
@@ -117,10 +120,11 @@ func rolloutKey(r *http.Request) []byte {
 
 func randomRolloutKey() []byte { return binary.BigEndian.AppendUint64(nil, rand.Uint64()) }
 
-func (h *ScriptHost) serveWorker(w http.ResponseWriter, r *http.Request, key []byte) {
+// serveWorker serves a request that the rules have allowed for a project.
+func (h *ScriptHost) serveWorker(w http.ResponseWriter, r *http.Request, project string, key []byte) {
 	for {
 		now, length := h.match(r)
-		if length < 0 { // a deployment has just removed the route
+		if length < 0 || now.release.bundle.Script != project { // a deployment has just changed the route
 			serveNotReady(w, r)
 			return
 		}
@@ -220,9 +224,11 @@ func (p routePattern) matchHost(host string) bool {
 	return strings.HasSuffix(host, suffix) && (suffix == "" || suffix[0] == '.' || host == suffix || strings.HasSuffix(host, "."+suffix))
 }
 
+// matchPath takes a normalized path. The Worker's URL parser would resolve a ".." segment, possibly to a
+// path outside the route.
 func (p routePattern) matchPath(path string) bool {
 	if prefix, wild := strings.CutSuffix(p.path, "*"); wild {
-		return strings.HasPrefix(path, prefix)
+		return strings.HasPrefix(path, prefix) && (prefix == "/" || !strings.Contains(path+"/", "/../"))
 	}
 	return path == p.path
 }

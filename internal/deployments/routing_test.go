@@ -15,6 +15,8 @@ func TestRoutes(t *testing.T) {
 		{"example.com/*", "http://api.example.com/", false},
 		{"example.com/chat/*", "http://example.com/chat/a/b", true},
 		{"example.com/chat/*", "http://example.com/chats", false},
+		{"example.com/chat/*", "http://example.com/chat/../admin", false},
+		{"example.com/*", "http://example.com/chat/..", true},
 		{"example.com/chat", "http://example.com/chat", true},
 		{"example.com/chat", "http://example.com/chat/a", false},
 		{"*.example.com/*", "http://api.example.com/", true},

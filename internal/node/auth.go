@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/holdfast-dev/holdfast/internal/adminapi"
 	"github.com/holdfast-dev/holdfast/transport"
@@ -34,4 +35,26 @@ func (n *nodeBuilder) startAuth(ctx context.Context) {
 		entries, changed := n.cluster.Metadata()
 		return entries[adminapi.RevocationsEntry].Body, changed
 	}, n.gateway.CheckGrants)
+}
+
+// logOpenAccess logs what each listener serves without a credential. auth.Service logs the rules that
+// admit anonymous clients, at the start and whenever they change.
+func (n *nodeBuilder) logOpenAccess() {
+	const message = "reachable without credentials"
+	cfg, open := n.cfg, n.servers.listeners
+	if open.public != nil {
+		serves := `the index page, the client library, and what rules with "who": "anyone" allow`
+		if n.auth == nil {
+			home := homePage(cfg, nil)
+			serves = "everything: all Workers, the classes of projects without a Worker, and the Go classes [" + strings.Join(home.Names(), " ") + "]"
+		}
+		n.log.Info(message, "listener", "public", "address", open.public.Addr().String(), "serves", serves)
+	}
+	if open.admin != nil {
+		serves := "health checks, metrics and the console's files"
+		if cfg.AdminToken == "" && cfg.AdminTokensFile == "" {
+			serves += "; on a loopback address, also the whole admin API"
+		}
+		n.log.Info(message, "listener", "admin", "address", open.admin.Addr().String(), "serves", serves)
+	}
 }

@@ -368,12 +368,17 @@ func TestRulesApplyBeforeActivation(t *testing.T) {
 		for _, request := range []string{
 			"GET /objects/Inbox/bob/who", "GET /objects/Inbox/%62ob/who", "GET /objects/Inbox/%2561lice/who",
 			"GET /objects/Inbox/alice%00/who", "GET /objects/Inbox/bob%2F..%2Falice/who", "GET /objects/Inbox/%7Bsub%7D/who",
-			"GET /objects/%49nbox/alice/who", "GET /objects/Missing/alice/who", "POST /objects/Inbox/alice%2Fx/who",
-			"GET /objects/Inbox/alice%2Fx/who/../count", "WEBSOCKET /objects/Inbox/alice/who", "POST /ids/Inbox",
+			"GET /objects/Missing/alice/who", "POST /objects/Inbox/alice%2Fx/who",
+			"WEBSOCKET /objects/Inbox/alice/who", "POST /ids/Inbox",
 			"GET /ids/Inbox/" + node.Object("Inbox", "bob").ID().String() + "/who",
 			"GET /ids/Inbox/" + node.Object("Inbox", "alice").ID().String() + "/who",
 		} {
 			c.expect("a", alice, request, "forbidden")
+		}
+		c.expect("a", alice, "GET /objects/%49nbox/alice/who", "bad_url")
+		c.expect("a", alice, "GET /objects/Inbox/alice%2Fx/who/../count", "forbidden")
+		if _, h := c.send(c.Node("a").URL(), alice, "HEAD /objects/Inbox/alice%2Fx/who"); h.Get("Holdfast-Problem") != "forbidden" {
+			t.Errorf("HEAD with a rule for GET has the headers %v, want a denial", h)
 		}
 		c.expect("a", "", "GET /objects/Missing/x/", "unauthenticated")
 		c.expect("a", alice+"x", "GET /objects/Room/r/who", "token_invalid")
@@ -407,6 +412,43 @@ func TestSessionCannotBeResumedByAnotherIdentity(t *testing.T) {
 			t.Errorf("mallory's session is %q and alice's %q, want new and resumed", mallory.session, again.session)
 		}
 	})
+}
+
+func TestDroppedSessionsCountAsSockets(t *testing.T) {
+	limit := func(config *holdfast.Config) { config.Limits.Rates.Identity.Sockets = 2 }
+	inAuthBubble(t, oneNode, limit, func(t *testing.T, c *authCluster) {
+		alice := c.user("alice")
+		drop := func(s *testSocket) {
+			s.Close()
+			time.Sleep(time.Second)
+		}
+		drop(c.dial("a", alice, sessionKey+"1"))
+		drop(c.dial("a", alice, sessionKey+"2"))
+		for range 3 {
+			if _, response, err := c.tryDial("a", alice, sessionKey+"3"); err == nil || readOutcome(response) != "too_many_client_sockets" {
+				t.Fatalf("a third session: %v, %v; want 429", response, err)
+			}
+			resumed := c.dial("a", alice, sessionKey+"1")
+			if resumed.session != "resumed" {
+				t.Errorf("at the limit, a known session is %q, want resumed", resumed.session)
+			}
+			drop(resumed)
+		}
+		time.Sleep(time.Minute) // the sessions expire
+		c.dial("a", alice, sessionKey+"3")
+		c.dial("a", alice, sessionKey+"4")
+	})
+}
+
+func TestOpenAccessIsLogged(t *testing.T) {
+	open := func(config *holdfast.Config) { config.Auth = &holdfast.AuthConfig{Disabled: true} }
+	for want, change := range map[string]func(*holdfast.Config){`rules="[rule 2: objects Room/public]"`: nil, "the Go classes [Inbox Room]": open} {
+		inAuthBubble(t, oneNode, change, func(t *testing.T, c *authCluster) {
+			if log := c.log.String(); !strings.Contains(log, `msg="reachable without credentials"`) || !strings.Contains(log, want) {
+				t.Errorf("the log lacks %s:\n%s", want, log)
+			}
+		})
+	}
 }
 
 func TestIdempotencyKeysAreScopedToIdentity(t *testing.T) {
@@ -586,7 +628,7 @@ func TestWorkerSocketEndsWithItsGrant(t *testing.T) {
 		}
 	}
 	inAuthBubble(t, oneNode, worker, func(t *testing.T, c *authCluster) {
-		if err := os.WriteFile(c.rulesFile, []byte(`{"rules": [{"worker": true}]}`), 0o600); err != nil {
+		if err := os.WriteFile(c.rulesFile, []byte(`{"rules": [{"worker": "*"}]}`), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
@@ -616,7 +658,7 @@ func TestWorkersNeedARule(t *testing.T) {
 	inAuthBubble(t, oneNode, worker, func(t *testing.T, c *authCluster) {
 		node = c.Node("a").Running()
 		c.expect("a", c.user("alice"), "GET /api", "forbidden")
-		if err := os.WriteFile(c.rulesFile, []byte(`{"rules": [{"worker": true}]}`), 0o600); err != nil {
+		if err := os.WriteFile(c.rulesFile, []byte(`{"rules": [{"worker": "*"}]}`), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)

@@ -33,8 +33,7 @@ func loadListenerFiles(cfg *Config) (_ *listenerFiles, err error) {
 		return nil, err
 	}
 	if cfg.AdminTokensFile != "" {
-		parse := func(contents []string) (*admin.Tokens, error) { return admin.ParseTokens(contents[0]) }
-		if f.adminTokens, err = reload.Load("admin tokens", parse, cfg.AdminTokensFile); err != nil {
+		if f.adminTokens, err = reload.LoadGrants("admin tokens", admin.ParseTokens, cfg.AdminTokensFile); err != nil {
 			return nil, configError("AdminTokensFile", "cannot be used: %w", err)
 		}
 		f.all = append(f.all, f.adminTokens)

@@ -87,6 +87,7 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 		}
 	}
 	n.startAuth(ctx)
+	n.logOpenAccess()
 	n.backup.Start()
 	n.health.Started(cfg.Limits.ProcessBytes, n.memoryUsage)
 	n.log.Info("client limits", "connections", cfg.resources.connections, "requests", cfg.resources.requests, "memory_mib",

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -55,7 +56,7 @@ func (t *turn) extendServiceChain(binding string) (*serviceChain, error) {
 
 // headerServiceChain carries a serviceChain to an object, as the depth and the counter's ID.
 const (
-	headerServiceChain = "Js-Service-Chain"
+	headerServiceChain = requestmeta.ScriptPrefix + "Service-Chain"
 	serviceChainFormat = "%d %x"
 )
 
@@ -105,8 +106,8 @@ func (s *serviceCounters) send(chain *serviceChain, r *http.Request) {
 	r.Header = header
 }
 
-// receive moves the chain of an object call from its header to its context. A client that sets the
-// header only lowers the limits for its own requests.
+// receive moves the chain of an object call from its header to its context. The public listener
+// removes the header from a client's request.
 func (s *serviceCounters) receive(r *http.Request) *http.Request {
 	values := r.Header[headerServiceChain]
 	if len(values) == 0 {

@@ -187,6 +187,7 @@ func setClientHeaders(r *http.Request) (scheme string) {
 	}
 	r.Header["Cf-Connecting-Ip"] = []string{address}
 	r.Header["X-Forwarded-For"] = []string{address}
+	r.Header["X-Real-Ip"] = []string{address}
 	r.Header["X-Forwarded-Proto"] = []string{scheme}
 	return scheme
 }

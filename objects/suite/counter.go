@@ -34,7 +34,7 @@ func counterMethods(o *objectClient) {
 		o.call(method, "/get", "").json(fmt.Sprintf(`{"value":%d}`, i+1))
 	}
 	o.call(http.MethodDelete, "/reset", "").json(`{"value":0}`)
-	o.notFound("GET /", "GET /Get", "POST /increment/", "GET /get/x", "GET //get", "GET /%67et", "PUT /value")
+	o.notFound("GET /", "GET /Get", "POST /increment/", "GET /get/x", "GET //get", "GET /get%2F", "PUT /value")
 }
 
 func counterParallel(o *objectClient) {

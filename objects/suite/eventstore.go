@@ -181,7 +181,7 @@ func eventInvalidInput(o *objectClient) {
 func eventPaths(o *objectClient) {
 	o.notFound("GET /", "PUT /events", "DELETE /events", "GET /events/", "GET /events/1", "POST /projection/user_summary",
 		"GET /snapshot", "GET /projection")
-	for _, name := range []string{"", "users", "user%5Fsummary"} {
+	for _, name := range []string{"", "users", "user%20summary"} {
 		o.get("/projection/"+name).text(http.StatusNotFound, "Projection not found")
 	}
 }

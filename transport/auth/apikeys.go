@@ -18,6 +18,8 @@ const (
 	// keySubjectPrefix starts the subject of an API key. No other credential may have such a subject.
 	keySubjectPrefix = "key:"
 	keyIssuer        = "holdfast:api-key"
+	// minKeyBytes keeps a word from being a key if somebody lists its hash.
+	minKeyBytes = 16
 )
 
 var keyName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
@@ -40,6 +42,15 @@ func hashToken(token string) tokenHash { return sha256.Sum256([]byte(token)) }
 // apiKeys maps the hashes of API keys to their owners. The timing of a lookup can reveal only parts
 // of a hash, which do not help to find a random key.
 type apiKeys struct{ byHash map[tokenHash]*principal }
+
+func (k *apiKeys) has(subject string) bool {
+	for _, p := range k.byHash {
+		if p.Identity.Subject == subject {
+			return true
+		}
+	}
+	return false
+}
 
 // parseAPIKeys reads lines of the form "NAME SHA256HEX". A name may have several keys, which allows
 // rotation. Errors do not quote the line, because it may hold a key instead of its hash.

@@ -51,7 +51,9 @@ func startService(tb testing.TB, cfg Config, opt Options) *Service {
 	if errs := cfg.Check(); errs != nil {
 		tb.Fatal(errs)
 	}
-	opt.Log = slog.New(slog.DiscardHandler)
+	if opt.Log == nil {
+		opt.Log = slog.New(slog.DiscardHandler)
+	}
 	s, err := New(cfg, opt)
 	if err != nil {
 		tb.Fatal(err)
@@ -62,7 +64,7 @@ func startService(tb testing.TB, cfg Config, opt Options) *Service {
 	return s
 }
 
-func trusted(*http.Request) bool { return true }
+const trusted = true
 
 // outcome returns the subject that s finds in a request with the given headers, or the error code.
 func outcome(s *Service, res Resource, headers ...string) string {
@@ -71,7 +73,7 @@ func outcome(s *Service, res Resource, headers ...string) string {
 		name, value, _ := strings.Cut(header, ": ")
 		r.Header.Add(name, value)
 	}
-	grant, err := s.Authorize(r, res, func(r *http.Request) bool { return r.Header.Get("Origin") == "" })
+	grant, err := s.Authorize(r, res, r.Header.Get("Origin") == "")
 	if err != nil {
 		return problem.Of(err).Code
 	}

@@ -95,7 +95,8 @@ func TestKeyConfusionIsRejected(t *testing.T) {
 		"another key under a good ID": {sign(t, jwt.SigningMethodEdDSA, edKey("mallory"), "ed", nil), "token_invalid"},
 		"no ID among several keys":    {sign(t, jwt.SigningMethodEdDSA, edKey("ed"), "", nil), "token_invalid"},
 	})
-	if _, err := parseJWKS(`{"keys": [{"kty": "oct", "kid": "k", "alg": "HS256", "k": "` + encode([]byte(secret)) + `"}]}`); err == nil {
+	if set, err := parseJWKS(`{"keys": [{"kty": "oct", "kid": "k", "alg": "HS256", "k": "` + encode([]byte(secret)) + `"}]}`); err != nil ||
+		set.find("k", "HS256") != nil {
 		t.Error("a symmetric key in a JWKS was accepted")
 	}
 	shared := startService(t, Config{JWT: &JWTConfig{Issuer: issuer, Audience: audience, SecretFile: writeFile(t, secret+"\n")}}, Options{})

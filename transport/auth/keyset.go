@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/big"
 	"slices"
 )
@@ -52,13 +53,17 @@ type jwk struct {
 }
 
 // parseJWKS reads a JSON Web Key Set. As RFC 7517 recommends, it skips keys that it cannot use. That
-// includes symmetric keys, which are not secret once they are published.
+// includes symmetric keys, which are not secret once they are published. The result may be empty,
+// because an issuer withdraws its last key that way.
 func parseJWKS(text string) (*keySet, error) {
 	var document struct {
 		Keys []jwk `json:"keys"`
 	}
 	if err := json.Unmarshal([]byte(text), &document); err != nil {
 		return nil, fmt.Errorf("not a JSON Web Key Set: %w", err)
+	}
+	if document.Keys == nil {
+		return nil, errors.New(`not a JSON Web Key Set: want a list under "keys"`)
 	}
 	set := &keySet{}
 	for _, k := range document.Keys {
@@ -70,10 +75,18 @@ func parseJWKS(text string) (*keySet, error) {
 			set.public = append(set.public, publicKey{id: k.ID, algorithms: algorithms, key: key})
 		}
 	}
-	if len(set.public) == 0 {
-		return nil, errors.New("no usable signing key: want RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519")
-	}
 	return set, nil
+}
+
+// jwksParser returns parseJWKS with an error in the log for a set that verifies no token.
+func jwksParser(log *slog.Logger) func(text string) (*keySet, error) {
+	return func(text string) (*keySet, error) {
+		set, err := parseJWKS(text)
+		if err == nil && len(set.public) == 0 {
+			log.Error("the JWKS has no usable signing key; rejecting all tokens", "want", "RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519")
+		}
+		return set, err
+	}
 }
 
 const minRSABits, maxRSABits = 2048, 8192

@@ -74,7 +74,16 @@ func checkKeyURL(text string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("is %q: want an https URL, or an http URL on loopback", text)
+	return fmt.Errorf("is %q: want an https URL, or an http URL on loopback", redactURL(text))
+}
+
+// redactURL returns a URL without the parts that may hold a secret: its user information and query.
+func redactURL(text string) string {
+	u, err := url.Parse(text)
+	if err != nil || u.Opaque != "" || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") && u.User == nil {
+		return "(not shown)" // an unescaped character in a password may have moved it to another part
+	}
+	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }
 
 // current returns nil if there are no keys, or if they are older than maxKeyAge.
@@ -145,8 +154,8 @@ func (k *remoteKeys) fetch(ctx context.Context) (err error) {
 	}
 	if last := k.fetched.Load(); last.keys != nil && last.document == next.document {
 		next.keys = last.keys // keeps the cached tokens valid
-	} else if next.keys, err = parseJWKS(next.document); err != nil {
-		return fmt.Errorf("%s: %w", location, err)
+	} else if next.keys, err = jwksParser(k.log)(next.document); err != nil {
+		return fmt.Errorf("%s: %w", redactURL(location), err)
 	}
 	k.fetched.Store(next)
 	return nil
@@ -159,6 +168,7 @@ func (k *remoteKeys) discover(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	location = redactURL(location)
 	var provider struct {
 		Issuer string `json:"issuer"`
 		JWKS   string `json:"jwks_uri"`
@@ -167,7 +177,7 @@ func (k *remoteKeys) discover(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("%s: %w", location, err)
 	}
 	if provider.Issuer != k.issuer {
-		return "", fmt.Errorf("%s: the issuer is %q, but %q is configured", location, provider.Issuer, k.issuer)
+		return "", fmt.Errorf("%s: the issuer is %q, but %q is configured", location, provider.Issuer, redactURL(k.issuer))
 	}
 	if err := checkKeyURL(provider.JWKS); err != nil {
 		return "", fmt.Errorf("%s: jwks_uri %w", location, err)
@@ -177,12 +187,16 @@ func (k *remoteKeys) discover(ctx context.Context) (string, error) {
 
 func (k *remoteKeys) get(ctx context.Context, location string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, location, nil)
-	if err != nil {
-		return "", err
+	var response *http.Response
+	if err == nil {
+		response, err = k.client.Do(request)
 	}
-	response, err := k.client.Do(request)
+	location = redactURL(location)
+	if quoting, ok := errors.AsType[*url.Error](err); ok {
+		err = quoting.Err
+	}
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("%s: %w", location, err)
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxDocumentBytes+1))

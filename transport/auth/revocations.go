@@ -85,6 +85,23 @@ func (l Revocations) covers(c *Credential) bool {
 	return ok && c.IssuedAt.Unix() <= r.Time.Unix() // iat has whole seconds
 }
 
+// CheckSubject returns an error if revoking a subject would not have the effect that an operator
+// evidently expects: the subject can have no credential, or is the bare name of an API key. If user is
+// set, the operator has confirmed that the subject is a user.
+func (s *Service) CheckSubject(subject string, user bool) error {
+	isKey := func(subject string) bool { return s.apiKeys != nil && s.apiKeys.Get().has(subject) }
+	switch named := strings.HasPrefix(subject, keySubjectPrefix); {
+	case named && !isKey(subject):
+		return fmt.Errorf("this node has no API key named %q", subject[len(keySubjectPrefix):])
+	case named || user:
+	case isKey(keySubjectPrefix + subject):
+		return fmt.Errorf("%q is the name of an API key: revoke %s%s, or add --user if you mean a user", subject, keySubjectPrefix, subject)
+	case s.jwt == nil && s.cfg.Authenticator == nil:
+		return fmt.Errorf("this node accepts only API keys, and has none named %q: revoke %sNAME", subject, keySubjectPrefix)
+	}
+	return nil
+}
+
 // NewRevocation returns the entry that revokes all current credentials of a subject.
 func (s *Service) NewRevocation(subject string) Revocation {
 	r := Revocation{Subject: subject, Time: time.Now().UTC().Truncate(time.Second)}

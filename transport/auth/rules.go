@@ -5,24 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-dev/holdfast/transport/internal/urlpath"
 )
 
-// Resource is what a request asks for.
+// Resource is what a request asks for. Its JSON encoding is stable.
 type Resource struct {
-	// Worker marks a request that a Worker handles. It has no class or name.
-	Worker bool
-	Class  string
+	// Worker names the Worker that handles the request, which then has no class or name.
+	Worker string `json:"worker,omitempty"`
+	Class  string `json:"class,omitempty"`
 	// Name is the object's decoded name. It is empty for a request under /ids/.
-	Name string
+	Name string `json:"name,omitempty"`
 	// Method is the HTTP method, or MethodWebSocket for a handshake.
-	Method string
-	// Path is the escaped path that the object or Worker sees.
-	Path string
+	Method string `json:"method"`
+	// Path is the escaped path that the object or Worker sees, in normal form.
+	Path string `json:"path"`
 }
 
 // MethodWebSocket is the method of a WebSocket handshake in rules.
@@ -31,16 +32,18 @@ const MethodWebSocket = "WEBSOCKET"
 // maxRules bounds the cost of a request, which is linear in the number of rules.
 const maxRules = 1000
 
-// rules is an allow list: a request is denied unless one rule matches it in every respect.
-type rules struct{ list []rule }
+// Rules is an allow list: a request is denied unless one rule matches it in every respect. It is
+// immutable, and the zero value denies everything.
+type Rules struct{ list []rule }
 
 type rule struct {
 	who     string // whoAnyone, whoAuthenticated or the subject of an API key
 	claims  map[string]string
-	worker  bool
-	class   string
+	worker  string // empty in a rule for objects
+	class   string // empty in a rule for Workers
 	name    namePattern
 	methods []methodPattern // empty for all
+	summary string          // what the rule gives access to
 }
 
 const (
@@ -53,7 +56,7 @@ const (
 type ruleJSON struct {
 	Who     *string           `json:"who"`
 	Claims  map[string]string `json:"claims"`
-	Worker  bool              `json:"worker"`
+	Worker  any               `json:"worker"` // a string; parseRule explains that
 	Class   string            `json:"class"`
 	Name    string            `json:"name"`
 	Methods []string          `json:"methods"`
@@ -61,7 +64,7 @@ type ruleJSON struct {
 
 // parseRules rejects unknown fields, because a misspelled restriction would otherwise allow more
 // than was intended.
-func parseRules(text string) (*rules, error) {
+func parseRules(text string) (*Rules, error) {
 	var file struct {
 		Rules []ruleJSON `json:"rules"`
 	}
@@ -76,7 +79,10 @@ func parseRules(text string) (*rules, error) {
 	if file.Rules == nil || len(file.Rules) > maxRules {
 		return nil, fmt.Errorf(`want a list of at most %d rules under "rules"`, maxRules)
 	}
-	parsed := &rules{list: make([]rule, len(file.Rules))}
+	if err := checkMembers(json.NewDecoder(strings.NewReader(text)), "rules", strings.ToLower); err != nil {
+		return nil, err
+	}
+	parsed := &Rules{list: make([]rule, len(file.Rules))}
 	for i := range file.Rules {
 		var err error
 		if parsed.list[i], err = parseRule(&file.Rules[i]); err != nil {
@@ -86,8 +92,40 @@ func parseRules(text string) (*rules, error) {
 	return parsed, nil
 }
 
+// checkMembers rejects what encoding/json would ignore in the next value: nulls, and all but the last
+// member of the same name. Either could lift a restriction. Two names are the same if fold maps them
+// to the same text. The value must be valid JSON.
+func checkMembers(d *json.Decoder, name string, fold func(string) string) error {
+	token, _ := d.Token()
+	if token == nil {
+		return fmt.Errorf("%q is or contains null: give it a value, or omit it", name)
+	}
+	if _, nested := token.(json.Delim); !nested {
+		return nil
+	}
+	seen := make(map[string]bool)
+	for d.More() {
+		member, inner := name, fold
+		if token == json.Delim('{') {
+			key, _ := d.Token()
+			if member, _ = key.(string); seen[fold(member)] {
+				return fmt.Errorf("%q appears twice in one object", member)
+			}
+			if seen[fold(member)] = true; fold(member) == "claims" {
+				inner = strings.Clone // the names of claims are case-sensitive
+			}
+		}
+		if err := checkMembers(d, member, inner); err != nil {
+			return err
+		}
+	}
+	_, _ = d.Token() // the closing delimiter
+	return nil
+}
+
 func parseRule(j *ruleJSON) (r rule, err error) {
-	r = rule{who: whoAuthenticated, claims: j.Claims, worker: j.Worker, class: j.Class}
+	r = rule{who: whoAuthenticated, claims: j.Claims, class: j.Class, summary: "objects " + j.Class + "/" + j.Name}
+	r.worker, _ = j.Worker.(string)
 	if j.Who != nil {
 		r.who = *j.Who
 	}
@@ -97,11 +135,14 @@ func parseRule(j *ruleJSON) (r rule, err error) {
 		return r, fmt.Errorf(`"who" is %q: want authenticated, anyone or key:NAME`, r.who)
 	case j.Methods != nil && len(j.Methods) == 0:
 		return r, errors.New(`"methods" is empty: omit it to allow all methods`)
-	case j.Worker && (j.Class != "" || j.Name != ""):
+	case j.Worker != nil && (j.Class != "" || j.Name != ""):
 		return r, errors.New(`"worker" cannot be combined with "class" or "name"`)
-	case j.Worker:
+	case j.Worker != nil && (r.worker == "" || r.worker != wildcard && strings.Contains(r.worker, wildcard)):
+		return r, fmt.Errorf(`"worker" is %#v: want the name of a project, or "*" for all projects`, j.Worker)
+	case j.Worker != nil:
+		r.summary = "Worker " + r.worker
 	case j.Class == "" || j.Name == "":
-		return r, errors.New(`want "class" and "name", each of which may be "*", or "worker": true`)
+		return r, errors.New(`want "class" and "name", or "worker"; each may be "*"`)
 	case j.Class != wildcard && (strings.Contains(j.Class, wildcard) || url.PathEscape(j.Class) != j.Class):
 		return r, fmt.Errorf(`"class" is %q: want the name of a class as it appears in URLs, or "*"`, j.Class)
 	default:
@@ -116,45 +157,48 @@ func parseRule(j *ruleJSON) (r rule, err error) {
 		}
 		r.methods = append(r.methods, method)
 	}
+	if j.Methods != nil {
+		r.summary += " (" + strings.Join(j.Methods, ", ") + ")"
+	}
 	return r, nil
 }
 
 // allow reports whether p, which is nil for an anonymous client, may access res.
-func (r *rules) allow(p *principal, res *Resource) bool {
+func (r *Rules) allow(p *principal, res *Resource) bool {
 	for i := range r.list {
-		if rule := &r.list[i]; rule.coversObject(p, res) && rule.coversClient(p) && rule.coversMethod(res) {
+		if r.list[i].judge(p, res) == allows {
 			return true
 		}
 	}
 	return false
 }
 
-func (r *rule) coversObject(p *principal, res *Resource) bool {
+func (r *rule) judge(p *principal, res *Resource) verdict {
 	switch {
-	case r.worker || res.Worker:
-		return r.worker && res.Worker
-	case r.class != wildcard && r.class != res.Class:
-		return false
-	case res.Name == "":
-		return r.name.matchesAll() // an ID may stand for any name
+	case !covers(r.worker, res.Worker) && !covers(r.class, res.Class):
+		return otherTarget
+	case r.class != "" && !r.name.matchesAll() && (res.Name == "" || !r.name.match(p, res.Name)): // an ID may stand for any name
+		return otherName
+	case r.who != whoAnyone && (p == nil || r.who != whoAuthenticated && r.who != p.Identity.Subject):
+		return otherClient
+	case !r.coversClaims(p):
+		return otherClaims
+	case len(r.methods) > 0 && !slices.ContainsFunc(r.methods, func(m methodPattern) bool { return m.match(res) }):
+		return otherMethod
 	}
-	return r.name.match(p, res.Name)
+	return allows
 }
 
-func (r *rule) coversClient(p *principal) bool {
-	if p == nil {
-		return r.who == whoAnyone && len(r.claims) == 0
-	}
+// covers reports whether a rule's class or Worker includes that of a request.
+func covers(pattern, name string) bool { return name != "" && (pattern == name || pattern == wildcard) }
+
+func (r *rule) coversClaims(p *principal) bool {
 	for name, want := range r.claims {
-		if !slices.Contains(p.claims[name], want) {
+		if p == nil || !slices.Contains(p.claims[name], want) {
 			return false
 		}
 	}
-	return r.who == whoAnyone || r.who == whoAuthenticated || r.who == p.Identity.Subject
-}
-
-func (r *rule) coversMethod(res *Resource) bool {
-	return len(r.methods) == 0 || slices.ContainsFunc(r.methods, func(m methodPattern) bool { return m.match(res) })
+	return true
 }
 
 // namePattern is a sequence of literal text and placeholders, optionally followed by a wildcard.
@@ -192,6 +236,10 @@ func parseNamePattern(text string) (p namePattern, _ error) {
 
 func (n namePattern) matchesAll() bool { return n.open && len(n.parts) == 0 }
 
+func (n namePattern) hasPlaceholder() bool {
+	return slices.ContainsFunc(n.parts, func(part namePart) bool { return part.claim != "" })
+}
+
 // match compares claims as plain text. A placeholder covers the name up to the first occurrence of
 // its separator. The pattern "{sub}/*" therefore gives the user "a/b" no access to the objects of
 // the user "a".
@@ -224,39 +272,30 @@ type methodPattern struct {
 
 func parseMethodPattern(text string) (m methodPattern, _ error) {
 	verb, path, hasPath := strings.Cut(text, " ")
+	path, m.prefix = strings.CutSuffix(path, wildcard)
 	m.verb = verb
-	m.path, m.prefix = strings.CutSuffix(path, wildcard)
+	m.path, _ = urlpath.Normalize(path)
 	verbs := []string{wildcard, MethodWebSocket, "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
-	if !slices.Contains(verbs, verb) || hasPath && (!strings.HasPrefix(m.path, "/") || strings.ContainsAny(m.path, "*{}?")) {
+	switch {
+	case !slices.Contains(verbs, verb) || hasPath && (!strings.HasPrefix(m.path, "/") || strings.ContainsAny(path, "*{}?# ")):
 		return m, fmt.Errorf(`method %q: want one of %s, optionally followed by a path, as in "POST /join" or "GET /files/*"`,
 			text, strings.Join(verbs, ", "))
+	case verb == MethodWebSocket && !hasPath:
+		return m, fmt.Errorf(`method %q: want a path, as in "WEBSOCKET /", because a class may answer a handshake like any GET request`, text)
+	case urlpath.HasDotSegment(m.path):
+		return m, fmt.Errorf(`method %q: want a path without the segments "." and "..", which handlers read differently`, text)
 	}
 	return m, nil
 }
 
+// match compares paths as the handler sees them. It does not decode them, because a handler that tells
+// "/a%40b" from "/a@b" would run other code than the rule names. For the same reason GET excludes HEAD.
 func (m methodPattern) match(res *Resource) bool {
 	switch {
-	case m.verb != wildcard && m.verb != res.Method && (m.verb != http.MethodGet || res.Method != http.MethodHead):
+	case m.verb != wildcard && m.verb != res.Method:
 		return false
-	case m.path == "":
-		return true
+	case m.prefix:
+		return strings.HasPrefix(res.Path, m.path) && !urlpath.Ambiguous(res.Path)
 	}
-	path, ok := unambiguousPath(res.Path)
-	return ok && (path == m.path || m.prefix && strings.HasPrefix(path, m.path))
-}
-
-// unambiguousPath decodes a path. It reports false if routers and URL parsers may disagree about the
-// path, which could then name a resource outside the prefix that it appears to have.
-func unambiguousPath(escaped string) (string, bool) {
-	path, err := url.PathUnescape(escaped)
-	ambiguous := func(c rune) bool { return c == '\\' || c < ' ' }
-	if err != nil || strings.Count(path, "/") != strings.Count(escaped, "/") || strings.ContainsFunc(path, ambiguous) {
-		return "", false
-	}
-	for segment := range strings.SplitSeq(path, "/") {
-		if segment == "." || segment == ".." {
-			return "", false
-		}
-	}
-	return path, true
+	return m.path == "" || m.path == res.Path
 }

@@ -17,7 +17,7 @@ func user(tb testing.TB, subject, claims string) *principal {
 	return p
 }
 
-func mustRule(t *testing.T, text string) *rules {
+func mustRule(t *testing.T, text string) *Rules {
 	t.Helper()
 	r, err := parseRules(`{"rules": [` + text + `]}`)
 	if err != nil {
@@ -63,11 +63,13 @@ func TestNamePatterns(t *testing.T) {
 
 func TestMethodPatterns(t *testing.T) {
 	for _, test := range []struct{ method, allowed, denied string }{
-		{"GET", "GET/ HEAD/ GET/a/../b", "POST/ WEBSOCKET/"},
+		{"GET", "GET/ GET/a%2Fb", "HEAD/ POST/ WEBSOCKET/"},
 		{"WEBSOCKET /ws", "WEBSOCKET/ws", "GET/ws WEBSOCKET/ WEBSOCKET/ws/x"},
-		{"POST /join", "POST/join POST/%6Aoin", "POST/joined POST/join/ GET/join POST//join"},
+		{"POST /join", "POST/join", "POST/joined POST/join/ GET/join POST//join"},
+		{"GET /a@b", "GET/a@b", "GET/a%40b"},
+		{"GET /%68/ü%2f", "GET/h/%C3%BC%2F", "GET/h/%C3%BC/"},
 		{"* /a/b", "PUT/a/b", "PUT/a%2Fb"},
-		{"GET /public/*", "GET/public/ GET/public/a/b", `GET/public GET/public/../x GET/public/%2e%2E/x GET/public/..%2Fx GET/public/..%5Cx GET/public/.%09./x GET/public/%`},
+		{"GET /public/*", "GET/public/ GET/public/a/b", `GET/public GET/public/../x GET/public/..%2Fx GET/public/..%5Cx GET/public/.%09./x GET/public/%`},
 	} {
 		r := mustRule(t, `{"class": "*", "name": "*", "methods": ["`+test.method+`"]}`)
 		for want, requests := range map[bool]string{true: test.allowed, false: test.denied} {
@@ -96,11 +98,13 @@ func TestRulesDenyByDefault(t *testing.T) {
 		{`{"who": "anyone", "class": "*", "name": "*", "claims": {"realm.roles": "editor", "scope": "write"}}`, "alice", ""},
 		{`{"class": "*", "name": "*", "claims": {"realm.roles": "editor", "scope": "admin"}}`, "", ""},
 		{`{"class": "*", "name": "*", "claims": {"sub": "bob"}}`, "bob", ""},
-		{`{"worker": true}`, "", "alice bob billing"},
+		{`{"worker": "*"}`, "", "alice bob billing"},
+		{`{"worker": "shop"}`, "", "alice bob billing"},
+		{`{"who": "anyone", "worker": "blog"}`, "", ""},
 	} {
 		r := mustRule(t, test.rule)
 		for name, p := range clients {
-			object, worker := r.allow(p, &anyObject), r.allow(p, &Resource{Worker: true, Method: "GET", Path: "/"})
+			object, worker := r.allow(p, &anyObject), r.allow(p, &Resource{Worker: "shop", Method: "GET", Path: "/"})
 			if object != strings.Contains(test.object, name) || worker != strings.Contains(test.worker, name) {
 				t.Errorf("%s: %s may call the object: %t, and the Worker: %t", test.rule, name, object, worker)
 			}
@@ -122,7 +126,16 @@ func TestInvalidRulesAreRejected(t *testing.T) {
 		`{"class": "A", "name": "{sub}{claim.x}"}`:             "separator",
 		`{"class": "A", "name": "{user}"}`:                     "placeholders",
 		`{"class": "A", "name": "*-x"}`:                        "at most one *",
-		`{"worker": true, "class": "A"}`:                       "cannot be combined",
+		`{"worker": "*", "class": "A"}`:                        "cannot be combined",
+		`{"worker": true}`:                                     `want the name of a project, or "*"`,
+		`{"worker": "shop-*"}`:                                 `want the name of a project, or "*"`,
+		`{"worker": "*", "methods": ["WEBSOCKET"]}`:            "want a path",
+		`{"worker": "*", "methods": ["GET /a/../b"]}`:          "without the segments",
+		`{"worker": "*", "methods": null}`:                     `"methods" is or contains null`,
+		`{"worker": "*", "claims": {"role": null}}`:            `"role" is or contains null`,
+		`{"worker": "*", "who": "key:a", "Who": "anyone"}`:     `"Who" appears twice`,
+		`{"worker": "*", "claims": {"a": "1", "a": "2"}}`:      `"a" appears twice`,
+		`], "rules": [`:                                        `"rules" appears twice`,
 		`]} {"rules": [`:                                       "after the JSON object",
 	} {
 		if _, err := parseRules(`{"rules": [` + rule + `]}`); err == nil || !strings.Contains(err.Error(), want) {
@@ -134,7 +147,7 @@ func TestInvalidRulesAreRejected(t *testing.T) {
 // FuzzRules checks that anonymous clients and IDs get access only where the rules say so.
 func FuzzRules(f *testing.F) {
 	f.Add(`{"rules": [{"class": "Doc", "name": "a{claim.team}/{sub}/*", "methods": ["GET /x/*"], "claims": {"team": "red"}}]}`, "ared/alice/1", "/x/y")
-	f.Add(`{"rules": [{"who": "anyone", "worker": true}, {"who": "key:k", "class": "*", "name": "*"}]}`, "", "/%2e%2e")
+	f.Add(`{"rules": [{"who": "anyone", "worker": "*"}, {"who": "key:k", "class": "*", "name": "*"}]}`, "", "/%2e%2e")
 	alice := user(f, "alice", `{"team": "red"}`)
 	f.Fuzz(func(t *testing.T, text, name, path string) {
 		r, err := parseRules(text)

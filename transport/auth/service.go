@@ -25,7 +25,7 @@ type Service struct {
 	cfg      Config
 	log      *slog.Logger
 	throttle Throttle // may be nil
-	rules    *reload.Files[rules]
+	rules    *reload.Files[Rules]
 	apiKeys  *reload.Files[apiKeys] // nil unless API keys are accepted
 	jwt      *jwtVerifier           // nil unless JWTs are accepted
 	remote   *remoteKeys            // nil unless the signing keys have a URL
@@ -82,7 +82,7 @@ func (s *Service) openJWT(cfg JWTConfig, opt Options) (err error) {
 	case cfg.SecretFile != "":
 		file, err = loadFile(s, "JWT.SecretFile", "JWT secret", cfg.SecretFile, parseSecret)
 	case cfg.JWKS != "" && !isURL(cfg.JWKS):
-		file, err = loadFile(s, "JWT.JWKS", "JWKS", cfg.JWKS, parseJWKS)
+		file, err = loadFile(s, "JWT.JWKS", "JWKS", cfg.JWKS, jwksParser(opt.Log))
 	default:
 		s.remote = newRemoteKeys(cfg, opt.Transport, opt.Log)
 		s.jwt = newJWTVerifier(cfg, s.remote.current, s.remote.requestRefresh)
@@ -93,7 +93,7 @@ func (s *Service) openJWT(cfg JWTConfig, opt Options) (err error) {
 }
 
 func loadFile[T any](s *Service, field, name, path string, parse func(string) (*T, error)) (*reload.Files[T], error) {
-	file, err := reload.Load(name, func(contents []string) (*T, error) { return parse(contents[0]) }, path)
+	file, err := reload.LoadGrants(name, parse, path)
 	if err != nil {
 		return nil, fieldError(field, "cannot be used: %w", err)
 	}
@@ -142,14 +142,18 @@ func (s *Service) KeysAge() time.Duration {
 }
 
 // Authorize authenticates r and checks that its client may access res. The token's cookie counts
-// only if trustedOrigin returns true, because browsers also attach cookies to requests that other
+// only if trustedOrigin is set, because browsers also attach cookies to requests that other
 // sites make.
 //
 // If the rules deny the access, Authorize returns the error together with a Grant that names the
 // client, so that the caller can count the request against that client's limits.
-func (s *Service) Authorize(r *http.Request, res Resource, trustedOrigin func(*http.Request) bool) (*Grant, error) {
+//
+// Authorize removes from r the credentials that its handler must not see. A class sees none, so that it
+// can neither log nor store them. A Worker sees the Authorization header, and the token's cookie if that
+// has identified the client.
+func (s *Service) Authorize(r *http.Request, res Resource, trustedOrigin bool) (*Grant, error) {
 	g := &Grant{service: s, resource: res, client: requestmeta.ClientIP(r.Context())}
-	p, err := s.identify(r, g, trustedOrigin)
+	p, cookie, err := s.identify(r, g, trustedOrigin)
 	if err == nil && p != nil {
 		err = s.checkValid(p)
 	}
@@ -163,40 +167,52 @@ func (s *Service) Authorize(r *http.Request, res Resource, trustedOrigin func(*h
 	if res.Method == MethodWebSocket && s.cfg.Authenticator != nil && p != nil {
 		g.handshake = r.Clone(context.Background())
 	}
+	if res.Worker == "" {
+		delete(r.Header, "Authorization")
+	}
+	if res.Worker == "" || p == nil {
+		cookie = ""
+	}
+	if s.cfg.Cookie != "" {
+		replaceCookie(r.Header, s.cfg.Cookie, cookie)
+	}
 	return g, nil
 }
 
-// identify returns the client of r, or nil for an anonymous one.
-func (s *Service) identify(r *http.Request, g *Grant, trustedOrigin func(*http.Request) bool) (*principal, error) {
+// identify returns the client of r, or nil for an anonymous one. cookie is the client's token if it is
+// taken from the cookie.
+func (s *Service) identify(r *http.Request, g *Grant, trustedOrigin bool) (p *principal, cookie string, err error) {
 	if id := actor.IdentityOf(r.Context()); !id.Anonymous() { // set by the program's middleware
-		return customPrincipal(Credential{Identity: id})
+		p, err = customPrincipal(Credential{Identity: id})
+		return p, "", err
 	}
 	token, err := bearerToken(r.Header)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	ambient := token == "" // the browser, and not the page, may have attached the credential
-	if ambient && (s.cfg.Cookie != "" || s.cfg.Authenticator != nil) && !trustedOrigin(r) {
-		return nil, nil //nolint:nilnil // anonymous
+	if ambient && !trustedOrigin {
+		return nil, "", nil
 	}
 	if ambient && s.cfg.Cookie != "" {
-		if token, err = cookieToken(r, s.cfg.Cookie); err != nil {
-			return nil, err
+		if cookie, err = cookieToken(r, s.cfg.Cookie); err != nil {
+			return nil, "", err
 		}
+		token = cookie
 	}
 	// A public Worker may have tokens of its own, and a stale cookie must not block a public page.
-	optional := (ambient || g.resource.Worker) && s.rules.Get().allow(nil, &g.resource)
-	p, err := s.authenticate(r, token, g.client, optional)
+	optional := (ambient || g.resource.Worker != "") && s.rules.Get().allow(nil, &g.resource)
+	p, err = s.authenticate(r, token, g.client, optional)
 	if !optional {
-		return p, err
+		return p, cookie, err
 	}
 	if err == nil && p != nil {
 		err = s.checkValid(p)
 	}
 	if _, bad := errors.AsType[*problem.InvalidTokenError](err); bad || errors.Is(err, problem.ErrAuthFailures) || err != nil && ambient {
-		return nil, nil //nolint:nilnil // anonymous
+		return nil, "", nil
 	}
-	return p, err
+	return p, cookie, err
 }
 
 // authenticate verifies a credential. It returns nil if there is none. If the credential is optional,
@@ -206,7 +222,7 @@ func (s *Service) authenticate(r *http.Request, token string, client netip.Addr,
 		return nil, nil //nolint:nilnil // anonymous
 	}
 	hash := hashToken(token)
-	if p := s.known(hash); p != nil && token != "" {
+	if p := s.known(token, hash); p != nil {
 		return p, nil
 	}
 	if s.throttle != nil {
@@ -222,8 +238,8 @@ func (s *Service) authenticate(r *http.Request, token string, client netip.Addr,
 }
 
 // known returns the owner of an API key or of a cached JWT, or nil.
-func (s *Service) known(hash tokenHash) *principal {
-	if s.apiKeys != nil {
+func (s *Service) known(token string, hash tokenHash) *principal {
+	if s.apiKeys != nil && len(token) >= minKeyBytes {
 		if p := s.apiKeys.Get().byHash[hash]; p != nil {
 			return p
 		}

@@ -3,6 +3,7 @@ package auth
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -26,11 +27,11 @@ func jwtConfig(t *testing.T) *JWTConfig {
 }
 
 func TestWhereTokensAreRead(t *testing.T) {
-	rules := `{"rules": [{"class": "Room", "name": "*"}, {"who": "anyone", "class": "Page", "name": "*"}, {"who": "anyone", "worker": true}]}`
+	rules := `{"rules": [{"class": "Room", "name": "*"}, {"who": "anyone", "class": "Page", "name": "*"}, {"who": "anyone", "worker": "*"}]}`
 	s := startService(t, Config{JWT: jwtConfig(t), Cookie: "session", RulesFile: writeFile(t, rules)}, Options{})
 	alice, bob := edToken(t, "k", nil), edToken(t, "k", jwt.MapClaims{"sub": "bob"})
 	expired := edToken(t, "k", jwt.MapClaims{"exp": 1})
-	page, worker := Resource{Class: "Page", Name: "x"}, Resource{Worker: true}
+	page, worker := Resource{Class: "Page", Name: "x"}, Resource{Worker: "shop"}
 	protocol := "Sec-WebSocket-Protocol: holdfast.v1, holdfast.bearer." + alice
 	for name, test := range map[string][2]string{
 		"nothing":                   {outcome(s, anyObject), "unauthenticated"},
@@ -58,9 +59,123 @@ func TestWhereTokensAreRead(t *testing.T) {
 	if _, err := s.Authorize(inURL, anyObject, trusted); !errors.Is(err, problem.ErrUnauthenticated) {
 		t.Errorf("token in the URL: %v, want ErrUnauthenticated", err)
 	}
-	h := http.Header{"Authorization": {"Bearer x"}, "Cookie": {"session=x; a=b", "c=d; session=y"}}
-	if s.RemoveCredentials(h); !reflect.DeepEqual(h, http.Header{"Cookie": {"a=b;c=d"}}) {
-		t.Errorf("RemoveCredentials left %v", h)
+	for _, test := range []struct {
+		res        Resource
+		sent, want http.Header
+	}{
+		{
+			anyObject, http.Header{"Authorization": {"Bearer " + bob}, "Cookie": {"session=x; a=b", "c=d; session=y"}},
+			http.Header{"Cookie": {"a=b;c=d"}},
+		},
+		{worker, http.Header{"Authorization": {"Bearer " + bob}, "Cookie": {"session=forged"}}, http.Header{"Authorization": {"Bearer " + bob}}},
+		{worker, http.Header{"Cookie": {`session=forged"; a=b; session=` + bob}}, http.Header{"Cookie": {"a=b; session=" + bob}}},
+		{worker, http.Header{"Cookie": {"session=" + expired}}, http.Header{}},
+	} {
+		r := httptest.NewRequest("GET", "/", nil)
+		r.Header = test.sent.Clone()
+		if _, err := s.Authorize(r, test.res, trusted); err != nil || !reflect.DeepEqual(r.Header, test.want) {
+			t.Errorf("the handler of %+v sees %v of %v (error %v), want %v", test.res, r.Header, test.sent, err, test.want)
+		}
+	}
+}
+
+func TestShortAPIKeyIsRejected(t *testing.T) {
+	s := startService(t, Config{KeysFile: writeFile(t, fmt.Sprintf("billing %x", hashToken("test")))}, Options{})
+	checkOutcomes(t, s, map[string][2]string{"a word": {"test", "token_invalid"}})
+}
+
+func TestWithdrawnKeysStopWorking(t *testing.T) {
+	const url = "https://login.example/keys"
+	for name, document := range map[string]string{"empty set": `{"keys": []}`, "no usable key": `{"keys": [{"kty": "oct"}]}`} {
+		synctest.Test(t, func(t *testing.T) {
+			p, file := new(provider), jwtConfig(t)
+			p.set(url, jwks(edJWK("k")))
+			services := []*Service{
+				startService(t, Config{JWT: &JWTConfig{Issuer: issuer, Audience: audience, JWKS: url}}, Options{Transport: p}),
+				startService(t, Config{JWT: file}, Options{}),
+			}
+			token := edToken(t, "k", nil)
+			for _, want := range []string{"alice", "token_invalid"} {
+				for _, s := range services {
+					checkOutcomes(t, s, map[string][2]string{name: {token, want}})
+				}
+				p.set(url, document)
+				if err := os.WriteFile(file.JWKS, []byte(document), 0o600); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(refreshInterval + time.Second)
+			}
+		})
+	}
+}
+
+func TestDeletedFilesGrantNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		key, line, _ := NewAPIKey("billing")
+		cfg, token := Config{JWT: jwtConfig(t), KeysFile: writeFile(t, line)}, edToken(t, "k", nil)
+		s := startService(t, cfg, Options{})
+		if err := errors.Join(os.Remove(cfg.KeysFile), os.Truncate(cfg.JWT.JWKS, 0)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * reload.Interval)
+		checkOutcomes(t, s, map[string][2]string{"deleted": {key, "token_invalid"}, "emptied": {token, "token_invalid"}})
+		if err := os.WriteFile(cfg.KeysFile, []byte(line), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * reload.Interval)
+		checkOutcomes(t, s, map[string][2]string{"restored": {key, "key:billing"}})
+	})
+}
+
+func TestWorldWritableFilesAreRejected(t *testing.T) {
+	cfg := Config{RulesFile: writeFile(t, allowAll), KeysFile: writeFile(t, ""), JWT: jwtConfig(t)}
+	for _, path := range []string{cfg.JWT.JWKS, cfg.KeysFile, cfg.RulesFile} { // the reverse of the order of loading
+		if err := os.Chmod(path, 0o666); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := New(cfg, Options{}); err == nil || !strings.Contains(err.Error(), path+" is world-writable") {
+			t.Errorf("New = %v, want an error about %s", err, path)
+		}
+	}
+}
+
+func TestSecretsInURLsAreNotShown(t *testing.T) {
+	var shown strings.Builder
+	const url = "https://hunter2:hunter2@login.example/keys?key=hunter2"
+	for _, document := range []string{"", "not JSON", strings.Repeat(" ", maxDocumentBytes+1)} {
+		p := new(provider)
+		p.set(url, document)
+		cfg := Config{JWT: &JWTConfig{Issuer: issuer, Audience: audience, JWKS: url}}
+		startService(t, cfg, Options{Transport: p, Log: slog.New(slog.NewTextHandler(&shown, nil))}).Close()
+	}
+	for _, invalid := range []string{"http://a:hunter2@h/", "https://a:hunter2/@h/", "http://a:1/hunter2@h/"} {
+		fmt.Fprint(&shown, (&Config{JWT: &JWTConfig{JWKS: invalid}}).Check(), (&Config{JWT: &JWTConfig{Issuer: invalid}}).Check())
+	}
+	if text := shown.String(); strings.Contains(text, "hunter2") || strings.Count(text, "https://login.example/keys") != 3 {
+		t.Errorf("the log and errors are %s, want three with the URL and none with its secrets", text)
+	}
+}
+
+func TestRevocationsWithoutEffectAreRefused(t *testing.T) {
+	_, line, _ := NewAPIKey("billing")
+	keys := startService(t, Config{KeysFile: writeFile(t, line)}, Options{})
+	both := startService(t, Config{KeysFile: writeFile(t, line), JWT: jwtConfig(t)}, Options{})
+	for _, test := range []struct {
+		service *Service
+		subject string
+		user    bool
+		want    string
+	}{
+		{both, "billing", false, "revoke key:billing"},
+		{both, "billing", true, "<nil>"},
+		{both, "key:billing", false, "<nil>"},
+		{both, "key:biling", false, `no API key named "biling"`},
+		{both, "alice", false, "<nil>"},
+		{keys, "alice", false, "accepts only API keys"},
+	} {
+		if got := fmt.Sprint(test.service.CheckSubject(test.subject, test.user)); !strings.Contains(got, test.want) {
+			t.Errorf("CheckSubject(%q, %t) = %s, want %s", test.subject, test.user, got, test.want)
+		}
 	}
 }
 

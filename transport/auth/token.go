@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -18,8 +19,9 @@ const bearerProtocol = "holdfast.bearer."
 func bearerToken(h http.Header) (token string, _ error) {
 	count := 0
 	for _, value := range h["Authorization"] {
-		if scheme, rest, _ := strings.Cut(value, " "); strings.EqualFold(scheme, "Bearer") {
-			token = strings.TrimSpace(rest)
+		// Handlers that parse the header often accept any white space after the scheme.
+		if end := strings.IndexFunc(value, unicode.IsSpace); end > 0 && strings.EqualFold(value[:end], "Bearer") {
+			token = strings.TrimSpace(value[end:])
 			count++
 		}
 	}
@@ -31,7 +33,7 @@ func bearerToken(h http.Header) (token string, _ error) {
 			}
 		}
 	}
-	if count > 1 {
+	if count > 1 || len(h["Authorization"]) > 1 {
 		return "", problem.ErrMultipleCredentials
 	}
 	return token, nil
@@ -49,18 +51,20 @@ func cookieToken(r *http.Request, name string) (string, error) {
 	return "", problem.ErrMultipleCredentials
 }
 
-// RemoveCredentials deletes the Authorization header and the token's cookie, so that a class can
-// neither log nor store them.
-func (s *Service) RemoveCredentials(h http.Header) {
-	delete(h, "Authorization")
-	if s.cfg.Cookie == "" || h["Cookie"] == nil {
+// replaceCookie deletes all cookies with a name, including malformed ones that net/http skips but other
+// parsers accept. It then adds one with the value, unless that is empty.
+func replaceCookie(h http.Header, name, value string) {
+	if h["Cookie"] == nil {
 		return
 	}
-	others := slices.DeleteFunc(strings.Split(strings.Join(h["Cookie"], ";"), ";"), func(pair string) bool {
-		name, _, _ := strings.Cut(pair, "=")
-		return strings.TrimSpace(name) == s.cfg.Cookie
+	pairs := slices.DeleteFunc(strings.Split(strings.Join(h["Cookie"], ";"), ";"), func(pair string) bool {
+		own, _, _ := strings.Cut(pair, "=")
+		return strings.TrimSpace(own) == name
 	})
-	if delete(h, "Cookie"); len(others) > 0 {
-		h.Set("Cookie", strings.TrimSpace(strings.Join(others, ";")))
+	if value != "" {
+		pairs = append(pairs, " "+name+"="+value)
+	}
+	if delete(h, "Cookie"); len(pairs) > 0 {
+		h.Set("Cookie", strings.TrimSpace(strings.Join(pairs, ";")))
 	}
 }

@@ -17,7 +17,7 @@ type policyWatcher struct {
 
 	wake        <-chan struct{} // from source; nil before the first update
 	revocations []byte
-	rules       *rules
+	rules       *Rules
 	apiKeys     *apiKeys
 }
 
@@ -52,6 +52,7 @@ func (w *policyWatcher) update() (changed bool) {
 	}
 	if now := s.rules.Get(); now != w.rules {
 		w.rules, changed = now, true
+		s.log.Info("reachable without credentials", "listener", "public", "rules", now.Anonymous())
 	}
 	if s.apiKeys != nil {
 		if now := s.apiKeys.Get(); now != w.apiKeys {

@@ -201,7 +201,10 @@ func (r *socketReader) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-func (r *socketReader) pinged(payload []byte) { r.socket.out.handlePing(payload) }
+func (r *socketReader) pinged(payload []byte) {
+	r.pace()
+	r.socket.out.handlePing(payload)
+}
 
 func (r *socketReader) ponged(payload []byte) { r.socket.gateway.pong(r.socket, payload) }
 

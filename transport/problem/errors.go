@@ -18,6 +18,8 @@ var (
 	ErrClientSockets = errors.New("transport: the client has too many open WebSockets")
 	ErrAuthFailures  = errors.New("transport: too many invalid tokens from one IP address")
 
+	ErrBadHost   = errors.New("transport: malformed host")
+	ErrBadTarget = errors.New("transport: malformed or ambiguous request target")
 	ErrNoRoute   = errors.New("transport: no such path")
 	ErrMethod    = errors.New("transport: path supports only POST")
 	ErrReadOnly  = errors.New("transport: path supports only GET and HEAD")

@@ -62,6 +62,8 @@ func TestOf(t *testing.T) {
 		{actor.ErrInternalOnly, 403, "objects_only"},
 		{actor.ErrBadName, 400, "bad_name"},
 		{actor.ErrBadID, 400, "bad_id"},
+		{ErrBadHost, 400, "bad_url"},
+		{ErrBadTarget, 400, "bad_url"},
 		{ErrNoRoute, 404, "not_found"},
 		{ErrMethod, 405, "method_not_allowed"},
 		{ErrTunnel, 405, "method_not_allowed"},

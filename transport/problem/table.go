@@ -214,7 +214,8 @@ func requestErrors() []errorMapping {
 		},
 		{
 			err: ErrHandshake, status: http.StatusBadRequest, code: "bad_handshake",
-			message: "A WebSocket handshake needs GET, no body, Sec-WebSocket-Version 13 and a 16-byte Sec-WebSocket-Key.",
+			message: "A WebSocket handshake needs GET, no body, Connection: Upgrade, Sec-WebSocket-Version 13 and a " +
+				"16-byte Sec-WebSocket-Key.",
 		},
 	}
 }
@@ -238,6 +239,14 @@ func routingErrors() []errorMapping {
 		{
 			err: actor.ErrBadID, status: http.StatusBadRequest, code: "bad_id", wireCode: "bad_id",
 			message: "The object ID is not valid for this class and cluster.",
+		},
+		{
+			err: ErrBadHost, status: http.StatusBadRequest, code: "bad_url",
+			message: "The host must be a domain name or an IP address, with an optional port.",
+		},
+		{
+			err: ErrBadTarget, status: http.StatusBadRequest, code: "bad_url",
+			message: "The request target must be a path and a query, without a fragment and without escapes in /objects/{class}/.",
 		},
 		{
 			err: ErrNoRoute, status: http.StatusNotFound, code: "not_found",

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -43,6 +44,9 @@ func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.Sock
 		s := st.sockets.Get(socket)
 		if s == nil {
 			s = &socketState{id: socket, opening: new(pendingOpen), session: session}
+			if session {
+				s.slot = connlimit.RetainSocketSlot(ctx)
+			}
 			st.sockets.Set(socket, s)
 			if st.sink.clients == nil {
 				st.chargeLocked(s)
@@ -122,7 +126,7 @@ func (rl *Relay) awaitOpen(ctx context.Context, id wire.StreamID, socket actor.S
 func isRejection(err error) bool {
 	for _, rejection := range []error{
 		actor.ErrRejected, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing,
-		actor.ErrUnknownClass, actor.ErrInternalOnly,
+		actor.ErrUnknownClass, actor.ErrInternalOnly, actor.ErrForbidden,
 	} {
 		if errors.Is(err, rejection) && !errors.Is(err, actor.ErrOutcomeUnknown) {
 			return true

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/smallmap"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
@@ -26,6 +27,8 @@ type socketState struct {
 	confirmed uint64             // last retained frame that the client confirmed
 	replayed  uint64             // sequence number of the last replayed frame, initially that of FrameOpen
 	detached  *wire.SocketClosed // the close to report unless the client resumes
+	// slot keeps a session counted against its client's limit for as long as it can be resumed. It may be nil.
+	slot *connlimit.SocketSlot
 
 	// account charges the unacknowledged messages to the memory budget. It is nil while an external
 	// client is connected, because the gateway charges that client's messages.
@@ -93,6 +96,12 @@ func (s *socketState) markClosed(c *wire.SocketClosed) {
 	s.closeSent = false
 	s.disconnected = true
 	s.opening = nil
+	s.releaseSlot()
+}
+
+func (s *socketState) releaseSlot() {
+	s.slot.Release()
+	s.slot = nil
 }
 
 // confirms reports whether acknowledgements must wait for this client's confirmation. They wait

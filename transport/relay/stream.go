@@ -343,6 +343,7 @@ func (st *gatewayStream) removeLocked(id actor.SocketID) {
 		if s.account != nil {
 			s.account.Close()
 		}
+		s.releaseSlot()
 		st.sockets.Delete(id)
 		if s.session {
 			st.relay.acks.schedule(st) // the client no longer holds back acknowledgements

@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
+	"runtime"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -23,6 +26,8 @@ type Files[T any] struct {
 	name  string
 	paths []string
 	parse func(contents []string) (*T, error)
+	// grants is set if deleting or emptying the file withdraws its content; see LoadGrants.
+	grants bool
 
 	current atomic.Pointer[version[T]]
 	invalid atomic.Bool
@@ -35,7 +40,8 @@ type version[T any] struct {
 
 // Load reads the files and passes their contents to parse, in the order of paths. An empty path has
 // empty content. name describes the value in errors and in the log, such as "admin tokens". The
-// errors of parse are logged, so they must not include secrets.
+// errors of parse are logged, so they must not include secrets. A file that fails [CheckWriters] is
+// invalid.
 func Load[T any](name string, parse func(contents []string) (*T, error), paths ...string) (*Files[T], error) {
 	f := &Files[T]{name: name, paths: paths, parse: parse}
 	if err := f.load(read(paths)); err != nil {
@@ -43,6 +49,19 @@ func Load[T any](name string, parse func(contents []string) (*T, error), paths .
 	}
 	return f, nil
 }
+
+// LoadGrants is like [Load] for a file that grants access, such as a list of keys. If that file is later
+// deleted or emptied, its value becomes the zero T, which must grant nothing.
+func LoadGrants[T any](name string, parse func(content string) (*T, error), path string) (*Files[T], error) {
+	f, err := Load(name, func(contents []string) (*T, error) { return parse(contents[0]) }, path)
+	if err == nil {
+		f.grants = true
+	}
+	return f, err
+}
+
+// withdrawn reports whether the value is the zero T, because the file was deleted or emptied.
+func (f *Files[T]) withdrawn() bool { return f.current.Load().source.contents == nil }
 
 func (f *Files[T]) load(s snapshot) error {
 	if s.unreadable != "" {
@@ -79,6 +98,9 @@ func (f *Files[T]) Poller() func() (reloaded bool, err error) {
 		if changed {
 			err = f.load(now)
 		}
+		if err != nil && f.grants && now.blank() && !f.withdrawn() {
+			f.current.Store(&version[T]{value: new(T)})
+		}
 		f.invalid.Store(err != nil)
 		switch {
 		case err == nil:
@@ -103,9 +125,12 @@ func (f *Files[T]) Watch(stop <-chan struct{}, log *slog.Logger) {
 		case <-stop:
 			return
 		}
-		if reloaded, err := poll(); err != nil {
+		switch reloaded, err := poll(); {
+		case err != nil && f.withdrawn():
+			log.Error("file was deleted or emptied; it grants nothing until it is valid", "content", f.name, "file", f.paths[0], "error", err)
+		case err != nil:
 			log.Error("invalid file; keeping the previous content", "content", f.name, "file", f.paths[0], "error", err)
-		} else if reloaded {
+		case reloaded:
 			log.Info("file reloaded", "content", f.name, "file", f.paths[0])
 		}
 	}
@@ -121,6 +146,11 @@ type Source interface {
 type snapshot struct {
 	contents   []string
 	unreadable string // the read error, if any
+	missing    bool   // the error is that a file does not exist
+}
+
+func (s snapshot) blank() bool {
+	return s.missing || s.unreadable == "" && strings.TrimSpace(strings.Join(s.contents, "")) == ""
 }
 
 func (s snapshot) equal(other snapshot) bool {
@@ -135,13 +165,27 @@ func read(paths []string) snapshot {
 		}
 		var err error
 		if contents[i], err = readFile(path); err != nil {
-			return snapshot{unreadable: err.Error()}
+			return snapshot{unreadable: err.Error(), missing: errors.Is(err, fs.ErrNotExist)}
 		}
 	}
 	return snapshot{contents: contents}
 }
 
+// CheckWriters returns an error if a file does not exist, or if every local user may change it. Group
+// permissions are not checked, because Kubernetes mounts files with group access.
+func CheckWriters(path string) error {
+	const othersWrite = 0o002
+	info, err := os.Stat(path)
+	if err == nil && info.Mode().IsRegular() && info.Mode()&othersWrite != 0 && runtime.GOOS != "windows" {
+		return fmt.Errorf("%s is world-writable: run chmod o-w on it, and check that nobody has changed it", path)
+	}
+	return err
+}
+
 func readFile(path string) (string, error) {
+	if err := CheckWriters(path); err != nil {
+		return "", err
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return "", err

@@ -48,6 +48,7 @@ type clientState struct {
 	client             Client
 	requests, messages *rate.Limiter // nil until first used
 	sockets            int
+	sessions           map[uint64]int // the number of sockets with each session; has no zero entries
 	seen               time.Time
 	element            *list.Element // nil while the client has sockets
 }
@@ -98,12 +99,26 @@ func (l *RateLimiter) allow(client Client, perSecond, seconds int) bool {
 
 // OpenSocket reserves one of the client's sockets, or returns nil if it has too many. The caller
 // must release the slot. delayed is called for each message that has to wait.
-func (l *RateLimiter) OpenSocket(client Client, limits Rates, delayed func()) *SocketSlot {
+//
+// session identifies the socket's session, or is 0. A socket that resumes a session needs a slot before
+// the old connection's is released, so it may exceed the limit. The key of a session proves nothing
+// about the object that the socket will reach, so such sockets have the same limit once more.
+func (l *RateLimiter) OpenSocket(client Client, limits Rates, session uint64, delayed func()) *SocketSlot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.stateLocked(client, time.Now())
-	if limits.Sockets > 0 && s.sockets >= limits.Sockets {
+	limit := limits.Sockets
+	if s.sessions[session] > 0 {
+		limit *= 2
+	}
+	if limit > 0 && s.sockets >= limit {
 		return nil
+	}
+	if session != 0 {
+		if s.sessions == nil {
+			s.sessions = make(map[uint64]int)
+		}
+		s.sessions[session]++
 	}
 	if s.sockets++; s.element != nil {
 		l.idle.Remove(s.element)
@@ -112,7 +127,7 @@ func (l *RateLimiter) OpenSocket(client Client, limits Rates, delayed func()) *S
 	if s.messages == nil && limits.Messages > 0 {
 		s.messages = rate.NewLimiter(rate.Limit(limits.Messages), limits.Messages*burstSeconds)
 	}
-	slot := &SocketSlot{limiter: l, state: s, messages: s.messages, delayed: delayed}
+	slot := &SocketSlot{limiter: l, state: s, session: session, messages: s.messages, delayed: delayed}
 	slot.references.Store(1)
 	return slot
 }
@@ -121,6 +136,7 @@ func (l *RateLimiter) OpenSocket(client Client, limits Rates, delayed func()) *S
 type SocketSlot struct {
 	limiter    *RateLimiter
 	state      *clientState
+	session    uint64
 	messages   *rate.Limiter // may be nil
 	delayed    func()
 	references atomic.Int32
@@ -151,6 +167,11 @@ func (s *SocketSlot) Release() {
 	l := s.limiter
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if s.state.sessions[s.session] > 1 {
+		s.state.sessions[s.session]--
+	} else {
+		delete(s.state.sessions, s.session)
+	}
 	if s.state.sockets--; s.state.sockets == 0 {
 		s.state.seen = time.Now()
 		l.forgetLocked(s.state.seen)

@@ -12,13 +12,13 @@ func TestRateLimiterIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l RateLimiter
 		limits, alice := Rates{Requests: 1, Sockets: 1}, Client{Subject: "alice"}
-		slot := l.OpenSocket(alice, limits, nil)
+		slot := l.OpenSocket(alice, limits, 0, nil)
 		for i := range maxIdleClients + 100 {
 			if !l.AllowRequest(Client{Subject: strconv.Itoa(i)}, limits) {
 				t.Fatalf("the first request of client %d was rejected", i)
 			}
 		}
-		if len(l.clients) != maxIdleClients+1 || l.OpenSocket(alice, limits, nil) != nil {
+		if len(l.clients) != maxIdleClients+1 || l.OpenSocket(alice, limits, 0, nil) != nil {
 			t.Errorf("%d clients are tracked, want %d including the one with a socket", len(l.clients), maxIdleClients+1)
 		}
 		slot.Release()
@@ -47,4 +47,21 @@ func TestFailureLimiter(t *testing.T) {
 			t.Error("still exceeded after a second")
 		}
 	})
+}
+
+func TestResumingSocketsHaveTheirOwnLimit(t *testing.T) {
+	var l RateLimiter
+	open := func(session uint64) *SocketSlot {
+		return l.OpenSocket(Client{Subject: "alice"}, Rates{Sockets: 2}, session, nil)
+	}
+	first, _ := open(1), open(2)
+	if open(0) != nil || open(3) != nil {
+		t.Error("a new socket exceeds the limit")
+	}
+	if open(2) == nil || open(2) == nil || open(2) != nil {
+		t.Error("sockets with a known session do not stop at twice the limit")
+	}
+	if first.Release(); open(1) != nil {
+		t.Error("a session that has ended still exceeds the limit")
+	}
 }

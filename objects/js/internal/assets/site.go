@@ -118,6 +118,9 @@ func (s *Site) fallback(name string) *file {
 // ServeHTTP implements http.Handler.
 func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f, status := s.find(r.URL.Path), http.StatusOK
+	if strings.Count(r.URL.EscapedPath(), "/") != strings.Count(r.URL.Path, "/") {
+		f = fileOrRedirect{} // a Worker that guards /admin/ does not recognize /admin%2Fsecret
+	}
 	if f == (fileOrRedirect{}) {
 		f.file = s.fallback(r.URL.Path)
 		if f.file == nil {

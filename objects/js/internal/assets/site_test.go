@@ -28,7 +28,7 @@ func TestCanonicalPaths(t *testing.T) {
 		bundle.HTMLAutoSlash: {
 			"/": "200 /index.html", "/index.html": "307 /", "/index": "307 /", "/a": "200 /a.html", "/a/": "307 /a", "/a.html?q=1": "307 /a?q=1",
 			"/b": "307 /b/", "/b/": "200 /b/index.html", "/b/index.html": "307 /b/", "/c": "200 /c.html", "/c/": "200 /c/index.html",
-			"/c/index.html": "307 /c/", "/c.html": "307 /c", "/x.css": "200 /x.css", "/x": "404 ",
+			"/c/index.html": "307 /c/", "/c.html": "307 /c", "/x.css": "200 /x.css", "/x": "404 ", "/b%2F": "404 ",
 		},
 		bundle.HTMLForceSlash: {"/": "200 /index.html", "/a": "307 /a/", "/a/": "200 /a.html", "/b/": "200 /b/index.html", "/c/": "200 /c/index.html"},
 		bundle.HTMLDropSlash:  {"/": "200 /index.html", "/a": "200 /a.html", "/b": "200 /b/index.html", "/b/": "307 /b", "/c": "200 /c.html"},
