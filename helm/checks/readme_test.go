@@ -61,3 +61,16 @@ func TestDeployReadme(t *testing.T) {
 		}
 	}
 }
+
+// Somebody may know the key of a hash that is printed in the chart, and somebody else will copy it.
+func TestChartHasNoExampleCredential(t *testing.T) {
+	for _, name := range []string{"README.md", "UPGRADING.md", "values.yaml"} {
+		content, err := os.ReadFile(filepath.Join("../holdfast", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found := regexp.MustCompile(`[0-9a-f]{64}|hf_[-\w]{16}`).Find(content); found != nil {
+			t.Errorf("%s has the credential %s", name, found)
+		}
+	}
+}

@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	someHash = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
+	open     = "auth: {disabled: true}\n"
+	someHash = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 	someRule = `rules: [{class: Counter, name: "{sub}"}]`
 	volumes  = statefulSet + "spec template spec volumes "
 )
@@ -61,6 +62,18 @@ networkPolicy: {admin: [{podSelector: {}}]}`,
 			alone: true,
 		},
 		{
+			name:   "no built-in classes",
+			values: `config: {builtinClasses: [none]}`,
+			want:   []string{node + "env HOLDFAST_BUILTIN_CLASSES value = none", "Pod/holdfast-check spec containers holdfast args = [status]"},
+			alone:  true,
+		},
+		{
+			name:   "an exposed cluster with authentication",
+			values: `{service: {type: LoadBalancer}, auth: {jwt: {existingSecret: my-jwt}, rules: [{worker: shop, methods: [GET, WEBSOCKET /]}]}}`,
+			want:   []string{node + "env HOLDFAST_AUTH value = jwt"},
+			alone:  true,
+		},
+		{
 			name:   "shared JWT secret",
 			values: `auth: {jwt: {existingSecret: my-jwt}, custom: true, ` + someRule + `}`,
 			want: []string{
@@ -113,7 +126,7 @@ adminTLS: {enabled: true, certManager: {issuerRef: {name: ca, kind: ClusterIssue
 		},
 		{
 			name:   "public certificate for an external name",
-			values: `publicTLS: {enabled: true, hosts: [chat.example.com], certManager: {issuerRef: {name: acme}}}`,
+			values: open + `publicTLS: {enabled: true, hosts: [chat.example.com], certManager: {issuerRef: {name: acme}}}`,
 			want: []string{
 				"Certificate/holdfast-public-tls spec dnsNames = [chat.example.com]",
 				node + "env HOLDFAST_PUBLIC_HOST value = holdfast.$(POD_NAMESPACE),*.holdfast-headless,*.holdfast-headless.$(POD_NAMESPACE)," +
@@ -142,6 +155,18 @@ func TestInvalidAccessValues(t *testing.T) {
 	const jwt = "jwt: {existingSecret: my-jwt}, "
 	for _, row := range []struct{ values, want string }{
 		{`auth: {` + someRule + `}`, "would have no effect"},
+		{`ingress: {enabled: true, hosts: [a.example]}`, "ingress.enabled exposes the cluster"},
+		{`httpRoute: {enabled: true, parentRefs: [{name: a}], hostnames: [a.example]}`, "httpRoute.enabled exposes"},
+		{`service: {type: LoadBalancer}`, "service.type exposes"},
+		{`service: {type: NodePort}`, "service.type exposes"},
+		{`config: {publicHosts: [a.example]}`, "config.publicHosts exposes"},
+		{`config: {trustedProxies: [10.0.0.0/8]}`, "config.trustedProxies exposes"},
+		{`publicTLS: {enabled: true, existingSecret: a, hosts: [a.example]}`, "publicTLS.hosts exposes"},
+		{`auth: {disabled: true, ` + jwt + someRule + `}`, "cannot be combined"},
+		{`auth: {` + jwt + `rules: [{worker: true}]}`, "worker"},
+		{`auth: {` + jwt + `rules: [{worker: a, methods: [WEBSOCKET]}]}`, "methods"},
+		{`config: {trustedHeaders: [A]}`, "requires config.trustedProxies"},
+		{`{config: {builtinClasses: [Counter]}, chaos: {enabled: true}}`, "needs all built-in classes"},
 		{`auth: {jwt: {audience: chat}}`, "require auth.jwt.issuer"},
 		{`auth: {jwt: {issuer: me}, ` + someRule + `}`, "requires auth.jwt.audience"},
 		{`auth: {jwt: {existingSecret: my-jwt, jwksURL: "https://a"}, ` + someRule + `}`, "at most one"},

@@ -23,7 +23,7 @@ func networkCases() []valuesCase {
 		},
 		{
 			name:   "a load balancer",
-			values: `service: {type: LoadBalancer, port: 443, annotations: {lb: "yes"}}`,
+			values: open + `service: {type: LoadBalancer, port: 443, annotations: {lb: "yes"}}`,
 			want: []string{
 				"Service/holdfast spec type = LoadBalancer", "Service/holdfast metadata annotations = {lb: 'yes'}",
 				"Service/holdfast spec ports http port = 443",
@@ -32,7 +32,7 @@ func networkCases() []valuesCase {
 		},
 		{
 			name:   "an ingress",
-			values: `ingress: {enabled: true, className: nginx, hosts: [a.example.com, "*.example.com"], tls: [{secretName: my-tls, hosts: [a.example.com]}], timeoutSeconds: 60, annotations: {nginx.ingress.kubernetes.io/proxy-send-timeout: "7", x: "y"}}`,
+			values: open + `ingress: {enabled: true, className: nginx, hosts: [a.example.com, "*.example.com"], tls: [{secretName: my-tls, hosts: [a.example.com]}], timeoutSeconds: 60, annotations: {nginx.ingress.kubernetes.io/proxy-send-timeout: "7", x: "y"}}`,
 			want: []string{
 				"Ingress/holdfast spec ingressClassName = nginx",
 				"Ingress/holdfast spec rules 0 host = a.example.com",
@@ -51,7 +51,7 @@ func networkCases() []valuesCase {
 		},
 		{
 			name:   "a route",
-			values: `{httpRoute: {enabled: true, parentRefs: [{name: public, namespace: gateways}], hostnames: [a.example.com], timeouts: {request: 0s}, annotations: {x: "y"}}, service: {port: 8000}}`,
+			values: `{auth: {disabled: true}, httpRoute: {enabled: true, parentRefs: [{name: public, namespace: gateways}], hostnames: [a.example.com], timeouts: {request: 0s}, annotations: {x: "y"}}, service: {port: 8000}}`,
 			want: []string{
 				"HTTPRoute/holdfast spec parentRefs = [{name: public, namespace: gateways}]",
 				"HTTPRoute/holdfast spec hostnames = [a.example.com]",

@@ -7,6 +7,7 @@ const (
 
 // everything enables the optional networking and monitoring resources.
 const everything = `
+auth: {disabled: true}
 peerTLS: {enabled: true, certManager: {issuerRef: {name: ca}}}
 ingress: {enabled: true, hosts: [holdfast.example.com], tls: [{secretName: my-tls, hosts: [holdfast.example.com]}]}
 httpRoute: {enabled: true, parentRefs: [{name: public}], hostnames: [holdfast.example.com]}
@@ -89,7 +90,7 @@ func nodeCases() []valuesCase {
 		},
 		{
 			name:   "flags of the node",
-			values: `config: {shards: 64, gracePeriod: 1h30m, idleTimeout: 5s, idempotencyTTL: 24h, maxObjects: 1000000, maxMemoryBytes: 34359738368, maxBodyBytes: 5000000, maxMessageBytes: 33554432, publicHosts: [c.example, "*.d.example"], origins: ["https://a.example", "https://b.example"], trustedProxies: [10.0.0.0/8, "2001:db8::1"], logLevel: debug, logFormat: text}`,
+			values: open + `config: {shards: 64, gracePeriod: 1h30m, idleTimeout: 5s, idempotencyTTL: 24h, maxObjects: 1000000, maxMemoryBytes: 34359738368, maxBodyBytes: 5000000, maxMessageBytes: 33554432, publicHosts: [c.example, "*.d.example"], origins: ["https://a.example", "https://b.example"], trustedProxies: [10.0.0.0/8, "2001:db8::1"], trustedHeaders: [X-Forwarded-User, CF-IPCountry], logLevel: debug, logFormat: text}`,
 			want: []string{
 				node + "env HOLDFAST_SHARDS value = '64'",
 				node + "env HOLDFAST_GRACE_PERIOD value = 1h30m",
@@ -103,6 +104,7 @@ func nodeCases() []valuesCase {
 					"'holdfast.$(POD_NAMESPACE),*.holdfast-headless,*.holdfast-headless.$(POD_NAMESPACE),c.example,*.d.example'",
 				node + "env HOLDFAST_ORIGIN value = 'https://a.example,https://b.example'",
 				node + "env HOLDFAST_TRUSTED_PROXIES value = '10.0.0.0/8,2001:db8::1'",
+				node + "env HOLDFAST_TRUSTED_HEADERS value = X-Forwarded-User,CF-IPCountry",
 				node + "env HOLDFAST_LOG_LEVEL value = debug",
 				node + "env HOLDFAST_LOG_FORMAT value = text",
 			},

@@ -62,6 +62,8 @@ config:
   maxAnonymousMessageRate: null
   # -- Invalid tokens per second from one address at one node, or -1
   maxAuthFailureRate: null
+  # -- Built-in classes to serve, such as `[Counter]` or `[none]`. Defaults to all
+  builtinClasses: []
   # -- Additional allowed host names, such as `example.com`, `"*.example.com"` or `"*"`; see
   # [Ingress](#ingress)
   publicHosts: []
@@ -71,6 +73,9 @@ config:
   # -- Networks of reverse proxies whose X-Forwarded-For header determines the client IP, such as
   # `10.0.0.0/8`
   trustedProxies: []
+  # -- Headers that those proxies set or remove, such as `X-Forwarded-User`. Handlers see no other
+  # `X-Forwarded-*` or `CF-*` header
+  trustedHeaders: []
   # -- Networks of backends that may learn the pod address of an object's owner for direct routing
   trustedBackends: []
   # -- Log level: debug, info, warn or error
@@ -80,6 +85,9 @@ config:
 
 # Client authentication. It is disabled unless jwt, apiKeys or custom is set.
 auth:
+  # -- Confirm that every client may call every object. An exposed cluster needs either this or a
+  # method below; see [Authentication](#authentication)
+  disabled: false
   jwt:
     # -- `iss` claim of accepted tokens. On its own, it is also the URL for OpenID Connect discovery;
     # see [Authentication](#authentication)
@@ -247,7 +255,7 @@ service:
   # -- Annotations for the Service
   annotations: {}
 
-# External access. Set up auth first, unless a Worker or the ingress controller authenticates clients.
+# External access. It requires a choice under auth.
 ingress:
   # -- Create an Ingress
   enabled: false

@@ -2,6 +2,9 @@
 image:
   repository: registry.example.com/quiz
   tag: "1"
+auth:
+  # Players do not sign in, so everyone may call every public object.
+  disabled: true
 ingress:
   enabled: true
   hosts: [quiz.example.com]

@@ -25,7 +25,23 @@ Authentication, admin tokens and TLS. These templates accept values that lack th
 {{- else if and (not $modes) (or $auth.rules $auth.cookie) -}}
 {{- fail "auth.rules and auth.cookie would have no effect: set auth.jwt, auth.apiKeys or auth.custom" -}}
 {{- end -}}
+{{- if and $modes $auth.disabled -}}
+{{- fail "auth.disabled cannot be combined with auth.jwt, auth.apiKeys or auth.custom" -}}
+{{- else if and (include "holdfast.exposure" .) (not (or $modes $auth.disabled)) -}}
+{{- fail (printf "%s exposes the cluster, so choose how clients are authenticated: set auth.jwt, auth.apiKeys or auth.custom, or set auth.disabled=true to let everyone call every object" (include "holdfast.exposure" .)) -}}
+{{- end -}}
 {{- $modes | join "," | default "none" -}}
+{{- end -}}
+
+{{/* A value that shows that clients come from outside Kubernetes, or nothing. */}}
+{{- define "holdfast.exposure" -}}
+{{- if .Values.ingress.enabled }}ingress.enabled
+{{- else if .Values.httpRoute.enabled }}httpRoute.enabled
+{{- else if ne .Values.service.type "ClusterIP" }}service.type
+{{- else if .Values.config.publicHosts }}config.publicHosts
+{{- else if .Values.config.trustedProxies }}config.trustedProxies
+{{- else if and (.Values.publicTLS).enabled (.Values.publicTLS).hosts }}publicTLS.hosts
+{{- end -}}
 {{- end -}}
 
 {{/* The files of the access ConfigMap, by name. Nodes reload them without a restart. */}}
@@ -157,4 +173,10 @@ volumeMounts:
 {{/* Not empty if the public listener needs a token or TLS, which the chart's own clients lack. */}}
 {{- define "holdfast.publicIsSecured" -}}
 {{- if or (.Values.publicTLS).enabled (ne (include "holdfast.authModes" .) "none") }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if helm test cannot call a Counter object, and asks the admin API instead. */}}
+{{- define "holdfast.testUsesAdmin" -}}
+{{- $classes := default (list "all") .Values.config.builtinClasses -}}
+{{- if or (include "holdfast.publicIsSecured" .) (not (or (has "all" $classes) (has "Counter" $classes))) }}true{{ end -}}
 {{- end -}}

@@ -89,7 +89,7 @@
 
 {{/* Maps .Values.config to environment variables, omitting empty values. */}}
 {{- define "holdfast.configEnv" -}}
-{{- range $key, $value := omit .Values.config "maxMemoryBytes" "origins" "publicHosts" "trustedProxies" "trustedBackends" }}
+{{- range $key, $value := omit .Values.config "maxMemoryBytes" "origins" "publicHosts" "trustedProxies" "trustedBackends" "trustedHeaders" "builtinClasses" }}
 {{- if $value }}
 HOLDFAST_{{ $key | snakecase | upper }}: {{ kindIs "float64" $value | ternary ($value | int64) $value | toString | quote }}
 {{- end }}
@@ -102,6 +102,13 @@ HOLDFAST_ORIGIN: {{ join "," . | quote }}
 {{- end }}
 {{- with .Values.config.trustedBackends }}
 HOLDFAST_TRUSTED_BACKENDS: {{ join "," . | quote }}
+{{- end }}
+{{- with .Values.config.builtinClasses }}
+HOLDFAST_BUILTIN_CLASSES: {{ join "," . | quote }}
+{{- end }}
+{{- with .Values.config.trustedHeaders }}
+{{- if not $.Values.config.trustedProxies }}{{ fail "config.trustedHeaders requires config.trustedProxies" }}{{ end }}
+HOLDFAST_TRUSTED_HEADERS: {{ join "," . | quote }}
 {{- end }}
 {{- with .Values.config.trustedProxies }}
 HOLDFAST_TRUSTED_PROXIES: {{ join "," . | quote }}

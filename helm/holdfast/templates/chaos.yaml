@@ -2,6 +2,8 @@
 {{- if .enabled }}
 {{- if or (include "holdfast.publicIsSecured" $) ($.Values.adminTLS).enabled }}
 {{- fail "the chaos Job supports neither auth, publicTLS nor adminTLS: run it against a release without them" }}
+{{- else if not (has "all" (default (list "all") $.Values.config.builtinClasses)) }}
+{{- fail "the chaos Job needs all built-in classes: remove config.builtinClasses" }}
 {{- end }}
 {{- $chaos := dict "root" $ "component" "chaos" }}
 {{- $name := include "holdfast.fullname" $ }}

@@ -40,7 +40,7 @@ spec:
           protocol: TCP
       from:
         {{- with .Values.networkPolicy.admin }}
-        {{- toYaml (concat . (list $scaleDown) (include "holdfast.publicIsSecured" $ | empty | ternary $chaos (list $check))) | nindent 8 }}
+        {{- toYaml (concat . (list $scaleDown) (include "holdfast.testUsesAdmin" $ | empty | ternary $chaos (list $check))) | nindent 8 }}
         {{- else }}
         - podSelector: {} # the pods of this namespace
         {{- end }}

@@ -1,6 +1,6 @@
 # Writes a Counter object through one pod, and reads it through the other pods and the Service. The
-# image must include the built-in Counter class. With authentication or TLS, the pod has no access to
-# objects, so it checks through the admin API that every shard is available.
+# image must include the built-in Counter class. With authentication or TLS, or if the nodes do not
+# serve that class, it checks through the admin API that every shard is available.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -19,7 +19,7 @@ spec:
   securityContext:
     {{- toYaml .Values.podSecurityContext | nindent 4 }}
   {{- include "holdfast.scheduling" . | nindent 2 }}
-  {{- if include "holdfast.publicIsSecured" . }}
+  {{- if include "holdfast.testUsesAdmin" . }}
   volumes:
     {{- include "holdfast.adminClientVolumes" . | nindent 4 }}
   containers:
