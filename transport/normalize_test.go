@@ -42,10 +42,11 @@ func newRecordingServer(tb testing.TB, cfg ServerConfig) *recordingServer {
 		}
 		return Worker{Name: "site", Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { x.seen = r })}
 	}
-	x.testServer = newTestServer(tb, &fakeDispatcher{call: func(_ http.ResponseWriter, r *http.Request, target record.Target, _ actor.SocketID) error {
+	call := func(_ http.ResponseWriter, r *http.Request, target record.Target, _ actor.SocketID) error {
 		x.seen, x.name = r, target.Name
 		return nil
-	}}, memory, cfg, gateway.Config{}, MetricHooks{})
+	}
+	x.testServer = newTestServer(tb, &fakeDispatcher{call: call}, memory, cfg, gateway.Config{}, MetricHooks{})
 	return x
 }
 
@@ -226,7 +227,7 @@ func checkCredentials(t *testing.T, r *http.Request, subject string, class bool)
 	tokens := regexp.MustCompile(`(?i)^bearer\s+(.*)`).FindAllStringSubmatch(strings.Join(r.Header["Authorization"], ", "), -1)
 	tokens = append(tokens, regexp.MustCompile(`(?:^|;)\s*token\s*=([^;]*)`).FindAllStringSubmatch(strings.Join(r.Header["Cookie"], ";"), -1)...)
 	for _, token := range tokens {
-		if class || subject != "" && strings.TrimSpace(token[1]) != "user-"+subject {
+		if text := strings.TrimSpace(token[1]); text != "" && (class || subject != "" && text != "user-"+subject) {
 			t.Errorf("the handler of %q sees the token %q", subject, token[1])
 		}
 	}

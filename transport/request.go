@@ -259,7 +259,7 @@ func (c *clientRequest) serveObject(r *http.Request, rt parsedRoute, ids record.
 }
 
 func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (err error) {
-	allowed, err := r, error(nil)
+	allowed := r
 	if _, rejects := handler.(Rejection); rejects {
 		err = c.count(r)
 	} else {

@@ -46,7 +46,8 @@ func (n *nodeBuilder) logOpenAccess() {
 		serves := `the index page, the client library, and what rules with "who": "anyone" allow`
 		if n.auth == nil {
 			home := homePage(cfg, nil)
-			serves = "everything: all Workers, the classes of projects without a Worker, and the Go classes [" + strings.Join(home.Names(), " ") + "]"
+			serves = "everything: all Workers, the classes of projects without a Worker, and the Go classes [" +
+				strings.Join(home.Names(), " ") + "]"
 		}
 		n.log.Info(message, "listener", "public", "address", open.public.Addr().String(), "serves", serves)
 	}

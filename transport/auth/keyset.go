@@ -83,7 +83,8 @@ func jwksParser(log *slog.Logger) func(text string) (*keySet, error) {
 	return func(text string) (*keySet, error) {
 		set, err := parseJWKS(text)
 		if err == nil && len(set.public) == 0 {
-			log.Error("the JWKS has no usable signing key; rejecting all tokens", "want", "RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519")
+			log.Error("the JWKS has no usable signing key; rejecting all tokens",
+				"want", "RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519")
 		}
 		return set, err
 	}

@@ -64,7 +64,8 @@ func TestWhereTokensAreRead(t *testing.T) {
 		sent, want http.Header
 	}{
 		{
-			anyObject, http.Header{"Authorization": {"Bearer " + bob}, "Cookie": {"session=x; a=b", "c=d; session=y"}},
+			anyObject,
+			http.Header{"Authorization": {"Bearer " + bob}, "Cookie": {"session=x; a=b", "c=d; session=y"}},
 			http.Header{"Cookie": {"a=b;c=d"}},
 		},
 		{worker, http.Header{"Authorization": {"Bearer " + bob}, "Cookie": {"session=forged"}}, http.Header{"Authorization": {"Bearer " + bob}}},

@@ -58,7 +58,7 @@ func TestResumingSocketsHaveTheirOwnLimit(t *testing.T) {
 	if open(0) != nil || open(3) != nil {
 		t.Error("a new socket exceeds the limit")
 	}
-	if open(2) == nil || open(2) == nil || open(2) != nil {
+	if third, fourth, fifth := open(2), open(2), open(2); third == nil || fourth == nil || fifth != nil {
 		t.Error("sockets with a known session do not stop at twice the limit")
 	}
 	if first.Release(); open(1) != nil {
