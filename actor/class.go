@@ -59,7 +59,8 @@ type Class struct {
 	IdleTimeout time.Duration
 
 	// Mailbox limits the queued events per object. Further requests are rejected with
-	// ErrMailboxFull. Zero means DefaultMailbox.
+	// ErrMailboxFull. Socket messages are counted separately, and wait at the limit. Zero means
+	// DefaultMailbox.
 	Mailbox int
 
 	// Sockets limits the open sockets per object. Zero means MaxSockets, the highest allowed value.

@@ -109,7 +109,7 @@ func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 	}
 	act.prefetchLocked(ev)
 	if countsAgainstMailbox(ev.kind) {
-		if full = act.gate.mailbox.full(ev.size, act.class.Mailbox); full != nil {
+		if full = act.gate.mailbox.full(ev, act.class.Mailbox); full != nil {
 			act.mu.Unlock()
 			return full, actor.ErrMailboxFull
 		}

@@ -263,6 +263,25 @@ func TestMailboxIsLimited(t *testing.T) {
 	})
 }
 
+// A client whose messages wait behind a slow one must not take the room of other clients' requests.
+func TestSocketMessagesDoNotCrowdOutRequests(t *testing.T) {
+	slow := newLatch()
+	class := behavior{
+		serve:   routes{"/socket": accept, "/value": value}.serve,
+		message: func(ctx context.Context, s actor.State, _ actor.Socket, _ string) error { return slow.outside(ctx, s) },
+	}.class()
+	class.Mailbox = 4
+	inBubble(t, class, func(b *testNode) {
+		defer slow.open()
+		socket := b.NewGateway().Dial(b.thing, "/socket")
+		for range 1 + class.Mailbox {
+			wantErr(t, "Send", socket.Send(""), nil)
+			synctest.Wait()
+		}
+		b.wantBody(b.begin("/value?key=k", ""), "a request", "-")
+	})
+}
+
 func TestTasksAreLimited(t *testing.T) {
 	var f func(ctx context.Context, s actor.State)
 	inBubble(t, scripted(&f), func(b *testNode) {

@@ -270,16 +270,16 @@ func TestMailboxLimitsUnstartedEvents(t *testing.T) {
 	var m mailbox
 	small, large := newEvent(events.Request, nil), newEvent(events.Request, nil)
 	small.size, large.size = 1, maxMailboxBytes
-	if m.full(maxMailboxBytes+1, 2) != nil {
+	if m.full(&event{size: maxMailboxBytes + 1}, 2) != nil {
 		t.Error("an event that is alone has no room")
 	}
 	m.add(small)
-	room := m.full(large.size, 2)
+	room := m.full(large, 2)
 	if room == nil {
 		t.Fatal("there is room for more bytes than a mailbox may have")
 	}
 	m.add(newEvent(events.Request, nil))
-	if m.full(0, 2) == nil {
+	if m.full(&event{}, 2) == nil {
 		t.Error("there is room for more events than a mailbox may have")
 	}
 	m.began(m.waiting.pop())
@@ -288,7 +288,7 @@ func TestMailboxLimitsUnstartedEvents(t *testing.T) {
 	default:
 		t.Error("the caller that waits for room was not woken")
 	}
-	if m.full(large.size, 2) != nil {
+	if m.full(large, 2) != nil {
 		t.Error("there is no room although started events do not count")
 	}
 }

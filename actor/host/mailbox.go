@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/smallmap"
 )
 
@@ -13,10 +14,33 @@ type mailbox struct {
 	waiting  queue[*event]
 	sections *criticalSectionRoot // nil unless a critical section or a drain holds events back
 	lanes    socketEventQueues
-	events   int               // number of unstarted events
-	bytes    int64             // their total size
-	space    conditionVariable // signalled when capacity is freed
+	// Socket events have limits of their own. They wait at those limits and refill them at once, so a few
+	// busy sockets would otherwise get every request rejected.
+	ofSockets, ofOthers mailboxLoad
+	space               conditionVariable // signalled when capacity is freed
 }
+
+// mailboxLoad counts unstarted events.
+type mailboxLoad struct {
+	events int
+	bytes  int64
+}
+
+func (m *mailbox) loadOf(ev *event) *mailboxLoad {
+	if ev.kind == events.Message || ev.kind == events.Close {
+		return &m.ofSockets
+	}
+	return &m.ofOthers
+}
+
+// count adds ev to the unstarted events if n is 1, and removes it if n is -1.
+func (m *mailbox) count(ev *event, n int) {
+	load := m.loadOf(ev)
+	load.events += n
+	load.bytes += int64(n) * ev.size
+}
+
+func (m *mailbox) len() int { return m.ofSockets.events + m.ofOthers.events }
 
 // wait queues an event for the gate, or holds it back while a critical section excludes it.
 func (m *mailbox) wait(ev *event) {
@@ -27,10 +51,10 @@ func (m *mailbox) wait(ev *event) {
 	}
 }
 
-// full returns nil if an event of the given size fits. Otherwise it returns a channel that is
+// full returns nil if the event fits. Otherwise it returns a channel that is
 // closed when there may be room. The byte limit does not apply while no bytes are queued.
-func (m *mailbox) full(size int64, limit int) <-chan struct{} {
-	if m.events >= limit || m.bytes > 0 && m.bytes+size > maxMailboxBytes {
+func (m *mailbox) full(ev *event, limit int) <-chan struct{} {
+	if load := m.loadOf(ev); load.events >= limit || load.bytes > 0 && load.bytes+ev.size > maxMailboxBytes {
 		return m.space.waitLocked()
 	}
 	return nil
@@ -38,8 +62,7 @@ func (m *mailbox) full(size int64, limit int) <-chan struct{} {
 
 func (m *mailbox) add(ev *event) {
 	if l := m.lanes.Get(ev.source.conn); l == nil || !l.paused || !ev.isFirst() {
-		m.events++
-		m.bytes += ev.size
+		m.count(ev, 1)
 	}
 	if m.lanes.admit(ev) {
 		m.wait(ev)
@@ -81,9 +104,11 @@ func (m *mailbox) unpause(conn actor.SocketID) {
 	}
 }
 
-// pushFront puts events at the front of the queue. The events must have size zero.
+// pushFront puts events at the front of the queue.
 func (m *mailbox) pushFront(first []*event) {
-	m.events += len(first)
+	for _, ev := range first {
+		m.count(ev, 1)
+	}
 	for _, ev := range append(first, m.waiting.takeAll()...) {
 		m.waiting.push(ev)
 	}
@@ -91,8 +116,7 @@ func (m *mailbox) pushFront(first []*event) {
 
 // began stops counting a started event against the mailbox limits.
 func (m *mailbox) began(ev *event) {
-	m.events--
-	m.bytes -= ev.size
+	m.count(ev, -1)
 	m.space.broadcast()
 }
 
