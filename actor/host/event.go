@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"runtime/debug"
@@ -203,7 +204,10 @@ func (ev *event) finishAbnormally(p any) {
 		// The handler most likely panicked because a method returned ErrEnded, so this is not a new failure.
 		act.log().Debug("panic in a handler of an ended activation", "detail", fmt.Sprint(p))
 	case p != nil:
-		ev.countFailure()
+		// A panic is how a handler discards its writes at a limit, which other clients may have used up.
+		if err, _ := p.(error); !isRejection(err) && !errors.Is(err, actor.ErrObjectFull) {
+			ev.countFailure()
+		}
 		act.end(act.faultContext(ev.traceContext(), "panic in a handler", fmt.Sprint(p), string(debug.Stack())), ev)
 	case !ended:
 		act.end(act.fault("a handler exited its goroutine", "runtime.Goexit", ""), ev)

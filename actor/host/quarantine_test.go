@@ -469,3 +469,20 @@ func TestRepeatedMassCrashesQuarantine(t *testing.T) {
 		}
 	})
 }
+
+// The built-in classes and the tutorial's panic if a send or a write fails. A full node or object would
+// otherwise stay quarantined long after it has room again.
+func TestPanicAtALimitIsNoStrike(t *testing.T) {
+	for _, limit := range []error{actor.ErrOverloaded, actor.ErrObjectFull} {
+		inBubble(t, handler(func(_ actor.State, _ http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/write" {
+				panic(fmt.Errorf("write: %w", limit))
+			}
+		}), func(b *testNode) {
+			for range 12 {
+				b.wantFault(b.begin("/write", ""), "a write")
+			}
+			b.wantBody(b.begin("/read", ""), "a read", "")
+		})
+	}
+}
