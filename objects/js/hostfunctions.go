@@ -158,6 +158,33 @@ func (h webAPIHost) Begin() (web.AsyncOp, error) {
 
 // BeginTimer implements web.Host.
 func (h webAPIHost) BeginTimer(options web.TimerOptions) (web.AsyncOp, error) {
+	work, err := h.beginTimer(options)
+	if err == nil && options.Repeats {
+		return loopOperation{work, h.vm}, nil
+	}
+	return work, err
+}
+
+// loopOperation is the wait for a run of an interval, or for a message of an unmanagedSocket. Each counts
+// as a new handler. A loop would otherwise use up the limits of the handler that has started it.
+type loopOperation struct {
+	web.AsyncOp
+
+	vm *vm
+}
+
+// Resume implements web.AsyncOp.
+func (l loopOperation) Resume(finish func(ended error)) {
+	l.AsyncOp.Resume(func(ended error) {
+		if ended == nil {
+			usage := l.vm.turn.usage
+			usage.reset(usage.event)
+		}
+		finish(ended)
+	})
+}
+
+func (h webAPIHost) beginTimer(options web.TimerOptions) (web.AsyncOp, error) {
 	if t := h.vm.turn; t != nil {
 		if o, ok := t.turnOwner.(*object); ok {
 			return o.beginWith(t.ctx, func(ctx context.Context) (actor.PendingOperation, error) {

@@ -290,3 +290,16 @@ func TestCallbackErrorsAreRecorded(t *testing.T) {
 		})
 	}
 }
+
+// A room whose clients only watch has no handlers that would reset its usage.
+func TestIntervalDoesNotUseUpTheLimitsOfAHandler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := startObject(t, Config{Fetch: slowServer{}}, classWithFetch(`
+			if (path === "/start") this.loop = setInterval(() => fetch("http://a.test/").catch((e) => this.error ??= e.message), 60_000);
+			else clearInterval(this.loop);
+			return new Response(this.error ?? (this.loop ? "ok" : "evicted"))`))
+		expectResponse(t, o, "/start", "ok")
+		time.Sleep((maxFetches + 10) * time.Minute)
+		expectResponse(t, o, "/stop", "ok")
+	})
+}
