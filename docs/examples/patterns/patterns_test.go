@@ -66,6 +66,12 @@ func TestQueue(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		want(t, "the first again", claim(), `{"number":1,"work":"wash"`)
 		want(t, "done again", call(t, queue, "done", "2"), "false")
+		for range 200 { // jobs that are never done do not hold up later ones
+			call(t, queue, "push", `"poison"`)
+			claim()
+		}
+		call(t, queue, "push", `"fold"`)
+		want(t, "the last", claim(), `{"number":203,"work":"fold"`)
 	})
 }
 

@@ -2,6 +2,7 @@ package patterns
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -24,6 +25,8 @@ type Job struct {
 
 func key(number int) string { return fmt.Sprintf("job/%016d", number) }
 
+func dueKey(job Job) string { return fmt.Sprintf("due/%015d/%016d", job.AvailableAt.UnixMilli(), job.Number) }
+
 // NewQueue loads the last job number.
 func NewQueue(ctx context.Context, state actor.State) (*Queue, error) {
 	last, _, err := actor.Get[int](ctx, state.Storage(), "last")
@@ -33,7 +36,7 @@ func NewQueue(ctx context.Context, state actor.State) (*Queue, error) {
 // Push adds a job.
 func (q *Queue) Push(ctx context.Context, work string) (int, error) {
 	number := q.last + 1
-	if err := actor.Put(ctx, q.storage, key(number), Job{Number: number, Work: work}); err != nil {
+	if err := q.put(ctx, Job{Number: number, Work: work, AvailableAt: time.Now()}); err != nil {
 		return 0, err
 	}
 	if err := actor.Put(ctx, q.storage, "last", number); err != nil {
@@ -43,19 +46,31 @@ func (q *Queue) Push(ctx context.Context, work string) (int, error) {
 	return number, nil
 }
 
-// Claim reserves the oldest available job for a minute. If there is none, Number is 0.
+// Claim reserves the job that has been available longest, for a minute. If there is none, Number is 0.
 func (q *Queue) Claim(ctx context.Context, _ struct{}) (Job, error) {
-	jobs, err := actor.List[Job](ctx, q.storage, actor.ListOptions{Prefix: "job/", Limit: 100}) // at most 100 in progress
-	for _, entry := range jobs {
-		if job := entry.Value; !job.AvailableAt.After(time.Now()) {
-			job.AvailableAt = time.Now().Add(time.Minute)
-			return job, actor.Put(ctx, q.storage, entry.Key, job)
-		}
+	first, err := actor.List[Job](ctx, q.storage, actor.ListOptions{Prefix: "due/", Limit: 1}) // sorted by AvailableAt
+	if err != nil || len(first) == 0 || first[0].Value.AvailableAt.After(time.Now()) {
+		return Job{}, err
 	}
-	return Job{}, err
+	job := first[0].Value
+	job.AvailableAt = time.Now().Add(time.Minute)
+	_, err = q.storage.Delete(ctx, first[0].Key)
+	return job, errors.Join(err, q.put(ctx, job))
 }
 
 // Done removes a job and reports whether it existed.
 func (q *Queue) Done(ctx context.Context, number int) (bool, error) {
-	return q.storage.Delete(ctx, key(number))
+	job, ok, err := actor.Get[Job](ctx, q.storage, key(number))
+	if ok {
+		_, err = q.storage.DeleteMany(ctx, []string{key(number), dueKey(job)})
+	}
+	return ok, err
+}
+
+// put stores a job under two keys: one for lookup, and one that sorts by the time at which it is available.
+func (q *Queue) put(ctx context.Context, job Job) error {
+	if err := actor.Put(ctx, q.storage, key(job.Number), job); err != nil {
+		return err
+	}
+	return actor.Put(ctx, q.storage, dueKey(job), job)
 }

@@ -236,3 +236,23 @@ func TestLobby(t *testing.T) {
 		}
 	})
 }
+
+func TestLobbyMatchesPlayersWhenItsListIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lobby := actortest.NewObject(t, Classes()["ArenaLobby"], nil)
+		visitor := lobby.Dial("/")
+		for room := range 2 * maxListings {
+			if status, body, err := lobby.CallAsObject("POST", "/report", fmt.Sprintf(`{"room":"r%d","players":["a","b","c","d"]}`, room)); status != 200 {
+				t.Fatalf("report = %d %s, %v", status, body, err)
+			}
+		}
+		synctest.Wait()
+		if got := len(visitor.Received()); got != 1+maxListings {
+			t.Errorf("the visitor got %d lists, want none for the rooms that are not listed", got)
+		}
+		_, first, _ := lobby.Call("POST", "/match", "")
+		if _, second, err := lobby.Call("POST", "/match", ""); err != nil || second != first {
+			t.Errorf("the second player got room %s, %v, and the first %s", second, err, first)
+		}
+	})
+}

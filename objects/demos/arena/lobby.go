@@ -21,7 +21,7 @@ const (
 //	POST /match  "k3xq7a", the name of a room with a free seat
 //	GET  /       a WebSocket that receives {"rooms":[{"room":…,"players":[…]}]} after each change
 //
-// Storage: "rooms" holds the listings, oldest first.
+// Storage: "rooms" holds the listings.
 type Lobby struct {
 	state actor.State
 	rooms []Listing
@@ -40,7 +40,7 @@ func NewLobby(ctx context.Context, state actor.State) (*Lobby, error) {
 	return &Lobby{state, rooms}, err
 }
 
-// Match returns the oldest room that has a free seat, or else a new room. The lobby handles one
+// Match returns the first room that has a free seat, or else a new room. The lobby handles one
 // event at a time, so two players who ask at the same moment get the same room. The seat is not
 // reserved: a player who finds the room full asks again.
 func (l *Lobby) Match(ctx context.Context, _ struct{}) (string, error) {
@@ -56,21 +56,35 @@ func (l *Lobby) Match(ctx context.Context, _ struct{}) (string, error) {
 
 // Report updates a room's listing, or removes it if the room has no players.
 func (l *Lobby) Report(ctx context.Context, listing Listing) (struct{}, error) {
-	if len(listing.Players) == 0 {
-		l.rooms = slices.DeleteFunc(l.rooms, func(old Listing) bool { return old.Room == listing.Room })
-	} else {
-		l.list(listing)
+	i := l.find(listing.Room)
+	if len(listing.Players) == 0 && i >= 0 {
+		l.rooms = slices.Delete(l.rooms, i, i+1)
+	} else if len(listing.Players) == 0 || !l.list(listing) {
+		return struct{}{}, nil // most rooms of a busy game are not listed
 	}
 	return struct{}{}, l.publish(ctx)
 }
 
-func (l *Lobby) list(listing Listing) {
+func (l *Lobby) find(room string) int {
+	return slices.IndexFunc(l.rooms, func(old Listing) bool { return old.Room == room })
+}
+
+// list reports whether the room is now listed. In a full list, a room with a free seat replaces one
+// without, so that Match keeps bringing players together.
+func (l *Lobby) list(listing Listing) bool {
 	listing.Expires = time.Now().Add(listingTTL)
-	if i := slices.IndexFunc(l.rooms, func(old Listing) bool { return old.Room == listing.Room }); i >= 0 {
-		l.rooms[i] = listing
-	} else if len(l.rooms) < maxListings {
+	i := l.find(listing.Room)
+	if i < 0 && len(l.rooms) < maxListings {
 		l.rooms = append(l.rooms, listing)
+		return true
 	}
+	if i < 0 && len(listing.Players) < seats {
+		i = slices.IndexFunc(l.rooms, func(old Listing) bool { return len(old.Players) >= seats })
+	}
+	if i >= 0 {
+		l.rooms[i] = listing
+	}
+	return i >= 0
 }
 
 // Alarm implements actor.AlarmHandler. It removes the rooms that have stopped reporting.
