@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/node"
@@ -144,6 +145,12 @@ func (n *Node) HeapLimit() int64 { return n.node.Budget().Limit() / 2 }
 // AddHeapBytes records that an interpreter allocated delta bytes outside the Go heap. A negative
 // delta records freed memory. The total counts against Limits.MemoryBytes and Limits.ProcessBytes.
 func (n *Node) AddHeapBytes(delta int64) { n.node.Budget().Add(membudget.Heaps, delta) }
+
+// ReportUsage tells the node that an interpreter needs used of a limit's capacity. Above 80 %, the node
+// counts that in holdfast_near_limit_total and logs it.
+func (n *Node) ReportUsage(limit events.Limit, used, capacity int64) {
+	n.node.Host().ReportUsage(limit, used, capacity)
+}
 
 // Metadata is a small value, defined by the embedding program, that is replicated to every node.
 type Metadata struct {

@@ -133,6 +133,12 @@ func (n *Node) Metadata() (entries map[string]Metadata, changed <-chan struct{})
 	return all.ByName, changed
 }
 
+// Limits of the metadata.
+const (
+	MaxMetadataEntries = table.MaxMetadataEntries
+	MaxMetadataBytes   = table.MaxMetadataBytes // of one entry
+)
+
 // WriteMetadata replaces the named entry if it has the given revision. Revision 0 means that the
 // entry must not exist yet. An empty body deletes the entry.
 //

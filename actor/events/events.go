@@ -103,6 +103,7 @@ type Hooks struct {
 	Strike        func(class string, quarantined bool) // an object received a quarantine strike
 	Resumed       func(class string)                   // a client resumed its session
 	QuotaExceeded func(class string)                   // a write was rejected at an object's storage quota
+	NearLimit     func(limit Limit, exceeded bool)     // an operation has used most of a limit, or has failed at it
 	PageRead      func()                               // an SQL page was read from the state store
 	PageSealed    func(patchBytes int)                 // a changed page was added to a batch
 	// TimerRun is called when a timer of a Go class starts to run. skipped counts the ticks dropped before it.
@@ -134,6 +135,7 @@ func (h Hooks) WithDefaults() Hooks {
 		Strike:        func(string, bool) {},
 		Resumed:       func(string) {},
 		QuotaExceeded: func(string) {},
+		NearLimit:     func(Limit, bool) {},
 		PageRead:      func() {},
 		PageSealed:    func(int) {},
 		TimerRun:      func(time.Duration, int) {},

@@ -87,6 +87,7 @@ type Host struct {
 	work        *workTracker
 
 	recentErrors recentErrors
+	limitLog     limitLog
 	frameFloor   frameFloor
 }
 

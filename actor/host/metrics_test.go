@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -229,5 +230,34 @@ func TestQuarantinedObjectsAreCounted(t *testing.T) {
 		want(t, "quarantined objects", b.Host.Stats().Quarantined, 1)
 		advance(time.Minute)
 		want(t, "quarantined objects after a minute", b.Host.Stats().Quarantined, 0)
+	})
+}
+
+func TestUseOfLimitsIsReported(t *testing.T) {
+	var f func(ctx context.Context, s actor.State)
+	var mu sync.Mutex
+	reports := make(map[string]int)
+	hooks := events.Hooks{NearLimit: func(limit events.Limit, exceeded bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		reports[fmt.Sprint(limit, " ", exceeded)]++
+	}}
+	inBubbleOf(t, scripted(&f), host.Config{Events: hooks}, func(b *testNode) {
+		f = func(ctx context.Context, s actor.State) {
+			for _, size := range []int{actor.MaxValueBytes / 2, actor.MaxValueBytes * 0.875, actor.MaxValueBytes, actor.MaxValueBytes + 1} {
+				_ = s.Storage().Put(ctx, "history", make([]byte, size))
+			}
+			for range actor.MaxPending + 1 {
+				if pending, err := s.Pending(ctx); err == nil {
+					defer pending.Resume(nil)
+				}
+			}
+		}
+		b.get("/")
+		want(t, "the reports", fmt.Sprint(reports), "map[pending_operations false:2000 pending_operations true:1 value_bytes false:2 value_bytes true:1]")
+		log := b.Log.String()
+		if strings.Count(log, "close to a limit") != 2 || !strings.Contains(log, "object_name=a ") || !strings.Contains(log, "limit=value_bytes used=1835008") {
+			t.Errorf("the log, want one entry per limit that names the object:\n%s", log)
+		}
 	})
 }

@@ -76,6 +76,11 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	case rw.upgrade == actor.SocketID{}:
 		rw.wantedUpgrade = true
 		return nil, fmt.Errorf("%w: %s %.100s", actor.ErrNotUpgrade, r.Method, r.URL.EscapedPath())
+	}
+	if act.class.Sockets == actor.MaxSockets { // a lower limit is the class's own rule, such as the seats of a game
+		act.reportUsage(events.LimitSockets, int64(act.sockets.len())+1, actor.MaxSockets)
+	}
+	switch {
 	case act.sockets.len() >= act.class.Sockets:
 		return nil, actor.ErrTooManySockets
 	case act.host.gateways.Get(rw.upgrade.Gateway()) == nil:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -56,6 +57,11 @@ func (p SQLPageStore) Read(ctx context.Context, number uint32) ([]byte, error) {
 	act.host.events.PageRead()
 	page, err = act.host.store.Page(act.target.ID, number) // safe without the lock; see getTagged
 	return page, act.storageFailed(err)
+}
+
+// ReportUsage is [Host.ReportUsage] for a limit of the database. Any goroutine may call it.
+func (p SQLPageStore) ReportUsage(limit events.Limit, used, capacity int64) {
+	p.act.reportUsage(limit, used, capacity)
 }
 
 // Write stores all the pages or, on error, none. It retains their data, which the caller must not

@@ -7,6 +7,7 @@ import (
 	"runtime"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
 // State implements actor.State.
@@ -187,6 +188,7 @@ func (act *activation) parkLocked(ctx context.Context, timer func(by timerState)
 	if err != nil {
 		return nil, err
 	}
+	act.reportUsage(events.LimitPending, int64(act.gate.parked)+1, actor.MaxPending)
 	if act.gate.parked >= actor.MaxPending {
 		return nil, actor.ErrTooMuchPending
 	}

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -56,7 +57,7 @@ func (s *Storage) PutMany(ctx context.Context, values map[string][]byte) error {
 	stored := make(map[string][]byte, len(values))
 	var change writebuffer.Usage
 	for key, value := range values {
-		if err := checkWrite(key, value); err != nil {
+		if err := s.checkWrite(key, value); err != nil {
 			return err
 		}
 		stored[key] = tagged(actor.EncodingRaw, value)
@@ -215,7 +216,7 @@ func (s *Storage) getTagged(ctx context.Context, key string) ([]byte, bool, erro
 
 // PutEncoded implements actor.Storage.
 func (s *Storage) PutEncoded(ctx context.Context, tag actor.Encoding, key string, value []byte) error {
-	if err := checkWrite(key, value); err != nil {
+	if err := s.checkWrite(key, value); err != nil {
 		return err
 	}
 	stored := tagged(tag, value)
@@ -251,10 +252,11 @@ func checkKey(key string) error {
 	return nil
 }
 
-func checkWrite(key string, value []byte) error {
+func (s *Storage) checkWrite(key string, value []byte) error {
 	if err := checkKey(key); err != nil {
 		return err
 	}
+	s.act.reportUsage(events.LimitValueBytes, int64(len(value)), actor.MaxValueBytes)
 	if len(value) > actor.MaxValueBytes {
 		return actor.ErrValueTooLarge
 	}
@@ -324,6 +326,7 @@ func (s *Storage) listTagged(ctx context.Context, opt actor.ListOptions) ([]acto
 	for !m.full && len(m.writes) > 0 {
 		m.consumeWrite()
 	}
+	act.reportUsage(events.LimitListBytes, int64(m.bytes), actor.MaxListBytes)
 	if m.bytes > actor.MaxListBytes {
 		return nil, actor.ErrListTooLarge
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
@@ -95,6 +96,7 @@ func (d *DB) run(ctx context.Context, c *queryExecution) error {
 	if err = c.run(d.conn, newWatchdog(ctx, d.pages.Pool(), MaxStatementTime)); err == nil {
 		d.session.lastInsertID = c.result.LastInsertID
 	}
+	d.pages.ReportUsage(events.LimitQueryResultBytes, c.watch.rowBytes, MaxResultBytes)
 	if !maps.Equal(pragmas, d.session.pragmas) { // a rollback must undo pragmas, or a failed migration could leave foreign keys off
 		err = cmp.Or(err, d.pages.OnRollback(ctx, func() { d.restore.Store(new(pragmas)) }))
 	}

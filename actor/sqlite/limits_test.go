@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -11,6 +12,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
@@ -112,4 +115,19 @@ func TestExtensions(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestLargeResultIsReported(t *testing.T) {
+	var reported []events.Limit
+	class := actor.Class{New: func(ctx context.Context, s actor.State) (http.Handler, error) {
+		_, _, err := sqlite.Open(s).Rows(ctx, `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 28) SELECT zeroblob(1 << 20) FROM n`)
+		return http.NotFoundHandler(), err
+	}}
+	n := actortest.New(t, host.Config{
+		Classes: map[string]actor.Class{"Report": class},
+		Events:  events.Hooks{NearLimit: func(limit events.Limit, _ bool) { reported = append(reported, limit) }},
+	})
+	if _, _, err := n.StartCall(n.Target("Report", "a"), "GET", "/", "").Wait(); err != nil || len(reported) != 1 || reported[0] != events.LimitQueryResultBytes {
+		t.Errorf("a query of 28 MiB = %v and reports %v, want query_result_bytes", err, reported)
+	}
 }

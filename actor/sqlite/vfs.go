@@ -13,6 +13,7 @@ import (
 	"github.com/ncruces/go-sqlite3/vfs"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
@@ -34,6 +35,11 @@ type pageFile struct {
 type pageStore interface {
 	Read(ctx context.Context, number uint32) ([]byte, error)
 	Write(ctx context.Context, pages []host.SQLPage, deletes bool) error
+}
+
+// usageReporter is implemented by the pageStore of a live object.
+type usageReporter interface {
+	ReportUsage(limit events.Limit, used, capacity int64)
 }
 
 // Offset of the page count in the database header, and the header's size.
@@ -94,6 +100,9 @@ func (f *pageFile) ReadAt(p []byte, offset int64) (int, error) {
 func (f *pageFile) WriteAt(p []byte, offset int64) (int, error) {
 	if len(p) != PageBytes || offset%PageBytes != 0 {
 		return 0, f.fail(errors.New("sqlite: partial page write"), sqlite3.IOERR)
+	}
+	if live, ok := f.pages.(usageReporter); ok {
+		live.ReportUsage(events.LimitDatabaseBytes, offset+PageBytes, MaxDatabaseBytes)
 	}
 	if offset >= MaxDatabaseBytes {
 		return 0, f.fail(fmt.Errorf("sqlite: the database exceeds the limit of %d bytes", int64(MaxDatabaseBytes)), sqlite3.FULL)

@@ -42,6 +42,12 @@ func alertCases() map[string]alertCase {
 			series("holdfast_nodes", nodeA+`,state="leaving"`, "0x90"), series("holdfast_nodes", nodeA+`,state="left"`, "1x90"),
 			series("holdfast_nodes_up", nodeA, up), series("holdfast_started", nodeA, "1x90"))
 	}
+	budget := func(frames, heaps string) string {
+		return lines(
+			series("holdfast_memory_budget_used_bytes", nodeA+`,kind="frames"`, frames),
+			series("holdfast_memory_budget_used_bytes", nodeA+`,kind="heaps"`, heaps),
+			series("holdfast_memory_budget_limit_bytes", nodeA, "100x90"))
+	}
 	gauge := func(name, fires, quiet string, value float64) alertCase {
 		return alertCase{series(name, nodeA, fires), series(name, nodeA, quiet), value}
 	}
@@ -129,6 +135,28 @@ func alertCases() map[string]alertCase {
 			lines(requests("0+5400x90", "0+60x90"), series("holdfast_request_errors_total", nodeA+`,reason="not_owner"`, "0+600x90"),
 				series("holdfast_request_errors_total", nodeA+`,reason="overloaded"`, "0x90"),
 				series("holdfast_connections_rejected_total", nodeA, "0x90")), 0.02,
+		},
+		"HoldfastNearLimit": {
+			series("holdfast_near_limit_total", nodeA+`,limit="value_bytes",exceeded="false"`, "0x80 1x10"),
+			series("holdfast_near_limit_total", nodeA+`,limit="value_bytes",exceeded="true"`, "3x90"), math.NaN(),
+		},
+		"HoldfastStorageQuotaReached": {
+			series("holdfast_storage_quota_rejections_total", nodeA+`,class="Counter"`, "0x80 1x10"),
+			series("holdfast_storage_quota_rejections_total", nodeA+`,class="Counter"`, "3x90"), math.NaN(),
+		},
+		"HoldfastConnectionsHigh": {
+			lines(series("holdfast_connections", nodeA, "750x90"), series("holdfast_connections_limit", nodeA, "1000x90")),
+			lines(series("holdfast_connections", nodeA, "650x90"), series("holdfast_connections_limit", nodeA, "1000x90")), 0.75,
+		},
+		"HoldfastMemoryBudgetHigh": {budget("10x90", "45x90"), budget("35x90", "30x90"), 0.45},
+		"HoldfastClientsLimited": {
+			lines(requests("0+5400x90", "0x90"), series("holdfast_request_errors_total", nodeA+`,reason="rate_limited"`, "0+600x90")),
+			lines(requests("0+5400x90", "0x90"), series("holdfast_request_errors_total", nodeA+`,reason="forbidden"`, "0+600x90")), 0.1,
+		},
+		"HoldfastAlarmSlotsFull": gauge("holdfast_alarms_running", "256x90", "255x90", 256),
+		"HoldfastMetadataFilling": {
+			series("holdfast_metadata_used_ratio", nodeA+`,limit="bytes"`, "0.9x90"),
+			series("holdfast_metadata_used_ratio", nodeA+`,limit="bytes"`, "0.5x90"), 0.9,
 		},
 		"HoldfastQuarantinedObjects": gauge("holdfast_quarantined_objects", "1x90", "0x90", 1),
 		"HoldfastDamagedObjects":     gauge("holdfast_damaged_objects", "1x90", "0x90", 1),

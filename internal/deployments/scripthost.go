@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/objects/js/builtin"
@@ -119,12 +120,19 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	// original TZ first, so that log timestamps keep the local time zone.
 	_, _ = time.Now().Zone()
 	_ = os.Setenv("TZ", "UTC0") // fails only for an invalid name
-	fetch := outbound.Config{Allow: options.FetchAllow, Dial: options.FetchDial}
+	var h *ScriptHost
+	usageOf := func(limit events.Limit) func(used, capacity int64) {
+		return func(used, capacity int64) { h.node.ReportUsage(limit, used, capacity) } // no script runs before Attach
+	}
+	fetch := outbound.Config{
+		Allow: options.FetchAllow, Dial: options.FetchDial,
+		RequestUsage: usageOf(events.LimitOutboundRequests), SocketUsage: usageOf(events.LimitOutboundSockets),
+	}
 	if !options.Development {
 		fetch.IsSelf = ownAddresses(config, options.FetchAllow)
 	}
 	config.Log, _ = activity.CaptureLog(cmp.Or(config.Log, slog.Default())) // the node serves the output of scripts with its own log
-	h := &ScriptHost{
+	h = &ScriptHost{
 		runtime: js.New(js.Config{Log: config.Log, ShowErrors: options.Development, Fetch: outbound.New(fetch)}),
 		log:     config.Log, goClasses: maps.Clone(config.Classes), reloadTimeout: options.ReloadTimeout,
 		ready: make(chan struct{}), reloaded: make(chan struct{}), activated: make(chan struct{}, 1),

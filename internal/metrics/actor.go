@@ -108,6 +108,11 @@ func (m *Registry) addFrames(e *events.Hooks) {
 func (m *Registry) addHandlers(e *events.Hooks) {
 	full := m.classCounters("storage_quota_rejections_total", "Writes rejected because the object had reached its storage quota.")
 	e.QuotaExceeded = func(class string) { full.of(class).Inc() }
+	near := m.counters2("near_limit_total", "Operations that needed more than 80% of a fixed limit, by whether they exceeded it and failed.",
+		"limit", labelValues(events.Limits()), "exceeded", booleans())
+	e.NearLimit = func(limit events.Limit, exceeded bool) {
+		near.of(limit.String()).of(strconv.FormatBool(exceeded)).Inc()
+	}
 	timeouts := m.classCounters("handler_timeouts_total", "Handlers that held the input gate for longer than their class allows.")
 	marked := m.classCounters("slow_handlers_total",
 		"Handlers that ran for 250 ms, after which a node crash counts as a strike against their object.")

@@ -89,6 +89,7 @@ type NodeSample struct {
 	MaxActivations, MaxConnections, MaxRequests int
 
 	Cluster    cluster.Status
+	Metadata   map[string]cluster.Metadata
 	Disk       cluster.DiskUsage
 	LogBytes   uint64
 	Standalone bool
@@ -127,6 +128,7 @@ func (m *Registry) RegisterGauges(budget *membudget.Budget, sample func() *NodeS
 	c.addReplicas()
 	c.addDisks()
 	c.addCluster()
+	c.addMetadata()
 	m.registerer.MustRegister(c)
 }
 
@@ -265,6 +267,21 @@ func (p *NodeSample) diskValue(bytes uint64) float64 {
 		return math.NaN()
 	}
 	return float64(bytes)
+}
+
+// addMetadata reports on the entries that hold projects, log subscriptions and the revocation list.
+func (c *nodeCollector) addMetadata() {
+	c.labelled("metadata_used_ratio", "Used share of the cluster's 64 metadata entries, and of the 256 KiB of the largest entry.", "limit",
+		map[string]func(p *NodeSample) float64{
+			"entries": func(p *NodeSample) float64 { return float64(len(p.Metadata)) / cluster.MaxMetadataEntries },
+			"bytes": func(p *NodeSample) float64 {
+				largest := 0
+				for _, entry := range p.Metadata {
+					largest = max(largest, len(entry.Body))
+				}
+				return float64(largest) / cluster.MaxMetadataBytes
+			},
+		})
 }
 
 func (c *nodeCollector) addCluster() {

@@ -160,6 +160,7 @@ func (n *Node) sample(cfg *Config) *metrics.NodeSample {
 		Cluster: n.cluster.Status(), Disk: n.cluster.Disk(), LogBytes: n.cluster.LogDiskBytes(),
 		Standalone: n.peers == nil, Draining: n.cluster.Draining(), Host: n.host.Stats(), Relay: n.relay.Stats(),
 	}
+	s.Metadata, _ = n.cluster.Metadata()
 	s.Store, _ = n.store.Metrics() // fails only once the store is closed
 	return s
 }

@@ -378,6 +378,76 @@ groups:
           description: In the last 10 minutes, {{ $value | humanize }} WebSockets were closed after their object had no owner for 30 s.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastsocketownertimeouts
 
+  - name: holdfast.limits
+    rules:
+      - alert: HoldfastNearLimit
+        expr: sum by (namespace, job, limit) (increase(holdfast_near_limit_total[30m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: An application on {{ $labels.job }} is close to the limit {{ $labels.limit }}.
+          description: In the last 30 minutes, {{ $value | humanize }} operations needed more than 80% of the limit. They fail once they exceed it.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastnearlimit
+      - alert: HoldfastStorageQuotaReached
+        expr: sum by (namespace, job, class) (increase(holdfast_storage_quota_rejections_total[30m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Objects of class {{ $labels.class }} on {{ $labels.job }} are full.
+          description: In the last 30 minutes, {{ $value | humanize }} writes were rejected at the storage quota of their object.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfaststoragequotareached
+      - alert: HoldfastConnectionsHigh
+        expr: holdfast_connections / holdfast_connections_limit > 0.7
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections.
+          description: At 80% the node limits each client address, and at 100% it rejects all new clients. If a node stops, the others get its connections.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastconnectionshigh
+      - alert: HoldfastMemoryBudgetHigh
+        expr: |
+          sum without (kind) (holdfast_memory_budget_used_bytes) / holdfast_memory_budget_limit_bytes > 0.7
+          or
+          sum without (kind) (holdfast_memory_budget_used_bytes{kind="heaps"}) / holdfast_memory_budget_limit_bytes > 0.4
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.instance }} is running out of memory budget.
+          description: At 80% of the budget the node slows clients down, and then drops them. When JavaScript heaps use half of it, objects restart.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastmemorybudgethigh
+      - alert: HoldfastClientsLimited
+        expr: |
+          sum by (namespace, job) (rate(holdfast_request_errors_total{reason=~"rate_limited|too_many_client_sockets|too_many_requests"}[5m]))
+            / job:holdfast_requests:rate5m
+            > 0.05
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} rejects {{ $value | humanizePercentage }} of requests at the limits of a client.'
+          description: Either a few clients send too much, or many users share one address or identity.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastclientslimited
+      - alert: HoldfastAlarmSlotsFull
+        expr: holdfast_alarms_running >= 256
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.instance }} runs as many alarms as it can.
+          description: The alarms of all its other objects have been waiting for a free slot for 5 minutes.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastalarmslotsfull
+      - alert: HoldfastMetadataFilling
+        expr: max by (namespace, job, limit) (holdfast_metadata_used_ratio) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster metadata of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.limit }}.
+          description: At the limit, revocations or the deployments of new projects fail.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastmetadatafilling
+
   - name: holdfast.storage
     rules:
       - alert: HoldfastSlowCommits

@@ -31,6 +31,9 @@ type Config struct {
 	IsSelf func(netip.AddrPort) bool
 	// Dial, if not nil, replaces the machine's network with a simulated one. No address is then blocked.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// RequestUsage and SocketUsage, if not nil, are told how many slots are needed with each new request or
+	// WebSocket. If that is more than capacity, it is refused.
+	RequestUsage, SocketUsage func(used, capacity int64)
 }
 
 // Transport is an [http.RoundTripper] that blocks non-public addresses. It is safe for concurrent
@@ -67,16 +70,28 @@ func New(config Config) *Transport {
 // RoundTrip sends a request. It fails immediately if 1,024 requests are already waiting for
 // response headers. If a WebSocket handshake succeeds, the response's body is a [WebSocket].
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	select {
-	case t.inFlight <- struct{}{}:
-		defer func() { <-t.inFlight }()
-	default:
+	if !acquire(t.inFlight, t.config.RequestUsage) {
 		return nil, fmt.Errorf("outbound: this node already has %d requests waiting for a response: try again later", maxRequests)
 	}
+	defer func() { <-t.inFlight }()
 	if IsUpgrade(r) {
 		return t.upgrade(r)
 	}
 	return t.transport.RoundTrip(r)
+}
+
+// acquire takes one of the slots, unless all are taken.
+func acquire(slots chan struct{}, report func(used, capacity int64)) (ok bool) {
+	used := cap(slots) + 1
+	select {
+	case slots <- struct{}{}:
+		used, ok = len(slots), true
+	default:
+	}
+	if report != nil {
+		report(int64(used), int64(cap(slots)))
+	}
+	return ok
 }
 
 // CloseIdleConnections closes idle keep-alive connections.

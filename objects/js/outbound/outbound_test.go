@@ -25,7 +25,12 @@ func TestWebSocketsAreGuardedAndLimited(t *testing.T) {
 	if _, err := New(Config{}).RoundTrip(r); !errors.Is(err, ErrBlocked) {
 		t.Errorf("a WebSocket to a loopback address: %v, want ErrBlocked", err)
 	}
-	transport := New(Config{Allow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
+	refused := 0
+	transport := New(Config{Allow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, SocketUsage: func(used, capacity int64) {
+		if used > capacity {
+			refused++
+		}
+	}})
 	transport.sockets = make(chan struct{}, 1)
 	for range 2 {
 		response, err := transport.RoundTrip(r)
@@ -36,6 +41,9 @@ func TestWebSocketsAreGuardedAndLimited(t *testing.T) {
 			t.Error("a WebSocket beyond the limit was opened")
 		}
 		response.Body.Close()
+	}
+	if refused != 2 {
+		t.Errorf("%d refusals were reported, want 2", refused)
 	}
 }
 

@@ -79,9 +79,7 @@ func (t *Transport) upgrade(r *http.Request) (*http.Response, error) {
 
 // dialSocket opens a connection that counts against maxSockets until it is closed.
 func (t *Transport) dialSocket(ctx context.Context, network, address string) (*limitedConn, error) {
-	select {
-	case t.sockets <- struct{}{}:
-	default:
+	if !acquire(t.sockets, t.config.SocketUsage) {
 		return nil, fmt.Errorf("outbound: this node already has %d outbound WebSockets: close some", cap(t.sockets))
 	}
 	conn, err := t.transport.DialContext(ctx, network, address)
