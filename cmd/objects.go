@@ -379,7 +379,7 @@ func newImportObjectCommand(s IOStreams) *cobra.Command {
 		Short: "Import a file from 'objects export'",
 		Long: `Atomically replace an object's keys, SQL database and alarm with those in a file from 'objects
 export'. The file must be of the same object, or of the object with the same class and name in another
-cluster. The object restarts, and keeps its WebSockets and idempotency keys.`,
+cluster. The object restarts and keeps its idempotency keys. Its WebSockets are closed.`,
 		Example: `  holdfast objects import arena/Player ann ann.holdfast`,
 	}
 	replace := cmd.Flags().Bool("replace", false, "overwrite the object's data; without it, only an empty object is imported")

@@ -122,8 +122,8 @@ func newRestoreObjectCommand(s IOStreams) *cobra.Command {
 		Use:   "object LOCATION CLASS NAME",
 		Short: "Restore one object in a running cluster",
 		Long: `Atomically replace the keys, SQL database and alarm of one object with those from a backup. Any node
-accepts this command. Other objects keep serving. The object restarts, and keeps its WebSockets and
-idempotency keys, so a retried request is not applied again.
+accepts this command. Other objects keep serving. The object restarts, and its WebSockets are closed. It
+keeps its idempotency keys, so a retried request is not applied again.
 
 The object is first rebuilt in the temporary directory (TMPDIR), which needs room for it.
 

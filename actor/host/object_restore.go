@@ -33,9 +33,10 @@ var errStagedLevel = errors.New("actor: this operation needs feature level 7; up
 
 // RestoreObject atomically replaces an object's keys, SQL database, alarm and class version with the
 // content of an object stream (see [store.Store.ExportObject]), and repairs the object if it is
-// damaged. Its sockets and idempotency records are kept. If RestoreObject fails, the object is
-// unchanged. If the outcome is unknown, the object has either all old or all new data. The stream must
-// be of the same object, or of the object with the same class and name in another cluster.
+// damaged. Its sockets are closed and their sessions end, because their clients have seen the replaced
+// data. Its idempotency records are kept. If RestoreObject fails, the object is unchanged. If the
+// outcome is unknown, the object has either all old or all new data. The stream must be of the same
+// object, or of the object with the same class and name in another cluster.
 //
 // The object is stopped meanwhile and restarts afterwards, so content must not be read from the
 // network. Unless replace is set, an object that has a key, a page or an alarm gets ErrHasData.
@@ -81,7 +82,7 @@ func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace 
 		swap.Admin = record.AdminSwapInSteps
 	}
 	defer h.alarms.retry() // the alarm of a damaged object can run again
-	if err := r.lock.commit(ctx, swap); err != nil {
+	if err := r.commit(ctx, swap); err != nil {
 		return err
 	}
 	_ = r.lock.finishSwap(ctx) // the restore has committed; if this fails, the next activation or lock continues
@@ -140,6 +141,29 @@ func (r *objectRestore) check(replace bool) (err error) {
 		return err
 	}
 	return ErrHasData
+}
+
+// commit commits the swap, and detaches the object's sockets in the same batch. The next activation
+// gets their close events. If this node fails before it has told the gateways, they learn it when they attach.
+func (r *objectRestore) commit(ctx context.Context, swap *record.Batch) error {
+	sockets, err := r.store.Sockets(r.target.ID)
+	if err != nil {
+		return err
+	}
+	for i := range sockets {
+		swap.Sockets = append(swap.Sockets, record.SocketChange{
+			Op: record.SocketSession, Socket: sockets[i].Socket, Conn: record.DetachedConn(uint64(i)), Number: sockets[i].Number,
+		})
+	}
+	r.lock.committed = func() {
+		for i := range sockets {
+			conn := sockets[i].Conn
+			r.lock.host.gateways.Deliver(conn.Gateway(), r.target.ID,
+				record.Frame{Kind: record.FrameClose, Socket: conn, Code: closeRestart, Reason: "the object was restored"})
+		}
+	}
+	defer func() { r.lock.committed = nil }()
+	return r.lock.commit(ctx, swap)
 }
 
 // stage writes the stream's pages to the inactive bank. It merges the stream's keys with the stored

@@ -35,6 +35,12 @@ func Detached(id actor.SocketID) actor.SocketID {
 	return id
 }
 
+// DetachedConn returns the nth of a series of distinct connection IDs that have no gateway.
+func DetachedConn(n uint64) (id actor.SocketID) {
+	binary.BigEndian.PutUint64(id[8:], n)
+	return id
+}
+
 // FrameKind is the type of a Frame. It determines which fields are used.
 type FrameKind uint8
 

@@ -166,14 +166,14 @@ func (b *Builder) Replay(batches [][]byte) error {
 }
 
 // Finish durably sets every shard's position to index, with an empty header. It deletes quarantine
-// states, which refer to ownership epochs of the other cluster. The store must be reopened before it
-// applies further batches, which also builds its name index.
+// states, which refer to ownership epochs of the other cluster, and calls [Store.Recovered]. The store
+// must be reopened before it applies further batches, which also builds its name index.
 func (b *Builder) Finish(index uint64) error {
 	out := b.store.db.NewBatch()
 	err := b.fs.RemoveAll(b.fs.PathJoin(b.store.dir, loadDir))
 	for shard := range uint32(len(b.replays)) {
 		quarantines := appendKindKey(nil, shard, kindQuarantine)
-		err = errors.Join(err, out.DeleteRange(quarantines, prefixEnd(quarantines), nil), deleteNames(out, shard),
+		err = errors.Join(err, b.store.Recovered(shard), out.DeleteRange(quarantines, prefixEnd(quarantines), nil), deleteNames(out, shard),
 			out.Set(appendKindKey(nil, shard, kindPosition), appendPosition(nil, index, nil), nil))
 	}
 	if err == nil {

@@ -39,7 +39,11 @@ func objectRecords(tb testing.TB, s *Store) (records []string) {
 			if id, _ := objectOfKey(key); uint32(key[1]) != s.shardOf(id) {
 				tb.Fatalf("the key %x is in the wrong shard", key)
 			}
-			records = append(records, fmt.Sprintf("%x=%x", key[shardKeyBytes:], it.Value()))
+			value := it.Value()
+			if key[shardKeyBytes] == kindSocket && key[len(key)-1] == partSession {
+				value = value[:len(value)-8] // detached connections are numbered within their shard
+			}
+			records = append(records, fmt.Sprintf("%x=%x", key[shardKeyBytes:], value))
 		}
 	}
 	slices.Sort(records)
@@ -64,7 +68,11 @@ func TestBuilderChangesShardCount(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := b.Finish(1); err != nil {
+		err := b.Finish(1)
+		for shard := range uint32(testShards) {
+			err = errors.Join(err, source.Recovered(shard))
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
 		if got, want := objectRecords(t, b.Store()), objectRecords(t, source); !slices.Equal(got, want) || len(want) < 50 {

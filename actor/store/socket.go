@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -119,6 +120,36 @@ func (e *objectEdit) flushSockets(a *applier) error {
 		if err := a.out.Set(a.socketKey(e.id, id, partNumber), a.value, nil); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// Recovered ends what depended on writes that a shard may have lost: it detaches every socket from its
+// connection and session, and deletes the retained frames. Clients would otherwise resume with message
+// numbers that the objects use again. Each object gets its close events when it is next activated.
+//
+// Recovered must not run concurrently with Apply. It is idempotent, and durable after the next Sync.
+func (s *Store) Recovered(shard uint32) error {
+	if err := s.acquire(); err != nil {
+		return err
+	}
+	defer s.refs.Done()
+	out := s.db.NewBatch()
+	sockets, frames := appendKindKey(nil, shard, kindSocket), appendKindKey(nil, shard, kindOutbox)
+	var conns uint64
+	err := s.scan(pebble.IterOptions{LowerBound: sockets, UpperBound: prefixEnd(sockets)}, false, func(key, _ []byte) (bool, error) {
+		if len(key) != socketKeyBytes || key[socketKeyBytes-1] != partNumber {
+			return true, nil
+		}
+		conns++
+		session := append(slices.Clone(key[:socketKeyBytes-1]), partSession)
+		return true, out.Set(session, appendSession(nil, record.Session{}, record.DetachedConn(conns)), nil)
+	})
+	if err == nil {
+		err = errors.Join(out.DeleteRange(frames, prefixEnd(frames), nil), out.Commit(pebble.NoSync))
+	}
+	if err := errors.Join(err, out.Close()); err != nil {
+		return s.wrapError(fmt.Sprintf("detach the sockets of shard %d", shard), err)
 	}
 	return nil
 }

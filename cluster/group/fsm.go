@@ -355,6 +355,10 @@ type StateMachine interface {
 	// be atomic, because the caller repeats it after a crash. It must reject corrupt content.
 	Restore(shard uint32, content io.Reader) error
 
+	// Recovered tells the only replica of a recovered shard that acknowledged batches may be lost. It
+	// may change the state, but not the position. It may be repeated, and need not be durable before Sync.
+	Recovered(shard uint32) error
+
 	// Clear durably deletes all of the shard's data.
 	Clear(shard uint32) error
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -68,7 +69,7 @@ func (h *SharedResources) Recover(shard placement.ShardID, source uint64, me rep
 	if err := h.State.Apply(uint32(shard), nil, index, fsm.fence.append(nil)); err != nil {
 		return fmt.Errorf("cluster: recover shard %d: %w", shard, err)
 	}
-	if err := h.State.Sync(); err != nil {
+	if err := errors.Join(h.State.Recovered(uint32(shard)), h.State.Sync()); err != nil {
 		return fmt.Errorf("cluster: recover shard %d: %w", shard, err)
 	}
 	return log.ResetTo(raftlog.NewSnapshotMeta(index, 1, me.Configuration(), index))

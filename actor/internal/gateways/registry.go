@@ -117,6 +117,9 @@ func (r *Registry) OwnershipEnded(of func(actor.ID) bool) {
 // session counts as lost only after sessionGrace.
 func (r *Registry) SocketLost(conn actor.SocketID, session bool) (actor.CloseInfo, bool) {
 	start := conn.Gateway()
+	if start == 0 { // see record.Detached
+		return actor.CloseInfo{Code: 1006, Reason: "the runtime ended the connection"}, true
+	}
 	if r.Get(start) != nil {
 		return actor.CloseInfo{}, false
 	}

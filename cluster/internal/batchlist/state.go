@@ -235,3 +235,6 @@ func (s *State) Clear(shard uint32) error {
 	s.mu.Unlock()
 	return s.db.DeleteRange(from, to, pebble.Sync)
 }
+
+// Recovered implements group.StateMachine.
+func (*State) Recovered(uint32) error { return nil }
