@@ -154,6 +154,10 @@ endif
 library-calls: ## make 500,000 calls on one object with each client library, over two simulated days (needs Node.js)
 	$(GO) test -count=1 -timeout=120m -run=TestLibraryCallsScale ./internal/node -library-calls=500000 -library-pause=15m -v
 
+.PHONY: sim-backup
+sim-backup: ## simulate faults of the backup location and the clocks: SEEDS runs from SEED, then injected bugs
+	$(GO) test -tags=faults -count=1 -timeout=120m -run=TestSimulation ./internal/backup -seeds=$(SEEDS) -seed=$(SEED) -v
+
 .PHONY: sim-efficiency
 sim-efficiency: ## count the simulation runs needed to detect BUGS, with and without coverage guidance
 	$(SIM) -test.run='TestExplorerEfficiency/($(BUGS))' -efficiency-runs=$(RUNS)

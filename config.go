@@ -71,6 +71,13 @@ type Config struct {
 	// FinishWork, if set, is called during [Node.Shutdown] when all clients are gone, but objects can still
 	// be called. It should wait for the embedding program's background work, and must return when ctx ends.
 	FinishWork func(ctx context.Context)
+	// Problems, if set, returns what an operator must fix in the embedding program on this node, one
+	// sentence each. The status command and the console show them to every admin role, and a metric
+	// counts them. It is called concurrently, and must not block.
+	Problems func() []string
+	// SharedSettings holds settings of the embedding program that must be the same on all nodes, by name.
+	// Nodes compare them like their own, and report a difference by its name only.
+	SharedSettings map[string]string
 	// AuditLog, if set, receives one JSON line per Write before and after each admin request that
 	// changes the cluster or accesses data. If the first Write fails, the request is rejected.
 	AuditLog io.Writer
@@ -85,7 +92,7 @@ type Config struct {
 	Auth *AuthConfig
 	// Limits sets resource limits and timeouts.
 	Limits Limits
-	// Backup enables scheduled and continuous backups. All nodes should have the same settings.
+	// Backup enables scheduled and continuous backups. All nodes must have the same settings.
 	Backup *BackupConfig
 	// Restore makes a new cluster start with the data of a backup. It has an effect only on the node
 	// that forms the cluster, and none once the cluster exists.
@@ -191,6 +198,14 @@ type RestoreConfig struct {
 	Backup string
 	// At is the time of the state to restore. It needs a continuous backup.
 	At time.Time
+
+	// Key encrypts the secrets of JavaScript projects in the new cluster. Default: Cluster.Key.
+	Key *Key
+	// OldKey is the key that the cluster had at the restored time, if that was not Key. A restore fails at
+	// once if neither decrypts the secrets, and names the key that it needs.
+	OldKey *Key
+	// SkipSecrets lets such a restore proceed. The project is broken until its secrets are set again.
+	SkipSecrets bool
 }
 
 // TLSFiles names the PEM files of a listener's certificate chain and private key. The node reloads
@@ -566,7 +581,7 @@ func (c Config) nodeConfig() *node.Config {
 	return &node.Config{
 		Dir: c.Dir, Name: c.Name, DefaultName: hostNodeName(), Classes: c.Classes, Shards: c.Shards, FeatureLevel: c.FeatureLevel,
 		HTTPAddr: c.HTTPAddr, HTTP: c.HTTP.serverConfig(), AdminAddr: c.AdminAddr, AdminToken: c.AdminToken, AdminHandlers: c.AdminHandlers,
-		ReadyCheck: c.ReadyCheck, FinishWork: c.FinishWork,
+		ReadyCheck: c.ReadyCheck, FinishWork: c.FinishWork, Problems: c.Problems, SharedSettings: c.SharedSettings,
 		HTTPTLS: node.TLSFiles(c.HTTP.TLS), AdminTLS: node.TLSFiles(c.AdminTLS), AdminTokensFile: c.AdminTokensFile, AuditLog: c.AuditLog,
 		Cluster: (*node.ClusterConfig)(c.Cluster), Limits: node.Limits(c.Limits), Platform: node.Platform(c.Platform),
 		Backup: (*backup.Schedule)(c.Backup), Restore: (*node.RestoreConfig)(c.Restore), Auth: c.Auth,

@@ -88,6 +88,10 @@ func (n *Node) Live(ctx context.Context) error { return n.node.Health().Live(ctx
 // has no owner, requests for that shard's objects get 503, but the node stays ready.
 func (n *Node) Ready(context.Context) error { return n.node.Health().Ready() }
 
+// ClockTrusted reports whether the node's wall clock agrees with those of its peers and has not just
+// jumped. While it does not, code should not delete anything by the time.
+func (n *Node) ClockTrusted() bool { return n.node.Clock().Trusted() }
+
 // Status describes this node and its replicas.
 func (n *Node) Status(ctx context.Context) admin.NodeStatus { return n.node.Admin().Status(ctx) }
 

@@ -23,6 +23,18 @@ func (n *Node) Drain(ctx context.Context) error {
 	return errors.Join(n.replicas.handOverAll(ctx), n.control.Resign(ctx))
 }
 
+// Decline makes the node hand over its shards and decline new ones, or ends that. Unlike after Drain, the
+// node stays in service. It can still win a shard's election, so repeat the call while the reason lasts.
+func (n *Node) Decline(ctx context.Context, decline bool) error {
+	if n.rpc.declining.Store(decline); !decline {
+		return nil
+	}
+	return n.replicas.handOverAll(ctx)
+}
+
+// HeartbeatTimeout returns the cluster's Raft heartbeat timeout.
+func (n *Node) HeartbeatTimeout() time.Duration { return n.host.Timeout }
+
 // Draining reports whether Drain has been called.
 func (n *Node) Draining() bool { return n.rpc.draining.Load() }
 

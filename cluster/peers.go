@@ -178,7 +178,7 @@ func (p *peerNetwork) saveAddressesLoop(ctx context.Context) {
 func (p *peerNetwork) newMux(timeout time.Duration) *raftnet.Mux {
 	return raftnet.New(raftnet.Config{
 		Node: p.cfg.dir.Name(), Directory: p.cfg.dir.ID(), Timeout: timeout, Dial: p.dial, Clock: p.cfg.clock,
-		Stalled: p.cfg.stalled, Load: p.cfg.load, Declines: p.cfg.rpc.draining.Load, Handler: serveRPC(p.handle),
+		Stalled: p.cfg.stalled, Load: p.cfg.load, Declines: p.cfg.rpc.declines, Handler: serveRPC(p.handle),
 		SnapshotSent: p.cfg.events.SnapshotSent, Log: p.cfg.log, Faults: p.cfg.faults,
 	})
 }

@@ -117,8 +117,12 @@ type rpcHandler struct {
 
 	bootstrap atomic.Pointer[bootstrapper]     // nil unless the node had to bootstrap
 	joined    atomic.Pointer[joinedComponents] // nil until the node has joined its cluster
-	draining  atomic.Bool                      // the node accepts no new ownership
+	draining  atomic.Bool                      // see Node.Drain
+	declining atomic.Bool                      // see Node.Decline
 }
+
+// declines reports whether the node accepts no new ownership.
+func (h *rpcHandler) declines() bool { return h.draining.Load() || h.declining.Load() }
 
 // joinedComponents holds the components that exist once the node has joined a cluster.
 type joinedComponents struct {
@@ -195,7 +199,7 @@ func (h *rpcHandler) handlePromise(req promiseRequest) peerResponse {
 func (h *rpcHandler) report(ctx context.Context, at group.RebalanceRound) control.NodeReport {
 	r := h.joined.Load().replicas
 	return control.NodeReport{
-		Owned: r.reports(ctx, at), Lost: r.lost(), Stopped: r.stopped(), Draining: h.draining.Load(), FeatureLevel: h.level,
+		Owned: r.reports(ctx, at), Lost: r.lost(), Stopped: r.stopped(), Draining: h.declines(), FeatureLevel: h.level,
 	}
 }
 

@@ -22,6 +22,16 @@ type Seed struct {
 	Metadata     table.MetadataSet `json:"metadata"`
 }
 
+// SetMetadata replaces an entry in a seed that the caller owns. An empty body deletes it.
+func (s *Seed) SetMetadata(name string, body []byte) {
+	if s.Metadata.ByName == nil {
+		s.Metadata.ByName = make(map[string]table.Metadata)
+	}
+	if s.Metadata.ByName[name] = (table.Metadata{Revision: s.Metadata.Revision, Body: body}); len(body) == 0 {
+		delete(s.Metadata.ByName, name)
+	}
+}
+
 // SeedIndex is the log index at which the shards of a seeded cluster start.
 const SeedIndex = 1
 

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
@@ -107,7 +108,7 @@ func TestStatusTable(t *testing.T) {
 func TestStatusNamesUnreachableReplicas(t *testing.T) {
 	o := overviewOf(cluster.ConditionUnknown)
 	o.Shards[2].Replicas = []cluster.ReplicaOverview{{Node: "n1"}, {Node: "n2"}}
-	got, want := strings.Join(summarize(o).Problems, "\n"), "shard 2: leader unknown (n2 unreachable)"
+	got, want := strings.Join(summarize(o, activity.Report{}).Problems, "\n"), "shard 2: leader unknown (n2 unreachable)"
 	if !strings.Contains(got, want) {
 		t.Errorf("problems = %q, want %q", got, want)
 	}

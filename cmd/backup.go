@@ -21,6 +21,8 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/backup/blob"
+	"github.com/holdfast-dev/holdfast/internal/node"
+	"github.com/holdfast-dev/holdfast/internal/secrets"
 )
 
 const locationHelp = `LOCATION is a directory or s3://BUCKET/PREFIX. For storage other than Amazon S3, append
@@ -227,17 +229,24 @@ func newBackupVerifyCommand(s IOStreams) *cobra.Command {
 cluster. For an encrypted backup without --identity-file, it checks only that the files are present
 and have the right checksums.
 
+An intact backup can be old. With --max-age, the command fails unless a restore would have every
+write that is older than that.
+
 ` + locationHelp,
-		Example: `  holdfast backup verify /mnt/backups
+		Example: `  holdfast backup verify /mnt/backups --max-age 5m
   holdfast backup verify s3://backups/holdfast --identity-file backup.key --at 2026-03-01T14:30:00Z`,
 		Args: oneArgument,
 	}
 	var flags pointFlags
 	flags.add(cmd.Flags())
+	maxAge := cmd.Flags().Duration("max-age", 0, "fail if a restore would lack writes that are older than this (default: no limit)")
 	output := command.AddOutput(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := output.Validate(); err != nil {
 			return command.Usage(err)
+		}
+		if cmd.Flags().Changed("max-age") && *maxAge <= 0 {
+			return command.Usage(fmt.Errorf("--max-age is %v: want a positive duration, such as 5m", *maxAge))
 		}
 		from, selection, err := flags.open(cmd.Flags(), args[0])
 		if err != nil {
@@ -247,24 +256,42 @@ and have the right checksums.
 		var result struct {
 			*archive.Point
 
-			Decoded bool `json:"decoded"` // false if only the checksums were checked
+			Decoded bool             `json:"decoded"` // false if only the checksums were checked
+			Keys    []secrets.Needed `json:"keys,omitempty"`
 		}
 		if result.Point, err = from.Resolve(cmd.Context(), selection); err != nil {
 			return err
+		}
+		if *maxAge > 0 && (result.Misdated || time.Since(result.Complete) > *maxAge) {
+			return fmt.Errorf("backup %s is older than %v: a restore would have %s", result.Backup.ID, *maxAge, result.Describe())
 		}
 		bar := newProgressBar(s.Stderr, "Verifying")
 		result.Decoded, err = from.Verify(cmd.Context(), result.Point, bar.update)
 		if bar.clear(); err != nil {
 			return err
 		}
-		note := ""
-		if !result.Decoded {
-			note = "Only checksums were checked. To check that your key decrypts it, add --identity-file.\n"
+		note := "Only checksums were checked. To check that your key decrypts it, add --identity-file.\n"
+		if result.Decoded {
+			if result.Keys, err = neededKeys(cmd.Context(), from, result.Point); err != nil {
+				return err
+			}
+			note = ""
+			for _, needed := range result.Keys {
+				note += fmt.Sprintf("To be restored, %s.\n", needed)
+			}
 		}
-		return output.To(s.Stdout).Printf(result, "Backup %s is intact, with all writes before %s.\n%s",
-			result.Backup.ID, formatTime(result.Complete), note)
+		return output.To(s.Stdout).Printf(result, "Backup %s is intact, with %s.\n%s", result.Backup.ID, result.Describe(), note)
 	}
 	return cmd
+}
+
+// neededKeys reads the seeds as a restore does, and returns the keys of the projects that have secrets.
+func neededKeys(ctx context.Context, from *archive.Archive, point *archive.Point) ([]secrets.Needed, error) {
+	seed, err := node.RestoreConfig{SkipSecrets: true}.Seed(ctx, from, point)
+	if err != nil {
+		return nil, err
+	}
+	return secrets.Rekey(&seed, secrets.Keys{})
 }
 
 func newBackupKeygenCommand(s IOStreams) *cobra.Command {

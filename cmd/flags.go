@@ -23,6 +23,7 @@ type serveConfig struct {
 
 	restoreFrom string
 	restore     pointFlags
+	restoreKeys secretsFlags
 
 	adminTokenFile string
 	auditLog       string
@@ -43,6 +44,7 @@ func defaultConfig() *serveConfig {
 	}.WithDefaults()
 	c := &serveConfig{
 		node: node, cluster: *node.Cluster, backup: *node.Backup, restore: pointFlags{prefix: "restore-"}, logLevel: "info", logFormat: "text",
+		restoreKeys: secretsFlags{prefix: "restore-"},
 	}
 	c.node.Dir, c.node.Cluster, c.node.Backup = "./"+node.Dir, nil, nil
 	return c
@@ -79,7 +81,9 @@ func (c *serveConfig) nodeConfig() (holdfast.Config, error) {
 	}
 	if c.restoreFrom != "" {
 		var err error
-		node.Restore, err = c.restore.config(c.restoreFrom)
+		if node.Restore, err = c.restore.config(c.restoreFrom); err == nil {
+			err = c.restoreKeys.apply(node.Restore)
+		}
 		errs = append(errs, err)
 	}
 	var authErr error
@@ -119,8 +123,8 @@ func (c *serveConfig) validate() error {
 	if c.backup.Location == "" && len(c.backup.Recipients) > 0 {
 		errs = append(errs, errors.New("--backup-recipient requires --backup-to"))
 	}
-	if c.restoreFrom == "" && c.restore != (pointFlags{prefix: c.restore.prefix}) {
-		errs = append(errs, errors.New("--restore-at, --restore-backup, --restore-cluster and --restore-identity-file require --restore-from"))
+	if c.restoreFrom == "" && (c.restore != pointFlags{prefix: c.restore.prefix} || c.restoreKeys != secretsFlags{prefix: c.restore.prefix}) {
+		errs = append(errs, errors.New("--restore-at and the other flags of a restore require --restore-from"))
 	}
 	if _, err := parseLevel(c.logLevel); err != nil {
 		errs = append(errs, err)
@@ -256,6 +260,7 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringVar(&cfg.restoreFrom, "restore-from", cfg.restoreFrom,
 		"location of a backup with which a new cluster starts; ignored once the cluster exists")
 	cfg.restore.add(flags)
+	cfg.restoreKeys.add(flags)
 
 	flags.StringVar(&cfg.logLevel, "log-level", cfg.logLevel, "debug, info, warn or error")
 	flags.StringVar(&cfg.logFormat, "log-format", cfg.logFormat, "text or json")

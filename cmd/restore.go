@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
@@ -51,7 +52,9 @@ any number of empty nodes with --join and without --bootstrap-expect. To restore
 start instead, give all of them --restore-from.
 
 The new cluster may have any number of shards. Its objects keep their IDs. It has a new cluster ID,
-so nodes of the old cluster cannot join it. Secrets of JavaScript projects need the old cluster key.
+so nodes of the old cluster cannot join it. It gets the newest revocations at LOCATION, whatever
+time is restored. If JavaScript projects have secrets, give the new cluster's key with
+--cluster-key-file, and also --old-key-file if the key was another one at the restored time.
 
 ` + locationHelp,
 		Example: `  holdfast restore cluster /mnt/backups --data /var/lib/holdfast --name n1
@@ -64,6 +67,9 @@ so nodes of the old cluster cannot join it. Secrets of JavaScript projects need 
 	shards := cmd.Flags().Int("shards", 0, "number of shards of the new cluster, a power of two (default: that of the backup)")
 	var flags pointFlags
 	flags.add(cmd.Flags())
+	keyFile := cmd.Flags().String("cluster-key-file", "", "file with the new cluster's key, or its --secrets-key-file; needed if projects have secrets")
+	var keys secretsFlags
+	keys.add(cmd.Flags())
 	output := command.AddOutput(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		valid := holdfast.Config{Name: *name, Shards: *shards, Classes: map[string]actor.Class{}}.Validate()
@@ -71,6 +77,12 @@ so nodes of the old cluster cannot join it. Secrets of JavaScript projects need 
 			valid = errors.New("restore cluster requires --data and --name")
 		}
 		if err := errors.Join(withFlagNames(valid), output.Validate()); err != nil {
+			return command.Usage(err)
+		}
+		var options holdfast.RestoreConfig
+		var err error
+		options.Key, err = readKey("cluster-key-file", *keyFile)
+		if err := errors.Join(err, keys.apply(&options)); err != nil {
 			return command.Usage(err)
 		}
 		from, selection, err := flags.open(cmd.Flags(), args[0])
@@ -85,9 +97,13 @@ so nodes of the old cluster cannot join it. Secrets of JavaScript projects need 
 		if *shards == 0 {
 			*shards = point.Backup.Shards
 		}
+		restored, err := node.RestoreConfig(options).Seed(cmd.Context(), from, point)
+		if err != nil {
+			return notRestored(keys.explain(err))
+		}
 		bar := newProgressBar(s.Stderr, "Restoring")
 		seed := func(ctx context.Context, stateDir string, shards int) (cluster.Seed, error) {
-			return from.Restore(ctx, point, store.Config{Dir: stateDir, Fatal: exitOnDiskError(s)}, shards, bar.update)
+			return restored, from.Restore(ctx, point, store.Config{Dir: stateDir, Fatal: exitOnDiskError(s)}, shards, bar.update)
 		}
 		err = node.CreateDirectory(cmd.Context(), cluster.Config{
 			Dir: *dir, Name: *name, Bootstrap: cluster.BootstrapConfig{Shards: *shards, Seed: seed},
@@ -96,10 +112,53 @@ so nodes of the old cluster cannot join it. Secrets of JavaScript projects need 
 		if bar.clear(); err != nil {
 			return notRestored(err)
 		}
-		return output.To(s.Stdout).Printf(point, "Restored backup %s into %s, with %d shards and all writes before %s.\n",
-			point.Backup.ID, *dir, *shards, formatTime(point.Complete))
+		return output.To(s.Stdout).Printf(point, "Restored backup %s into %s, with %d shards and %s.\n",
+			point.Backup.ID, *dir, *shards, point.Describe())
 	}
 	return cmd
+}
+
+// secretsFlags say how a restore gets the secrets of JavaScript projects.
+type secretsFlags struct {
+	prefix     string // of the flags' names
+	oldKeyFile string
+	skip       bool
+}
+
+func (f *secretsFlags) add(flags *pflag.FlagSet) {
+	flags.StringVar(&f.oldKeyFile, f.prefix+"old-key-file", "",
+		"file with the key that encrypted the secrets of JavaScript projects at the restored time, if it has changed since")
+	flags.BoolVar(&f.skip, f.prefix+"skip-secrets", false, "restore even if no key decrypts the secrets; they must then be set again")
+}
+
+func (f *secretsFlags) apply(cfg *holdfast.RestoreConfig) (err error) {
+	cfg.SkipSecrets = f.skip
+	cfg.OldKey, err = readKey(f.prefix+"old-key-file", f.oldKeyFile)
+	return err
+}
+
+// explain adds the flags that help to a *node.KeyError.
+func (f *secretsFlags) explain(err error) error {
+	if _, ok := errors.AsType[*node.KeyError](err); !ok {
+		return err
+	}
+	return fmt.Errorf("%w: give that key with --cluster-key-file, or with --%sold-key-file if the new cluster has another one; "+
+		"if it is lost, add --%[2]sskip-secrets", err, f.prefix)
+}
+
+// readKey returns nil for an empty path.
+func readKey(flag, path string) (key *holdfast.Key, err error) {
+	if path == "" {
+		return nil, nil //nolint:nilnil // no key
+	}
+	secret, err := readSecret(path)
+	if err == nil {
+		key, err = holdfast.NewKey(secret)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--%s: %w", flag, err)
+	}
+	return key, nil
 }
 
 // exitOnDiskError returns the handler for a failed write, from which the storage engine cannot recover.
@@ -174,8 +233,8 @@ The object is first rebuilt in the temporary directory (TMPDIR), which needs roo
 		if err != nil {
 			return err
 		}
-		return client.Printf(result, "Restored %s %s from backup %s, with all writes before %s.\n",
-			result.Object.Class, nameOrID(result.Object.ObjectRef), result.Backup.ID, formatTime(result.Complete))
+		return client.Printf(result, "Restored %s %s from backup %s, with %s.\n",
+			result.Object.Class, nameOrID(result.Object.ObjectRef), result.Backup.ID, result.Describe())
 	})
 }
 

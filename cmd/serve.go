@@ -110,7 +110,7 @@ func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStr
 		if ctx.Err() != nil {
 			return fmt.Errorf("stopped during startup: %w", err)
 		}
-		return withFlagNames(err)
+		return flags.restoreKeys.explain(withFlagNames(err))
 	}
 	if attachment != nil {
 		if err := attachment.Attach(ctx, node); err != nil {

@@ -5,14 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
+	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -33,14 +36,41 @@ type clusterSummary struct {
 	ByState   map[cluster.Condition]int `json:"shards_by_state"`
 	Epoch     uint32                    `json:"epoch"`
 	Control   cluster.Condition         `json:"control"`
+	Backup    *backupSummary            `json:"backup"` // nil if no node backs up
 	Problems  []string                  `json:"problems"`
+}
+
+// backupSummary is what the backup location can restore.
+type backupSummary struct {
+	// RestorableUntil is the time before which a restore has every acknowledged write. It is zero if there
+	// is none, or if no node has read the location.
+	RestorableUntil time.Time `json:"restorable_until,omitzero"`
+
+	text string
+}
+
+// summarizeBackup also returns the problem of the backup, if it has one.
+func summarizeBackup(reports []activity.NodeReport) (s *backupSummary, problem string) {
+	for _, report := range reports {
+		switch b := report.Backup; {
+		case !b.RestorableUntil.IsZero():
+			age := max(report.Time.Sub(b.RestorableUntil), 0).Round(time.Second)
+			return &backupSummary{b.RestorableUntil, fmt.Sprintf("restorable until %s (%v ago)", formatTime(b.RestorableUntil), age)}, b.Problem
+		case b.Checked:
+			return &backupSummary{text: "not restorable"}, b.Problem
+		case b.IntervalSeconds > 0:
+			s = &backupSummary{text: "unknown: the owner of shard 0 has not read the location"}
+		}
+	}
+	return s, ""
 }
 
 func newStatusCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Summarize the health of the cluster",
-		Long: `Summarize the health of the cluster, as seen from one node.
+		Long: `Summarize the health of the cluster, as seen from one node. It lists problems of nodes, shards,
+clocks, settings, projects and backups.
 
 The exit code is 3 if any shard has no known owner. A node that is down does not make the
 cluster degraded while every shard has a quorum and an owner.`,
@@ -51,7 +81,11 @@ cluster degraded while every shard has a quorum and an owner.`,
 		if err != nil {
 			return err
 		}
-		summary := summarize(o)
+		var reports activity.Report
+		if err := node.Call(ctx, http.MethodGet, "/activity?seconds=1", &reports); err != nil {
+			return err
+		}
+		summary := summarize(o, reports)
 		if err := node.Print(summary, summary.write); err != nil {
 			return err
 		}
@@ -62,7 +96,7 @@ cluster degraded while every shard has a quorum and an owner.`,
 	})
 }
 
-func summarize(o cluster.Overview) clusterSummary {
+func summarize(o cluster.Overview, reports activity.Report) clusterSummary {
 	s := clusterSummary{
 		ClusterID: o.ClusterID, SeenBy: o.SeenBy, State: o.State, Nodes: len(o.Nodes), Shards: len(o.Shards),
 		ByState: make(map[cluster.Condition]int), Problems: []string{}, Epoch: o.Epoch, Control: o.Control,
@@ -77,6 +111,15 @@ func summarize(o cluster.Overview) clusterSummary {
 			up[node.Name] = true
 		}
 		s.Problems = append(s.Problems, nodeProblems(node)...)
+	}
+	var problem string
+	if s.Backup, problem = summarizeBackup(reports.Nodes); problem != "" {
+		s.Problems = append(s.Problems, problem)
+	}
+	for _, report := range reports.Nodes {
+		for _, problem := range report.Problems {
+			s.Problems = append(s.Problems, fmt.Sprintf("node %s: %s", report.Node, problem))
+		}
 	}
 	for _, shard := range o.Shards {
 		s.ByState[shard.State]++
@@ -193,6 +236,9 @@ func (s clusterSummary) write(w io.Writer) error {
 	t.Add("state", s.State)
 	t.Add("nodes", fmt.Sprintf("%d of %d up", s.NodesUp, s.Nodes))
 	t.Add("shards", fmt.Sprintf("%d: %s", s.Shards, strings.Join(states, ", ")))
+	if s.Backup != nil {
+		t.Add("backup", s.Backup.text)
+	}
 	for i, problem := range s.Problems {
 		if i == maxProblems {
 			t.Add("problem", fmt.Sprintf("and %d more: -o json shows all", len(s.Problems)-i))

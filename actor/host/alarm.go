@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -143,7 +144,7 @@ func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err err
 // alarmIndex is the part of the state store that the scheduler reads.
 type alarmIndex interface {
 	Alarm(object actor.ID) (record.Alarm, bool, error)
-	DueAlarms(shard uint32, until int64, limit int) (due []store.DueAlarm, next int64, err error)
+	DueAlarms(shard uint32, from, until int64, limit int) (due []store.DueAlarm, next int64, err error)
 }
 
 // alarmScheduler fires the alarms of the shards that this node owns.
@@ -153,6 +154,7 @@ type alarmScheduler struct {
 	shardOf func(actor.ID) uint32
 	log     *slog.Logger
 	timer   *schedule.ShardTimer
+	clock   Clock
 	fault   fault.Set
 	deliver func(object actor.ID, ev *event) (full <-chan struct{}, err error)
 	// deferred is called when a run fails for a reason outside the object's code.
@@ -229,15 +231,19 @@ func (c *alarmScheduler) fire(shard uint32, ms int64, limit int) {
 	due, stale := c.waiting[shard]
 	delete(c.waiting, shard)
 	next := ms // scan again after the waiting alarms
+	from := int64(math.MinInt64)
+	if since := c.clock.AheadSince(); !since.IsZero() {
+		from = since.UnixMilli()
+	}
 	if !stale {
 		var err error
-		if due, next, err = c.store.DueAlarms(shard, ms, limit); err != nil {
+		if due, next, err = c.store.DueAlarms(shard, from, ms, limit); err != nil {
 			c.log.Error("could not read due alarms", "shard", shard, "error", err)
 			next = ms + transientRetryDelay.Milliseconds()
 		}
 	}
 	for i, alarm := range due {
-		if stale && !c.stillDue(alarm.Object, ms) {
+		if stale && !c.stillDue(alarm.Object, from, ms) {
 			continue
 		}
 		start, room := c.reserve(shard, alarm.Object)
@@ -256,9 +262,9 @@ func (c *alarmScheduler) fire(shard uint32, ms int64, limit int) {
 
 // stillDue avoids activating an object whose alarm has changed since the scan. After a read error,
 // the alarm is left to the next scan.
-func (c *alarmScheduler) stillDue(object actor.ID, ms int64) bool {
+func (c *alarmScheduler) stillDue(object actor.ID, from, ms int64) bool {
 	alarm, ok, err := c.store.Alarm(object)
-	return err == nil && ok && alarm.Due <= ms
+	return err == nil && ok && from <= alarm.Due && alarm.Due <= ms
 }
 
 // reserve claims a slot for an alarm run, unless the object's alarm is already running or waiting

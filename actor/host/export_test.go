@@ -25,8 +25,8 @@ type countingAlarmIndex struct {
 	scanned *atomic.Int64
 }
 
-func (c countingAlarmIndex) DueAlarms(shard uint32, until int64, limit int) ([]store.DueAlarm, int64, error) {
-	due, next, err := c.alarmIndex.DueAlarms(shard, until, limit)
+func (c countingAlarmIndex) DueAlarms(shard uint32, from, until int64, limit int) ([]store.DueAlarm, int64, error) {
+	due, next, err := c.alarmIndex.DueAlarms(shard, from, until, limit)
 	c.scanned.Add(int64(len(due)))
 	return due, next, err
 }

@@ -37,7 +37,9 @@ type Config struct {
 	// FeatureLevel returns the highest data format level that all nodes can read. It must never
 	// decrease. nil means the latest level.
 	FeatureLevel func() int
-	Log          *slog.Logger
+	// Clock judges the wall clock. nil means that it is always right.
+	Clock Clock
+	Log   *slog.Logger
 
 	IdleTimeout    time.Duration     // default for Class.IdleTimeout; 0 means DefaultIdleTimeout
 	MaxActivations int               // how many objects of default size fit in memory; 0 means DefaultMaxActivations
@@ -104,6 +106,9 @@ func (c *Config) setDefaults() {
 	if c.FeatureLevel == nil {
 		c.FeatureLevel = func() int { return levelSteps }
 	}
+	if c.Clock == nil {
+		c.Clock = correctClock{}
+	}
 	if c.Budget == nil {
 		c.Budget = membudget.New(membudget.DefaultLimit)
 	}
@@ -144,10 +149,10 @@ func New(cfg Config) (*Host, error) {
 	h.gateways = gateways.NewRegistry(h.network.GatewayOver, h.standalone())
 	h.keys = &idempotencySweeper{
 		quota: idempotency.DefaultQuota(), ttl: cfg.KeyTTL,
-		secret: cfg.Secret, store: cfg.Store, committer: committer, log: cfg.Log, timer: expiries,
+		secret: cfg.Secret, store: cfg.Store, committer: committer, log: cfg.Log, timer: expiries, clock: cfg.Clock,
 	}
 	h.alarms = &alarmScheduler{
-		store: cfg.Store, shardOf: cfg.ShardOf, log: cfg.Log, timer: alarms, fault: cfg.fault,
+		store: cfg.Store, shardOf: cfg.ShardOf, log: cfg.Log, timer: alarms, clock: cfg.Clock, fault: cfg.fault,
 		deliver: h.deliverStored, deferred: h.events.AlarmDeferred,
 	}
 	h.sockets = &GatewayAPI{

@@ -33,6 +33,7 @@ type idempotencySweeper struct {
 	committer *batchCommitter
 	log       *slog.Logger
 	timer     *schedule.ShardTimer
+	clock     Clock
 
 	mu        sync.Mutex // guards the following fields
 	pending   int        // batches in flight; the next round waits for them
@@ -43,6 +44,9 @@ func (k *idempotencySweeper) start() { k.timer.Start(k.sweep) }
 
 // sweep runs one round and returns the delay until the next, if one is scheduled.
 func (k *idempotencySweeper) sweep(now time.Time) (wait time.Duration, ok bool) {
+	if !k.clock.Trusted() {
+		return 0, false // Host.ClockChanged wakes the timer
+	}
 	if k.ready(now) {
 		due, caughtUp := k.timer.TakeDue(now.UnixMilli()), true
 		for _, shard := range due {

@@ -16,6 +16,8 @@ const (
 	maxQuarantine      = time.Hour
 	quarantineWarnings = 5
 	strikeTTL          = 10 * time.Minute // counted from the last strike or the end of its quarantine
+	// maxQuarantineLead is how far in the future a stored time can be, unless a wrong clock wrote it.
+	maxQuarantineLead = maxQuarantine + time.Minute
 )
 
 // QuarantineState is the failure history of an object. The owner stores a crash mark while a
@@ -52,7 +54,7 @@ func (p QuarantineState) Unmarked() QuarantineState {
 
 func (p QuarantineState) withoutExpired(now time.Time) QuarantineState {
 	last := time.UnixMilli(max(p.LastStrike, p.Until))
-	if p.Strikes+p.Warnings > 0 && now.Sub(last) >= strikeTTL {
+	if p.Strikes+p.Warnings > 0 && (now.Sub(last) >= strikeTTL || last.Sub(now) > maxQuarantineLead) {
 		p.Warnings = 0
 		p.Strikes = 0
 		p.LastStrike = 0
@@ -109,13 +111,13 @@ func (p QuarantineState) AfterTakeover(ownership uint64, manyMarked bool, now ti
 	return next.Unmarked(), struck
 }
 
-// Remaining returns the time left in quarantine. It is capped at the longest quarantine, in case a
-// previous owner's clock was wrong.
+// Remaining returns the time left in quarantine. A quarantine that would last longer than any can is
+// over, because a clock that was ahead has started it.
 func (p QuarantineState) Remaining(now time.Time) (wait time.Duration, quarantined bool) {
-	if p.Strikes < quarantineStrikes {
+	wait = time.UnixMilli(p.Until).Sub(now)
+	if p.Strikes < quarantineStrikes || wait > maxQuarantineLead {
 		return 0, false
 	}
-	wait = min(time.UnixMilli(p.Until).Sub(now), maxQuarantine)
 	return wait, wait > 0
 }
 

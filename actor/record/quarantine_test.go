@@ -31,8 +31,9 @@ func TestStrikes(t *testing.T) {
 	if q := p.withoutExpired(now.Add(strikeTTL)); q != (QuarantineState{}) {
 		t.Errorf("ten minutes later: %+v, want nothing", q)
 	}
-	if got, quarantined := p.Remaining(now.Add(-24 * time.Hour)); !quarantined || got != maxQuarantine {
-		t.Errorf("with a clock one day behind: Remaining = %v, %v, want %v", got, quarantined, maxQuarantine)
+	earlier := now.Add(-24 * time.Hour)
+	if got, quarantined := p.Remaining(earlier); quarantined || p.withoutExpired(earlier) != (QuarantineState{}) {
+		t.Errorf("a day before it began: Remaining = %v, %v, want no quarantine and no strikes", got, quarantined)
 	}
 }
 

@@ -385,7 +385,7 @@ func checkShard(s *Store, m *storeModel, shard uint32) error {
 func checkDue(s *Store, shard uint32, all []DueAlarm) error {
 	for limit := 0; limit <= len(all)+1; limit++ {
 		for _, until := range []int64{-1, 0, 1, 10, 11, 20, 1 << 50} {
-			due, next, err := s.DueAlarms(shard, until, limit)
+			due, next, err := s.DueAlarms(shard, math.MinInt64, until, limit)
 			if err != nil {
 				return err
 			}

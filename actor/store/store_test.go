@@ -257,7 +257,7 @@ func TestAlarmSetIsCalledAfterTheCommit(t *testing.T) {
 	var store *Store
 	var calls []string
 	store, err := Open(Config{Dir: "state", FS: vfs.NewMem(), ShardOf: testShardOf, AlarmSet: func(shard uint32, due int64) {
-		alarms, _, err := store.DueAlarms(shard, due, 10)
+		alarms, _, err := store.DueAlarms(shard, 0, due, 10)
 		calls = append(calls, fmt.Sprint(shard, due, len(alarms), err))
 	}})
 	if err != nil {

@@ -45,3 +45,13 @@ const (
 	// ShortLog truncates logs aggressively, so that a briefly absent replica needs a snapshot.
 	ShortLog
 )
+
+// Injected bugs of backups.
+const (
+	// IgnoreBackupDamage reports a restorable time although files of the backup are missing or damaged.
+	IgnoreBackupDamage Fault = iota + 24
+	// TrustBackupClock dates backups by the node's own clock, even if that is known to be wrong.
+	TrustBackupClock
+	// TrustEntryTime archives the time of a log entry, even if the leader's clock was wrong.
+	TrustEntryTime
+)

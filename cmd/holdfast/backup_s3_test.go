@@ -8,8 +8,6 @@ import (
 	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -96,23 +94,55 @@ func TestBackupToS3(t *testing.T) {
 	beforeOutage := awaitBackedUp()
 
 	server.Process.Signal(syscall.SIGSTOP)
-	lagSeries := regexp.MustCompile(`(?m)^holdfast_backup_lag_seconds (\S+)`)
-	await(t, "the lag to show the outage", func() error {
+	await(t, "the status to show the outage", func() error {
 		writeAll() // fails the test if a write does
-		if lag, _ := strconv.ParseFloat(lagSeries.FindStringSubmatch(get(t, client, c.nodes[0].adminURL+"/metrics"))[1], 64); lag < 5 {
-			return fmt.Errorf("the lag is %v s", lag)
+		if until := restorableUntil(t, c.nodes[0]); time.Since(until) < 5*time.Second {
+			return fmt.Errorf("the backup is restorable until %v", until)
 		}
 		return nil
 	})
 	server.Process.Signal(syscall.SIGCONT)
 	awaitBackedUp()
 
+	// The location is emptied under the running cluster, after the steps that need its history.
+	emptyAndAwaitRepair := func() {
+		t.Helper()
+		files, err := blob.Open(location)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer files.Close()
+		for dirs := []string{""}; len(dirs) > 0; dirs = dirs[1:] {
+			names, listErr := files.List(t.Context(), dirs[0], "")
+			for _, name := range names {
+				if name = dirs[0] + name; strings.HasSuffix(name, "/") {
+					dirs = append(dirs, name)
+				} else {
+					err = errors.Join(err, files.Delete(t.Context(), name))
+				}
+			}
+			if err = errors.Join(err, listErr); err != nil {
+				t.Fatal(err)
+			}
+		}
+		emptied := time.Now()
+		await(t, "a new backup", func() error {
+			if until := restorableUntil(t, c.nodes[0]); until.Before(emptied) {
+				return fmt.Errorf("the backup is restorable until %v", until)
+			}
+			if code, _, errs := command(t, nil, "backup", "verify", location); code != 0 {
+				return errors.New(errs)
+			}
+			return nil
+		})
+	}
 	admin := "--admin=" + c.nodes[1].adminURL
 	must("restore", "object", location, "Counter", "0", admin, "--identity-file", identity, "--replace",
 		"--at", beforeOutage.Format(time.RFC3339Nano))
 	manual := strings.Replace(location, "/test?", "/manual?", 1)
 	must("backup", "create", manual, admin)
 	awaitBackedUp()
+	emptyAndAwaitRepair()
 	for _, node := range c.nodes {
 		node.kill(t)
 	}

@@ -1,10 +1,15 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // The commands of the backup guide run in a shell and print what the guide shows.
@@ -41,5 +46,74 @@ func TestBackupGuide(t *testing.T) {
 	left, _ := filepath.Glob(dir + "/n4/state/*")
 	if _, err := os.Stat(dir + "/n3"); err == nil || len(left) > 0 {
 		t.Errorf("failed restores left n3 (%v) or the files %v", err, left)
+	}
+}
+
+// restorableUntil returns the time that the status command reports, or zero.
+func restorableUntil(t *testing.T, node *nodeProcess) time.Time {
+	t.Helper()
+	var status struct {
+		Backup struct {
+			Until time.Time `json:"restorable_until"`
+		} `json:"backup"`
+	}
+	_, out, errs := command(t, nil, "status", "-o", "json", "--admin", node.adminURL)
+	if err := json.Unmarshal([]byte(out), &status); err != nil {
+		t.Fatalf("status: %v: %s", err, errs)
+	}
+	return status.Backup.Until
+}
+
+func TestStatusNamesNodeWithoutBackup(t *testing.T) {
+	location := t.TempDir()
+	c := prepareProcesses(t, 3, "--shards", "8", "--backup-to", location, "--backup-rpo", "1s")
+	c.startAll(t)
+	await(t, "a backup", func() error {
+		if until := restorableUntil(t, c.nodes[0]); time.Since(until) > 3*time.Second {
+			return fmt.Errorf("it is restorable until %v", until)
+		}
+		return nil
+	})
+	if code, _, errs := command(t, nil, "backup", "verify", location, "--max-age", "1m"); code != 0 {
+		t.Errorf("verify of a current backup exits with %d: %s", code, errs)
+	}
+	c.nodes[2].stop(t, syscall.SIGTERM)
+	c.args[2] = append(c.args[2], "--backup-to=")
+	c.start(t, 2)
+	await(t, "the problem", func() error {
+		const want = `node node-3: the setting "backup-to" differs from that of node-1, node-2`
+		if _, out, _ := command(t, nil, "status", "--admin", c.nodes[0].adminURL); !strings.Contains(out, want) {
+			return errors.New(out)
+		}
+		if code, out, errs := command(t, nil, "backup", "verify", location, "--max-age", "5s"); code != 1 || !strings.Contains(errs, "older than 5s") {
+			return errors.New(out + errs)
+		}
+		return nil
+	})
+}
+
+// Opening a named pipe blocks like a system call on a hung network file system.
+func TestHungLocationDoesNotBlockShutdown(t *testing.T) {
+	location := t.TempDir()
+	node := startProcess(t, t.TempDir(), "--shards", "2", "--backup-to", location, "--backup-rpo", "1s")
+	var dirs []string
+	await(t, "a backup", func() error {
+		if dirs, _ = filepath.Glob(location + "/*/positions"); restorableUntil(t, node).IsZero() {
+			return errors.New("there is none")
+		}
+		return nil
+	})
+	if err := syscall.Mkfifo(dirs[0]+"/hung.json", 0o600); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the check to hang", func() error {
+		if until := restorableUntil(t, node); time.Since(until) < 4*time.Second {
+			return fmt.Errorf("it is restorable until %v", until)
+		}
+		return nil
+	})
+	defer time.AfterFunc(time.Minute, func() { node.cmd.Process.Kill() }).Stop()
+	if code := node.stop(t, syscall.SIGTERM); code != 0 {
+		t.Errorf("the node exits with %d, want 0", code)
 	}
 }

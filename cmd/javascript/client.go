@@ -90,8 +90,9 @@ const (
 	rolloutTimeout = 10 * time.Second // how long nodes get to switch to a version after it is deployed
 )
 
-// deploy asks all nodes to load a version, and then switches them to that version.
-func (pc *projectClient) deploy(ctx context.Context, version string, percent int) error {
+// deploy asks all nodes to load a version, and then switches them to that version. A rollback to the
+// previous version skips the D1 migrations.
+func (pc *projectClient) deploy(ctx context.Context, version string, percent int, rollback bool) error {
 	last, err := pc.getProject(ctx)
 	if err != nil {
 		return err
@@ -101,6 +102,7 @@ func (pc *projectClient) deploy(ctx context.Context, version string, percent int
 	}
 	var now deployments.DeployResponse
 	query := url.Values{"version": {version}, "percent": {strconv.Itoa(percent)}, "after": {strconv.Itoa(last.Deployed.Number)}}
+	query.Set("rollback", strconv.FormatBool(rollback))
 	if err := pc.call(ctx, http.MethodPost, "/deploy", query, &now); err != nil {
 		return err
 	}

@@ -5,9 +5,13 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/cmd"
 )
 
 func writeTestFile(t *testing.T, name, text string) {
@@ -177,4 +181,46 @@ func TestRestoreKeepsDeployments(t *testing.T) {
 	c.must("backup", "create", location)
 	c.args[0] = append(c.args[0], "--data", t.TempDir(), "--shards", "2", "--restore-from", location)
 	c.restartAndExpect("hunter2 2")
+}
+
+// A backup from before a rotation of the cluster key needs the old key, and the restore says so first.
+func TestRestoreAfterKeyRotation(t *testing.T) {
+	c := startCluster(t, 1)
+	c.deployWithSecret()
+	location, keyFile, oldKeyFile := t.TempDir(), c.address(0, "--cluster-key-file"), filepath.Join(t.TempDir(), "old.key")
+	c.must("backup", "create", location)
+	c.stop(0)
+	c.writeKeys("n")
+	writeTestFile(t, oldKeyFile, strings.Repeat("k", 32))
+	oldKey, err := holdfast.NewKey([]byte(strings.Repeat("k", 32)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	needed := "need the key with the fingerprint " + oldKey.Fingerprints()[0]
+	offline := filepath.Join(t.TempDir(), "data")
+	restore := []string{"restore", "cluster", location, "--data", offline, "--name", "node-1", "--cluster-key-file", keyFile}
+	serve := slices.Concat(c.args[0], []string{"--data", t.TempDir(), "--restore-from", location})
+	for _, step := range []struct {
+		args []string
+		code int
+		want string
+	}{
+		{[]string{"backup", "verify", location}, 0, needed},
+		{serve, 1, needed},
+		{restore, 1, needed},
+		{slices.Concat(restore, []string{"--data", t.TempDir(), "--skip-secrets"}), 0, "Restored"},
+		{slices.Concat(restore, []string{"--old-key-file", oldKeyFile}), 0, "Restored"},
+	} {
+		var out strings.Builder
+		if code := cmd.Run(t.Context(), testProgram(), step.args, testStreams(&out, &out)); code != step.code || !strings.Contains(out.String(), step.want) {
+			t.Errorf("%q exits with %d, want %d and %q:\n%s", step.args, code, step.code, step.want, &out)
+		}
+	}
+	for _, args := range [][]string{
+		slices.Concat(c.args[0], []string{"--data", offline}), slices.Concat(serve, []string{"--restore-old-key-file", oldKeyFile}),
+	} {
+		c.args[0] = args
+		c.restartAndExpect("hunter2 ")
+	}
+	c.stop(0) // before its data directory is removed
 }

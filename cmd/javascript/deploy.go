@@ -94,7 +94,7 @@ func (d *deployCommand) run(ctx context.Context, node *cmd.AdminClient, dir stri
 	if d.versionOnly {
 		return node.Printf(recorded, "Uploaded %s version %s. It is not deployed yet.\n", client.name, version[:12])
 	}
-	return client.deploy(ctx, version, d.percent)
+	return client.deploy(ctx, version, d.percent, false)
 }
 
 func newVersionsCommand(s cmd.IOStreams) *cobra.Command {
@@ -157,6 +157,6 @@ another version by a prefix of its ID; see 'holdfast versions'. Stored data is n
 		if err != nil {
 			return fmt.Errorf("%w; see 'holdfast versions'", err)
 		}
-		return p.deploy(ctx, v.ID, 100)
+		return p.deploy(ctx, v.ID, 100, true)
 	})
 }

@@ -238,7 +238,7 @@ func TestRoutesOfUnloadableProjectAreReserved(t *testing.T) {
 	c.must("secret", "put", "TOKEN")
 	c.must("deploy", "../../deploy/examples/typescript")
 	restartWithKey("b")
-	for path, want := range map[string]string{"/bank/?id=a": "has not loaded", "/api/objects/Counter/a/increment": `{"value":1}`} {
+	for path, want := range map[string]string{"/bank/?id=a": "project_broken", "/api/objects/Counter/a/increment": `{"value":1}`} {
 		if got := get(t, c.url(0)+path); !strings.Contains(got, want) {
 			t.Errorf("%s = %q, want %q", path, got, want)
 		}

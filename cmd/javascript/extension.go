@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -71,12 +72,18 @@ func (e *extension) Configure(config *holdfast.Config) (cmd.RunningExtension, er
 		return nil, err
 	}
 	options := deployments.ScriptHostOptions{FetchAllow: allow, ReloadTimeout: e.reloadTimeout}
+	config.SharedSettings = map[string]string{
+		"script": fmt.Sprint(e.bundleFile != ""), "js-fetch-allow": fmt.Sprint(slices.Sorted(slices.Values(e.fetchAllow))),
+	}
 	if e.bundleFile != "" {
 		return attachment(deployments.NewFileWatcher(config, options, e.bundleFile))
 	}
 	key, err := e.secretsKey(config)
 	if err != nil {
 		return nil, err
+	}
+	if config.Restore != nil {
+		config.Restore.Key = key
 	}
 	return attachment(deployments.NewController(config, options, key))
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/internal/secrets"
 )
 
 func newSecretCommand(s cmd.IOStreams) *cobra.Command {
@@ -80,7 +80,7 @@ func readSecret(in io.Reader) ([]byte, error) {
 	if in == nil {
 		return nil, errors.New("there is no standard input to read the secret from")
 	}
-	value, err := io.ReadAll(io.LimitReader(in, deployments.MaxSecretsBytes+2))
+	value, err := io.ReadAll(io.LimitReader(in, secrets.MaxBytes+2))
 	if err != nil {
 		return nil, fmt.Errorf("read the secret from standard input: %w", err)
 	}

@@ -24,6 +24,12 @@ func lines(parts ...string) string { return strings.Join(parts, "\n") }
 
 func series(name, labels, values string) string { return name + "{" + labels + "} " + values }
 
+// restorable returns the series of two nodes that back up continuously.
+func restorable(a, b string) string {
+	const until, maxAge = "holdfast_backup_restorable_until_timestamp_seconds", "holdfast_backup_max_age_seconds"
+	return lines(series(until, nodeA, a), series(until, nodeB, b), series(maxAge, nodeA, "70x90"), series(maxAge, nodeB, "70x90"))
+}
+
 func alertCases() map[string]alertCase {
 	requests := func(ok, failed string) string {
 		return lines(
@@ -211,10 +217,14 @@ func alertCases() map[string]alertCase {
 		},
 		"HoldfastStorageFull": gauge("holdfast_storage_full", "1x90", "0x90", 1),
 		"HoldfastBackupBehind": {
-			lines(series("holdfast_backup_lag_seconds", nodeA, "100x90"), series("holdfast_backup_rpo_seconds", nodeA, "10x90")),
-			lines(series("holdfast_backup_lag_seconds", nodeA, "100x90"), series("holdfast_backup_rpo_seconds", nodeA, "300x90")),
+			restorable("5300x90", "0x90"),
+			lines(restorable("5390x90", "0x90"), series("holdfast_backup_restorable_until_timestamp_seconds", `job="off",instance="c"`, "0x90"),
+				series("holdfast_backup_max_age_seconds", `job="off",instance="c"`, "0x90")),
 			100,
 		},
+		"HoldfastSettingsDiffer":     gauge("holdfast_setting_differs_seconds", "1000x90", "600x90", 1000),
+		"HoldfastClockNotTrusted":    gauge("holdfast_clock_trusted", "0x90", "1x90", 0),
+		"HoldfastApplicationProblem": gauge("holdfast_application_problems", "1x90", "0x90", 1),
 		// A gap that a crash causes is counted before the restarted node is first scraped.
 		"HoldfastBackupGap": gauge("holdfast_backup_gaps_total", "_x80 2x10", "2x90", 2),
 		"HoldfastBackupFails": {
@@ -285,6 +295,7 @@ func TestAlertEdgeCases(t *testing.T) {
 		{"HoldfastRebalanceStalled", leaving("9x90"), []float64{1}},
 		{"HoldfastRebalanceStalled", leaving("0+1x90"), nil},
 		{"HoldfastRebalanceStalled", down, nil}, // covered by HoldfastNodeDown
+		{"HoldfastBackupBehind", restorable("0x90", "0x90"), []float64{90 * 60}}, // no node knows a restorable time
 		{"HoldfastErrors", few, []float64{0.5}},
 		{"HoldfastManyErrors", few, nil}, // too little traffic to page
 	} {

@@ -29,7 +29,16 @@ func backupCases() []valuesCase {
 				node + "env HOLDFAST_RESTORE_IDENTITY_FILE value = /etc/holdfast/restore/identity",
 				statefulSet + "spec template spec volumes restore secret secretName = my-key",
 			},
-			none: []string{node + "env HOLDFAST_RESTORE_BACKUP"},
+			none: []string{node + "env HOLDFAST_RESTORE_BACKUP", node + "env HOLDFAST_RESTORE_OLD_KEY_FILE"},
+		},
+		{
+			name:   "install from a backup with another cluster key",
+			values: `restore: {location: "s3://bucket/holdfast", oldKeySecret: my-old-key, skipSecrets: true}`,
+			want: []string{
+				node + "env HOLDFAST_RESTORE_OLD_KEY_FILE value = /etc/holdfast/restore-key/key",
+				node + "env HOLDFAST_RESTORE_SKIP_SECRETS value = 'true'",
+				statefulSet + "spec template spec volumes restore-key secret secretName = my-old-key",
+			},
 		},
 	}
 }

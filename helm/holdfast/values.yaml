@@ -188,6 +188,11 @@ restore:
   cluster: ""
   # -- Existing Secret with the private key of an encrypted backup, under the key `identity`
   identitySecret: ""
+  # -- Existing Secret with the cluster key of the restored time, under the key `key`. Needed for the
+  # secrets of JavaScript projects if the cluster key has changed
+  oldKeySecret: ""
+  # -- Restore even if no key decrypts the secrets of JavaScript projects
+  skipSecrets: false
 
 # -- Pod label that holds the zone; see [Zones](#zones)
 zoneLabel: topology.kubernetes.io/zone

@@ -40,26 +40,31 @@ type NodeReport struct {
 	Time     time.Time   `json:"time"`
 	Objects  int         `json:"objects"` // objects in memory
 	Backup   BackupState `json:"backup"`
-	Traffic  []Sample    `json:"traffic"` // omits seconds without traffic
+	Problems []string    `json:"problems"` // what an operator must fix on this node, one sentence each
+	Traffic  []Sample    `json:"traffic"`  // omits seconds without traffic
 	Events   []Event     `json:"events"`
 }
 
-// BackupState is a node's part in scheduled and continuous backups.
+// BackupState is a node's part in scheduled and continuous backups. The fields after Checked are those of
+// backup.Health, which only the owner of shard 0 knows.
 type BackupState struct {
-	IntervalSeconds float64   `json:"interval_seconds"`      // 0 if scheduled backups are disabled
-	LastSuccess     time.Time `json:"last_success,omitzero"` // known only to the owner of shard 0
-	RPOSeconds      float64   `json:"rpo_seconds"`           // 0 if continuous backup is disabled
-	LagSeconds      float64   `json:"lag_seconds"`           // age of the oldest write that may not be backed up
+	IntervalSeconds float64   `json:"interval_seconds"` // 0 if scheduled backups are disabled
+	RPOSeconds      float64   `json:"rpo_seconds"`      // 0 if continuous backup is disabled
+	Checked         bool      `json:"checked"`
+	RestorableUntil time.Time `json:"restorable_until,omitzero"`
+	LastFull        time.Time `json:"last_full,omitzero"`
+	Problem         string    `json:"problem,omitempty"`
 }
 
 // Sources connects a Service to the other components of its node.
 type Sources struct {
 	Version, AdminURL string
 
-	Objects func() int // returns the number of objects in memory
-	Backup  func() backup.Stats
-	Members peers.MembershipView
-	Peers   *peers.AdminRPC // nil on a standalone node
+	Objects  func() int // returns the number of objects in memory
+	Backup   func() backup.Stats
+	Problems func() []string
+	Members  peers.MembershipView
+	Peers    *peers.AdminRPC // nil on a standalone node
 }
 
 // Service records the activity of its node, and collects that of all nodes. It starts no goroutine
@@ -128,13 +133,14 @@ func (s *Service) localReport(seconds int) NodeReport {
 		seconds = trafficSeconds
 	}
 	stats := s.sources.Backup()
-	state := BackupState{IntervalSeconds: stats.Interval.Seconds(), RPOSeconds: stats.RPO.Seconds(), LagSeconds: stats.Lag.Seconds()}
-	if stats.LastSuccess != 0 {
-		state.LastSuccess = time.Unix(stats.LastSuccess, 0).UTC()
+	state := BackupState{
+		IntervalSeconds: stats.Interval.Seconds(), RPOSeconds: stats.RPO.Seconds(),
+		Checked: stats.Checked, RestorableUntil: stats.RestorableUntil, LastFull: stats.LastFull, Problem: stats.Problem,
 	}
 	return NodeReport{
 		Node: s.sources.Members.Node, Version: s.sources.Version, AdminURL: s.sources.AdminURL, Started: s.started, Time: now,
 		Objects: s.sources.Objects(), Backup: state, Traffic: s.traffic.samples(now, seconds), Events: s.eventsSince(from),
+		Problems: append([]string{}, s.sources.Problems()...),
 	}
 }
 

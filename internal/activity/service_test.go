@@ -57,9 +57,12 @@ func (c *testCluster) start(name string) *testNode {
 	others := slices.DeleteFunc([]peers.NodeIncarnation{{Node: "n1"}, {Node: "n2"}, {Node: "frozen"}},
 		func(m peers.NodeIncarnation) bool { return m.Node == name })
 	n.Attach(Sources{
-		Objects: func() int { return 7 },
-		Backup:  func() backup.Stats { return backup.Stats{Interval: time.Hour, LastSuccess: 1000} },
-		Peers:   n.rpc,
+		Objects:  func() int { return 7 },
+		Problems: func() []string { return nil },
+		Backup: func() backup.Stats {
+			return backup.Stats{Interval: time.Hour, Health: backup.Health{RestorableUntil: time.Unix(1000, 0)}}
+		},
+		Peers: n.rpc,
 		Members: peers.MembershipView{
 			Node: name, Others: func() []peers.NodeIncarnation { return others }, Absent: func() []string { return []string{"down"} },
 		},
@@ -103,7 +106,7 @@ func TestReportCoversAllNodes(t *testing.T) {
 		if took := time.Since(began); took != peerTimeout || !slices.Equal(report.Unreachable, []string{"down", "frozen"}) {
 			t.Errorf("after %v, Unreachable = %v, want down and frozen after %v", took, report.Unreachable, peerTimeout)
 		}
-		if len(report.Nodes) != 2 || report.Nodes[1].Node != "n2" || report.Nodes[1].Backup.LastSuccess.Unix() != 1000 {
+		if len(report.Nodes) != 2 || report.Nodes[1].Node != "n2" || report.Nodes[1].Backup.RestorableUntil.Unix() != 1000 {
 			t.Fatalf("Nodes = %+v, want n1 and n2 with their backup state", report.Nodes)
 		}
 		want := []Event{{1, began.Add(-time.Hour).UTC(), OwnershipAcquired, 4, ""}, {2, began.UTC(), OwnershipEnded, 4, "handed_over"}}

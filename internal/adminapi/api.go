@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	"github.com/holdfast-dev/holdfast/internal/clock"
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -25,6 +26,7 @@ type API struct {
 	HandOver func(context.Context) error // transfers the node's shards to its peers
 	Auth     *auth.Service               // nil if authentication is disabled
 	Activity *activity.Service
+	Clock    *clock.Monitor
 
 	// The admin listener starts before these components exist. They are set before Health.Opened
 	// is called, and handlers read them only afterwards.

@@ -39,8 +39,11 @@ func (a *API) Revoke(ctx context.Context, subject string, user bool) (auth.Revoc
 			Status: http.StatusBadRequest, Code: "bad_subject", Message: fmt.Sprintf("Nothing was revoked, because %v.", err),
 		}
 	}
-	entry := a.Auth.NewRevocation(subject)
-	return entry, a.changeRevocations(ctx, subject, func(list auth.Revocations) auth.Revocations { return list.With(entry) })
+	now := a.Clock.Read() // in doubt, revoke more and drop less
+	entry := a.Auth.NewRevocation(subject, now.Latest)
+	return entry, a.changeRevocations(ctx, subject, func(list auth.Revocations) auth.Revocations {
+		return list.WithoutExpired(now.Earliest).With(entry)
+	})
 }
 
 // UndoRevocation removes a subject from the revocation list. It succeeds if the subject is not listed.

@@ -3,9 +3,11 @@ package backup
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	"github.com/holdfast-dev/holdfast/internal/clock"
 )
 
 const (
@@ -40,6 +42,7 @@ type logTail struct {
 type chunk struct {
 	data []byte
 	last archive.Mark
+	at   int64 // archive.Entry.At of the last entry
 }
 
 func newLogBuffer(limit int) *logBuffer {
@@ -62,12 +65,29 @@ func (b *logBuffer) tailLocked(shard int) *logTail {
 	return t
 }
 
-// append adds an entry. It reports whether so much has arrived that it should be shipped at once.
-func (b *logBuffer) append(shard int, e group.AppliedEntry) (urgent bool) {
-	mark := archive.Mark{Index: e.Index}
-	if !e.Time.IsZero() {
-		mark.Time = e.Time.UnixNano()
+// entryTime returns archive.Entry.At for an entry that is applied now. An owner applies an entry before it
+// acknowledges it, but a follower or a restarted node may do so much later.
+func entryTime(appended time.Time, now clock.Reading) time.Time {
+	switch {
+	case appended.Sub(now.Latest) > archive.MaxSkew:
+		return time.Time{} // unknown, so the entry is restored with the one before it
+	case appended.After(now.Earliest):
+		return appended.Add(-now.Latest.Sub(now.Earliest)) // it may be by the later clock, and the earlier may be right
 	}
+	return appended
+}
+
+func unixNano(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixNano()
+}
+
+// append adds an entry; at is its entryTime. It reports whether so much has arrived that it should be
+// shipped at once.
+func (b *logBuffer) append(shard int, e group.AppliedEntry, at time.Time) (urgent bool) {
+	mark := archive.Mark{Index: e.Index, Time: unixNano(e.Time)}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	t := b.tailLocked(shard)
@@ -84,7 +104,8 @@ func (b *logBuffer) append(shard int, e group.AppliedEntry) (urgent bool) {
 	}
 	c := &t.chunks[len(t.chunks)-1]
 	before := c.data
-	c.data, c.last = archive.AppendEntry(c.data, mark, e.Batches), mark
+	c.last, c.at = mark, unixNano(at)
+	c.data = archive.AppendEntry(c.data, mark, c.at, e.Batches)
 	if b.bytes += cap(c.data) - cap(before); t.pinned {
 		b.arrivals += len(c.data) - len(before)
 	}
@@ -102,7 +123,7 @@ func (b *logBuffer) victimLocked() (victim *logTail) {
 	for _, t := range b.tails {
 		switch {
 		case len(t.chunks) == 0:
-		case victim == nil, victim.pinned && !t.pinned, victim.pinned == t.pinned && t.chunks[0].last.Time < victim.chunks[0].last.Time:
+		case victim == nil, victim.pinned && !t.pinned, victim.pinned == t.pinned && t.chunks[0].at < victim.chunks[0].at:
 			victim = t
 		}
 	}
@@ -175,7 +196,7 @@ func (t logTail) after(mark archive.Mark) ([]chunk, bool) {
 		case len(e.Rest) == 0:
 			return t.chunks[i+1:], true
 		default:
-			return append([]chunk{{data: e.Rest, last: t.chunks[i].last}}, t.chunks[i+1:]...), true
+			return append([]chunk{{data: e.Rest, last: t.chunks[i].last, at: t.chunks[i].at}}, t.chunks[i+1:]...), true
 		}
 	}
 	return nil, false

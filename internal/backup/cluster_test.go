@@ -61,7 +61,7 @@ func TestFullBackup(t *testing.T) {
 		if err := victim.Running().PutMetadata(t.Context(), "project/shop", 0, []byte("v1")); err != nil {
 			t.Fatal(err)
 		}
-		before, attempts := load.acknowledged(), 0
+		before, attempts := load.before(time.Now()), 0
 		source := adminSource{c: c, url: c.Node(via).AdminURL() + "/api/v1", wrap: func(shard int, stream io.ReadCloser) io.ReadCloser {
 			if placement.ShardID(shard) != clustertest.ShardOf(object) {
 				return stream
@@ -217,9 +217,9 @@ func TestOutage(t *testing.T) {
 			at = time.Now()
 			time.Sleep(time.Second)
 			during()
-			lag, failures := c.metric("backup_lag_seconds"), c.metric(`backup_failures_total{operation="log"}`)
-			if buffered := c.metric("backup_buffer_bytes"); lag < 60 || failures == 0 || buffered > backup.BufferBytes {
-				t.Errorf("in an outage the lag is %v s, with %v failures and %v bytes buffered", lag, failures, buffered)
+			until, failures := c.metric("backup_restorable_until_timestamp_seconds"), c.metric(`backup_failures_total{operation="log"}`)
+			if buffered := c.metric("backup_buffer_bytes"); until != 0 || failures == 0 || buffered > backup.BufferBytes {
+				t.Errorf("in an outage the restorable time is %v, with %v failures and %v bytes buffered", until, failures, buffered)
 			}
 			if err := os.Rename(location+".away", location); err != nil {
 				t.Fatal(err)
@@ -243,7 +243,7 @@ func TestOutage(t *testing.T) {
 		if len(catalog.Gaps) == 0 || float64(len(catalog.Gaps)) != c.metric("backup_gaps_total") || len(catalog.Backups) != 2 {
 			t.Errorf("after an overflow the archive has %+v, want gaps that the metric counts, and two backups", catalog)
 		}
-		if lag := c.metric("backup_lag_seconds"); lag > rpo.Seconds() {
+		if lag := float64(time.Now().Unix()) - c.metric("backup_restorable_until_timestamp_seconds"); lag > rpo.Seconds() {
 			t.Errorf("after the outage the lag is %v s", lag)
 		}
 		if _, err := openArchive(t, location).Resolve(t.Context(), archive.Selection{At: inLong}); !strings.Contains(fmt.Sprint(err), "covers") {

@@ -93,7 +93,8 @@ const (
 type testCluster struct {
 	*clustertest.Cluster
 
-	t *testing.T
+	t      *testing.T
+	client *http.Client
 }
 
 func newCluster(t *testing.T, shards int, configure func(*holdfast.Config)) testCluster {
@@ -106,7 +107,10 @@ func newCluster(t *testing.T, shards int, configure func(*holdfast.Config)) test
 		configure(cfg)
 	})
 	c.Shards = shards
-	return testCluster{c, t}
+	client := c.Client()
+	client.Transport.(*http.Transport).MaxIdleConnsPerHost = -1 // an idle connection may lead to a node that has crashed
+	client.Timeout = time.Minute                                // a node may lose power during a request
+	return testCluster{c, t, client}
 }
 
 // startCluster forms a cluster, which the caller must close.
@@ -136,7 +140,7 @@ func (c testCluster) open(ctx context.Context, method, url string, body io.Reade
 	for pair := range slices.Chunk(header, 2) {
 		r.Header.Set(pair[0], pair[1])
 	}
-	response, err := c.Client().Do(r)
+	response, err := c.client.Do(r)
 	if err != nil {
 		return nil, err
 	}
@@ -201,25 +205,32 @@ func (c testCluster) metric(series string) (sum float64) {
 	return sum
 }
 
-// load writes to all journals through one node until it is stopped, and records the counts that were
-// acknowledged.
+// load writes to all journals until it is stopped, and records the counts that were acknowledged.
 type load struct {
 	stop func()
 
 	mu    sync.Mutex
-	acked [objects]int
+	acked []acknowledgement // oldest first
 }
 
-func (c testCluster) startLoad(via string) *load {
+type acknowledgement struct {
+	object, count int
+	at            time.Time
+}
+
+// startLoad spreads the journals over the given nodes.
+func (c testCluster) startLoad(via ...string) *load {
 	ctx, cancel := context.WithCancel(context.Background())
 	var writers sync.WaitGroup
-	l, url := &load{stop: func() { cancel(); writers.Wait() }}, c.Node(via).URL()
+	l := &load{stop: func() { cancel(); writers.Wait() }}
 	for i := range objects {
+		url := c.Node(via[i%len(via)]).URL()
 		writers.Go(func() {
 			for ctx.Err() == nil {
 				if text, err := c.try(http.MethodPost, fmt.Sprintf("%s/objects/Journal/%d/", url, i), nil); err == nil {
+					count, _ := strconv.Atoi(text)
 					l.mu.Lock()
-					l.acked[i], _ = strconv.Atoi(text)
+					l.acked = append(l.acked, acknowledgement{i, count, time.Now()})
 					l.mu.Unlock()
 				}
 				time.Sleep(time.Duration(900+17*i) * time.Millisecond)
@@ -229,10 +240,16 @@ func (c testCluster) startLoad(via string) *load {
 	return l
 }
 
-func (l *load) acknowledged() [objects]int {
+// before returns the counts that were acknowledged before a time.
+func (l *load) before(t time.Time) (counts [objects]int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.acked
+	for _, a := range l.acked {
+		if a.at.Before(t) {
+			counts[a.object] = a.count
+		}
+	}
+	return counts
 }
 
 // adminSource reads a cluster through one node, as the command line does.

@@ -2,123 +2,194 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	"github.com/holdfast-dev/holdfast/internal/clock"
 )
 
 const (
-	// checkInterval is how often the coordinator checks whether a full backup is due.
+	// checkInterval is the longest time between two checks of the location.
 	checkInterval = 5 * time.Second
 	// maxFailurePause limits the exponential backoff after failures.
 	maxFailurePause = 5 * time.Minute
 )
 
-// scheduler takes full backups and prunes the archive while its node owns coordinatorShard. Its only
-// durable state is the archive. If the ownership moves during a backup, two backups may run at once,
-// which is harmless.
+// scheduler checks what the location can restore, takes full backups and prunes, while its node owns
+// coordinatorShard. It decides by what it reads from the archive. If the ownership moves during a backup,
+// two backups may run at once, which is harmless.
 type scheduler struct {
-	// Immutable.
+	// Immutable once run has started.
 	archive *archive.Archive
 	source  archive.Source
 	node    *cluster.Node
+	now     func() clock.Reading
+	health  *health
 	cfg     Schedule
 	log     *slog.Logger
 
-	// Owned by run.
-	epoch  uint64            // ownership epoch in which newest was read
-	newest *archive.Manifest // nil if there is no scheduled backup
+	// Owned by the job in progress, or else by run.
+	backupRetry, pruneRetry backoff
+	pruneDue                bool               // the log may have files that no backup needs
+	repaired                []archive.Position // by shard: the newest positions before the last backup
 
-	lastSuccess                 atomic.Int64 // Unix seconds; 0 unless this node is the coordinator
 	fullFailures, pruneFailures atomic.Uint64
 }
 
+// backoff doubles the pause before each further attempt.
+type backoff struct {
+	pause time.Duration
+	until time.Time
+}
+
+func (b *backoff) elapsed() bool { return !time.Now().Before(b.until) }
+
+func (b *backoff) extend(first time.Duration) {
+	b.pause = min(max(2*b.pause, first), maxFailurePause)
+	b.until = time.Now().Add(b.pause)
+}
+
+// job is the work that a check has found. It runs beside further checks.
+type job struct {
+	catalog *archive.Catalog
+	prune   bool
+	expired []string // IDs of the backups to delete
+	reason  string   // why a backup is needed, or ""
+}
+
+func (s *scheduler) checkPeriod() time.Duration {
+	if s.cfg.RPO > 0 {
+		return min(checkInterval, s.cfg.Interval, max(s.cfg.RPO/2, time.Second))
+	}
+	return min(checkInterval, s.cfg.Interval)
+}
+
 func (s *scheduler) run(ctx context.Context) {
-	check := min(checkInterval, s.cfg.Interval)
-	for pause, backoff := min(check, time.Second), check; ; {
+	started := time.Now()
+	var watcher *archive.Watcher
+	var working chan struct{} // closed when the job in progress ends; nil if there is none
+	for pause := time.Second; ; pause = s.checkPeriod() {
 		select {
 		case <-time.After(pause):
+		case <-working:
+			working = nil
 		case <-ctx.Done():
+			if working != nil {
+				<-working
+			}
 			return
 		}
-		began := time.Now()
-		err := s.step(ctx)
-		// Backups that repeated gaps make necessary take at most half of the time.
-		if pause = max(check, min(time.Since(began), s.cfg.Interval)); err == nil || ctx.Err() != nil {
-			backoff = check
+		if _, err := s.node.Ownership(coordinatorShard); err != nil {
+			watcher = nil
+			s.health.reset()
 			continue
 		}
-		s.fullFailures.Add(1)
-		s.log.Error("scheduled backup failed", "error", err, "retry_in", backoff)
-		pause, backoff = backoff, min(2*backoff, maxFailurePause)
-	}
-}
-
-// step takes a backup if one is due.
-func (s *scheduler) step(ctx context.Context) error {
-	epoch, _ := s.node.Ownership(coordinatorShard) // 0 if this node is not the owner
-	if epoch == 0 {
-		s.lastSuccess.Store(0)
-		return nil
-	}
-	if epoch != s.epoch {
-		if err := s.readNewest(ctx); err != nil {
-			return err
+		if watcher == nil {
+			watcher = s.archive.Watch(s.node.HistoryID())
 		}
-		s.epoch = epoch
+		now := s.now()
+		catalog, point, err := watcher.Check(ctx, now.Earliest)
+		if ctx.Err() != nil {
+			continue
+		}
+		if s.health.update(catalog, point, err); catalog == nil || working != nil {
+			continue
+		}
+		j := job{catalog: catalog, expired: watcher.Abandoned(), reason: s.due(catalog, point, err, now)}
+		if now.Trusted && err == nil { // old backups stay while the newest cannot be restored
+			j.expired = append(j.expired, catalog.Expired(now.Earliest, archive.Retention{
+				Period: s.cfg.Retention, MaxPause: 2 * (s.cfg.Interval + checkInterval), Observed: time.Since(started),
+			})...)
+		}
+		if s.admit(&j) {
+			done := make(chan struct{})
+			working = done
+			go func() { defer close(done); s.work(ctx, j) }()
+		}
 	}
-	if reason, err := s.due(ctx); reason == "" {
-		return err
-	}
-	// The previous coordinator may have finished a backup in the meantime.
-	if err := s.readNewest(ctx); err != nil {
-		return err
-	}
-	reason, err := s.due(ctx)
-	if reason == "" {
-		return err
-	}
-	b, err := s.archive.Create(ctx, s.source, true, nil)
-	if err != nil {
-		return err
-	}
-	s.log.Info("backup complete", "id", b.ID, "reason", reason, "objects", b.Objects, "bytes", b.Bytes, "took", b.Finished.Sub(b.Started))
-	if err := s.archive.Prune(ctx, s.node.HistoryID(), time.Now(), s.cfg.Retention); err != nil && ctx.Err() == nil {
-		s.pruneFailures.Add(1)
-		s.log.Warn("could not delete expired backups; the next backup retries", "error", err)
-	}
-	return s.readNewest(ctx)
 }
 
-func (s *scheduler) readNewest(ctx context.Context) error {
-	newest, err := s.archive.NewestScheduled(ctx, s.node.HistoryID())
-	if err != nil {
-		return err
-	}
-	if s.newest = newest; newest != nil {
-		s.lastSuccess.Store(newest.Finished.Unix())
-	}
-	return nil
-}
-
-// due returns why a backup is needed, or "".
-func (s *scheduler) due(ctx context.Context) (reason string, err error) {
+// due returns why a backup is needed, or "". point and err are the result of the check.
+func (s *scheduler) due(catalog *archive.Catalog, point *archive.Point, err error, now clock.Reading) (reason string) {
+	newest := catalog.NewestScheduled()
+	_, damaged := errors.AsType[*archive.DamageError](err)
 	switch {
-	case s.newest == nil:
-		return "first", nil
-	case time.Since(s.newest.Started) >= s.cfg.Interval:
-		return "interval", nil
+	case newest == nil:
+		return "first"
+	case damaged:
+		return "damage"
+	case point != nil && point.Misdated, newest.Finished.Sub(now.Latest) > archive.MaxSkew:
+		return "clock"
+	case now.Earliest.Sub(newest.Started) >= s.cfg.Interval:
+		return "interval"
 	case s.cfg.RPO <= 0:
-		return "", nil
+		return ""
 	}
-	positions, err := s.archive.Positions(ctx, s.node.HistoryID())
-	for shard, snapshot := range s.newest.Shards {
-		if p := positions.Newest(shard); p.Generation != snapshot.Generation && p.Time.After(s.newest.Finished) {
-			return "gap", nil
+	for shard, snapshot := range newest.Shards {
+		// If no node ships a shard, its position stays the same, and a second backup would not help either.
+		p := catalog.Newest(shard)
+		if p.Generation != snapshot.Generation && (shard >= len(s.repaired) || p != s.repaired[shard]) {
+			return "gap"
 		}
 	}
-	return "", err
+	return ""
+}
+
+// admit removes from a job what must wait, and reports whether anything is left.
+func (s *scheduler) admit(j *job) bool {
+	if j.reason == "" {
+		s.backupRetry.pause = 0
+	}
+	if !s.backupRetry.elapsed() {
+		j.reason = ""
+	}
+	j.prune = (s.pruneDue || len(j.expired) > 0) && s.pruneRetry.elapsed()
+	return j.prune || j.reason != ""
+}
+
+// work prunes first, because the backup may need the space.
+func (s *scheduler) work(ctx context.Context, j job) {
+	if j.prune {
+		s.prune(ctx, j.expired)
+	}
+	if j.reason == "" {
+		return
+	}
+	began := time.Now()
+	b, err := s.archive.Create(ctx, s.source, true, nil)
+	if ctx.Err() != nil {
+		return
+	}
+	s.pruneDue = true
+	s.backupRetry.extend(s.checkPeriod()) // also after a success, until a check finds that it has helped
+	if err != nil {
+		s.fullFailures.Add(1)
+		s.log.Error("scheduled backup failed", "error", err, "retry_in", s.backupRetry.pause)
+		return
+	}
+	if j.reason == "interval" {
+		s.backupRetry.pause = 0
+	}
+	// Backups that repeated gaps make necessary take at most half of the time.
+	s.backupRetry.until = time.Now().Add(min(max(s.backupRetry.pause, time.Since(began)), s.cfg.Interval))
+	s.repaired = make([]archive.Position, b.Shards)
+	for shard := range s.repaired {
+		s.repaired[shard] = j.catalog.Newest(shard)
+	}
+	s.log.Info("backup complete", "id", b.ID, "reason", j.reason, "objects", b.Objects, "bytes", b.Bytes, "took", time.Since(began))
+}
+
+func (s *scheduler) prune(ctx context.Context, expired []string) {
+	err := s.archive.Prune(ctx, s.node.HistoryID(), s.node.Shards(), expired)
+	if s.pruneDue = err != nil; err == nil || ctx.Err() != nil {
+		s.pruneRetry = backoff{until: time.Now().Add(s.checkPeriod())}
+		return
+	}
+	s.pruneFailures.Add(1)
+	s.pruneRetry.extend(s.checkPeriod())
+	s.log.Warn("could not delete expired backups", "error", err, "retry_in", s.pruneRetry.pause)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/clock"
 )
 
 // maxSeeds limits the history to 16 MiB, because the metadata has at most 256 KiB.
@@ -28,7 +29,7 @@ type timedSeed struct {
 }
 
 // watch records the node's changes, and calls changed after each, until ctx is done.
-func (h *seedHistory) watch(ctx context.Context, node *cluster.Node, changed func()) {
+func (h *seedHistory) watch(ctx context.Context, node *cluster.Node, now func() clock.Reading, changed func()) {
 	for _, next := node.Seed(); ; {
 		select {
 		case <-next:
@@ -41,15 +42,15 @@ func (h *seedHistory) watch(ctx context.Context, node *cluster.Node, changed fun
 		if len(h.seeds) == maxSeeds {
 			h.seeds = slices.Delete(h.seeds, 0, 1)
 		}
-		h.seeds = append(h.seeds, timedSeed{seed, time.Now().UTC()})
+		h.seeds = append(h.seeds, timedSeed{seed, now().Earliest})
 		h.mu.Unlock()
 		changed()
 	}
 }
 
-// after returns the changes that were seen after a time, oldest first.
-func (h *seedHistory) after(t time.Time) []timedSeed {
+// after returns the changes that follow a revision, oldest first.
+func (h *seedHistory) after(revision uint64) []timedSeed {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(h.seeds), func(s timedSeed) bool { return !s.at.After(t) })
+	return slices.DeleteFunc(slices.Clone(h.seeds), func(s timedSeed) bool { return s.Metadata.Revision <= revision })
 }

@@ -10,8 +10,11 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	"github.com/holdfast-dev/holdfast/internal/backup/blob"
+	"github.com/holdfast-dev/holdfast/internal/clock"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/peers"
@@ -26,6 +29,27 @@ type Schedule struct {
 	RPO        time.Duration
 }
 
+// MaxAge returns the age at which Health.RestorableUntil is a problem. The extra minute covers a failover.
+func (s Schedule) MaxAge() time.Duration {
+	if s.RPO > 0 {
+		return s.RPO + time.Minute
+	}
+	return 2*s.Interval + time.Minute
+}
+
+// Config configures a Service.
+type Config struct {
+	Schedule *Schedule // if nil, the node only serves the snapshots of manual backups
+	// MemoryBytes can lower the size of the buffer for log entries from BufferBytes.
+	MemoryBytes int64
+	Clock       *clock.Monitor
+	Log         *slog.Logger
+
+	// Only tests set these fields.
+	Store  blob.Store // replaces the store at the location
+	Faults fault.Set
+}
+
 // finalRoundTimeout limits the time that a stopping node spends on shipping its last entries.
 const finalRoundTimeout = 3 * time.Second
 
@@ -34,6 +58,8 @@ const finalRoundTimeout = 3 * time.Second
 type Service struct {
 	// Immutable.
 	log       *slog.Logger
+	now       func() clock.Reading
+	faults    fault.Set
 	schedule  Schedule
 	archive   *archive.Archive // nil without a schedule
 	shipper   *shipper         // nil without continuous backup
@@ -47,25 +73,33 @@ type Service struct {
 	store *store.Store
 	peers *peers.AdminRPC // nil on a standalone node
 
-	started bool
-	running sync.WaitGroup
+	started              bool
+	shipping, scheduling sync.WaitGroup
 }
 
-// New returns a service. If schedule is nil, the node only serves the snapshots of manual backups.
-// memoryBytes can lower the size of the buffer for log entries from BufferBytes.
-func New(schedule *Schedule, memoryBytes int64, log *slog.Logger) (*Service, error) {
-	s := &Service{log: log, snapshots: make(chan struct{}, maxSnapshots)}
-	if schedule != nil {
+// New returns a service. It does not contact the location.
+func New(cfg Config) (*Service, error) {
+	s := &Service{log: cfg.Log, now: cfg.Clock.Read, faults: cfg.Faults, snapshots: make(chan struct{}, maxSnapshots)}
+	if cfg.Faults.Has(fault.TrustBackupClock) {
+		s.now = func() clock.Reading {
+			own := cfg.Clock.Report().Time
+			return clock.Reading{Earliest: own, Latest: own, Trusted: true}
+		}
+	}
+	if cfg.Schedule != nil {
 		var err error
-		if s.archive, err = archive.Open(archive.Config{Location: schedule.Location, Recipients: schedule.Recipients}); err != nil {
+		s.schedule = *cfg.Schedule
+		if s.archive, err = archive.Open(archive.Config{Location: s.schedule.Location, Recipients: s.schedule.Recipients, Store: cfg.Store}); err != nil {
 			return nil, err
 		}
-		s.schedule = *schedule
-		s.scheduler = &scheduler{archive: s.archive, source: scheduledSource{s}, cfg: s.schedule, log: log}
+		s.scheduler = &scheduler{
+			archive: s.archive, source: scheduledSource{s}, now: s.now, cfg: s.schedule, log: s.log,
+			health: &health{now: s.now, maxAge: s.schedule.MaxAge(), log: s.log, faults: cfg.Faults},
+		}
 	}
 	if s.schedule.RPO > 0 {
 		s.shipper = &shipper{
-			archive: s.archive, buffer: newLogBuffer(int(min(memoryBytes, BufferBytes))), log: log,
+			archive: s.archive, buffer: newLogBuffer(int(min(cfg.MemoryBytes, BufferBytes))), now: s.now, log: s.log,
 			wake: make(chan struct{}, 1), roundDone: make(chan struct{}),
 			interval: s.schedule.RPO / 2, // the other half is for the upload
 		}
@@ -81,7 +115,11 @@ func (s *Service) Observe(e *group.Events) {
 		return
 	}
 	e.EntryApplied = func(shard placement.ShardID, entry group.AppliedEntry) {
-		if shipper.buffer.append(int(shard), entry) {
+		at := entryTime(entry.Time, s.now())
+		if s.faults.Has(fault.TrustEntryTime) {
+			at = entry.Time
+		}
+		if shipper.buffer.append(int(shard), entry, at) {
 			shipper.notify()
 		}
 	}
@@ -107,21 +145,21 @@ func (s *Service) Start() {
 	s.started = true
 	if s.scheduler != nil {
 		s.scheduler.node = s.node
-		s.running.Go(func() { s.scheduler.run(s.ctx) })
+		s.scheduling.Go(func() { s.scheduler.run(s.ctx) })
 	}
 	if s.shipper != nil {
 		s.shipper.node, s.shipper.shards = s.node, make([]shardLog, s.node.Shards())
-		s.shipper.publish(time.Now(), true)
-		s.running.Go(func() { s.shipper.run(s.ctx) })
-		s.running.Go(func() { s.shipper.history.watch(s.ctx, s.node, s.shipper.notify) })
+		s.shipping.Go(func() { s.shipper.run(s.ctx) })
+		s.shipping.Go(func() { s.shipper.history.watch(s.ctx, s.node, s.now, s.shipper.notify) })
 	}
 }
 
 // Close aborts the backups and snapshot streams in progress, and ships the last entries. Call it after
-// the objects have stopped writing and before the cluster is closed.
+// the objects have stopped writing and before the cluster is closed. It takes at most 3 s, whatever the
+// location does.
 func (s *Service) Close(ctx context.Context) {
 	s.cancel()
-	s.running.Wait()
+	s.shipping.Wait()
 	if s.shipper != nil && s.started {
 		ctx, cancel := context.WithTimeout(ctx, finalRoundTimeout)
 		defer cancel()
@@ -129,6 +167,7 @@ func (s *Service) Close(ctx context.Context) {
 			s.log.Warn("stopping before the last writes were backed up", "error", err)
 		}
 	}
+	s.scheduling.Wait() // an aborted backup has deleted its files meanwhile
 	if s.archive != nil {
 		s.archive.Close()
 	}
@@ -136,13 +175,11 @@ func (s *Service) Close(ctx context.Context) {
 
 // Stats describes the scheduled and continuous backups of a node. It is zero if they are disabled.
 type Stats struct {
-	Interval, RPO time.Duration
-	// LastSuccess is the Unix time at which the newest scheduled backup finished. It is 0 unless this
-	// node takes the scheduled backups.
-	LastSuccess int64
-	Lag         time.Duration // age of the oldest acknowledged write that may not be in the archive
-	BufferBytes int
-	Gaps        uint64
+	Health
+
+	Interval, RPO, MaxAge time.Duration
+	BufferBytes           int
+	Gaps                  uint64
 
 	FullFailures, LogFailures, PruneFailures uint64
 }
@@ -151,10 +188,11 @@ type Stats struct {
 func (s *Service) Stats() Stats {
 	stats := Stats{Interval: s.schedule.Interval}
 	if c := s.scheduler; c != nil {
-		stats.LastSuccess, stats.FullFailures, stats.PruneFailures = c.lastSuccess.Load(), c.fullFailures.Load(), c.pruneFailures.Load()
+		stats.Health, stats.MaxAge = c.health.get(), s.schedule.MaxAge()
+		stats.FullFailures, stats.PruneFailures = c.fullFailures.Load(), c.pruneFailures.Load()
 	}
 	if c := s.shipper; c != nil {
-		stats.RPO, stats.Lag, stats.BufferBytes = s.schedule.RPO, c.lag(), c.buffer.size()
+		stats.RPO, stats.BufferBytes = s.schedule.RPO, c.buffer.size()
 		stats.Gaps, stats.LogFailures = c.gaps.Load(), c.failures.Load()
 	}
 	return stats

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	"github.com/holdfast-dev/holdfast/internal/clock"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -31,7 +32,7 @@ const (
 	// it is shorter than the time after which a backup abandons a silent node.
 	flushTimeout = 15 * time.Second
 	// coordinatorShard is the shard whose owner ships the metadata and takes the scheduled backups.
-	coordinatorShard = 0
+	coordinatorShard = archive.SeedShard
 )
 
 // errWaiting leaves a shard for the next round. It is not a failure of the archive.
@@ -44,6 +45,7 @@ type shipper struct {
 	archive  *archive.Archive
 	buffer   *logBuffer
 	node     *cluster.Node
+	now      func() clock.Reading
 	log      *slog.Logger
 	interval time.Duration
 	wake     chan struct{} // capacity 1
@@ -53,17 +55,15 @@ type shipper struct {
 	// Owned by the current round. Each element of shards is used by one of its goroutines.
 	shards    []shardLog
 	positions map[int]archive.Position // this node's, by shard; nil until read from the archive
-	seedEpoch uint64                   // ownership epoch of coordinatorShard in which the last seed was stored
-	seed      uint64                   // metadata revision of that seed
-	seedsTime time.Time                // changes of the metadata up to this time are in the archive
 	failing   bool
+	// lastTime is the time of the last round, and lastBegan that moment by the monotonic clock.
+	lastTime, lastBegan time.Time
 
 	failures, gaps atomic.Uint64
 
 	mu        sync.Mutex // guards the following fields
 	published []shardLog // shards after the last round
 	roundDone chan struct{}
-	current   time.Time // start of the last complete round
 }
 
 // shardLog is the state of shipping one shard.
@@ -72,6 +72,13 @@ type shardLog struct {
 	since      time.Time // when the epoch was first seen
 	generation string    // empty until attach has succeeded in this epoch
 	cursor     archive.Mark
+	serial     uint64 // archive.Position.Serial
+	// ended is set if the node's time has jumped. Times within a generation must be by one clock.
+	ended bool
+
+	// Only coordinatorShard has seeds.
+	revision uint64 // of the generation's last seed
+	seeded   bool   // a seed was stored since attach
 }
 
 func (s *shipper) notify() {
@@ -126,15 +133,21 @@ func (s *shipper) round(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 	seed, _ := s.node.Seed() // before the time is taken, so that the bundles it refers to are older
-	now := time.Now().UTC()
-	defer func() { s.publish(now, err == nil) }()
-	recorded := sync.OnceValues(func() (archive.NodePositions, error) { return s.readPositions(ctx) })
+	now := s.roundTime()
+	defer s.publish()
+	// Shards wait for each other on a channel, because a mutex must not be held during I/O.
+	turn, read := make(chan struct{}, 1), sync.OnceValues(func() (archive.NodePositions, error) { return s.readPositions(ctx) })
+	recorded := func() (archive.NodePositions, error) {
+		turn <- struct{}{}
+		defer func() { <-turn }()
+		return read()
+	}
 	errs := make([]error, len(s.shards))
 	var group errgroup.Group
 	group.SetLimit(concurrentShards)
 	for shard := range s.shards {
 		group.Go(func() error {
-			errs[shard] = s.shipShard(ctx, shard, recorded)
+			errs[shard] = s.shipShard(ctx, shard, now, recorded)
 			return nil
 		})
 	}
@@ -145,7 +158,9 @@ func (s *shipper) round(ctx context.Context) (err error) {
 	advanced := false
 	for shard, l := range s.shards {
 		if errs[shard] == nil && l.epoch != 0 {
-			s.positions[shard], advanced = archive.Position{Shard: shard, Generation: l.generation, Index: l.cursor.Index, Time: now}, true
+			advanced, s.positions[shard] = true, archive.Position{
+				Shard: shard, Generation: l.generation, Index: l.cursor.Index, Time: now, Serial: l.serial, Revision: l.revision,
+			}
 		} else if errs[shard] != nil && (err == nil || errors.Is(err, errWaiting)) {
 			err = fmt.Errorf("shard %d: %w", shard, errs[shard])
 		}
@@ -158,6 +173,20 @@ func (s *shipper) round(ctx context.Context) (err error) {
 		return putErr
 	}
 	return err
+}
+
+// roundTime returns the time of a new round, and ends the generations if it does not follow from the last.
+func (s *shipper) roundTime() time.Time {
+	now, began := s.now().Earliest, time.Now()
+	if !s.lastBegan.IsZero() && (now.Sub(s.lastTime)-began.Sub(s.lastBegan)).Abs() > archive.MaxSkew {
+		for i := range s.shards {
+			if l := &s.shards[i]; l.generation != "" {
+				l.generation, l.ended = "", true
+			}
+		}
+	}
+	s.lastTime, s.lastBegan = now, began
+	return now
 }
 
 // readPositions reads the positions of all nodes. The first call adopts those that this node recorded
@@ -179,30 +208,30 @@ func (s *shipper) readPositions(ctx context.Context) (archive.NodePositions, err
 
 // shipSeed stores the changes of the metadata if this node owns coordinatorShard. seed is from before now.
 func (s *shipper) shipSeed(ctx context.Context, now time.Time, seed cluster.Seed) error {
-	epoch := s.shards[coordinatorShard].epoch
-	if epoch == 0 {
+	l := &s.shards[coordinatorShard]
+	if l.epoch == 0 {
 		return nil
 	}
-	for _, change := range s.history.after(s.seedsTime) {
-		if err := s.archive.PutSeed(ctx, s.node.HistoryID(), change.at, change.Seed); err != nil {
+	for _, change := range s.history.after(l.revision) {
+		if err := s.archive.PutSeed(ctx, s.logOf(coordinatorShard, l.generation), change.at, change.Seed); err != nil {
 			return err
 		}
-		s.seedsTime, s.seed = change.at, change.Metadata.Revision
+		l.revision = change.Metadata.Revision
 	}
 	// The history lacks the seed with which the node started, and a change that watch has yet to see.
-	if epoch == s.seedEpoch && seed.Metadata.Revision <= s.seed {
+	if l.seeded && seed.Metadata.Revision <= l.revision {
 		return nil
 	}
-	if err := s.archive.PutSeed(ctx, s.node.HistoryID(), now, seed); err != nil {
+	if err := s.archive.PutSeed(ctx, s.logOf(coordinatorShard, l.generation), now, seed); err != nil {
 		return err
 	}
-	s.seedEpoch, s.seed = epoch, seed.Metadata.Revision
+	l.seeded, l.revision = true, max(l.revision, seed.Metadata.Revision)
 	return nil
 }
 
 // shipShard ships a shard's new entries. If it returns nil and this node owns the shard, the generation
 // has every write that was acknowledged before the call.
-func (s *shipper) shipShard(ctx context.Context, shard int, recorded func() (archive.NodePositions, error)) error {
+func (s *shipper) shipShard(ctx context.Context, shard int, now time.Time, recorded func() (archive.NodePositions, error)) error {
 	l := &s.shards[shard]
 	epoch, _ := s.node.Ownership(placement.ShardID(shard)) // 0 if this node is not the owner
 	if epoch != l.epoch {
@@ -226,7 +255,7 @@ func (s *shipper) shipShard(ctx context.Context, shard int, recorded func() (arc
 		}
 		l.generation = ""
 	}
-	if err := s.attach(ctx, shard, recorded); err != nil {
+	if err := s.attach(ctx, shard, now, recorded); err != nil {
 		return err
 	}
 	if continued, err := s.shipEntries(ctx, shard); continued {
@@ -241,15 +270,15 @@ func (s *shipper) shipEntries(ctx context.Context, shard int) (continued bool, e
 	chunks, ok := s.buffer.tail(shard).after(l.cursor)
 	for len(chunks) > 0 {
 		var entries [][]byte
-		var last archive.Mark
+		var last chunk
 		for size := 0; len(chunks) > 0 && size < archive.FileBytes; chunks = chunks[1:] {
-			entries, last, size = append(entries, chunks[0].data), chunks[0].last, size+len(chunks[0].data)
+			entries, last, size = append(entries, chunks[0].data), chunks[0], size+len(chunks[0].data)
 		}
-		if err := s.archive.PutSegment(ctx, s.logOf(shard, l.generation), l.cursor.Index, last, entries); err != nil {
+		if err := s.archive.PutSegment(ctx, s.logOf(shard, l.generation), l.cursor.Index, last.last, last.at, entries); err != nil {
 			return true, err
 		}
-		l.cursor = last
-		s.buffer.release(shard, last.Index)
+		l.cursor = last.last
+		s.buffer.release(shard, l.cursor.Index)
 	}
 	return ok, nil
 }
@@ -258,19 +287,17 @@ func (s *shipper) logOf(shard int, generation string) archive.Log {
 	return archive.Log{Cluster: s.node.HistoryID(), Shard: shard, Generation: generation}
 }
 
-// attach continues the shard's newest generation if that ends with an entry in the buffer. Otherwise it
-// records a gap and begins a new generation.
-func (s *shipper) attach(ctx context.Context, shard int, recorded func() (archive.NodePositions, error)) error {
+// attach continues the shard's newest generation if that ends with an entry in the buffer, and not in the
+// future. Otherwise it records a gap and begins a new generation.
+func (s *shipper) attach(ctx context.Context, shard int, now time.Time, recorded func() (archive.NodePositions, error)) error {
 	l := &s.shards[shard]
 	all, err := recorded()
 	if err != nil {
 		return err
 	}
 	previous, end, found := all.Newest(shard), archive.Mark{}, false
-	if shard == coordinatorShard && previous.Time.After(s.seedsTime) {
-		s.seedsTime = previous.Time // a position of this shard follows the seeds
-	}
-	if previous.Generation != "" {
+	l.serial, l.revision, l.seeded = previous.Serial+1, 0, false
+	if previous.Generation != "" && !l.ended && previous.Time.Sub(now) <= archive.MaxSkew {
 		if end, found, err = s.archive.End(ctx, s.logOf(shard, previous.Generation), s.buffer.tail(shard).start.Index); err != nil {
 			return err
 		}
@@ -281,12 +308,11 @@ func (s *shipper) attach(ctx context.Context, shard int, recorded func() (archiv
 	}
 	tail := s.buffer.tail(shard)
 	if _, ok := tail.after(end); found && ok {
-		l.generation, l.cursor = previous.Generation, end
+		l.generation, l.cursor, l.revision = previous.Generation, end, previous.Revision
 		return nil
 	}
-	now := time.Now().UTC()
 	if previous.Generation != "" {
-		if now.Sub(l.since) < predecessorWait {
+		if time.Since(l.since) < predecessorWait {
 			return errWaiting
 		}
 		if err := s.archive.PutGap(ctx, archive.Gap{Position: previous, Cluster: s.node.HistoryID(), Detected: now}); err != nil {
@@ -294,22 +320,20 @@ func (s *shipper) attach(ctx context.Context, shard int, recorded func() (archiv
 		}
 	}
 	generation := archive.NewID(now)
-	if err := s.archive.PutSegment(ctx, s.logOf(shard, generation), tail.start.Index, tail.start, nil); err != nil {
+	if err := s.archive.PutSegment(ctx, s.logOf(shard, generation), tail.start.Index, tail.start, 0, nil); err != nil {
 		return err
 	}
-	if l.generation, l.cursor = generation, tail.start; previous.Generation != "" {
+	if l.generation, l.cursor, l.ended = generation, tail.start, false; previous.Generation != "" {
 		s.gaps.Add(1)
 		s.log.Warn("continuous backup has a gap, which the next full backup ends", "shard", shard, "since", previous.Time)
 	}
 	return nil
 }
 
-func (s *shipper) publish(began time.Time, complete bool) {
+func (s *shipper) publish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.published = append(s.published[:0], s.shards...); complete {
-		s.current = began
-	}
+	s.published = append(s.published[:0], s.shards...)
 	close(s.roundDone)
 	s.roundDone = make(chan struct{})
 }
@@ -359,16 +383,6 @@ func (s *shipper) lastRound(shard int) (l shardLog, roundDone <-chan struct{}) {
 		l = s.published[shard]
 	}
 	return l, s.roundDone
-}
-
-// lag returns the age of the oldest acknowledged write that may not be in the archive.
-func (s *shipper) lag() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.current.IsZero() {
-		return 0
-	}
-	return time.Since(s.current)
 }
 
 // prove waits for a proof that an ownership epoch was current at some point during the call.

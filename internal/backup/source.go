@@ -48,11 +48,12 @@ func (s scheduledSource) Shard(ctx context.Context, cluster string, shard int) (
 
 // Cluster returns the state that is in no shard, including the ID secret.
 func (s *Service) Cluster(ctx context.Context) (archive.ClusterInfo, error) {
+	now := s.now()
 	seed, err := s.node.CurrentSeed(ctx)
 	if err != nil {
 		return archive.ClusterInfo{}, unavailable(err)
 	}
-	return archive.ClusterInfo{ID: s.node.HistoryID(), Shards: s.node.Shards(), Seed: seed}, nil
+	return archive.ClusterInfo{ID: s.node.HistoryID(), Shards: s.node.Shards(), Seed: seed, Earliest: now.Earliest, Latest: now.Latest}, nil
 }
 
 // ServeShard responds with the snapshot stream of a shard, which it gets from the shard's owner.

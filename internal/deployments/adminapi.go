@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/secrets"
 	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -49,6 +50,7 @@ func (c *Controller) adminHandlers() map[string]admin.Operation {
 				version,
 				{Name: "after", Description: "the number of the current deployment", Required: true},
 				{Name: "percent", Description: "the share of objects that run the version; default 100"},
+				{Name: "rollback", Description: "true to skip the D1 migrations if the version is the stable or the previous one"},
 			},
 		},
 
@@ -85,9 +87,7 @@ func (c *Controller) whenReady(operation admin.OperationFunc) admin.OperationFun
 		select {
 		case <-c.host.ready:
 		default:
-			if !c.reconciler.loadFailed.Load() {
-				return nil, errStarting()
-			}
+			return nil, errStarting()
 		}
 		response, err := operation(r)
 		if known := toAdminError(err); known != nil {
@@ -142,7 +142,7 @@ func (c *Controller) getProject(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Secrets = Secrets{}
+	p.Secrets = secrets.Set{}
 	return p, nil
 }
 
@@ -300,13 +300,16 @@ func (c *Controller) deploy(r *http.Request) (any, error) {
 		if err := c.checkTransition(r.Context(), p, v.ID, percent); err != nil {
 			return err
 		}
-		ranBefore := v.ID == p.Previous || v.ID == p.Deployed.stable()
-		if err := p.deploy(v, percent, after, time.Now().UTC()); err != nil || ranBefore {
-			return err // undoing a deployment must not depend on a database
+		undoes := query.Get("rollback") == "true" && (v.ID == p.Previous || v.ID == p.Deployed.stable())
+		if err := p.deploy(v, percent, after, time.Now().UTC()); err != nil {
+			return err
 		}
 		b, err := c.registry.fetch(r.Context(), v.ID)
 		if err != nil {
 			return err
+		}
+		if p.Public = publicRoutesOf(b); undoes {
+			return nil // undoing a deployment must not depend on a database
 		}
 		reports, err := c.host.migrateDatabases(r.Context(), b)
 		for _, m := range reports {
@@ -365,7 +368,7 @@ type SecretResponse struct {
 
 // changeSecret sets a secret to the request body, or deletes it.
 func (c *Controller) changeSecret(r *http.Request) (any, error) {
-	value, err := io.ReadAll(io.LimitReader(r.Body, MaxSecretsBytes+1))
+	value, err := io.ReadAll(io.LimitReader(r.Body, secrets.MaxBytes+1))
 	if err != nil {
 		return nil, err
 	}
@@ -403,6 +406,9 @@ func (c *Controller) checkSecrets(ctx context.Context, p *Project) error {
 			continue
 		}
 		b, err := c.registry.fetch(ctx, version)
+		if errors.Is(err, errNoBundle) {
+			continue // deploying the version again may need the secret
+		}
 		if err != nil {
 			return err
 		}

@@ -47,6 +47,7 @@ func newBundleClass() actor.Class {
 		},
 		actor.Method("put", (*bundleStorageObject).Put), actor.Method("get", (*bundleStorageObject).Get),
 		actor.Method("pin", (*bundleStorageObject).Pin), actor.Method("delete", (*bundleStorageObject).Delete),
+		actor.Method("exists", (*bundleStorageObject).Exists),
 		actor.Method("report", (*bundleStorageObject).Report), actor.Method("reports", (*bundleStorageObject).Reports),
 	)
 	class.StorageBytes = -1 // bundles have their own size limit
@@ -111,6 +112,12 @@ func (s *bundleStorageObject) Get(ctx context.Context, number int) (bundlePart, 
 	}
 	of, err := strconv.Atoi(string(parts))
 	return bundlePart{Number: number, Of: of, Body: body}, err
+}
+
+// Exists reports whether an upload has been completed.
+func (s *bundleStorageObject) Exists(ctx context.Context, _ struct{}) (bool, error) {
+	_, ok, err := s.storage.Get(ctx, "parts")
+	return ok, err
 }
 
 // projectRevision is the revision of the project's metadata that a caller has read.

@@ -26,6 +26,8 @@ type testCluster struct {
 	http        *http.Client
 	entry       *clustertest.Node // gets the test's requests
 	deployments map[string]int    // the last deployment number of each project
+	rollback    bool              // deployments are rollbacks
+	controllers map[string]*Controller
 }
 
 // runCluster runs test on a new cluster of the named nodes.
@@ -35,27 +37,40 @@ func runCluster(t *testing.T, nodes string, test func(c *testCluster), changes .
 		t.Skip("starts a cluster")
 	}
 	clustertest.Bubble(t, func(t *testing.T) {
-		c := &testCluster{t: t, deployments: make(map[string]int)}
-		controllers := make(map[string]*Controller)
-		c.Cluster = clustertest.New(t, 1, func(node string, config *holdfast.Config) {
-			config.Log, config.Shards = slog.New(slog.DiscardHandler), 4 // few shards make idle minutes cheap
-			config.Classes = map[string]actor.Class{}
-			for _, change := range changes {
-				change(config)
-			}
-			controller, err := NewController(config, ScriptHostOptions{ReloadTimeout: DefaultReloadTimeout, Development: true}, nil)
-			c.check(err)
-			t.Cleanup(controller.Close)
-			controllers[node] = controller
-		})
+		c := startCluster(t, nodes, changes...)
 		defer c.Close()
-		c.check(c.Form(strings.Fields(nodes)...))
-		for node, controller := range controllers {
-			c.check(controller.Attach(t.Context(), c.Node(node).Running()))
-		}
-		c.http, c.entry = c.Client(), c.Node(c.Names()[0])
 		test(c)
 	})
+}
+
+// startCluster forms a cluster in the caller's bubble.
+func startCluster(t *testing.T, nodes string, changes ...func(*holdfast.Config)) *testCluster {
+	t.Helper()
+	c := &testCluster{t: t, deployments: make(map[string]int), controllers: make(map[string]*Controller)}
+	c.Cluster = clustertest.New(t, 1, func(node string, config *holdfast.Config) {
+		config.Log, config.Shards = slog.New(slog.DiscardHandler), 4 // few shards make idle minutes cheap
+		config.Classes = map[string]actor.Class{}
+		for _, change := range changes {
+			change(config)
+		}
+		controller, err := NewController(config, ScriptHostOptions{ReloadTimeout: DefaultReloadTimeout, Development: true}, nil)
+		c.check(err)
+		t.Cleanup(controller.Close)
+		c.controllers[node] = controller
+	})
+	c.check(c.Form(strings.Fields(nodes)...))
+	for node, controller := range c.controllers {
+		c.check(controller.Attach(t.Context(), c.Node(node).Running()))
+	}
+	c.http, c.entry = c.Client(), c.Node(c.Names()[0])
+	return c
+}
+
+func (c *testCluster) restart(node string) {
+	c.t.Helper()
+	c.Node(node).Stop()
+	c.Node(node).Start()
+	c.check(c.controllers[node].Attach(c.t.Context(), c.Node(node).Running()))
 }
 
 func (c *testCluster) check(err error) {
@@ -99,7 +114,7 @@ func (c *testCluster) tryDeploy(b *bundle.Bundle) error {
 	c.check(err)
 	packed, err := b.Pack()
 	c.check(err)
-	query := fmt.Sprintf("?version=%s&after=%d", version, c.deployments[b.Script])
+	query := fmt.Sprintf("?version=%s&after=%d&rollback=%v", version, c.deployments[b.Script], c.rollback)
 	for _, step := range []struct {
 		method, path string
 		body         []byte

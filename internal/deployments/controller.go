@@ -6,12 +6,14 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/secrets"
 )
 
 // Controller serves the deployment endpoints of the admin API and keeps its node running the
@@ -30,18 +32,22 @@ type Controller struct {
 // NewController adds the controller's handlers and log capture to config. Secrets are encrypted
 // with key, and are unavailable if key is nil. Call Attach once the node has started.
 func NewController(config *holdfast.Config, options ScriptHostOptions, key *holdfast.Key) (*Controller, error) {
-	ring := &keyring{source: key}
-	if _, err := ring.keys(); err != nil { // the first call makes the keyring remember the initial keys
+	ring := secrets.NewKeyring(key)
+	if _, err := ring.Keys(); err != nil { // the first call makes the keyring remember the initial keys
 		return nil, err
 	}
 	capture := new(logCapture)
 	config.Log = capture.wrap(cmp.Or(config.Log, slog.Default()))
 	host := NewScriptHost(config, options)
 	maps.Copy(host.systemClasses, map[string]actor.Class{bundleClassName: newBundleClass(), tailBufferClass: newTailBufferClass()})
-	c := &Controller{host: host, registry: projectStore{host, ring.keys}, tail: logTailService{host, capture}}
+	c := &Controller{host: host, registry: projectStore{host, ring.Keys}, tail: logTailService{host, capture}}
 	c.reconciler = &reconciler{
 		host: host, registry: c.registry, capture: capture,
 		loaded: make(map[versionAndSecrets]*loadedRelease), lastReport: make(map[string]TrialLoadReport),
+	}
+	own := config.Problems
+	if config.Problems = c.reconciler.Problems; own != nil {
+		config.Problems = func() []string { return slices.Concat(own(), c.reconciler.Problems()) }
 	}
 	config.AdminHandlers = c.adminHandlers()
 	maps.Copy(config.AdminHandlers, host.inspectHandlers(c.registry.fetchByPrefix))

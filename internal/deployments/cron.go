@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -19,7 +20,7 @@ type cronHost struct{ *ScriptHost }
 
 // Crons implements builtin.CronHost.
 func (h cronHost) Crons(project string) (expressions []string, ready bool) {
-	if !h.isReady() {
+	if !h.isReady() || slices.ContainsFunc(*h.reserved.Load(), func(c routeReservation) bool { return c.project == project }) {
 		return nil, false
 	}
 	if r := h.release(project, []byte(project)); r != nil {
@@ -27,6 +28,9 @@ func (h cronHost) Crons(project string) (expressions []string, ready bool) {
 	}
 	return expressions, true
 }
+
+// ClockTrusted implements builtin.CronHost.
+func (h cronHost) ClockTrusted() bool { return h.node.ClockTrusted() }
 
 // StartCron implements builtin.CronHost.
 func (h cronHost) StartCron(project, expression string, scheduled time.Time) {

@@ -76,11 +76,17 @@ func (s *logTailObject) Read(_ context.Context, from int) (LogPage, error) {
 	return LogPage{Entries: append([]LogEntry{}, entries...), Next: s.dropped + first + len(entries)}, nil
 }
 
+// active reports whether the subscription has not expired, and was not renewed by a clock that is far ahead.
+func (l tailSubscription) active() bool {
+	left := time.Until(l.Until)
+	return left > 0 && left <= 2*subscriptionTTL
+}
+
 func activeSubscriptions(metadata map[string]holdfast.Metadata) map[string]tailSubscription {
 	all := make(map[string]tailSubscription)
 	for name, item := range metadata {
 		var l tailSubscription
-		if id, ok := strings.CutPrefix(name, subscriptionPrefix); ok && json.Unmarshal(item.Body, &l) == nil && time.Now().Before(l.Until) {
+		if id, ok := strings.CutPrefix(name, subscriptionPrefix); ok && json.Unmarshal(item.Body, &l) == nil && l.active() {
 			all[id] = l
 		}
 	}

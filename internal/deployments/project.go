@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/internal/secrets"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
 // Limits of a project.
@@ -33,10 +36,26 @@ type Project struct {
 	Trial    TrialLoadRequest `json:"trial,omitzero"`
 	Deployed Deployment       `json:"deployed,omitzero"`
 	// Previous is the version that was fully deployed before the current one, if any.
-	Previous string  `json:"before,omitempty"`
-	Secrets  Secrets `json:"secrets,omitzero"`
+	Previous string      `json:"before,omitempty"`
+	Secrets  secrets.Set `json:"secrets,omitzero"`
+	// Public says which requests belong to the deployed version, in case its bundle cannot be read. It
+	// is nil if clients do not reach the project.
+	Public *PublicRoutes `json:"public,omitempty"`
 
 	revision uint64 // revision of the metadata entry from which the project was read
+}
+
+// PublicRoutes are the routes and classes through which clients may reach a project.
+type PublicRoutes struct {
+	Routes  []string `json:"routes,omitempty"` // none means all requests
+	Classes []string `json:"classes,omitempty"`
+}
+
+func publicRoutesOf(b *bundle.Bundle) *PublicRoutes {
+	if b.Private {
+		return nil
+	}
+	return &PublicRoutes{Routes: b.Routes, Classes: b.Classes()}
 }
 
 // Version is an uploaded and validated bundle.
@@ -124,7 +143,7 @@ func (p *Project) deploy(v Version, percent, after int, now time.Time) error {
 
 // putSecret sets or deletes a secret. If the project is deployed, putSecret also increments the
 // deployment number, so that clients can wait until the nodes have applied the change.
-func (p *Project) putSecret(keys KeyEncryptionKeys, name, value string, now time.Time) error {
+func (p *Project) putSecret(keys secrets.Keys, name, value string, now time.Time) error {
 	if err := p.Secrets.Put(keys, name, value); err != nil {
 		return err
 	}

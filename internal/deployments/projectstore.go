@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/secrets"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
@@ -18,11 +19,11 @@ import (
 // object for each bundle.
 type projectStore struct {
 	host *ScriptHost
-	keys func() (KeyEncryptionKeys, error)
+	keys func() (secrets.Keys, error)
 }
 
 // projectPrefix precedes a project's name in the cluster metadata.
-const projectPrefix = "project/"
+const projectPrefix = secrets.ProjectPrefix
 
 func (r projectStore) project(name string) (*Project, error) {
 	metadata, _ := r.host.node.Metadata()
@@ -139,11 +140,11 @@ func (r projectStore) loadBundle(ctx context.Context, p *Project, b *bundle.Bund
 	if err != nil {
 		return nil, err
 	}
-	secrets, err := p.Secrets.Open(keys)
+	plain, err := p.Secrets.Open(keys)
 	if err != nil {
 		return nil, err
 	}
-	return r.host.load(ctx, b, secrets)
+	return r.host.load(ctx, b, plain)
 }
 
 // fetchByPrefix returns the bundle of the version with the given ID prefix.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/secrets"
 )
 
 // reconciler makes a node run the versions that the cluster metadata lists as deployed.
@@ -20,7 +21,7 @@ type reconciler struct {
 	registry projectStore
 	capture  *logCapture
 
-	loadFailed atomic.Bool // set once a deployed version fails to load; admin requests are then served so that an operator can fix it
+	problems atomic.Pointer[[]string] // describes the projects that were broken in the last pass
 
 	// Only the goroutine that executes run uses these fields.
 	loaded     map[versionAndSecrets]*loadedRelease // running and trial versions
@@ -87,7 +88,8 @@ func (rc *reconciler) reconcile(ctx context.Context, metadata map[string]holdfas
 }
 
 // applyDeployments activates the deployed versions and returns the deployment number of each
-// up-to-date project. If a new version fails to load, the project keeps running its old version.
+// up-to-date project. If a version cannot be loaded, its project keeps running the old version. If
+// there is none, the project's requests fail, and the other projects run.
 func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]*Project) (map[string]int, error) {
 	last := make(map[string]runningReleases)
 	for _, r := range *rc.host.active.Load() {
@@ -96,6 +98,7 @@ func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]
 	numbers := make(map[string]int)
 	var next []runningReleases
 	var reserved []routeReservation
+	var problems []string
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(projects)) {
 		p := projects[name]
@@ -103,27 +106,22 @@ func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]
 			continue
 		}
 		r, err := rc.loadRollout(ctx, p)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("project %s: %w", name, err))
-			r = last[name]
-			if failed, ok := errors.AsType[*loadError](err); ok {
-				rc.loadFailed.Store(true)
-				if r.release == nil && failed.reservation != nil {
-					reserved = append(reserved, *failed.reservation)
-				}
-			} else if len(last) == 0 {
-				return nil, errors.Join(errs...) // stay unready: this project's routes are unknown, so another project could get its requests
+		if err == nil {
+			numbers[name], err = p.Deployed.Number, rc.checkStored(ctx, p)
+		} else if r = last[name]; r.release == nil {
+			if !isPermanent(err) && !rc.host.isReady() && !rc.host.stoppedWaiting.Load() {
+				return nil, fmt.Errorf("project %s: %w", name, err) // a starting node waits for a shard to get its owner
 			}
-		} else {
-			numbers[name] = p.Deployed.Number
+			reserved = append(reserved, newRouteReservation(name, p.Public, isPermanent(err)))
+		}
+		if err != nil {
+			errs, problems = append(errs, fmt.Errorf("project %s: %w", name, err)), append(problems, describeFailure(name, err))
 		}
 		if r.release != nil {
 			next = append(next, r)
 		}
 	}
-	if len(errs) > 0 && len(next) == 0 {
-		return nil, errors.Join(errs...) // the host stays unready
-	}
+	rc.problems.Store(&problems)
 	rc.host.reserved.Store(new(slices.Concat(reserved, *rc.host.reserved.Load()))) // keep the old reservations until their projects are active
 	defer rc.host.reserved.Store(&reserved)
 	if err := rc.host.activate(next); err != nil {
@@ -131,6 +129,48 @@ func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]
 	}
 	rc.prune(projects, last, next)
 	return numbers, errors.Join(errs...)
+}
+
+// isPermanent reports whether a version cannot be loaded until an operator acts.
+func isPermanent(err error) bool {
+	_, failed := errors.AsType[*loadError](err)
+	return failed || errors.Is(err, errNoBundle)
+}
+
+// describeFailure omits the error, which may quote the script's data, because every admin role sees the text.
+func describeFailure(project string, err error) string {
+	switch {
+	case errors.Is(err, errNoBundle):
+		return fmt.Sprintf("project %s is broken: its bundle is lost; deploy it again", project)
+	case errors.Is(err, secrets.ErrKey):
+		return fmt.Sprintf("project %s is broken: no key decrypts its secrets; restore the key, or set them again", project)
+	case isPermanent(err):
+		return fmt.Sprintf("project %s is broken: its deployed version does not load; see the log", project)
+	}
+	return fmt.Sprintf("project %s is not loaded: its bundle is unavailable", project)
+}
+
+// Problems describes the projects that this node cannot load, or could not load after a restart.
+func (rc *reconciler) Problems() []string {
+	if problems := rc.problems.Load(); problems != nil {
+		return *problems
+	}
+	return nil
+}
+
+// storedTimeout limits checkStored, so that a shard without an owner delays deployments only briefly.
+const storedTimeout = time.Second
+
+// checkStored returns errNoBundle if the cluster has certainly lost a version that this node still runs.
+func (rc *reconciler) checkStored(ctx context.Context, p *Project) error {
+	ctx, cancel := context.WithTimeout(ctx, storedTimeout)
+	defer cancel()
+	for _, version := range slices.Compact([]string{p.Deployed.Version, p.Deployed.stable()}) {
+		if stored, err := actor.Invoke[bool](ctx, rc.registry.bundle(version), "exists", struct{}{}); err == nil && !stored {
+			return fmt.Errorf("deployment: version %s: %w", version, errNoBundle)
+		}
+	}
+	return nil
 }
 
 func (rc *reconciler) loadRollout(ctx context.Context, p *Project) (r runningReleases, err error) {
@@ -178,11 +218,10 @@ func (rc *reconciler) reportTrial(ctx context.Context, name string, p *Project, 
 	if report.Trial == last.Trial {
 		report.Error = last.Error
 	} else if _, err := rc.load(ctx, p, p.Trial.Version); err != nil {
-		failed, ok := errors.AsType[*loadError](err)
-		if !ok {
-			return err // fetching the bundle failed, so retry instead of failing the trial
+		if !isPermanent(err) {
+			return err // retry instead of failing the trial
 		}
-		report.Error = failed.Error()
+		report.Error = err.Error()
 	}
 	if report == last {
 		return nil
@@ -206,22 +245,14 @@ func (rc *reconciler) load(ctx context.Context, p *Project, version string) (*lo
 	}
 	r, err := rc.registry.loadBundle(ctx, p, b)
 	if err != nil {
-		failed := &loadError{error: err}
-		if !b.Private {
-			failed.reservation = &routeReservation{newRoutes(b.Routes), b.Classes()}
-		}
-		return nil, failed
+		return nil, &loadError{err}
 	}
 	rc.loaded[e] = r
 	return r, nil
 }
 
 // loadError means that a bundle was fetched but cannot run on this node.
-type loadError struct {
-	error
-
-	reservation *routeReservation // nil for a private project
-}
+type loadError struct{ error }
 
 // Unwrap returns the cause.
 func (e *loadError) Unwrap() error { return e.error }

@@ -34,13 +34,16 @@ func (h *ScriptHost) route(r *http.Request) http.Handler {
 	}
 	reserved := *h.reserved.Load() // read before calling match, or a project that becomes active in between would be missed
 	now, length := h.match(r)
+	failed := slices.IndexFunc(reserved, func(c routeReservation) bool { return c.covers(r, length) })
 	switch {
 	case class != "" && h.exposesClass(class) && idempotency.IsRetry(r) && h.recentlyRemovedWorker():
 		return http.HandlerFunc(serveNotReady) // the node refuses to pass on a retry, so this handler does not run
 	case class != "" && h.exposesClass(class):
 		return nil
-	case slices.ContainsFunc(reserved, func(c routeReservation) bool { return c.covers(r, length) }):
-		return notReady // the request may belong to a project that failed to load
+	case failed >= 0 && reserved[failed].broken:
+		return transport.Rejection{Handler: http.HandlerFunc(serveBroken)}
+	case failed >= 0:
+		return notReady
 	case length < 0:
 		return nil
 	}
@@ -85,6 +88,11 @@ func (h *ScriptHost) awaitReady(ctx context.Context) bool {
 func serveNotReady(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Retry-After", "1")
 	writeError(w, r, http.StatusServiceUnavailable, "starting", "This node has not loaded the script yet. The request did not run; retry it.")
+}
+
+func serveBroken(w http.ResponseWriter, r *http.Request) {
+	writeError(w, r, http.StatusServiceUnavailable, "project_broken",
+		"The deployed project cannot be loaded, and the request did not run. 'holdfast status' tells the operator why.")
 }
 
 func writeError(w http.ResponseWriter, r *http.Request, status int, code, message string) {
@@ -237,13 +245,27 @@ func (p routePattern) matchPath(path string) bool {
 // projects do not receive its requests. A project is reached by route if it has a Worker, and by
 // class otherwise. Without loading it, the node cannot tell which, so it reserves both.
 type routeReservation struct {
+	project string
+	broken  bool // the project will not load until an operator acts
+	private bool // no request belongs to the project
 	routes  routePatterns
 	classes []string
+}
+
+func newRouteReservation(project string, public *PublicRoutes, broken bool) routeReservation {
+	c := routeReservation{project: project, broken: broken, private: public == nil}
+	if public != nil {
+		c.routes, c.classes = newRoutes(public.Routes), public.Classes
+	}
+	return c
 }
 
 // covers reports whether r may belong to the project that failed to load. length is the length of
 // the best matching route among the running projects.
 func (c routeReservation) covers(r *http.Request, length int) bool {
+	if c.private {
+		return false
+	}
 	own := c.routes.match(r)
 	return own > length || own == length && own > 0 || slices.Contains(c.classes, objectClass(r.URL.EscapedPath()))
 }

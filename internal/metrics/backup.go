@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-dev/holdfast/internal/backup"
@@ -15,11 +17,15 @@ func (m *Registry) RegisterBackup(stats func() backup.Stats) {
 		func() float64 { return stats().Interval.Seconds() })
 	gauge("backup_last_success_timestamp_seconds",
 		"Unix time at which the newest scheduled backup finished. It is 0 except on the owner of shard 0.",
-		func() float64 { return float64(stats().LastSuccess) })
+		func() float64 { return timestamp(stats().LastFull) })
 	gauge("backup_rpo_seconds", "Recovery point objective of continuous backup, or 0 if it is disabled.",
 		func() float64 { return stats().RPO.Seconds() })
-	gauge("backup_lag_seconds", "Age of the oldest write to this node's shards that may not be backed up.",
-		func() float64 { return stats().Lag.Seconds() })
+	gauge("backup_restorable_until_timestamp_seconds",
+		"Unix time before which a restore has every acknowledged write, as read from the location. It is 0 if there is none, "+
+			"and except on the owner of shard 0.",
+		func() float64 { return timestamp(stats().RestorableUntil) })
+	gauge("backup_max_age_seconds", "Age at which the restorable time is too old, or 0 if backups are disabled.",
+		func() float64 { return stats().MaxAge.Seconds() })
 	gauge("backup_buffer_bytes", "Memory that holds log entries for continuous backup.",
 		func() float64 { return float64(stats().BufferBytes) })
 	m.factory.NewCounterFunc(prometheus.CounterOpts{
@@ -35,4 +41,12 @@ func (m *Registry) RegisterBackup(stats func() backup.Stats) {
 			ConstLabels: prometheus.Labels{"operation": operation},
 		}, value)
 	}
+}
+
+// timestamp returns a Unix time, or 0 for the zero time.
+func timestamp(t time.Time) float64 {
+	if t.IsZero() {
+		return 0
+	}
+	return float64(t.UnixMilli()) / 1000
 }

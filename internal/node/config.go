@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/backup"
+	"github.com/holdfast-dev/holdfast/internal/clock"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/auth"
@@ -38,6 +39,8 @@ type Config struct {
 	AdminHandlers  map[string]admin.Operation
 	ReadyCheck     func() error
 	FinishWork     func(ctx context.Context)
+	Problems       func() []string
+	SharedSettings map[string]string
 	Cluster        *ClusterConfig
 	HTTP           transport.ServerConfig
 	Auth           *auth.Config
@@ -113,6 +116,17 @@ func (p *Platform) CloseListeners() error {
 	return listeners{p.HTTPListener, p.AdminListener, p.PeerListener}.close()
 }
 
+func (p *Platform) clockMonitor() *clock.Monitor {
+	wall, elapsed := p.Hooks.WallClock, p.Clock
+	if wall == nil {
+		wall = time.Now
+	}
+	if elapsed == nil {
+		elapsed = cluster.LeaseClock
+	}
+	return clock.NewMonitor(wall, elapsed)
+}
+
 func (p *Platform) fatal(err error) {
 	if p.Fatal != nil {
 		p.Fatal(err)
@@ -122,10 +136,13 @@ func (p *Platform) fatal(err error) {
 
 // TestHooks let Holdfast's own tests inspect a node and inject bugs.
 type TestHooks struct {
-	// Cluster, Host and Relay modify the configuration of a component before it is created.
+	// Backup, Cluster, Host and Relay modify the configuration of a component before it is created.
+	Backup  func(*backup.Config)
 	Cluster func(*cluster.Config)
 	Host    func(*host.Config)
 	Relay   func(*relay.Config)
+	// WallClock replaces time.Now as the clock that the node judges, and by which it backs up.
+	WallClock func() time.Time
 	// Opened receives the components before the node starts serving.
 	Opened func(*cluster.Node, *host.Host, *store.Store)
 }

@@ -20,9 +20,11 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/internal/adminapi"
 	"github.com/holdfast-dev/holdfast/internal/backup"
+	"github.com/holdfast-dev/holdfast/internal/clock"
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/metrics"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
+	"github.com/holdfast-dev/holdfast/internal/peercheck"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/admission"
@@ -36,6 +38,7 @@ import (
 type Node struct {
 	log         *slog.Logger
 	budget      *membudget.Budget
+	clock       *clock.Monitor
 	health      *health.Monitor
 	metrics     *metrics.Registry
 	activity    *activity.Service
@@ -59,6 +62,7 @@ type Node struct {
 	router    *forward.Router
 	admission *admission.Controller
 	objects   *objectclient.Client
+	checks    *peercheck.Checker
 	server    *transport.Server
 
 	closeOnce sync.Once
@@ -86,7 +90,7 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	n := &Node{
 		log: cfg.Log, servers: newServerGroup(bound), budget: membudget.New(cfg.Limits.MemoryBytes), stopTimeout: cfg.Limits.StopTimeout,
 	}
-	n.files, n.finishWork = files, cfg.FinishWork
+	n.files, n.finishWork, n.clock = files, cfg.FinishWork, cfg.Platform.clockMonitor()
 	files.watch(n.log)
 	var drain func(context.Context) error
 	if cfg.Cluster != nil {
@@ -95,7 +99,7 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	n.health = health.NewMonitor(drain, n.log)
 	n.health.ReadyCheck = cfg.ReadyCheck
 	n.activity = activity.New(logs)
-	n.api = &adminapi.API{Version: cfg.Version, Health: n.health, HandOver: n.handOver, Activity: n.activity}
+	n.api = &adminapi.API{Version: cfg.Version, Health: n.health, HandOver: n.handOver, Activity: n.activity, Clock: n.clock}
 	n.metrics = metrics.New(metrics.Config{
 		Version: cfg.Version, Revision: cfg.Revision, GoVersion: cfg.GoVersion, Classes: slices.Sorted(maps.Keys(cfg.Classes)),
 		External: cfg.Metrics, Health: n.health, MemoryLimit: cfg.Limits.ProcessBytes, Certificate: cfg.Cluster.certificate(),
@@ -129,6 +133,9 @@ func (n *Node) Objects() *objectclient.Client { return n.objects }
 
 // Admin returns the admin API.
 func (n *Node) Admin() *adminapi.API { return n.api }
+
+// Clock returns the monitor of the wall clock.
+func (n *Node) Clock() *clock.Monitor { return n.clock }
 
 // Health returns the health monitor.
 func (n *Node) Health() *health.Monitor { return n.health }

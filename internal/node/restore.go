@@ -1,26 +1,34 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/adminapi"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	"github.com/holdfast-dev/holdfast/internal/secrets"
+	"github.com/holdfast-dev/holdfast/transport/auth"
+	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
 // RestoreConfig mirrors holdfast.RestoreConfig.
 type RestoreConfig struct {
-	Location   string
-	Identities string
-	Cluster    string
-	Backup     string
-	At         time.Time
+	Location    string
+	Identities  string
+	Cluster     string
+	Backup      string
+	At          time.Time
+	Key, OldKey *link.Credentials
+	SkipSecrets bool
 }
 
 // restoreLogInterval is how often a starting node logs the progress of a restore.
@@ -42,13 +50,21 @@ func (c *Config) seed() cluster.SeedFunc {
 		if err != nil {
 			return cluster.Seed{}, fmt.Errorf("restore: %w", err)
 		}
-		c.Log.Info("restoring a backup", "from", from.String(), "id", point.Backup.ID, "complete_until", point.Complete, "shards", shards)
+		options := *r
+		if c.Cluster != nil {
+			options.Key = cmp.Or(r.Key, c.Cluster.Key)
+		}
+		seed, err := options.Seed(ctx, from, point)
+		if err != nil {
+			return seed, fmt.Errorf("restore: %w", err)
+		}
+		c.Log.Info("restoring a backup", "from", from.String(), "id", point.Backup.ID, "with", point.Describe(), "shards", shards)
 		logged := time.Now()
 		state := store.Config{
 			Dir: stateDir, FS: c.Platform.FS, Files: c.resources.stateFiles, Log: c.Log,
 			Fatal: func(message string) { c.Platform.fatal(errors.New(message)) },
 		}
-		seed, err := from.Restore(ctx, point, state, shards, func(p archive.Progress) {
+		err = from.Restore(ctx, point, state, shards, func(p archive.Progress) {
 			if time.Since(logged) >= restoreLogInterval {
 				logged = time.Now()
 				c.Log.Info("restore in progress", "shards_done", p.Done, "shards", p.Shards, "bytes", p.Bytes)
@@ -59,6 +75,75 @@ func (c *Config) seed() cluster.SeedFunc {
 		}
 		return seed, nil
 	}
+}
+
+// Seed returns the seed of a cluster that is restored from a point. It has the newest revocations at the
+// location, and its secrets are encrypted with r.Key.
+func (r RestoreConfig) Seed(ctx context.Context, from *archive.Archive, point *archive.Point) (cluster.Seed, error) {
+	seed, err := from.Seed(ctx, point)
+	if err == nil {
+		err = r.rekey(&seed)
+	}
+	if err != nil {
+		return seed, err
+	}
+	revocations, err := newestRevocations(ctx, from, point)
+	if _, damaged := errors.AsType[*archive.DamageError](err); damaged {
+		err = fmt.Errorf("%w; to restore without the revocations in this file, delete it", err)
+	}
+	if err != nil {
+		return seed, fmt.Errorf("read the newest revocations: %w", err)
+	}
+	seed.SetMetadata(adminapi.RevocationsEntry, revocations)
+	return seed, nil
+}
+
+// newestRevocations returns the encoded list that keeps a restore from reviving a revoked credential.
+func newestRevocations(ctx context.Context, from *archive.Archive, point *archive.Point) ([]byte, error) {
+	seeds, err := from.NewestSeeds(ctx, point)
+	if err != nil {
+		return nil, err
+	}
+	var all auth.Revocations
+	for _, seed := range seeds {
+		list, err := auth.DecodeRevocations(seed.Metadata.ByName[adminapi.RevocationsEntry].Body)
+		if err != nil {
+			return nil, err
+		}
+		for _, revocation := range list {
+			all = all.With(revocation)
+		}
+	}
+	return all.Encode()
+}
+
+func (r RestoreConfig) rekey(seed *cluster.Seed) error {
+	keys, keyErr := secrets.NewKeyring(r.Key).Keys()
+	old, err := secrets.NewKeyring(r.OldKey).Keys()
+	if err := errors.Join(keyErr, err); err != nil {
+		return err
+	}
+	if keys.Retired = old.Current; len(keys.Current) == 0 && len(keys.Retired) > 0 {
+		return errors.New("the old key is given, but the new cluster has no key with which to encrypt the secrets")
+	}
+	unreadable, err := secrets.Rekey(seed, keys)
+	if err != nil || len(unreadable) == 0 || r.SkipSecrets {
+		return err
+	}
+	return &KeyError{Needed: unreadable[0], Tried: append(keys.Fingerprints, old.Fingerprints...)}
+}
+
+// KeyError rejects a restore that lacks the key of a project's secrets.
+type KeyError struct {
+	Needed secrets.Needed
+	Tried  []string // fingerprints
+}
+
+func (e *KeyError) Error() string {
+	if len(e.Tried) == 0 {
+		return e.Needed.String() + ", and no key was given"
+	}
+	return fmt.Sprintf("%s, not %s", e.Needed, strings.Join(e.Tried, " or "))
 }
 
 // CreateDirectory makes cfg.Dir the data directory of a new cluster with one node and the data from

@@ -102,6 +102,9 @@ func (n *Node) closeComponents(ctx context.Context) error {
 	if n.backup != nil {
 		n.backup.Close(ctx)
 	}
+	if n.checks != nil {
+		n.checks.Close() // after the backup, so that the stored time is not before that of its last round
+	}
 	if n.peers != nil {
 		if n.health.Startup() == nil {
 			n.linger(ctx)

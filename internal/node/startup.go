@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/metrics"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
+	"github.com/holdfast-dev/holdfast/internal/peercheck"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -54,7 +55,8 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	if err := n.openAdmin(); err != nil {
 		return err
 	}
-	if n.backup, err = backup.New(cfg.Backup, cfg.resources.inFlight, n.log); err != nil {
+	backups := backup.Config{Schedule: cfg.Backup, MemoryBytes: cfg.resources.inFlight, Clock: n.clock, Log: n.log}
+	if n.backup, err = backup.New(applyHook(backups, cfg.Platform.Hooks.Backup)); err != nil {
 		return err
 	}
 	m.RegisterBackup(n.backup.Stats)
@@ -78,6 +80,7 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	if opened := cfg.Platform.Hooks.Opened; opened != nil {
 		opened(n.cluster, n.host, n.store)
 	}
+	n.checks.Start(ctx)
 	if err := n.cluster.Start(ctx, n.store); err != nil {
 		return err
 	}
@@ -237,6 +240,7 @@ func (n *nodeBuilder) openHost() (err error) {
 		Start:          n.cluster.StartID(),
 		Network:        network,
 		FeatureLevel:   n.cluster.FeatureLevel,
+		Clock:          n.clock,
 		Log:            n.log,
 		IdleTimeout:    cfg.Limits.IdleTimeout,
 		KeyTTL:         cfg.Limits.IdempotencyTTL,
@@ -298,8 +302,10 @@ func (n *nodeBuilder) openServer() (err error) {
 	})
 	n.backup.Attach(n.cluster, n.store, rpc)
 	n.api.Backup = n.backup
+	problems := n.openChecks(rpc)
 	n.activity.Attach(activity.Sources{
-		Version: cfg.Version, AdminURL: listenerURL(cfg.Cluster, cfg.AdminTLS.scheme(), n.servers.listeners.admin),
+		Problems: problems,
+		Version:  cfg.Version, AdminURL: listenerURL(cfg.Cluster, cfg.AdminTLS.scheme(), n.servers.listeners.admin),
 		Objects: func() int { return n.host.Stats().Activations }, Backup: n.backup.Stats, Members: clusterMembers(n.cluster), Peers: rpc,
 	})
 	if n.peers != nil { // all RPC handlers are registered by now
@@ -315,6 +321,19 @@ func (n *nodeBuilder) openServer() (err error) {
 	}
 	n.server, err = transport.NewServer(public, n.router, n.gateway, n.log)
 	return err
+}
+
+// openChecks returns a function that lists the node's problems.
+func (n *nodeBuilder) openChecks(rpc *peers.AdminRPC) func() []string {
+	n.checks = peercheck.New(peercheck.Config{
+		Node: n.cluster, Peers: rpc, Clock: n.clock, ClockChanged: n.host.ClockChanged, Settings: n.sharedSettings, Log: n.log,
+	})
+	program := n.cfg.Problems
+	if program == nil {
+		program = func() []string { return nil }
+	}
+	n.metrics.RegisterChecks(n.clock.Trusted, n.checks.Differences, program)
+	return func() []string { return slices.Concat(n.checks.Problems(), program()) }
 }
 
 func (n *nodeBuilder) shardOf(id actor.ID) uint32 {

@@ -65,14 +65,19 @@ func (l Revocations) search(subject string) (int, bool) {
 	return slices.BinarySearchFunc(l, subject, func(r Revocation, s string) int { return cmp.Compare(r.Subject, s) })
 }
 
-// With returns a copy of the list that covers r, without the entries that have expired by r.Time.
+// With returns a copy of the list that covers r.
 func (l Revocations) With(r Revocation) Revocations {
 	if earlier, ok := l.Find(r.Subject); ok && earlier.Time.After(r.Time) {
 		return l // it was made on a node whose clock is ahead
 	}
-	next := slices.DeleteFunc(l.Without(r.Subject), func(old Revocation) bool { return !old.Expires.IsZero() && old.Expires.Before(r.Time) })
+	next := l.Without(r.Subject)
 	i, _ := next.search(r.Subject)
 	return slices.Insert(next, i, r)
+}
+
+// WithoutExpired returns a copy of the list that lacks the entries that have expired by now.
+func (l Revocations) WithoutExpired(now time.Time) Revocations {
+	return slices.DeleteFunc(slices.Clone(l), func(r Revocation) bool { return !r.Expires.IsZero() && r.Expires.Before(now) })
 }
 
 // Without returns a copy of the list that lacks a subject.
@@ -102,9 +107,9 @@ func (s *Service) CheckSubject(subject string, user bool) error {
 	return nil
 }
 
-// NewRevocation returns the entry that revokes all current credentials of a subject.
-func (s *Service) NewRevocation(subject string) Revocation {
-	r := Revocation{Subject: subject, Time: time.Now().UTC().Truncate(time.Second)}
+// NewRevocation returns the entry that revokes the credentials that a subject was issued until now.
+func (s *Service) NewRevocation(subject string, now time.Time) Revocation {
+	r := Revocation{Subject: subject, Time: now.UTC().Truncate(time.Second)}
 	if s.jwt != nil && s.cfg.Authenticator == nil && !strings.HasPrefix(subject, keySubjectPrefix) {
 		r.Expires = r.Time.Add(s.jwt.cfg.MaxLifetime + clockSkew)
 	}

@@ -277,7 +277,7 @@ func TestRevocationList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startService(t, Config{JWT: jwtConfig(t)}, Options{})
 		before, undated := edToken(t, "k", nil), edToken(t, "k", jwt.MapClaims{"iat": nil})
-		list := Revocations{}.With(s.NewRevocation("key:billing")).With(s.NewRevocation("alice"))
+		list := Revocations{}.With(s.NewRevocation("key:billing", time.Now())).With(s.NewRevocation("alice", time.Now()))
 		s.revocations.Store(&list)
 		time.Sleep(time.Second)
 		checkOutcomes(t, s, map[string][2]string{
@@ -285,11 +285,11 @@ func TestRevocationList(t *testing.T) {
 			"other subject": {edToken(t, "k", jwt.MapClaims{"sub": "bob", "iat": nil}), "bob"},
 		})
 		time.Sleep(DefaultMaxLifetime - time.Second)
-		if kept := list.With(s.NewRevocation("bob")); len(kept) != 3 {
+		if kept := list.WithoutExpired(time.Now()).With(s.NewRevocation("bob", time.Now())); len(kept) != 3 {
 			t.Errorf("while a revoked token can be valid, the list is %v", kept)
 		}
 		time.Sleep(time.Minute)
-		if pruned := list.With(s.NewRevocation("bob")); len(pruned) != 2 || pruned[0].Subject != "bob" || len(list) != 2 {
+		if pruned := list.WithoutExpired(time.Now()).With(s.NewRevocation("bob", time.Now())); len(pruned) != 2 || pruned[0].Subject != "bob" || len(list) != 2 {
 			t.Errorf("after all tokens have expired, the list is %v; want bob and the API key", pruned)
 		}
 		w := &policyWatcher{service: s, source: func() ([]byte, <-chan struct{}) { return []byte(`{"version": 2}`), nil }}

@@ -145,6 +145,9 @@ func (k *Credentials) Derive(purpose string) ([][]byte, error) {
 	return derived, nil
 }
 
+// Fingerprints identifies the cluster keys as the log does, without revealing them.
+func (k *Credentials) Fingerprints() []string { return k.current.Load().fingerprints() }
+
 // OnGossipKeys registers f to receive the new gossip keys when the key file changes. Call it before
 // a Connector watches the credentials.
 func (k *Credentials) OnGossipKeys(f func(keys [][]byte) error) { k.changed = f }

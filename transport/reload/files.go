@@ -78,6 +78,12 @@ func (f *Files[T]) load(s snapshot) error {
 // Get returns the newest valid value, which must not be modified.
 func (f *Files[T]) Get() *T { return f.current.Load().value }
 
+// Name returns the name that was passed to Load.
+func (f *Files[T]) Name() string { return f.name }
+
+// Content returns the text from which the current value was parsed. It may be secret.
+func (f *Files[T]) Content() string { return strings.Join(f.current.Load().source.contents, "\n") }
+
 // Invalid reports whether the files have changed to something that cannot be used.
 func (f *Files[T]) Invalid() bool { return f.invalid.Load() }
 
@@ -140,6 +146,8 @@ func (f *Files[T]) Watch(stop <-chan struct{}, log *slog.Logger) {
 type Source interface {
 	Watch(stop <-chan struct{}, log *slog.Logger)
 	Invalid() bool
+	Name() string
+	Content() string
 }
 
 // snapshot is the result of reading all files once.

@@ -38,9 +38,9 @@ type SpaceMonitor struct {
 	done    chan struct{} // closed by Close
 	running sync.WaitGroup
 
-	left    atomic.Int64 // estimated bytes above the reserve
-	half    atomic.Int64 // half of the last measured headroom; with less remaining, Take measures again
-	checked atomic.Int64 // time of the last measurement, in Unix nanoseconds
+	left    atomic.Int64              // estimated bytes above the reserve
+	half    atomic.Int64              // half of the last measured headroom; with less remaining, Take measures again
+	checked atomic.Pointer[time.Time] // time of the last measurement
 	full    atomic.Bool
 	free    atomic.Uint64 // free and size are 0 if unknown
 	size    atomic.Uint64
@@ -49,7 +49,7 @@ type SpaceMonitor struct {
 // Usage returns the last measured free and total bytes, or zeros if the file system does not report
 // them. It refreshes a stale measurement in the background, so a hung disk cannot block the caller.
 func (s *SpaceMonitor) Usage() (free, size uint64) {
-	if time.Now().UnixNano()-s.checked.Load() > int64(checkPeriod) {
+	if time.Since(*s.checked.Load()) > checkPeriod {
 		s.requestRefresh()
 	}
 	return s.free.Load(), s.size.Load()
@@ -103,7 +103,7 @@ func (s *SpaceMonitor) Fits(n int64) bool {
 // measurement if the last one is stale or half of the measured headroom has been used.
 func (s *SpaceMonitor) Take(bytes int64) bool {
 	left := s.left.Add(-bytes)
-	if left < s.half.Load() || s.full.Load() || time.Now().UnixNano()-s.checked.Load() > int64(checkPeriod) {
+	if left < s.half.Load() || s.full.Load() || time.Since(*s.checked.Load()) > checkPeriod {
 		s.requestRefresh()
 	}
 	return left >= 0 && !s.full.Load()
@@ -132,7 +132,7 @@ func (s *SpaceMonitor) run() {
 // refresh measures free space. A file system that does not report it counts as unlimited.
 func (s *SpaceMonitor) refresh() error {
 	usage, err := s.fs.GetDiskUsage(s.dir)
-	s.checked.Store(time.Now().UnixNano())
+	s.checked.Store(new(time.Now()))
 	if errors.Is(err, vfs.ErrUnsupported) {
 		s.setLeft(1 << 62)
 		return nil

@@ -142,7 +142,7 @@ func (a *inboundConn) handleHeartbeats(data []byte, response chan raft.RPCRespon
 	if err != nil {
 		return err
 	}
-	a.mux.heard.Store(time.Now().UnixNano())
+	a.mux.heard.Store(new(time.Now()))
 	a.mux.tickSoon()
 	responses := a.responses[:0]
 	for _, h := range beats {

@@ -38,7 +38,7 @@ type Mux struct {
 
 	transports [wire.GroupCount]atomic.Pointer[Transport] // nil for groups without a local replica
 	ticking    atomic.Bool                                // a tick is scheduled
-	heard      atomic.Int64                               // Unix nanoseconds of the last heartbeat frame from any peer
+	heard      atomic.Pointer[time.Time]                  // time of the last heartbeat frame from any peer
 	busy       chan struct{}                              // capacity 1; schedules a tick
 	accepted   *inboundConnSet
 	idle       idleConnPool
@@ -195,7 +195,9 @@ func (m *Mux) tick(now time.Time) (again, heartbeats bool) {
 	m.cfg.Load.Probe(m.running.Go)
 	m.announceOverload()
 	again = m.snapshots.tick()
-	again = now.Sub(time.Unix(0, m.heard.Load())) < m.cfg.Timeout+m.cfg.Load.Grace() || again
+	if heard := m.heard.Load(); heard != nil && now.Sub(*heard) < m.cfg.Timeout+m.cfg.Load.Grace() {
+		again = true
+	}
 	for _, p := range peers {
 		p.control.excuseSilence(now)
 		for _, l := range []*peerLink{p.control, p.appends} {

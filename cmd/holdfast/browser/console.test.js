@@ -95,7 +95,7 @@ test("the overview shows the cluster, and works by keyboard", async () => {
   await shows(alice, "#nodes tr", /node-3.*eu-cUp/)
   await shows(alice, ".figure", /Requests per second[1-9]/)
   await shows(alice, ".figure", /Latency, p99[\d.]+ m?s/)
-  await shows(alice, ".figure", /Last backup\d+ (s|min) ago/)
+  await shows(alice, ".figure", /Restorable until\d+ (s|min) ago/)
   await shows(alice, "#events", /took over|handed/)
   await shows(alice, "#hot", "front-page")
 

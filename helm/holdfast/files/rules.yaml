@@ -134,6 +134,33 @@ groups:
           summary: A changed certificate, key, token or rules file of {{ $labels.instance }} is invalid.
           description: The node uses the previous content, so removed access is still granted. A restart would fail.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastconfigfileinvalid
+      - alert: HoldfastSettingsDiffer
+        expr: holdfast_setting_differs_seconds > 900
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The setting {{ $labels.setting }} differs on {{ $labels.instance }}.
+          description: No node has changed it for {{ $value | humanizeDuration }}.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastsettingsdiffer
+      - alert: HoldfastClockNotTrusted
+        expr: holdfast_clock_trusted == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The clock of {{ $labels.instance }} disagrees with its peers or has jumped.
+          description: Nothing expires by it for now, and overdue alarms may wait.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastclocknottrusted
+      - alert: HoldfastApplicationProblem
+        expr: holdfast_application_problems > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A project on {{ $labels.instance }} is broken.
+          description: Its requests fail, or will after a restart. Run 'holdfast status' for the reason.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastapplicationproblem
 
   - name: holdfast.shards
     rules:
@@ -512,13 +539,15 @@ groups:
   - name: holdfast.backups
     rules:
       - alert: HoldfastBackupBehind
-        expr: holdfast_backup_lag_seconds > holdfast_backup_rpo_seconds + 60
-        for: 1m
+        expr: |
+          time() - max by (namespace, job) (holdfast_backup_restorable_until_timestamp_seconds)
+          > (max by (namespace, job) (holdfast_backup_max_age_seconds) > 0)
+        for: 2m
         labels:
           severity: critical
         annotations:
-          summary: Continuous backup on {{ $labels.instance }} is behind.
-          description: Writes of the last {{ $value | humanizeDuration }} may not be backed up. Clients are not affected.
+          summary: A restore would lack recent writes.
+          description: The backup is too old or cannot be restored. Run 'holdfast status' for the reason. Clients are not affected.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastbackupbehind
       - alert: HoldfastBackupGap
         expr: |
@@ -533,10 +562,7 @@ groups:
           description: Some recent times cannot be restored. A full backup is taken to end the gap.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastbackupgap
       - alert: HoldfastBackupFails
-        expr: |
-          increase(holdfast_backup_failures_total{operation="full"}[15m]) > 1
-          or
-          increase(holdfast_backup_failures_total{operation="prune"}[3d]) > 1
+        expr: increase(holdfast_backup_failures_total{operation=~"full|prune"}[15m]) > 1
         for: 15m
         labels:
           severity: warning

@@ -135,7 +135,13 @@ HOLDFAST_RESTORE_CLUSTER: {{ .cluster | quote }}
 {{- if .identitySecret }}
 HOLDFAST_RESTORE_IDENTITY_FILE: /etc/holdfast/restore/identity
 {{- end }}
-{{- else if or .at .backup .cluster .identitySecret }}
+{{- if .oldKeySecret }}
+HOLDFAST_RESTORE_OLD_KEY_FILE: /etc/holdfast/restore-key/key
+{{- end }}
+{{- if .skipSecrets }}
+HOLDFAST_RESTORE_SKIP_SECRETS: "true"
+{{- end }}
+{{- else if or .at .backup .cluster .identitySecret .oldKeySecret .skipSecrets }}
 {{- fail "restore.location is empty, so the cluster would start without data: set it, or remove the other values of restore" }}
 {{- end }}
 {{- end }}

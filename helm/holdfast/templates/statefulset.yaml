@@ -136,6 +136,11 @@ spec:
               mountPath: /etc/holdfast/script
               readOnly: true
             {{- end }}
+            {{- if .Values.restore.oldKeySecret }}
+            - name: restore-key
+              mountPath: /etc/holdfast/restore-key
+              readOnly: true
+            {{- end }}
             {{- if .Values.restore.identitySecret }}
             - name: restore
               mountPath: /etc/holdfast/restore
@@ -169,6 +174,15 @@ spec:
             items:
               - key: {{ .Values.script.key }}
                 path: script.bundle
+        {{- end }}
+        {{- with .Values.restore.oldKeySecret }}
+        - name: restore-key
+          secret:
+            secretName: {{ . }}
+            defaultMode: 0440
+            items:
+              - key: key
+                path: key
         {{- end }}
         {{- with .Values.restore.identitySecret }}
         - name: restore

@@ -20,20 +20,39 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/holdfast-dev/holdfast/internal/backup/blob"
+	"github.com/holdfast-dev/holdfast/internal/clock"
 )
 
 // formatVersion is the version of the archive's layout and of its JSON documents.
-const formatVersion = 1
+const formatVersion = 2
 
 const (
 	// FileBytes is the uncompressed size at which a snapshot or a log continues in a new file.
 	FileBytes = 4 << 20
 	// concurrency is the number of shards that an operation processes at once.
 	concurrency = 4
+	// MaxSkew is how far the trusted clocks of two nodes can differ.
+	MaxSkew = 2 * clock.Tolerance
 )
 
 // ErrEncrypted means that a file is encrypted and that the archive has no identity.
 var ErrEncrypted = errors.New("the file is encrypted, and no identity was given")
+
+// ErrNoBackup means that no complete backup matches a selection.
+var ErrNoBackup = errors.New("no complete backup")
+
+var errMissing = errors.New("the file is missing")
+
+// DamageError means that a file that the location should have is missing or cannot be used.
+type DamageError struct {
+	name, path string
+	err        error
+}
+
+func (e *DamageError) Error() string { return e.path + ": " + e.err.Error() }
+
+// Unwrap returns what is wrong with the file.
+func (e *DamageError) Unwrap() error { return e.err }
 
 // Config locates an archive and holds its keys.
 type Config struct {
@@ -42,6 +61,8 @@ type Config struct {
 	Recipients []string
 	// Identities is the content of an age identity file. It is needed to read encrypted data.
 	Identities string
+	// Store, if set, replaces the store at Location. It is for tests.
+	Store blob.Store
 }
 
 // Archive is a location that holds the backups of one or more clusters. It is safe for concurrent use.
@@ -67,8 +88,10 @@ func Open(cfg Config) (a *Archive, err error) {
 			return nil, errors.New("the identity is not an age private key, which starts with AGE-SECRET-KEY-")
 		}
 	}
-	if a.store, err = blob.Open(cfg.Location); err != nil {
-		return nil, err
+	if a.store = cfg.Store; a.store == nil {
+		if a.store, err = blob.Open(cfg.Location); err != nil {
+			return nil, err
+		}
 	}
 	a.encoder, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(concurrency),
 		zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true))
@@ -140,17 +163,26 @@ func splitName(dir, name string) (fields []string, f File) {
 	return fields[:len(fields)-1], File{Name: dir + name, SHA256: sum}
 }
 
-// read returns the data of a file. It checks the checksum before it returns ErrEncrypted.
-func (a *Archive) read(ctx context.Context, f File) ([]byte, error) {
+// fetch returns the stored bytes of a file if its checksum matches.
+func (a *Archive) fetch(ctx context.Context, f File) ([]byte, error) {
 	data, err := a.store.Get(ctx, f.Name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, a.damaged(f.Name, errors.New("the file is missing"))
+		return nil, a.damaged(f.Name, errMissing)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if len(f.SHA256) < sumDigits || !strings.HasPrefix(checksum(data), f.SHA256) {
 		return nil, a.damaged(f.Name, errors.New("the checksum does not match: the file is damaged or truncated"))
+	}
+	return data, nil
+}
+
+// read returns the data of a file. It checks the checksum before it returns ErrEncrypted.
+func (a *Archive) read(ctx context.Context, f File) ([]byte, error) {
+	data, err := a.fetch(ctx, f)
+	if err != nil {
+		return nil, err
 	}
 	if strings.HasSuffix(f.Name, ".age") {
 		data, err = a.decrypt(data)
@@ -182,7 +214,7 @@ func (a *Archive) decrypt(sealed []byte) ([]byte, error) {
 
 // damaged attributes an error to a file.
 func (a *Archive) damaged(name string, err error) error {
-	return fmt.Errorf("%s: %w", a.store.Describe(name), err)
+	return &DamageError{name: name, path: a.store.Describe(name), err: err}
 }
 
 // readAll yields the result of read for each file in order. It reads up to ahead files in advance.
@@ -234,6 +266,9 @@ func (a *Archive) putDocument(ctx context.Context, name string, content any) err
 // errDocument marks a document that exists but cannot be used.
 var errDocument = errors.New("the file cannot be read")
 
+// errVersion marks a document that another release may be able to use.
+var errVersion = errors.New("unsupported format version")
+
 func (a *Archive) getDocument(ctx context.Context, name string, content any) error {
 	data, err := a.store.Get(ctx, name)
 	if err != nil {
@@ -251,14 +286,14 @@ func decodeDocument(data []byte, content any) error {
 	case err != nil:
 		return fmt.Errorf("it is damaged or truncated: %w", err)
 	case d.Version != formatVersion:
-		return fmt.Errorf("it has format version %d, and this release supports %d", d.Version, formatVersion)
+		return fmt.Errorf("%w %d; this release supports %d", errVersion, d.Version, formatVersion)
 	case d.SHA256 != checksum(d.Content):
 		return errors.New("its checksum does not match")
 	}
 	return json.Unmarshal(d.Content, content)
 }
 
-// idTimeLayout formats the time in an ID, so that IDs sort chronologically.
+// idTimeLayout formats the time in an ID, for people. Nothing is ordered by it.
 const idTimeLayout = "20060102T150405Z"
 
 // NewID returns a unique name for a backup or a generation that starts at the given time.

@@ -72,7 +72,8 @@ func newOneShard(t *testing.T, value []byte) *oneShard {
 }
 
 func (*oneShard) Cluster(context.Context) (ClusterInfo, error) {
-	return ClusterInfo{ID: testCluster, Shards: 1, Seed: cluster.Seed{FeatureLevel: 7, IDSecret: make([]byte, record.IDSecretBytes)}}, nil
+	seed, now := cluster.Seed{FeatureLevel: 7, IDSecret: make([]byte, record.IDSecretBytes)}, time.Now().Add(-time.Hour)
+	return ClusterInfo{ID: testCluster, Shards: 1, Seed: seed, Earliest: now, Latest: now}, nil
 }
 
 func (s *oneShard) Shard(context.Context, string, int) (io.ReadCloser, string, error) {
@@ -102,14 +103,14 @@ func fill(t *testing.T, a *Archive) (start time.Time) {
 		var mark Mark
 		for index := bounds[0] + 1; index <= bounds[1]; index++ {
 			mark = Mark{index, start.Add(time.Duration(index) * time.Second).UnixNano()}
-			entries = AppendEntry(entries, mark, write(fmt.Append(nil, index)))
+			entries = AppendEntry(entries, mark, mark.Time, write(fmt.Append(nil, index)))
 		}
-		errs = append(errs, a.PutSegment(ctx, l, bounds[0], mark, [][]byte{entries}))
+		errs = append(errs, a.PutSegment(ctx, l, bounds[0], mark, mark.Time, [][]byte{entries}))
 	}
 	seed := must(source.Cluster(ctx)).Seed
 	seed.Metadata.Revision = 5
-	errs = append(errs, a.PutSeed(ctx, testCluster, start.Add(13*time.Second), seed),
-		a.PutPositions(ctx, testCluster, "n1", []Position{{Generation: l.Generation, Index: 15, Time: start.Add(time.Minute)}}))
+	errs = append(errs, a.PutSeed(ctx, l, start.Add(13*time.Second), seed),
+		a.PutPositions(ctx, testCluster, "n1", []Position{{Generation: l.Generation, Index: 15, Revision: 5, Time: start.Add(time.Minute)}}))
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +124,10 @@ func restoreValue(ctx context.Context, a *Archive, s Selection) (string, error) 
 		return "", err
 	}
 	files := vfs.NewMem()
-	seed, err := a.Restore(ctx, p, store.Config{Dir: "state", FS: files}, 1, nil)
+	seed, err := a.Seed(ctx, p)
+	if err == nil {
+		err = a.Restore(ctx, p, store.Config{Dir: "state", FS: files}, 1, nil)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -152,7 +156,7 @@ func TestRestoreByTime(t *testing.T) {
 	}
 	fresh := t.TempDir()
 	fill(t, open(t, Config{Location: fresh}))
-	for _, location := range []string{fresh, "testdata/version1"} {
+	for _, location := range []string{fresh, sample} {
 		a := open(t, Config{Location: location})
 		b := must(a.List(t.Context(), "")).Backups[0]
 		at := func(d time.Duration) Selection { return Selection{At: b.Finished.Add(d)} }
@@ -194,12 +198,12 @@ func TestDamageIsDetected(t *testing.T) {
 			if os.WriteFile(path, content, 0o600); content == nil {
 				os.Remove(path)
 				switch {
-				case strings.Contains(path, "/log/"):
+				case strings.Contains(path, "/log/"), strings.Contains(path, "/seeds/"):
 					want = filepath.Dir(path)
 				case entry.Name() == manifestName:
 					want = "no complete backup"
 				case !strings.Contains(path, "/full/"):
-					continue // nothing else refers to a seed or a position
+					continue // nothing else refers to a position
 				}
 			}
 			_, restoreErr := restoreValue(t.Context(), withKey, Selection{})
@@ -267,11 +271,11 @@ func TestPruneWithCraftedFiles(t *testing.T) {
 	wider.ID = NewID(wider.Started)
 	gap := Gap{Position: Position{Generation: must(filepath.Rel(filepath.Join(location, gapsDir(testCluster)), victim))}}
 	err := errors.Join(os.WriteFile(victim+".json", nil, 0o600), a.putDocument(ctx, gapsDir(testCluster)+"crafted.json", gap),
-		a.putDocument(ctx, backupDir(testCluster, wider.ID)+manifestName, wider), a.PutSegment(ctx, Log{testCluster, 1, "g"}, 0, Mark{}, nil))
+		a.putDocument(ctx, backupDir(testCluster, wider.ID)+manifestName, wider), a.PutSegment(ctx, Log{testCluster, 1, "g"}, 0, Mark{}, 0, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
-	pruneErr := a.Prune(ctx, testCluster, start, time.Hour)
+	pruneErr := a.Prune(ctx, testCluster, 2, nil)
 	if _, err := os.Stat(victim + ".json"); err != nil || pruneErr == nil {
 		t.Errorf("Prune = %v, and the file outside the location: %v", pruneErr, err)
 	}
@@ -294,7 +298,7 @@ func TestErrorsDoNotQuoteSecrets(t *testing.T) {
 
 // A segment of empty batches would take 24 times its size in memory.
 func TestSegmentOfTinyBatchesIsMalformed(t *testing.T) {
-	for _, err := range Entries(AppendEntry(nil, Mark{2, 3}, make([][]byte, 1000))) {
+	for _, err := range Entries(AppendEntry(nil, Mark{2, 3}, 3, make([][]byte, 1000))) {
 		if !errors.Is(err, errSegment) {
 			t.Errorf("Entries yields the error %v, want %v", err, errSegment)
 		}
@@ -302,7 +306,7 @@ func TestSegmentOfTinyBatchesIsMalformed(t *testing.T) {
 }
 
 func FuzzSegment(f *testing.F) {
-	f.Add(AppendEntry(nil, Mark{2, 3}, write([]byte("v"))), "0000000000000002-0000000000000001-0000000000000003-0123456789abcdef.zst")
+	f.Add(AppendEntry(nil, Mark{2, 3}, 3, write([]byte("v"))), "0000000000000002-0000000000000001-0000000000000003-0000000000000003-0123456789abcdef.zst")
 	f.Add(binary.AppendUvarint([]byte{2, 6}, math.MaxUint64), "-.zst")
 	f.Fuzz(func(t *testing.T, entries []byte, name string) {
 		parseSeedName("", name)
@@ -312,7 +316,7 @@ func FuzzSegment(f *testing.F) {
 		}
 		var again []byte
 		for e := range Entries(entries) {
-			again = AppendEntry(again, e.Mark, e.Batches)
+			again = AppendEntry(again, e.Mark, e.At, e.Batches)
 		}
 		if !bytes.Equal(again, entries) {
 			t.Errorf("%x decodes and encodes to %x", entries, again)

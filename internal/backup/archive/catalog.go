@@ -17,12 +17,20 @@ import (
 
 // Manifest describes a complete full backup. It is written last.
 type Manifest struct {
-	ID        string          `json:"id"`
-	Cluster   string          `json:"cluster"`
+	ID      string `json:"id"`
+	Cluster string `json:"cluster"`
+	// Family is the same for all clusters that descend from one another by restores and recoveries.
+	Family string `json:"family"`
+	// Sequence orders the backups of a cluster without a clock. It exceeds that of every backup that was
+	// complete when this one started.
+	Sequence uint64 `json:"sequence"`
+	// Started is not after the true start, and Finished not before the true end, as far as the cluster knew.
 	Started   time.Time       `json:"started"`
 	Finished  time.Time       `json:"finished"`
+	Took      time.Duration   `json:"took"`
 	Scheduled bool            `json:"scheduled"` // only scheduled backups expire and are continued by the log
 	Seed      File            `json:"seed"`
+	Revision  uint64          `json:"revision"` // of the seed's metadata
 	Shards    []ShardSnapshot `json:"shards"`
 }
 
@@ -72,8 +80,17 @@ func (m *Manifest) summary() Backup {
 	return b
 }
 
-// backups returns the backups of a cluster, oldest first.
-func (a *Archive) backups(ctx context.Context, cluster string) (all []Backup, err error) {
+// sequence is 0 unless the backup is complete.
+func (b Backup) sequence() uint64 {
+	if b.manifest == nil {
+		return 0
+	}
+	return b.manifest.Sequence
+}
+
+// backups returns the backups of a cluster in the order of their sequence. It does not read the manifests
+// again that are in known, which may be nil.
+func (a *Archive) backups(ctx context.Context, cluster string, known *Catalog) (all []Backup, err error) {
 	ids, err := a.directories(ctx, backupsDir(cluster))
 	if err != nil {
 		return nil, err
@@ -81,6 +98,10 @@ func (a *Archive) backups(ctx context.Context, cluster string) (all []Backup, er
 	for _, id := range ids {
 		started, ok := timeOfID(id)
 		if !ok {
+			continue
+		}
+		if m := known.manifest(id); m != nil {
+			all = append(all, m.summary())
 			continue
 		}
 		b, m, name := Backup{ID: id, Cluster: cluster, Started: started}, new(Manifest), backupDir(cluster, id)+manifestName
@@ -100,53 +121,93 @@ func (a *Archive) backups(ctx context.Context, cluster string) (all []Backup, er
 		}
 		all = append(all, b)
 	}
-	slices.SortStableFunc(all, func(a, b Backup) int { return a.Started.Compare(b.Started) })
+	slices.SortStableFunc(all, func(a, b Backup) int {
+		return cmp.Or(cmp.Compare(a.sequence(), b.sequence()), a.Started.Compare(b.Started))
+	})
 	return all, nil
-}
-
-// NewestScheduled returns the manifest of a cluster's newest scheduled backup, or nil.
-func (a *Archive) NewestScheduled(ctx context.Context, cluster string) (*Manifest, error) {
-	all, err := a.backups(ctx, cluster)
-	for _, b := range slices.Backward(all) {
-		if b.Scheduled {
-			return b.manifest, nil
-		}
-	}
-	return nil, err
 }
 
 // Catalog lists the content of an archive. Its JSON encoding is stable.
 type Catalog struct {
-	Backups []Backup `json:"backups"` // oldest first
+	Backups []Backup `json:"backups"` // by cluster, oldest first
 	Gaps    []Gap    `json:"gaps"`
 
 	positions map[string]Position // the newest of each generation
+	byNode    NodePositions       // meaningful only if all backups are of one cluster
 }
+
+func newCatalog() *Catalog {
+	return &Catalog{Backups: []Backup{}, Gaps: []Gap{}, positions: make(map[string]Position)}
+}
+
+// manifest returns the manifest of a complete backup, or nil. c may be nil.
+func (c *Catalog) manifest(id string) *Manifest {
+	if c == nil {
+		return nil
+	}
+	if i := slices.IndexFunc(c.Backups, func(b Backup) bool { return b.ID == id }); i >= 0 {
+		return c.Backups[i].manifest
+	}
+	return nil
+}
+
+// scheduled returns the manifests of the scheduled backups, oldest first.
+func (c *Catalog) scheduled() (all []*Manifest) {
+	for _, b := range c.Backups {
+		if b.Scheduled {
+			all = append(all, b.manifest)
+		}
+	}
+	return all
+}
+
+// NewestScheduled returns the newest scheduled backup in the catalog of one cluster, or nil.
+func (c *Catalog) NewestScheduled() *Manifest {
+	if all := c.scheduled(); len(all) > 0 {
+		return all[len(all)-1]
+	}
+	return nil
+}
+
+// Newest returns the newest position of a shard in the catalog of one cluster, or the zero value.
+func (c *Catalog) Newest(shard int) Position { return c.byNode.Newest(shard) }
 
 // clusterIDBytes is the length of a decoded cluster ID.
 const clusterIDBytes = 16
 
+// clusters returns the IDs of the clusters that start with a prefix.
+func (a *Archive) clusters(ctx context.Context, prefix string) ([]string, error) {
+	names, err := a.directories(ctx, "")
+	return slices.DeleteFunc(names, func(name string) bool {
+		id, err := hex.DecodeString(name)
+		return err != nil || len(id) != clusterIDBytes || !strings.HasPrefix(name, prefix)
+	}), err
+}
+
 // List returns the backups and gaps of the clusters whose IDs start with the given prefix.
 func (a *Archive) List(ctx context.Context, clusterPrefix string) (*Catalog, error) {
-	c := &Catalog{Backups: []Backup{}, Gaps: []Gap{}, positions: make(map[string]Position)}
-	clusters, err := a.directories(ctx, "")
+	clusters, err := a.clusters(ctx, clusterPrefix)
 	if err != nil {
 		return nil, err
 	}
+	c, last := newCatalog(), make(map[string]time.Time)
 	for _, cluster := range clusters {
-		if id, err := hex.DecodeString(cluster); err != nil || len(id) != clusterIDBytes || !strings.HasPrefix(cluster, clusterPrefix) {
-			continue
-		}
-		if err := c.add(ctx, a, cluster); err != nil {
+		if err := c.add(ctx, a, cluster, nil); err != nil {
 			return nil, err
 		}
 	}
-	slices.SortStableFunc(c.Backups, func(a, b Backup) int { return a.Started.Compare(b.Started) })
+	for _, b := range c.Backups {
+		last[b.Cluster] = b.Started
+	}
+	slices.SortStableFunc(c.Backups, func(a, b Backup) int {
+		return cmp.Or(last[a.Cluster].Compare(last[b.Cluster]), strings.Compare(a.Cluster, b.Cluster))
+	})
 	return c, nil
 }
 
-func (c *Catalog) add(ctx context.Context, a *Archive, cluster string) error {
-	backups, err := a.backups(ctx, cluster)
+// add reads a cluster's part of the archive. known is an earlier catalog of that cluster, or nil.
+func (c *Catalog) add(ctx context.Context, a *Archive, cluster string, known *Catalog) error {
+	backups, err := a.backups(ctx, cluster, known)
 	if err != nil {
 		return err
 	}
@@ -155,12 +216,12 @@ func (c *Catalog) add(ctx context.Context, a *Archive, cluster string) error {
 	if err != nil {
 		return err
 	}
-	gaps, err := a.gaps(ctx, cluster)
+	gaps, err := a.gaps(ctx, cluster, cmp.Or(known, newCatalog()).Gaps)
 	if err != nil {
 		return err
 	}
 	note := func(p Position) {
-		if p.Time.After(c.positions[p.Generation].Time) {
+		if p.newer(c.positions[p.Generation]) {
 			c.positions[p.Generation] = p
 		}
 	}
@@ -174,6 +235,9 @@ func (c *Catalog) add(ctx context.Context, a *Archive, cluster string) error {
 	}
 	for i := range backups {
 		backups[i].Until = c.until(backups[i].manifest, nil)
+	}
+	if len(backups) > 0 || c.byNode == nil {
+		c.byNode = byNode
 	}
 	c.Backups, c.Gaps = append(c.Backups, backups...), append(c.Gaps, gaps...)
 	return nil
@@ -189,116 +253,20 @@ func (m *Manifest) shardsFor(object *actor.ID) (shards []int) {
 	return shards
 }
 
-// until is Backup.Until for all shards or for one object.
-func (c *Catalog) until(m *Manifest, object *actor.ID) (until time.Time) {
-	if m == nil {
-		return until
-	}
+// shipped returns the time up to which the logs that follow a backup are complete, for all shards or for one object.
+func (c *Catalog) shipped(m *Manifest, object *actor.ID) (until time.Time) {
 	for i, shard := range m.shardsFor(object) {
 		if t := c.positions[m.Shards[shard].Generation].Time; i == 0 || t.Before(until) {
 			until = t
 		}
 	}
-	if until.Before(m.Finished) {
-		return time.Time{}
-	}
 	return until
 }
 
-// Selection says what to restore. The zero value selects the newest data.
-type Selection struct {
-	Cluster string    // a prefix of the cluster's ID; needed if the archive has backups of several
-	Backup  string    // ID of a full backup, which is restored without the log unless At is set
-	At      time.Time // restore the state at this time
-	Object  *actor.ID // restore only this object
-}
-
-// Point is a state that the archive can restore. Its JSON encoding is stable.
-type Point struct {
-	Backup Backup `json:"backup"`
-	// Complete is the time before which all acknowledged writes are included.
-	Complete time.Time `json:"complete"`
-
-	selection Selection
-	positions map[string]Position // nil if the log is not replayed
-}
-
-// Resolve chooses the backup for a selection.
-func (a *Archive) Resolve(ctx context.Context, s Selection) (*Point, error) {
-	c, err := a.List(ctx, s.Cluster)
-	if err != nil {
-		return nil, err
+// until is Backup.Until for all shards or for one object.
+func (c *Catalog) until(m *Manifest, object *actor.ID) time.Time {
+	if m == nil || c.shipped(m, object).Before(m.Finished) {
+		return time.Time{}
 	}
-	candidates := slices.DeleteFunc(slices.Clone(c.Backups), func(b Backup) bool {
-		return b.State == "unfinished" || s.Backup != "" && b.ID != s.Backup
-	})
-	if len(candidates) == 0 {
-		return nil, fmt.Errorf("%s has no complete backup%s%s", a, prefixed(" with the ID ", s.Backup), prefixed(" of cluster ", s.Cluster))
-	}
-	var best *Point
-	for _, b := range candidates {
-		if b.Cluster != candidates[0].Cluster {
-			return nil, fmt.Errorf("%s has backups of several clusters, such as %s and %s: select one", a, candidates[0].Cluster, b.Cluster)
-		}
-		if p := c.point(b, s); p != nil && (best == nil || !p.Complete.Before(best.Complete)) {
-			best = p
-		}
-	}
-	// A damaged backup that could be the better choice is not skipped silently.
-	for _, b := range candidates {
-		if b.damage != nil && (best == nil || b.Started.After(best.Backup.Started)) && (s.At.IsZero() || b.Started.Before(s.At)) {
-			return nil, fmt.Errorf("%w; select another backup by its ID", b.damage)
-		}
-	}
-	if best == nil {
-		return nil, fmt.Errorf("%s cannot restore the state at %s: %s", a, s.At.UTC().Format(time.RFC3339Nano), c.windows(candidates, s.Object))
-	}
-	return best, nil
-}
-
-func prefixed(prefix, value string) string {
-	if value == "" {
-		return ""
-	}
-	return prefix + value
-}
-
-// point returns what b can restore for a selection, or nil.
-func (c *Catalog) point(b Backup, s Selection) *Point {
-	p, until := &Point{Backup: b, selection: s, positions: c.positions}, c.until(b.manifest, s.Object)
-	switch {
-	case b.manifest == nil:
-		return nil
-	case !s.At.IsZero():
-		if p.Complete = s.At; s.At.Before(b.Finished) || s.At.After(until) {
-			return nil
-		}
-	case s.Backup != "":
-		p.Complete, p.positions = b.Started, nil
-	default:
-		p.Complete = cmp.Or(until, b.Started)
-	}
-	return p
-}
-
-// windows describes the periods in which backups can be restored by time.
-func (c *Catalog) windows(backups []Backup, object *actor.ID) string {
-	var periods [][2]time.Time
-	for _, b := range backups {
-		switch until, last := c.until(b.manifest, object), len(periods)-1; {
-		case until.IsZero():
-		case last < 0 || b.Finished.After(periods[last][1]):
-			periods = append(periods, [2]time.Time{b.Finished, until})
-		case until.After(periods[last][1]):
-			periods[last][1] = until
-		}
-	}
-	if len(periods) == 0 {
-		return "it has no continuous backup; select a full backup by its ID"
-	}
-	texts := make([]string, len(periods))
-	for i, p := range periods {
-		texts[i] = "from " + p[0].UTC().Format(time.RFC3339Nano) + " to " + p[1].UTC().Format(time.RFC3339Nano)
-	}
-	return "it covers the time " + strings.Join(texts, " and ")
+	return c.shipped(m, object)
 }

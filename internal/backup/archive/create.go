@@ -23,6 +23,9 @@ type ClusterInfo struct {
 	ID     string       `json:"id"`
 	Shards int          `json:"shards"`
 	Seed   cluster.Seed `json:"seed"`
+	// Earliest and Latest bound a time during the call, so that a backup does not depend on the caller's clock.
+	Earliest time.Time `json:"earliest"`
+	Latest   time.Time `json:"latest"`
 }
 
 // Source is a running cluster. Each result includes every write that was acknowledged before the call.
@@ -74,7 +77,7 @@ var errStalled = fmt.Errorf("the node sent no data for %v", stallTimeout)
 // Create takes a full backup. If it fails, the archive has no manifest for the backup, unless the
 // failure was in writing the manifest itself. progress may be nil.
 func (a *Archive) Create(ctx context.Context, from Source, scheduled bool, progress func(Progress)) (Backup, error) {
-	m := &Manifest{Started: time.Now().UTC(), Scheduled: scheduled}
+	began := time.Now()
 	// The metadata is read before the shards, because it refers to bundles that objects store.
 	info, err := from.Cluster(ctx)
 	if err == nil {
@@ -83,7 +86,17 @@ func (a *Archive) Create(ctx context.Context, from Source, scheduled bool, progr
 	if err != nil {
 		return Backup{}, err
 	}
-	m.ID, m.Cluster, m.Shards = NewID(m.Started), info.ID, make([]ShardSnapshot, info.Shards)
+	m := &Manifest{
+		ID: NewID(info.Earliest), Cluster: info.ID, Family: familyOf(info.Seed), Sequence: 1, Started: info.Earliest.UTC(), Scheduled: scheduled,
+		Revision: info.Seed.Metadata.Revision, Shards: make([]ShardSnapshot, info.Shards),
+	}
+	earlier, err := a.backups(ctx, m.Cluster, nil)
+	if err != nil {
+		return Backup{}, err
+	}
+	if n := len(earlier); n > 0 {
+		m.Sequence += earlier[n-1].sequence()
+	}
 	c := &creation{
 		archive: a, from: from, manifest: m, dir: backupDir(m.Cluster, m.ID),
 		uploads: make(chan struct{}, concurrency), meter: progressMeter{report: progress, now: Progress{Shards: info.Shards}},
@@ -94,7 +107,8 @@ func (a *Archive) Create(ctx context.Context, from Source, scheduled bool, progr
 		_ = a.deleteBackup(ctx, c.dir) // what remains is listed as unfinished
 		return Backup{}, err
 	}
-	m.Finished = time.Now().UTC()
+	m.Took = time.Since(began)
+	m.Finished = info.Latest.Add(m.Took).UTC()
 	return m.summary(), a.putDocument(ctx, c.dir+manifestName, m)
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,13 +16,13 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/cluster"
 )
 
 // segmentVersion is the first byte of a log segment. The generation's name and the index after which
-// the segment starts follow, and then the entries. An entry is its index, its time, the number of its
-// batches, and the batches. Numbers are varints, and names and batches are prefixed with their length.
-const segmentVersion = 1
+// the segment starts follow, and then the entries. An entry is its index, its time, that time's lead
+// over Entry.At, the number of its batches, and the batches. Numbers are varints, and names and batches
+// are prefixed with their length.
+const segmentVersion = 2
 
 // Mark identifies a log entry. The time tells apart entries that have the same index in different
 // histories of a shard, which arise when a cluster is recovered or its disks are rolled back.
@@ -32,10 +31,10 @@ type Mark struct {
 	Time  int64 // Unix nanoseconds by the leader's clock; 0 for the entry that bootstraps a shard
 }
 
-// AppendEntry encodes a log entry for PutSegment.
-func AppendEntry(dst []byte, mark Mark, batches [][]byte) []byte {
+// AppendEntry encodes a log entry for PutSegment. at is Entry.At.
+func AppendEntry(dst []byte, mark Mark, at int64, batches [][]byte) []byte {
 	dst = binary.AppendVarint(binary.AppendUvarint(dst, mark.Index), mark.Time)
-	dst = binary.AppendUvarint(dst, uint64(len(batches)))
+	dst = binary.AppendUvarint(binary.AppendVarint(dst, mark.Time-at), uint64(len(batches)))
 	for _, batch := range batches {
 		dst = append(binary.AppendUvarint(dst, uint64(len(batch))), batch...)
 	}
@@ -46,6 +45,9 @@ func AppendEntry(dst []byte, mark Mark, batches [][]byte) []byte {
 type Entry struct {
 	Mark
 
+	// At is a time before the entry was acknowledged, in Unix nanoseconds. It equals Time unless the
+	// leader's clock was wrong. A restore ends before the first entry whose At is after the selected time.
+	At      int64
 	Batches [][]byte
 	Rest    []byte // the encoded entries that follow
 }
@@ -71,6 +73,7 @@ func Entries(data []byte) iter.Seq2[Entry, error] {
 func decodeEntry(data []byte) (e Entry, ok bool) {
 	r := record.NewReader(data)
 	e.Index, e.Time = r.Uvarint(), r.Varint()
+	e.At = e.Time - r.Varint()
 	for range r.Count(len(actor.ID{})) { // a batch names its object
 		e.Batches = append(e.Batches, r.Bytes(record.MaxBlobBytes))
 	}
@@ -98,20 +101,21 @@ type segment struct {
 
 	after uint64
 	last  Mark
+	at    int64 // Entry.At of the last entry
 }
 
 func segmentHeader(generation string, after uint64) []byte {
 	return binary.AppendUvarint(record.AppendText([]byte{segmentVersion}, generation), after)
 }
 
-// PutSegment stores the encoded entries that follow the index after and end with last. A generation
-// begins with a segment that has no entries.
-func (a *Archive) PutSegment(ctx context.Context, l Log, after uint64, last Mark, entries [][]byte) error {
+// PutSegment stores the encoded entries that follow the index after and end with last, whose Entry.At
+// is at. A generation begins with a segment that has no entries.
+func (a *Archive) PutSegment(ctx context.Context, l Log, after uint64, last Mark, at int64, entries [][]byte) error {
 	data := segmentHeader(l.Generation, after)
 	for _, encoded := range entries {
 		data = append(data, encoded...)
 	}
-	_, _, err := a.putNamed(ctx, fmt.Sprintf("%s%016x-%016x-%016x", l.dir(), last.Index, after, uint64(last.Time)), data)
+	_, _, err := a.putNamed(ctx, fmt.Sprintf("%s%016x-%016x-%016x-%016x", l.dir(), last.Index, after, uint64(last.Time), uint64(at)), data)
 	return err
 }
 
@@ -128,7 +132,7 @@ func (a *Archive) segments(ctx context.Context, l Log, from uint64) (all []segme
 
 func parseSegment(dir, name string) (s segment, ok bool) {
 	fields, file := splitName(dir, name)
-	var numbers [3]uint64
+	var numbers [4]uint64
 	if len(fields) != len(numbers) {
 		return s, false
 	}
@@ -138,7 +142,7 @@ func parseSegment(dir, name string) (s segment, ok bool) {
 			return s, false
 		}
 	}
-	return segment{File: file, after: numbers[1], last: Mark{Index: numbers[0], Time: int64(numbers[2])}}, true
+	return segment{File: file, after: numbers[1], last: Mark{Index: numbers[0], Time: int64(numbers[2])}, at: int64(numbers[3])}, true
 }
 
 // End returns the last entry of a generation, or false if the generation ends before the index from.
@@ -157,6 +161,14 @@ type Position struct {
 	Generation string    `json:"generation"`
 	Index      uint64    `json:"index"`
 	Time       time.Time `json:"time"`
+	// Serial orders the positions of a shard without a clock. Each owner takes the next number.
+	Serial uint64 `json:"serial"`
+	// Revision is the metadata revision of the generation's last seed. Only SeedShard has one.
+	Revision uint64 `json:"revision,omitempty"`
+}
+
+func (p Position) newer(other Position) bool {
+	return cmp.Or(cmp.Compare(p.Serial, other.Serial), cmp.Compare(p.Index, other.Index), p.Time.Compare(other.Time)) > 0
 }
 
 func positionsDir(cluster string) string { return cluster + "/positions/" }
@@ -173,7 +185,7 @@ type NodePositions map[string][]Position
 func (n NodePositions) Newest(shard int) (newest Position) {
 	for _, positions := range n {
 		for _, p := range positions {
-			if p.Shard == shard && p.Time.After(newest.Time) {
+			if p.Shard == shard && p.newer(newest) {
 				newest = p
 			}
 		}
@@ -183,11 +195,12 @@ func (n NodePositions) Newest(shard int) (newest Position) {
 
 // Positions returns the positions that the nodes of a cluster have recorded.
 func (a *Archive) Positions(ctx context.Context, cluster string) (NodePositions, error) {
-	return readDocuments[[]Position](ctx, a, positionsDir(cluster))
+	return readDocuments[[]Position](ctx, a, positionsDir(cluster), nil)
 }
 
-// readDocuments returns the documents in dir by their names without the extension.
-func readDocuments[T any](ctx context.Context, a *Archive, dir string) (map[string]T, error) {
+// readDocuments returns the documents in dir by their names without the extension. It does not read
+// those again that are in known.
+func readDocuments[T any](ctx context.Context, a *Archive, dir string, known map[string]T) (map[string]T, error) {
 	names, err := a.store.List(ctx, dir, "")
 	if err != nil {
 		return nil, err
@@ -198,7 +211,11 @@ func readDocuments[T any](ctx context.Context, a *Archive, dir string) (map[stri
 		if !ok {
 			continue
 		}
-		var content T
+		content, ok := known[base]
+		if ok {
+			all[base] = content
+			continue
+		}
 		switch err := a.getDocument(ctx, dir+name, &content); {
 		case err == nil:
 			all[base] = content
@@ -227,28 +244,11 @@ func (a *Archive) PutGap(ctx context.Context, gap Gap) error {
 	return a.putDocument(ctx, gapsDir(gap.Cluster)+gap.Generation+".json", gap)
 }
 
-func (a *Archive) gaps(ctx context.Context, cluster string) ([]Gap, error) {
-	byName, err := readDocuments[Gap](ctx, a, gapsDir(cluster))
+func (a *Archive) gaps(ctx context.Context, cluster string, known []Gap) ([]Gap, error) {
+	byName := make(map[string]Gap, len(known))
+	for _, gap := range known {
+		byName[gap.Generation] = gap
+	}
+	byName, err := readDocuments(ctx, a, gapsDir(cluster), byName)
 	return slices.SortedFunc(maps.Values(byName), func(a, b Gap) int { return cmp.Or(a.Time.Compare(b.Time), a.Shard-b.Shard) }), err
-}
-
-func seedsDir(cluster string) string { return cluster + "/seeds/" }
-
-// PutSeed records that the cluster had a seed at the given time.
-func (a *Archive) PutSeed(ctx context.Context, clusterID string, at time.Time, seed cluster.Seed) error {
-	data, err := json.Marshal(seed)
-	if err == nil {
-		_, _, err = a.putNamed(ctx, fmt.Sprintf("%s%016x-%016x", seedsDir(clusterID), at.UnixNano(), seed.Metadata.Revision), data)
-	}
-	return err
-}
-
-func parseSeedName(dir, name string) (f File, at time.Time, revision uint64, ok bool) {
-	fields, f := splitName(dir, name)
-	if len(fields) != 2 {
-		return f, at, 0, false
-	}
-	nanoseconds, timeErr := strconv.ParseInt(fields[0], 16, 64)
-	revision, err := strconv.ParseUint(fields[1], 16, 64)
-	return f, time.Unix(0, nanoseconds), revision, timeErr == nil && err == nil
 }

@@ -2,7 +2,7 @@ package archive
 
 import (
 	"context"
-	"errors"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -10,110 +10,141 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-const (
-	// abandonedAfter is the least age at which an unfinished backup is deleted.
-	abandonedAfter = 24 * time.Hour
-	// concurrentDeletes is high because a day of log consists of thousands of small files.
-	concurrentDeletes = 16
-)
+// concurrentDeletes is high because a day of log consists of thousands of small files.
+const concurrentDeletes = 16
 
-// Prune deletes what a cluster no longer needs to restore the states since now-retention. It keeps the
-// newest scheduled backup that had finished by then, all later ones, and their logs. It never deletes a
-// complete manual backup, a damaged backup, or a file of another cluster.
-func (a *Archive) Prune(ctx context.Context, cluster string, now time.Time, retention time.Duration) error {
-	all, err := a.backups(ctx, cluster)
-	if err != nil {
-		return err
-	}
-	var kept []*Manifest // oldest first
-	var expired []string
-	for _, b := range all {
-		switch {
-		case b.State == "unfinished" && now.Sub(b.Started) > max(retention, abandonedAfter):
-			expired = append(expired, b.ID)
-		case b.Scheduled && now.Sub(b.Finished) >= retention:
-			for _, m := range kept {
-				expired = append(expired, m.ID)
-			}
-			kept = []*Manifest{b.manifest}
-		case b.Scheduled:
-			kept = append(kept, b.manifest)
+// Retention says which scheduled backups are needed to restore the states of the last Period.
+type Retention struct {
+	Period time.Duration
+	// MaxPause is the most that the time between two backups counts towards the period. A longer pause is
+	// a downtime or a wrong clock, and neither must make all earlier backups expire.
+	MaxPause time.Duration
+	// Observed is for how long the caller has been running. That much time has certainly passed.
+	Observed time.Duration
+}
+
+// Expired returns the IDs of the scheduled backups before the newest one that is older than the
+// retention. The catalog must be of one cluster.
+func (c *Catalog) Expired(now time.Time, r Retention) (ids []string) {
+	var age time.Duration
+	later, limit := now, r.MaxPause+r.Observed
+	for _, m := range slices.Backward(c.scheduled()) {
+		if age >= r.Period {
+			ids = append(ids, m.ID)
 		}
+		age += min(max(later.Sub(m.Finished), 0), limit)
+		later, limit = m.Finished, r.MaxPause+m.Took
 	}
+	return ids
+}
+
+// Prune deletes the given backups of a cluster, and then the files that no other backup needs. It never
+// deletes a file of another cluster.
+func (a *Archive) Prune(ctx context.Context, cluster string, shards int, ids []string) error {
 	// Backups go first, so that none is left without its log.
-	for _, id := range expired {
+	for _, id := range ids {
 		if err := a.deleteBackup(ctx, backupDir(cluster, id)); err != nil {
 			return err
 		}
 	}
-	if len(kept) == 0 {
-		return nil
-	}
-	for shard := range kept[0].Shards {
-		if err := a.pruneLog(ctx, kept, shard); err != nil {
-			return err
-		}
-	}
-	return a.pruneRecords(ctx, cluster, kept[0].Started)
-}
-
-func (a *Archive) pruneLog(ctx context.Context, kept []*Manifest, shard int) error {
-	cluster := kept[0].Cluster
-	generations, err := a.directories(ctx, generationsDir(cluster, shard))
-	if err != nil {
+	c := newCatalog()
+	if err := c.add(ctx, a, cluster, nil); err != nil {
 		return err
 	}
-	for _, generation := range generations {
-		l, needed := Log{cluster, shard, generation}, []uint64(nil)
-		for _, m := range kept {
-			if shard < len(m.Shards) && m.Shards[shard].Generation == generation {
-				needed = append(needed, m.Shards[shard].Index)
-			}
-		}
-		if began, ok := timeOfID(generation); len(needed) == 0 && (!ok || !began.Add(time.Second).Before(kept[0].Started)) {
-			continue // a backup in progress may refer to it
-		}
-		segments, err := a.segments(ctx, l, 0)
+	for shard := range shards {
+		generations, err := a.directories(ctx, generationsDir(cluster, shard))
 		if err != nil {
 			return err
 		}
-		if len(needed) > 0 && len(segments) > 0 { // the last segment stays, because the next owner continues from it
-			first := slices.Min(needed)
-			segments = slices.DeleteFunc(segments[:len(segments)-1], func(s segment) bool { return s.last.Index > first })
+		for _, generation := range generations {
+			if err := a.pruneGeneration(ctx, c, Log{cluster, shard, generation}); err != nil {
+				return err
+			}
 		}
-		var names []string
-		for _, s := range segments {
-			names = append(names, s.Name)
-		}
-		if err := a.deleteAll(ctx, names); err != nil {
-			return err
+	}
+	return a.pruneRecords(ctx, c, cluster)
+}
+
+// oldestOn returns the first scheduled backup that a generation continues, or nil.
+func (c *Catalog) oldestOn(shard int, generation string) *Manifest {
+	for _, m := range c.scheduled() {
+		if shard >= 0 && shard < len(m.Shards) && m.Shards[shard].Generation == generation {
+			return m
 		}
 	}
 	return nil
 }
 
-// pruneRecords deletes the seeds, gaps and positions from before the horizon.
-func (a *Archive) pruneRecords(ctx context.Context, cluster string, horizon time.Time) error {
-	gaps, gapErr := a.gaps(ctx, cluster)
-	byNode, err := a.Positions(ctx, cluster)
-	if err := errors.Join(gapErr, err); err != nil {
+// pruneGeneration deletes the segments and seeds that precede every backup that the generation
+// continues. The last of each stays until the generation has ended, because the next owner continues from it.
+func (a *Archive) pruneGeneration(ctx context.Context, c *Catalog, l Log) error {
+	index, revision := uint64(math.MaxUint64), uint64(math.MaxUint64)
+	base := c.oldestOn(l.Shard, l.Generation)
+	if base != nil {
+		index, revision = base.Shards[l.Shard].Index, base.Revision
+	}
+	keep := 1
+	if base == nil && c.Newest(l.Shard).Generation != l.Generation &&
+		slices.ContainsFunc(c.Gaps, func(gap Gap) bool { return gap.Generation == l.Generation }) {
+		keep = 0
+	}
+	segments, err := a.segments(ctx, l, 0)
+	if err != nil {
+		return err
+	}
+	seeds, err := a.seeds(ctx, l)
+	if err != nil {
 		return err
 	}
 	var names []string
-	for _, gap := range gaps {
-		if gap.Detected.Before(horizon) {
+	for _, s := range seeds[:max(len(seeds)-keep, 0)] {
+		if s.revision < revision {
+			names = append(names, s.Name)
+		}
+	}
+	for _, s := range segments[:max(len(segments)-keep, 0)] {
+		if s.last.Index <= index {
+			names = append(names, s.Name)
+		}
+	}
+	if base == nil && len(names) > 0 {
+		// A backup that begins after this check does not need the files that were listed before it.
+		if quiet, err := a.onlyComplete(ctx, c, l.Cluster); !quiet {
+			return err
+		}
+	}
+	return a.deleteAll(ctx, names)
+}
+
+// onlyComplete reports whether the cluster has no backups but the catalog's complete ones.
+func (a *Archive) onlyComplete(ctx context.Context, c *Catalog, cluster string) (bool, error) {
+	ids, err := a.directories(ctx, backupsDir(cluster))
+	return err == nil && !slices.ContainsFunc(ids, func(id string) bool {
+		_, isBackup := timeOfID(id)
+		return isBackup && c.manifest(id) == nil
+	}), err
+}
+
+// pruneRecords deletes the gaps from before the oldest backup, and the positions that newer ones replace.
+func (a *Archive) pruneRecords(ctx context.Context, c *Catalog, cluster string) error {
+	kept := c.scheduled()
+	if len(kept) == 0 {
+		return nil
+	}
+	var names []string
+	for _, gap := range c.Gaps {
+		if gap.Detected.Before(kept[0].Started) && c.oldestOn(gap.Shard, gap.Generation) == nil {
 			names = append(names, gapsDir(cluster)+gap.Generation+".json")
 		}
 	}
-	for node, positions := range byNode {
-		if !slices.ContainsFunc(positions, func(p Position) bool { return !byNode.Newest(p.Shard).Time.After(p.Time) || p.Time.After(horizon) }) {
+	for node, positions := range c.byNode {
+		if !slices.ContainsFunc(positions, func(p Position) bool {
+			return !c.Newest(p.Shard).newer(p) || c.oldestOn(p.Shard, p.Generation) != nil
+		}) {
 			names = append(names, positionsDir(cluster)+node+".json")
 		}
 	}
-	return errors.Join(a.deleteAll(ctx, names), a.deleteFiles(ctx, seedsDir(cluster), func(name string) bool {
-		_, at, _, ok := parseSeedName("", name)
-		return ok && at.Before(horizon)
-	}))
+	return a.deleteAll(ctx, names)
 }
 
 // deleteFiles deletes the files in dir whose names match.

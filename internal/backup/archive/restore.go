@@ -3,7 +3,6 @@ package archive
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -25,40 +24,47 @@ const (
 	segmentsAhead = 4
 )
 
+// Seed returns the seed of the cluster at p.
+func (a *Archive) Seed(ctx context.Context, p *Point) (cluster.Seed, error) {
+	r := &reading{archive: a, manifest: p.Backup.manifest}
+	if err := r.findSeeds(ctx, p); err != nil {
+		return cluster.Seed{}, err
+	}
+	return r.seed(ctx)
+}
+
 // Restore builds a state store with the given number of shards in the empty directory cfg.Dir, as
 // cluster.SeedFunc requires. It sets cfg.ShardOf. After an error the caller must delete the directory.
 // progress may be nil.
-func (a *Archive) Restore(ctx context.Context, p *Point, cfg store.Config, shards int, progress func(Progress),
-) (cluster.Seed, error) {
+func (a *Archive) Restore(ctx context.Context, p *Point, cfg store.Config, shards int, progress func(Progress)) error {
 	return a.build(ctx, p, cfg, shards, progress, func(b *store.Builder) error { return b.Finish(cluster.SeedIndex) })
 }
 
 // ExportObject writes the object stream of the object that p selects. It rebuilds the object in
 // cfg.Dir, which the caller must delete. If the object had no data, the error wraps store.ErrNoObject.
 func (a *Archive) ExportObject(ctx context.Context, p *Point, cfg store.Config, out io.Writer, progress func(Progress)) error {
-	_, err := a.build(ctx, p, cfg, 1, progress, func(b *store.Builder) error { return b.Store().ExportObject(*p.selection.Object, out) })
-	return err
+	return a.build(ctx, p, cfg, 1, progress, func(b *store.Builder) error { return b.Store().ExportObject(*p.selection.Object, out) })
 }
 
 func (a *Archive) build(ctx context.Context, p *Point, cfg store.Config, shards int, progress func(Progress),
 	finish func(*store.Builder) error,
-) (seed cluster.Seed, err error) {
+) error {
 	r, err := a.newReading(ctx, p, progress)
 	if err != nil {
-		return seed, err
+		return err
 	}
-	if seed, err = r.seed(ctx); err != nil {
-		return seed, err
+	if _, err := r.seed(ctx); err != nil { // checks the feature level
+		return err
 	}
 	cfg.ShardOf = func(id actor.ID) uint32 { return uint32(placement.ShardOf(id, shards)) }
 	b, err := store.NewBuilder(cfg, shards, p.selection.Object)
 	if err != nil {
-		return seed, err
+		return err
 	}
 	if err = r.run(ctx, b); err == nil {
 		err = finish(b)
 	}
-	return seed, errors.Join(err, b.Store().Close())
+	return errors.Join(err, b.Store().Close())
 }
 
 // Verify reads and checks every file that a restore of p needs. If the files are encrypted and the
@@ -122,24 +128,14 @@ func (a *Archive) newReading(ctx context.Context, p *Point, progress func(Progre
 	m := p.Backup.manifest
 	r := &reading{
 		archive: a, manifest: m, shards: m.shardsFor(p.selection.Object), logs: make([][]segment, len(m.Shards)),
-		seeds: []File{m.Seed}, until: math.MaxInt64,
+		until: math.MaxInt64,
 	}
 	r.meter.report, r.meter.now.Shards = progress, len(r.shards)
-	if p.positions == nil || !m.Scheduled {
-		return r, nil
+	if err := r.findSeeds(ctx, p); err != nil || p.positions == nil {
+		return r, err
 	}
 	if !p.selection.At.IsZero() {
 		r.until = p.selection.At.UnixNano()
-	}
-	names, err := a.store.List(ctx, seedsDir(m.Cluster), fmt.Sprintf("%016x", m.Started.UnixNano()))
-	if err != nil {
-		return nil, err
-	}
-	var newest uint64
-	for _, name := range names {
-		if f, at, revision, ok := parseSeedName(seedsDir(m.Cluster), name); ok && !at.After(p.Complete) && revision >= newest {
-			r.seeds, newest = []File{m.Seed, f}, revision
-		}
 	}
 	return r, r.eachShard(ctx, func(ctx context.Context, shard int) (err error) {
 		if generation := m.Shards[shard].Generation; generation != "" {
@@ -147,6 +143,29 @@ func (a *Archive) newReading(ctx context.Context, p *Point, progress func(Progre
 		}
 		return err
 	})
+}
+
+// findSeeds selects the backup's seed, and the last later one up to p.Complete, by which time its bundles are stored.
+func (r *reading) findSeeds(ctx context.Context, p *Point) error {
+	m := r.manifest
+	if r.seeds = []File{m.Seed}; p.positions == nil {
+		return nil
+	}
+	l, reached := Log{m.Cluster, SeedShard, m.Shards[SeedShard].Generation}, m.Revision
+	all, err := r.archive.seeds(ctx, l)
+	if err != nil {
+		return err
+	}
+	for _, s := range all {
+		if s.revision >= m.Revision && !s.at.After(p.Complete) {
+			r.seeds = []File{m.Seed, s.File}
+		}
+		reached = max(reached, s.revision)
+	}
+	if known := p.positions[l.Generation].Revision; reached < known && (len(all) == 0 || !all[len(all)-1].at.After(p.Complete)) {
+		return r.archive.damaged(l.seedsDir(), fmt.Errorf("the metadata of revision %016x is missing; select a full backup by its ID", known))
+	}
+	return nil
 }
 
 // chain returns the segments that continue a shard's snapshot without a hole. known is an index that
@@ -161,7 +180,7 @@ func (r *reading) chain(ctx context.Context, l Log, known uint64) (chain []segme
 		if known = max(known, s.last.Index); s.after > reached || s.last.Index <= reached {
 			continue
 		}
-		if chain, reached = append(chain, s), s.last.Index; s.last.Time > r.until {
+		if chain, reached = append(chain, s), s.last.Index; s.at > r.until {
 			return chain, nil
 		}
 	}
@@ -183,13 +202,9 @@ func filesOf(segments []segment) []File {
 // seed returns the seed with the newest metadata.
 func (r *reading) seed(ctx context.Context) (newest cluster.Seed, err error) {
 	for _, f := range r.seeds {
-		data, err := r.archive.read(ctx, f)
+		seed, err := r.archive.readSeed(ctx, f)
 		if err != nil {
 			return newest, err
-		}
-		var seed cluster.Seed
-		if err := json.Unmarshal(data, &seed); err != nil || len(seed.IDSecret) != record.IDSecretBytes {
-			return newest, r.archive.damaged(f.Name, errors.New("the file does not describe a cluster"))
 		}
 		if seed.FeatureLevel > cluster.NewestFeatureLevel {
 			return newest, r.archive.damaged(f.Name, fmt.Errorf("the backup has feature level %d, and this release supports %d",
@@ -294,19 +309,19 @@ func (s segment) batches(data []byte, generation string, applied uint64, until i
 	if !ok {
 		return nil, false, errors.New("the log segment has an unknown format version or belongs to another log")
 	}
-	last := Mark{Index: s.after, Time: s.last.Time}
+	last, at := Mark{Index: s.after, Time: s.last.Time}, s.at
 	for e, err := range Entries(entries) {
 		if err != nil || e.Index <= last.Index {
 			return nil, false, errSegment
 		}
-		if last = e.Mark; e.Index <= applied {
+		if last, at = e.Mark, e.At; e.Index <= applied {
 			continue
 		}
-		if reachedEnd = reachedEnd || e.Time > until; !reachedEnd {
+		if reachedEnd = reachedEnd || e.At > until; !reachedEnd {
 			batches = append(batches, e.Batches...)
 		}
 	}
-	if last != s.last {
+	if last != s.last || at != s.at {
 		return nil, false, errSegment
 	}
 	return batches, reachedEnd, nil

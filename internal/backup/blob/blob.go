@@ -37,18 +37,21 @@ func IsDirectory(location string) bool { return !strings.Contains(location, "://
 
 // Open returns the store at a location without contacting it. The location is the path of an existing
 // directory, or s3://BUCKET/PREFIX with the optional parameters endpoint and region.
+//
+// An operation of the store returns once its context is done, and at the latest after two minutes. It may
+// still take effect afterwards, so the data of a Put must never be modified.
 func Open(location string) (Store, error) {
 	switch {
 	case location == "":
 		return nil, errors.New("the location is empty: want a directory or s3://BUCKET/PREFIX")
 	case IsDirectory(location):
-		return directory(location), nil
+		return newInterruptible(directory(location)), nil
 	}
 	b, err := openBucket(location)
 	if err != nil {
 		return nil, err
 	}
-	return b, nil
+	return newInterruptible(b), nil
 }
 
 func checkName(name string) error {

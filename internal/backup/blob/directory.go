@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 // directory is a Store in a file system. It never creates its root, so that it does not fill the local
@@ -136,11 +137,28 @@ func (d directory) Delete(ctx context.Context, name string) error {
 		if err := ignoreMissing(root.Remove(name)); err != nil {
 			return err
 		}
-		if dir := path.Dir(name); dir != "." {
-			_ = root.Remove(dir) // fails if the directory has other files
+		if dir := path.Dir(name); dir != "." && root.Remove(dir) != nil {
+			removeLeftovers(root, dir)
 		}
 		return nil
 	})
+}
+
+// removeLeftovers removes a directory that holds only files of writes that a crash has interrupted.
+func removeLeftovers(root *os.Root, name string) {
+	dir, err := root.Open(name)
+	if err != nil {
+		return
+	}
+	defer dir.Close() //nolint:errcheck // only read
+	entries, _ := dir.ReadDir(maxOperations)
+	for _, entry := range entries {
+		if info, err := entry.Info(); err != nil || !strings.HasPrefix(entry.Name(), tempPrefix) || time.Since(info.ModTime()) < requestTimeout {
+			return
+		}
+		_ = root.Remove(path.Join(name, entry.Name())) // the next Delete tries again
+	}
+	_ = root.Remove(name) // fails if the directory has other files
 }
 
 func ignoreMissing(err error) error {

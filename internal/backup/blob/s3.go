@@ -20,9 +20,7 @@ import (
 
 const (
 	defaultEndpoint = "https://s3.amazonaws.com"
-	// requestTimeout limits one operation, including its retries.
-	requestTimeout = 2 * time.Minute
-	maxAttempts    = 4
+	maxAttempts     = 4
 )
 
 // bucket is a Store in S3-compatible object storage.
@@ -88,8 +86,6 @@ func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	// A single request leaves no parts behind if it fails. The server checks the MD5 sum.
 	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(data), int64(len(data)),
 		minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true})
@@ -100,8 +96,6 @@ func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	body, info, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, b.wrap("read", name, err)
@@ -115,8 +109,6 @@ func (b *bucket) List(ctx context.Context, dir, after string) ([]string, error) 
 	if err := checkName(dir); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	options := minio.ListObjectsOptions{Prefix: b.prefix + dir}
 	if after != "" {
 		options.StartAfter = options.Prefix + after
@@ -138,7 +130,5 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	return b.wrap("delete", name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }

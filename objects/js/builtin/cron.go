@@ -18,6 +18,8 @@ type CronHost interface {
 	// Crons returns the cron expressions of a project's running version, or none if the node does not
 	// run the project. ready is false while the node is loading its projects.
 	Crons(project string) (expressions []string, ready bool)
+	// ClockTrusted reports whether the node's clock is known to be right.
+	ClockTrusted() bool
 	// StartCron starts the project's scheduled handler. It must not block.
 	StartCron(project, expression string, scheduled time.Time)
 }
@@ -51,6 +53,8 @@ const (
 	cronKey = "schedule"
 	// notReadyDelay is the time between alarms while the owner is loading its projects.
 	notReadyDelay = 2 * time.Second
+	// maxClockLead is how far the clock of an earlier owner can be ahead of a trusted one.
+	maxClockLead = time.Minute
 )
 
 // cronState is the stored state of a schedule.
@@ -68,19 +72,42 @@ func (c *cronSchedule) sync(ctx context.Context, _ struct{}) ([]string, error) {
 	if !ready {
 		return nil, nil
 	}
-	state, _, err := actor.Get[cronState](ctx, c.storage, cronKey)
+	stored, _, err := actor.Get[cronState](ctx, c.storage, cronKey)
 	if err != nil {
 		return nil, err
+	}
+	state := stored
+	if c.host.ClockTrusted() {
+		state = stored.withoutFuture()
 	}
 	next, err := state.follow(expressions)
 	if err != nil {
 		return nil, err
 	}
-	_, armed, err := c.storage.Alarm(ctx)
-	if err == nil && (!maps.EqualFunc(next, state.Next, time.Time.Equal) || !armed && len(next) > 0) {
+	alarm, armed, err := c.storage.Alarm(ctx)
+	late := len(next) > 0 && (!armed || alarm.After(firstRun(next)) && time.Until(alarm) > maxClockLead)
+	if err == nil && (late || !maps.EqualFunc(next, stored.Next, time.Time.Equal)) {
 		err = c.store(ctx, cronState{next, state.Started})
 	}
 	return slices.Sorted(maps.Keys(next)), err
+}
+
+func firstRun(next map[string]time.Time) time.Time {
+	return slices.MinFunc(slices.Collect(maps.Values(next)), time.Time.Compare)
+}
+
+// withoutFuture forgets the times that only a clock that was ahead can have stored. They would skip runs.
+func (s cronState) withoutFuture() cronState {
+	limit := time.Now().Add(maxClockLead)
+	if s.Started.After(limit) {
+		s.Started = time.Time{}
+	}
+	s.Next = maps.Clone(s.Next)
+	maps.DeleteFunc(s.Next, func(expression string, at time.Time) bool {
+		latest, err := bundle.NextCron(expression, limit)
+		return err != nil || at.After(latest)
+	})
+	return s
 }
 
 // follow returns the next runs of the expressions. Those that s already has keep their time.
@@ -107,7 +134,7 @@ func (c *cronSchedule) store(ctx context.Context, state cronState) error {
 		if len(state.Next) == 0 {
 			return tx.DeleteAlarm(ctx)
 		}
-		return tx.SetAlarm(ctx, slices.MinFunc(slices.Collect(maps.Values(state.Next)), time.Time.Compare))
+		return tx.SetAlarm(ctx, firstRun(state.Next))
 	})
 }
 

@@ -28,6 +28,8 @@ func (h *fakeCronHost) StartCron(_, _ string, scheduled time.Time) {
 	h.change(func() { h.runs = append(h.runs, scheduled.Format("15:04")) })
 }
 
+func (*fakeCronHost) ClockTrusted() bool { return true }
+
 func (h *fakeCronHost) change(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

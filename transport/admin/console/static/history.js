@@ -11,8 +11,6 @@ export class History {
   /** The reports in the newest response, and the names of the nodes that it lacks. */
   current = []
   unreachable = []
-  /** When the newest scheduled backup that any node has reported finished, or 0. */
-  lastBackup = 0
   /** The first and the last second for which traffic is known. */
   first = Infinity
   last = 0
@@ -42,7 +40,6 @@ export class History {
       this.reports.set(report.node, { ...report, skew })
       this.first = Math.min(this.first, toSecond(Math.max(started, time - keptSeconds * 1000) + skew))
       this.last = Math.min(this.last, toSecond(time + skew) - 1)
-      if (report.backup.last_success) this.lastBackup = Math.max(this.lastBackup, Date.parse(report.backup.last_success))
       for (const sample of report.traffic) {
         const second = sample.second + skew / 1000
         this.#samples.set(second, (this.#samples.get(second) ?? new Map()).set(report.node, sample))

@@ -19,16 +19,23 @@ const hasTraffic = (cluster) => cluster.stale || !cluster.historyFreshness.stale
 const versions = ({ history }) => [...new Set(history.current.map(({ version }) => version))]
 
 function backupFigure(cluster) {
-  const { history, now } = cluster
-  const current = hasTraffic(cluster) ? history.current.map(({ backup }) => backup) : []
-  const [interval, rpo, lag] = ["interval_seconds", "rpo_seconds", "lag_seconds"].map((field) => Math.max(0, ...current.map((b) => b[field])))
-  if (current.length === 0) return figure("Last backup", unknown, "")
-  if (interval === 0) return figure("Last backup", "Off", "No backups are scheduled")
-  const behind = cluster.overview.shards.every(({ owner }) => owner) ? `${duration(lag * 1000)} behind` : "lag unknown" // only owners know it
-  const detail = rpo > 0 ? `Continuous, ${behind}` : `Every ${duration(interval * 1000)}`
-  if (!history.lastBackup) return figure("Last backup", "Unknown", detail, "warning")
-  const age = now - history.lastBackup
-  return figure("Last backup", `${duration(age)} ago`, detail, age > 2000 * interval || lag > rpo + 60 ? "warning" : "") // as in the alerts
+  const title = "Restorable until"
+  const reports = hasTraffic(cluster) ? cluster.history.current : []
+  if (reports.length === 0) return figure(title, unknown, "")
+  if (!reports.some(({ backup }) => backup.interval_seconds > 0)) return figure(title, "Off", "No backups are scheduled")
+  const report = reports.find(({ backup }) => backup.checked)
+  if (!report) return figure(title, "Unknown", "The owner of shard 0 has not read the backups", "warning")
+  const { restorable_until: until, rpo_seconds: rpo, interval_seconds: interval, problem } = report.backup
+  if (!until) return figure(title, "Nothing", "No backup can be restored", "bad")
+  const age = Math.max(0, Date.parse(report.time) - Date.parse(until))
+  return figure(title, `${duration(age)} ago`, rpo > 0 ? "Continuous backup" : `Backup every ${duration(interval * 1000)}`, problem ? "bad" : "")
+}
+
+/** Lists what the nodes report about their backups, clocks, settings and projects. */
+function problemList(cluster) {
+  const reports = hasTraffic(cluster) ? cluster.history.current : []
+  return reports.flatMap(({ node, backup, problems }) =>
+    [backup.problem, ...problems].filter(Boolean).map((problem) => h("li", {}, h("b", {}, node), `: ${problem}`)))
 }
 
 function figures(cluster) {
@@ -118,6 +125,7 @@ export function overviewPage({ cluster, signal }) {
   const parts = Object.fromEntries(["nodes", "details", "hot", "events"].map((name) => [name, h(`div.${name}-body`)]))
   const notes = Object.fromEntries(["nodes", "rate", "latency", "hot", "events"].map((name) => [name, h("span.soft")]))
   const summary = h("dl.figures")
+  const problems = h("ul.problems", { "aria-label": "Problems", hidden: true })
   const map = h("div.shards", { role: "radiogroup", "aria-label": "Shards by owner", onchange: draw })
   const range = h("select", { "aria-label": "Time range of the charts", onchange: draw },
     h("option", { value: 60 }, "1 minute"), h("option", { value: 300 }, "5 minutes"))
@@ -139,6 +147,9 @@ export function overviewPage({ cluster, signal }) {
     if (!overview) return
     const events = history.events()
     render(summary, figures(cluster))
+    const items = problemList(cluster)
+    render(problems, items)
+    problems.hidden = items.length === 0
     render(parts.nodes, nodeTable(cluster))
     render(notes.nodes, caveat(cluster.stale) || `As seen by ${overview.seen_by}`, versions(cluster).length === 1 && ` · version ${versions(cluster)}`)
     map.classList.toggle("dense", overview.shards.length > 32)
@@ -166,6 +177,7 @@ export function overviewPage({ cluster, signal }) {
   return {
     element: h("div.overview", {},
       summary,
+      problems,
       card("nodes", "Nodes", notes.nodes, parts.nodes),
       card("shards", "Shards", null, map, parts.details),
       card("rate", "Traffic per second", [notes.rate, range], rates.element),

@@ -1,7 +1,8 @@
-package deployments
+package secrets
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -9,13 +10,13 @@ import (
 )
 
 func TestSecrets(t *testing.T) {
-	keys := func(fills ...byte) (k KeyEncryptionKeys) {
+	keys := func(fills ...byte) (k Keys) {
 		for _, b := range fills {
 			k.Current = append(k.Current, bytes.Repeat([]byte{b}, secretsKeyBytes))
 		}
 		return k
 	}
-	s := new(Secrets)
+	s := new(Set)
 	for _, change := range [][2]string{{"TOKEN", "abc"}, {"OTHER", "x"}, {"TOKEN", "hunter2"}, {"OTHER", ""}} {
 		if err := s.Put(keys(1), change[0], change[1]); err != nil {
 			t.Fatal(err)
@@ -24,11 +25,11 @@ func TestSecrets(t *testing.T) {
 	if open, err := s.Open(keys(2, 1)); err != nil || fmt.Sprint(open) != "map[TOKEN:hunter2]" || s.Revision != 4 {
 		t.Errorf("Open = %v, %v at revision %d", open, err, s.Revision)
 	}
-	if data, err := (&Project{Secrets: *s}).encode(); err != nil || bytes.Contains(data, []byte("hunter2")) {
-		t.Errorf("the project is stored as %s, %v", data, err)
+	if data, err := json.Marshal(s); err != nil || bytes.Contains(data, []byte("hunter2")) {
+		t.Errorf("the set is stored as %s, %v", data, err)
 	}
-	if _, err := s.Open(keys(2)); !errors.Is(err, ErrSecretsKey) {
-		t.Errorf("Open with another key: %v, want ErrSecretsKey", err)
+	if _, err := s.Open(keys(2)); !errors.Is(err, ErrKey) {
+		t.Errorf("Open with another key: %v, want ErrKey", err)
 	}
 	// A node with the wrong key can write a secret, and does not destroy the others.
 	mixed := *s
@@ -40,7 +41,7 @@ func TestSecrets(t *testing.T) {
 	}
 	// During a key rotation there are two keys, and their order differs between nodes.
 	for _, step := range []struct {
-		keys KeyEncryptionKeys
+		keys Keys
 		want bool
 	}{{keys(1), false}, {keys(1, 2), true}, {keys(2, 1), false}, {keys(2), false}} {
 		if got := s.Reencrypt(step.keys); got != step.want {
@@ -50,7 +51,7 @@ func TestSecrets(t *testing.T) {
 	if open, err := s.Open(keys(2)); err != nil || open["TOKEN"] != "hunter2" {
 		t.Errorf("Open with the new key = %v, %v", open, err)
 	}
-	for _, wrong := range [][2]string{{"a-b", "x"}, {"", "x"}, {"A", strings.Repeat("x", MaxSecretsBytes)}} {
+	for _, wrong := range [][2]string{{"a-b", "x"}, {"", "x"}, {"A", strings.Repeat("x", MaxBytes)}} {
 		if err := s.Put(keys(2), wrong[0], wrong[1]); err == nil {
 			t.Errorf("Put %q of %d bytes succeeds", wrong[0], len(wrong[1]))
 		}
