@@ -136,15 +136,15 @@ func (h *methodHandler[T]) unknown(name string) error {
 	return rejectCall(http.StatusNotFound, "unknown_method", "Unknown method %.100q. Available methods: %q.", name, h.names)
 }
 
-// callRejection says why a method has not run. It is not a RuntimeError, because a method may return
+// rejectedCallError says why a method has not run. It is not a RuntimeError, because a method may return
 // one that it has got from another object, after it has had effects of its own.
-type callRejection struct{ response Error }
+type rejectedCallError struct{ response Error }
 
 // Error implements error.
-func (e *callRejection) Error() string { return e.response.Error() }
+func (e *rejectedCallError) Error() string { return e.response.Error() }
 
 func rejectCall(status int, code, format string, args ...any) error {
-	return &callRejection{Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}}
+	return &rejectedCallError{Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}}
 }
 
 // respond writes a result or an error. If the result cannot be encoded, it writes an error.
@@ -173,7 +173,7 @@ func (h *methodHandler[T]) responseTo(method string, err error) (response *Error
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		return refusal, false
 	}
-	if rejection, ok := errors.AsType[*callRejection](err); ok {
+	if rejection, ok := errors.AsType[*rejectedCallError](err); ok {
 		return &rejection.response, true
 	}
 	if errors.Is(err, ErrObjectFull) {

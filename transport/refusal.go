@@ -92,7 +92,7 @@ func (w *refusalWriter) send(r *http.Request, trusted bool) {
 	if err != nil {
 		return
 	}
-	defer ws.Close()
+	defer func() { _ = ws.Close() }()
 	// These fail only if the client is gone.
 	_ = ws.SetWriteDeadline(time.Now().Add(refusalTimeout))
 	_ = ws.WriteMessage(websocket.TextMessage, append(envelope.AppendHeader(nil, envelope.Refused, uint64(w.status)), payload...))

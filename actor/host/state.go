@@ -171,12 +171,19 @@ type PendingOperation struct {
 
 // Pending implements actor.State.
 func (s *State) Pending(ctx context.Context) (actor.PendingOperation, error) {
+	return s.pending(ctx, false)
+}
+
+func (s *State) pending(ctx context.Context, waitUntil bool) (actor.PendingOperation, error) {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	ev, err := act.parkLocked(ctx, timerState.ofOperation)
 	if err != nil {
 		return nil, err
+	}
+	if waitUntil {
+		ev.waitUntil = !ev.progress.timer.ofTick()
 	}
 	return &PendingOperation{ev: ev}, nil
 }

@@ -34,15 +34,7 @@ func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) erro
 
 // PendingWaitUntil is WaitUntil for an interpreter. The work lasts until the operation is resumed.
 func (s *State) PendingWaitUntil(ctx context.Context) (actor.PendingOperation, error) {
-	act := s.act
-	act.mu.Lock()
-	defer act.mu.Unlock()
-	ev, err := act.parkLocked(ctx, timerState.ofOperation)
-	if err != nil {
-		return nil, err
-	}
-	ev.waitUntil = !ev.progress.timer.ofTick()
-	return &PendingOperation{ev: ev}, nil
+	return s.pending(ctx, true)
 }
 
 func (ev *event) isWaitUntil() bool { return ev.waitUntil }

@@ -88,7 +88,7 @@ func (s *Socket) leave() {
 
 // endSession closes a connection that has not been used, and waits up to closeWait for the reply.
 func endSession(ws *websocket.Conn) {
-	defer ws.Close()
+	defer func() { _ = ws.Close() }()
 	deadline := time.Now().Add(closeWait)
 	var writing sync.WaitGroup
 	defer writing.Wait()
@@ -219,6 +219,8 @@ func (c *connection) read(ctx context.Context) error {
 			c.confirm <- number
 		case envelope.Heartbeat:
 			err = c.heartbeat(payload)
+		case envelope.Refused: // this client does not ask for it
+			err = errNotSequenced()
 		}
 		if err != nil {
 			return err

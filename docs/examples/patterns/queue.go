@@ -25,7 +25,9 @@ type Job struct {
 
 func key(number int) string { return fmt.Sprintf("job/%016d", number) }
 
-func dueKey(job Job) string { return fmt.Sprintf("due/%015d/%016d", job.AvailableAt.UnixMilli(), job.Number) }
+func dueKey(job Job) string {
+	return fmt.Sprintf("due/%015d/%016d", job.AvailableAt.UnixMilli(), job.Number)
+}
 
 // NewQueue loads the last job number.
 func NewQueue(ctx context.Context, state actor.State) (*Queue, error) {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"errors"
+
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
