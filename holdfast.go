@@ -136,8 +136,8 @@ func (n *Node) SetClasses(classes map[string]actor.Class) error {
 }
 
 // Reload switches active objects of a class to the current code. It affects the objects on this
-// node for which match returns true. Each object switches when it is idle, or at the latest when
-// ctx is done. Storage, alarms and hibernatable WebSockets are preserved. Reload waits until all
+// node for which match returns true. Each object switches when its running handlers have finished. They
+// have until 10 s after ctx is done. Storage, alarms and hibernatable WebSockets are preserved. Reload waits until all
 // objects have switched. If the node stops first, it returns [actor.ErrClosing].
 func (n *Node) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
 	return n.node.Host().Reload(ctx, class, match)

@@ -16,6 +16,28 @@ type Position struct {
 	// Base is the lowest sequence number that the caller may still send. It tells a new owner which
 	// call to expect first. All earlier calls were admitted or abandoned.
 	Base uint64
+	// Chain is when the call chain began, in Unix nanoseconds, or 0 if no object has caused the call. An owner
+	// that is draining admits the calls of earlier chains; see "Draining" in actor/host/DESIGN.md.
+	Chain int64
+}
+
+// StubID identifies a stub within the cluster. The zero value means none.
+type StubID struct{ Start, Stub uint64 }
+
+// StubID returns the ID of the stub that has made the call.
+func (p Position) StubID() StubID { return StubID{p.Start, p.Stub} }
+
+type chainKey struct{}
+
+// WithChain returns a context for code that is not an object, but makes calls on behalf of one.
+func WithChain(ctx context.Context, chain int64) context.Context {
+	return context.WithValue(ctx, chainKey{}, chain)
+}
+
+// ChainOf returns the chain that WithChain has put into ctx, or 0.
+func ChainOf(ctx context.Context) int64 {
+	chain, _ := ctx.Value(chainKey{}).(int64)
+	return chain
 }
 
 // externalStub is the bit of a stub ID that marks a caller that is not an object.
@@ -98,7 +120,7 @@ func (s *Sequence) Answered(number uint64) {
 	defer s.mu.Unlock()
 	s.settleLocked(number)
 	if s.last == 1 {
-		s.local.forget(stubKey{s.local.start, s.stub})
+		s.local.forget(s.StubID())
 	}
 }
 
@@ -108,11 +130,14 @@ func (s *Sequence) settleLocked(number uint64) {
 	}
 }
 
-// Position returns the current position of the call with the given sequence number.
-func (s *Sequence) Position(number uint64) Position {
+// StubID returns the ID of the sequence's stub.
+func (s *Sequence) StubID() StubID { return StubID{s.local.start, s.stub} }
+
+// Position returns the current position of the call with the given sequence number and chain.
+func (s *Sequence) Position(number uint64, chain int64) Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := Position{Start: s.local.start, Stub: s.stub, Number: number, Base: number}
+	p := Position{Start: s.local.start, Stub: s.stub, Number: number, Base: number, Chain: chain}
 	if len(s.open) > 0 {
 		p.Base = min(p.Base, s.open[0])
 	}

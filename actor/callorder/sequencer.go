@@ -32,15 +32,13 @@ type Sequencer struct {
 	stubs atomic.Uint64 // last stub ID assigned
 
 	mu     sync.Mutex // guards the following fields; acquired after Sequence.mu
-	byStub map[stubKey]*stubState
+	byStub map[StubID]*stubState
 	lru    stubState // sentinel of the circular LRU list; lru.after is the oldest entry
 }
 
-type stubKey struct{ start, stub uint64 }
-
 // stubState tracks the incoming calls of one stub. It is guarded by Sequencer.mu.
 type stubState struct {
-	key       stubKey
+	key       StubID
 	ownership uint64
 	next      uint64 // sequence number to admit next
 	acquired  bool   // a Permit is outstanding
@@ -51,7 +49,7 @@ type stubState struct {
 
 // New returns a Sequencer for the node with the given start number.
 func New(start uint64) *Sequencer {
-	s := &Sequencer{start: start, byStub: make(map[stubKey]*stubState)}
+	s := &Sequencer{start: start, byStub: make(map[StubID]*stubState)}
 	s.lru.before, s.lru.after = &s.lru, &s.lru
 	return s
 }
@@ -103,7 +101,7 @@ func (s *Sequencer) Acquire(ctx context.Context, p Position, ownership uint64) (
 func (s *Sequencer) tryAcquire(p Position, ownership uint64) (stub *stubState, wait <-chan struct{}, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stub = s.stubLocked(stubKey{p.Start, p.Stub})
+	stub = s.stubLocked(p.StubID())
 	if ownership < stub.ownership {
 		return nil, nil, actor.ErrNotOwner
 	}
@@ -126,7 +124,7 @@ func (s *Sequencer) tryAcquire(p Position, ownership uint64) (stub *stubState, w
 	return stub, nil, nil
 }
 
-func (s *Sequencer) stubLocked(key stubKey) *stubState {
+func (s *Sequencer) stubLocked(key StubID) *stubState {
 	stub := s.byStub[key]
 	switch {
 	case stub != nil:
@@ -145,7 +143,7 @@ func (s *Sequencer) stubLocked(key stubKey) *stubState {
 	return stub
 }
 
-func (s *Sequencer) forget(key stubKey) {
+func (s *Sequencer) forget(key StubID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if stub := s.byStub[key]; stub != nil {

@@ -127,7 +127,7 @@ func TestAnsweredStubIsForgotten(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			return s.Position(number)
+			return s.Position(number, 0)
 		}
 		single := sequencer.NewExternalSequence()
 		mustAcquire(t, sequencer, open(single), 1).Release(true)

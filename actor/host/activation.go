@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -10,16 +11,14 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
-	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // An activation is an in-memory instance of an object, valid for one ownership epoch:
 //
-//	starting ── constructor ──► running ──► ended ──► settled
+//	starting ── constructor ──► running ──► ended ──► settled ──► removed
 //
 // An ended activation is settled once none of its batches is waiting to commit. Only then may the
 // next activation read state.
@@ -61,7 +60,7 @@ func newActivation(h *Host, t record.Target, class *registeredClass, ownership u
 	}
 	act.state.act = act
 	act.lru.act = act
-	act.gate.watchdog = watchdog{fire: act.onWatchdog, timers: &h.runners.timers}
+	act.gate.watchdog = watchdog{fire: act.onWatchdog}
 	return act
 }
 
@@ -103,11 +102,10 @@ var errPostEnded = errors.New("actor: the activation has ended before the event 
 // If it returns ErrMailboxFull, it also returns a channel that is closed when there may be room.
 func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 	act.mu.Lock()
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		act.mu.Unlock()
 		return nil, errPostEnded
 	}
-	act.prefetchLocked(ev)
 	if countsAgainstMailbox(ev.kind) {
 		if full = act.gate.mailbox.full(ev, act.class.Mailbox); full != nil {
 			act.mu.Unlock()
@@ -117,19 +115,6 @@ func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 	act.queueLocked(ev)
 	act.grantAtAndUnlock(ev.progress.posted)
 	return nil, nil
-}
-
-// prefetchLocked prefetches what queuing and running ev is likely to touch outside the activation.
-func (act *activation) prefetchLocked(ev *event) {
-	act.gate.mailbox.waiting.prefetch()
-	act.outputs.queue.prefetch()
-	prefetch.Slice(act.sockets.perGateway)
-	prefetch.Value(act.gate.open.first) // the next tick, if the object has a ticker
-	if ev.kind == events.Message {
-		prefetch.Value(act.sockets.byConn.Get(ev.source.conn))
-	} else if ev.kind == events.Task {
-		prefetch.Value(ev.invocation)
-	}
 }
 
 // queueLocked queues a new event regardless of the mailbox limits.
@@ -187,20 +172,20 @@ func (act *activation) holderLocked(ctx context.Context) (*event, error) {
 }
 
 // yield seals the batch and opens the input gate until event.reacquire. The gate stays closed
-// during BlockConcurrencyWhile.
-func (act *activation) yield(ctx context.Context) (*event, error) {
+// during BlockConcurrencyWhile. state is eventYielded or eventAwaiting.
+func (act *activation) yield(ctx context.Context, state eventState) (*event, error) {
 	ev, err := act.sealFor(ctx)
 	if err != nil {
 		return nil, err
 	}
 	act.mu.Lock()
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		act.mu.Unlock()
 		return nil, actor.ErrEnded
 	}
 	ev.progress.section = sectionOf(ctx).live()
 	ev.suspendLocked()
-	act.gate.yield(ev)
+	act.gate.yield(ev, state)
 	act.grantAndUnlock()
 	return ev, nil
 }
@@ -236,17 +221,25 @@ func (act *activation) onWatchdog() {
 	}
 }
 
-// activationLifecycle tracks whether an activation is running, ended or settled. The channels are
-// immutable; the other fields are guarded by activation.mu.
+// activationState is the stage of an activation's life. It only advances.
+type activationState uint8
+
+const (
+	activationStarting activationState = iota // the constructor or one of its critical sections has not ended
+	activationRunning
+	activationEnded   // no event starts, but batches may be in flight
+	activationSettled // the next activation may read state
+	activationRemoved // from the activation table
+)
+
+// activationLifecycle holds the state of an activation. The channels are immutable; the other fields
+// are guarded by activation.mu.
 type activationLifecycle struct {
 	done    chan struct{} // closed when the activation ends
 	settled chan struct{} // closed when it is settled
 
-	ended     bool
-	removed   bool  // it was removed from the activation table
-	hasHook   bool  // the object implements actor.BeforeDeactivateHandler
-	hadTimers bool  // a timer was waiting or running when a planned deactivation began
-	holds     int32 // unreleased calls to hold, such as one per batch in flight
+	state activationState
+	holds int32 // unreleased calls to hold, such as one per batch in flight
 
 	deactivate func()   // the scheduled Deactivate, or nil
 	successors []*event // unstarted events for the next activation
@@ -256,11 +249,21 @@ func newLifecycle() activationLifecycle {
 	return activationLifecycle{done: make(chan struct{}), settled: make(chan struct{})}
 }
 
-// end must be called at most once.
-func (l *activationLifecycle) end() {
-	l.ended = true
-	close(l.done)
+// become advances to the next state. An activation that fails to start skips activationRunning.
+func (l *activationLifecycle) become(next activationState) {
+	if next != l.state+1 && (l.state != activationStarting || next != activationEnded) {
+		panic(fmt.Sprintf("actor: an activation in state %d cannot enter state %d", l.state, next))
+	}
+	switch l.state = next; next {
+	case activationEnded:
+		close(l.done)
+	case activationSettled:
+		close(l.settled)
+	default:
+	}
 }
+
+func (l *activationLifecycle) ended() bool { return l.state >= activationEnded }
 
 // hold keeps the activation from settling until the matching release.
 func (l *activationLifecycle) hold() { l.holds++ }
@@ -270,22 +273,22 @@ func (l *activationLifecycle) release() { l.holds-- }
 // settle marks an ended activation as settled once every hold is released and no output is pending.
 // It reports whether the activation is settled.
 func (l *activationLifecycle) settle(quiet bool) bool {
-	if !l.ended || l.holds > 0 || !quiet {
+	if !l.ended() || l.holds > 0 || !quiet {
 		return false
 	}
-	select {
-	case <-l.settled:
-	default:
-		close(l.settled)
+	if l.state == activationEnded {
+		l.become(activationSettled)
 	}
 	return true
 }
 
-// remove returns true to its first caller only, which must then remove the activation from the table.
+// remove returns true to its first caller only, which must then remove the settled activation from the table.
 func (l *activationLifecycle) remove() bool {
-	first := !l.removed
-	l.removed = true
-	return first
+	if l.state == activationRemoved {
+		return false
+	}
+	l.become(activationRemoved)
+	return true
 }
 
 func (l *activationLifecycle) takeSuccessors() []*event {

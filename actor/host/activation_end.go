@@ -22,7 +22,7 @@ func (act *activation) end(cause error, culprit *event) {
 	switch {
 	case culprit == nil:
 		act.endAndUnlock(cause, failureBlame{})
-	case culprit.progress.finished:
+	case culprit.progress.finished():
 		act.mu.Unlock()
 	default:
 		act.endAndUnlock(cause, failureBlame{culprits: culprit.attributionLocked()})
@@ -51,7 +51,7 @@ func (b failureBlame) covers(ev *event) bool {
 }
 
 func (act *activation) endAndUnlock(cause error, b failureBlame) {
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		act.mu.Unlock()
 		return
 	}
@@ -119,14 +119,16 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 // If ownership has changed, the gateways activate the object when they attach to its new owner. An
 // object that has failed by its own fault could fail forever, so only the next reload restarts it.
 func (act *activation) restartLocked(cause error, b failureBlame) func() {
+	final := act.finalLocked()
+	hadTimers := final != nil && final.hadTimers
 	if act.object == nil || errors.Is(cause, actor.ErrNotOwner) || errors.Is(cause, actor.ErrClosing) || errors.Is(cause, errEvicted) ||
-		!act.lifecycle.hadTimers && !act.gate.hasTimers() || !act.sockets.hasStored() {
+		!hadTimers && !act.gate.hasTimers() || !act.sockets.hasStored() {
 		return func() {}
 	}
 	h := act.host
 	h.shards.restarts.add(act.target)
 	planned := errors.Is(cause, errReloaded)
-	if !planned && !act.lifecycle.hadTimers && b != (failureBlame{}) { // a failed hook does not prevent the restart
+	if !planned && !hadTimers && b != (failureBlame{}) { // a failed BeforeDeactivate does not prevent the restart
 		return func() {}
 	}
 	done := func() bool { // any other error means that this node can no longer run the object
@@ -203,11 +205,8 @@ func aborted(reason error) error {
 // sockets that the caller must close.
 func (act *activation) closeLocked() (queued []*event, dialled []*ClientSocket) {
 	act.writes.Frames.Close()
-	act.lifecycle.end()
+	act.lifecycle.become(activationEnded)
 	act.freeConnLocked()
-	if shards := act.host.shards; act.lifecycle.hasHook {
-		shards.hooks.remove(shards.shardOf(act.target.ID), act)
-	}
 	return act.gate.close(), act.sockets.takeDialled()
 }
 
@@ -228,7 +227,7 @@ func (act *activation) fence(cause error, batch uint64) {
 	}
 	act.lifecycle.hold() // the next activation must not read state until all callers are notified
 	var dropped []gatedOutput
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		dropped = act.outputs.drop(act.writes.Current())
 	}
 	act.mu.Unlock()
@@ -340,7 +339,7 @@ func (act *activation) scheduleDeactivateLocked(object http.Handler, cause error
 // maybeDeactivateLocked starts the scheduled Deactivate if no event is open. The caller must ensure that
 // Host.Close cannot have returned: either the calling goroutine is tracked, or the activation has not settled.
 func (act *activation) maybeDeactivateLocked() {
-	if last := act.lifecycle.deactivate; last != nil && act.lifecycle.ended && act.gate.open.empty() {
+	if last := act.lifecycle.deactivate; last != nil && act.lifecycle.ended() && act.gate.open.empty() {
 		act.lifecycle.deactivate = nil
 		act.host.work.spawn(last)
 	}

@@ -67,7 +67,7 @@ func TestLifecycleSettlesWithoutHolds(t *testing.T) {
 	if l.settle(true) {
 		t.Error("a life is settled before its end")
 	}
-	l.end()
+	l.become(activationEnded)
 	l.successors = []*event{{}}
 	if l.settle(true) {
 		t.Error("a life is settled that is held")

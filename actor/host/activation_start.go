@@ -42,6 +42,7 @@ func newStartup(act, prev *activation, waiting []*event) *activationStartup {
 	if prev != nil {
 		act.lifecycle.hold() // if this activation ends early, the next one must still wait for prev
 	}
+	act.host.shards.drains.joinLocked(act, act.host.shards.shardOf(act.target.ID))
 	act.gate.start(s.event, act.host.runners.now(), blockTimeout)
 	for _, ev := range waiting {
 		ev.activates = true
@@ -140,7 +141,7 @@ func (s *activationStartup) awaitPredecessors() error {
 func (s *activationStartup) resumeClock() error {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
-	if s.act.lifecycle.ended {
+	if s.act.lifecycle.ended() {
 		return actor.ErrEnded
 	}
 	s.event.startWatchdogLocked()
@@ -199,7 +200,7 @@ var errSwapping = errors.New("actor: an import has writes that are not applied")
 func (s *activationStartup) nextStep() error {
 	act := s.act
 	act.mu.Lock()
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		act.mu.Unlock()
 		return actor.ErrEnded
 	}
@@ -264,7 +265,7 @@ func (s *activationStartup) load() error {
 	if object.Frame == 0 {
 		act.writes.Frames.StartAfter(act.host.frameFloor.number.Load())
 	}
-	abandoned := object.Staged && !act.lifecycle.ended // an import was interrupted by a failover
+	abandoned := object.Staged && !act.lifecycle.ended() // an import was interrupted by a failover
 	if abandoned {
 		act.lifecycle.hold()
 	}
@@ -312,7 +313,7 @@ func (s *activationStartup) restoreSockets(records []store.Socket) {
 	act.host.work.add(int64(len(lost)))
 	act.gate.pushFront(lost, act.host.runners.now())
 	for _, a := range act.sockets.load() {
-		if !act.lifecycle.ended { // otherwise the gateway retries
+		if !act.lifecycle.ended() { // otherwise the gateway retries
 			a.respondLocked()
 		}
 	}
@@ -387,7 +388,7 @@ func (s *activationStartup) migrate(ctx context.Context) bool {
 	act.seal(ev)
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		err = actor.ErrEnded
 	}
 	return err == nil

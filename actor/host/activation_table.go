@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/prefetch"
 )
 
 var errTableFull = fmt.Errorf("%w: all objects in the node's memory are busy; retry or raise --max-objects", actor.ErrOverloaded)
@@ -46,7 +45,6 @@ func (a *activationTable) get(object actor.ID) *activation {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	act := a.byID[object]
-	prefetch.Value(act)
 	return act
 }
 
@@ -188,7 +186,7 @@ func (a *activationTable) close() []*activation {
 
 // evictionResult is the result of activation.evict. It is zero if the activation was busy.
 type evictionResult struct {
-	done    bool // the activation has ended, or will once its hook has run
+	done    bool // the activation has ended, or will once its BeforeDeactivate has run
 	sockets bool // the object hibernates with open sockets
 	settled bool // no final batch is in flight
 }
@@ -300,25 +298,26 @@ func (a *activationTable) evictLocked(act *activation, now time.Time) bool {
 func (act *activation) hasEnded() (ended, stuck bool) {
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	return act.lifecycle.ended, act.gate.stuck != nil
+	return act.lifecycle.ended(), act.gate.stuck != nil
 }
 
-// evict ends the activation if it is idle. If the object has a hook, the activation ends once the
-// hook has run, and stays in the table until then. The caller holds activationTable.mu.
+// evict ends the activation if it is idle. It is a drain that waits for nothing. If the object has
+// BeforeDeactivate, the activation ends once that has run, and stays in the table until then. The caller holds activationTable.mu.
 func (act *activation) evict(now time.Time) evictionResult {
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	h, hasSockets := act.host, act.sockets.len() > 0
 	switch {
-	case act.lifecycle.ended || act.lifecycle.holds > 0 || act.object == nil || !act.gate.idle(act.host.runners.now()) || !act.outputs.idle(),
+	case act.lifecycle.state != activationRunning || act.lifecycle.holds > 0 || act.finalLocked() != nil,
+		!act.gate.idle(act.host.runners.now()) || !act.outputs.idle(),
 		len(act.sockets.dialled) > 0 && now.Sub(act.lru.used) < taskTimeout,
 		act.class.KeepInMemory && hasSockets, act.sockets.anyTransient(), act.sockets.draining():
 		return evictionResult{}
 	}
-	if act.lifecycle.hasHook {
-		run, _ := act.claimHookLocked(actor.ReasonIdle) // an idle gate has no earlier claim
+	if act.hasBeforeDeactivateLocked() {
+		final, _ := act.claimFinalLocked(actor.ReasonIdle)
 		h.work.spawn(func() {
-			act.runHook(context.Background(), run)
+			act.runFinal(context.Background(), final)
 			act.end(errEvicted, nil)
 		})
 		return evictionResult{done: true, sockets: hasSockets}
@@ -340,8 +339,8 @@ func (act *activation) finishEvictionLocked() {
 	h, hasSockets := act.host, act.sockets.len() > 0
 	act.scheduleDeactivateLocked(act.object, nil)
 	h.events.Evicted(act.class.name, hasSockets)
-	if act.lifecycle.hasHook && (act.lifecycle.holds > 0 || act.writes.Unsealed()) {
-		return // the hook has timed out, so the store may not match the write buffer
+	if act.finalLocked() != nil && (act.lifecycle.holds > 0 || act.writes.Unsealed()) {
+		return // BeforeDeactivate has timed out, so the store may not match the write buffer
 	}
 	last := act.writes.FinalBatch(hasSockets, h.committer.hasGatewayAcks())
 	if last == nil {

@@ -61,7 +61,7 @@ func TestOneLiveActivationPerObject(t *testing.T) {
 	if again, began, err := a.getOrStart(idOf(1), class, nil); again != first || began || err != nil {
 		t.Errorf("while the first runs: another one is %v, began %v, %v, want the first", again != first, began, err)
 	}
-	first.lifecycle.ended, first.gate.stuck = true, newEvent(events.Request, nil)
+	first.lifecycle.state, first.gate.stuck = activationEnded, newEvent(events.Request, nil)
 	if _, _, err := a.getOrStart(idOf(1), class, nil); !errors.Is(err, actor.ErrStuck) {
 		t.Errorf("while a handler of the first does not return: %v, want ErrStuck", err)
 	}

@@ -86,7 +86,7 @@ func (act *activation) storageFailed(err error) error {
 func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 	act := ev.act
 	act.mu.Lock()
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		act.mu.Unlock()
 		return // ending the activation has already failed the event
 	}
@@ -121,7 +121,7 @@ func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err err
 	defer act.flushAndUnlock()
 	ev.enforceDeferredLocked()
 	act.writes.Alarm.End()
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		return // ending the activation has already failed the event
 	}
 	change, end := record.AlarmChange{Op: record.AlarmDelete}, events.AlarmDone

@@ -58,7 +58,7 @@ func (w *responseWriter) authorize(r *http.Request) bool {
 	}
 	act.mu.Lock()
 	defer act.flushAndUnlock()
-	if !act.lifecycle.ended { // otherwise the request has already been failed
+	if !act.lifecycle.ended() { // otherwise the request has already been failed
 		act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) {
 			if err == nil {
 				err = denied

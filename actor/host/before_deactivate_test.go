@@ -28,6 +28,8 @@ type game struct {
 	gameOptions
 	state actor.State
 	saved struct{ Ticks, Inputs int }
+
+	awaited []chan struct{} // closed by the next tick
 }
 
 type gameOptions struct {
@@ -83,6 +85,16 @@ func (g *game) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 			return response.Body.Close()
 		},
+		"/timer": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			d, _ := time.ParseDuration(r.URL.RawQuery)
+			_, err := s.AfterFunc(r.Context(), d, func(context.Context) error { return nil })
+			return err
+		},
+		"/tick": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			ticked := make(chan struct{})
+			g.awaited = append(g.awaited, ticked)
+			return s.Yield(r.Context(), func() { <-ticked })
+		},
 		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			return s.Yield(r.Context(), func() { <-r.Context().Done() })
 		},
@@ -96,6 +108,10 @@ func (g *game) SocketMessage(context.Context, actor.Socket, actor.Message) error
 
 func (g *game) tick(ctx context.Context, _ actor.Tick) error {
 	g.saved.Ticks++
+	for _, ticked := range g.awaited {
+		close(ticked)
+	}
+	g.awaited = nil
 	if g.inTick != nil {
 		if err := g.inTick(ctx, g.state); err != nil {
 			return err
@@ -276,27 +292,6 @@ func TestReloadWithObjectCalls(t *testing.T) {
 			})
 		}
 	}
-}
-
-// The call at 4 s passes and needs more than the reload's own 10 s. The one at 6 s waits for the new code.
-func TestForcedReloadLetsAdmittedCallFinish(t *testing.T) {
-	inBubble(t, gameOptions{}.class(), func(b *testNode) {
-		var clients sync.WaitGroup
-		for _, at := range []time.Duration{0, 5 * time.Second, 7 * time.Second} {
-			clients.Go(func() {
-				sleep(at)
-				b.MustCall(b.Target("Thing", "lobby"), "GET", "/call?a/yield?9s", "")
-			})
-		}
-		sleep(time.Second)
-		ctx, cancel := context.WithCancel(b.t.Context())
-		cancel()
-		began := time.Now()
-		wantErr(t, "Reload", b.Host.Reload(ctx, "Thing", func(id actor.ID) bool { return id == b.thing.ID }), nil)
-		want(t, "duration", time.Since(began).Round(time.Second), 13*time.Second)
-		clients.Wait()
-		want(t, "inputs", b.get("/inputs"), "3")
-	})
 }
 
 // One pass through the queue of 600 busy rooms takes longer than a barrier stays closed.

@@ -104,7 +104,7 @@ func (c *ClientSocket) Receive(ctx context.Context) (actor.Message, error) {
 	if more == nil {
 		return m, err
 	}
-	ev, err := c.act.yield(ctx)
+	ev, err := c.act.yield(ctx, eventYielded)
 	if err != nil {
 		return actor.Message{}, err
 	}
@@ -198,7 +198,7 @@ func (c *ClientSocket) await(ctx context.Context, done func() bool) error {
 	if more == nil {
 		return nil
 	}
-	ev, err := c.act.yield(ctx)
+	ev, err := c.act.yield(ctx, eventYielded)
 	if err != nil {
 		return err
 	}

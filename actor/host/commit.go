@@ -18,7 +18,7 @@ func (act *activation) hasRoomLocked(growth int) bool {
 	ev := act.gate.holder
 	messages := len(ev.effects.writers)
 	if ev.trigger == events.Deactivate && !ev.applied {
-		messages += act.sockets.byConn.Len() // see recordHandledLocked
+		messages += len(act.sockets.byConn) // see recordHandledLocked
 	}
 	numbers := messages * record.SocketChangeBytes(&record.SocketChange{})
 	return act.writes.Size()+growth+numbers+ev.responseReserve() <= actor.MaxBatchBytes
@@ -49,7 +49,7 @@ func (act *activation) seal(ev *event) {
 		return
 	}
 	ev.enforceDeferredLocked()
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		act.mu.Unlock()
 		return
 	}

@@ -29,8 +29,11 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 		return h.reject(actor.ErrClosing)
 	}
 	position, fromStub := callorder.PositionOf(r.Context())
-	// Calls from a Worker wait at the barrier, as client requests do. Otherwise the shard might never drain.
-	if err := h.shards.awaitBarrier(r.Context(), target.ID, !fromStub || position.External(), h.work.closing); err != nil {
+	chain := time.Now().UnixNano()
+	if position.Chain != 0 {
+		chain = min(chain, position.Chain) // the caller's clock may be ahead
+	}
+	if err := h.awaitHandover(r, target.ID, chain); err != nil {
 		if errors.Is(err, actor.ErrCallerLeft) {
 			return err
 		}
@@ -45,7 +48,7 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 	}
 	c := &incomingRequest{request: r, target: target, socket: socket, pipe: newClientPipe(h.budget, w, r)}
 	c.identity, c.fromObject = actor.IdentityOf(r.Context()), fromStub && !position.External()
-	c.span = tracing.SpanOf(r.Context())
+	c.span, c.chain, c.stub = tracing.SpanOf(r.Context()), chain, position.StubID()
 	err = c.receive(h, w, ownership)
 	if c.pump != nil {
 		defer c.pump.stop()
@@ -54,6 +57,13 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 		return h.reject(err)
 	}
 	return c.pipe.copyTo(w, r)
+}
+
+func (h *Host) awaitHandover(r *http.Request, object actor.ID, chain int64) error {
+	if requestmeta.IsFollowUp(r) {
+		return nil // only the activation can tell whether a handler is waiting for it
+	}
+	return h.shards.awaitHandover(r.Context(), object, chain)
 }
 
 func (h *Host) reject(err error) error {
@@ -92,6 +102,8 @@ type incomingRequest struct {
 	identity   actor.Identity
 	fromObject bool          // another object is the caller
 	span       *tracing.Span // of the caller; may be nil
+	chain      int64         // see invocation.chain
+	stub       callorder.StubID
 }
 
 func (c *incomingRequest) receive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
@@ -143,6 +155,7 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 	ev.size, ev.requestBody, ev.name, ev.epoch = int64(len(whole)), c.body, c.target.Name, c.epoch
 	ev.key, ev.identity, ev.caller.skip, ev.parentSpan = key, c.identity, a.abandoned, c.span
 	ev.followUp, ev.fromObject = requestmeta.IsFollowUp(r), c.fromObject
+	ev.chain, ev.stub = c.chain, c.stub
 	ev.body = func(ctx context.Context, ev *event) {
 		w := &responseWriter{
 			act: ev.act, ev: ev, ctx: ctx, pipe: a, upgrade: socket, session: session, head: r.Method == http.MethodHead,
@@ -230,8 +243,8 @@ func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, cla
 	case first == nil:
 	case first.epoch != 0 && first.epoch != ownership:
 		return 0, nil, actor.ErrNotOwner
-	case first.kind == events.Request && h.shards.blocked(target.ID, first.fromClient()) != nil:
-		return 0, nil, actor.ErrNotOwner // a handover began after admission; the retry waits at the barrier
+	case first.kind == events.Request && !first.followUp && h.shards.blocks(target.ID, first.chain) != nil:
+		return 0, nil, actor.ErrNotOwner // the retry waits in Dispatch
 	case first.kind == events.ClearQuarantine:
 		return ownership, class, nil
 	}

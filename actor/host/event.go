@@ -46,23 +46,6 @@ type event struct {
 	effects  eventBatchState
 }
 
-// eventProgress is the scheduling state of an event. Times come from runnerPool.now.
-type eventProgress struct {
-	posted     time.Duration
-	began      time.Duration    // zero until the event first holds the gate
-	resume     chan struct{}    // capacity 1; signals that the gate was reacquired
-	section    *criticalSection // the critical section at the last yield point, or nil
-	timer      timerState
-	blockDepth int32 // nesting depth of BlockConcurrencyWhile
-	reserved   int32 // bytes counted by writeThrottle
-	yielded    bool  // at a yield point
-	parked     bool  // waiting without a goroutine; see PendingOperation
-	awaiting   bool  // in PendingOperation.Await; the effects of other events count as its own
-	reported   bool  // the watchdog has logged its stack
-	finished   bool
-	postponed  bool // it waits for a shard handover, and its handler has not started
-}
-
 // eventBatchState tracks what an event has contributed to the current batch.
 type eventBatchState struct {
 	writers     []*invocation // invocations whose first effect is in the batch
@@ -78,13 +61,6 @@ func (ev *event) isFirst() bool { return ev.kind != events.Task }
 
 // inTransaction reports whether a transaction or migration forbids sealing the batch.
 func (e *eventBatchState) inTransaction() bool { return e.transaction != nil || e.migrates }
-
-// fromClient reports whether the event is a client request. In a cluster, client requests are the
-// ones that specify no ownership epoch.
-func (ev *event) fromClient() bool { return ev.kind == events.Request && ev.epoch == 0 }
-
-// calledAfter reports whether the event belongs to a call from an object, and began after the given time.
-func (ev *event) calledAfter(t time.Duration) bool { return ev.fromObject && ev.progress.began > t }
 
 func (ev *event) responseReserve() int {
 	if ev.key == nil {
@@ -184,8 +160,8 @@ func (ev *event) unfinished() string {
 	ev.act.mu.Lock()
 	defer ev.act.mu.Unlock()
 	switch {
-	case ev.act.lifecycle.ended:
-	case ev.progress.yielded:
+	case ev.act.lifecycle.ended():
+	case ev.progress.yielded():
 		return "another goroutine is still at a yield point"
 	case ev.effects.transaction != nil:
 		return "a transaction was neither committed nor rolled back"
@@ -197,7 +173,7 @@ func (ev *event) unfinished() string {
 func (ev *event) finishAbnormally(p any) {
 	act := ev.act
 	act.mu.Lock()
-	ended := act.lifecycle.ended
+	ended := act.lifecycle.ended()
 	act.mu.Unlock()
 	switch {
 	case ended && p != nil:
@@ -223,7 +199,7 @@ func (ev *event) finish() (next *event) {
 	act := ev.act
 	if ev.kind == events.Close {
 		act.mu.Lock()
-		if !act.lifecycle.ended {
+		if !act.lifecycle.ended() {
 			act.markAppliedLocked(ev.invocation)
 		}
 		act.mu.Unlock()
@@ -245,7 +221,7 @@ func (ev *event) finishLocked() (now time.Duration) {
 	host := ev.act.host
 	now = host.runners.now()
 	if ev.isFirst() {
-		ev.completed, ev.finishedAt = true, now
+		ev.completed = true
 	}
 	ev.suspendLocked()
 	host.work.addRunning(ev, -1)

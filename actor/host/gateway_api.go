@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
-	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
@@ -107,9 +106,6 @@ func (s *GatewayAPI) Take(ctx context.Context, a record.InboundMessage) error {
 	ev.size, ev.charge, ev.source = int64(len(a.Message.Data)), hold, socketEventSource{conn: a.Socket, number: a.Number}
 	stale, message := a.Stale, a.Message
 	ev.body = func(ctx context.Context, ev *event) {
-		if h.shards.awaitHandover(ctx, ev) != nil {
-			return // the gateway redelivers the message
-		}
 		if stale != nil && stale() {
 			ev.act.mu.Lock()
 			ev.source.acked = true // suppress the acknowledgement
@@ -139,9 +135,6 @@ func (s *GatewayAPI) CloseSocket(c record.InboundClose) error {
 	ev := s.closeEvent(c.Object, c.Socket, c.Info, c.Cause)
 	tell := ev.body
 	ev.body = func(ctx context.Context, ev *event) {
-		if s.host.shards.awaitHandover(ctx, ev) != nil {
-			return // the gateway redelivers the close
-		}
 		if c.Stale != nil && c.Stale() {
 			ev.act.mu.Lock()
 			ev.source.acked = true // suppress FrameGone
@@ -220,8 +213,8 @@ func (act *activation) disconnectLocked(info actor.CloseInfo, sockets ...*Socket
 func (act *activation) endResumedSession(conn actor.SocketID) {
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	old := act.sockets.byConn.Get(conn)
-	if act.lifecycle.ended || old == nil || old.resumedAs == nil || record.Sequenced(conn) {
+	old := act.sockets.byConn[conn]
+	if act.lifecycle.ended() || old == nil || old.resumedAs == nil || record.Sequenced(conn) {
 		return
 	}
 	if socket := old.resumedAs; !socket.closed && socket.session != (record.Session{}) {
@@ -273,7 +266,7 @@ type attachRequest struct {
 func (a attachRequest) submit() bool {
 	a.act.mu.Lock()
 	defer a.act.flushAndUnlock()
-	if a.act.lifecycle.ended {
+	if a.act.lifecycle.ended() {
 		return false
 	}
 	if a.act.sockets.attach(a) {
@@ -306,10 +299,10 @@ func (a attachRequest) respondLocked() {
 func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	act, conn := ev.act, ev.source.conn
 	act.mu.Lock()
-	socket := act.sockets.byConn.Get(conn)
+	socket := act.sockets.byConn[conn]
 	if socket == nil || socket.visible().closed {
 		// The object has closed the socket, or the object's record has been deleted. Tell the client to stop sending.
-		if !act.lifecycle.ended {
+		if !act.lifecycle.ended() {
 			act.sendFrameLocked(
 				ev, conn.Gateway(),
 				record.Frame{Kind: record.FrameClose, Socket: conn, Code: closeRestart, Reason: "the object does not know this socket"},
@@ -322,7 +315,6 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 		act.mu.Unlock()
 		return // a duplicate
 	}
-	prefetch.Slice(socket.tags) // by which most handlers identify the client
 	socket.number = ev.source.number
 	ev.source.socket, ev.identity = socket, socket.visible().identity
 	object := unwrapObject(act.object)
@@ -354,7 +346,7 @@ func (s *Socket) refuseMessage(ev *event, info actor.CloseInfo) {
 	act := s.act
 	act.mu.Lock()
 	defer act.flushAndUnlock()
-	if !act.lifecycle.ended && !s.closed {
+	if !act.lifecycle.ended() && !s.closed {
 		act.sendFrameLocked(ev, s.conn.Gateway(), record.Frame{Kind: record.FrameClose, Socket: s.conn, Code: info.Code, Reason: info.Reason})
 		act.disconnectLocked(info, s)
 	}
@@ -364,7 +356,7 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 	act := ev.act
 	defer act.host.sockets.autoReplies.forget(id)
 	act.mu.Lock()
-	socket := act.sockets.byConn.Get(id)
+	socket := act.sockets.byConn[id]
 	if socket == nil {
 		socket = ev.source.socket
 	}
@@ -418,7 +410,7 @@ func (ev *event) acknowledgeLocked(inv *invocation) {
 func (ev *event) concludeLocked() {
 	act := ev.act
 	switch {
-	case act.lifecycle.ended:
+	case act.lifecycle.ended():
 	case ev.kind == events.Message:
 		ev.acknowledgeLocked(ev.invocation)
 	case ev.kind == events.Close && !ev.source.acked:

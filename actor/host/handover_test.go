@@ -169,14 +169,12 @@ func TestLeaveWaitsForDependentCalls(t *testing.T) {
 				r.ContentLength = 1
 				slow := b.StartRequest(b.sibling(true), r)
 				synctest.Wait()
-				go func() {
-					sleep(run / 4)
-					_, _ = late.Write([]byte("x"))
-					late.Close()
-				}()
 				if took := b.leave(b.t.Context()); took < tt.took || took > tt.took+5*time.Millisecond {
 					t.Errorf("Leave took %v, want %v", took, tt.took)
 				}
+				_, _ = late.Write([]byte("x"))
+				late.Close()
+				synctest.Wait()
 				if tt.stays {
 					sleep(run)
 					want(t, "the call from another shard has ended", calls[len(calls)-1].Done(), false)
@@ -267,9 +265,9 @@ func TestHandoverHoldsBackWorkerCalls(t *testing.T) {
 		b.begin("/", "")
 		advance(time.Millisecond)
 		go b.leave(b.t.Context())
-		synctest.Wait()
+		advance(time.Millisecond)
 		sequence := b.Host.NewSequence()
-		ctx := callorder.WithPosition(b.t.Context(), func() callorder.Position { return sequence.Position(1) })
+		ctx := callorder.WithPosition(b.t.Context(), func() callorder.Position { return sequence.Position(1, 0) })
 		b.StartRequest(b.thing, httptest.NewRequestWithContext(ctx, http.MethodPost, "/", nil))
 		advance(time.Second)
 		want(b.t, "started during the handover", b.stored("started"), "1")
@@ -279,7 +277,7 @@ func TestHandoverHoldsBackWorkerCalls(t *testing.T) {
 	})
 }
 
-// The first attempt admits all these calls, so only the second can succeed.
+// Each call is a new chain, so the first attempt succeeds.
 func TestLeaveWithOverlappingObjectCalls(t *testing.T) {
 	inBubble(t, behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		s.Yield(r.Context(), func() { sleep(150 * time.Millisecond) })
@@ -287,15 +285,15 @@ func TestLeaveWithOverlappingObjectCalls(t *testing.T) {
 		took := make(chan time.Duration, 1)
 		var calls []*actortest.Call
 		for i := range uint64(60) {
-			position := callorder.Position{Start: 99, Stub: i + 1, Number: 1, Base: 1}
+			position := callorder.Position{Start: 99, Stub: i + 1, Number: 1, Base: 1, Chain: time.Now().UnixNano()}
 			ctx := callorder.WithPosition(b.t.Context(), func() callorder.Position { return position })
 			calls = append(calls, b.StartRequest(b.thing, httptest.NewRequestWithContext(ctx, http.MethodPost, "/", nil)))
 			if advance(50 * time.Millisecond); i == 0 {
 				go func() { took <- b.leave(b.t.Context()) }()
 			}
 		}
-		if d := <-took; d > 1500*time.Millisecond {
-			t.Errorf("Leave took %v, want at most 1.5s", d)
+		if d := <-took; d > 150*time.Millisecond {
+			t.Errorf("Leave took %v, want at most 150ms", d)
 		}
 		b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
 		advance(time.Second)

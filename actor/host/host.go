@@ -160,7 +160,7 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.sockets.AddGateway(h.sockets.ObjectGateway())
 	h.shards = &ShardOwnership{
-		shardOf: cfg.ShardOf, activations: h.activations, alarms: alarms, keys: expiries, gateways: h.gateways,
+		host: h, shardOf: cfg.ShardOf, activations: h.activations, alarms: alarms, keys: expiries, gateways: h.gateways,
 		undelivered: h.sockets.undelivered, fault: cfg.fault,
 	}
 	h.alarms.start()
@@ -190,8 +190,8 @@ func (h *Host) Shards() *ShardOwnership { return h.shards }
 // Sockets returns the interface for gateways.
 func (h *Host) Sockets() *GatewayAPI { return h.sockets }
 
-// Close rejects new requests and messages with ErrClosing, waits for accepted events until ctx
-// ends, calls BeforeDeactivate, and then ends all activations. Sealed batches still commit. It
+// Close rejects new requests and messages with ErrClosing, drains all activations until ctx
+// ends, and then ends them. Sealed batches still commit. It
 // returns an error if a handler is still running when ctx ends.
 func (h *Host) Close(ctx context.Context) error {
 	if !h.work.close() {
@@ -199,14 +199,14 @@ func (h *Host) Close(ctx context.Context) error {
 	}
 	h.alarms.timer.Close()
 	h.keys.timer.Close()
-	finishing, cancel := ctx, context.CancelFunc(func() {})
-	if len(h.shards.hooks.all()) > 0 {
-		finishing, cancel = reserveForHooks(ctx)
+	d := &drain{host: h, reason: actor.ReasonShutdown, scope: h.activations.all}
+	for _, handover := range h.shards.drains.setShutdown(d) {
+		handover.release()
 	}
+	draining, cancel := d.reserveForBeforeDeactivate(ctx)
 	defer cancel()
-	h.work.awaitIdle(finishing)
-	warnUnfinished(h.activations.all(), actor.ReasonShutdown)
-	runHooks(ctx, h.shards.hooks.all(), actor.ReasonShutdown)
+	d.force(draining)
+	d.runBeforeDeactivate(ctx)
 	h.work.end()
 	for _, act := range h.activations.close() {
 		act.end(actor.ErrClosing, nil)

@@ -131,7 +131,7 @@ func (h *Host) HotObjects(limit int) []HotObject {
 	for i := range all {
 		if act := h.activations.get(all[i].ID); act != nil {
 			act.mu.Lock()
-			if all[i].Name = cmp.Or(all[i].Name, act.name()); !act.lifecycle.ended {
+			if all[i].Name = cmp.Or(all[i].Name, act.name()); !act.lifecycle.ended() {
 				all[i].Queued = act.gate.mailbox.len()
 			}
 			act.mu.Unlock()

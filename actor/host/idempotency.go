@@ -22,7 +22,7 @@ func (w *responseWriter) claimKey() (run bool) {
 	before, verdict := idempotencyLookup{act, key}.find()
 	act.mu.Lock()
 	defer act.flushAndUnlock()
-	if act.lifecycle.ended { // the event has already been failed
+	if act.lifecycle.ended() { // the event has already been failed
 		return false
 	}
 	act.host.events.Idempotency(idempotencyOutcome(before != nil, verdict))
@@ -155,7 +155,7 @@ func (ev *event) recordKeysLocked() {
 		inv.request.Record()
 	}
 	for other := range ev.act.gate.open.all() {
-		if other.progress.awaiting { // see inputGate.shareEffect
+		if other.progress.state == eventAwaiting { // see inputGate.shareEffect
 			other.request.Record()
 		}
 	}

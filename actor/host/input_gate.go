@@ -23,11 +23,11 @@ type inputGate struct {
 
 func (g *inputGate) checkHolder(ev *event) error {
 	switch {
-	case ev.progress.finished:
+	case ev.progress.finished():
 		return actor.ErrNotInHandler
 	case g.closed:
 		return actor.ErrEnded
-	case g.holder != ev || ev.progress.yielded:
+	case g.holder != ev || ev.progress.yielded():
 		return actor.ErrNotInHandler
 	}
 	return nil
@@ -35,20 +35,25 @@ func (g *inputGate) checkHolder(ev *event) error {
 
 // start gives the gate to the constructor's event, which keeps it even at yield points.
 func (g *inputGate) start(ev *event, now, limit time.Duration) {
-	ev.progress = eventProgress{posted: now, blockDepth: 1}
+	ev.progress = eventProgress{posted: now, since: now, blockDepth: 1}
 	g.holder = ev
 	g.begin(ev, now, limit)
 }
 
 func (g *inputGate) queue(ev *event, now time.Duration) {
-	ev.progress = eventProgress{posted: now}
+	if ev.progress.posted = now; ev.isFirst() {
+		ev.progress.since = now
+	}
 	g.mailbox.add(ev)
+	if g.mailbox.draining != nil && ev.isHandler() { // the handler may need a continuation that is held back
+		g.mailbox.requeue()
+	}
 }
 
 // pushFront puts events at the front of the queue. The events must have size zero.
 func (g *inputGate) pushFront(first []*event, now time.Duration) {
 	for _, ev := range first {
-		ev.progress = eventProgress{posted: now}
+		ev.progress = eventProgress{posted: now, since: now}
 	}
 	g.mailbox.pushFront(first)
 }
@@ -69,23 +74,29 @@ func (g *inputGate) next() *event {
 func (g *inputGate) grant(now, limit time.Duration) (begins bool) {
 	ev := g.mailbox.waiting.pop()
 	g.holder = ev
-	if ev.progress.began == 0 {
+	from := ev.progress.state
+	if from == eventQueued {
 		g.mailbox.began(ev)
 		g.begin(ev, now, limit)
 		return true
 	}
-	ev.progress.yielded, ev.progress.awaiting = false, false
+	ev.progress.become(eventRunning)
 	g.watchdog.start(now, limit)
-	if ev.progress.parked {
-		g.unpark(ev)
-		return true
+	if from != eventResumed {
+		ev.progress.resume <- struct{}{}
+		return false
 	}
-	ev.progress.resume <- struct{}{}
-	return false
+	if g.parked--; ev.progress.repeats {
+		ev.progress.since, ev.progress.due = now, 0
+	}
+	return true
 }
 
 func (g *inputGate) begin(ev *event, now, limit time.Duration) {
-	ev.progress.began = now
+	ev.progress.become(eventRunning)
+	if ev.progress.began = now; ev.isFirst() {
+		ev.progress.since = now
+	}
 	g.open.add(ev)
 	g.watchdog.start(now, limit)
 }
@@ -96,12 +107,14 @@ func (g *inputGate) release(ev *event) bool {
 	}
 	g.holder = nil
 	g.watchdog.pause()
+	g.mailbox.draining.signal()
 	return true
 }
 
 // yield marks the running event as yielded. It frees the gate unless the event is inside BlockConcurrencyWhile.
-func (g *inputGate) yield(ev *event) {
-	ev.progress.yielded = true
+func (g *inputGate) yield(ev *event, state eventState) {
+	ev.progress.become(state)
+	g.hasAwaiters = g.hasAwaiters || state == eventAwaiting
 	if ev.progress.blockDepth == 0 {
 		g.release(ev)
 	}
@@ -113,12 +126,12 @@ func (g *inputGate) reacquire(ev *event, now time.Duration) (resume <-chan struc
 	switch {
 	case g.closed:
 		return nil, actor.ErrEnded
+	case p.finished():
+		return nil, actor.ErrNotInHandler
 	case p.blockDepth > 0:
-		p.yielded = false
+		p.become(eventRunning)
 		g.watchdog.restart(now)
 		return nil, nil
-	case p.finished:
-		return nil, actor.ErrNotInHandler
 	}
 	if p.resume == nil {
 		p.resume = make(chan struct{}, 1)
@@ -150,7 +163,7 @@ func (g *inputGate) checkWatchdog(now time.Duration) (ev *event, ran time.Durati
 	ran = now - g.watchdog.since
 	g.watchdog.next(now)
 	switch {
-	case ran < markAfter || ev.progress.yielded:
+	case ran < markAfter || ev.progress.yielded():
 		return ev, ran, watchdogNone
 	case ran < reportAfter || ev.progress.reported:
 		return ev, ran, watchdogMark
@@ -162,10 +175,10 @@ func (g *inputGate) checkWatchdog(now time.Duration) (ev *event, ran time.Durati
 // expire times out an unfinished event. A goroutine cannot be killed, so if the event is running
 // the object's code, it is recorded as stuck until that code returns.
 func (g *inputGate) expire(ev *event) (expired, stuck bool) {
-	if g.closed || ev.progress.finished {
+	if g.closed || ev.progress.finished() {
 		return false, false
 	}
-	if stuck = g.holder == ev && !ev.progress.yielded; stuck {
+	if stuck = g.holder == ev && !ev.progress.yielded(); stuck {
 		g.stuck = ev
 	}
 	return true, stuck
@@ -173,7 +186,7 @@ func (g *inputGate) expire(ev *event) (expired, stuck bool) {
 
 // finish ends an event. If the event came from a socket, that socket's next event may now be queued.
 func (g *inputGate) finish(ev *event) (wasStuck bool) {
-	ev.progress.finished = true
+	ev.progress.become(eventFinished)
 	g.open.remove(ev)
 	if !g.closed {
 		g.mailbox.ended(ev)
@@ -189,10 +202,10 @@ func (g *inputGate) close() []*event {
 	g.closed = true
 	g.watchdog.pause()
 	for ev := range g.open.all() {
-		if ev.progress.parked {
+		if ev.progress.parked() {
 			g.open.remove(ev)
 		}
-		if wakeup := ev.progress.timer.wakeup; wakeup != nil {
+		if wakeup := ev.progress.wakeup; wakeup != nil {
 			wakeup.Stop()
 		}
 	}
@@ -202,13 +215,12 @@ func (g *inputGate) close() []*event {
 // idle reports whether no event is open or queued. Tasks older than taskTimeout are ignored.
 func (g *inputGate) idle(now time.Duration) bool {
 	keeps := func(ev *event) bool { return ev.kind != events.Task || now-ev.progress.began < taskTimeout }
-	return g.holder == nil && g.mailbox.waiting.len() == 0 && g.mailbox.sections == nil && !g.open.any(keeps)
+	return g.holder == nil && g.mailbox.waiting.len() == 0 && g.mailbox.held.len() == 0 && g.mailbox.sections == nil && !g.open.any(keeps)
 }
 
 // any reports whether any event matches. It tests started events with began, and queued ones with waits.
 func (g *inputGate) any(began, waits func(ev *event) bool) bool {
-	return g.open.any(began) || slices.ContainsFunc(g.mailbox.waiting.all(), waits) ||
-		g.mailbox.sections != nil && slices.ContainsFunc(g.mailbox.sections.held.all(), waits)
+	return g.open.any(began) || slices.ContainsFunc(g.mailbox.waiting.all(), waits) || slices.ContainsFunc(g.mailbox.held.all(), waits)
 }
 
 // failures returns functions that tell the callers of open invocations that the activation has
@@ -240,18 +252,23 @@ func (g *inputGate) failures(cause error, b failureBlame, lost commitFailure) (t
 // park registers an event that waits to be resumed and has no goroutine until then.
 func (g *inputGate) park(ev *event, of *criticalSection, now time.Duration) {
 	g.parked++
-	ev.progress = eventProgress{posted: now, began: now, yielded: true, parked: true, section: of}
+	ev.progress.become(eventParked)
+	ev.progress.posted, ev.progress.began, ev.progress.section = now, now, of
 	g.open.add(ev)
 }
 
-// unpark undoes park, and finishes the event if it has no body to run.
-func (g *inputGate) unpark(ev *event) {
+// resume queues a parked event.
+func (g *inputGate) resume(ev *event) {
+	ev.progress.become(eventResumed)
+	g.mailbox.wait(ev)
+}
+
+// cancel finishes a parked event without running it.
+func (g *inputGate) cancel(ev *event) {
 	g.parked--
-	ev.progress.parked = false
-	if ev.body == nil {
-		ev.progress.finished = true
-		g.open.remove(ev)
-	}
+	ev.progress.become(eventFinished)
+	g.open.remove(ev)
+	g.mailbox.draining.signal()
 }
 
 // shareEffect records an effect on every event that is waiting in PendingOperation.Await. The
@@ -262,7 +279,7 @@ func (g *inputGate) shareEffect(batch uint64) {
 	}
 	g.hasAwaiters = false
 	for ev := range g.open.all() {
-		if !ev.progress.awaiting {
+		if ev.progress.state != eventAwaiting {
 			continue
 		}
 		g.hasAwaiters = true
@@ -272,32 +289,4 @@ func (g *inputGate) shareEffect(batch uint64) {
 			ev.addBatch(batch)
 		}
 	}
-}
-
-// onlyLoops reports whether all work in progress belongs to loops or is expendable. Events that have
-// not started do not count if they can move to the next activation. If indirect is set, the timers that
-// a tick has set belong to its loop, and so does everything that they start.
-func (g *inputGate) onlyLoops(indirect bool) bool {
-	return (g.mailbox.sections == nil || g.mailbox.sections.inner == 0) &&
-		!g.open.any(func(ev *event) bool { return ev.delaysReload(indirect) }) &&
-		!slices.ContainsFunc(g.mailbox.waiting.all(), func(ev *event) bool { return !ev.isFirst() && ev.progress.began == 0 })
-}
-
-// holdCalls stops the calls that mailbox.holdNew lets pass, once the earlier handlers have finished or
-// half of reloadGrace is over. The calls that have passed do not count, because they could overlap forever.
-func (g *inputGate) holdCalls(now time.Duration) {
-	s := g.mailbox.sections
-	if s == nil || !s.callsPass {
-		return
-	}
-	earlier := func(ev *event) bool { return ev.delaysReload(true) && !ev.calledAfter(s.heldSince) }
-	if now-s.heldSince >= reloadGrace/2 || !g.open.any(earlier) {
-		s.callsPass = false
-		g.mailbox.requeue()
-	}
-}
-
-// quiescent is like onlyLoops, but also requires that no tick is in progress.
-func (g *inputGate) quiescent() bool {
-	return g.onlyLoops(false) && !g.open.any(func(ev *event) bool { return !ev.expendable() })
 }

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,83 +39,16 @@ func grantNext(t *testing.T, g *inputGate, want *event, begins bool) {
 func newTestGate(t *testing.T) *inputGate {
 	t.Helper()
 	g := &inputGate{}
-	g.watchdog = watchdog{fire: func() {}, timers: new(sync.Pool)}
+	g.watchdog = watchdog{fire: func() {}}
 	t.Cleanup(g.watchdog.pause)
 	return g
 }
 
-func TestSharedTimerFiresForItsCurrentWatchdog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var timers sync.Pool
-		var fired [3]atomic.Int32
-		var all [3]watchdog
-		for i := range all {
-			all[i] = watchdog{fire: func() { fired[i].Add(1) }, timers: &timers}
-		}
-		all[0].start(0, time.Hour)
-		all[0].pause()
-		all[0].pause() // must not return the timer a second time
-		all[1].start(0, time.Hour)
-		all[2].start(0, time.Hour)
-		time.Sleep(markAfter)
-		synctest.Wait()
-		if got := [...]int32{fired[0].Load(), fired[1].Load(), fired[2].Load()}; got != [...]int32{0, 1, 1} {
-			t.Errorf("one paused and two running watchdogs fired %v times", got)
-		}
-	})
-}
-
-// A watchdog takes over a timer that was set for an earlier one, with a limit of 100 ms.
-func TestReusedTimerExpiresOnTime(t *testing.T) {
-	const ms = time.Millisecond
-	for name, c := range map[string]struct{ start, limit time.Duration }{
-		"due before the timer": {10 * ms, 20 * ms},
-		"due with the timer":   {10 * ms, 90 * ms},
-		"due after the timer":  {10 * ms, 200 * ms},
-		"timer is firing":      {100 * ms, 20 * ms},
-		"timer has fired":      {150 * ms, 20 * ms},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			origin, timer := time.Now(), new(watchdogTimer)
-			timers := &sync.Pool{New: func() any { return timer }}
-			previous := watchdog{timers: timers, fire: func() { t.Errorf("%s: a paused watchdog fired", name) }}
-			previous.start(0, 100*ms)
-			previous.pause()
-			time.Sleep(c.start)
-
-			var mu sync.Mutex // as activation.mu
-			var expired time.Duration
-			w := watchdog{timers: timers}
-			w.fire = func() {
-				mu.Lock()
-				defer mu.Unlock()
-				if now := time.Since(origin); now < w.deadline {
-					w.next(now)
-				} else {
-					expired = now
-				}
-			}
-			mu.Lock()
-			w.start(c.start, c.limit)
-			mu.Unlock()
-			time.Sleep(time.Minute)
-			mu.Lock()
-			defer mu.Unlock()
-			if expired != c.start+c.limit {
-				t.Errorf("%s: expired at %v, want %v", name, expired, c.start+c.limit)
-			}
-		})
-	}
-}
-
-// An overflowed deadline would expire at once, and keep later users from setting the shared timer.
+// An overflowed deadline would expire at once.
 func TestLargestLimitDoesNotOverflow(t *testing.T) {
 	g := newTestGate(t)
 	g.queue(newEvent(events.Request, nil), testTime)
 	g.grant(testTime, math.MaxInt64)
-	if due := g.watchdog.timer.due; due != testTime+markAfter {
-		t.Errorf("the timer is due at %v, want %v", due, testTime+markAfter)
-	}
 	if _, _, due := g.checkWatchdog(testTime + time.Hour); due == watchdogExpire {
 		t.Error("the event has expired")
 	}
@@ -152,7 +84,7 @@ func TestGateAfterAYield(t *testing.T) {
 	g.queue(waits, testTime)
 	g.queue(other, testTime)
 	grantNext(t, g, waits, true)
-	g.yield(waits)
+	g.yield(waits, eventYielded)
 	wantEnter(t, "outside", g, waits, actor.ErrNotInHandler)
 	grantNext(t, g, other, true)
 	resume, err := g.reacquire(waits, 0)
@@ -176,7 +108,7 @@ func TestGateStaysClosedForAnEventThatBlocksOthers(t *testing.T) {
 	start, other := newEvent(events.Start, nil), newEvent(events.Request, nil)
 	g.start(start, testTime, time.Hour)
 	g.queue(other, testTime)
-	g.yield(start)
+	g.yield(start, eventYielded)
 	grantNext(t, g, nil, false)
 	if resume, err := g.reacquire(start, 0); resume != nil || err != nil {
 		t.Errorf("comeBack = %v, %v, want no wait", resume, err)
@@ -191,7 +123,7 @@ func TestGateCloseReturnsUnstartedEvents(t *testing.T) {
 		g.queue(ev, testTime)
 	}
 	grantNext(t, g, away, true)
-	g.yield(away)
+	g.yield(away, eventYielded)
 	grantNext(t, g, runs, true)
 	if _, err := g.reacquire(away, 0); err != nil {
 		t.Fatal(err)
@@ -319,7 +251,7 @@ func TestWatchdogTimer(t *testing.T) {
 		began := time.Now()
 		var mu sync.Mutex // as activation.mu
 		var firedAt []time.Duration
-		w := watchdog{timers: new(sync.Pool)}
+		var w watchdog
 		w.fire = func() {
 			mu.Lock()
 			defer mu.Unlock()
@@ -348,4 +280,21 @@ func TestWatchdogTimer(t *testing.T) {
 			t.Errorf("fired at %v while the watchdog is paused", firedAt)
 		}
 	})
+}
+
+func TestIllegalTransitionsPanic(t *testing.T) {
+	for name, change := range map[string]func(){
+		"a finished event runs":           func() { (&eventProgress{state: eventFinished}).become(eventRunning) },
+		"a queued event yields":           func() { new(eventProgress).become(eventYielded) },
+		"a running activation is settled": func() { (&activationLifecycle{state: activationRunning}).become(activationSettled) },
+	} {
+		func() {
+			defer func() {
+				if recover() == nil {
+					t.Errorf("%s: no panic", name)
+				}
+			}()
+			change()
+		}()
+	}
 }

@@ -82,7 +82,7 @@ func (h *Host) Inspect(ctx context.Context, target record.Target) (*ObjectView, 
 		_, view.Stuck = act.hasEnded()
 		act.mu.Lock()
 		defer act.mu.Unlock()
-		view.Active = !act.lifecycle.ended
+		view.Active = !act.lifecycle.ended()
 		for _, socket := range act.sockets.list {
 			if socket.transient && view.Active {
 				view.TransientSockets++

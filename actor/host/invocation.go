@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
@@ -19,11 +19,16 @@ import (
 // idempotency key. It also records the effects so far, which decide whether a failure counts as a rejection.
 //
 // The first event of an invocation runs the handler; its continuations have the kind events.Task.
-// Fields other than trigger, fromObject, key, identity and trace are guarded by activation.mu.
+// The fields from caller on are guarded by activation.mu.
 type invocation struct {
 	trigger    events.Kind      // the kind of the first event
 	fromObject bool             // it is a request from an object
 	key        *idempotency.Key // nil unless it is a request with an idempotency key
+
+	// chain is when the call chain of a request began, in Unix nanoseconds; see event.chainOfCallLocked. For a
+	// client's request, that is its arrival.
+	chain int64
+	stub  callorder.StubID // zero unless the request is ordered with other calls
 
 	identity actor.Identity // of the request's caller, or of the socket; set before the handler starts
 
@@ -37,8 +42,6 @@ type invocation struct {
 	escaped    bool   // an effect may be visible outside the object, so the invocation cannot be rejected
 	applied    bool   // it has written or made an outgoing call, so it must not run again
 	completed  bool   // the handler has returned, although continuations may remain
-
-	finishedAt time.Duration // when the first event finished, by runnerPool.now; zero until then
 }
 
 // newEvent returns the first event of a new invocation. fail, which may be nil, is called if the
@@ -189,7 +192,7 @@ func (act *activation) markAppliedLocked(inv *invocation) {
 	case socket == nil:
 	case inv.trigger == events.Close:
 		socket.recordCloseLocked()
-	case act.sockets.byConn.Get(inv.source.conn) == socket && number > socket.recorded:
+	case act.sockets.byConn[inv.source.conn] == socket && number > socket.recorded:
 		socket.storeLocked(record.SocketChange{Op: record.SocketMessage, Socket: socket.id, Number: number})
 	}
 }
@@ -235,12 +238,24 @@ func (s InvocationScope) Complete(ctx context.Context) {
 	}
 }
 
+// WithCallChain returns a context whose calls through holdfast.Object continue the call chain of the running
+// event. It returns base unless the event of ctx holds the gate.
+func (s *State) WithCallChain(base, ctx context.Context) context.Context { //nolint:revive // both are contexts
+	s.act.mu.Lock()
+	defer s.act.mu.Unlock()
+	ev, err := s.act.holderLocked(ctx)
+	if err != nil {
+		return base
+	}
+	return callorder.WithChain(base, ev.chainOfCallLocked())
+}
+
 // Post queues f as a continuation in the scope, regardless of the mailbox limit. Any goroutine may
 // call it. f does not run if the activation ends first.
 func (s InvocationScope) Post(f func(ctx context.Context)) {
 	p := PendingOperation{ev: s.inv.continuation(s.act)}
 	s.act.mu.Lock()
-	if !s.act.lifecycle.ended {
+	if !s.act.lifecycle.ended() {
 		s.act.gate.park(p.ev, s.section.live(), s.act.host.runners.now())
 	}
 	s.act.mu.Unlock()

@@ -1,19 +1,23 @@
 package host
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/events"
-	"github.com/holdfast-dev/holdfast/actor/smallmap"
 )
 
 // mailbox is the FIFO queue of events that wait for the input gate. Only unstarted events count
 // against its limits. It is guarded by activation.mu.
 type mailbox struct {
 	waiting  queue[*event]
-	sections *criticalSectionRoot // nil unless a critical section or a drain holds events back
+	held     queue[*event]        // the events that sections or draining exclude
+	sections *criticalSectionRoot // nil unless a critical section is open
+	draining *activationDrain     // nil unless the activation is about to stop
 	lanes    socketEventQueues
+	arrivals uint64 // counts the calls of wait
 	// Socket events have limits of their own. They wait at those limits and refill them at once, so a few
 	// busy sockets would otherwise get every request rejected.
 	ofSockets, ofOthers mailboxLoad
@@ -42,13 +46,52 @@ func (m *mailbox) count(ev *event, n int) {
 
 func (m *mailbox) len() int { return m.ofSockets.events + m.ofOthers.events }
 
-// wait queues an event for the gate, or holds it back while a critical section excludes it.
+// wait queues an event for the gate, or holds it back while a critical section or a drain excludes it.
+// A drain lets critical sections finish.
 func (m *mailbox) wait(ev *event) {
-	if m.sections.allows(ev) {
+	m.arrivals++
+	ev.progress.arrival = m.arrivals
+	m.place(ev)
+}
+
+func (m *mailbox) place(ev *event) {
+	of := ev.progress.section.live()
+	if of != nil && of.inner == 0 || of == nil && m.sections == nil && m.draining.admits(ev) {
 		m.waiting.push(ev)
 	} else {
-		m.sections.held.push(ev)
+		m.held.push(ev)
 	}
+}
+
+// requeue reevaluates which events are held back, preserving their order.
+func (m *mailbox) requeue() {
+	for _, ev := range m.takeInOrder() {
+		m.place(ev)
+	}
+	if m.draining != nil && m.held.len() > 0 && m.waiting.len() > 0 { // a handler that was just admitted admits continuations
+		for _, ev := range m.held.takeAll() {
+			if ev.isFirst() {
+				m.held.push(ev)
+			} else {
+				m.place(ev)
+			}
+		}
+	}
+	m.draining.signal()
+}
+
+// takeInOrder empties both queues, and returns their events in the order of their arrival.
+func (m *mailbox) takeInOrder() []*event {
+	all := append(m.held.takeAll(), m.waiting.takeAll()...)
+	slices.SortStableFunc(all, func(a, b *event) int { return cmp.Compare(a.progress.arrival, b.progress.arrival) })
+	return all
+}
+
+// holdsEarlierCall reports whether a call of the same stub is held back, which ev must not overtake.
+func (m *mailbox) holdsEarlierCall(ev *event) bool {
+	return ev.stub != callorder.StubID{} && slices.ContainsFunc(m.held.all(), func(other *event) bool {
+		return other.stub == ev.stub && other.isFirst() && other.progress.state == eventQueued
+	})
 }
 
 // full returns nil if the event fits. Otherwise it returns a channel that is
@@ -61,7 +104,7 @@ func (m *mailbox) full(ev *event, limit int) <-chan struct{} {
 }
 
 func (m *mailbox) add(ev *event) {
-	if l := m.lanes.Get(ev.source.conn); l == nil || !l.paused || !ev.isFirst() {
+	if l := m.lanes[ev.source.conn]; l == nil || !l.paused || !ev.isFirst() {
 		m.count(ev, 1)
 	}
 	if m.lanes.admit(ev) {
@@ -74,12 +117,8 @@ func (m *mailbox) add(ev *event) {
 // older messages that must run first. The gateway's send window bounds their number.
 func (m *mailbox) pause(conn actor.SocketID) {
 	paused := &socketEventQueue{paused: true}
-	if old := m.lanes.Get(conn); old != nil {
-		queues := []*queue[*event]{&m.waiting, &old.waiting}
-		if m.sections != nil {
-			queues = slices.Insert(queues, 0, &m.sections.held)
-		}
-		for _, q := range queues {
+	if old := m.lanes[conn]; old != nil {
+		for _, q := range []*queue[*event]{&m.held, &m.waiting, &old.waiting} {
 			for _, ev := range q.takeAll() {
 				if ev.source.conn != conn {
 					q.push(ev)
@@ -90,15 +129,15 @@ func (m *mailbox) pause(conn actor.SocketID) {
 			}
 		}
 	}
-	m.lanes.Set(conn, paused)
+	m.lanes.set(conn, paused)
 }
 
 func (m *mailbox) unpause(conn actor.SocketID) {
-	paused := m.lanes.Get(conn)
+	paused := m.lanes[conn]
 	if paused == nil { // the activation has ended
 		return
 	}
-	m.lanes.Delete(conn)
+	delete(m.lanes, conn)
 	for _, ev := range paused.waiting.takeAll() {
 		m.add(ev)
 	}
@@ -130,19 +169,20 @@ func (m *mailbox) ended(ev *event) {
 // takeAll empties the mailbox, and returns the events that did not begin, in order.
 func (m *mailbox) takeAll() []*event {
 	m.space.broadcast()
-	waiting := m.waiting.takeAll()
-	if m.sections != nil {
-		waiting = append(m.sections.held.takeAll(), waiting...)
-		m.sections = nil
-	}
-	return m.lanes.takeAll(waiting)
+	m.sections = nil
+	return m.lanes.takeAll(m.takeInOrder())
 }
 
 // socketEventQueues runs the events of each connection one at a time. An event is queued for the
 // input gate only after the previous one has ended. A connection has a queue (its lane) only while
 // the connection is paused or has an event queued or running.
-type socketEventQueues struct {
-	smallmap.Map[actor.SocketID, *socketEventQueue]
+type socketEventQueues map[actor.SocketID]*socketEventQueue
+
+func (l *socketEventQueues) set(conn actor.SocketID, lane *socketEventQueue) {
+	if *l == nil {
+		*l = make(socketEventQueues)
+	}
+	(*l)[conn] = lane
 }
 
 type socketEventQueue struct {
@@ -155,23 +195,23 @@ func (l *socketEventQueues) admit(ev *event) bool {
 	if !ev.isFirst() || ev.source.conn == (actor.SocketID{}) {
 		return true
 	}
-	if busy, ok := l.Lookup(ev.source.conn); ok {
+	if busy, ok := (*l)[ev.source.conn]; ok {
 		busy.waiting.push(ev)
 		return false
 	}
-	l.Set(ev.source.conn, &socketEventQueue{})
+	l.set(ev.source.conn, &socketEventQueue{})
 	return true
 }
 
 func (l *socketEventQueues) next(ev *event) *event {
-	busy, ok := l.Lookup(ev.source.conn)
+	busy, ok := (*l)[ev.source.conn]
 	if !ok || !ev.isFirst() {
 		return nil
 	}
 	if follower := busy.waiting.pop(); follower != nil {
 		return follower
 	}
-	l.Delete(ev.source.conn)
+	delete(*l, ev.source.conn)
 	return nil
 }
 
@@ -180,17 +220,17 @@ func (l *socketEventQueues) next(ev *event) *event {
 func (l *socketEventQueues) takeAll(queued []*event) []*event {
 	var all []*event
 	for _, ev := range queued {
-		if ev.progress.began != 0 {
+		if ev.progress.state != eventQueued {
 			continue // a yielded event is woken by activationLifecycle.done
 		}
 		all = append(all, ev)
-		if busy, ok := l.Lookup(ev.source.conn); ok && ev.isFirst() {
+		if busy, ok := (*l)[ev.source.conn]; ok && ev.isFirst() {
 			all = append(all, busy.waiting.takeAll()...)
 		}
 	}
-	for _, busy := range l.All() {
+	for _, busy := range *l {
 		all = append(all, busy.waiting.takeAll()...)
 	}
-	*l = socketEventQueues{}
+	*l = nil
 	return all
 }

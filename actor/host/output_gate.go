@@ -189,6 +189,7 @@ func (act *activation) flushAndUnlock() {
 		}
 		act.outputs.sending = false
 	}
+	act.gate.mailbox.draining.signal()
 	removes := act.lifecycle.settle(act.outputs.idle()) && act.gate.stuck == nil && act.lifecycle.remove()
 	act.mu.Unlock()
 	if removes {

@@ -320,7 +320,7 @@ func TestYield(t *testing.T) {
 			b.begin("/slow", "")
 			advance(ran)
 			for shard := range uint32(64) {
-				b.Host.Shards().Yield(shard)
+				b.Host.Shards().ClearCrashMarks(shard)
 			}
 			synctest.Wait()
 			b.Crash(dr.open)
@@ -343,7 +343,7 @@ func TestYieldRemovesUncommittedMark(t *testing.T) {
 		b.begin("/slow", "")
 		advance(time.Second)
 		for shard := range uint32(64) {
-			b.Host.Shards().Yield(shard)
+			b.Host.Shards().ClearCrashMarks(shard)
 		}
 		closing.full.Store(true)
 		b.Committer.Release()

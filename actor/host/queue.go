@@ -1,7 +1,5 @@
 package host
 
-import "github.com/holdfast-dev/holdfast/actor/prefetch"
-
 // queue is a FIFO queue that keeps room for at most one item while it is empty.
 type queue[T any] struct {
 	items []T
@@ -11,11 +9,6 @@ type queue[T any] struct {
 func (q *queue[T]) len() int { return len(q.items) - q.head }
 
 func (q *queue[T]) push(item T) { q.items = append(q.items, item) }
-
-// prefetch prepares a push.
-func (q *queue[T]) prefetch() {
-	prefetch.Slice(q.items[len(q.items):min(len(q.items)+1, cap(q.items))])
-}
 
 func (q *queue[T]) pop() (item T) {
 	if q.len() == 0 {

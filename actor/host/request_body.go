@@ -238,7 +238,7 @@ func (b *streamedBody) Read(p []byte) (int, error) {
 	if more == nil {
 		return n, err
 	}
-	ev, err := b.act.yield(b.ctx)
+	ev, err := b.act.yield(b.ctx, eventYielded)
 	if err != nil {
 		return 0, err
 	}

@@ -142,7 +142,7 @@ func (w *responseWriter) awaitRoom(n int) error {
 	if full == nil {
 		return nil
 	}
-	ev, err := w.act.yield(w.ctx)
+	ev, err := w.act.yield(w.ctx, eventYielded)
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (w *responseWriter) emit(end bool) {
 	}
 	w.act.mu.Lock()
 	defer w.act.flushAndUnlock()
-	if w.act.lifecycle.ended {
+	if w.act.lifecycle.ended() {
 		return // the request has already been failed
 	}
 	if stored != nil {

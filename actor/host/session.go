@@ -204,7 +204,7 @@ func (w *responseWriter) resume(r *http.Request) bool {
 		if resumed, retry := w.tryResume(r); !retry || waited >= replayWait {
 			return resumed
 		}
-		ev, err := w.act.yield(w.ctx)
+		ev, err := w.act.yield(w.ctx, eventYielded)
 		if err == nil {
 			select {
 			case <-time.After(replayPoll):
@@ -231,7 +231,7 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 	act.mu.Lock()
 	defer act.flushAndUnlock()
 	s := act.sockets.bySession[w.session]
-	if s == nil || act.lifecycle.ended || act.host.gateways.Get(w.upgrade.Gateway()) == nil || !offered(r, s.protocol) {
+	if s == nil || act.lifecycle.ended() || act.host.gateways.Get(w.upgrade.Gateway()) == nil || !offered(r, s.protocol) {
 		return false, false
 	}
 	old := s.conn
@@ -357,7 +357,7 @@ func (act *activation) loadSupersededLocked(records []store.Socket) {
 			continue
 		}
 		old := &Socket{act: act, id: r.Socket, conn: r.Conn, number: r.Number, resumedAs: &Socket{closed: true}}
-		if next := act.sockets.byConn.Get(old.id); next != nil {
+		if next := act.sockets.byConn[old.id]; next != nil {
 			old.resumedAs = next.visible()
 		}
 		old.startDrainLocked()
@@ -382,8 +382,8 @@ func (s *Socket) startDrainLocked() {
 // finishDrainLocked removes a superseded connection and unpauses the connection that replaced it.
 func (s *Socket) finishDrainLocked() {
 	s.resumedAs.superseded--
-	s.act.sockets.byConn.Delete(s.conn)
-	if next := s.act.sockets.byConn.Get(s.id); next != nil && record.Sequenced(s.conn) && !s.act.host.fault.Has(fault.ForgetSequence) {
+	delete(s.act.sockets.byConn, s.conn)
+	if next := s.act.sockets.byConn[s.id]; next != nil && record.Sequenced(s.conn) && !s.act.host.fault.Has(fault.ForgetSequence) {
 		next.number = s.number
 		next.storeLocked(record.SocketChange{Op: record.SocketMessage, Socket: next.id, Number: s.number})
 	}
@@ -395,7 +395,7 @@ func (s *Socket) finishDrainLocked() {
 // request can be lost, so it is repeated. unreachable is how long the gateway has been disconnected.
 func (s *Socket) requestCloseLocked(unreachable time.Duration) {
 	act := s.act
-	if s.closed || act.lifecycle.ended {
+	if s.closed || act.lifecycle.ended() {
 		return
 	}
 	act.emitLocked(gatedOutput{ev: act.systemEvent(), send: func(err error) {

@@ -43,9 +43,8 @@ type Socket struct {
 	session    record.Session // zero if the client has no session
 	identity   actor.Identity // only its claims can change
 	attachment []byte
-	number     uint64          // sequence number of the last message of conn whose handler started
-	paused     <-chan struct{} // holds back new messages until closed; see ShardOwnership.Leave
-	recorded   uint64          // highest sequence number stored in a batch; later messages may be redelivered
+	number     uint64 // sequence number of the last message of conn whose handler started
+	recorded   uint64 // highest sequence number stored in a batch; later messages may be redelivered
 	closed     bool
 	superseded int32 // earlier connections that are still draining
 }

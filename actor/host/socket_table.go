@@ -9,14 +9,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/smallmap"
 )
 
 // socketTable holds the accepted and dialled sockets of an activation. It allocates nothing while
 // empty, and is guarded by activation.mu.
 type socketTable struct {
 	list       []*Socket // in the order in which they were accepted
-	byConn     smallmap.Map[actor.SocketID, *Socket]
+	byConn     map[actor.SocketID]*Socket
 	bySession  map[record.Session]*Socket
 	perGateway []gatewaySockets // in ascending order of start number; no count is 0
 	closing    []closingConn    // closes that may not have committed yet
@@ -42,7 +41,7 @@ type closingConn struct {
 func (t *socketTable) len() int { return len(t.list) }
 
 // draining reports whether a superseded connection may still deliver messages.
-func (t *socketTable) draining() bool { return t.byConn.Len() > len(t.list) }
+func (t *socketTable) draining() bool { return len(t.byConn) > len(t.list) }
 
 func (t *socketTable) add(s *Socket) {
 	t.list = append(t.list, s)
@@ -50,7 +49,12 @@ func (t *socketTable) add(s *Socket) {
 }
 
 // index routes the messages that arrive on s.conn to s.
-func (t *socketTable) index(s *Socket) { t.byConn.Set(s.conn, s) }
+func (t *socketTable) index(s *Socket) {
+	if t.byConn == nil {
+		t.byConn = make(map[actor.SocketID]*Socket)
+	}
+	t.byConn[s.conn] = s
+}
 
 func (t *socketTable) link(s *Socket) {
 	t.index(s)
@@ -65,7 +69,7 @@ func (t *socketTable) link(s *Socket) {
 }
 
 func (t *socketTable) unlink(s *Socket) {
-	t.byConn.Delete(s.conn)
+	delete(t.byConn, s.conn)
 	t.count(s.conn.Gateway(), -1)
 	if t.bySession[s.session] == s {
 		delete(t.bySession, s.session)
@@ -172,7 +176,7 @@ func (t *socketTable) rebind(s *Socket, session record.Session, conn actor.Socke
 func (t *socketTable) gone(conns []actor.SocketID, follow []record.Frame, committed uint64) (gone []actor.SocketID) {
 	for _, id := range conns {
 		closes := func(f record.Frame) bool { return f.Kind == record.FrameClose && f.Socket == id }
-		if t.byConn.Get(id) == nil && !slices.ContainsFunc(follow, closes) && !t.isClosing(id, committed) {
+		if t.byConn[id] == nil && !slices.ContainsFunc(follow, closes) && !t.isClosing(id, committed) {
 			gone = append(gone, id)
 		}
 	}

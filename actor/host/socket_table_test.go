@@ -20,7 +20,7 @@ func TestSocketIsFoundByItsConnectionAndSession(t *testing.T) {
 	if change.Socket != id || change.Conn != next || change.Number != 4 || change.Session != session {
 		t.Errorf("the batch says %+v, want the new connection", change)
 	}
-	if table.byConn.Get(id) != nil || table.byConn.Get(next) != s || table.bySession[session] != s {
+	if table.byConn[id] != nil || table.byConn[next] != s || table.bySession[session] != s {
 		t.Error("the socket is not found by its new connection and its session alone")
 	}
 	if got := slices.Collect(table.gateways()); !slices.Equal(got, []uint64{2}) || len(table.atGateway(1)) != 0 || len(table.atGateway(2)) != 1 {
@@ -33,7 +33,7 @@ func TestSocketIsFoundByItsConnectionAndSession(t *testing.T) {
 		t.Errorf("%v are lost with their gateway, want the socket", lost)
 	}
 	table.remove(s)
-	if table.len() != 0 || table.byConn.Len() != 0 || len(table.bySession) != 0 || len(table.perGateway) != 0 {
+	if table.len() != 0 || len(table.byConn) != 0 || len(table.bySession) != 0 || len(table.perGateway) != 0 {
 		t.Errorf("after the end of the socket the table has %+v", table)
 	}
 }

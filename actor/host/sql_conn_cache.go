@@ -105,7 +105,7 @@ func (c *sqlConnCache) remove(act *activation) CachedSQLConn {
 // connection is freed under memory pressure and when the activation ends.
 func ConnOf[R CachedSQLConn](p SQLPageStore, candidate R) R {
 	p.act.mu.Lock()
-	if p.act.lifecycle.ended {
+	if p.act.lifecycle.ended() {
 		p.act.mu.Unlock()
 		candidate.Free(true)
 		return candidate

@@ -159,7 +159,7 @@ func (ev *event) checkDeferredLocked() (err error) {
 // lock temporarily.
 func (ev *event) enforceDeferredLocked() {
 	act := ev.act
-	if err := ev.checkDeferredLocked(); err != nil && !act.lifecycle.ended {
+	if err := ev.checkDeferredLocked(); err != nil && !act.lifecycle.ended() {
 		act.endAndUnlock(act.fault("deferred constraint violated", err.Error(), ""), failureBlame{culprits: ev.effects.deferredBy})
 		act.mu.Lock()
 	}

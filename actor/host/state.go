@@ -37,7 +37,7 @@ func (s *State) Outside(ctx context.Context, f func(ctx context.Context) error) 
 
 // Yield implements actor.State.
 func (s *State) Yield(ctx context.Context, wait func()) error {
-	ev, err := s.act.yield(ctx)
+	ev, err := s.act.yield(ctx, eventYielded)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (s *State) BlockConcurrencyWhile(ctx context.Context, f func(ctx context.Co
 	}
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		return actor.ErrEnded
 	}
 	if ev.progress.blockDepth--; ev.progress.blockDepth == 0 {
@@ -92,7 +92,7 @@ func (s *State) PauseTimeout(ctx context.Context, wait func()) error {
 	wait()
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if act.lifecycle.ended {
+	if act.lifecycle.ended() {
 		return actor.ErrEnded
 	}
 	act.gate.watchdog.start(act.host.runners.now(), left)
@@ -133,7 +133,7 @@ func (s *State) Abort(ctx context.Context, opt actor.AbortOptions) {
 	act := s.act
 	ev := eventOf(ctx)
 	act.mu.Lock()
-	foreign := ev == nil || ev.act != act || ev.progress.finished
+	foreign := ev == nil || ev.act != act || ev.progress.finished()
 	act.mu.Unlock()
 	if foreign {
 		act.log().Error("Abort called without the context of a running handler")
@@ -178,19 +178,18 @@ func (s *State) pending(ctx context.Context, waitUntil bool) (actor.PendingOpera
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	ev, err := act.parkLocked(ctx, timerState.ofOperation)
+	ev, err := act.parkLocked(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if waitUntil {
-		ev.waitUntil = !ev.progress.timer.ofTick()
+		ev.waitUntil = !ev.progress.ofTick
 	}
 	return &PendingOperation{ev: ev}, nil
 }
 
-// parkLocked registers a continuation of the running invocation. The function timer derives its
-// timerState from that of the running event.
-func (act *activation) parkLocked(ctx context.Context, timer func(by timerState) timerState) (*event, error) {
+// parkLocked registers a continuation of the running invocation.
+func (act *activation) parkLocked(ctx context.Context) (*event, error) {
 	by, err := act.holderLocked(ctx)
 	if err != nil {
 		return nil, err
@@ -200,8 +199,9 @@ func (act *activation) parkLocked(ctx context.Context, timer func(by timerState)
 		return nil, actor.ErrTooMuchPending
 	}
 	ev := by.running().continuation(act)
-	act.gate.park(ev, sectionOf(ctx).live(), act.host.runners.now())
-	ev.progress.timer = timer(by.progress.timer)
+	now := act.host.runners.now()
+	ev.progress.inherit(by, now)
+	act.gate.park(ev, sectionOf(ctx).live(), now)
 	return ev, nil
 }
 
@@ -209,7 +209,7 @@ func (act *activation) parkLocked(ctx context.Context, timer func(by timerState)
 func (p *PendingOperation) Resume(f func(ctx context.Context)) {
 	act := p.ev.act
 	act.mu.Lock()
-	if !p.ev.progress.parked || p.ev.body != nil || act.lifecycle.ended {
+	if p.ev.progress.state != eventParked || act.lifecycle.ended() {
 		act.mu.Unlock()
 		return
 	}
@@ -217,12 +217,12 @@ func (p *PendingOperation) Resume(f func(ctx context.Context)) {
 		close(p.done)
 	}
 	if f == nil {
-		act.gate.unpark(p.ev)
+		act.gate.cancel(p.ev)
 		act.mu.Unlock()
 		return
 	}
 	p.ev.body = func(ctx context.Context, ev *event) { f(withSection(ctx, ev.progress.section)) }
-	act.gate.mailbox.wait(p.ev)
+	act.gate.resume(p.ev)
 	act.grantUntrackedAndUnlock()
 }
 
@@ -235,16 +235,15 @@ func (p *PendingOperation) Await(ctx context.Context) error {
 		act.mu.Unlock()
 		return err
 	}
-	if !p.ev.progress.parked || p.ev.body != nil {
+	if p.ev.progress.state != eventParked {
 		act.mu.Unlock()
 		return nil
 	}
 	if p.done == nil {
 		p.done = make(chan struct{})
 	}
-	ev.progress.awaiting, act.gate.hasAwaiters = true, true
 	act.mu.Unlock()
-	if _, err := act.yield(ctx); err != nil {
+	if _, err := act.yield(ctx, eventAwaiting); err != nil {
 		return err
 	}
 	select {

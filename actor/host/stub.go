@@ -103,8 +103,15 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 		identity: actor.IdentityOf(ctx), pipe: newResponsePipe(),
 	}
 	c.pipe.span = tracing.SpanOf(ctx).Call(s.target.Class, s.target.ID)
-	c.refused = s.act.host.work.isClosing() && s.act.runsLoop(ctx)
-	err = s.act.emit(ctx, true, c.send)
+	s.act.mu.Lock()
+	ev, err := s.act.holderLocked(ctx)
+	if err == nil {
+		c.chain = ev.chainOfCallLocked()
+	}
+	s.act.mu.Unlock()
+	if err == nil {
+		err = s.act.emit(ctx, true, c.send)
+	}
 	if err != nil {
 		c.pipe.span.End(err)
 		c.close()
@@ -137,9 +144,7 @@ type Call struct {
 	whole    []byte    // a buffered body
 	pump     *bodyPump // a streamed body, or nil
 	pipe     *responsePipe
-	// refused is set for a loop's call during Host.Close, which could otherwise wait forever for the
-	// calls of ever new ticks.
-	refused bool
+	chain    int64 // see event.chainOfCallLocked
 
 	dials  *ClientSocket // the client end of socket, or nil
 	number uint64        // position in sequence, assigned when the call is sent
@@ -158,9 +163,6 @@ func (c *Call) send(err error) {
 }
 
 func (c *Call) dispatch() error {
-	if c.refused {
-		return actor.ErrClosing
-	}
 	h := c.act.host
 	ownership, _, err := h.admit(c.target)
 	standalone := h.standalone()
@@ -196,6 +198,7 @@ func (c *Call) post(ownership uint64) error {
 	p := incomingRequest{
 		request: c.request, target: c.target, socket: c.socket, epoch: ownership,
 		body: objectBody(h.budget, c.whole), pump: c.pump, pipe: c.pipe, identity: c.identity, fromObject: true, span: c.pipe.span,
+		chain: c.chain, stub: c.sequence.StubID(),
 	}
 	return p.deliver(h)
 }
@@ -219,7 +222,7 @@ func (c *Call) route(a *responsePipe) {
 	defer cancel()
 	a.onLeave(cancel)
 	if !h.fault.Has(fault.NoCallOrder) {
-		ctx = callorder.WithPosition(ctx, func() callorder.Position { return c.sequence.Position(c.number) })
+		ctx = callorder.WithPosition(ctx, func() callorder.Position { return c.sequence.Position(c.number, c.chain) })
 	}
 	r := c.request.WithContext(actor.WithIdentity(tracing.WithSpan(ctx, a.span), c.identity))
 	r.Body, r.ContentLength = wholeBody(c.whole), int64(len(c.whole))

@@ -92,10 +92,10 @@ func (t *writeThrottle) mayRun(ev *event) bool {
 		return false // activation.committed tries again
 	}
 	var size int64
-	if ev.progress.began == 0 {
+	if ev.progress.state == eventQueued {
 		size = ev.size
 	}
-	if act.gate.mailbox.sections == nil { // a drain or critical section has a deadline
+	if _, draining := act.gate.mailbox.draining.holding(); !draining && act.gate.mailbox.sections == nil { // a drain or critical section has a deadline
 		size = max(size, act.load.expected)
 	}
 	if size >= largeBytes {

@@ -24,7 +24,7 @@ func TestCriticalSectionDoesNotQueue(t *testing.T) {
 func TestResumedEventQueues(t *testing.T) {
 	throttle, act := newWriteThrottle(), new(activation)
 	throttle.submitted(minThrottleLimit)
-	ev := &event{invocation: new(invocation), act: act, size: largeBytes, progress: eventProgress{began: 1}}
+	ev := &event{invocation: new(invocation), act: act, size: largeBytes, progress: eventProgress{state: eventYielded}}
 	if !throttle.mayRun(ev) {
 		t.Error("a resumed event queues again for its input")
 	}

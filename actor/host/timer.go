@@ -3,112 +3,45 @@ package host
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/prefetch"
 )
-
-// timerRole tells a reload or handover whether it is worth waiting for a continuation.
-type timerRole uint8
-
-const (
-	notTimer  timerRole = iota
-	oneShot             // a timer that runs once
-	loopTimer           // a ticker, or a long chain of timers that each set the next; it may never end
-	tickWork            // an operation, such as a fetch, that a loopTimer has started
-)
-
-// loopChain is the length at which a chain of timers counts as a loop.
-const loopChain = 5
-
-// timerState is the part of an event's progress that concerns timers.
-type timerState struct {
-	role   timerRole
-	chain  uint8       // one-shot timers in the chain that ends with this one, up to loopChain
-	inTick bool        // it is, or descends from, a one-shot timer that a tick has set and may be awaiting
-	unref  bool        // see TimerOptions.Unref
-	wakeup *time.Timer // stopped if the activation ends first; nil unless the event belongs to a Timer
-}
-
-// ofTimer returns the state of a timer that is set by an event in state s.
-func (s timerState) ofTimer(repeats bool) timerState {
-	switch {
-	case repeats:
-		return timerState{role: loopTimer}
-	case s.chain+1 >= loopChain:
-		return timerState{role: loopTimer, chain: loopChain}
-	}
-	return timerState{role: oneShot, chain: s.chain + 1, inTick: s.ofTick()}
-}
-
-// ofOperation returns the state of any other operation that is started by an event in state s. The
-// operation does not interrupt a chain of timers.
-func (s timerState) ofOperation() timerState {
-	if s.ofLoop() {
-		return timerState{role: tickWork, chain: s.chain}
-	}
-	return timerState{chain: s.chain, inTick: s.inTick}
-}
-
-func (s timerState) ofLoop() bool { return s.role == loopTimer || s.role == tickWork }
-
-// ofTick reports whether the event is a tick or descends from one.
-func (s timerState) ofTick() bool { return s.ofLoop() || s.inTick }
-
-// expendable reports whether the event is a waiting timer that a planned deactivation drops instead
-// of waiting for it. A loop would never finish, and an object with BeforeDeactivate saves its state
-// there. See also TimerOptions.Unref. The caller holds activation.mu.
-func (ev *event) expendable() bool {
-	t := &ev.progress.timer
-	return ev.progress.parked && (t.role == loopTimer || t.unref || t.role == oneShot && ev.act.lifecycle.hasHook)
-}
-
-// delaysReload reports whether an open event neither belongs to a loop nor is expendable. See
-// inputGate.onlyLoops for indirect. The caller holds activation.mu.
-func (ev *event) delaysReload(indirect bool) bool {
-	ofLoop := ev.progress.timer.ofLoop() || indirect && ev.progress.timer.inTick
-	return !ofLoop && !ev.expendable()
-}
 
 // hasTimers reports whether any timer is waiting or running.
 func (g *inputGate) hasTimers() bool {
-	return g.open.any(func(ev *event) bool { return ev.progress.timer.role != notTimer })
-}
-
-// hasLoop reports whether a ticker or a long chain of timers is waiting or running.
-func (g *inputGate) hasLoop() bool {
-	return g.open.any(func(ev *event) bool { return ev.progress.timer.ofLoop() })
-}
-
-// runsLoop reports whether the code of ctx is a tick or was started by one, and no handler is waiting for it.
-func (act *activation) runsLoop(ctx context.Context) bool {
-	act.mu.Lock()
-	defer act.mu.Unlock()
-	ev, err := act.holderLocked(ctx)
-	return err == nil && ev.progress.timer.ofTick() && ev.running().finishedAt != 0
+	return g.open.any(func(ev *event) bool { return ev.progress.due != 0 || ev.progress.repeats })
 }
 
 // TimerOptions describes a timer of an interpreter.
 type TimerOptions struct {
-	// Repeats marks the next run of a ticker.
-	Repeats bool
-	// Unref marks a timer that no reload or handover waits for. It suits the timeout of another
-	// operation: they wait for that operation, and once it has finished the timeout has no purpose.
-	Unref bool
+	Delay   time.Duration
+	Repeats bool // it is the next tick of a ticker
 }
 
-// PendingTimer is Pending for an interpreter that schedules its own timers. Reloads and handovers
-// treat the operation like a [Timer].
+// parkTimerLocked registers the event of a timer.
+func (act *activation) parkTimerLocked(ctx context.Context, options TimerOptions) (*event, error) {
+	ev, err := act.parkLocked(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := &ev.progress
+	p.due = p.posted + min(max(options.Delay, 0), math.MaxInt64-p.posted)
+	p.repeats, p.ofTick = options.Repeats, p.ofTick || options.Repeats
+	return ev, nil
+}
+
+// PendingTimer is Pending for an interpreter that schedules its own timers. A drain treats
+// the operation like a [Timer].
 func (s *State) PendingTimer(ctx context.Context, options TimerOptions) (actor.PendingOperation, error) {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	ev, err := act.parkLocked(ctx, func(by timerState) timerState { return by.ofTimer(options.Repeats) })
+	ev, err := act.parkTimerLocked(ctx, options)
 	if err != nil {
 		return nil, err
 	}
-	ev.progress.timer.unref = options.Unref
 	return &PendingOperation{ev: ev}, nil
 }
 
@@ -147,13 +80,13 @@ func (t *Timer) start(ctx context.Context, delay time.Duration) (actor.Timer, er
 	act := t.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	ev, err := act.parkLocked(ctx, func(by timerState) timerState { return by.ofTimer(t.interval > 0) })
+	ev, err := act.parkTimerLocked(ctx, TimerOptions{Delay: delay, Repeats: t.interval > 0})
 	if err != nil {
 		return nil, err
 	}
 	t.body, t.next, t.due = t.run, ev, time.Now().Add(delay)
 	t.wakeup = time.AfterFunc(delay, t.fire)
-	ev.progress.timer.wakeup = t.wakeup
+	ev.progress.wakeup = t.wakeup
 	return t, nil
 }
 
@@ -164,8 +97,8 @@ func (t *Timer) Stop() {
 	defer act.mu.Unlock()
 	t.stopped = true
 	t.wakeup.Stop()
-	if t.next.progress.parked && t.next.body == nil && !act.lifecycle.ended {
-		act.gate.unpark(t.next)
+	if t.next.progress.state == eventParked && !act.lifecycle.ended() {
+		act.gate.cancel(t.next)
 	}
 }
 
@@ -173,15 +106,13 @@ func (t *Timer) Stop() {
 // goroutine that package time starts for each call costs more than a switch to a reused one.
 func (t *Timer) fire() {
 	act := t.act
-	prefetch.Value(act)
 	act.mu.Lock()
-	if t.stopped || act.lifecycle.ended {
+	if t.stopped || act.lifecycle.ended() {
 		act.mu.Unlock()
 		return
 	}
-	act.prefetchLocked(t.next)
 	t.next.body = t.body
-	act.gate.mailbox.wait(t.next)
+	act.gate.resume(t.next)
 	act.grantUntrackedAndUnlock()
 }
 
@@ -189,7 +120,7 @@ func (t *Timer) fire() {
 func (t *Timer) run(ctx context.Context, ev *event) {
 	act := t.act
 	act.mu.Lock()
-	tick, stopped := actor.Tick{Time: t.due}, t.stopped || act.lifecycle.ended
+	tick, stopped := actor.Tick{Time: t.due}, t.stopped || act.lifecycle.ended()
 	ctx = withSection(ctx, ev.progress.section)
 	act.mu.Unlock()
 	if stopped {
@@ -214,12 +145,12 @@ func (t *Timer) repeat(ev *event, due time.Time) {
 	act := t.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if t.stopped || act.lifecycle.ended {
+	if t.stopped || act.lifecycle.ended() {
 		return
 	}
 	t.next, t.due = ev.continuation(act), due
 	now := act.host.runners.now()
 	act.gate.park(t.next, ev.progress.section.live(), now)
-	t.next.progress.timer = ev.progress.timer
+	t.next.progress.repeats, t.next.progress.ofTick, t.next.progress.wakeup = true, true, t.wakeup
 	t.wakeup.Reset(due.Sub(act.host.runners.origin) - now)
 }

@@ -155,7 +155,7 @@ func TestAfterFunc(t *testing.T) {
 	})
 }
 
-// A reload waits for a single timer, which may be about to save something, but not for a loop.
+// A reload does not wait for work that is older than its grace period, except while that holds the gate.
 func TestReloadAndTimers(t *testing.T) {
 	var chain func(ctx context.Context, s actor.State) error
 	chain = func(ctx context.Context, s actor.State) error {
@@ -176,7 +176,7 @@ func TestReloadAndTimers(t *testing.T) {
 		{"one timer", func(ctx context.Context, s actor.State) error {
 			_, err := s.AfterFunc(ctx, 3*time.Second, func(context.Context) error { return nil })
 			return err
-		}, 2 * time.Second},
+		}, 0},
 		{"a chain of timers", chain, 0},
 		{"a ticker", ticker(func(context.Context, actor.State) error { return nil }), 0},
 		{"ticks that never leave the gate", ticker(func(context.Context, actor.State) error {
@@ -185,7 +185,7 @@ func TestReloadAndTimers(t *testing.T) {
 		}), 100 * time.Millisecond},
 		{"a tick at a yield point", ticker(func(ctx context.Context, s actor.State) error {
 			return s.Yield(ctx, func() { sleep(2 * time.Second) })
-		}), 1050 * time.Millisecond},
+		}), 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			inBubble(t, behavior{start: tt.start}.class(), func(b *testNode) {

@@ -56,11 +56,14 @@ func (ev *event) beginTrace() *invocationTrace {
 	return t
 }
 
-// traceIn returns the trace of the work that the running event ev does for the invocation, or nil. A
-// loop can outlive the handler that started it by days, so it then belongs to no trace.
+// tracedBackground is how long the work that a handler leaves behind belongs to its trace.
+const tracedBackground = 30 * time.Second
+
+// traceIn returns the trace of the work that the running event ev does for the invocation, or nil. Ticks
+// and chains of timers can outlive their handler by days, so they then belong to no trace.
 func (inv *invocation) traceIn(ev *event) *invocationTrace {
 	t := inv.trace.Load()
-	if t == nil || t.returned.Load() && ev.progress.timer.ofLoop() {
+	if t == nil || t.returned.Load() && !ev.isHandler() && (ev.progress.ofTick || ev.act.host.runners.now()-ev.progress.since > tracedBackground) {
 		return nil
 	}
 	return t

@@ -50,7 +50,7 @@ func (t *Transaction) Commit() error {
 	switch {
 	case t.ended:
 		return actor.ErrRolledBack
-	case t.act.lifecycle.ended:
+	case t.act.lifecycle.ended():
 		return actor.ErrEnded
 	case t.ev.effects.transaction != t:
 		return actor.ErrInTransaction
@@ -75,7 +75,7 @@ func (t *Transaction) Rollback() {
 	for !t.ended {
 		t.ev.effects.transaction.endLocked(false) // innermost first
 	}
-	if t.checks && !t.act.lifecycle.ended {
+	if t.checks && !t.act.lifecycle.ended() {
 		_ = t.ev.checkDeferredLocked() // consume the check, so that the next transaction does not inherit it
 	}
 }
@@ -115,7 +115,7 @@ func (s *State) SuspendTransaction(ctx context.Context) (*SuspendedTransaction, 
 		return nil, err
 	}
 	sections := act.gate.mailbox.sections
-	if sections == nil || sections.inner == 0 {
+	if sections == nil {
 		return nil, actor.ErrInTransaction
 	}
 	ev.attributeWritesLocked()

@@ -3,14 +3,13 @@ package host
 import (
 	"context"
 	"errors"
-	"slices"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Handovers and shutdowns wait for the work that a handler has passed to WaitUntil as they wait for a
-// request, and an activation that ends sooner logs the loss. Work that a tick has passed belongs to its
-// loop, for which nothing waits.
+// A drain waits for the work that a handler has passed to WaitUntil as it waits for the handler, and an
+// activation that ends sooner logs the loss. This does not hold for a tick, or there would always be such work.
 
 // WaitUntil implements actor.State.
 func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) error {
@@ -23,7 +22,8 @@ func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) erro
 	}
 	by.escaped = true
 	ev := by.running().continuation(act)
-	ev.waitUntil = !by.progress.timer.ofTick()
+	ev.progress.inherit(by, act.host.runners.now())
+	ev.waitUntil = !ev.progress.ofTick
 	act.mu.Unlock()
 	ev.body = func(ctx context.Context, _ *event) { f(ctx) }
 	if _, err = act.post(ev); errors.Is(err, errPostEnded) {
@@ -42,6 +42,9 @@ func (ev *event) isWaitUntil() bool { return ev.waitUntil }
 // AwaitWaitUntil returns when no object has unfinished WaitUntil work, or ctx has ended. A node calls
 // it before Close, while the work can still call other objects.
 func (h *Host) AwaitWaitUntil(ctx context.Context) {
-	idle := func(act *activation) bool { return !act.any((*event).isWaitUntil, (*event).isWaitUntil) }
-	awaitNone(ctx, openPollInterval, h.activations.all, func(busy []*activation) []*activation { return slices.DeleteFunc(busy, idle) })
+	d := &drain{host: h, scope: h.activations.all}
+	defer d.release()
+	d.await(ctx, func(act *activation) (bool, time.Duration) {
+		return act.gate.any((*event).isWaitUntil, (*event).isWaitUntil) || act.outputs.any((*event).isWaitUntil), 0
+	})
 }

@@ -18,51 +18,13 @@ import (
 // watchdog measures how long an event holds the input gate. One timer triggers first the crash mark, then
 // the stack report, then the timeout. Times come from runnerPool.now. It is guarded by activation.mu.
 type watchdog struct {
-	fire     func()         // timer callback; called without the lock, possibly when nothing is due
-	timers   *sync.Pool     // *watchdogTimer
-	timer    *watchdogTimer // nil while paused
-	since    time.Duration  // when the handler last acquired the gate
-	deadline time.Duration  // the handler's deadline
+	fire     func()        // timer callback; called without the lock, possibly when nothing is due
+	timer    *time.Timer   // nil until first started
+	since    time.Duration // when the handler last acquired the gate
+	deadline time.Duration // the handler's deadline; 0 while paused
 }
 
-// watchdogTimer is lent to one watchdog at a time. A timer that another object has just used is still
-// in the CPU's cache and in the runtime's timer heap, and an idle object needs none.
-//
-// It keeps running in the pool, so that most events need not set a timer. It then fires too early for
-// its next user, which sets it again. fire clears armed before it reads user, and set stores user before
-// it reads armed. Either fire calls the new user, or set sees that the timer has fired.
-type watchdogTimer struct {
-	user  atomic.Pointer[watchdog] // nil while the timer is in the pool
-	armed atomic.Bool              // fire will be called
-
-	// Owned by the user.
-	timer *time.Timer
-	due   time.Duration
-}
-
-// set makes the timer call w.fire at the given time or earlier.
-func (t *watchdogTimer) set(w *watchdog, now, due time.Duration) {
-	t.user.Store(w)
-	if t.armed.Load() && t.due <= due {
-		return
-	}
-	t.due = due
-	t.armed.Store(true)
-	if t.timer == nil {
-		t.timer = time.AfterFunc(due-now, t.fire)
-	} else {
-		t.timer.Reset(due - now)
-	}
-}
-
-func (t *watchdogTimer) fire() {
-	t.armed.Store(false)
-	if w := t.user.Load(); w != nil {
-		w.fire()
-	}
-}
-
-func (w *watchdog) on() bool { return w.timer != nil }
+func (w *watchdog) on() bool { return w.deadline != 0 }
 
 func (w *watchdog) start(now, limit time.Duration) {
 	w.since, w.deadline = now, now+min(limit, math.MaxInt64-now) // a class may set the largest limit
@@ -84,20 +46,17 @@ func (w *watchdog) next(now time.Duration) {
 		}
 	}
 	if w.timer == nil {
-		w.timer, _ = w.timers.Get().(*watchdogTimer)
+		w.timer = time.AfterFunc(next-now, w.fire)
+	} else {
+		w.timer.Reset(next - now)
 	}
-	if w.timer == nil {
-		w.timer = new(watchdogTimer)
-	}
-	w.timer.set(w, now, next)
 }
 
-// pause gives up the timer. A callback may already be running.
+// pause stops the timer. A callback may already be running.
 func (w *watchdog) pause() {
-	if w.timer != nil {
-		w.timer.user.Store(nil)
-		w.timers.Put(w.timer)
-		w.timer = nil
+	if w.on() {
+		w.timer.Stop()
+		w.deadline = 0
 	}
 }
 
@@ -127,7 +86,6 @@ type runnerPool struct {
 
 	count    atomic.Uint64
 	pool     sync.Pool // *eventRunner
-	timers   sync.Pool // *watchdogTimer
 	stuck    atomic.Int64
 	reported atomic.Bool
 

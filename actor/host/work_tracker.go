@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-// workTracker counts a host's events and goroutines, so that Close can wait for them.
+// workTracker counts a host's events, and tracks its goroutines so that Close can wait for them.
 type workTracker struct {
 	closing chan struct{} // closed when the host begins to stop
 
@@ -20,10 +20,9 @@ type workTracker struct {
 	goroutines sync.WaitGroup
 	handlers   compute.Goroutines // run events; they also count in goroutines while they do
 
-	mu      sync.Mutex        // guards the following fields; leaf lock
-	stopped bool              // the closing channel has been closed
-	ended   bool              // trySpawn fails
-	idle    conditionVariable // pending fell to 0
+	mu      sync.Mutex // guards the following fields; leaf lock
+	stopped bool       // the closing channel has been closed
+	ended   bool       // trySpawn fails
 }
 
 func newWorkTracker() *workTracker { return &workTracker{closing: make(chan struct{})} }
@@ -50,13 +49,7 @@ func (w *workTracker) isClosing() bool {
 }
 
 // add adjusts the number of pending events by n, which is negative for events that have ended.
-func (w *workTracker) add(n int64) {
-	if w.pending.Add(n) == 0 {
-		w.mu.Lock()
-		w.idle.broadcast()
-		w.mu.Unlock()
-	}
-}
+func (w *workTracker) add(n int64) { w.pending.Add(n) }
 
 // count updates the event and byte totals. n is 1 when the event is posted, and -1 when it ends.
 func (w *workTracker) count(ev *event, n int64) {
@@ -81,23 +74,6 @@ func (w *workTracker) drop(ev *event, cause error) {
 	w.count(ev, -1)
 	if ev.isFirst() && ev.caller.fail != nil {
 		ev.caller.fail(cause)
-	}
-}
-
-func (w *workTracker) awaitIdle(ctx context.Context) {
-	for {
-		w.mu.Lock()
-		if w.pending.Load() == 0 {
-			w.mu.Unlock()
-			return
-		}
-		none := w.idle.waitLocked()
-		w.mu.Unlock()
-		select {
-		case <-none:
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 

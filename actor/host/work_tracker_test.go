@@ -14,20 +14,8 @@ import (
 func TestWorkTrackerShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorkTracker()
-		call, task := newEvent(events.Request, nil), newEvent(events.Task, nil)
-		w.count(call, 1)
-		w.count(task, 1)
 		if !w.close() || w.close() || !w.isClosing() {
 			t.Error("only the first close begins the stop")
-		}
-		began := time.Now()
-		w.spawn(func() {
-			time.Sleep(time.Second)
-			w.count(call, -1)
-		})
-		w.awaitIdle(t.Context())
-		if waited := time.Since(began); waited != time.Second {
-			t.Errorf("awaitNone returned after %v, want 1s: it waits for calls, not for tasks", waited)
 		}
 		if err := w.trySpawn(func() { time.Sleep(time.Hour) }); err != nil {
 			t.Errorf("a background call before the end: %v", err)

@@ -136,7 +136,7 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	}
 	events.DrainShard = func(ctx context.Context, shard placement.ShardID) { n.host.Shards().Leave(ctx, uint32(shard)) }
 	events.HandoverDone = func(shard placement.ShardID) { n.host.Shards().Stay(uint32(shard)) }
-	events.BeforeHandover = func(shard placement.ShardID) { n.host.Shards().Yield(uint32(shard)) }
+	events.BeforeHandover = func(shard placement.ShardID) { n.host.Shards().ClearCrashMarks(uint32(shard)) }
 	n.backup.Observe(&events.Events)
 	n.activity.ObserveCluster(&events)
 	events.Failed = func(err error) { n.servers.failed <- err }

@@ -155,7 +155,8 @@ func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder
 			return err
 		}
 		w.sequence = sequence
-		ctx = callorder.WithPosition(ctx, func() callorder.Position { return sequence.Position(w.number) })
+		chain := callorder.ChainOf(ctx)
+		ctx = callorder.WithPosition(ctx, func() callorder.Position { return sequence.Position(w.number, chain) })
 	}
 	inner := toServerRequest(ctx, r)
 	socket, err := o.socketFor(inner)

@@ -182,12 +182,12 @@ func TestCloseDoesNotWaitForCallsOfNewTicks(t *testing.T) {
 	})
 }
 
-// A room without a hook saves in a timer. The reload waits for it, whether a tick or a request has set it.
+// A room without a hook saves in a timer. The reload waits for one that is due soon, whoever has set it.
 func TestReloadWaitsForSaveOfRoom(t *testing.T) {
 	for name, start := range map[string]string{
 		"by a tick":      `setInterval(() => { if (++this.n === 1) setTimeout(() => this.increment(), 300) }, 50)`,
-		"by a last tick": `const id = setInterval(() => { clearInterval(id); setTimeout(() => this.increment(), 3000) }, 50)`,
-		"by a request":   `setInterval(() => {}, 50); setTimeout(() => this.increment(), 3000)`,
+		"by a last tick": `const id = setInterval(() => { clearInterval(id); setTimeout(() => this.increment(), 300) }, 50)`,
+		"by a request":   `setInterval(() => {}, 50); setTimeout(() => this.increment(), 300)`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRoom(t, `n = 0; start() { `+start+` }`, func(n *roomNode) {
@@ -203,23 +203,9 @@ func TestReloadWaitsForSaveOfRoom(t *testing.T) {
 	}
 }
 
-func TestReloadDelayedByTimerSuggestsHook(t *testing.T) {
-	withRoom(t, `start() { setInterval(() => {}, 50); setTimeout(() => {}, 5000) }`, func(n *roomNode) {
-		n.dial()
-		n.expect("a", "/start", "")
-		if err := n.Host.Reload(n.t.Context(), "Room", func(actor.ID) bool { return true }); err != nil {
-			t.Error(err)
-		}
-		if log := n.Log.String(); !strings.Contains(log, "a class with BeforeDeactivate") {
-			t.Errorf("the log does not suggest the hook:\n%s", log)
-		}
-	})
-}
-
 // A timeout cannot be cleared, so it outlives its operation. A reload waits only for the operation.
 func TestReloadDoesNotWaitForAbortTimeout(t *testing.T) {
 	const expired = `await new Promise((resolve) => AbortSignal.timeout(2000).addEventListener("abort", resolve))`
-	const timedOut = `await fetch("http://slow/", { signal: AbortSignal.timeout(2000) }).catch(() => {})`
 	for _, tt := range []struct {
 		name, handler string
 		want          time.Duration
@@ -227,7 +213,6 @@ func TestReloadDoesNotWaitForAbortTimeout(t *testing.T) {
 		{"finished fetch", `await fetch("http://a/", { signal: AbortSignal.timeout(5000) }); this.increment()`, 0},
 		{"handler that awaits the signal", expired + `; this.increment()`, 2 * time.Second},
 		{"task that awaits the signal", `this.ctx.waitUntil((async () => { ` + expired + `; this.increment() })())`, 2 * time.Second},
-		{"background fetch that times out", `(async () => { ` + timedOut + `; this.increment() })()`, 2 * time.Second},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			withRoom(t, `async run() { setInterval(() => {}, 50); `+tt.handler+` }`, func(n *roomNode) {
@@ -245,20 +230,6 @@ func TestReloadDoesNotWaitForAbortTimeout(t *testing.T) {
 			})
 		})
 	}
-}
-
-// Without a hook, a reload still does not wait for an interval, but does wait for a debounced write.
-func TestReloadWaitsForTimeoutButNotInterval(t *testing.T) {
-	withRoom(t, `run() { setInterval(() => {}, 50); setTimeout(() => this.increment(), 2000) }`, func(n *roomNode) {
-		n.expect("a", "/run", "")
-		ctx, cancel := context.WithTimeout(n.t.Context(), 30*time.Second)
-		defer cancel()
-		began := time.Now()
-		if err := n.Host.Reload(ctx, "Room", func(actor.ID) bool { return true }); err != nil || time.Since(began) > 2100*time.Millisecond {
-			t.Errorf("Reload = %v after %v", err, time.Since(began))
-		}
-		n.expect("a", "/dump", "n=1")
-	})
 }
 
 func TestHookRunsOnEvictionAndIsNotAnRPCMethod(t *testing.T) {

@@ -104,6 +104,9 @@ func (c *serviceCall) send(r *http.Request, settle func(callResult)) error {
 		c.handshake, settle = handshake, handshake.completion(c.caller, settle)
 	}
 	lifetime := actor.WithIdentity(tracing.WithSpan(work.Context(), t.span()), t.scope.identity())
+	if o, ok := t.turnOwner.(*object); ok {
+		lifetime = o.state.WithCallChain(lifetime, t.ctx)
+	}
 	reply := func(response *http.Response, err error) {
 		work.Resume(readCallResult(lifetime, r, response, err).completion(settle))
 	}

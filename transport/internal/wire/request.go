@@ -81,7 +81,8 @@ func AppendRequest(dst []byte, r *Request) []byte {
 	}
 	dst = append(dst, boolByte(r.ForceQuery))
 	dst = append(dst, r.Socket[:]...)
-	for _, n := range [...]uint64{r.Position.Start, r.Position.Stub, r.Position.Number, r.Position.Base, uint64(r.ContentLength + 1)} {
+	p := r.Position
+	for _, n := range [...]uint64{p.Start, p.Stub, p.Number, p.Base, uint64(p.Chain), uint64(r.ContentLength + 1)} {
 		dst = binary.AppendUvarint(dst, n)
 	}
 	dst = appendHeader(appendHeader(dst, r.Header), r.Trailer)
@@ -96,7 +97,7 @@ func DecodeRequest(body []byte) (r Request, err error) {
 	}
 	r.ForceQuery = d.byte() == 1
 	r.Socket = d.socket()
-	r.Position = callorder.Position{Start: d.uvarint(), Stub: d.uvarint(), Number: d.uvarint(), Base: d.uvarint()}
+	r.Position = callorder.Position{Start: d.uvarint(), Stub: d.uvarint(), Number: d.uvarint(), Base: d.uvarint(), Chain: int64(d.uvarint())}
 	length := d.uvarint()
 	r.ContentLength = int64(length) - 1
 	r.Header, r.Trailer = d.header(), d.header()

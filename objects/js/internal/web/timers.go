@@ -11,8 +11,8 @@ import (
 
 // TimerOptions describes a timer to the [Host].
 type TimerOptions struct {
-	Repeats bool // the timer is one run of an interval
-	Unref   bool // the timer only limits another operation, so a deployment need not wait for it
+	Delay   time.Duration
+	Repeats bool // it is the next run of an interval
 }
 
 // timerScheduler fires a VM's timers in deadline order, breaking ties by creation order. Separate
@@ -45,11 +45,11 @@ type timer struct {
 	index int // position in the queue, or -1 once removed
 }
 
-// set takes a delay, a callback and three optional arguments: the ID of an interval that is being
-// rescheduled (otherwise 0), and the fields of TimerOptions.
+// set takes a delay, a callback and two optional arguments: the ID of an interval that is being
+// rescheduled (otherwise 0), and whether the timer is an interval.
 func (ts *timerScheduler) set(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	delay := time.Duration(max(0, arg(args, 0).Float()) * float64(time.Millisecond))
-	work, err := ts.host.BeginTimer(TimerOptions{Repeats: arg(args, 3).Truthy(), Unref: arg(args, 4).Truthy()})
+	work, err := ts.host.BeginTimer(TimerOptions{Delay: delay, Repeats: arg(args, 3).Truthy()})
 	if err != nil {
 		return engine.Undefined(), err
 	}

@@ -319,7 +319,7 @@ class AbortSignal extends EventTarget {
 		if (!(delay >= 0 && delay <= Number.MAX_SAFE_INTEGER)) throw new TypeError('AbortSignal.timeout: the delay is out of range.');
 		const signal = new AbortSignal(internal);
 		const expire = () => shared.abort(signal, new DOMException('The operation was aborted due to timeout', 'TimeoutError'));
-		host.setTimer(delay, expire, 0, /* repeats */ false, /* unref */ true);
+		host.setTimer(delay, expire);
 		return signal;
 	}
 
