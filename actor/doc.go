@@ -6,7 +6,7 @@
 //
 // A [Class] has a constructor that receives the object's [State] and returns an [http.Handler]. The
 // object may also implement [AlarmHandler], [SocketMessageHandler], [SocketCloseHandler],
-// [SocketErrorHandler], [BeforeDeactivateHandler] and [DeactivationHandler]. [ClassOf] builds a class
+// [SocketErrorHandler], [BeforeDeactivateHandler] and [AfterDeactivateHandler]. [ClassOf] builds a class
 // with typed methods, which other objects call with [Invoke] and clients with POST and JSON.
 //
 // Methods of storage, sockets and stubs take the context of the running handler, which in ServeHTTP

@@ -44,8 +44,6 @@ var (
 	ErrTooMuchPending = fmt.Errorf("%w: more than %d pending operations in one object", ErrOverloaded, MaxPending)
 	// ErrInterval rejects a ticker whose interval is below MinInterval.
 	ErrInterval = fmt.Errorf("actor: the interval of a ticker must be at least %v", MinInterval)
-	// ErrTooManyBlocks rejects a critical section nested deeper than MaxBlocks.
-	ErrTooManyBlocks = fmt.Errorf("actor: critical sections nested more than %d deep", MaxBlocks)
 	// ErrAlarmTime rejects an alarm at or before the Unix epoch.
 	ErrAlarmTime = errors.New("actor: an alarm needs a time after the Unix epoch")
 	// ErrNotUpgrade rejects AcceptSocket for a request that is not a WebSocket upgrade, or whose
@@ -120,7 +118,7 @@ var (
 	// ErrHandlerTimeout means that a handler exceeded its time limit. Writes since the last yield
 	// point are discarded.
 	ErrHandlerTimeout = errors.New("actor: the handler timed out")
-	// ErrAborted means that the object called State.Abort or State.Reset.
+	// ErrAborted means that the object called State.Abort, or was reset.
 	ErrAborted = errors.New("actor: the object aborted its activation")
 )
 

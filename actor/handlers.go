@@ -66,10 +66,10 @@ const (
 	ReasonShutdown DeactivationReason = "shutdown" // the node stops and no other node has taken the shard
 )
 
-// DeactivationHandler is implemented by objects that hold external resources. Deactivate is called once,
-// when the activation has ended and all its handlers have returned; cause is nil if the object was
+// AfterDeactivateHandler is implemented by objects that hold external resources. AfterDeactivate is called
+// once, when the activation has ended and all its handlers have returned; cause is nil if the object was
 // idle. It cannot use storage, and the next activation may already be running. It is not called if
 // the process exits.
-type DeactivationHandler interface {
-	Deactivate(cause error)
+type AfterDeactivateHandler interface {
+	AfterDeactivate(cause error)
 }

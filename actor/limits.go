@@ -7,7 +7,6 @@ const (
 	MaxNameBytes       = 1024
 	MaxClassVersion    = 1 << 30
 	MaxPending         = 10_000 // asynchronous operations per object
-	MaxBlocks          = 64     // nesting depth of State.Block
 	MaxKeyBytes        = 2048
 	MaxValueBytes      = 2 << 20
 	MaxBatchBytes      = 16 << 20 // encoded writes between two yield points

@@ -18,6 +18,21 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
+// A MethodRef is the name of a typed method, with the types of its argument and result. Declare it as a
+// constant, and use it both in [Method] and in calls. The compiler then checks that they agree:
+//
+//	const pay actor.MethodRef[Bill, int] = "pay"
+//
+//	actor.ClassOf(NewWallet, actor.Method(pay, (*Wallet).Pay))
+//
+//	balance, err := pay.Call(ctx, state.Object("Wallet", user), bill)
+type MethodRef[In, Out any] string
+
+// Call is [Invoke] for this method.
+func (m MethodRef[In, Out]) Call(ctx context.Context, object Caller, in In) (Out, error) {
+	return Invoke[Out](ctx, object, string(m), in)
+}
+
 // MethodOf is a typed method of objects of type T, made by [Method].
 type MethodOf[T any] struct {
 	name     string
@@ -39,7 +54,7 @@ func (m MethodOf[T]) Internal() MethodOf[T] {
 //
 //	actor.ClassOf(NewQuiz, actor.Method("join", (*Quiz).Join))
 //
-// Objects call it with [Invoke], and clients with POST /{name}. In and Out are encoded as JSON, and
+// Objects call it through a [MethodRef], and clients with POST /{name}. In and Out are encoded as JSON, and
 // limited to 1 MiB and 8 MiB. A method has the same guarantees as any other handler.
 //
 // Unknown fields of the argument and of the result are ignored, so either can gain a field in a
@@ -47,14 +62,15 @@ func (m MethodOf[T]) Internal() MethodOf[T] {
 //
 // A returned [Error] reaches the caller unchanged. Any other error is logged, and the caller gets
 // only its ID. Returning an error keeps the method's writes; a panic discards them.
-func Method[T, In, Out any](name string, method func(object T, ctx context.Context, in In) (Out, error)) MethodOf[T] {
-	return MethodOf[T]{name: name, function: reflect.TypeOf(method), call: func(object T, ctx context.Context, body []byte) (any, error) {
+func Method[T, In, Out any](name MethodRef[In, Out], method func(object T, ctx context.Context, in In) (Out, error)) MethodOf[T] {
+	call := func(object T, ctx context.Context, body []byte) (any, error) {
 		var in In
 		if err := decodeArgument(body, &in); err != nil {
 			return nil, err
 		}
 		return method(object, ctx, in)
-	}}
+	}
+	return MethodOf[T]{name: string(name), function: reflect.TypeOf(method), call: call}
 }
 
 // ClassOf returns a class with the constructor start and the given typed methods. If T implements
@@ -202,9 +218,8 @@ func WithIdempotencyKey(ctx context.Context, key string) context.Context {
 	return requestmeta.WithCallKey(ctx, key)
 }
 
-// Invoke calls a typed method of a Go or JavaScript object and waits for the result:
-//
-//	reply, err := actor.Invoke[JoinReply](ctx, stub, "join", JoinRequest{Player: name})
+// Invoke calls a typed method of a Go or JavaScript object and waits for the result. Prefer
+// [MethodRef.Call], which lets the compiler check the types.
 //
 // It is a yield point, with the ordering and outcomes of [Stub.Do]. The error is an [*Error]
 // only if the method has refused the call; see also [RuntimeError].

@@ -24,7 +24,7 @@ func optionalMethods() []optionalMethod {
 		{reflect.TypeFor[SocketErrorHandler](), true},
 		{reflect.TypeFor[BeforeDeactivateHandler](), true},
 		{reflect.TypeFor[Authorizer](), true},
-		{reflect.TypeFor[DeactivationHandler](), false},
+		{reflect.TypeFor[AfterDeactivateHandler](), false},
 		{reflect.TypeFor[http.Handler](), false},
 	}
 }

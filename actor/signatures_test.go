@@ -32,7 +32,7 @@ func (*pointerAlarm) Alarm(context.Context, actor.AlarmInfo) error { return nil 
 // account has a typed method with the name of an optional one.
 type account struct{}
 
-func (account) Deactivate(context.Context, string) (bool, error) { return true, nil }
+func (account) AfterDeactivate(context.Context, string) (bool, error) { return true, nil }
 
 func classOf[T any](methods ...actor.MethodOf[T]) actor.Class {
 	return actor.ClassOf(func(context.Context, actor.State) (object T, _ error) { return object, nil }, methods...)
@@ -48,8 +48,8 @@ func TestValidateFindsMethodsThatAreNeverCalled(t *testing.T) {
 		{classOf[misspelledAuthorize](), "Authorise, which is never called: want Authorize("},
 		{classOf[wrongServe](), "want ServeHTTP(http.ResponseWriter, *http.Request),"},
 		{classOf[pointerAlarm](), "Alarm has a pointer receiver"},
-		{classOf[account](), "want Deactivate(error)"},
-		{classOf(actor.Method("deactivate", account.Deactivate)), ""},
+		{classOf[account](), "want AfterDeactivate(error)"},
+		{classOf(actor.Method("deactivate", account.AfterDeactivate)), ""},
 		{classOf[*pointerAlarm](), ""},
 		{classOf[http.Handler](), ""},
 	} {

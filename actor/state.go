@@ -29,8 +29,13 @@ type State interface {
 	Log() *slog.Logger
 	// Storage returns the object's private storage.
 	Storage() Storage
-	// Namespace gives access to the objects of the named class, or returns ErrUnknownClass.
-	Namespace(class string) (Namespace, error)
+
+	// Object returns a stub for the object with that class and name. Creating a stub contacts nothing.
+	Object(class, name string) Stub
+	// ObjectByID returns a stub for the object with that ID, given as 64 hexadecimal digits.
+	ObjectByID(class, id string) Stub
+	// NewObject returns a stub for a new object with a random ID.
+	NewObject(class string) Stub
 
 	// AcceptSocket accepts the WebSocket upgrade that r requests. The handshake completes when the
 	// handler's writes have committed. w must not be written to afterwards.
@@ -60,14 +65,10 @@ type State interface {
 	// ends anyway, f is lost with a warning, so use an alarm for work that must happen. WaitUntil may
 	// return ErrMailboxFull.
 	WaitUntil(ctx context.Context, f func(ctx context.Context)) error
-	// Pending registers an asynchronous operation, such as a timer, that completes in a later
-	// event. The operation keeps the object in memory for up to 15 minutes. If MaxPending
-	// operations are already in progress, Pending returns ErrTooMuchPending.
-	Pending(ctx context.Context) (PendingOperation, error)
 
-	// AfterFunc runs f as an event once d has passed. An error from f is only logged. The timer is a
-	// pending operation: it keeps the object in memory for up to 15 minutes, and is lost when the
-	// activation ends. Use an alarm for work that must happen.
+	// AfterFunc runs f as an event once d has passed. An error from f is only logged. The timer keeps
+	// the object in memory for up to 15 minutes, and is lost when the activation ends. Use an alarm for
+	// work that must happen. Beyond MaxPending timers, the error is ErrTooMuchPending.
 	AfterFunc(ctx context.Context, d time.Duration, f func(ctx context.Context) error) (Timer, error)
 	// Every starts a ticker, which runs f as an event at each multiple of interval from now. It does
 	// not drift, and ticks never overlap, even at yield points. A tick that is due while the object
@@ -82,41 +83,16 @@ type State interface {
 	// BlockConcurrencyWhile runs f as a critical section: no other event runs, even at yield points.
 	// If f fails, panics or takes more than 30 s, the activation ends. Calls may be nested.
 	BlockConcurrencyWhile(ctx context.Context, f func(ctx context.Context) error) error
-	// Block opens a critical section that may span several events. Until end is called, only code that uses the
-	// returned context may run. That includes the completions of operations registered with that context.
-	//
-	// Any goroutine may call end; only the first call counts. The object is reset if end receives an
-	// error or the section lasts longer than 30 s. Sections nest up to MaxBlocks deep. If the
-	// constructor leaves a section open, the object starts once that section ends.
-	Block(ctx context.Context) (inside context.Context, end func(error), err error)
 
 	// Abort ends the activation and the calling goroutine; deferred functions run. Writes since the
 	// last yield point are discarded, unless the last of them is Storage.DeleteAll. An object can
 	// therefore delete itself by calling DeleteAll and then Abort. Hibernatable sockets stay open, and
 	// the next event starts a new activation.
 	Abort(ctx context.Context, opt AbortOptions)
-	// Reset ends the activation, and may be called from any goroutine. Requests in progress fail
-	// with an ErrAborted that wraps reason. The currently running handler counts as failed. Other
-	// socket messages are redelivered if their handlers have had no effect yet.
-	Reset(reason error)
 }
 
 // AbortOptions configure [State.Abort].
 type AbortOptions struct {
 	Reason    error // is logged and passed to calling objects, but not to clients
 	DropAlarm bool  // do not retry the running alarm
-}
-
-// PendingOperation is an asynchronous operation, such as a timer, that completes in a later event.
-// See [State.Pending].
-type PendingOperation interface {
-	// Resume completes the operation and queues f, if not nil, as an event. It succeeds even when
-	// the mailbox is full, because Pending reserved room for the event. Any goroutine may call
-	// Resume; calls after the first are ignored. f does not run if the activation ends first.
-	Resume(f func(ctx context.Context))
-	// Await is a yield point that waits for Resume. Use it when other events produce the handler's result.
-	// If the activation fails after any of those events had an effect, the handler's outcome is unknown.
-	Await(ctx context.Context) error
-	// Done is closed when the activation ends.
-	Done() <-chan struct{}
 }

@@ -7,22 +7,15 @@ import (
 	"net/http"
 )
 
-// Namespace creates stubs for the objects of one class. Creating a stub does not contact the object.
-type Namespace interface {
-	// Named returns a stub for the object with that name, or ErrBadName.
-	Named(name string) (Stub, error)
-	// ByID returns a stub for the object with that ID, given as 64 hexadecimal digits, or ErrBadID.
-	ByID(id string) (Stub, error)
-	// Unique returns a stub for a new object with a random ID.
-	Unique() Stub
-}
-
 // Stub calls another object on any node. It is valid for the activation that created it. The calls
 // of one stub arrive in the order in which they were started. Calls made through different stubs
 // may arrive in any order.
 type Stub interface {
-	// ID returns the target's ID.
+	// ID returns the target's ID. It is zero if Err reports an error.
 	ID() ID
+	// Err returns ErrUnknownClass, ErrBadName or ErrBadID if the stub is invalid. Every call then fails
+	// with that error, so most code need not check it.
+	Err() error
 	// Do is Start followed by Call.Response.
 	Do(ctx context.Context, r *http.Request) (*http.Response, error)
 	// Start starts a call. It does not yield. If the handler has written to storage, the call is

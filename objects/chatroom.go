@@ -216,20 +216,15 @@ func (c *chatRoom) userCountChanged(ctx context.Context) error {
 	if len(sockets) <= smallRoom {
 		return c.broadcastUserCount(ctx, len(sockets))
 	}
-	timer, err := c.state.Pending(ctx)
-	if err != nil {
-		return err
-	}
-	c.countScheduled = true
-	time.AfterFunc(countInterval, func() {
-		timer.Resume(func(ctx context.Context) {
-			c.countScheduled = false
-			if sockets, err := c.state.Sockets(ctx, ""); err == nil {
-				_ = c.broadcastUserCount(ctx, len(sockets)) // the next change corrects a count that is not sent
-			}
-		})
+	_, err = c.state.AfterFunc(ctx, countInterval, func(ctx context.Context) error {
+		c.countScheduled = false
+		if sockets, err := c.state.Sockets(ctx, ""); err == nil {
+			_ = c.broadcastUserCount(ctx, len(sockets)) // the next change corrects a count that is not sent
+		}
+		return nil
 	})
-	return nil
+	c.countScheduled = err == nil
+	return err
 }
 
 func (c *chatRoom) broadcastUserCount(ctx context.Context, count int) error {

@@ -610,14 +610,7 @@ func (c *chat) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // dial opens a socket to another room, sends messages, and responds with the replies.
 func (c *chat) dial(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
-	rooms, err := c.state.Namespace("ChatRoom")
-	if err != nil {
-		panic(err)
-	}
-	room, err := rooms.Named(r.URL.Query().Get("room"))
-	if err != nil {
-		panic(err)
-	}
+	room := c.state.Object("ChatRoom", r.URL.Query().Get("room"))
 	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "/socket", nil)
 	socket, resp, err := room.Dial(ctx, request)
 	if err != nil || socket == nil {

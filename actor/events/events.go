@@ -108,8 +108,8 @@ type Hooks struct {
 	PageSealed    func(patchBytes int)                 // a changed page was added to a batch
 	// TimerRun is called when a timer of a Go class starts to run. skipped counts the ticks dropped before it.
 	TimerRun func(late time.Duration, skipped int)
-	// HookRun reports the result of BeforeDeactivate, including the commit of its writes.
-	HookRun func(class string, err error)
+	// BeforeDeactivate reports the result of BeforeDeactivate, including the commit of its writes.
+	BeforeDeactivate func(class string, err error)
 	// Migrated reports the result of a class migration.
 	Migrated func(class string, took time.Duration, err error)
 }
@@ -117,30 +117,30 @@ type Hooks struct {
 // WithDefaults returns a copy of h in which nil hooks are replaced by no-ops.
 func (h Hooks) WithDefaults() Hooks {
 	none := reflect.ValueOf(Hooks{
-		Activated:     func(string) {},
-		Evicted:       func(string, bool) {},
-		Ended:         func(string, error) {},
-		EventDone:     func(Kind, time.Duration, time.Duration) {},
-		BatchDone:     func(int, time.Duration, error) {},
-		AlarmRun:      func(time.Duration, bool, AlarmOutcome) {},
-		AlarmDeferred: func() {},
-		GateTimeout:   func(string) {},
-		Frames:        func(record.FrameKind) {},
-		Broadcast:     func(string) {},
-		OutboxOverrun: func(string, int) {},
-		Idempotency:   func(IdempotencyOutcome) {},
-		Rejected:      func(error) {},
-		SlowHandler:   func(string) {},
-		StackLogged:   func(string) {},
-		Strike:        func(string, bool) {},
-		Resumed:       func(string) {},
-		QuotaExceeded: func(string) {},
-		NearLimit:     func(Limit, bool) {},
-		PageRead:      func() {},
-		PageSealed:    func(int) {},
-		TimerRun:      func(time.Duration, int) {},
-		HookRun:       func(string, error) {},
-		Migrated:      func(string, time.Duration, error) {},
+		Activated:        func(string) {},
+		Evicted:          func(string, bool) {},
+		Ended:            func(string, error) {},
+		EventDone:        func(Kind, time.Duration, time.Duration) {},
+		BatchDone:        func(int, time.Duration, error) {},
+		AlarmRun:         func(time.Duration, bool, AlarmOutcome) {},
+		AlarmDeferred:    func() {},
+		GateTimeout:      func(string) {},
+		Frames:           func(record.FrameKind) {},
+		Broadcast:        func(string) {},
+		OutboxOverrun:    func(string, int) {},
+		Idempotency:      func(IdempotencyOutcome) {},
+		Rejected:         func(error) {},
+		SlowHandler:      func(string) {},
+		StackLogged:      func(string) {},
+		Strike:           func(string, bool) {},
+		Resumed:          func(string) {},
+		QuotaExceeded:    func(string) {},
+		NearLimit:        func(Limit, bool) {},
+		PageRead:         func() {},
+		PageSealed:       func(int) {},
+		TimerRun:         func(time.Duration, int) {},
+		BeforeDeactivate: func(string, error) {},
+		Migrated:         func(string, time.Duration, error) {},
 	})
 	hooks := reflect.ValueOf(&h).Elem()
 	for i := range hooks.NumField() {

@@ -35,8 +35,8 @@ const (
 	EarlyHandover
 	// EarlyAlarm runs every alarm a second before it is due.
 	EarlyAlarm
-	// TickAfterHook lets a ticker keep running after BeforeDeactivate.
-	TickAfterHook
+	// TickAfterSave lets a ticker keep running after BeforeDeactivate.
+	TickAfterSave
 	// UnrecordedInput does not mark messages as handled when BeforeDeactivate saves their effects.
 	UnrecordedInput
 )

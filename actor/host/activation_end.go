@@ -321,22 +321,22 @@ func (ev *event) failureCommitted(err error) {
 // failureCommitted sends an acknowledgement instead.
 func (ev *event) reportsFailure() bool { return ev.kind != events.Message && ev.kind != events.Close }
 
-// scheduleDeactivateLocked arranges for Deactivate to be called once all running events have finished.
+// scheduleDeactivateLocked arranges for AfterDeactivate to be called once all running events have finished.
 func (act *activation) scheduleDeactivateLocked(object http.Handler, cause error) {
-	if deactivator, ok := unwrapObject(object).(actor.DeactivationHandler); ok {
+	if deactivator, ok := unwrapObject(object).(actor.AfterDeactivateHandler); ok {
 		act.lifecycle.deactivate = func() {
 			defer func() {
 				if p := recover(); p != nil {
-					_ = act.fault("panic in Deactivate", fmt.Sprint(p), string(debug.Stack()))
+					_ = act.fault("panic in AfterDeactivate", fmt.Sprint(p), string(debug.Stack()))
 				}
 			}()
-			deactivator.Deactivate(cause)
+			deactivator.AfterDeactivate(cause)
 		}
 	}
 	act.maybeDeactivateLocked()
 }
 
-// maybeDeactivateLocked starts the scheduled Deactivate if no event is open. The caller must ensure that
+// maybeDeactivateLocked starts the scheduled AfterDeactivate if no event is open. The caller must ensure that
 // Host.Close cannot have returned: either the calling goroutine is tracked, or the activation has not settled.
 func (act *activation) maybeDeactivateLocked() {
 	if last := act.lifecycle.deactivate; last != nil && act.lifecycle.ended() && act.gate.open.empty() {

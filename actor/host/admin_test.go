@@ -87,9 +87,9 @@ func TestActivationWaitsForAllPredecessors(t *testing.T) {
 	inBubble(t, behavior{serve: routes{"/put": put, "/get": value}.serve}.class(), func(b *testNode) {
 		b.Committer.Hold()
 		b.begin("/put?key=k", "v")
-		b.state().Reset(nil)
+		host.StateOf(b.state()).Reset(nil)
 		b.begin("/get?key=k", "")
-		b.state().Reset(nil)
+		host.StateOf(b.state()).Reset(nil)
 		synctest.Wait()
 		read := b.begin("/get?key=k", "")
 		b.Committer.Release()

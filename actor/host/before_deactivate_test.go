@@ -74,8 +74,7 @@ func (g *game) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		// After 100 ms, /call?NAME/PATH calls PATH of the object NAME.
 		"/call": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			name, path, _ := strings.Cut(r.URL.RawQuery, "/")
-			things, _ := s.Namespace("Thing")
-			callee, _ := things.Named(name)
+			callee := s.Object("Thing", name)
 			if err := s.Yield(r.Context(), func() { sleep(100 * time.Millisecond) }); err != nil {
 				return err
 			}
@@ -158,7 +157,7 @@ func (b *testNode) failover(s *actortest.Socket) {
 // A planned move rewinds no tick, and applies no message twice.
 func TestMoveLosesNothing(t *testing.T) {
 	for name, bug := range map[string]*fault.Fault{
-		"sound": nil, "ticks after the hook": new(fault.TickAfterHook), "messages are not recorded": new(fault.UnrecordedInput),
+		"sound": nil, "ticks after the hook": new(fault.TickAfterSave), "messages are not recorded": new(fault.UnrecordedInput),
 	} {
 		t.Run(name, func(t *testing.T) {
 			if bug != nil {
@@ -348,7 +347,7 @@ func TestLoopRestartsOnlyIfBlameless(t *testing.T) {
 				if restarts {
 					host.StateOf(b.state()).Interrupt(errors.New("on purpose"))
 				} else {
-					b.state().Reset(errors.New("on purpose"))
+					host.StateOf(b.state()).Reset(errors.New("on purpose"))
 				}
 				advance(2 * time.Second)
 				want(t, "the loop runs", len(s.Received()) > 0, restarts)
@@ -363,7 +362,7 @@ func TestLoopRestartsOnlyIfBlameless(t *testing.T) {
 	}
 }
 
-func TestHookRunsBetweenTicks(t *testing.T) {
+func TestBeforeDeactivatesBetweenTicks(t *testing.T) {
 	yields := func(ctx context.Context, s actor.State) error {
 		return s.Yield(ctx, func() { sleep(30 * time.Millisecond) })
 	}
@@ -439,7 +438,7 @@ func TestFailingHook(t *testing.T) {
 	}
 }
 
-func TestHookRunsAlthoughARequestNeverEnds(t *testing.T) {
+func TestBeforeDeactivatesAlthoughARequestNeverEnds(t *testing.T) {
 	inBubble(t, gameOptions{}.class(), func(b *testNode) {
 		b.get("/input")
 		b.begin("/wait", "")

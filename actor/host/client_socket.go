@@ -57,6 +57,9 @@ type ClientSocket struct {
 
 // Dial implements actor.Stub.
 func (s *Stub) Dial(ctx context.Context, r *http.Request) (actor.ClientSocket, *http.Response, error) {
+	if s.err != nil {
+		return nil, nil, s.err
+	}
 	socket, call, err := s.StartDial(ctx, r)
 	if err != nil {
 		return nil, nil, err
@@ -70,6 +73,9 @@ func (s *Stub) Dial(ctx context.Context, r *http.Request) (actor.ClientSocket, *
 
 // StartDial implements actor.Stub.
 func (s *Stub) StartDial(ctx context.Context, r *http.Request) (actor.ClientSocket, actor.Call, error) {
+	if s.err != nil {
+		return nil, nil, s.err
+	}
 	r = r.Clone(r.Context())
 	r.Method = http.MethodGet
 	r.Header.Set("Connection", "Upgrade")

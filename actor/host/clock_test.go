@@ -46,7 +46,7 @@ func TestKeysAreNotSweptByUntrustedClock(t *testing.T) {
 		count := func() int {
 			n, err := b.Store().KeyCount()
 			wantErr(t, "KeyCount", err, nil)
-			return int(n)
+			return n
 		}
 		b.wantResponse("one", "/add", "1", false)
 		stored := count()

@@ -76,9 +76,8 @@ func TestOutcomeOfLostBatch(t *testing.T) {
 			return s.Storage().Put(r.Context(), "b", nil)
 		},
 		"/call": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
-			ns, _ := s.Namespace("Thing")
 			inner, _ := http.NewRequest(http.MethodGet, "/read?key=k", http.NoBody)
-			if _, err := ns.Unique().Do(r.Context(), inner); err != nil {
+			if _, err := s.NewObject("Thing").Do(r.Context(), inner); err != nil {
 				return err
 			}
 			return s.Storage().Put(r.Context(), "b", nil)

@@ -93,7 +93,18 @@ func withSection(ctx context.Context, s *criticalSection) context.Context {
 	return context.WithValue(ctx, criticalSectionKey{}, s)
 }
 
-// Block implements actor.State.
+// MaxBlocks limits the nesting depth of [State.Block].
+const MaxBlocks = 64
+
+// ErrTooManyBlocks rejects a critical section nested deeper than MaxBlocks.
+var ErrTooManyBlocks = fmt.Errorf("actor: critical sections nested more than %d deep", MaxBlocks)
+
+// Block opens a critical section that may span several events. Until end is called, only code that uses the
+// returned context may run. That includes the completions of operations registered with that context.
+//
+// Any goroutine may call end; only the first call counts. The object is reset if end receives an error or
+// the section lasts longer than 30 s. If the constructor leaves a section open, the object starts once that
+// section ends.
 func (s *State) Block(ctx context.Context) (inside context.Context, end func(error), err error) {
 	act := s.act
 	act.mu.Lock()
@@ -103,8 +114,8 @@ func (s *State) Block(ctx context.Context) (inside context.Context, end func(err
 		return nil, nil, err
 	}
 	outer := sectionOf(ctx).live()
-	if outer.depth() >= actor.MaxBlocks {
-		return nil, nil, actor.ErrTooManyBlocks
+	if outer.depth() >= MaxBlocks {
+		return nil, nil, ErrTooManyBlocks
 	}
 	started := act.gate.mailbox.beginSection(ev, outer)
 	started.culprits = ev.attributionLocked()

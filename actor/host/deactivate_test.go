@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // Every object that its constructor has returned gets Deactivate, however early or late its
@@ -22,7 +23,7 @@ func TestDeactivateFollowsEveryConstructor(t *testing.T) {
 			end:       func(*testNode) {},
 		},
 		"ended during the constructor's critical section": {
-			construct: func(ctx context.Context, s actor.State) { s.Block(ctx) },
+			construct: func(ctx context.Context, s actor.State) { host.StateOf(s).Block(ctx) },
 			end:       func(*testNode) {},
 		},
 		"the constructor leaves a transaction open": {
@@ -35,7 +36,7 @@ func TestDeactivateFollowsEveryConstructor(t *testing.T) {
 		},
 		"an operation completes while the host stops": {
 			construct: func(ctx context.Context, s actor.State) {
-				pending, _ := s.Pending(ctx)
+				pending, _ := host.StateOf(s).Pending(ctx)
 				time.AfterFunc(time.Second, func() { pending.Resume(func(context.Context) {}) })
 			},
 			end: func(b *testNode) { b.Host.EndWork(); advance(2 * time.Second) },
@@ -56,7 +57,7 @@ func TestDeactivateFollowsEveryConstructor(t *testing.T) {
 				b.begin("/", "")
 				advance(0)
 				c.end(b)
-				state.Reset(actor.ErrAborted)
+				host.StateOf(state).Reset(actor.ErrAborted)
 				advance(2 * time.Second)
 				d.want(t, "deactivated")
 			})

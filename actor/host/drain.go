@@ -315,7 +315,7 @@ func (a *activationDrain) admits(ev *event) bool {
 	case a == nil, ev.trigger == events.Deactivate && (ev.isFirst() || !ev.completed):
 		return true
 	case a.final != nil:
-		return ev.progress.repeats && ev.act.host.fault.Has(fault.TickAfterHook)
+		return ev.progress.repeats && ev.act.host.fault.Has(fault.TickAfterSave)
 	}
 	return !slices.ContainsFunc(a.drains, func(d *drain) bool { return !d.admits(ev) })
 }

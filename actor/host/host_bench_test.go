@@ -72,20 +72,11 @@ func BenchmarkReadManyObjects(b *testing.B) { benchDispatch(b, http.MethodGet, 1
 func BenchmarkCall(b *testing.B) {
 	const calls = 100
 	asker := handler(func(s actor.State, w http.ResponseWriter, r *http.Request) {
-		ns, err := s.Namespace("Thing")
-		if err != nil {
-			fail(w, err)
-			return
-		}
-		st, err := ns.Named("callee")
-		if err != nil {
-			fail(w, err)
-			return
-		}
+		st := s.Object("Thing", "callee")
 		for range calls {
-			var resp *http.Response
 			inner, _ := http.NewRequestWithContext(r.Context(), http.MethodGet, "/", http.NoBody)
-			if resp, err = st.Do(r.Context(), inner); err != nil {
+			resp, err := st.Do(r.Context(), inner)
+			if err != nil {
 				fail(w, err)
 				return
 			}

@@ -374,13 +374,9 @@ func TestSideEffectsWaitForStartRecord(t *testing.T) {
 	var d traceLog
 	class := behavior{serve: routes{
 		"/call": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
-			ns, _ := s.Namespace("Thing")
 			inner, _ := http.NewRequest(http.MethodPost, "/inner", http.NoBody)
-			stub, err := ns.Named("other")
-			if err != nil {
-				return err
-			}
-			_, err = stub.Do(r.Context(), inner)
+			stub := s.Object("Thing", "other")
+			_, err := stub.Do(r.Context(), inner)
 			fmt.Fprint(w, "called")
 			return err
 		},
@@ -562,11 +558,7 @@ func TestBodyOfIdempotentRequest(t *testing.T) {
 func TestIdempotentObjectCall(t *testing.T) {
 	r := keyedRoutes()
 	r["/via"] = func(s actor.State, w http.ResponseWriter, req *http.Request) error {
-		ns, _ := s.Namespace("Thing")
-		stub, err := ns.Named("other")
-		if err != nil {
-			return err
-		}
+		stub := s.Object("Thing", "other")
 		var body io.Reader = strings.NewReader("body")
 		if req.URL.Query().Has("stream") {
 			body = io.MultiReader(body)

@@ -51,16 +51,7 @@ func TestReentrantCallsDoNotDeadlock(t *testing.T) {
 			fmt.Fprint(w, s.Name())
 			return
 		}
-		ns, err := s.Namespace("Thing")
-		if err != nil {
-			fail(w, err)
-			return
-		}
-		stub, err := ns.Named(left[:1])
-		if err != nil {
-			fail(w, err)
-			return
-		}
+		stub := s.Object("Thing", left[:1])
 		inner, _ := http.NewRequest(http.MethodGet, "/"+left[1:], http.NoBody)
 		resp, err := stub.Do(r.Context(), inner)
 		if err != nil {
@@ -106,11 +97,10 @@ func gated(ctx context.Context, s actor.State, socket actor.Socket) map[string]e
 	errs["Broadcast"] = s.Broadcast(ctx, actor.Message{Kind: actor.Binary}, actor.BroadcastOptions{})
 	errs["SetAutoReply"] = s.SetAutoReply(ctx, nil)
 	_, errs["AutoReply"] = s.AutoReply(ctx)
-	ns, _ := s.Namespace("Thing")
 	r, _ := http.NewRequest(http.MethodGet, "/", http.NoBody)
-	_, errs["Do"] = ns.Unique().Do(ctx, r)
-	_, errs["Start"] = ns.Unique().Start(ctx, r)
-	_, _, errs["Dial"] = ns.Unique().Dial(ctx, r)
+	_, errs["Do"] = s.NewObject("Thing").Do(ctx, r)
+	_, errs["Start"] = s.NewObject("Thing").Start(ctx, r)
+	_, _, errs["Dial"] = s.NewObject("Thing").Dial(ctx, r)
 	if socket != nil {
 		errs["Send"] = socket.SendText(ctx, "")
 		_, errs["Attachment"] = socket.Attachment(ctx)
@@ -177,7 +167,6 @@ func TestMethodsRequireInputGate(t *testing.T) {
 
 func TestTransactionRejectsYields(t *testing.T) {
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
-		ns, _ := s.Namespace("Thing")
 		inner, _ := http.NewRequest(http.MethodGet, "/", http.NoBody)
 		err := s.Storage().Transaction(r.Context(), func(ctx context.Context, tx actor.Transaction) error {
 			errs := map[string]error{
@@ -186,8 +175,8 @@ func TestTransactionRejectsYields(t *testing.T) {
 				"DeleteAll": tx.DeleteAll(ctx),
 				"Flush":     http.NewResponseController(w).Flush(),
 			}
-			_, errs["Do"] = ns.Unique().Do(ctx, inner)
-			_, _, errs["Dial"] = ns.Unique().Dial(ctx, inner)
+			_, errs["Do"] = s.NewObject("Thing").Do(ctx, inner)
+			_, _, errs["Dial"] = s.NewObject("Thing").Dial(ctx, inner)
 			wantAll(t, "in a transaction", errs, actor.ErrInTransaction)
 			// This Write is not a yield point: the data is buffered even though it exceeds the buffer size.
 			if n, err := w.Write(make([]byte, 200<<10)); n != 200<<10 || err != nil {

@@ -34,17 +34,14 @@ func onMessage(handle func(ctx context.Context, s actor.State, socket actor.Sock
 
 // notifyOther starts a call and does not wait for it.
 func notifyOther(ctx context.Context, s actor.State) error {
-	things, err := s.Namespace("Thing")
-	if err == nil {
-		_, err = things.Unique().Start(ctx, httptest.NewRequest(http.MethodGet, "/", http.NoBody))
-	}
+	_, err := s.NewObject("Thing").Start(ctx, httptest.NewRequest(http.MethodGet, "/", http.NoBody))
 	return err
 }
 
 func TestMessageWithEffectIsNotRunAgain(t *testing.T) {
 	for name, effect := range map[string]func(context.Context, actor.State) error{
 		"write in a continuation": func(ctx context.Context, s actor.State) error {
-			pending, err := s.Pending(ctx)
+			pending, err := host.StateOf(s).Pending(ctx)
 			pending.Resume(func(ctx context.Context) { add(ctx, s, "n") })
 			return err
 		},

@@ -49,14 +49,7 @@ func (q *quiz) wake(ctx context.Context, after time.Duration) (struct{}, error) 
 
 // invite adds a player to another quiz.
 func (q *quiz) invite(ctx context.Context, in joinRequest) (joinReply, error) {
-	ns, err := q.state.Namespace("Quiz")
-	if err != nil {
-		return joinReply{}, err
-	}
-	other, err := ns.Named("other")
-	if err != nil {
-		return joinReply{}, err
-	}
+	other := q.state.Object("Quiz", "other")
 	return actor.Invoke[joinReply](ctx, other, "join", in)
 }
 
@@ -156,8 +149,7 @@ func (f callerFunc) Do(_ context.Context, r *http.Request) (*http.Response, erro
 func TestInvokeTellsRefusalsFromRuntimeErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		relay := actor.Method("relay", func(q *quiz, ctx context.Context, method string) (joinReply, error) {
-			ns, _ := q.state.Namespace("Quiz")
-			return actor.Invoke[joinReply](ctx, ns.Unique(), method, nil)
+			return actor.Invoke[joinReply](ctx, q.state.NewObject("Quiz"), method, nil)
 		})
 		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Quiz": actor.ClassOf(newQuiz, append(quizMethods(), relay)...)}})
 		quiz := callerFunc(func(r *http.Request) (*http.Response, error) {

@@ -248,7 +248,7 @@ func TestUseOfLimitsIsReported(t *testing.T) {
 				_ = s.Storage().Put(ctx, "history", make([]byte, size))
 			}
 			for range actor.MaxPending + 1 {
-				if pending, err := s.Pending(ctx); err == nil {
+				if pending, err := host.StateOf(s).Pending(ctx); err == nil {
 					defer pending.Resume(nil)
 				}
 			}

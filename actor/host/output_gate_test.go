@@ -48,8 +48,7 @@ func TestOutputsWaitForEarlierWrites(t *testing.T) {
 				if err := s.Storage().Put(r.Context(), "k", nil); err != nil {
 					return err
 				}
-				ns, _ := s.Namespace("Thing")
-				stub, _ := ns.Named("other")
+				stub := s.Object("Thing", "other")
 				inner, _ := http.NewRequest(http.MethodGet, "/called", http.NoBody)
 				_, err := stub.Do(r.Context(), inner)
 				return err
@@ -174,8 +173,7 @@ func TestOutputWaitsForNoLaterWrite(t *testing.T) {
 			if err := s.Storage().Put(r.Context(), "a", nil); err != nil {
 				return err
 			}
-			ns, _ := s.Namespace("Thing")
-			stub, _ := ns.Named("other")
+			stub := s.Object("Thing", "other")
 			inner, _ := http.NewRequest(http.MethodGet, "/read", http.NoBody)
 			call, err := stub.Start(r.Context(), inner)
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // versioned returns a class that responds with its version.
@@ -139,7 +140,7 @@ func TestNoHibernateSocketEndsWithActivation(t *testing.T) {
 		advance(time.Hour)
 		want(t, "activations while the socket is open", b.Host.Stats().Activations, 1)
 		want(t, "acknowledged", fmt.Sprint(s.Acked()), "[1]")
-		b.state().Reset(errors.New("on purpose"))
+		host.StateOf(b.state()).Reset(errors.New("on purpose"))
 		synctest.Wait()
 		info, _ := s.Closed()
 		want(t, "the code at the end of the activation", info.Code, 1006)

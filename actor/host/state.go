@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-// State implements actor.State.
+// State implements actor.State. Its further methods serve interpreters and the SQL database; see [StateOf].
 type State struct {
 	act *activation
 }
@@ -99,7 +99,9 @@ func (s *State) PauseTimeout(ctx context.Context, wait func()) error {
 	return nil
 }
 
-// Reset implements actor.State.
+// Reset ends the activation, and may be called from any goroutine. Requests in progress fail with an
+// ErrAborted that wraps reason. The currently running handler counts as failed. Other socket messages
+// are redelivered if their handlers have had no effect yet.
 func (s *State) Reset(reason error) {
 	var culprits responsibleInvocations
 	s.act.mu.Lock()
@@ -163,18 +165,19 @@ func (s *State) OnSync(ctx context.Context, f func(err error)) error {
 	return s.act.emit(ctx, false, f)
 }
 
-// PendingOperation implements actor.PendingOperation.
+// PendingOperation is an asynchronous operation, such as a timer, that completes in a later event.
 type PendingOperation struct {
 	ev   *event        // the parked continuation
 	done chan struct{} // created by Await, closed by Resume; guarded by act.mu
 }
 
-// Pending implements actor.State.
-func (s *State) Pending(ctx context.Context) (actor.PendingOperation, error) {
+// Pending registers an operation, which keeps the object in memory for up to 15 minutes. If MaxPending
+// operations are already in progress, it returns ErrTooMuchPending.
+func (s *State) Pending(ctx context.Context) (*PendingOperation, error) {
 	return s.pending(ctx, false)
 }
 
-func (s *State) pending(ctx context.Context, waitUntil bool) (actor.PendingOperation, error) {
+func (s *State) pending(ctx context.Context, waitUntil bool) (*PendingOperation, error) {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
@@ -205,7 +208,9 @@ func (act *activation) parkLocked(ctx context.Context) (*event, error) {
 	return ev, nil
 }
 
-// Resume implements actor.PendingOperation.
+// Resume completes the operation and queues f, if not nil, as an event. It succeeds even when the mailbox
+// is full, because Pending reserved room for the event. Any goroutine may call Resume; calls after the
+// first are ignored. f does not run if the activation ends first.
 func (p *PendingOperation) Resume(f func(ctx context.Context)) {
 	act := p.ev.act
 	act.mu.Lock()
@@ -226,7 +231,8 @@ func (p *PendingOperation) Resume(f func(ctx context.Context)) {
 	act.grantUntrackedAndUnlock()
 }
 
-// Await implements actor.PendingOperation.
+// Await is a yield point that waits for Resume. Use it when other events produce the handler's result. If
+// the activation fails after any of those events had an effect, the handler's outcome is unknown.
 func (p *PendingOperation) Await(ctx context.Context) error {
 	act := p.ev.act
 	act.mu.Lock()
@@ -254,5 +260,5 @@ func (p *PendingOperation) Await(ctx context.Context) error {
 	}
 }
 
-// Done implements actor.PendingOperation.
+// Done is closed when the activation ends.
 func (p *PendingOperation) Done() <-chan struct{} { return p.ev.act.lifecycle.done }

@@ -21,10 +21,10 @@ type sharedValue[T any] struct{ v T }
 
 func TestPendingWorkEndsInAnEventOfItsOwn(t *testing.T) {
 	var d traceLog
-	var work sharedValue[actor.PendingOperation]
+	var work sharedValue[*host.PendingOperation]
 	class := behavior{serve: routes{
 		"/begin": func(s actor.State, _ http.ResponseWriter, r *http.Request) (err error) {
-			work.v, err = s.Pending(r.Context())
+			work.v, err = host.StateOf(s).Pending(r.Context())
 			return err
 		},
 		"/hold": func(actor.State, http.ResponseWriter, *http.Request) error {
@@ -71,9 +71,9 @@ func TestPendingWorkEndsInAnEventOfItsOwn(t *testing.T) {
 
 func TestPendingWorkIsLimited(t *testing.T) {
 	inEvent(t, func(ctx context.Context, s actor.State) {
-		var first actor.PendingOperation
+		var first *host.PendingOperation
 		for i := range actor.MaxPending {
-			work, err := s.Pending(ctx)
+			work, err := host.StateOf(s).Pending(ctx)
 			if err != nil {
 				t.Fatalf("Pending %d = %v", i, err)
 			}
@@ -81,10 +81,10 @@ func TestPendingWorkIsLimited(t *testing.T) {
 				first = work
 			}
 		}
-		_, err := s.Pending(ctx)
+		_, err := host.StateOf(s).Pending(ctx)
 		wantErr(t, "one Pending too many", err, actor.ErrTooMuchPending)
 		first.Resume(nil)
-		_, err = s.Pending(ctx)
+		_, err = host.StateOf(s).Pending(ctx)
 		wantErr(t, "Pending after one has ended", err, nil)
 	})
 }
@@ -93,12 +93,12 @@ func TestPendingWorkIsLimited(t *testing.T) {
 func TestAwaitSharesEffects(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		t.Run(fmt.Sprint(writes), func(t *testing.T) {
-			var response, work sharedValue[actor.PendingOperation]
+			var response, work sharedValue[*host.PendingOperation]
 			class := behavior{serve: routes{"/await": func(s actor.State, w http.ResponseWriter, r *http.Request) (err error) {
-				if response.v, err = s.Pending(r.Context()); err != nil {
+				if response.v, err = host.StateOf(s).Pending(r.Context()); err != nil {
 					return err
 				}
-				if work.v, err = s.Pending(r.Context()); err != nil {
+				if work.v, err = host.StateOf(s).Pending(r.Context()); err != nil {
 					return err
 				}
 				if err = response.v.Await(r.Context()); err == nil {
@@ -131,16 +131,16 @@ func TestAwaitSharesEffects(t *testing.T) {
 
 func TestSectionSpansEvents(t *testing.T) {
 	var d traceLog
-	var in, out sharedValue[actor.PendingOperation]
+	var in, out sharedValue[*host.PendingOperation]
 	var end sharedValue[func(error)]
 	class := behavior{serve: routes{
 		"/block": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
-			inside, finish, err := s.Block(r.Context())
+			inside, finish, err := host.StateOf(s).Block(r.Context())
 			wantErr(t, "Block", err, nil)
 			end.v = finish
-			in.v, err = s.Pending(inside)
+			in.v, err = host.StateOf(s).Pending(inside)
 			wantErr(t, "Pending inside", err, nil)
-			out.v, err = s.Pending(r.Context())
+			out.v, err = host.StateOf(s).Pending(r.Context())
 			wantErr(t, "Pending outside", err, nil)
 			d.add("block")
 			return nil
@@ -155,7 +155,7 @@ func TestSectionSpansEvents(t *testing.T) {
 		d.want(t, "block")
 		in.v.Resume(func(ctx context.Context) {
 			d.add("inside")
-			next, err := b.state().Pending(ctx)
+			next, err := host.StateOf(b.state()).Pending(ctx)
 			wantErr(t, "Pending in an event of the section", err, nil)
 			next.Resume(func(context.Context) { d.add("next"); end.v(nil); end.v(errors.New("twice")) })
 		})
@@ -182,16 +182,16 @@ func TestNestedSections(t *testing.T) {
 	var d traceLog
 	inEvent(t, func(ctx context.Context, s actor.State) {
 		resumes := func(ctx context.Context, name string) {
-			work, err := s.Pending(ctx)
+			work, err := host.StateOf(s).Pending(ctx)
 			wantErr(t, "Pending", err, nil)
 			work.Resume(func(context.Context) { d.add("%s", name) })
 		}
 		settle := func(ctx context.Context) {
 			wantErr(t, "Outside", s.Outside(ctx, func(context.Context) error { sleep(time.Millisecond); return nil }), nil)
 		}
-		outer, endOuter, err := s.Block(ctx)
+		outer, endOuter, err := host.StateOf(s).Block(ctx)
 		wantErr(t, "Block", err, nil)
-		inner, endInner, err := s.Block(outer)
+		inner, endInner, err := host.StateOf(s).Block(outer)
 		wantErr(t, "Block in a section", err, nil)
 		resumes(ctx, "none")
 		resumes(outer, "outer")
@@ -204,14 +204,14 @@ func TestNestedSections(t *testing.T) {
 		endOuter(nil)
 		settle(ctx)
 		deep := ctx
-		for range actor.MaxBlocks {
+		for range host.MaxBlocks {
 			var end func(error)
-			deep, end, err = s.Block(deep) //nolint:fatcontext // as deep as may be
+			deep, end, err = host.StateOf(s).Block(deep) //nolint:fatcontext // as deep as may be
 			wantErr(t, "Block", err, nil)
 			defer end(nil)
 		}
-		_, _, err = s.Block(deep)
-		wantErr(t, "Block, too deep", err, actor.ErrTooManyBlocks)
+		_, _, err = host.StateOf(s).Block(deep)
+		wantErr(t, "Block, too deep", err, host.ErrTooManyBlocks)
 	})
 	want(t, "what happened", d.take(), "inner | outer | none")
 }
@@ -220,15 +220,15 @@ func TestNestedSections(t *testing.T) {
 // events fail instead of restarting the object.
 func TestConstructorMayLeaveASectionOpen(t *testing.T) {
 	var d traceLog
-	var work sharedValue[actor.PendingOperation]
+	var work sharedValue[*host.PendingOperation]
 	var end sharedValue[func(error)]
 	class := behavior{
 		start: func(ctx context.Context, s actor.State) error {
 			d.add("start")
-			inside, finish, err := s.Block(ctx)
+			inside, finish, err := host.StateOf(s).Block(ctx)
 			wantErr(t, "Block", err, nil)
 			end.v = finish
-			work.v, err = s.Pending(inside)
+			work.v, err = host.StateOf(s).Pending(inside)
 			return err
 		},
 		serve: func(actor.State, http.ResponseWriter, *http.Request) { d.add("serve") },
@@ -257,9 +257,9 @@ func TestAlarmFailsWithASectionOfTheConstructor(t *testing.T) {
 			if starts.Add(1) == 1 {
 				return nil
 			}
-			inside, end, err := s.Block(ctx)
+			inside, end, err := host.StateOf(s).Block(ctx)
 			wantErr(t, "Block", err, nil)
-			work, err := s.Pending(inside)
+			work, err := host.StateOf(s).Pending(inside)
 			work.Resume(func(context.Context) { end(errors.New("on purpose")) })
 			return err
 		},
@@ -300,7 +300,7 @@ type deactivatingObject struct {
 	end func(cause error)
 }
 
-func (e *deactivatingObject) Deactivate(cause error) { e.end(cause) }
+func (e *deactivatingObject) AfterDeactivate(cause error) { e.end(cause) }
 
 func TestDeactivateWaitsForHandlers(t *testing.T) {
 	var d traceLog
@@ -349,14 +349,14 @@ func TestResetFromAnyGoroutine(t *testing.T) {
 		b.get("/value?key=k")
 		b.Committer.Hold()
 		sealed, waits := b.begin("/put?key=k", "v"), b.begin("/wait", "")
-		b.state().Reset(reason)
+		host.StateOf(b.state()).Reset(reason)
 		b.wantErr(waits, "the call that waits outside", actor.ErrAborted)
 		b.wantErr(waits, "the call that waits outside", reason)
 		b.Committer.Release()
 		b.wantBody(sealed, "the call whose batch was sealed", "")
 		want(t, "what it wrote", b.get("/value?key=k"), "v")
 		waits = b.begin("/wait", "")
-		b.state().Reset(fmt.Errorf("of another object: %w", actor.ErrOverloaded))
+		host.StateOf(b.state()).Reset(fmt.Errorf("of another object: %w", actor.ErrOverloaded))
 		b.wantErr(waits, "a call, for a reason that is a rejection elsewhere", actor.ErrAborted)
 		want(t, "the call counts as rejected", errors.Is(waits.Err(), actor.ErrOverloaded), false)
 		gate.open()

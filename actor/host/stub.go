@@ -18,50 +18,36 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
-// Namespace implements actor.Namespace.
-type Namespace struct {
-	act *activation
-	ids record.IDSource
+// Object implements actor.State.
+func (s *State) Object(class, name string) actor.Stub {
+	return s.stub(class, name, func(ids record.IDSource) (actor.ID, error) { return ids.Named(name) })
 }
 
-// Namespace implements actor.State.
-func (s *State) Namespace(class string) (actor.Namespace, error) {
+// ObjectByID implements actor.State.
+func (s *State) ObjectByID(class, id string) actor.Stub {
+	return s.stub(class, "", func(ids record.IDSource) (actor.ID, error) { return ids.Parse(id) })
+}
+
+// NewObject implements actor.State.
+func (s *State) NewObject(class string) actor.Stub {
+	return s.stub(class, "", func(ids record.IDSource) (actor.ID, error) { return ids.Unique(), nil })
+}
+
+func (s *State) stub(class, name string, idOf func(record.IDSource) (actor.ID, error)) *Stub {
 	ids, ok := s.act.host.IDs(class)
 	if !ok {
-		return nil, fmt.Errorf("%w: %q", actor.ErrUnknownClass, class)
+		return &Stub{err: fmt.Errorf("%w: %q", actor.ErrUnknownClass, class)}
 	}
-	return &Namespace{act: s.act, ids: ids}, nil
-}
-
-// Named implements actor.Namespace.
-func (n *Namespace) Named(name string) (actor.Stub, error) {
-	id, err := n.ids.Named(name)
+	id, err := idOf(ids)
 	if err != nil {
-		return nil, err
+		return &Stub{err: err}
 	}
-	return n.stub(record.Target{Class: n.ids.IDName(), ID: id, Name: name}), nil
-}
-
-// ByID implements actor.Namespace.
-func (n *Namespace) ByID(id string) (actor.Stub, error) {
-	parsed, err := n.ids.Parse(id)
-	if err != nil {
-		return nil, err
-	}
-	return n.stub(record.Target{Class: n.ids.IDName(), ID: parsed}), nil
-}
-
-// Unique implements actor.Namespace.
-func (n *Namespace) Unique() actor.Stub {
-	return n.stub(record.Target{Class: n.ids.IDName(), ID: n.ids.Unique()})
-}
-
-func (n *Namespace) stub(target record.Target) *Stub {
-	return &Stub{act: n.act, target: target, sequence: n.act.host.callOrder.NewSequence()}
+	return &Stub{act: s.act, target: record.Target{Class: ids.IDName(), ID: id, Name: name}, sequence: s.act.host.callOrder.NewSequence()}
 }
 
 // Stub implements actor.Stub.
 type Stub struct {
+	err      error // if not nil, the other fields are zero
 	act      *activation
 	target   record.Target
 	sequence *callorder.Sequence
@@ -69,6 +55,9 @@ type Stub struct {
 
 // ID implements actor.Stub.
 func (s *Stub) ID() actor.ID { return s.target.ID }
+
+// Err implements actor.Stub.
+func (s *Stub) Err() error { return s.err }
 
 // Do implements actor.Stub.
 func (s *Stub) Do(ctx context.Context, r *http.Request) (*http.Response, error) {
@@ -89,6 +78,9 @@ func (s *Stub) Start(ctx context.Context, r *http.Request) (actor.Call, error) {
 }
 
 func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID) (*Call, error) {
+	if s.err != nil {
+		return nil, s.err
+	}
 	whole, pump, err := callBody(r)
 	if err != nil {
 		return nil, err

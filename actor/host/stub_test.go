@@ -22,13 +22,8 @@ import (
 // stub returns a stub of the named object of the class Thing.
 func stub(t *testing.T, s actor.State, name string) actor.Stub {
 	t.Helper()
-	ns, err := s.Namespace("Thing")
-	if err != nil {
-		t.Error(err)
-		return nil
-	}
-	st, err := ns.Named(name)
-	if err != nil {
+	st := s.Object("Thing", name)
+	if err := st.Err(); err != nil {
 		t.Error(err)
 	}
 	return st
@@ -119,11 +114,10 @@ func TestStubsOfNamesAndIDs(t *testing.T) {
 	}.serve}
 	other := class.class()
 	check := func(ctx context.Context, s actor.State) {
-		ns, err := s.Namespace("Thing")
-		wantErr(t, "Namespace", err, nil)
-		others, _ := s.Namespace("Other")
-		_, err = s.Namespace("None")
-		wantErr(t, "Namespace of an unknown class", err, actor.ErrUnknownClass)
+		_, err := s.Object("None", "x").Do(ctx, request("GET", "/who", nil))
+		wantErr(t, "a call to an unknown class", err, actor.ErrUnknownClass)
+		_, _, err = s.NewObject("None").Dial(ctx, request("GET", "/who", nil))
+		wantErr(t, "a socket to an unknown class", err, actor.ErrUnknownClass)
 		who := func(st actor.Stub) string {
 			resp, err := st.Do(ctx, request("GET", "/who", nil))
 			if err != nil {
@@ -133,35 +127,32 @@ func TestStubsOfNamesAndIDs(t *testing.T) {
 			body, _ := io.ReadAll(resp.Body)
 			return string(body)
 		}
-		named, err := ns.Named("x")
-		wantErr(t, "Named", err, nil)
+		named := s.Object("Thing", "x")
 		hex := named.ID().String()
 		want(t, "a named object", who(named), `Thing "x" `+hex)
 		_, err = named.Do(ctx, request("GET", "/store", nil))
 		wantErr(t, "Do", err, nil)
-		same, err := ns.ByID(hex)
-		wantErr(t, "ByID", err, nil)
+		same := s.ObjectByID("Thing", hex)
 		want(t, "the same object by its ID", who(same), `Thing "x" `+hex)
 		for _, name := range []string{"", strings.Repeat("n", actor.MaxNameBytes+1), "\xff"} {
-			_, err = ns.Named(name)
+			err = s.Object("Thing", name).Err()
 			wantErr(t, fmt.Sprintf("Named(%.5q)", name), err, actor.ErrBadName)
 		}
-		foreign, _ := others.Named("x")
+		foreign := s.Object("Other", "x")
 		altered := "0" + hex[1:]
 		if hex[0] == '0' {
 			altered = "1" + hex[1:]
 		}
 		for _, id := range []string{"", hex[1:], hex + "00", "zz" + hex[2:], altered, foreign.ID().String()} {
-			_, err = ns.ByID(id)
+			err = s.ObjectByID("Thing", id).Err()
 			wantErr(t, fmt.Sprintf("ByID(%s)", id), err, actor.ErrBadID)
 		}
-		unique := ns.Unique()
+		unique := s.NewObject("Thing")
 		want(t, "a unique object", who(unique), `Thing "" `+unique.ID().String())
-		again, err := ns.ByID(unique.ID().String())
-		wantErr(t, "ByID", err, nil)
+		again := s.ObjectByID("Thing", unique.ID().String())
 		want(t, "a unique object by its ID", who(again), `Thing "" `+unique.ID().String())
-		unstored, _ := ns.Named("never stored anything")
-		byID, _ := ns.ByID(unstored.ID().String())
+		unstored := s.Object("Thing", "never stored anything")
+		byID := s.ObjectByID("Thing", unstored.ID().String())
 		want(t, "an object that stored nothing, by its ID", who(byID), `Thing "" `+unstored.ID().String())
 	}
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class.class(), "Other": other, "Asker": scripted(&check)}}

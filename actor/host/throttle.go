@@ -85,7 +85,7 @@ func (l *writeLoad) windowFull() bool { return l.uncommitted >= commitWindow }
 // mayRun reports whether ev may take the input gate. The caller holds ev.act.mu.
 func (t *writeThrottle) mayRun(ev *event) bool {
 	act := ev.act
-	if ev.trigger == events.Deactivate { // a late hook would lose the object's unsaved state
+	if ev.trigger == events.Deactivate { // a late BeforeDeactivate would lose the object's unsaved state
 		return true
 	}
 	if act.load.windowFull() && t.uncommitted.Load() >= congestedBytes {

@@ -34,7 +34,7 @@ func (act *activation) parkTimerLocked(ctx context.Context, options TimerOptions
 
 // PendingTimer is Pending for an interpreter that schedules its own timers. A drain treats
 // the operation like a [Timer].
-func (s *State) PendingTimer(ctx context.Context, options TimerOptions) (actor.PendingOperation, error) {
+func (s *State) PendingTimer(ctx context.Context, options TimerOptions) (*PendingOperation, error) {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()

@@ -89,8 +89,7 @@ func tracedRoutes() routes {
 		"/call": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			ctx, own := trace.SpanFromContext(r.Context()).TracerProvider().Tracer("class").Start(r.Context(), "own")
 			defer own.End()
-			things, _ := s.Namespace("Thing")
-			stub, _ := things.Named("b")
+			stub := s.Object("Thing", "b")
 			_, err := stub.Do(ctx, httptest.NewRequest(http.MethodGet, "/sleep", http.NoBody))
 			return err
 		},

@@ -33,7 +33,7 @@ func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) erro
 }
 
 // PendingWaitUntil is WaitUntil for an interpreter. The work lasts until the operation is resumed.
-func (s *State) PendingWaitUntil(ctx context.Context) (actor.PendingOperation, error) {
+func (s *State) PendingWaitUntil(ctx context.Context) (*PendingOperation, error) {
 	return s.pending(ctx, true)
 }
 

@@ -43,14 +43,7 @@ func newCaller(_ context.Context, s actor.State) (http.Handler, error) {
 }
 
 func callObject(ctx context.Context, s actor.State, name, path string) error {
-	ns, err := s.Namespace("Caller")
-	if err != nil {
-		return err
-	}
-	stub, err := ns.Named(name)
-	if err != nil {
-		return err
-	}
+	stub := s.Object("Caller", name)
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, path, http.NoBody)
 	if err != nil {
 		return err

@@ -66,7 +66,6 @@ func TestLimitsInTheGuide(t *testing.T) {
 		{"keys in one ", number(actor.MaxKeysPerCall), "ErrTooManyKeys"},
 		{"result of one ", mib(actor.MaxListBytes), "ErrListTooLarge"},
 		{"time between two yield points", fmt.Sprint(actor.DefaultHandlerTimeout.Seconds(), " s "), "handler_timeout"},
-		{"nesting of ", number(actor.MaxBlocks), "ErrTooManyBlocks"},
 		{"pending operations of one object", number(actor.MaxPending), "ErrTooMuchPending"},
 		{"a run of ", fmt.Sprint(actor.DefaultAlarmTimeout.Minutes(), " min "), "runs again"},
 		{"name of an object", "1 to " + number(actor.MaxNameBytes) + " bytes", "ErrBadName"},

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
@@ -177,7 +178,7 @@ func (in *interpreter) executeFrom(ctx context.Context, j job, t tag, w http.Res
 			continue
 		}
 		if s.is(stepTick, stepTimer, stepShared) && !slices.Contains(j.Steps[t.step:], stepStream) {
-			timer, finished := must(in.state.Pending(ctx)), must(in.state.Pending(ctx))
+			timer, finished := must(host.StateOf(in.state).Pending(ctx)), must(host.StateOf(in.state).Pending(ctx))
 			var result error
 			time.AfterFunc(in.delay(s), func() {
 				timer.Resume(func(ctx context.Context) {
@@ -308,7 +309,7 @@ func (in *interpreter) delay(s step) time.Duration {
 
 // sleep is a yield point. Unlike State.Outside, it does not count as an external effect.
 func (in *interpreter) sleep(ctx context.Context, d time.Duration) error {
-	timer := must(in.state.Pending(ctx))
+	timer := must(host.StateOf(in.state).Pending(ctx))
 	defer time.AfterFunc(d, func() { timer.Resume(nil) }).Stop()
 	return timer.Await(ctx)
 }
@@ -316,7 +317,7 @@ func (in *interpreter) sleep(ctx context.Context, d time.Duration) error {
 // call sends an output to the peer object, which records it. The checker decides whether the call
 // was allowed to fail.
 func (in *interpreter) call(ctx context.Context, peer string, t tag, wait bool) error {
-	stub := must(must(in.state.Namespace(in.state.Class())).Named(peer))
+	stub := in.state.Object(in.state.Class(), peer)
 	request := must(http.NewRequestWithContext(ctx, http.MethodPost, "http://peer/record", bytes.NewReader(in.output(t))))
 	call := must(stub.Start(ctx, request))
 	finish := func(response *http.Response, err error) {
@@ -327,7 +328,7 @@ func (in *interpreter) call(ctx context.Context, peer string, t tag, wait bool) 
 	}
 	in.busy++
 	if !wait {
-		pending := must(in.state.Pending(ctx))
+		pending := must(host.StateOf(in.state).Pending(ctx))
 		call.Notify(func(response *http.Response, err error) {
 			pending.Resume(func(context.Context) { finish(response, err) })
 		})

@@ -37,7 +37,7 @@ func (m *Registry) addActivations(e *events.Hooks) {
 	hooks := m.classCounters2("before_deactivate_total", "Calls of BeforeDeactivate, by outcome. After an error, unsaved state may be lost.",
 		"outcome", outcomes())
 
-	e.HookRun = func(class string, err error) { hooks.of(class).of(okOrError(err)).Inc() }
+	e.BeforeDeactivate = func(class string, err error) { hooks.of(class).of(okOrError(err)).Inc() }
 	e.Migrated = func(class string, took time.Duration, err error) {
 		migrations.of(class).of(okOrError(err)).Inc()
 		migration.Observe(took.Seconds())

@@ -94,8 +94,7 @@ func (o *room) call(ctx context.Context, names string, header http.Header) (stri
 	if more {
 		path = "/via?" + rest
 	}
-	rooms, _ := o.state.Namespace("Room")
-	stub, _ := rooms.Named(name)
+	stub := o.state.Object("Room", name)
 	r, _ := http.NewRequest(http.MethodGet, "http://object"+path, nil)
 	r.Header = header.Clone()
 	r.Header.Set("Holdfast-Identity", forgedIdentity())

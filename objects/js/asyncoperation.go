@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
@@ -17,7 +18,7 @@ var errEnded = fmt.Errorf("js: %w", actor.ErrEnded)
 type asyncOperation struct {
 	object  *object
 	ctx     context.Context // the context of the event that started the operation
-	pending actor.PendingOperation
+	pending *host.PendingOperation
 	wait    *transactionWait  // nil unless a transaction started the operation
 	finish  func(ended error) // set by Resume; guarded by pendingOperations.mu
 }
@@ -96,7 +97,7 @@ func (o *object) begin(ctx context.Context) (web.AsyncOp, error) {
 
 // beginWith starts an operation, which it registers with the host by calling register. It first
 // flushes the WebSocket messages sent so far, so that they precede any output of the operation.
-func (o *object) beginWith(ctx context.Context, register func(context.Context) (actor.PendingOperation, error)) (web.AsyncOp, error) {
+func (o *object) beginWith(ctx context.Context, register func(context.Context) (*host.PendingOperation, error)) (web.AsyncOp, error) {
 	if err := o.vm.turn.scope.checkTransaction(); err != nil {
 		return nil, err
 	}

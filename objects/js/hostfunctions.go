@@ -187,7 +187,7 @@ func (l loopOperation) Resume(finish func(ended error)) {
 func (h webAPIHost) beginTimer(options web.TimerOptions) (web.AsyncOp, error) {
 	if t := h.vm.turn; t != nil {
 		if o, ok := t.turnOwner.(*object); ok {
-			return o.beginWith(t.ctx, func(ctx context.Context) (actor.PendingOperation, error) {
+			return o.beginWith(t.ctx, func(ctx context.Context) (*host.PendingOperation, error) {
 				return o.state.PendingTimer(ctx, host.TimerOptions(options))
 			})
 		}

@@ -232,7 +232,7 @@ func TestReloadDoesNotWaitForAbortTimeout(t *testing.T) {
 	}
 }
 
-func TestHookRunsOnEvictionAndIsNotAnRPCMethod(t *testing.T) {
+func TestBeforeDeactivatesOnEvictionAndIsNotAnRPCMethod(t *testing.T) {
 	withRoom(t, `beforeDeactivate(reason) { this.increment(reason) }
 		remote() { return this.other.beforeDeactivate("rpc").catch((error) => error.message) }`, func(n *roomNode) {
 		n.expect("a", "/remote", "'beforeDeactivate' is a reserved method and cannot be called over RPC.")

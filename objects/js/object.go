@@ -123,8 +123,8 @@ func (o *object) failed(ctx context.Context, event string, err error) error {
 	return fmt.Errorf("%s of %s failed (fault %s): %w", event, o.class.name, failure.ID, err)
 }
 
-// Deactivate releases the object's values in its VM when the activation has ended.
-func (o *object) Deactivate(error) {
+// AfterDeactivate releases the object's values in its VM when the activation has ended.
+func (o *object) AfterDeactivate(error) {
 	finish := o.operations.end()
 	o.vm.deferCleanup(func() {
 		for _, f := range finish {
@@ -234,16 +234,16 @@ func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	})
 }
 
-// hookMethod is the JavaScript counterpart of actor.BeforeDeactivateHandler.
-const hookMethod = "beforeDeactivate"
+// beforeDeactivateMethod is the JavaScript counterpart of actor.BeforeDeactivateHandler.
+const beforeDeactivateMethod = "beforeDeactivate"
 
-// objectWithHook is an object that has a hookMethod. It is a separate type so that other objects do
+// savingObject is an object that has a beforeDeactivateMethod. It is a separate type so that other objects do
 // not implement actor.BeforeDeactivateHandler, which would add an event to their deactivation.
-type objectWithHook struct{ *object }
+type savingObject struct{ *object }
 
 // BeforeDeactivate implements actor.BeforeDeactivateHandler.
-func (o objectWithHook) BeforeDeactivate(ctx context.Context, reason actor.DeactivationReason) error {
-	return o.deliver(ctx, hookMethod, func() ([]engine.Value, error) { return []engine.Value{o.vm.js.String(string(reason))}, nil })
+func (o savingObject) BeforeDeactivate(ctx context.Context, reason actor.DeactivationReason) error {
+	return o.deliver(ctx, beforeDeactivateMethod, func() ([]engine.Value, error) { return []engine.Value{o.vm.js.String(string(reason))}, nil })
 }
 
 var _ interface {
@@ -293,7 +293,7 @@ func (c *class) start(ctx context.Context, state actor.State) (http.Handler, err
 	started := false
 	defer func() {
 		if !started { // this also runs if the constructor calls abort(), which exits the goroutine
-			o.Deactivate(nil)
+			o.AfterDeactivate(nil)
 		}
 	}()
 	const event = "constructor"
@@ -303,18 +303,18 @@ func (c *class) start(ctx context.Context, state actor.State) (http.Handler, err
 		if o.this, err = o.construct(); err != nil {
 			return err
 		}
-		hook, err := o.this.Get(hookMethod)
+		method, err := o.this.Get(beforeDeactivateMethod)
 		if err != nil {
 			return err
 		}
-		defer hook.Free()
-		if hook.Type() == engine.TypeFunction {
-			handler = objectWithHook{o}
+		defer method.Free()
+		if method.Type() == engine.TypeFunction {
+			handler = savingObject{o}
 		}
 		return nil
 	})
 	if err != nil {
-		state.Reset(o.class.script.reset(o.origin(), event, err)) // Reset passes the message to callers; returning err would not
+		host.StateOf(state).Reset(o.class.script.reset(o.origin(), event, err)) // Reset passes the message to callers; returning err would not
 		return nil, errEnded
 	}
 	started = true

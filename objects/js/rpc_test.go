@@ -116,11 +116,7 @@ func TestGoAndJavaScriptCallEachOther(t *testing.T) {
 	classes := loadBundle(t, Config{}, b).Classes()
 	classes["Relay"] = actor.ClassOf(
 		func(_ context.Context, state actor.State) (actor.Stub, error) {
-			callees, err := state.Namespace("Callee")
-			if err != nil {
-				return nil, err
-			}
-			return callees.Named("x")
+			return state.Object("Callee", "x"), nil
 		},
 		actor.Method("relay", func(callee actor.Stub, ctx context.Context, in map[string]int) (map[string]int, error) {
 			return actor.Invoke[map[string]int](ctx, callee, "double", in)

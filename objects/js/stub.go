@@ -275,17 +275,16 @@ type callee interface{ ID() actor.ID }
 
 // resolve implements turnOwner.
 func (o *object) resolve(class, name, id string) (callee, error) {
-	namespace, err := o.state.Namespace(class)
-	if err != nil {
-		return nil, err
-	}
+	var stub actor.Stub
 	switch {
 	case name != "":
-		return namespace.Named(name)
+		stub = o.state.Object(class, name)
 	case id != "":
-		return namespace.ByID(id)
+		stub = o.state.ObjectByID(class, id)
+	default:
+		stub = o.state.NewObject(class)
 	}
-	return namespace.Unique(), nil
+	return stub, stub.Err()
 }
 
 // resolve looks up an object for stubs.js, given a class number and an optional name or ID.

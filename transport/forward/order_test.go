@@ -168,8 +168,7 @@ func (m *movingCluster) callee() http.Handler {
 // caller sends groups of concurrent calls at random intervals.
 func (m *movingCluster) caller(s actor.State) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ns, _ := s.Namespace("Callee")
-		stub, _ := ns.Named("x")
+		stub := s.Object("Callee", "x")
 		var calls []actor.Call
 		for n := range 60 {
 			inner, _ := http.NewRequest("POST", fmt.Sprintf("/?n=%d", n), nil)

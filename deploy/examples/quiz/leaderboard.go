@@ -45,6 +45,12 @@ func NewLeaderboard(ctx context.Context, state actor.State) (*Leaderboard, error
 	return l, err
 }
 
+// The methods that rooms call.
+const (
+	recordResult actor.MethodRef[Result, struct{}]   = "record"
+	topResults   actor.MethodRef[struct{}, []Result] = "top"
+)
+
 // Top returns the best result of each player, the best first.
 func (l *Leaderboard) Top(ctx context.Context, _ struct{}) ([]Result, error) {
 	return collect(sqlite.Query[Result](ctx, l.db, `SELECT player, points FROM best ORDER BY points DESC, result LIMIT ?`, boardSize))

@@ -72,15 +72,11 @@ func (l *Lobby) makeRoom(ctx context.Context) error {
 	if err := l.state.Storage().DeleteAlarm(ctx); err != nil {
 		return err
 	}
-	rooms, err := l.state.Namespace("Room")
-	if err != nil {
-		return err
-	}
 	waiting, err := l.state.Sockets(ctx, "")
 	if err != nil {
 		return err
 	}
-	room := "/ids/Room/" + rooms.Unique().ID().String()
+	room := "/ids/Room/" + l.state.NewObject("Room").ID().String()
 	for _, socket := range waiting {
 		// The key has two uses. As the seat token, it identifies the player to the room. As the
 		// session key, it resumes the socket after a reconnect.

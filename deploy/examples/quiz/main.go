@@ -19,8 +19,8 @@ func classes() map[string]actor.Class {
 		"Lobby": lobby,
 		"Room":  actor.ClassOf(NewRoom),
 		"Leaderboard": actor.ClassOf(NewLeaderboard,
-			actor.Method("record", (*Leaderboard).Record).Internal(), // clients must not submit scores
-			actor.Method("top", (*Leaderboard).Top),
+			actor.Method(recordResult, (*Leaderboard).Record).Internal(), // clients must not submit scores
+			actor.Method(topResults, (*Leaderboard).Top),
 			actor.Method("history", (*Leaderboard).History)),
 	}
 }

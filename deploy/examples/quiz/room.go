@@ -133,22 +133,15 @@ func (r *Room) finish(ctx context.Context, players []Player) error {
 	if err := r.state.Storage().SetAlarm(ctx, time.Now().Add(retryAfter)); err != nil {
 		return err
 	}
-	boards, err := r.state.Namespace("Leaderboard")
-	if err != nil {
-		return err
-	}
-	board, err := boards.Named(time.Now().UTC().Format(time.DateOnly))
-	if err != nil {
-		return err
-	}
+	board := r.state.Object("Leaderboard", time.Now().UTC().Format(time.DateOnly))
 	for _, p := range byPoints(players) {
 		result := Result{Player: p.Name, Points: p.Points, Room: r.state.ID().String()}
-		if _, err := actor.Invoke[struct{}](ctx, board, "record", result); err != nil {
+		if _, err := recordResult.Call(ctx, board, result); err != nil {
 			return err
 		}
 	}
 	// Each result can change the ranks of the others, so all ranks come from one later reading.
-	top, err := actor.Invoke[[]Result](ctx, board, "top", struct{}{})
+	top, err := topResults.Call(ctx, board, struct{}{})
 	if err != nil {
 		return err
 	}

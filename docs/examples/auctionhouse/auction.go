@@ -36,7 +36,7 @@ func Classes(appraiser string) map[string]actor.Class {
 	return map[string]actor.Class{
 		"Auction": actor.ClassOf(newAuction, actor.Method("open", (*Auction).Open), actor.Method("bid", (*Auction).Bid),
 			actor.Method("bids", (*Auction).Bids), actor.Method("appraise", (*Auction).Appraise)),
-		"Wallet": actor.ClassOf(NewWallet, actor.Method("deposit", (*Wallet).Deposit), actor.Method("pay", (*Wallet).Pay).Internal()),
+		"Wallet": actor.ClassOf(NewWallet, actor.Method("deposit", (*Wallet).Deposit), actor.Method(pay, (*Wallet).Pay).Internal()),
 	}
 }
 
@@ -94,15 +94,7 @@ func (a *Auction) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	if a.best.Bidder == "" {
 		return nil
 	}
-	wallets, err := a.state.Namespace("Wallet")
-	if err != nil {
-		return err
-	}
-	wallet, err := wallets.Named(a.best.Bidder)
-	if err != nil {
-		return err
-	}
-	_, err = actor.Invoke[int](ctx, wallet, "pay", []Bill{{ID: a.state.Name(), Amount: a.best.Amount}})
+	_, err := pay.Call(ctx, a.state.Object("Wallet", a.best.Bidder), []Bill{{ID: a.state.Name(), Amount: a.best.Amount}})
 	if declined, ok := errors.AsType[*actor.Error](err); ok && declined.Code == "insufficient_funds" {
 		return actor.Put(ctx, a.state.Storage(), "unpaid", true)
 	}

@@ -30,6 +30,8 @@ func (w *Wallet) Deposit(ctx context.Context, amount int) (int, error) {
 	return balance + amount, actor.Put(ctx, w.storage, "balance", balance+amount)
 }
 
+const pay actor.MethodRef[[]Bill, int] = "pay"
+
 // Pay pays all bills or none. It skips bills that are already paid, so it is safe to retry.
 func (w *Wallet) Pay(ctx context.Context, bills []Bill) (balance int, err error) {
 	err = w.storage.Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {

@@ -42,15 +42,7 @@ func (p *Partition) Like(ctx context.Context, _ struct{}) (int, error) {
 // Alarm reports to the song. It sends the total rather than a delta, so duplicates are harmless.
 func (p *Partition) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	name, partition, _ := strings.Cut(p.state.Name(), ".")
-	songs, err := p.state.Namespace("Song")
-	if err != nil {
-		return err
-	}
-	song, err := songs.Named(name)
-	if err != nil {
-		return err
-	}
-	if _, err := actor.Invoke[int](ctx, song, "report", Count{partition, p.count}); err != nil {
+	if _, err := report.Call(ctx, p.state.Object("Song", name), Count{partition, p.count}); err != nil {
 		return p.state.Storage().SetAlarm(ctx, time.Now().Add(time.Second)) // retry
 	}
 	return nil
@@ -69,6 +61,8 @@ type Count struct {
 func NewSong(_ context.Context, state actor.State) (*Song, error) {
 	return &Song{state.Storage()}, nil
 }
+
+const report actor.MethodRef[Count, int] = "report"
 
 // Report stores a partition's total and ignores stale reports.
 func (s *Song) Report(ctx context.Context, c Count) (int, error) {

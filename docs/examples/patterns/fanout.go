@@ -20,15 +20,8 @@ type Topic struct {
 // NewTopic creates the stubs once, because only calls of the same stub are ordered.
 func NewTopic(_ context.Context, state actor.State) (*Topic, error) {
 	s := &Topic{state: state}
-	all, err := state.Namespace("Relay")
-	if err != nil {
-		return nil, err
-	}
 	for i := range relays {
-		relay, err := all.Named(fmt.Sprintf("%s.%d", state.Name(), i))
-		if err != nil {
-			return nil, err
-		}
+		relay := state.Object("Relay", fmt.Sprintf("%s.%d", state.Name(), i))
 		s.relays = append(s.relays, relay)
 	}
 	return s, nil

@@ -79,7 +79,7 @@ func TestCounter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{
 			"Partition": actor.ClassOf(NewPartition, actor.Method("like", (*Partition).Like)),
-			"Song":      actor.ClassOf(NewSong, actor.Method("report", (*Song).Report), actor.Method("likes", (*Song).Likes)),
+			"Song":      actor.ClassOf(NewSong, actor.Method(report, (*Song).Report), actor.Method("likes", (*Song).Likes)),
 		}})
 		for i := range 20 {
 			n.MustCall(n.Target("Partition", fmt.Sprintf("hello.%d", i%3)), "POST", "/like", "")

@@ -17,6 +17,6 @@ func Classes() map[string]actor.Class {
 		"Arena": actor.ClassOf(NewRoom),
 		"ArenaLobby": actor.ClassOf(NewLobby,
 			actor.Method("match", (*Lobby).Match),
-			actor.Method("report", (*Lobby).Report).Internal()), // only rooms may report
+			actor.Method(report, (*Lobby).Report).Internal()), // only rooms may report
 	}
 }

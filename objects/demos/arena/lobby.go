@@ -54,6 +54,8 @@ func (l *Lobby) Match(ctx context.Context, _ struct{}) (string, error) {
 	return room, l.publish(ctx)
 }
 
+const report actor.MethodRef[Listing, struct{}] = "report"
+
 // Report updates a room's listing, or removes it if the room has no players.
 func (l *Lobby) Report(ctx context.Context, listing Listing) (struct{}, error) {
 	i := l.find(listing.Room)

@@ -176,15 +176,7 @@ func (r *Room) save(ctx context.Context) error {
 // report tells the lobby who is in the room. The game goes on during the call, and the next report
 // makes up for one that fails.
 func (r *Room) report(ctx context.Context) error {
-	lobbies, err := r.state.Namespace("ArenaLobby")
-	if err != nil {
-		return err
-	}
-	lobby, err := lobbies.Named("main")
-	if err != nil {
-		return err
-	}
-	_, err = actor.Invoke[struct{}](ctx, lobby, "report", Listing{Room: r.state.Name(), Players: r.names()})
+	_, err := report.Call(ctx, r.state.Object("ArenaLobby", "main"), Listing{Room: r.state.Name(), Players: r.names()})
 	return err
 }
 

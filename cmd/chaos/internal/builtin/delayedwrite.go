@@ -15,6 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
@@ -184,11 +185,11 @@ func (d *delayedCounterObject) SocketMessage(ctx context.Context, socket actor.S
 // after runs f as a separate event after the delay, and waits for its result. This imitates the code
 // that follows an await in JavaScript.
 func (d *delayedCounterObject) after(ctx context.Context, delay time.Duration, f func(context.Context) error) error {
-	timer, err := d.state.Pending(ctx)
+	timer, err := host.StateOf(d.state).Pending(ctx)
 	if err != nil {
 		return err
 	}
-	finished, err := d.state.Pending(ctx)
+	finished, err := host.StateOf(d.state).Pending(ctx)
 	if err != nil {
 		timer.Resume(nil)
 		return err
