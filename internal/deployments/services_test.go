@@ -31,7 +31,7 @@ func backend(version string) *bundle.Bundle {
 		}
 		export class API extends WorkerEntrypoint {
 			version() { return "`+version+`" }
-			add(name) { return this.env.COUNTER.getByName(name).add() }
+			add(name, idempotencyKey) { return this.env.COUNTER.getByName(name, { idempotencyKey }).add() }
 			addLater(name) { this.ctx.waitUntil(scheduler.wait(1000).then(() => this.add(name))) }
 			loop(depth) { return this.env.API.loop(depth + 1).catch(() => depth) }
 			bounce(depth) { return this.env.COUNTER.getByName("bounce").bounce(depth + 1).catch(() => depth) }
@@ -79,11 +79,11 @@ func TestServiceBindings(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		c.expect(`[await env.API.add("later")]`, "[2]")
 
-		// A client's key covers the object calls of the service, also after a failover.
-		const twice = `[await env.API.add("keyed"), await env.API.add("keyed")]`
-		for i := range 2 {
-			if _, got := c.eval("key", twice); got != "[1,2]" {
-				c.t.Errorf("attempt %d: %s = %s, want [1,2]", i+1, twice, got)
+		// A key that the service gives its call holds after a failover. The client's key does not apply.
+		const both = `[await env.API.add("keyed", "k"), await env.API.add("keyed")]`
+		for i, want := range []string{"[1,2]", "[1,3]"} {
+			if _, got := c.eval("key", both); got != want {
+				c.t.Errorf("attempt %d: %s = %s, want %s", i+1, both, got, want)
 			}
 			if i == 0 {
 				c.killOwner("backend/Counter", "keyed")

@@ -94,10 +94,11 @@ func TestLibraryCallsScale(t *testing.T) {
 				if err := c.Form(threeNodes...); err != nil {
 					t.Fatal(err)
 				}
-				transport := &http.Transport{MaxIdleConnsPerHost: burstLanes, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+				dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 					conn, err := c.Dial(ctx, network, address)
 					return lossyConn{conn}, err
-				}}
+				}
+				transport := &http.Transport{MaxIdleConnsPerHost: burstLanes, DialContext: dial}
 				defer transport.CloseIdleConnections()
 				runBursts(t, c, start(t, []string{c.Node("a").URL(), c.Node("b").URL(), c.Node("c").URL()}, transport))
 			})
