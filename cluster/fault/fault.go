@@ -48,7 +48,7 @@ const (
 
 // Injected bugs of backups.
 const (
-	// IgnoreBackupDamage reports a restorable time although files of the backup are missing or damaged.
+	// IgnoreBackupDamage does not notice that files of a backup are missing or damaged.
 	IgnoreBackupDamage Fault = iota + 24
 	// TrustBackupClock dates backups by the node's own clock, even if that is known to be wrong.
 	TrustBackupClock

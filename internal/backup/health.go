@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/clock"
 )
@@ -35,7 +34,6 @@ type health struct {
 	now    func() clock.Reading
 	maxAge time.Duration
 	log    *slog.Logger
-	faults fault.Set
 
 	// Owned by the caller of update.
 	hadBackup bool
@@ -65,9 +63,6 @@ func (h *health) update(catalog *archive.Catalog, point *archive.Point, err erro
 		next.LastFull = catalog.NewestScheduled().Finished
 	}
 	_, damaged := errors.AsType[*archive.DamageError](err)
-	if damaged && point != nil && h.faults.Has(fault.IgnoreBackupDamage) {
-		err, damaged = nil, false
-	}
 	switch {
 	case errors.Is(err, archive.ErrNoBackup):
 		next.Problem = "the backup location has no complete backup"

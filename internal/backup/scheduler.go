@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/clock"
 )
@@ -31,6 +32,7 @@ type scheduler struct {
 	health  *health
 	cfg     Schedule
 	log     *slog.Logger
+	faults  fault.Set
 
 	// Owned by the job in progress, or else by run.
 	backupRetry, pruneRetry backoff
@@ -95,6 +97,9 @@ func (s *scheduler) run(ctx context.Context) {
 		catalog, point, err := watcher.Check(ctx, now.Earliest)
 		if ctx.Err() != nil {
 			continue
+		}
+		if point != nil && s.faults.Has(fault.IgnoreBackupDamage) {
+			err = nil
 		}
 		if s.health.update(catalog, point, err); catalog == nil || working != nil {
 			continue

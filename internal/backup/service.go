@@ -94,7 +94,7 @@ func New(cfg Config) (*Service, error) {
 		}
 		s.scheduler = &scheduler{
 			archive: s.archive, source: scheduledSource{s}, now: s.now, cfg: s.schedule, log: s.log,
-			health: &health{now: s.now, maxAge: s.schedule.MaxAge(), log: s.log, faults: cfg.Faults},
+			health: &health{now: s.now, maxAge: s.schedule.MaxAge(), log: s.log}, faults: cfg.Faults,
 		}
 	}
 	if s.schedule.RPO > 0 {

@@ -243,6 +243,9 @@ func (s *simulation) check(until time.Time) error {
 	}
 	for _, at := range times {
 		got, err := s.restoreCounts(from, at)
+		if _, damaged := errors.AsType[*archive.DamageError](err); damaged && !at.IsZero() && !s.damaged.IsZero() {
+			continue // a new backup cannot bring back the log of an earlier one
+		}
 		if err != nil {
 			return fmt.Errorf("a restore at %v fails: %w", at, err)
 		}
