@@ -67,7 +67,8 @@ time is restored. If JavaScript projects have secrets, give the new cluster's ke
 	shards := cmd.Flags().Int("shards", 0, "number of shards of the new cluster, a power of two (default: that of the backup)")
 	var flags pointFlags
 	flags.add(cmd.Flags())
-	keyFile := cmd.Flags().String("cluster-key-file", "", "file with the new cluster's key, or its --secrets-key-file; needed if projects have secrets")
+	keyFile := cmd.Flags().String("cluster-key-file", "",
+		"file with the new cluster's key, or its --secrets-key-file; needed if projects have secrets")
 	var keys secretsFlags
 	keys.add(cmd.Flags())
 	output := command.AddOutput(cmd.Flags())

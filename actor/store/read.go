@@ -247,7 +247,8 @@ func (r *Socket) readPart(part byte, value []byte) (err error) {
 // at most limit of them. next is the due time of the first remaining alarm, or 0.
 // It ignores the alarms that are due before from.
 func (s *Store) DueAlarms(shard uint32, from, until int64, limit int) (due []DueAlarm, next int64, err error) {
-	span := pebble.IterOptions{LowerBound: appendDueKey(nil, shard, from, actor.ID{}), UpperBound: prefixEnd(appendKindKey(nil, shard, kindDue))}
+	prefix := appendKindKey(nil, shard, kindDue)
+	span := pebble.IterOptions{LowerBound: appendDueKey(nil, shard, from, actor.ID{}), UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
 		at, id, ok := splitDueKey(key)
 		if !ok {

@@ -13,7 +13,8 @@ func markOf(index uint64) archive.Mark { return archive.Mark{Index: index, Time:
 
 func appendTo(b *logBuffer, shard int, previous, index uint64, size int) {
 	batches := [][]byte{make([]byte, size)}
-	b.append(shard, group.AppliedEntry{Index: index, Previous: previous, Time: time.Unix(0, int64(index)), Batches: batches}, time.Unix(0, int64(index)))
+	at := time.Unix(0, int64(index))
+	b.append(shard, group.AppliedEntry{Index: index, Previous: previous, Time: at, Batches: batches}, at)
 }
 
 // Whatever the buffer has dropped, it returns either all entries after a mark or none.

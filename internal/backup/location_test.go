@@ -19,8 +19,9 @@ import (
 
 // memoryLocation is a blob.Store with faults. Unlike a directory, it can hang in virtual time.
 type memoryLocation struct {
-	mu sync.Mutex // guards the following fields
 	locationState
+
+	mu sync.Mutex // guards locationState
 }
 
 type locationState struct {

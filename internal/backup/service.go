@@ -89,7 +89,8 @@ func New(cfg Config) (*Service, error) {
 	if cfg.Schedule != nil {
 		var err error
 		s.schedule = *cfg.Schedule
-		if s.archive, err = archive.Open(archive.Config{Location: s.schedule.Location, Recipients: s.schedule.Recipients, Store: cfg.Store}); err != nil {
+		s.archive, err = archive.Open(archive.Config{Location: s.schedule.Location, Recipients: s.schedule.Recipients, Store: cfg.Store})
+		if err != nil {
 			return nil, err
 		}
 		s.scheduler = &scheduler{

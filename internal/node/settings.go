@@ -14,8 +14,8 @@ func (n *nodeBuilder) sharedSettings() map[string]string {
 	cfg := n.cfg
 	values := map[string]any{
 		"backup-to": "", "auth": "", "admin-token-file": cfg.AdminToken, "admin-tokens-file": cfg.AdminTokensFile != "",
-		"origin": sorted(cfg.HTTP.Origins), "trusted-proxies": sorted(cfg.HTTP.TrustedProxies), "trusted-backends": sorted(cfg.HTTP.TrustedBackends),
-		"trusted-headers": sorted(cfg.HTTP.TrustedHeaders),
+		"origin": sorted(cfg.HTTP.Origins), "trusted-proxies": sorted(cfg.HTTP.TrustedProxies),
+		"trusted-backends": sorted(cfg.HTTP.TrustedBackends), "trusted-headers": sorted(cfg.HTTP.TrustedHeaders),
 		"idempotency-ttl": cfg.Limits.IdempotencyTTL, "max-object-bytes": cfg.Limits.ObjectBytes,
 		"max-body-bytes": cfg.Limits.BodyBytes, "max-message-bytes": cfg.Limits.MessageBytes,
 	}

@@ -83,14 +83,14 @@ func (c *Catalog) resolve(a *Archive, s Selection, now time.Time) (*Point, error
 		if b.Cluster != candidates[0].Cluster {
 			return nil, fmt.Errorf("%s has backups of several clusters, such as %s and %s: select one", a, candidates[0].Cluster, b.Cluster)
 		}
-		// A later backup has more, unless the log of an earlier one goes on. Only a right clock can show that.
-		if p := c.point(b, s, now); p != nil && (best == nil || !p.Complete.Before(best.Complete) || best.Misdated || best.Backup.Started.After(b.Started)) {
+		if p := c.point(b, s, now); p != nil && (best == nil || p.replaces(best)) {
 			best = p
 		}
 	}
 	// A damaged backup that could be the better choice is not skipped silently.
 	for _, b := range candidates {
-		if b.damage != nil && (best == nil || b.Started.After(best.Backup.Started) && b.Started.Sub(now) <= MaxSkew) && (s.At.IsZero() || b.Started.Before(s.At)) {
+		newer := best == nil || b.Started.After(best.Backup.Started) && b.Started.Sub(now) <= MaxSkew
+		if b.damage != nil && newer && (s.At.IsZero() || b.Started.Before(s.At)) {
 			return nil, fmt.Errorf("%w; select another backup by its ID", b.damage)
 		}
 	}
@@ -98,6 +98,12 @@ func (c *Catalog) resolve(a *Archive, s Selection, now time.Time) (*Point, error
 		return nil, fmt.Errorf("%s cannot restore the state at %s: %s", a, s.At.UTC().Format(time.RFC3339Nano), c.windows(candidates, s.Object))
 	}
 	return best, nil
+}
+
+// replaces reports whether p is a better choice than the point of an earlier backup. It is, unless the
+// earlier backup's log reaches further, which only a right clock can show.
+func (p *Point) replaces(earlier *Point) bool {
+	return !p.Complete.Before(earlier.Complete) || earlier.Misdated || earlier.Backup.Started.After(p.Backup.Started)
 }
 
 func prefixed(prefix, value string) string {

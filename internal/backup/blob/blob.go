@@ -40,7 +40,7 @@ func IsDirectory(location string) bool { return !strings.Contains(location, "://
 //
 // An operation of the store returns once its context is done, and at the latest after two minutes. It may
 // still take effect afterwards, so the data of a Put must never be modified.
-func Open(location string) (Store, error) {
+func Open(location string) (Store, error) { //nolint:iface // tests have another implementation
 	switch {
 	case location == "":
 		return nil, errors.New("the location is empty: want a directory or s3://BUCKET/PREFIX")
