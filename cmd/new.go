@@ -180,7 +180,7 @@ func (g moduleGenerator) writeTemplate() error {
 // copySource copies the files that Holdfast's library packages need to build on any platform. It copies only
 // the files that "go list" reports, because a checkout may also hold data directories and keys.
 func (g moduleGenerator) copySource(ctx context.Context) error {
-	const fields = "Name,ImportPath,GoFiles,IgnoredGoFiles,SFiles,IgnoredOtherFiles,EmbedFiles"
+	const fields = "Name,ImportPath,GoFiles,IgnoredGoFiles,EmbedFiles"
 	list, err := g.runGo(ctx, g.source, "list", "-e", "-find", "-json="+fields, "./...")
 	if err != nil {
 		return err
@@ -190,7 +190,6 @@ func (g moduleGenerator) copySource(ctx context.Context) error {
 		var pkg struct {
 			Name, ImportPath                    string
 			GoFiles, IgnoredGoFiles, EmbedFiles []string
-			SFiles, IgnoredOtherFiles           []string // assembly for this and other platforms
 		}
 		if err := decoder.Decode(&pkg); err != nil {
 			return fmt.Errorf("parse the output of go list: %w", err)
@@ -199,7 +198,7 @@ func (g moduleGenerator) copySource(ctx context.Context) error {
 			continue
 		}
 		otherPlatforms := slices.DeleteFunc(pkg.IgnoredGoFiles, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-		for _, name := range slices.Concat(pkg.GoFiles, otherPlatforms, pkg.SFiles, pkg.IgnoredOtherFiles, pkg.EmbedFiles) {
+		for _, name := range slices.Concat(pkg.GoFiles, otherPlatforms, pkg.EmbedFiles) {
 			files = append(files, filepath.Join(strings.TrimPrefix(pkg.ImportPath, holdfastModule), name))
 		}
 	}

@@ -108,8 +108,13 @@ func loadGraph(t *testing.T) importGraph {
 // ignored reports whether dir holds a separate module, test data or generated files.
 func ignored(dir string) bool {
 	_, err := os.Stat(filepath.Join(moduleRoot, dir, "go.mod"))
+	return err == nil || path.Base(dir) == "testdata" || generated(dir)
+}
+
+// generated reports whether dir holds the output or the data of a tool.
+func generated(dir string) bool {
 	name := path.Base(dir)
-	return err == nil || name[0] == '.' || strings.HasPrefix(dir, "holdfast-") || matches(name, "testdata node_modules bin chaos-report")
+	return name[0] == '.' || strings.HasPrefix(dir, "holdfast-") || matches(name, "node_modules bin chaos-report")
 }
 
 // collect adds to deps everything that pkg imports directly or through our own packages.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
-	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -140,35 +139,13 @@ func (a *broadcastGroup) broadcast(m *record.Frame, b *broadcastMessage) {
 		}
 		return
 	}
-	if len(except) == 0 {
-		for s := range a.prefetched {
-			b.sendTo(s, m)
-		}
-		return
-	}
 	skip := make(map[actor.SocketID]struct{}, len(except))
 	for _, id := range except {
 		skip[id] = struct{}{}
 	}
-	for s := range a.prefetched {
+	for _, s := range a.sockets {
 		if _, ok := skip[s.id]; !ok {
 			b.sendTo(s, m)
-		}
-	}
-}
-
-// prefetched iterates over the sockets, and prefetches what sendTo needs for several of them at once.
-func (a *broadcastGroup) prefetched(yield func(*socket) bool) {
-	const chunkSockets = 8
-	for chunk := range slices.Chunk(a.sockets, chunkSockets) {
-		for _, s := range chunk {
-			prefetch.Value(&s.id)
-			prefetch.Value(&s.out)
-		}
-		for _, s := range chunk {
-			if !yield(s) {
-				return
-			}
 		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdfast-dev/holdfast/actor/compute"
-	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/transport/internal/rawsocket"
 )
 
@@ -168,13 +167,10 @@ func (p *readPoller) resume(events []unix.EpollEvent) {
 	p.mu.Lock()
 	for _, event := range events {
 		sockets = append(sockets, p.sockets[event.Fd])
-		prefetch.Value(p.sockets[event.Fd])
 	}
 	p.mu.Unlock()
 	for i, s := range sockets {
 		if s != nil && s.in.state.wake(events[i].Events&pinEvents != 0) {
-			prefetch.Value(s.account)
-			prefetch.Value(s.member.group)
 			p.batch.Add(1)
 			p.workers.Go(func() {
 				p.batch.Done()

@@ -8,18 +8,17 @@ import (
 )
 
 // sendQueue holds the frames for one client. They count against the memory budget until they are
-// written and released. It is guarded by frameSender.mu, and must not be copied after first use.
+// written and released. It is guarded by frameSender.mu.
 type sendQueue struct {
 	account *membudget.Account
 
 	frames   []frame
-	inline   [2]frame // backs frames while the queue is short, which saves a cache miss per frame
-	bytes    int      // total size of the frames queued or being written
-	shared   int      // the part of bytes that belongs to broadcasts
-	reported int      // the value of shared that was last reported to the account
-	ping     bool     // a ping is due
-	pong     []byte   // reply to the client's last ping
-	last     []byte   // the Close frame
+	bytes    int    // total size of the frames queued or being written
+	shared   int    // the part of bytes that belongs to broadcasts
+	reported int    // the value of shared that was last reported to the account
+	ping     bool   // a ping is due
+	pong     []byte // reply to the client's last ping
+	last     []byte // the Close frame
 
 	// Only for sequenced clients.
 	ack       uint64 // the acknowledgement that is due, or 0
@@ -47,14 +46,7 @@ func (q *sendQueue) pending() bool {
 func (q *sendQueue) setPong(ping []byte) { q.pong = encodeFrame(websocket.PongMessage, ping) }
 
 func (q *sendQueue) push(f frame) {
-	if len(q.frames) == 0 {
-		q.frames = q.inline[:0]
-	}
-	moves := len(q.frames) == cap(q.frames)
 	q.setFrames(append(q.frames, f))
-	if moves {
-		clear(q.inline[:]) // it would keep written frames alive
-	}
 	q.charge(f)
 }
 

@@ -496,14 +496,12 @@ func (h *closeHandshake) finish() net.Conn {
 	return h.conn
 }
 
-// unackedWindow tracks a socket's unacknowledged messages. The zero value is ready to use. It must not be
-// copied after first use.
+// unackedWindow tracks a socket's unacknowledged messages. The zero value is ready to use.
 type unackedWindow struct {
-	messages []unackedMessage  // oldest first
-	inline   [1]unackedMessage // backs messages in the usual case, which saves an allocation per message
-	newest   uint64            // sequence number of the last message added
-	bytes    int               // total size of messages
-	room     chan struct{}     // non-nil while the reader waits
+	messages []unackedMessage // oldest first
+	newest   uint64           // sequence number of the last message added
+	bytes    int              // total size of messages
+	room     chan struct{}    // non-nil while the reader waits
 }
 
 type unackedMessage struct {
@@ -532,9 +530,6 @@ func (w *unackedWindow) full(size, maxMessages, maxBytes int) bool {
 
 // add appends a message. Sequence numbers must increase, but may have gaps.
 func (w *unackedWindow) add(number uint64, size int) {
-	if w.messages == nil {
-		w.messages = w.inline[:0]
-	}
 	w.messages = append(w.messages, unackedMessage{number: number, through: number, size: size})
 	w.newest = number
 	w.bytes += size

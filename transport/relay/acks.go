@@ -111,7 +111,7 @@ func (p *frameAckTracker) advance(number uint64, bytes int, confirm bool) (now, 
 
 // delivered returns the last frame that has been queued for all sockets and confirmed by all
 // clients with sessions.
-func (p *frameAckTracker) delivered(all *socketSet) (settled uint64) {
+func (p *frameAckTracker) delivered(all socketSet) (settled uint64) {
 	if p.sessions {
 		settled, p.sessions = all.confirmed(p.last)
 		p.release(settled)

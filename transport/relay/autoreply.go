@@ -10,7 +10,7 @@ import (
 func (rl *Relay) autoReplied(id wire.StreamID, socket actor.SocketID, notice actor.Message) {
 	var to ownerRoute
 	rl.streams.with(id, nil, func(st *gatewayStream) {
-		if s := st.sockets.Get(socket); s != nil {
+		if s := st.sockets[socket]; s != nil {
 			s.autoReply, to = notice.Data, st.route
 		}
 	})
@@ -23,7 +23,7 @@ func (rl *Relay) autoReplied(id wire.StreamID, socket actor.SocketID, notice act
 func (st *gatewayStream) resendAutoReplies(to ownerRoute) {
 	notices := make(map[actor.SocketID][]byte)
 	st.mu.Lock()
-	for id, s := range st.sockets.All() {
+	for id, s := range st.sockets {
 		if s.autoReply != nil {
 			notices[id] = s.autoReply
 		}

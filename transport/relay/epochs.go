@@ -3,7 +3,6 @@ package relay
 import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/smallmap"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
@@ -21,7 +20,7 @@ type streamEpochTable struct {
 // request. It is removed when the last socket closes or this node loses ownership.
 type inboundStream struct {
 	epoch   streamEpoch
-	sockets smallmap.Map[actor.SocketID, inboundSocket]
+	sockets map[actor.SocketID]inboundSocket
 }
 
 type inboundSocket struct {
@@ -52,7 +51,7 @@ func (t *streamEpochTable) epoch(id wire.StreamID) streamEpoch {
 
 func (t *streamEpochTable) socket(id wire.StreamID, socket actor.SocketID) (now inboundSocket, open bool) {
 	if s := t.streams[id]; s != nil {
-		now, open = s.sockets.Lookup(socket)
+		now, open = s.sockets[socket]
 	}
 	return now, open
 }
@@ -61,7 +60,7 @@ func (t *streamEpochTable) getOrCreate(id wire.StreamID) *inboundStream {
 	s := t.streams[id]
 	if s == nil {
 		t.newest++
-		s = &inboundStream{epoch: streamEpoch{number: t.newest, interrupted: true}}
+		s = &inboundStream{epoch: streamEpoch{number: t.newest, interrupted: true}, sockets: make(map[actor.SocketID]inboundSocket)}
 		t.streams[id] = s
 	}
 	return s
@@ -91,7 +90,7 @@ func (t *streamEpochTable) opened(id wire.StreamID, socket actor.SocketID) {
 	if s.epoch.interrupted {
 		now.openedIn = s.epoch.number
 	}
-	s.sockets.Set(socket, now)
+	s.sockets[socket] = now
 }
 
 func (t *streamEpochTable) remove(id wire.StreamID, sockets ...actor.SocketID) {
@@ -100,9 +99,9 @@ func (t *streamEpochTable) remove(id wire.StreamID, sockets ...actor.SocketID) {
 		return
 	}
 	for _, socket := range sockets {
-		s.sockets.Delete(socket)
+		delete(s.sockets, socket)
 	}
-	if s.sockets.Len() == 0 {
+	if len(s.sockets) == 0 {
 		delete(t.streams, id)
 	}
 }
@@ -124,7 +123,7 @@ func (t *streamEpochTable) attached(id wire.StreamID, sockets []actor.SocketID) 
 	t.newest++
 	s.epoch = streamEpoch{number: t.newest}
 	for _, socket := range sockets {
-		s.sockets.Set(socket, inboundSocket{})
+		s.sockets[socket] = inboundSocket{}
 	}
 }
 
@@ -143,7 +142,7 @@ func (t *streamEpochTable) interrupt(a inboundMessage) bool {
 func (t *streamEpochTable) mute(id wire.StreamID, socket actor.SocketID) {
 	if now, open := t.socket(id, socket); open {
 		now.muted = true
-		t.streams[id].sockets.Set(socket, now)
+		t.streams[id].sockets[socket] = now
 	}
 }
 
@@ -156,7 +155,7 @@ func (t *streamEpochTable) arrive(a *inboundMessage) (needsResend bool) {
 		return true
 	}
 	a.epoch = s.epoch
-	return s.epoch.interrupted && s.sockets.Get(a.socket).openedIn != s.epoch.number
+	return s.epoch.interrupted && s.sockets[a.socket].openedIn != s.epoch.number
 }
 
 func (t *streamEpochTable) current(a inboundMessage) bool { return t.epoch(a.id) == a.epoch }
@@ -167,5 +166,5 @@ func (t *streamEpochTable) stale(a inboundMessage) bool {
 	if s == nil {
 		return !t.current(a)
 	}
-	return s.epoch != a.epoch || s.sockets.Get(a.socket).muted
+	return s.epoch != a.epoch || s.sockets[a.socket].muted
 }

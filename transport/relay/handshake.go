@@ -41,13 +41,13 @@ func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.Sock
 		return fmt.Errorf("%w: %w", actor.ErrNotOwner, err)
 	}
 	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newStream, func(st *gatewayStream) {
-		s := st.sockets.Get(socket)
+		s := st.sockets[socket]
 		if s == nil {
 			s = &socketState{id: socket, opening: new(pendingOpen), session: session}
 			if session {
 				s.slot = connlimit.RetainSocketSlot(ctx)
 			}
-			st.sockets.Set(socket, s)
+			st.sockets[socket] = s
 			if st.sink.clients == nil {
 				st.chargeLocked(s)
 			}
@@ -97,7 +97,7 @@ func (rl *Relay) Open(w http.ResponseWriter, st *http.Request, target record.Tar
 func (rl *Relay) awaitOpen(ctx context.Context, id wire.StreamID, socket actor.SocketID) error {
 	var o *pendingOpen
 	st := rl.streams.with(id, nil, func(st *gatewayStream) {
-		if s := st.sockets.Get(socket); s != nil {
+		if s := st.sockets[socket]; s != nil {
 			o = s.opening
 		}
 	})

@@ -172,7 +172,7 @@ func (rl *Relay) Close(ctx context.Context) {
 
 func (rl *Relay) newStream(id wire.StreamID) *gatewayStream {
 	gateway := rl.cfg.Gateways[id.Gateway]
-	st := &gatewayStream{relay: rl, id: id, sink: frameSink{object: id.Object, gateway: gateway}}
+	st := &gatewayStream{relay: rl, id: id, sockets: make(socketSet), sink: frameSink{object: id.Object, gateway: gateway}}
 	st.sink.clients, _ = gateway.(ClientGateway)
 	st.out.idle.L = &st.mu
 	return st
@@ -204,10 +204,10 @@ func (rl *Relay) gone(id wire.StreamID, socket actor.SocketID) {
 	var to ownerRoute
 	var frame uint64
 	st := rl.streams.with(id, nil, func(st *gatewayStream) {
-		s := st.sockets.Get(socket)
+		s := st.sockets[socket]
 		open = s != nil && !s.disconnected
 		st.removeLocked(socket)
-		if st.sockets.Len() == 0 { // the stream ends, so a scheduled acknowledgement would never be sent
+		if len(st.sockets) == 0 { // the stream ends, so a scheduled acknowledgement would never be sent
 			to, frame = st.nextAckLocked()
 		}
 	})

@@ -37,9 +37,9 @@ func (p outboundMessage) send(to ownerRoute, id wire.StreamID) {
 func (q *sendQueue) add(s *socketState) { q.ready = append(q.ready, s) }
 
 // requeue queues all unacknowledged messages and close events for sending on a new route.
-func (q *sendQueue) requeue(all *socketSet) {
+func (q *sendQueue) requeue(all socketSet) {
 	q.ready = nil
-	for _, s := range all.All() {
+	for _, s := range all {
 		s.closeSent = false
 		if s.closing != nil || len(s.unacked) > 0 {
 			q.ready = append(q.ready, s)

@@ -69,9 +69,9 @@ func TestSendQueue(t *testing.T) {
 		t.Errorf("after the end of the route %d bytes are in flight, and %d may follow, want 0 and 25", o.inFlight, first.credit)
 	}
 	s.sent = 0
-	var all socketSet
-	all.Set(s.id, s)
-	o.requeue(&all)
+	all := socketSet{}
+	all[s.id] = s
+	o.requeue(all)
 	send(&limitedRoute{credit: 100}, "2", "3", "closed")
 }
 

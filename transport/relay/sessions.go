@@ -36,7 +36,7 @@ func (rl *Relay) SocketDetached(object actor.ID, socket actor.SocketID, info act
 // Confirmed implements gateway.SessionResumer.
 func (rl *Relay) Confirmed(object actor.ID, socket actor.SocketID, number uint64) {
 	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, nil, func(st *gatewayStream) {
-		if s := st.sockets.Get(socket); s != nil && number > s.confirmed {
+		if s := st.sockets[socket]; s != nil && number > s.confirmed {
 			s.confirmed = min(number, st.frames.last)
 			rl.acks.schedule(st)
 		}
@@ -46,7 +46,7 @@ func (rl *Relay) Confirmed(object actor.ID, socket actor.SocketID, number uint64
 // detachLocked keeps a disconnected socket so that its client can resume. If the socket has no
 // session, detachLocked closes it and reports false.
 func (st *gatewayStream) detachLocked(socket actor.SocketID, info actor.CloseInfo) bool {
-	s := st.sockets.Get(socket)
+	s := st.sockets[socket]
 	if s == nil || !s.session || s.closing != nil {
 		st.closeLocked(socket, wire.SocketClosed{Info: info})
 		return false
@@ -63,9 +63,9 @@ func (st *gatewayStream) detachLocked(socket actor.SocketID, info actor.CloseInf
 // deliveredLocked returns the number up to which the owner may discard retained frames.
 func (st *gatewayStream) deliveredLocked() uint64 {
 	if st.relay.cfg.fault.Has(fault.AckUnconfirmed) {
-		return st.frames.delivered(new(socketSet))
+		return st.frames.delivered(nil)
 	}
-	return st.frames.delivered(&st.sockets)
+	return st.frames.delivered(st.sockets)
 }
 
 const reasonBehind = "the client is too far behind"
@@ -93,7 +93,7 @@ func (st *gatewayStream) closeLaggingLocked() (ended []actor.SocketID) {
 // elsewhere. Their unconfirmed frames are never acknowledged.
 func (st *gatewayStream) retire() {
 	st.relay.streams.withLocked(st, func() {
-		for _, s := range st.sockets.All() {
+		for _, s := range st.sockets {
 			st.retireLocked(s)
 		}
 	})
@@ -170,7 +170,7 @@ func (d *sessionExpiry) run() {
 
 func (rl *Relay) expireSession(a detachedSocket) {
 	rl.streams.with(a.id, nil, func(st *gatewayStream) {
-		if s := st.sockets.Get(a.socket); s != nil && s.detached != nil && s.closing == nil {
+		if s := st.sockets[a.socket]; s != nil && s.detached != nil && s.closing == nil {
 			st.closeLocked(a.socket, *s.detached)
 		}
 	})

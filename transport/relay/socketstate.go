@@ -5,7 +5,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
-	"github.com/holdfast-dev/holdfast/actor/smallmap"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
@@ -119,13 +118,11 @@ func (s *socketState) advanceReplay(number uint64) bool {
 }
 
 // socketSet holds a stream's sockets. It is guarded by gatewayStream.mu.
-type socketSet struct {
-	smallmap.Map[actor.SocketID, *socketState]
-}
+type socketSet map[actor.SocketID]*socketState
 
 // accepted returns the sockets that the object has accepted or may have accepted.
-func (all *socketSet) accepted() (ids []actor.SocketID) {
-	for id, s := range all.All() {
+func (all socketSet) accepted() (ids []actor.SocketID) {
+	for id, s := range all {
 		if s.opening == nil {
 			ids = append(ids, id)
 		}
@@ -134,8 +131,8 @@ func (all *socketSet) accepted() (ids []actor.SocketID) {
 }
 
 // needOwner reports whether any socket is past its handshake.
-func (all *socketSet) needOwner() bool {
-	for _, s := range all.All() {
+func (all socketSet) needOwner() bool {
+	for _, s := range all {
 		if s.opening == nil {
 			return true
 		}
@@ -144,8 +141,8 @@ func (all *socketSet) needOwner() bool {
 }
 
 // connected returns the sockets that are open at the gateway.
-func (all *socketSet) connected() (ids []actor.SocketID) {
-	for id, s := range all.All() {
+func (all socketSet) connected() (ids []actor.SocketID) {
+	for id, s := range all {
 		if s.opening == nil && !s.disconnected {
 			ids = append(ids, id)
 		}
@@ -155,8 +152,8 @@ func (all *socketSet) connected() (ids []actor.SocketID) {
 
 // confirmed returns the highest frame number, at most limit, that every resumable client has
 // confirmed. The second result is false if there are no resumable clients.
-func (all *socketSet) confirmed(limit uint64) (number uint64, some bool) {
-	for _, s := range all.All() {
+func (all socketSet) confirmed(limit uint64) (number uint64, some bool) {
+	for _, s := range all {
 		if s.confirms() {
 			some = true
 			limit = min(limit, s.confirmed)
@@ -166,8 +163,8 @@ func (all *socketSet) confirmed(limit uint64) (number uint64, some bool) {
 }
 
 // behind returns the sockets with sessions that have not confirmed the given frame.
-func (all *socketSet) behind(number uint64) (late []*socketState) {
-	for _, s := range all.All() {
+func (all socketSet) behind(number uint64) (late []*socketState) {
+	for _, s := range all {
 		if s.confirms() && s.closing == nil && s.confirmed < number {
 			late = append(late, s)
 		}

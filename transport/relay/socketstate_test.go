@@ -19,7 +19,7 @@ func TestSocketSet(t *testing.T) {
 		{},
 	} {
 		s.id = record.NewSocketID(1, uint64(i))
-		all.Set(s.id, s)
+		all[s.id] = s
 	}
 	if number, some := all.confirmed(9); number != 1 || !some {
 		t.Errorf("confirmed = %d, %t, want 1", number, some)
@@ -30,7 +30,7 @@ func TestSocketSet(t *testing.T) {
 	if accepted, talking := len(all.accepted()), len(all.connected()); accepted != 4 || talking != 2 || !all.needOwner() {
 		t.Errorf("%d sockets were accepted and %d talk, want 4 and 2", accepted, talking)
 	}
-	if _, some := new(socketSet).confirmed(9); some || new(socketSet).needOwner() {
+	if _, some := socketSet(nil).confirmed(9); some || socketSet(nil).needOwner() {
 		t.Error("an empty set awaits a confirmation")
 	}
 }

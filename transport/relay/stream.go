@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/fault"
-	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
@@ -41,9 +40,7 @@ type gatewayStream struct {
 }
 
 func (st *gatewayStream) messageLocked(socket actor.SocketID, number uint64, m actor.Message) {
-	prefetch.Slice(st.out.ready[:min(cap(st.out.ready), 1)])
-	if s := st.sockets.Get(socket); s != nil && !s.disconnected { // drop the message if the socket is being closed
-		prefetch.Value(s)
+	if s := st.sockets[socket]; s != nil && !s.disconnected { // drop the message if the socket is being closed
 		s.add(unackedMessage{number, m})
 		st.out.add(s)
 	}
@@ -51,12 +48,12 @@ func (st *gatewayStream) messageLocked(socket actor.SocketID, number uint64, m a
 
 // closeLocked queues a socket's close for the owner, after its messages.
 func (st *gatewayStream) closeLocked(socket actor.SocketID, c wire.SocketClosed) {
-	s := st.sockets.Get(socket)
+	s := st.sockets[socket]
 	if s == nil {
 		// The object may have resumed a session on this connection, whose client has seen no frame.
 		s = &socketState{id: socket, session: record.Sequenced(socket), confirmed: st.frames.last}
 		st.frames.sessions = st.frames.sessions || s.session
-		st.sockets.Set(socket, s)
+		st.sockets[socket] = s
 	}
 	if s.closing != nil {
 		return
@@ -131,7 +128,7 @@ func (st *gatewayStream) applyFrame(from ownerRoute, f record.Frame) (v deferred
 		}
 		var s *socketState
 		if f.Socket != (actor.SocketID{}) { // not a broadcast
-			s = st.sockets.Get(f.Socket)
+			s = st.sockets[f.Socket]
 		}
 		if f.Kind == record.FrameOpen && from != st.route && !st.adoptRouteLocked(from) {
 			return
@@ -180,7 +177,7 @@ func (st *gatewayStream) seenLocked(f record.Frame, v *deferredFrameWork) bool {
 	if f.Number <= st.frames.last {
 		return !st.relay.cfg.fault.Has(fault.NoDeduplication)
 	}
-	s := st.sockets.Get(f.Socket)
+	s := st.sockets[f.Socket]
 	missed := s != nil && s.advanceReplay(f.Number) // replayed frames do not count toward the unconfirmed limit
 	now, later := st.frames.advance(f.Number, retainedBytes(f), st.frames.sessions && !missed)
 	if later {
@@ -261,7 +258,7 @@ func (st *gatewayStream) supersedeLocked(s *socketState, f record.Frame) bool {
 	if !connected || s.opening != nil || st.sink.clients == nil {
 		st.closeLocked(f.Socket, wire.SocketClosed{Info: abnormalClose(f.Reason)})
 	}
-	st.sockets.Get(f.Socket).session = false
+	st.sockets[f.Socket].session = false
 	st.relay.acks.schedule(st) // the connection no longer holds back acknowledgements
 	return connected
 }
@@ -270,7 +267,7 @@ func (st *gatewayStream) supersedeLocked(s *socketState, f record.Frame) bool {
 // know.
 func (st *gatewayStream) attachedLocked(from ownerRoute, gone []actor.SocketID) (ended []actor.SocketID) {
 	for _, id := range gone {
-		s := st.sockets.Get(id)
+		s := st.sockets[id]
 		if s == nil || s.opening != nil {
 			continue
 		}
@@ -296,11 +293,11 @@ func (st *gatewayStream) setRouteLocked(from ownerRoute) {
 	st.relay.acks.schedule(st)
 	st.attaching.finish()
 	if !st.relay.cfg.fault.Has(fault.NoResend) {
-		for _, s := range st.sockets.All() {
+		for _, s := range st.sockets {
 			s.sent = 0
 		}
 	}
-	st.out.requeue(&st.sockets)
+	st.out.requeue(st.sockets)
 	st.relay.tasks.spawn(func() {
 		st.resendAutoReplies(from)
 		st.flush()
@@ -314,7 +311,7 @@ func (st *gatewayStream) lostLocked(from ownerRoute) {
 	if st.attaching.to == from {
 		st.attaching.finish()
 	}
-	for _, s := range st.sockets.All() {
+	for _, s := range st.sockets {
 		if s.opening != nil && s.opening.route == from && from.broken() {
 			s.opening.finish(errLinkBroke)
 		}
@@ -338,13 +335,13 @@ func (st *gatewayStream) chargeLocked(s *socketState) {
 }
 
 func (st *gatewayStream) removeLocked(id actor.SocketID) {
-	if s := st.sockets.Get(id); s != nil {
+	if s := st.sockets[id]; s != nil {
 		st.out.release(st.route, s.dropAll())
 		if s.account != nil {
 			s.account.Close()
 		}
 		s.releaseSlot()
-		st.sockets.Delete(id)
+		delete(st.sockets, id)
 		if s.session {
 			st.relay.acks.schedule(st) // the client no longer holds back acknowledgements
 		}
@@ -356,7 +353,7 @@ func (st *gatewayStream) evict(id actor.SocketID) {
 	const reason = "memory budget exceeded"
 	open := false
 	st.relay.streams.withLocked(st, func() {
-		s := st.sockets.Get(id)
+		s := st.sockets[id]
 		if s == nil {
 			return
 		}
@@ -379,7 +376,7 @@ func (st *gatewayStream) markRoutes(busy map[ownerRoute]bool) {
 	defer st.mu.Unlock()
 	busy[st.route] = true
 	busy[st.attaching.to] = true
-	for _, s := range st.sockets.All() {
+	for _, s := range st.sockets {
 		if s.opening != nil {
 			busy[s.opening.route] = true
 		}

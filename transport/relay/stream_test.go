@@ -211,7 +211,7 @@ func TestAckReachesStreamAndGateway(t *testing.T) {
 		st.sink.mu.Unlock()
 		acked.Wait()
 		left := 0
-		c.relay.streams.with(c.id, nil, func(st *gatewayStream) { left = len(st.sockets.Get(c.socket).unacked) })
+		c.relay.streams.with(c.id, nil, func(st *gatewayStream) { left = len(st.sockets[c.socket].unacked) })
 		if forgotten := left == 0; forgotten != c.gateway.received(record.FrameAck) {
 			t.Errorf("the stream released the message: %v, the gateway: %v, want the same", forgotten, !forgotten)
 		}
@@ -281,7 +281,7 @@ func TestEvictionOfSupersededConnectionIsReported(t *testing.T) {
 	withStream(t, func(c *streamFixture) {
 		st := c.relay.streams.with(c.id, nil, func(st *gatewayStream) {
 			st.out.trySend() // the link is busy
-			st.sockets.Set(s.id, s)
+			st.sockets[s.id] = s
 			st.supersedeLocked(s, record.SupersedeFrame(s.id))
 		})
 		st.evict(s.id)

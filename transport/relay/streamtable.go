@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/actor/prefetch"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
@@ -30,9 +29,7 @@ func (t *streamTable) get(id wire.StreamID) *gatewayStream {
 	slot := t.slot(id)
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	st := slot.streams[id]
-	prefetch.Value(st)
-	return st
+	return slot.streams[id]
 }
 
 // with locks the stream and calls f on it. A missing stream is first created by create, unless
@@ -42,7 +39,6 @@ func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *gateway
 	for {
 		slot.mu.Lock()
 		st := slot.streams[id]
-		prefetch.Value(st)
 		if st == nil {
 			if create == nil {
 				slot.mu.Unlock()
@@ -70,7 +66,7 @@ func (t *streamTable) withLocked(st *gatewayStream, f func()) bool {
 		return false
 	}
 	f()
-	empty := st.sockets.Len() == 0
+	empty := len(st.sockets) == 0
 	st.mu.Unlock()
 	if empty {
 		t.slot(st.id).forget(st)
@@ -83,7 +79,7 @@ func (slot *streamTableSlot) forget(st *gatewayStream) {
 	defer slot.mu.Unlock()
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	if st.sockets.Len() > 0 || st.dead {
+	if len(st.sockets) > 0 || st.dead {
 		return
 	}
 	st.dead = true

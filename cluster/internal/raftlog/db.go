@@ -83,7 +83,7 @@ func Open(cfg Config) (*DB, error) {
 	cache := pebble.NewCache(logCacheBytes)
 	defer cache.Unref()
 	opts := &pebble.Options{
-		FS:                    withYieldingSync(cfg.FS),
+		FS:                    cfg.FS,
 		Cache:                 cache,
 		FormatMajorVersion:    pebble.FormatNewest,
 		MemTableSize:          logMemTableBytes,
