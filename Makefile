@@ -59,18 +59,23 @@ release: ## build Linux and macOS archives with checksums in bin/release
 
 ##@ Test and lint
 
+# go vet would analyze every dependency again for each configuration. `make lint` runs it once.
+TEST = $(GO) test -vet=off
+# All suites but `test` and `race` share this configuration, and so their compiled packages.
+FULL = CGO_ENABLED=0 $(TEST) -tags=faults
+
 .PHONY: test
 test: ## run the fast tests (needs only Go)
-	CGO_ENABLED=0 $(GO) test -short ./...
+	CGO_ENABLED=0 $(TEST) -short ./...
 
 .PHONY: test-all
 test-all: npm-packages nginx ## run the full suite, including real processes and injected bugs (needs npm; installs nginx)
-	CGO_ENABLED=0 $(GO) test -tags=faults -timeout=20m ./...
+	$(FULL) -timeout=20m ./...
 
 # -cpu=1 avoids an intermittent crash in Go 1.26: two threads that run timers of one synctest
 # bubble share its race detector context (runtime.(*timer).unlockAndRun).
 RACED ?= ./...
-RACE = CGO_ENABLED=1 $(GO) test -race -short -cpu=1
+RACE = CGO_ENABLED=1 $(TEST) -race -short -cpu=1
 
 .PHONY: race
 race: gcc ## run the fast tests under the race detector
@@ -86,7 +91,7 @@ fuzz: ## run each fuzz target for FUZZTIME
 
 .PHONY: examples
 examples: ## vet and test the example module in deploy/examples
-	cd deploy/examples/quiz && $(GO) vet ./... && $(GO) test ./...
+	cd deploy/examples/quiz && $(GO) vet ./... && $(TEST) ./...
 
 BROWSER_TESTS ?= *.test.js
 
@@ -108,12 +113,11 @@ browser-tools:
 
 .PHONY: external-module
 external-module: ## test a generated module that depends on the last commit by version
-	$(GO) test -count=1 -timeout=20m -run=TestExternalModule ./cmd/holdfast -external-module -v
+	$(FULL) -count=1 -timeout=20m -run=TestExternalModule ./cmd/holdfast -external-module -v
 
 .PHONY: lint
-lint: ## run gofmt, go vet and golangci-lint
+lint: ## run gofmt and golangci-lint, which includes go vet
 	test -z "$$(gofmt -l .)"
-	$(GO) vet ./...
 	$(GOLANGCI_LINT) run
 
 .PHONY: fmt
@@ -140,7 +144,7 @@ nginx: ## install nginx for the reverse proxy test, if it is missing
 ##@ Simulation and model checking
 
 # Run the test binary directly, because go test buffers its progress output.
-SIM = $(GO) test -tags=faults -c -o bin/sim.test ./cmd/holdfast && cd cmd/holdfast && ../../bin/sim.test -test.timeout=120m
+SIM = $(FULL) -c -o bin/sim.test ./cmd/holdfast && cd cmd/holdfast && ../../bin/sim.test -test.timeout=120m
 
 .PHONY: sim
 sim: ## coverage-guided fault simulation: SEEDS runs from SEED, or replay PLAN=17+3:42
@@ -152,11 +156,11 @@ endif
 
 .PHONY: library-calls
 library-calls: ## make 500,000 calls on one object with each client library, over two simulated days (needs Node.js)
-	$(GO) test -count=1 -timeout=120m -run=TestLibraryCallsScale ./internal/node -library-calls=500000 -library-pause=15m -v
+	$(FULL) -count=1 -timeout=120m -run=TestLibraryCallsScale ./internal/node -library-calls=500000 -library-pause=15m -v
 
 .PHONY: sim-backup
 sim-backup: ## simulate faults of the backup location and the clocks: SEEDS runs from SEED, then injected bugs
-	$(GO) test -tags=faults -count=1 -timeout=120m -run=TestSimulation ./internal/backup -seeds=$(SEEDS) -seed=$(SEED) -v
+	$(FULL) -count=1 -timeout=120m -run=TestSimulation ./internal/backup -seeds=$(SEEDS) -seed=$(SEED) -v
 
 .PHONY: sim-efficiency
 sim-efficiency: ## count the simulation runs needed to detect BUGS, with and without coverage guidance
@@ -176,13 +180,13 @@ scale-table: ## measure control plane costs by cluster size
 
 .PHONY: spec
 spec: ## model-check the ownership protocol in Go
-	$(GO) test -count=1 -run=. ./cluster/internal/spec -exhaustive -v
+	$(FULL) -count=1 -run=. ./cluster/internal/spec -exhaustive -v
 
 .PHONY: tla
 tla: ## model-check it with TLC (needs Java and TLA_JAR)
-	$(GO) test -count=1 -timeout=30m -run='TestTLA$$' ./cluster/internal/spec -tla='$(abspath $(TLA_JAR))' -v
+	$(FULL) -count=1 -timeout=30m -run='TestTLA$$' ./cluster/internal/spec -tla='$(abspath $(TLA_JAR))' -v
 
-HANDLERS = $(GO) test -count=1 -timeout=120m -v ./internal/handlertest -programs=$(PROGRAMS) -seed=$(SEED)
+HANDLERS = $(FULL) -count=1 -timeout=120m -v ./internal/handlertest -programs=$(PROGRAMS) -seed=$(SEED)
 
 .PHONY: handlers
 handlers: ## check the guarantees on PROGRAMS generated programs from SEED, in Go and JavaScript, under faults
@@ -199,7 +203,7 @@ bindings-miniflare: ## check that Holdfast and Miniflare agree on the cases of K
 		{ echo "Miniflare needs Node.js 22 or later, but PATH has $$(node --version 2>/dev/null || echo none)." >&2; exit 1; }
 	npm install --prefix bin/miniflare --no-audit --no-fund --ignore-scripts miniflare@5.20261208.1
 	node internal/deployments/testdata/bindings/miniflare.mjs bin/miniflare | diff internal/deployments/testdata/bindings/expected.json -
-	$(GO) test -count=1 -run=TestBindingsMatchMiniflare ./internal/deployments
+	$(FULL) -count=1 -run=TestBindingsMatchMiniflare ./internal/deployments
 
 ##@ Fault injection on real processes
 
@@ -238,63 +242,65 @@ injected-bugs: ## report how quickly chaos and simulation detect each injected b
 
 .PHONY: kill
 kill: ## SIGKILL a node under load, KILLS times
-	$(GO) test -count=1 -timeout=30m -run=TestKill ./cmd/holdfast -kills=$(KILLS) -v
+	$(FULL) -count=1 -timeout=30m -run=TestKill ./cmd/holdfast -kills=$(KILLS) -v
 
 .PHONY: failover
 failover: ## SIGKILL and SIGSTOP cluster nodes under load, ROUNDS times
-	$(GO) test -count=1 -timeout=60m -parallel=1 -run=TestFailover ./cmd/holdfast -failovers=$(ROUNDS) -v
+	$(FULL) -count=1 -timeout=60m -parallel=1 -run=TestFailover ./cmd/holdfast -failovers=$(ROUNDS) -v
 
 .PHONY: sockets
 sockets: ## kill and freeze the owner of objects with 1,000 relayed WebSockets
-	$(GO) test -count=1 -timeout=30m -run=TestSocketsSurviveFailover ./cmd/holdfast -sockets=1000 -v
+	$(FULL) -count=1 -timeout=30m -run=TestSocketsSurviveFailover ./cmd/holdfast -sockets=1000 -v
 
 .PHONY: client-protocol
 client-protocol: ## send 100,000 messages each way with both client libraries, under kills and cuts (needs Node.js)
-	$(GO) test -count=1 -timeout=30m -run='TestClientProtocol/cluster' ./cmd/holdfast -protocol-messages=100000 -protocol-faults=25 -v
+	$(FULL) -count=1 -timeout=30m -run='TestClientProtocol/cluster' ./cmd/holdfast -protocol-messages=100000 -protocol-faults=25 -v
+
+MAINTENANCE ?= TestRollingRestart|TestGrowAndShrink|TestClusterKeyRotation
 
 .PHONY: maintenance
 maintenance: ## rolling restart, resize and key rotation under load, with no failed request
-	$(GO) test -count=1 -timeout=30m -run='TestRollingRestart|TestGrowAndShrink|TestClusterKeyRotation' ./cmd/holdfast -maintenance -v
+	$(SIM) -test.run='$(MAINTENANCE)' -maintenance -test.v
 
 WEED ?= $(CURDIR)/bin/seaweedfs/bin/weed
 
 .PHONY: backup-s3
 backup-s3: ## test backups against SeaweedFS, including an outage (installs it with micromamba, or WEED=path)
 	test -x $(WEED) || micromamba create --yes --quiet --prefix bin/seaweedfs --override-channels --channel conda-forge seaweedfs=4.18
-	$(GO) test -count=1 -run=TestBackupToS3 ./cmd/holdfast -weed=$(WEED) -v
+	$(FULL) -count=1 -run=TestBackupToS3 ./cmd/holdfast -weed=$(WEED) -v
 
 .PHONY: deploys
 deploys: ## deploy under load and check that none of SOCKETS WebSockets closes
-	$(GO) test -count=1 -timeout=20m -run=TestDeployKeepsSockets ./cmd/javascript -sockets=$(SOCKETS) -v
+	$(FULL) -count=1 -timeout=20m -run=TestDeployKeepsSockets ./cmd/javascript -sockets=$(SOCKETS) -v
 
 .PHONY: attacks
 attacks: ## run denial-of-service attacks against a cluster under load, each for ATTACK
-	$(GO) test -count=1 -timeout=60m -run=TestAttacks ./cmd/holdfast -attacks=$(ATTACK) -v
+	$(FULL) -count=1 -timeout=60m -run=TestAttacks ./cmd/holdfast -attacks=$(ATTACK) -v
 
 ##@ Conformance
 
 .PHONY: suite-js
 suite-js: ## run the conformance suite on the TypeScript classes (or on UPSTREAM=DIR), on three simulated nodes
-	$(GO) test -count=1 -run=TestJavaScriptSuiteOnCluster ./cmd/holdfast -deployed -upstream=$(abspath $(UPSTREAM))
+	$(FULL) -count=1 -run=TestJavaScriptSuiteOnCluster ./cmd/holdfast -deployed -upstream=$(abspath $(UPSTREAM))
 
 .PHONY: node-workerd
 node-workerd: npm-packages ## run the cases for Node.js modules on Holdfast and on workerd; needs npm
 	npm install --prefix bin/workerd --no-audit --no-fund --ignore-scripts workerd@1.20261211.1
-	$(GO) test -count=1 -run=TestNodeCases ./cmd/javascript -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
+	$(FULL) -count=1 -run=TestNodeCases ./cmd/javascript -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
 
 .PHONY: cases-workerd
 cases-workerd: ## run the cases for WebSockets and RPC on Holdfast and on workerd; needs npm
 	npm install --prefix bin/workerd --no-audit --no-fund --ignore-scripts workerd@1.20261211.1
-	$(GO) test -count=1 -run=TestCases ./cmd/javascript -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
+	$(FULL) -count=1 -run=TestCases ./cmd/javascript -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
 
 .PHONY: protocols
 protocols: ## call an McpAgent and a Cap'n Web server on three processes with the official clients; needs npm
 	cd cmd/holdfast/testdata/protocols && npm ci --no-audit --no-fund --ignore-scripts
-	$(GO) test -count=1 -run=TestProtocolLibraries ./cmd/holdfast -protocols
+	$(FULL) -count=1 -run=TestProtocolLibraries ./cmd/holdfast -protocols
 
 .PHONY: wpt
 wpt: ## run web-platform-tests from the directory WPT
-	$(GO) test -count=1 -run=TestWPT ./objects/js/internal/web -wpt='$(abspath $(or $(WPT),wpt))'
+	$(FULL) -count=1 -run=TestWPT ./objects/js/internal/web -wpt='$(abspath $(or $(WPT),wpt))'
 
 # These scripts use temporary views or expressions nested over 100 deep, which objects reject.
 UNSUPPORTED := TestLogic/evidence/slt_lang_createview|TestLogic/index/between/1000/_0.test
@@ -302,7 +308,7 @@ UNSUPPORTED := $(UNSUPPORTED)|TestLogic/index/between/^10$$/_2.test|TestLogic/in
 
 .PHONY: sql-logic
 sql-logic: ## run sqllogictest scripts from the directory LOGIC
-	$(GO) test -count=1 -timeout=120m -run='TestLogic$$' -skip='$(UNSUPPORTED)' ./actor/sqlite -logic='$(abspath $(or $(LOGIC),sqllogictest))' -v
+	$(FULL) -count=1 -timeout=120m -run='TestLogic$$' -skip='$(UNSUPPORTED)' ./actor/sqlite -logic='$(abspath $(or $(LOGIC),sqllogictest))' -v
 
 ##@ Benchmarks
 
@@ -320,7 +326,7 @@ bench-auth: ## compare the throughput with and without JWT authentication
 
 .PHONY: bench-list
 bench-list: ## compare the cost of a page of the object list with 1 million objects and with 1,000
-	$(GO) test -count=1 -run=TestListCost ./internal/node -list-objects=1000000 -v
+	$(FULL) -count=1 -run=TestListCost ./internal/node -list-objects=1000000 -v
 
 .PHONY: bench-tracing
 bench-tracing: ## compare the throughput with and without tracing at 1% and an open console
@@ -365,13 +371,13 @@ hogs: ## measure Go latency and shard stability while all JavaScript VMs spin
 # -count=1 because the test cache does not track files outside the module.
 .PHONY: chart
 chart: ## test the Helm chart, alert rules and dashboard
-	cd helm/checks && $(GO) test -count=1 ./...
+	cd helm/checks && $(TEST) -count=1 ./...
 	$(HELM_DOCS) --chart-search-root helm/holdfast --log-level warning
 	git diff --exit-code -- helm/holdfast/README.md
 
 .PHONY: manifests
 manifests: ## regenerate deploy/kubernetes from the chart
-	cd helm/checks && $(GO) test -count=1 -run=TestManifests . -update
+	cd helm/checks && $(TEST) -count=1 -run=TestManifests . -update
 
 .PHONY: k8s-test
 k8s-test: ## test the chart under load in the current kubectl context

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -13,7 +14,11 @@ import (
 // that it can be built in a container. The resulting program has the JavaScript commands.
 func TestNewFromCheckout(t *testing.T) {
 	if testing.Short() {
-		t.Skip("compiles a copy of Holdfast")
+		t.Skip("builds a program")
+	}
+	checkout, err := filepath.Abs("..")
+	if err != nil {
+		t.Fatal(err)
 	}
 	t.Chdir(t.TempDir())
 	if code, _, stderr := runCommand(t, nil, "new", "example.com/games/quiz"); code != 0 {
@@ -23,22 +28,39 @@ func TestNewFromCheckout(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir("context")
-	runGo := func(args ...string) string {
+	runGo := func(goos string, args ...string) string {
 		t.Helper()
-		out, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput()
+		cmd := exec.CommandContext(t.Context(), "go", args...)
+		cmd.Env = append(cmd.Environ(), "GOOS="+goos)
+		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("go %v: %v\n%s", args, err, out)
 		}
 		return strings.TrimSpace(string(out))
 	}
-	if dir := runGo("list", "-m", "-f", "{{.Replace.Path}}", "github.com/holdfast-dev/holdfast"); !filepath.IsLocal(dir) {
+	if dir := runGo("", "list", "-m", "-f", "{{.Replace.Path}}", holdfastModule); !filepath.IsLocal(dir) {
 		t.Errorf("Holdfast is at %s, outside the build context", dir)
 	}
-	runGo("test", "-vet=off", "./...")
-	if assembly, _ := filepath.Glob(filepath.Join(sourceCopyDir, "actor/prefetch/*.s")); len(assembly) < 2 {
-		t.Errorf("the copy has the assembly files %v, want those of all platforms", assembly)
+
+	// The build cache depends on the directory, so compiling the copy would take minutes. The test
+	// instead checks that the compiler would get the same files as from the checkout.
+	inputs := func() (all []string) {
+		const format = "{{.ImportPath}} {{.GoFiles}} {{.SFiles}} {{.EmbedFiles}}"
+		for _, goos := range []string{"linux", "darwin"} {
+			all = slices.AppendSeq(all, strings.Lines(runGo(goos, "list", "-deps", "-test", "-f", format, "./...")))
+		}
+		return all
 	}
-	help := runGo("run", ".", "--help")
+	copied := inputs()
+	runGo("", "mod", "edit", "-replace", holdfastModule+"="+checkout)
+	for _, want := range inputs() {
+		if !slices.Contains(copied, want) {
+			t.Errorf("the copy lacks files of %s", want)
+		}
+	}
+
+	runGo("", "test", "-vet=off", "./...")
+	help := runGo("", "run", ".", "--help")
 	for _, name := range []string{"status", "dev", "build", "deploy", "rollback", "secret"} {
 		if !strings.Contains(help, "\n  "+name+" ") {
 			t.Errorf("the program has no %s command:\n%s", name, help)

@@ -9,16 +9,16 @@ import (
 	"testing"
 )
 
-func build(t *testing.T) string {
-	t.Helper()
+func TestProgram(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and runs real processes")
 	}
 	binary := filepath.Join(t.TempDir(), "holdfast-chaos")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
-	return binary
+	t.Run("chaos", func(t *testing.T) { testChaos(t, binary) })
+	t.Run("usage errors", func(t *testing.T) { testUsageErrors(t, binary) })
 }
 
 func exitCode(err error) int {
@@ -29,8 +29,8 @@ func exitCode(err error) int {
 }
 
 // A run that kills and partitions nodes passes, and the check command accepts its saved history.
-func TestChaos(t *testing.T) {
-	binary := build(t)
+func testChaos(t *testing.T, binary string) {
+	t.Helper()
 	report := filepath.Join(t.TempDir(), "report")
 	schedule := filepath.Join(t.TempDir(), "schedule")
 	if err := os.WriteFile(schedule, []byte("kill Counter/clicks 500ms\npartition owner 1s\n"), 0o600); err != nil {
@@ -53,8 +53,8 @@ func TestChaos(t *testing.T) {
 }
 
 // Usage errors exit with code 3 and an explanation.
-func TestUsageErrors(t *testing.T) {
-	binary := build(t)
+func testUsageErrors(t *testing.T, binary string) {
+	t.Helper()
 	tests := []struct{ args, want string }{
 		{"--faults break", "unknown fault"},
 		{"--workloads work", "choose from counter"},

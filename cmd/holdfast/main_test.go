@@ -27,8 +27,8 @@ var (
 	testDir string
 	binary  = sync.OnceValues(func() (string, error) {
 		path := filepath.Join(testDir, "holdfast")
-		// Build without tags, as for a release.
-		out, err := exec.Command("go", "build", "-tags=", "-buildvcs=false", "-o", path, ".").CombinedOutput()
+		// Build without tags, as for a release. Debug information would double the time to link.
+		out, err := exec.Command("go", "build", "-tags=", "-buildvcs=false", "-ldflags=-w", "-o", path, ".").CombinedOutput()
 		if err != nil {
 			return "", fmt.Errorf("go build: %w\n%s", err, out)
 		}

@@ -71,7 +71,7 @@ func TestReadmeClass(t *testing.T) {
 	}
 	dir := t.TempDir()
 	program := filepath.Join(dir, "visits")
-	output(t, "../newmodule", "go", "build", "-buildvcs=false", "-o", program, ".")
+	output(t, "../newmodule", "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, ".")
 	p, err := runProcess(t, exec.Command(program, "--data", filepath.Join(dir, "data"), "--http", "127.0.0.1:0", "--admin", "127.0.0.1:0"))
 	if err != nil {
 		t.Fatal(err)

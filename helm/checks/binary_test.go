@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -19,15 +20,31 @@ type binary struct {
 
 var helpFlag = regexp.MustCompile(`(?m)^ +(?:-\w, )?--([a-z-]+) .*?(?:\(default "?([^")]*)"?\))?$`)
 
+// buildOnce builds the executables into binaryDir on first use.
+var (
+	binaryDir string
+	buildOnce = sync.OnceValues(func() ([]byte, error) {
+		build := exec.Command("go", "build", "-ldflags=-s -w", "-o", binaryDir, "./cmd/holdfast", "./cmd/holdfast-chaos")
+		build.Dir = repoDir
+		return build.CombinedOutput()
+	})
+)
+
+func TestMain(m *testing.M) {
+	var err error
+	if binaryDir, err = os.MkdirTemp("", "holdfast-chart-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(binaryDir)
+	m.Run()
+}
+
 func buildBinary(t testing.TB) binary {
 	t.Helper()
-	dir := t.TempDir()
-	b := binary{path: filepath.Join(dir, "holdfast"), chaos: filepath.Join(dir, "holdfast-chaos"), flags: make(map[string]string)}
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", dir, "./cmd/holdfast", "./cmd/holdfast-chaos")
-	build.Dir = repoDir
-	if out, err := build.CombinedOutput(); err != nil {
+	if out, err := buildOnce(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
+	b := binary{path: filepath.Join(binaryDir, "holdfast"), chaos: filepath.Join(binaryDir, "holdfast-chaos"), flags: make(map[string]string)}
 	client, _ := b.run(t, nil, "status", "--help") // its flags also have variables
 	help, _ := b.run(t, nil, "serve", "--help")
 	help = client + help
