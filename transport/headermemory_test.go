@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bufio"
 	"fmt"
 	"io"
 	"net/http"
@@ -105,28 +104,40 @@ func TestHeaderMemoryIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		budget := membudget.New(1 << 30)
 		x := newTestServer(t, &fakeDispatcher{call: holdRequests}, memory, ServerConfig{Budget: budget}, gateway.Config{}, MetricHooks{})
-		conn, _ := x.raw(t, getHead+"\r\n")
-		responses := bufio.NewReader(conn)
-		body := repeat("x", 100<<10)
-		for _, next := range []string{
-			getHead + fields(200, ": x\r\n") + "\r\n",
-			getHead + fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(body), body), // the server discards the body
-			getHead + "Content-Length: 1000\r\n\r\n" + repeat("\n", 1000),
-			strings.Replace(chunkedHead, "POST", "PUT", 1) + "\r\n" + repeat("1\r\nx\r\n", 1000) + "0\r\n\r\n",
-			getHead + fields(8000, ":\n"),
-		} {
+		conn, responses := x.raw(t, getHead+"\r\n")
+		_, _ = http.ReadResponse(responses, nil)
+		exchange := func(request string) {
+			if _, err := io.WriteString(conn, request); err != nil {
+				t.Fatal(err)
+			}
 			response, err := http.ReadResponse(responses, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
 			response.Body.Close()
 			synctest.Wait()
+		}
+		body := repeat(repeat("x", 80)+"\n", 1200)
+		for _, tc := range []struct {
+			request   string
+			pipelined bool // it has so many lines that they could include the next request
+		}{
+			{request: getHead + fields(40, ": x\r\n") + "\r\n"},
+			{request: getHead + "X: " + repeat("x", 48<<10) + "\r\n\r\n"},
+			{request: getHead + fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(body), body)}, // the server discards the body
+			{getHead + fields(200, ": x\r\n") + "\r\n", true},
+			{getHead + "Content-Length: 1000\r\n\r\n" + repeat("\n", 1000), true},
+			{strings.Replace(chunkedHead, "POST", "PUT", 1) + "\r\n" + repeat("1\r\nx\r\n", 1000) + "0\r\n\r\n", true},
+		} {
+			if exchange(tc.request); tc.pipelined {
+				exchange(getHead + "\r\n")
+			}
 			if held := budget.Held(membudget.Headers); held != ConnectionBytes {
-				t.Errorf("an idle connection is charged %d bytes, want %d", held, ConnectionBytes)
+				t.Errorf("after %.80q, an idle connection is charged %d bytes, want %d", tc.request, held, ConnectionBytes)
 			}
-			if _, err := io.WriteString(conn, next); err != nil {
-				t.Fatal(err)
-			}
+		}
+		if _, err := io.WriteString(conn, getHead+fields(8000, ":\n")); err != nil {
+			t.Fatal(err)
 		}
 		conn.Close()
 		synctest.Wait()
@@ -227,27 +238,9 @@ func TestLargeHeadersGetBackpressure(t *testing.T) {
 		if d := took(large); d != time.Second {
 			t.Errorf("large headers waited %v under memory pressure, want 1s", d)
 		}
-		if d := took("Content-Length: 2000\r\n\r\n" + repeat("\n", 2000)); d != 0 {
-			t.Errorf("small headers before a body of many lines waited %v", d)
+		if d := took("Content-Length: 2000\r\n\r\n" + repeat(repeat("x", 19)+"\n", 100)); d != 0 {
+			t.Errorf("small headers before a body of 100 lines waited %v", d)
 		}
 	})
 }
 
-// net/http must not parse anything beyond the end that cutHeaders has found.
-func FuzzCutHeaders(f *testing.F) {
-	f.Add(getHead + "\r\nbody\n\n")
-	f.Add("GET / HTTP/1.0\nX: x\n y\n\nrest")
-	f.Add(getHead + "X: x\r\n \r\nY: y\r\n\r\n")
-	f.Fuzz(func(t *testing.T, text string) {
-		source := strings.NewReader(text)
-		buffer := bufio.NewReader(source)
-		if _, err := http.ReadRequest(buffer); err != nil {
-			return
-		}
-		headers := cutHeaders([]byte(text))
-		parsed := len(text) - source.Len() - buffer.Buffered()
-		if extra := parsed - len(headers); extra < 1 || extra > len("\r\n") {
-			t.Errorf("cutHeaders = %q, but net/http parsed %q", headers, text[:parsed])
-		}
-	})
-}

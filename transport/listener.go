@@ -219,12 +219,6 @@ func (c *clientConn) SetDeadline(t time.Time) error {
 	return c.Conn.SetDeadline(t)
 }
 
-// SetReadDeadline implements net.Conn.
-func (c *clientConn) SetReadDeadline(t time.Time) error {
-	c.headers.deadlineSet(c)
-	return c.Conn.SetReadDeadline(t)
-}
-
 // SetWriteDeadline implements net.Conn. A deadline in the past fails the current write and all
 // later writes. A future deadline lasts only until Write starts its next chunk.
 func (c *clientConn) SetWriteDeadline(t time.Time) error {

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -19,31 +18,27 @@ import (
 // buffer a handshake message of 256 KiB, at any time.
 const maxTLSInput = 20 << 10
 
+// Input beyond freeTLSInput, which counts as part of TLSBytes, is charged at a flat rate per byte.
+// TestTLSMemoryEstimate checks that the rates cover the heap.
+const (
+	freeTLSInput      = 4 << 10
+	handshakeByteCost = 18 // two bytes of a ClientHello can become a string
+	recordByteCost    = 2
+)
+
 const (
 	recordHeaderBytes = 5       // ends with the length of the payload (RFC 8446 5.1)
 	tlsReadAhead      = 2 << 10 // lets one system call read a header and a small payload
 )
 
-// The memory that crypto/tls allocates per byte of input. TestTLSMemoryEstimate compares these
-// estimates with the heap.
-const (
-	// handshakeByteCost covers a parsed ClientHello, in which two bytes can become a string.
-	handshakeByteCost = 18
-	// messageByteCost covers the buffer of a later handshake message, which grows by doubling.
-	messageByteCost = 3
-	// freeTLSInput counts as part of TLSBytes.
-	freeTLSInput = 4 << 10
-)
-
 var errTLSInput = errors.New("transport: too much TLS input without application data")
 
-// tlsInput is the connection below crypto/tls. It limits the input that crypto/tls can accumulate,
-// and charges the memory budget for it. The buffers of crypto/tls never shrink, so the highest
-// charge lasts until the connection closes.
+// tlsInput is the connection below crypto/tls. It limits the input that has not yielded application
+// data, and charges the memory budget for the most that there has been, until the connection closes.
 //
-// After the handshake, a read never crosses the end of a record, because the record buffer would
-// then grow to hold more than two records. The handshake is read without that restriction: every
-// further read can yield or wait for the budget, which lets a flood of handshakes pile up.
+// After the handshake, a read never crosses the end of a record, so crypto/tls holds one record at a
+// time. The handshake is read without that restriction: every further read can yield or wait for the
+// budget, which lets a flood of handshakes pile up.
 type tlsInput struct {
 	*clientConn
 
@@ -101,9 +96,7 @@ func (in *tlsInput) received(n int) *membudget.Account {
 	in.pending += n
 	cost := (in.pending - freeTLSInput) * handshakeByteCost
 	if in.established {
-		// Earlier records that yielded no application data are parts of a handshake message.
-		earlier := max(0, in.pending-(in.records.size-in.records.unread))
-		cost = in.records.bufferBytes + earlier*messageByteCost - freeTLSInput
+		cost = (in.pending - freeTLSInput) * recordByteCost
 	}
 	if cost > in.cost && !in.closed {
 		if in.account == nil {
@@ -139,12 +132,9 @@ func (in *tlsInput) Close() error {
 
 // recordTracker follows the record boundaries in a TLS stream.
 type recordTracker struct {
-	header      [recordHeaderBytes]byte
-	headerLen   int // bytes so far of an incomplete header
-	size        int // of the last record with a complete header, including that header
-	unread      int // bytes left of that record
-	largest     int // highest size so far
-	bufferBytes int // estimated capacity of the record buffer of crypto/tls
+	header    [recordHeaderBytes]byte
+	headerLen int // bytes so far of an incomplete header
+	unread    int // bytes left of the last record with a complete header
 }
 
 // toBoundary returns the number of bytes up to the end of the current header or payload.
@@ -162,17 +152,8 @@ func (t *recordTracker) advance(p []byte) {
 		if t.unread > 0 {
 			t.unread -= n
 		} else if t.headerLen += copy(t.header[t.headerLen:], p); t.headerLen == recordHeaderBytes {
-			t.startRecord()
+			t.headerLen, t.unread = 0, int(binary.BigEndian.Uint16(t.header[3:]))
 		}
 		p = p[n:]
-	}
-}
-
-func (t *recordTracker) startRecord() {
-	t.headerLen, t.unread = 0, int(binary.BigEndian.Uint16(t.header[3:]))
-	if t.size = recordHeaderBytes + t.unread; t.size > t.largest {
-		// The buffer is a bytes.Buffer. If it is too small for the record, it at least doubles.
-		need := min(t.size, maxTLSInput) + bytes.MinRead // crypto/tls rejects a larger record by its header
-		t.largest, t.bufferBytes = t.size, max(t.bufferBytes, need, 2*min(t.bufferBytes, need))
 	}
 }

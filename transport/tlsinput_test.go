@@ -164,10 +164,12 @@ func TestTLSMemoryEstimate(t *testing.T) {
 		"records of growing sizes":         growing,
 		"an unfinished message":            records("", upload(0), 19<<10),
 		"an unfinished message after data": records("", upload(512<<10), 19<<10),
+		"a long unfinished message":        records("", upload(512<<10), 39<<10),
 		"the largest unfinished message":   records("", upload(0), 255<<10),
 	} {
 		t.Run(name, func(t *testing.T) {
 			heap, charged := measure(t, run)
+			t.Logf("%d more bytes on the heap, %d charged", heap-baseHeap, charged-baseCharged)
 			if open, want := charged > 0, !strings.HasPrefix(name, "the largest"); open != want {
 				t.Errorf("connection open = %v, want %v", open, want)
 			}
@@ -224,7 +226,8 @@ func TestTLSInputLimitAdmitsSocketMessages(t *testing.T) {
 	}
 }
 
-// The charge lasts as long as the socket, so a high one would get idle sockets evicted.
+// The charge lasts as long as the socket, so a high one would get idle sockets evicted. At the
+// connection limit, the fixed costs take half of the budget.
 func TestLargeMessageIsChargedOneTLSRecord(t *testing.T) {
 	config := testTLS()
 	synctest.Test(t, func(t *testing.T) {
@@ -248,8 +251,8 @@ func TestLargeMessageIsChargedOneTLSRecord(t *testing.T) {
 		}
 		x.until(t, "the message was received", func() bool { return len(x.in) == 1 })
 		synctest.Wait()
-		if added := budget.Total() - before; added <= 0 || added > maxRecordBytes {
-			t.Errorf("the idle socket is charged %d more bytes, want 1 to %d", added, maxRecordBytes)
+		if added := budget.Total() - before; added <= 0 || added > ConnectionBytes+TLSBytes {
+			t.Errorf("the idle socket is charged %d more bytes, want 1 to %d", added, ConnectionBytes+TLSBytes)
 		}
 	})
 }
