@@ -89,6 +89,13 @@ race10: gcc ## run the race tests ten times
 fuzz: ## run each fuzz target for FUZZTIME
 	.ci/fuzz $(FUZZTIME)
 
+SAMPLE ?= draft
+
+.PHONY: samples
+samples: ## rewrite the data directories and the backup that the compatibility tests read
+	$(GO) test -count=1 ./internal/backup/archive -run TestRestoreByTime -update
+	$(GO) test -count=1 ./cmd/holdfast -run TestWriteDataDirectories -archive-datadirs $(SAMPLE)
+
 .PHONY: examples
 examples: ## vet and test the example module in deploy/examples
 	cd deploy/examples/quiz && $(GO) vet ./... && $(TEST) ./...

@@ -28,8 +28,6 @@ var (
 	ErrObjectFull = errors.New("actor: the object has reached its storage quota; delete data first")
 	// ErrBatchTooLarge rejects a write that would exceed MaxBatchBytes.
 	ErrBatchTooLarge = fmt.Errorf("actor: more than %d bytes written between two yield points", MaxBatchBytes)
-	// ErrSQLFeatureLevel rejects SQL writes until every node supports the SQL storage format.
-	ErrSQLFeatureLevel = errors.New("actor: SQL needs feature level 4; upgrade all nodes and remove --feature-level")
 	// ErrTooManyKeys rejects an operation on more than MaxKeysPerCall keys.
 	ErrTooManyKeys = fmt.Errorf("actor: more than %d keys in one call", MaxKeysPerCall)
 	// ErrListTooLarge means that the result of List would exceed MaxListBytes.

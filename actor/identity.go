@@ -129,6 +129,4 @@ var (
 	ErrForbidden = errors.New("actor: the caller is not allowed to do this")
 	// ErrIdentity rejects an identity that fails [Identity.Validate].
 	ErrIdentity = errors.New("actor: invalid identity")
-	// ErrIdentityFeatureLevel rejects authenticated requests until every node supports identities.
-	ErrIdentityFeatureLevel = errors.New("actor: identities need feature level 8; upgrade all nodes and remove --feature-level")
 )

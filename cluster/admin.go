@@ -58,7 +58,7 @@ func (n *Node) Spool(shard placement.ShardID, content io.Reader, size int64) (io
 const NewestFeatureLevel = table.NewestFeatureLevel
 
 // FeatureLevel returns the highest data format version that all nodes can read. It never decreases.
-func (n *Node) FeatureLevel() int { return n.control.FeatureLevel() }
+func (n *Node) FeatureLevel() int { return n.control.Table().FeatureLevel }
 
 // DecommissionError means that the control leader rejected Decommission or Recommission. A retry
 // fails the same way until the cluster changes.
@@ -134,7 +134,7 @@ type Metadata = table.Metadata
 // ErrMetadataConflict means that the entry's revision is not the one the writer expected.
 var ErrMetadataConflict = errors.New("cluster: metadata was modified concurrently")
 
-// ErrMetadataRejected means that a write exceeds a limit or needs a higher feature level.
+// ErrMetadataRejected means that a write exceeds a limit.
 var ErrMetadataRejected = errors.New("cluster: metadata write rejected")
 
 // Metadata returns this node's copy of the metadata entries, keyed by name, and a channel that is

@@ -75,7 +75,9 @@ type Config struct {
 
 	// snapshotEntries overrides the snapshot threshold in tests.
 	snapshotEntries int64
-	faults          fault.Set
+	// newestLevel overrides NewestFeatureLevel in tests.
+	newestLevel int
+	faults      fault.Set
 }
 
 // BootstrapConfig holds the settings that are fixed when a cluster is formed.
@@ -124,10 +126,9 @@ func (c Config) withDefaults() (Config, error) {
 		errs = append(errs, fmt.Errorf("cluster: configuration: heartbeat timeout %v: want %v to %v", c.Bootstrap.HeartbeatTimeout,
 			table.MinHeartbeatTimeout, table.MaxHeartbeatTimeout))
 	}
-	c.FeatureLevel = cmp.Or(c.FeatureLevel, NewestFeatureLevel)
-	if c.FeatureLevel < table.FirstFeatureLevel || c.FeatureLevel > NewestFeatureLevel {
-		errs = append(errs, fmt.Errorf("cluster: configuration: feature level %d: want %d to %d", c.FeatureLevel,
-			table.FirstFeatureLevel, NewestFeatureLevel))
+	newest := cmp.Or(c.newestLevel, NewestFeatureLevel)
+	if c.FeatureLevel = cmp.Or(c.FeatureLevel, newest); c.FeatureLevel < 1 || c.FeatureLevel > newest {
+		errs = append(errs, fmt.Errorf("cluster: configuration: feature level %d: want 1 to %d", c.FeatureLevel, newest))
 	}
 	if c.Network != nil {
 		var err error

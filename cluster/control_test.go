@@ -103,7 +103,7 @@ func TestFeatureLevelRisesWithTheLastNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)
 		defer m.close()
-		m.level = table.FirstFeatureLevel
+		const nextLevel = NewestFeatureLevel + 1
 		m.formThree()
 		restart := func(name string, level int) error {
 			m.nodes[name].halt()
@@ -111,34 +111,34 @@ func TestFeatureLevelRisesWithTheLastNode(t *testing.T) {
 			return m.startAsync(name, m.join()).wait()
 		}
 		for _, name := range []string{"a", "b"} {
-			if err := restart(name, NewestFeatureLevel); err != nil {
+			if err := restart(name, nextLevel); err != nil {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(time.Minute)
-		if err := m.checkFeatureLevel(table.FirstFeatureLevel); err != nil {
+		if err := m.checkFeatureLevel(NewestFeatureLevel); err != nil {
 			t.Errorf("with an old node among them: %v", err)
 		}
 		m.nodes["c"].halt()
 		time.Sleep(time.Minute)
-		if err := m.checkFeatureLevel(table.FirstFeatureLevel); err != nil {
+		if err := m.checkFeatureLevel(NewestFeatureLevel); err != nil {
 			t.Errorf("with an old node away: %v", err)
 		}
 		m.run("c", m.join())
-		m.eventually("level raised", time.Minute, func() error { return m.checkFeatureLevel(NewestFeatureLevel) })
+		m.eventually("level raised", time.Minute, func() error { return m.checkFeatureLevel(nextLevel) })
 
 		tooOld := func(what string, err error) {
 			t.Helper()
-			if !errors.Is(err, table.ErrTooOld) || !strings.Contains(err.Error(), fmt.Sprint("writes level ", NewestFeatureLevel)) {
+			if !errors.Is(err, table.ErrTooOld) || !strings.Contains(err.Error(), fmt.Sprint("writes level ", nextLevel)) {
 				t.Errorf("%s: %v, want ErrTooOld with the level", what, err)
 			}
 		}
-		tooOld("an old version of a known node", restart("b", table.FirstFeatureLevel))
+		tooOld("an old version of a known node", restart("b", NewestFeatureLevel))
 		tooOld("an old version of a new node", m.startAsync("d", m.join()).wait())
-		if err := restart("b", 0); err != nil {
+		if err := restart("b", nextLevel); err != nil {
 			t.Errorf("the new version again: %v", err)
 		}
-		if err := m.checkFeatureLevel(NewestFeatureLevel); err != nil {
+		if err := m.checkFeatureLevel(nextLevel); err != nil {
 			t.Errorf("after a restart: %v", err)
 		}
 	})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
+	"github.com/holdfast-dev/holdfast/internal/draft"
 )
 
 // holdEnv names the environment variable that tells the child process which data directory to lock.
@@ -105,6 +106,7 @@ func tree(t *testing.T, dir string) map[string]string {
 // Open rejects an unusable directory with a clear error and leaves its files unchanged.
 func TestInvalidDirectory(t *testing.T) {
 	const id = `"name":"a","directory_id":"0011223344556677"`
+	head := fmt.Sprintf(`{"draft":%d,`, draft.Number)
 	for _, tt := range []struct {
 		name  string
 		files map[string]string
@@ -112,20 +114,21 @@ func TestInvalidDirectory(t *testing.T) {
 	}{
 		{"foreign", map[string]string{"letter.txt": "dear"}, datadir.ErrForeignDirectory},
 		{"foreign with our names", map[string]string{"log/x": "", "LOCK": ""}, datadir.ErrForeignDirectory},
-		{"later version", map[string]string{datadir.IdentityFile: `{"version":2,` + id + `}`}, codec.ErrUnknownVersion},
-		{"no version", map[string]string{datadir.IdentityFile: `{` + id + `}`}, codec.ErrUnknownVersion},
+		{"later version", map[string]string{datadir.IdentityFile: head + `"version":2,` + id + `}`}, codec.ErrUnknownVersion},
+		{"development build", map[string]string{datadir.IdentityFile: `{"version":1,` + id + `}`}, draft.ErrOther},
+		{"no version", map[string]string{datadir.IdentityFile: head + id + `}`}, codec.ErrUnknownVersion},
 		{
 			"other name",
-			map[string]string{datadir.IdentityFile: `{"version":1,"name":"b","directory_id":"0011223344556677"}`},
+			map[string]string{datadir.IdentityFile: head + `"version":1,"name":"b","directory_id":"0011223344556677"}`},
 			datadir.ErrWrongName,
 		},
 		{"torn identity", map[string]string{datadir.IdentityFile: `{"version":1,"na`}, codec.ErrCorrupt},
 		{"empty identity", map[string]string{datadir.IdentityFile: ``}, codec.ErrCorrupt},
-		{"bad name", map[string]string{datadir.IdentityFile: `{"version":1,"name":"/","directory_id":"0011223344556677"}`}, codec.ErrCorrupt},
-		{"bad directory ID", map[string]string{datadir.IdentityFile: `{"version":1,"name":"a","directory_id":"00"}`}, codec.ErrCorrupt},
+		{"bad name", map[string]string{datadir.IdentityFile: head + `"version":1,"name":"/","directory_id":"0011223344556677"}`}, codec.ErrCorrupt},
+		{"bad directory ID", map[string]string{datadir.IdentityFile: head + `"version":1,"name":"a","directory_id":"00"}`}, codec.ErrCorrupt},
 		{
 			"cluster without control group",
-			map[string]string{datadir.IdentityFile: `{"version":1,` + id + `,"cluster_id":"c"}`},
+			map[string]string{datadir.IdentityFile: head + `"version":1,` + id + `,"cluster_id":"c"}`},
 			codec.ErrDataLoss,
 		},
 	} {

@@ -128,7 +128,7 @@ type testCluster struct {
 	snapshotEntries int64
 	faults          fault.Set
 	events          Events
-	level           int // Config.FeatureLevel
+	level           int // Config.newestLevel
 }
 
 // clusterNode is a member of a testCluster. Its disk persists across restarts.
@@ -172,7 +172,7 @@ func (m *testCluster) startAsync(name string, network Network) *clusterNode {
 	}
 	cfg := testConfig(n.fs, n.control)
 	cfg.Name, cfg.Bootstrap.Shards, cfg.Network, cfg.faults = name, m.shards, &network, m.faults
-	cfg.snapshotEntries, cfg.Events, cfg.FeatureLevel = m.snapshotEntries, m.events, m.level
+	cfg.snapshotEntries, cfg.Events, cfg.newestLevel = m.snapshotEntries, m.events, m.level
 	cfg.Clock = func() time.Duration { return time.Since(m.start) }
 	if os.Getenv("CLUSTER_TEST_LOG") != "" {
 		cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: testLogLevel()})).With("node", name)

@@ -3,12 +3,9 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
 // checkMetadata checks the value of an entry on all nodes.
@@ -52,19 +49,6 @@ func TestMetadataReplication(t *testing.T) {
 		m.run("b", m.join())
 		if err := m.checkMetadata("d0", "two"); err != nil {
 			t.Errorf("after a start alone: %v", err)
-		}
-	})
-}
-
-func TestMetadataRequiresFeatureLevel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newTestCluster(t)
-		defer m.close()
-		m.level = table.MetadataLevel - 1
-		m.formThree()
-		err := m.nodes["a"].WriteMetadata(t.Context(), "d", 0, []byte("one"))
-		if err == nil || !strings.Contains(err.Error(), "upgrade all nodes first") {
-			t.Errorf("write while nodes may be old: %v, want a rejection", err)
 		}
 	})
 }

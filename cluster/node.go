@@ -148,7 +148,6 @@ func (n *Node) newSharedResources() *group.SharedResources {
 		DB: n.db, Spool: spool.New(n.cfg.FS, n.dir.Join(datadir.SnapshotDir), n.space), Space: n.space,
 		Budget: group.NewInflightBudget(n.cfg.Limits.InFlightBytes), Timeout: time.Duration(n.table.HeartbeatMS) * time.Millisecond,
 		Events: n.cfg.Events.Events, Log: n.cfg.Log, Faults: n.cfg.faults, SnapshotEntries: n.cfg.snapshotEntries, Load: n.load,
-		ComparesHistories: func() bool { return n.FeatureLevel() >= table.RecoveryLevel },
 	}
 	h.Rounds = group.NewRoundScheduler()
 	h.Snapshots = group.NewSnapshotter(len(n.table.Shards))

@@ -22,10 +22,10 @@ const rpcVersion = 1
 type peerRequest struct {
 	Promise      *promiseRequest              `json:"promise,omitempty"`
 	Join         *table.JoinNode              `json:"join,omitempty"`
-	Decommission *control.DecommissionRequest `json:"leave,omitempty"`
-	Membership   *control.MembershipRequest   `json:"known,omitempty"`
+	Decommission *control.DecommissionRequest `json:"decommission,omitempty"`
+	Membership   *control.MembershipRequest   `json:"membership,omitempty"`
 	// Report requests the node's report for a rebalancer round.
-	Report *group.RebalanceRound   `json:"owned,omitempty"`
+	Report *group.RebalanceRound   `json:"report,omitempty"`
 	Change *group.MembershipChange `json:"change,omitempty"`
 	Write  *table.WriteMetadata    `json:"write,omitempty"`
 	// Revision requests the control leader's metadata revision.

@@ -87,9 +87,6 @@ func (n *Node) loadSeed(ctx context.Context, forms bool) (Seed, error) {
 		}
 		return Seed{}, nil
 	}
-	if n.cfg.FeatureLevel < table.SeedLevel {
-		return Seed{}, fmt.Errorf("cluster: a restore needs feature level %d: remove --feature-level", table.SeedLevel)
-	}
 	if err := errors.Join(n.dir.SetSeeding(true, id.Control), n.dir.ClearState()); err != nil {
 		return Seed{}, err
 	}

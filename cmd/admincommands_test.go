@@ -3,7 +3,6 @@ package cmd
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -11,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/cluster"
@@ -303,26 +301,5 @@ func TestCompletion(t *testing.T) {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("completion of d = %q, want %s in it", stdout, fmt.Sprintf("%q", want))
 		}
-	}
-}
-
-// During a rolling upgrade, the hooks of the chart run a newer command against older nodes.
-func TestCommandsReachNodesWithoutVersionedAPI(t *testing.T) {
-	var misses atomic.Int32
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.RequestURI() {
-		case "/classes/a%2FB/delete?objects=2":
-			io.WriteString(w, `{"deleted":1,"left":1}`)
-		case "/classes/a%2FB/delete?objects=1":
-			io.WriteString(w, `{"deleted":1,"left":0}`)
-		default:
-			misses.Add(1)
-			http.Error(w, `{"error":{"code":"not_found"}}`, http.StatusNotFound)
-		}
-	}))
-	defer node.Close()
-	code, stdout, stderr := runCommand(t, nil, "classes", "delete", "a/B", "--objects=2", "--admin", node.URL)
-	if code != 0 || !strings.Contains(stdout, "all 2 objects") || misses.Load() != 1 {
-		t.Errorf("classes delete = %d, %q, %q after %d requests for unknown paths, want success after 1", code, stdout, stderr, misses.Load())
 	}
 }

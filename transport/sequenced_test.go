@@ -390,12 +390,10 @@ func TestSequencedViolations(t *testing.T) {
 	}
 }
 
-func TestSequencedHandshakeRejections(t *testing.T) {
-	inCluster(t, relay.Config{}, gateway.Config{Sequenced: func() bool { return false }}, "a", func(f *testCluster) {
-		for want, protocols := range map[int][]string{400: {"holdfast.v2"}, 503: {"holdfast.v2", sequencedKey}} {
-			if _, resp, err := f.nodes["a"].dialSequenced(protocols...); resp == nil || resp.StatusCode != want {
-				t.Errorf("dial with %q = %v, %v, want status %d", protocols, resp, err, want)
-			}
+func TestSequencedHandshakeNeedsSessionKey(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a", func(f *testCluster) {
+		if _, resp, err := f.nodes["a"].dialSequenced("holdfast.v2"); resp == nil || resp.StatusCode != 400 {
+			t.Errorf("dial without a session key = %v, %v, want status 400", resp, err)
 		}
 	})
 }

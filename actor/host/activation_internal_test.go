@@ -27,7 +27,7 @@ func TestLateWatchdogStoresNothing(t *testing.T) {
 	h := &Host{
 		runners:   newRunnerPool(nil),
 		conns:     newConnCache(membudget.New(1)),
-		committer: &batchCommitter{Committer: commits, featureLevel: func() int { return levelPages }},
+		committer: &batchCommitter{Committer: commits},
 	}
 	act := newActivation(h, record.Target{}, &registeredClass{}, 1)
 	act.crashes.load(record.QuarantineState{}, record.QuarantineState{Strikes: 1}) // not saved yet

@@ -342,7 +342,7 @@ func (act *activation) finishEvictionLocked() {
 	if act.finalLocked() != nil && (act.lifecycle.holds > 0 || act.writes.Unsealed()) {
 		return // BeforeDeactivate has timed out, so the store may not match the write buffer
 	}
-	last := act.writes.FinalBatch(hasSockets, h.committer.hasGatewayAcks())
+	last := act.writes.FinalBatch(hasSockets)
 	if last == nil {
 		return
 	}

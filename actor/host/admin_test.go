@@ -161,22 +161,23 @@ func TestDamagedObjectIsRejectedUntilRepaired(t *testing.T) {
 // A storage failure must not use up an alarm's retries, even if the handler returns a different
 // error. JavaScript handlers always replace the error in this way.
 func TestUnavailableStorageUsesNoAlarmRetries(t *testing.T) {
-	var level, succeeded atomic.Int32
-	level.Store(3)
+	var repaired atomic.Bool
+	var succeeded atomic.Int32
 	class := behavior{
 		serve: routes{"/set": setAlarm}.serve,
-		alarm: func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
-			if incrementPage(ctx, s) != nil {
+		alarm: func(_ context.Context, s actor.State, _ actor.AlarmInfo) error {
+			if !repaired.Load() {
+				host.ReportStorageFailure(s)
 				return errors.New("failed")
 			}
 			succeeded.Add(1)
 			return nil
 		},
 	}.class()
-	inBubbleOf(t, class, host.Config{FeatureLevel: func() int { return int(level.Load()) }}, func(b *testNode) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=1m")
 		advance(time.Hour)
-		level.Store(4)
+		repaired.Store(true)
 		advance(time.Hour)
 		want(t, "successful runs", succeeded.Load(), 1)
 	})

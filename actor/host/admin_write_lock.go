@@ -112,7 +112,7 @@ func (l *adminWriteLock) release() {
 func (l *adminWriteLock) propose(b *record.Batch) <-chan error {
 	b.Object = l.object
 	h, outcome, committed := l.host, make(chan error, 1), l.committed
-	data := h.committer.encode(b)
+	data := b.Append(nil)
 	l.refs.Add(1)
 	h.budget.Add(membudget.Objects, int64(len(data)))
 	h.committer.Commit(l.object, l.ownership, data, func(err error) {

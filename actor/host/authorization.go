@@ -11,14 +11,6 @@ import (
 // closeForbidden is the WebSocket close code that IANA has registered for "Forbidden".
 const closeForbidden = 3003
 
-// checkIdentity reports whether the cluster can store and forward id.
-func (h *Host) checkIdentity(id actor.Identity) error {
-	if id != (actor.Identity{}) && !h.committer.hasIdentities() {
-		return actor.ErrIdentityFeatureLevel
-	}
-	return id.Validate()
-}
-
 // authorize calls the object's Authorize method. It returns nil, ErrForbidden, ErrEnded or a
 // FaultError. The transaction keeps the method from having effects, which would precede the claim
 // of an idempotency key or mark an unhandled message as applied.

@@ -20,12 +20,11 @@ import (
 // ClassRegistry is the class registry of a node.
 type ClassRegistry struct {
 	// Immutable.
-	cfg       *Config // holds the static classes
-	store     *store.Store
-	committer *batchCommitter
-	owned     func() []uint32 // returns the owned shards
-	changed   func()          // called after Set; must not block
-	host      *Host
+	cfg     *Config // holds the static classes
+	store   *store.Store
+	owned   func() []uint32 // returns the owned shards
+	changed func()          // called after Set; must not block
+	host    *Host
 
 	mu      sync.Mutex // held by Set
 	current atomic.Pointer[classSet]
@@ -38,8 +37,8 @@ type classSet struct {
 	byIDName map[string]*registeredClass // targets and records use the ID name
 }
 
-func newClasses(cfg *Config, committer *batchCommitter, owned func() []uint32) (*ClassRegistry, error) {
-	t := &ClassRegistry{cfg: cfg, store: cfg.Store, committer: committer, owned: owned, changed: func() {}}
+func newClasses(cfg *Config, owned func() []uint32) (*ClassRegistry, error) {
+	t := &ClassRegistry{cfg: cfg, store: cfg.Store, owned: owned, changed: func() {}}
 	t.current.Store(&classSet{})
 	return t, t.Set(nil)
 }
@@ -163,9 +162,6 @@ func (t *ClassRegistry) runnable(target record.Target) (*registeredClass, error)
 	class, ok := t.current.Load().byIDName[target.Class]
 	if !ok {
 		return nil, actor.ErrClassMissing
-	}
-	if class.Version > 0 && !t.committer.hasClassVersions() {
-		return nil, fmt.Errorf("%w: class versions need feature level 3", actor.ErrClassMissing)
 	}
 	return class, nil
 }

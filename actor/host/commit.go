@@ -62,7 +62,7 @@ func (act *activation) seal(ev *event) {
 	}
 	host, number := act.host, act.writes.Current()
 	b := act.buildBatchLocked(ev)
-	data := host.committer.encode(b)
+	data := b.Append(nil)
 	size := int64(len(data))
 	act.lifecycle.hold()
 	act.load.sealed(size, ev.size)
@@ -111,7 +111,7 @@ func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 		act.disconnectLocked(actor.CloseInfo{Code: closeTryLater, Reason: "the gateway is too far behind"}, sockets...)
 	}
 	object := record.Target{Class: act.target.Class, ID: act.target.ID, Name: act.name()}
-	return w.Seal(object, act.class.Version, act.host.keys.ttl, act.host.committer.hasGatewayAcks())
+	return w.Seal(object, act.class.Version, act.host.keys.ttl)
 }
 
 // committed handles the outcome of a batch. Outcomes arrive in batch order.

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -34,25 +33,11 @@ type Committer interface {
 	Prove(object actor.ID, ownership uint64, done func(error))
 }
 
-// The feature levels that introduced each format. See Config.FeatureLevel.
-const (
-	levelSections   = 2 // batch format version 2
-	levelVersions   = 3 // class versions
-	levelPages      = 4 // SQL pages
-	levelAdmin      = 6 // page checksums and administrative operations
-	levelStaged     = 7 // staged writes
-	levelIdentities = 8 // the identities of requests and sockets
-	levelSteps      = 9 // swaps in steps
-)
-
-var errAdminLevel = errors.New("actor: this operation needs feature level 6; upgrade all nodes and remove --feature-level")
-
-// batchCommitter wraps a Committer and encodes batches for the cluster's feature level.
+// batchCommitter wraps a Committer and encodes batches.
 type batchCommitter struct {
 	Committer
 
-	featureLevel func() int
-	store        *store.Store
+	store *store.Store
 }
 
 // Commit is [Committer.Commit], but does not report success for a batch that the state store may
@@ -68,30 +53,5 @@ func (c *batchCommitter) Commit(object actor.ID, ownership uint64, batch []byte,
 }
 
 func (c *batchCommitter) write(ownership uint64, b *record.Batch, done func(error)) {
-	c.Commit(b.Object, ownership, c.encode(b), done)
+	c.Commit(b.Object, ownership, b.Append(nil), done)
 }
-
-// encode uses the newest format that all nodes can read.
-func (c *batchCommitter) encode(b *record.Batch) []byte {
-	if c.featureLevel() < levelSections {
-		return b.AppendAs(nil, record.BatchVersion1)
-	}
-	b.Checksums = len(b.Pages) > 0 && c.hasAdmin()
-	return b.Append(nil)
-}
-
-func (c *batchCommitter) hasGatewayAcks() bool { return c.featureLevel() >= levelSections }
-
-func (c *batchCommitter) hasClassVersions() bool { return c.featureLevel() >= levelVersions }
-
-func (c *batchCommitter) hasPages() bool { return c.featureLevel() >= levelPages }
-
-func (c *batchCommitter) hasAdmin() bool { return c.featureLevel() >= levelAdmin }
-
-func (c *batchCommitter) hasIdentities() bool { return c.featureLevel() >= levelIdentities }
-
-// levelSuperseded is the feature level at which superseded connections are stored.
-const levelSuperseded = 6
-
-// storesSuperseded reports whether every node understands the stored record of a superseded connection.
-func (c *batchCommitter) storesSuperseded() bool { return c.featureLevel() >= levelSuperseded }

@@ -131,7 +131,7 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 			c.body.release()
 		}
 	}()
-	if err := h.checkIdentity(c.identity); err != nil {
+	if err := c.identity.Validate(); err != nil {
 		return err
 	}
 	whole := c.body.bytes()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
@@ -68,3 +69,6 @@ func (h *Host) LimitIdempotencyKeys(keys, bytes uint64) {
 // EndWork puts the host into the moment of Close in which it starts no more goroutines, but has not
 // yet ended its activations.
 func (h *Host) EndWork() { h.work.end() }
+
+// ReportStorageFailure has the effect of a failed read from the state store.
+func ReportStorageFailure(s actor.State) { _ = StateOf(s).act.storageFailed(record.ErrCorrupt) }

@@ -34,9 +34,6 @@ type Config struct {
 	// Network reaches objects on other nodes. It must be ready before SetOwnership is first called.
 	// It is nil for a standalone node.
 	Network record.Network
-	// FeatureLevel returns the highest data format level that all nodes can read. It must never
-	// decrease. nil means the latest level.
-	FeatureLevel func() int
 	// Clock judges the wall clock. nil means that it is always right.
 	Clock Clock
 	Log   *slog.Logger
@@ -103,9 +100,6 @@ func (c *Config) setDefaults() {
 	if c.KeyTTL <= 0 {
 		c.KeyTTL = idempotency.DefaultTTL
 	}
-	if c.FeatureLevel == nil {
-		c.FeatureLevel = func() int { return levelSteps }
-	}
 	if c.Clock == nil {
 		c.Clock = correctClock{}
 	}
@@ -118,8 +112,8 @@ func (c *Config) setDefaults() {
 func New(cfg Config) (*Host, error) {
 	cfg.setDefaults()
 	alarms, expiries := schedule.NewTimer(), schedule.NewTimer()
-	committer := &batchCommitter{cfg.Committer, cfg.FeatureLevel, cfg.Store}
-	classes, err := newClasses(&cfg, committer, alarms.Owned)
+	committer := &batchCommitter{cfg.Committer, cfg.Store}
+	classes, err := newClasses(&cfg, alarms.Owned)
 	if len(cfg.Secret) != record.IDSecretBytes {
 		err = errors.Join(err, fmt.Errorf("actor: the ID secret has %d bytes, want %d", len(cfg.Secret), record.IDSecretBytes))
 	}

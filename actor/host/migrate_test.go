@@ -222,16 +222,3 @@ func TestNewerObjectIsRejected(t *testing.T) {
 		want(t, "what the newer program has", b.get("/get?key=old")+b.get("/get?key=rang"), "vyes")
 	})
 }
-
-// Nodes below feature level 3 ignore versions, and would run old code on migrated data.
-func TestVersionsWaitForTheFeatureLevel(t *testing.T) {
-	level := 2
-	inBubbleOf(t, migratingClass(0, nil), host.Config{FeatureLevel: func() int { return level }}, func(b *testNode) {
-		b.MustCall(b.thing, "POST", "/put?key=old", "v")
-		b.upgrade(migratingClass(1, rename(1)))
-		b.wantErr(b.StartCall(b.thing, "GET", "/get?key=new", ""), "a call before all nodes know versions", actor.ErrClassMissing)
-		want(t, "what is stored", b.stored("old"), "v")
-		level = 3
-		want(t, "what was migrated then", b.get("/get?key=new"), "v, 0 to 1")
-	})
-}

@@ -86,9 +86,7 @@ func (l *adminWriteLock) deleteObject(ctx context.Context) (found bool, err erro
 			return true, err
 		}
 	}
-	if h.committer.hasAdmin() {
-		b.Admin = record.AdminRepair
-	}
+	b.Admin = record.AdminRepair
 	for i := range sockets {
 		b.Sockets = append(b.Sockets, record.SocketChange{Op: record.SocketClosed, Socket: sockets[i].Socket})
 	}

@@ -13,9 +13,6 @@ import (
 )
 
 const (
-	// maxSwapBytes limits the keys and values that a restore changes below levelSteps, where every
-	// replica applies them in one write. Unchanged keys and SQL pages do not count.
-	maxSwapBytes = 128 << 20
 	// stagedBatchBytes is the size at which a restore commits what it has staged.
 	stagedBatchBytes = 2 << 20
 	// stagedWriteOverhead approximates the bytes that a write takes besides its key and value.
@@ -24,12 +21,9 @@ const (
 
 // Errors from RestoreObject. The object is unchanged.
 var (
-	ErrHasData         = errors.New("actor: the object has data")
-	ErrOtherObject     = errors.New("actor: the data belongs to another object")
-	ErrRestoreTooLarge = fmt.Errorf("actor: changing more than %d MiB of keys and values needs feature level %d", maxSwapBytes>>20, levelSteps)
+	ErrHasData     = errors.New("actor: the object has data")
+	ErrOtherObject = errors.New("actor: the data belongs to another object")
 )
-
-var errStagedLevel = errors.New("actor: this operation needs feature level 7; upgrade all nodes and remove --feature-level")
 
 // RestoreObject atomically replaces an object's keys, SQL database, alarm and class version with the
 // content of an object stream (see [store.Store.ExportObject]), and repairs the object if it is
@@ -78,9 +72,6 @@ func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace 
 	if object.Alarm != nil {
 		swap.Alarm = record.AlarmChange{Op: record.AlarmSet, Record: *object.Alarm}
 	}
-	if r.inSteps {
-		swap.Admin = record.AdminSwapInSteps
-	}
 	defer h.alarms.retry() // the alarm of a damaged object can run again
 	if err := r.commit(ctx, swap); err != nil {
 		return err
@@ -96,14 +87,11 @@ func (h *Host) CheckRestore(target record.Target, replace bool) error {
 }
 
 func (h *Host) newRestore(target record.Target, replace bool) (*objectRestore, error) {
-	if h.committer.featureLevel() < levelStaged {
-		return nil, errStagedLevel
-	}
 	_, class, err := h.admit(target)
 	if err != nil {
 		return nil, err
 	}
-	r := &objectRestore{store: h.store, target: target, class: class, inSteps: h.committer.featureLevel() >= levelSteps}
+	r := &objectRestore{store: h.store, target: target, class: class}
 	return r, r.check(replace)
 }
 
@@ -122,11 +110,8 @@ type objectRestore struct {
 	lock   *adminWriteLock
 	stored store.ObjectRecord
 
-	inSteps bool // the swap may be of any size
-
-	batch       record.Batch // not yet committed
-	batchBytes  int
-	changeBytes int // counted against maxSwapBytes
+	batch      record.Batch // not yet committed
+	batchBytes int
 }
 
 // check loads the object's record and rejects an unintended overwrite.
@@ -207,12 +192,8 @@ func (r *objectRestore) stage(ctx context.Context, content io.Reader) (store.Exp
 }
 
 func (r *objectRestore) write(ctx context.Context, w record.Write) error {
-	size := len(w.Key) + len(w.Value) + stagedWriteOverhead
-	if r.changeBytes += size; r.changeBytes > maxSwapBytes && !r.inSteps {
-		return ErrRestoreTooLarge
-	}
 	r.batch.Writes = append(r.batch.Writes, w)
-	return r.grow(ctx, size)
+	return r.grow(ctx, len(w.Key)+len(w.Value)+stagedWriteOverhead)
 }
 
 // grow accounts for an addition to the batch, and commits the batch if it is full.
@@ -225,7 +206,7 @@ func (r *objectRestore) grow(ctx context.Context, size int) error {
 
 func (r *objectRestore) flush(ctx context.Context) error {
 	b := r.batch
-	b.Class, b.Name, b.Admin = r.target.Class, r.target.Name, record.AdminStageWrites
+	b.Class, b.Name, b.Admin = r.target.Class, r.target.Name, record.AdminStage
 	r.batch, r.batchBytes = record.Batch{}, 0
 	return r.lock.commit(ctx, &b)
 }

@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
-	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // restoreClass stores 1 MiB under a key with /fill, and lists its keys with /keys.
@@ -56,13 +54,9 @@ func TestRestoreOfLargeObject(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes 129 MiB several times")
 	}
-	var level atomic.Int32
-	level.Store(8)
-	inBubbleOf(t, restoreClass(), host.Config{FeatureLevel: func() int { return int(level.Load()) }}, func(b *testNode) {
+	inBubble(t, restoreClass(), func(b *testNode) {
 		stream := b.exportAndReplace(129)
-		wantErr(t, "the restore at level 8", b.Host.RestoreObject(b.t.Context(), b.thing, true, bytes.NewReader(stream)), host.ErrRestoreTooLarge)
-		level.Store(9)
-		wantErr(t, "the restore at level 9", b.Host.RestoreObject(b.t.Context(), b.thing, true, bytes.NewReader(stream)), nil)
+		wantErr(t, "the restore", b.Host.RestoreObject(b.t.Context(), b.thing, true, bytes.NewReader(stream)), nil)
 		want(t, "the keys", b.get("/keys"), "0 1 2 3 4 5 128 ")
 	})
 }

@@ -297,9 +297,6 @@ func (h *Host) clearDamage(ctx context.Context, object actor.ID) error {
 	if damaged, err := h.store.Damaged(object); err != nil || !damaged {
 		return err
 	}
-	if !h.committer.hasAdmin() {
-		return errAdminLevel
-	}
 	lock, err := h.lockObject(ctx, object, false)
 	if err != nil {
 		return err

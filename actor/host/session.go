@@ -335,10 +335,7 @@ const (
 // supersedeLocked moves the socket to a new connection and starts draining the old one.
 func (s *Socket) supersedeLocked(next actor.SocketID) {
 	act := s.act
-	old := &Socket{
-		act: act, id: next, conn: s.conn, number: s.number, recorded: s.recorded,
-		resumedAs: s, transient: !act.host.committer.storesSuperseded(),
-	}
+	old := &Socket{act: act, id: next, conn: s.conn, number: s.number, recorded: s.recorded, resumedAs: s}
 	for ev := range act.gate.open.all() {
 		if ev.source.socket == s { // a running message's sequence number belongs to the old connection
 			ev.source.socket = old

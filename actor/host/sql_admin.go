@@ -91,9 +91,6 @@ func (d SQLAdmin) CheckImport(target record.Target, replace bool) error {
 
 // admitImport returns the object's class, also together with errNotMigrated.
 func (d SQLAdmin) admitImport(target record.Target, replace bool) (*registeredClass, error) {
-	if !d.host.committer.hasAdmin() {
-		return nil, errAdminLevel
-	}
 	_, class, err := d.host.admit(target)
 	if err == nil {
 		_, err = d.checkImport(target.ID, class, replace)

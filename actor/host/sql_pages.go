@@ -69,9 +69,6 @@ func (p SQLPageStore) ReportUsage(limit events.Limit, used, capacity int64) {
 // the pages result from deleting rows or tables.
 func (p SQLPageStore) Write(ctx context.Context, pages []SQLPage, deletes bool) error {
 	act := p.act
-	if !act.host.committer.hasPages() {
-		return act.storageFailed(actor.ErrSQLFeatureLevel)
-	}
 	before := make([][]byte, len(pages)) // read without the lock
 	var change writebuffer.Usage
 	for i, page := range pages {

@@ -28,8 +28,7 @@ type Batch struct {
 	Idempotency []IdempotencyChange
 	Quarantine  *QuarantineState // replaces the stored state; the zero state deletes it
 
-	Checksums bool // store a checksum with each page of Pages
-	Admin     AdminOp
+	Admin AdminOp
 }
 
 // AdminOp marks a batch as an administrative write. Such a batch is applied even if its object is
@@ -38,21 +37,17 @@ type AdminOp uint8
 
 // The values are part of the disk format.
 const (
-	AdminNone    AdminOp = 0
-	AdminRepair  AdminOp = 1 // remove the damage mark
-	AdminStage   AdminOp = 2 // record that the inactive bank holds pages of an import
+	AdminNone   AdminOp = 0
+	AdminRepair AdminOp = 1 // remove the damage mark
+	// AdminStage records that the inactive bank holds pages of an import, and keeps the batch's Writes
+	// aside until the next AdminSwap or AdminDiscard.
+	AdminStage   AdminOp = 2
 	AdminDiscard AdminOp = 3 // delete the inactive bank and the staged writes
-	// AdminSwap activates the inactive bank, deletes the other one, applies the staged writes and
-	// removes the damage mark.
-	AdminSwap AdminOp = 4
-	// AdminStageWrites is AdminStage, but also keeps the batch's Writes aside until the next
-	// AdminSwap or AdminDiscard. It needs feature level 7.
-	AdminStageWrites AdminOp = 5
-	// AdminSwapInSteps is AdminSwap, but applies only the first staged writes, so that its cost is
-	// limited. The others are committed too: AdminDiscard keeps them, and no batch may read or write
-	// the object's keys until AdminNextStep has applied all of them. Both need feature level 9.
-	AdminSwapInSteps AdminOp = 6
-	AdminNextStep    AdminOp = 7 // apply the next writes that AdminSwapInSteps has left, if any
+	// AdminSwap activates the inactive bank, deletes the other one and removes the damage mark. To limit
+	// its cost, it applies only the first staged writes. The others are committed too: AdminDiscard keeps
+	// them, and no batch may read or write the object's keys until AdminNextStep has applied all of them.
+	AdminSwap     AdminOp = 4
+	AdminNextStep AdminOp = 5 // apply the next writes that AdminSwap has left, if any
 )
 
 // Write puts or deletes one key.
@@ -98,7 +93,7 @@ const (
 	SocketAttach   SocketOp = 3 // store Attachment; nil deletes it
 	SocketMessage  SocketOp = 4 // messages up to Number have been applied
 	SocketSession  SocketOp = 5 // bind to Session and to connection Conn, whose last applied message is Number
-	SocketIdentity SocketOp = 6 // store Identity; needs feature level 8
+	SocketIdentity SocketOp = 6 // store Identity
 )
 
 // SocketChange is one change to one socket.

@@ -13,7 +13,7 @@ import (
 // ErrBadBatch reports a malformed batch or an unsupported batch format.
 var ErrBadBatch = errors.New("actor: invalid batch")
 
-// batchVersion is the current batch format:
+// batchVersion is the batch format:
 //
 //	batch:   version, object ID (32 bytes), section count (1 byte), sections in ascending order
 //	section: number, length (4 bytes, big endian), content
@@ -23,8 +23,8 @@ var ErrBadBatch = errors.New("actor: invalid batch")
 // must have an even ID, or replicas that skipped it would diverge.
 //
 // Integers are minimal unsigned varints, times are zigzag varints, and strings and lists are
-// prefixed with their length. A batch has exactly one encoding per version.
-const batchVersion = 2
+// prefixed with their length. A batch has exactly one encoding.
+const batchVersion = 1
 
 // batchSectionID identifies a section of an encoded batch. Assigned values must never change.
 type batchSectionID uint64
@@ -45,12 +45,11 @@ const (
 	sectionIdempotency   batchSectionID = 22
 	sectionQuarantine    batchSectionID = 24 // see AppendQuarantine
 	sectionDeleteIfEmpty batchSectionID = 26 // no content
-	sectionVersion       batchSectionID = 28 // class version; since feature level 3
+	sectionVersion       batchSectionID = 28 // class version
 	// Each entry holds the page number and op (1 byte). Unless the page is removed, a checksum (4
-	// bytes) and a length-prefixed patch follow. Since feature level 4.
-	sectionPages     batchSectionID = 30
-	sectionChecksums batchSectionID = 32 // no content; since feature level 6
-	sectionAdmin     batchSectionID = 34 // op (1 byte); since feature level 6
+	// bytes) and a length-prefixed patch follow.
+	sectionPages batchSectionID = 30
+	sectionAdmin batchSectionID = 32 // op (1 byte)
 
 	sectionLast = sectionAdmin
 	// sectionOptional is the bit that marks a section as skippable.
@@ -60,20 +59,11 @@ const (
 // sectionLengthBytes is fixed so that a length can be filled in after the content is written.
 const sectionLengthBytes = 4
 
-// Append appends b to dst in the current format. It panics if DecodeBatch would reject the result,
+// Append appends b to dst. It panics if DecodeBatch would reject the result,
 // for example because of unsorted keys, an oversized field or an unknown op. Committing such a
 // batch would permanently stop the shard on every replica.
-func (b *Batch) Append(dst []byte) []byte { return b.AppendAs(dst, batchVersion) }
-
-// AppendAs is like Append but uses the given format version.
-func (b *Batch) AppendAs(dst []byte, version byte) []byte {
-	dst = append(slices.Grow(dst, b.sizeHint()), version)
-	if version == BatchVersion1 {
-		if len(b.Pages) > 0 {
-			panic("actor: batch version 1 cannot encode pages")
-		}
-		return b.appendVersion1(dst)
-	}
+func (b *Batch) Append(dst []byte) []byte {
+	dst = append(slices.Grow(dst, b.sizeHint()), batchVersion)
 	dst = append(append(dst, b.Object[:]...), 0)
 	count := len(dst) - 1
 	for s := sectionRecord; s <= sectionLast; s += 2 {
@@ -121,8 +111,6 @@ func (b *Batch) has(s batchSectionID) bool {
 		return b.Version != nil
 	case sectionPages:
 		return len(b.Pages) > 0
-	case sectionChecksums:
-		return b.Checksums
 	case sectionAdmin:
 		return b.Admin != AdminNone
 	default:
@@ -155,7 +143,7 @@ func (b *Batch) appendSection(dst []byte, s batchSectionID) []byte {
 	case sectionAcknowledged:
 		return AppendGatewayAcks(dst, b.Outbox.Acknowledged)
 	case sectionIdempotency:
-		return appendIdempotency(dst, b.Idempotency, true)
+		return appendIdempotency(dst, b.Idempotency)
 	case sectionQuarantine:
 		return AppendQuarantine(dst, b.Quarantine)
 	case sectionVersion:
@@ -169,7 +157,7 @@ func (b *Batch) appendSection(dst []byte, s batchSectionID) []byte {
 	}
 }
 
-// DecodeBatch decodes a batch of any supported version. Fields that an op does not use are zero.
+// DecodeBatch decodes a batch. Fields that an op does not use are zero.
 // Values and attachments alias data. Errors wrap ErrBadBatch.
 func DecodeBatch(data []byte) (*Batch, error) {
 	b := new(Batch)
@@ -183,17 +171,13 @@ func DecodeBatch(data []byte) (*Batch, error) {
 func (b *Batch) Decode(data []byte) error {
 	*b = Batch{Writes: b.Writes[:0], Pages: b.Pages[:0], Sockets: b.Sockets[:0]}
 	r := FieldReader{data: data}
-	var err error
 	switch version := r.Byte(); {
 	case len(data) == 0:
 		return fmt.Errorf("%w: empty", ErrBadBatch)
-	case version == BatchVersion1:
-		err = b.decodeVersion1(&r)
-	case version == batchVersion:
-		err = b.decodeSections(&r)
-	default:
-		return fmt.Errorf("%w: version %d, but this binary supports up to %d", ErrBadBatch, version, batchVersion)
+	case version != batchVersion:
+		return fmt.Errorf("%w: version %d, but this binary supports %d", ErrBadBatch, version, batchVersion)
 	}
+	err := b.decodeSections(&r)
 	if err == nil && !r.Done() {
 		err = fmt.Errorf("%w: malformed content (%d bytes)", ErrBadBatch, len(data))
 	}
@@ -259,7 +243,7 @@ func (b *Batch) decodeSection(r *FieldReader, s batchSectionID) {
 	case sectionAcknowledged:
 		b.Outbox.Acknowledged = ReadGatewayAcks(r)
 	case sectionIdempotency:
-		b.decodeIdempotency(r, true)
+		b.decodeIdempotency(r)
 	case sectionQuarantine:
 		state := ReadQuarantine(r)
 		b.Quarantine = &state
@@ -270,8 +254,6 @@ func (b *Batch) decodeSection(r *FieldReader, s batchSectionID) {
 		b.Version = &version
 	case sectionPages:
 		b.decodePages(r)
-	case sectionChecksums:
-		b.Checksums = true
 	case sectionAdmin:
 		if b.Admin = AdminOp(r.Byte()); b.Admin > AdminNextStep {
 			r.Fail()
@@ -285,10 +267,7 @@ func (b *Batch) decodeSection(r *FieldReader, s batchSectionID) {
 // scan of the object's keys. It does not fully decode the batch.
 func ScansObject(data []byte) bool {
 	r := FieldReader{data: data}
-	if r.Byte() == BatchVersion1 {
-		return r.Byte()&flagDeleteIfEmpty != 0
-	}
-	r.Fixed(len(actor.ID{}))
+	r.Fixed(1 + len(actor.ID{})) // version and object
 	for range r.Byte() {
 		if s, _ := nextSection(&r); s == sectionDeleteIfEmpty || s == sectionAdmin {
 			return true

@@ -82,7 +82,7 @@ func TestBatchRoundTrip(t *testing.T) {
 // Existing Raft logs contain this encoding, so it must never change.
 func TestBatchFormatNeverChanges(t *testing.T) {
 	socket, fingerprint := "00000000000000070000000000000009", "01"+strings.Repeat("00", 30)+"02"
-	want := "02" + "0100000000000000000000000000000000000000000000000000000000000002" + "0d" +
+	want := "01" + "0100000000000000000000000000000000000000000000000000000000000002" + "0d" +
 		"02" + "00000011" + "0843686174526f6f6d" + "076772c3b6c39f65" +
 		"04" + "00000000" +
 		"06" + "00000011" + "04" + "000200" + "016100" + "02610001" + "016204017b7d" +
@@ -116,9 +116,9 @@ func TestBatchFormatNeverChanges(t *testing.T) {
 	}
 }
 
-// sectionsOf builds a version 2 batch from section numbers and contents.
+// sectionsOf builds a batch from section numbers and contents.
 func sectionsOf(sections ...string) string {
-	data := "\x02" + strings.Repeat("\x00", 32) + string(rune(len(sections)/2))
+	data := "\x01" + strings.Repeat("\x00", 32) + string(rune(len(sections)/2))
 	for i := 0; i < len(sections); i += 2 {
 		data += sections[i] + "\x00\x00\x00" + string(rune(len(sections[i+1]))) + sections[i+1]
 	}
@@ -127,13 +127,23 @@ func sectionsOf(sections ...string) string {
 
 func TestDecodeBatchRejectsMalformed(t *testing.T) {
 	object := strings.Repeat("\x00", 32)
-	one := "\x02" + object + "\x01"
+	one := "\x01" + object + "\x01"
 	for what, data := range map[string]string{
 		"empty":                      "",
-		"version only":               "\x02",
+		"version only":               "\x01",
 		"version 0":                  "\x00" + object,
-		"version 3":                  "\x03" + object,
-		"an unknown section":         sectionsOf("\x20", "x"),
+		"version 2":                  "\x02" + object + "\x00",
+		"an unknown section":         sectionsOf("\x7e", "x"),
+		"an unknown admin op":        sectionsOf("\x20", "\x06"),
+		"no idempotency keys":        sectionsOf("\x16", "\x00"),
+		"an empty idempotency key":   sectionsOf("\x16", "\x01\x03\x00\x00"),
+		"an empty response":          sectionsOf("\x16", "\x01\x02\x01k\x00"+object[:16]+object+"\x00"),
+		"number beyond 64 bits":      sectionsOf("\x0e", strings.Repeat("\xff", 9)+"\x02"),
+		"keys out of order":          sectionsOf("\x06", "\x02\x01b\x00\x01a\x00"),
+		"a key twice":                sectionsOf("\x06", "\x02\x01a\x00\x01a\x00"),
+		"value longer than the data": sectionsOf("\x06", "\x01\x01a\x09v"),
+		"oversized key":              one + "\x06\x00\x01\x00\x06\x01\x81\x80\x04" + strings.Repeat("k", MaxTextBytes+1) + "\x00",
+		"more tags than bytes":       sectionsOf("\x0a", "\x01\x01"+object[:16]+"\xff\x01\x00"),
 		"section 0":                  sectionsOf("\x00", ""),
 		"a section twice":            sectionsOf("\x04", "", "\x04", ""),
 		"sections out of order":      sectionsOf("\x1a", "", "\x04", ""),
@@ -220,16 +230,11 @@ func TestAppendPanicsOnInvalidBatch(t *testing.T) {
 
 // A forged count must not cause allocations much larger than the input.
 func TestDecodeBatchAllocatesInProportion(t *testing.T) {
-	head := "\x01\x00" + strings.Repeat("\x00", 32) + "\x00\x00\x00"
 	rest := strings.Repeat("\xff", 1<<16)
 	section := func(number string) string {
-		return "\x02" + strings.Repeat("\x00", 32) + "\x01" + number + "\x00\x01\x00\x03"
+		return "\x01" + strings.Repeat("\x00", 32) + "\x01" + number + "\x00\x01\x00\x03"
 	}
 	for what, data := range map[string]string{
-		"writes":  head + "\x80\x80\x02" + rest,      // 32,768 writes
-		"sockets": head + "\x00" + "\x80\x1e" + rest, // 3,840 sockets
-		"name":    "\x01\x00" + head[2:35] + "\x80\x80\x04" + rest[:100],
-
 		"writes in a section":   section("\x06") + "\x80\x80\x02" + rest,
 		"sockets in a section":  section("\x0a") + "\x80\xa0\x01" + rest, // 20,480
 		"gateways in a section": section("\x14") + "\x80\x30" + rest,
@@ -251,9 +256,6 @@ func TestDecodeBatchAllocatesInProportion(t *testing.T) {
 
 // withoutSkipped removes the optional sections from a valid batch.
 func withoutSkipped(data []byte) []byte {
-	if data[0] == BatchVersion1 {
-		return data
-	}
 	const count = 1 + len(actor.ID{})
 	known := bytes.Clone(data[:count+1])
 	for r := (FieldReader{data: data[count+1:]}); len(r.data) > 0; {
@@ -269,8 +271,6 @@ func withoutSkipped(data []byte) []byte {
 
 func FuzzDecodeBatch(f *testing.F) {
 	f.Add(fullBatch().Append(nil))
-	f.Add(fullBatch().AppendAs(nil, BatchVersion1))
-	f.Add(idempotencyBatch().AppendAs(nil, BatchVersion1))
 	f.Add([]byte(sectionsOf("\x03", "trace", "\x04", "", "\x14", "\x01\x00\x00\x00\x00\x00\x00\x00\x07\x01")))
 	f.Add((&Batch{}).Append(nil))
 	f.Add(idempotencyBatch().Append(nil))
@@ -287,7 +287,7 @@ func FuzzDecodeBatch(f *testing.F) {
 		if want := b.DeleteIfEmpty || b.Admin != AdminNone; ScansObject(data) != want {
 			t.Errorf("ScansObject = %v, want %v", !want, want)
 		}
-		if again, known := b.AppendAs(nil, data[0]), withoutSkipped(data); !bytes.Equal(again, known) {
+		if again, known := b.Append(nil), withoutSkipped(data); !bytes.Equal(again, known) {
 			t.Errorf("a batch with two encodings:\n%x\n%x", known, again)
 		}
 	})

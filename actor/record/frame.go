@@ -22,9 +22,6 @@ func NewSocketID(gateway, number uint64) actor.SocketID {
 // relay and every owner know the kind of a connection without storing it.
 const SequencedBit = 1 << 63
 
-// SequencedLevel is the feature level at which every node understands sequenced connections.
-const SequencedLevel = 8
-
 // Sequenced reports whether a connection has SequencedBit.
 func Sequenced(conn actor.SocketID) bool { return binary.BigEndian.Uint64(conn[8:])&SequencedBit != 0 }
 

@@ -47,8 +47,7 @@ func idempotencyChangeBytes(c *IdempotencyChange) int {
 	return 1 + len(c.Key) + len(c.Client) + len(c.Fingerprint) + len(c.Response) + 4*binary.MaxVarintLen64
 }
 
-// appendIdempotency encodes changes. clients is false for batch version 1, which has no client IDs.
-func appendIdempotency(dst []byte, changes []IdempotencyChange, clients bool) []byte {
+func appendIdempotency(dst []byte, changes []IdempotencyChange) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(changes)))
 	for i := range changes {
 		c := &changes[i]
@@ -61,9 +60,7 @@ func appendIdempotency(dst []byte, changes []IdempotencyChange, clients bool) []
 		if c.Op == IdempotencyExpired {
 			continue
 		}
-		if clients {
-			dst = append(dst, c.Client[:]...)
-		}
+		dst = append(dst, c.Client[:]...)
 		dst = append(dst, c.Fingerprint[:]...)
 		if c.Op == IdempotencyCompleted {
 			dst = binary.AppendUvarint(dst, uint64(len(c.Response)))
@@ -73,7 +70,7 @@ func appendIdempotency(dst []byte, changes []IdempotencyChange, clients bool) []
 	return dst
 }
 
-func (b *Batch) decodeIdempotency(r *FieldReader, clients bool) {
+func (b *Batch) decodeIdempotency(r *FieldReader) {
 	n := r.Count(minIdempotencyBytes)
 	if n == 0 {
 		r.Fail()
@@ -82,9 +79,7 @@ func (b *Batch) decodeIdempotency(r *FieldReader, clients bool) {
 		c := IdempotencyChange{Op: IdempotencyOp(r.Byte()), Key: r.Text(MaxTextBytes), Expires: r.Varint()}
 		switch c.Op {
 		case IdempotencyStarted, IdempotencyCompleted:
-			if clients {
-				copy(c.Client[:], r.Fixed(len(c.Client)))
-			}
+			copy(c.Client[:], r.Fixed(len(c.Client)))
 			copy(c.Fingerprint[:], r.Fixed(len(c.Fingerprint)))
 		case IdempotencyExpired:
 		default:

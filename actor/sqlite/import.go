@@ -20,21 +20,13 @@ const importPages = 4 << 20 / PageBytes
 // Fields of a database's header: https://sqlite.org/fileformat.html#the_database_header.
 const (
 	magic            = "SQLite format 3\x00"
-	importingMagic   = "Holdfast import\x00" // left by an interrupted import before feature level 6
 	pageSizeOffset   = 16
 	journalOffset    = 18 // two bytes, both 1 unless in WAL mode
 	autoVacuumOffset = 52
 )
 
-var (
-	// ErrInvalidFile means that a file cannot be used as an object's database.
-	ErrInvalidFile = errors.New("sqlite: the file cannot be imported")
-	// ErrIncompleteImport means that the database was only partly imported. This can result only
-	// from an import before feature level 6, when imports were not atomic.
-	ErrIncompleteImport = errors.New("sqlite: an import of this database has not finished; if it was interrupted, import the file again")
-)
-
-func incomplete(header []byte) bool { return bytes.HasPrefix(header, []byte(importingMagic)) }
+// ErrInvalidFile means that a file cannot be used as an object's database.
+var ErrInvalidFile = errors.New("sqlite: the file cannot be imported")
 
 // ImportBatches splits a file of size bytes, written by [Convert], into batches of up to 4 MiB.
 // Errors wrap [ErrInvalidFile].

@@ -44,8 +44,6 @@ type Table struct {
 func (s Snapshot) Size() (int64, error) {
 	header, err := s.Page(1)
 	switch size := databaseSize(header); {
-	case incomplete(header):
-		return 0, ErrIncompleteImport
 	case header != nil && (size == 0 || size > MaxDatabaseBytes):
 		return 0, fmt.Errorf("sqlite: the first page is damaged: it declares a database of %d bytes", size)
 	default:

@@ -71,9 +71,6 @@ func (f *pageFile) page(number uint32) ([]byte, error) {
 	if f.first == nil {
 		f.first, err = f.pages.Read(f.ctx, 1)
 	}
-	if incomplete(f.first) {
-		return nil, ErrIncompleteImport
-	}
 	return f.first, err
 }
 

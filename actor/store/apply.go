@@ -193,7 +193,7 @@ func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) err
 		}
 	}
 	write := a.write
-	if b.Admin == record.AdminStageWrites {
+	if b.Admin == record.AdminStage {
 		write = a.stage
 	}
 	if err := write(e, b.Writes); err != nil {

@@ -118,10 +118,10 @@ func TestStagedWrites(t *testing.T) {
 		want  string
 	}{
 		{record.Batch{Class: "C", Writes: []record.Write{put("a", "1"), put("b", "1")}, Pages: page(0, "old")}, old},
-		{record.Batch{Admin: record.AdminStageWrites, Writes: []record.Write{put("z", "discarded")}}, old},
+		{record.Batch{Admin: record.AdminStage, Writes: []record.Write{put("z", "discarded")}}, old},
 		{record.Batch{Admin: record.AdminDiscard}, old},
-		{record.Batch{Admin: record.AdminStageWrites, Writes: []record.Write{{Key: "a", Delete: true}}, Pages: page(1, "new")}, old},
-		{record.Batch{Admin: record.AdminStageWrites, Writes: []record.Write{put("c", "")}}, old},
+		{record.Batch{Admin: record.AdminStage, Writes: []record.Write{{Key: "a", Delete: true}}, Pages: page(1, "new")}, old},
+		{record.Batch{Admin: record.AdminStage, Writes: []record.Write{put("c", "")}}, old},
 		{record.Batch{Admin: record.AdminSwap}, "1:new b=1 c= C"},
 		{record.Batch{Writes: []record.Write{put("a", "2")}}, "1:new a=2 b=1 c= C"},
 		{record.Batch{Admin: record.AdminSwap}, "a=2 b=1 c= C"},

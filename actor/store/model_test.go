@@ -193,7 +193,7 @@ func (m *storeModel) records() int {
 		if o.record != nil {
 			n++
 		}
-		n += len(o.keys) + len(o.pages)
+		n += len(o.keys) + 2*len(o.pages) // each page has a checksum
 		if o.alarm != nil {
 			n += 2
 		}

@@ -16,13 +16,13 @@ import (
 
 // The name index orders the object records of each shard by class and name. It is derived from the
 // records and local to the store: it lies outside all shards, so no snapshot, backup or comparison
-// of replicas includes it, and it needs no feature level. Its keys start with localPrefix:
+// of replicas includes it. Its keys start with localPrefix:
 //
 //	'n' shard (2) class (with its length) name 0x00 object (32)   no value
 //	'p' shard (2)                                                 the log index up to which it is complete
 //
-// A release that does not know the index advances a shard's position without it. Open rebuilds the
-// index of each shard whose two log indexes differ.
+// A restore sets a shard's position before it builds the index. Open therefore rebuilds the index of
+// each shard whose two log indexes differ.
 const (
 	localPrefix = "\xff\xff"
 

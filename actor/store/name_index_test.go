@@ -122,7 +122,7 @@ func TestNameIndexFollowsRestoreAndClear(t *testing.T) {
 	}
 }
 
-// A release without the index may have run before an upgrade, or between a downgrade and an upgrade.
+// A restore may have set the position of a shard without building its index.
 func TestOpenRebuildsStaleNameIndex(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openTestStore(t, fs)

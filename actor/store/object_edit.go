@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"errors"
-	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -95,24 +94,20 @@ func (e *objectEdit) applyAdmin(a *applier, op record.AdminOp) (err error) {
 	switch {
 	case r.Swapping && op == record.AdminNextStep:
 		e.dirty = true
-		r.Swapping, err = a.applyStaged(e.id, stepBytes)
+		r.Swapping, err = a.applyStaged(e.id)
 		return err
 	case r.Swapping, op == record.AdminNextStep:
 		return nil // such as the discard that follows a swap whose outcome the owner did not learn
 	}
 	e.exists, e.dirty = true, true
-	if r.Staged = op == record.AdminStage || op == record.AdminStageWrites; r.Staged {
+	if r.Staged = op == record.AdminStage; r.Staged {
 		return nil
 	}
 	if op == record.AdminDiscard {
 		err = a.discardStaged(e.id)
 	} else {
-		limit := math.MaxInt
-		if op == record.AdminSwapInSteps {
-			limit = stepBytes
-		}
 		r.Bank = r.Bank.Other()
-		if r.Swapping, err = a.applyStaged(e.id, limit); err == nil {
+		if r.Swapping, err = a.applyStaged(e.id); err == nil {
 			err = a.clearDamage(e.id)
 		}
 	}

@@ -20,9 +20,8 @@ type pagesEdit struct {
 }
 
 type pageEdit struct {
-	data   []byte // nil if the page was removed
-	sum    uint32
-	hasSum bool
+	data []byte // nil if the page was removed
+	sum  uint32
 }
 
 // errBadPatch means that the patch itself is wrong, and that this replica's copy of the page is intact.
@@ -36,44 +35,41 @@ func (e *objectEdit) patchPages(a *applier, b *record.Batch) (pages [][]byte, er
 		if c.Op == record.PageRemoved {
 			continue
 		}
-		old, verified := []byte(nil), true
+		var old []byte
 		if c.Op == record.PageChanged && !b.Wipe {
-			if old, verified, err = e.page(a, c.Number); err != nil {
+			if old, err = e.page(a, c.Number); err != nil {
 				return nil, err
 			}
 		}
-		switch pages[i], err = c.Apply(old); {
-		case err != nil && verified:
+		if pages[i], err = c.Apply(old); err != nil {
 			return nil, fmt.Errorf("%w: %w", errBadPatch, err)
-		case err != nil:
-			return nil, fmt.Errorf("object %s: %w", e.id, err)
 		}
 	}
 	return pages, nil
 }
 
-// page returns a page, including earlier changes in this Apply. verified is false if the page has
-// no checksum because it was stored before feature level 6.
+// page returns a page, including earlier changes in this Apply. It is nil if there is none.
 //
 // The checksum must be verified even if the patch applies cleanly. If the owner's copy of a page is
 // corrupt, the owner computes a patch that fits this copy but fails on every other replica.
-func (e *objectEdit) page(a *applier, number uint32) (page []byte, verified bool, err error) {
+func (e *objectEdit) page(a *applier, number uint32) ([]byte, error) {
 	if edit, known := e.pages.changed[number]; known || e.pages.wiped[record.BankOf(number)] {
-		return edit.data, edit.hasSum || edit.data == nil, nil
+		return edit.data, nil
 	}
-	if page, err = a.store.readPage(a.store.db, e.id, number); err != nil {
-		return nil, false, err
+	page, err := a.store.readPage(a.store.db, e.id, number)
+	if err != nil {
+		return nil, err
 	}
 	a.key = appendPageKey(a.key[:0], a.shard, kindChecksum, e.id, number)
 	sum, ok, err := getCopy(a.store.db, a.key)
-	if err != nil || !ok {
-		return page, page == nil, err
+	if err != nil || !ok && page == nil {
+		return nil, err
 	}
 	if page == nil || len(sum) != 4 || binary.BigEndian.Uint32(sum) != record.PageChecksum(page) {
-		return nil, false, fmt.Errorf("%w: object %s: this replica's copy of page %d does not match its checksum",
+		return nil, fmt.Errorf("%w: object %s: this replica's copy of page %d does not match its checksum",
 			record.ErrCorrupt, e.id, number&record.MaxPageNumber)
 	}
-	return page, true, nil
+	return page, nil
 }
 
 func (e *objectEdit) setPages(b *record.Batch, pages [][]byte) {
@@ -81,7 +77,7 @@ func (e *objectEdit) setPages(b *record.Batch, pages [][]byte) {
 		e.pages.changed = make(map[uint32]pageEdit, len(pages))
 	}
 	for i, page := range pages {
-		e.pages.changed[b.Pages[i].Number] = pageEdit{data: page, sum: b.Pages[i].Sum, hasSum: b.Checksums && page != nil}
+		e.pages.changed[b.Pages[i].Number] = pageEdit{data: page, sum: b.Pages[i].Sum}
 	}
 }
 
@@ -105,7 +101,7 @@ func (e *objectEdit) flushPages(a *applier) error {
 	for _, number := range numbers {
 		page := e.pages.changed[number]
 		var sum []byte
-		if page.hasSum {
+		if page.data != nil {
 			a.value = binary.BigEndian.AppendUint32(a.value[:0], page.sum)
 			sum = a.value
 		}

@@ -64,29 +64,6 @@ func TestPagesAreIndependentOfGrouping(t *testing.T) {
 	}
 }
 
-// Without a stored checksum a replica cannot tell a bad patch from a corrupt page, and must stop.
-func TestUnverifiedPageMismatchStopsReplica(t *testing.T) {
-	store := openTestStore(t, vfs.NewMem())
-	first := make([]byte, 256)
-	second := bytes.Clone(first)
-	second[7] = 7
-	third := bytes.Clone(second)
-	third[200] = 1
-	write := func(index uint64, old, page []byte) error {
-		b := record.Batch{Pages: []record.PageChange{record.ChangePage(1, old, page)}}
-		return store.Apply(0, [][]byte{b.Append(nil)}, index, nil)
-	}
-	if err := write(1, nil, first); err != nil {
-		t.Fatal(err)
-	}
-	if err := write(2, second, third); !errors.Is(err, record.ErrCorrupt) {
-		t.Errorf("Apply on a page without the last change = %v, want ErrCorrupt", err)
-	}
-	if err := errors.Join(write(2, first, second), write(3, second, third)); err != nil {
-		t.Errorf("Apply of both changes = %v", err)
-	}
-}
-
 func filledPage(first byte) []byte { return append([]byte{first}, bytes.Repeat([]byte{9}, 255)...) }
 
 func snapshotBytes(t *testing.T, s *Store) []byte {
@@ -111,7 +88,7 @@ func TestDamageIsDeterministic(t *testing.T) {
 		single, grouped := openTestStore(t, vfs.NewMem()), openTestStore(t, vfs.NewMem())
 		var group [][]byte
 		for index := uint64(1); index <= 100; index++ {
-			b := record.Batch{Class: "C", Checksums: true, Wipe: random.IntN(20) == 0, DeleteIfEmpty: random.IntN(10) == 0}
+			b := record.Batch{Class: "C", Wipe: random.IntN(20) == 0, DeleteIfEmpty: random.IntN(10) == 0}
 			if random.IntN(3) == 0 {
 				b.Admin = record.AdminOp(1 + random.IntN(4))
 			}
@@ -149,7 +126,7 @@ func TestLocalCorruptionStopsReplica(t *testing.T) {
 	} {
 		s := openTestStore(t, vfs.NewMem())
 		write := func(index uint64, old, page []byte) error {
-			b := record.Batch{Checksums: true, Pages: []record.PageChange{record.ChangePage(1, old, page)}}
+			b := record.Batch{Pages: []record.PageChange{record.ChangePage(1, old, page)}}
 			return s.Apply(0, [][]byte{b.Append(nil)}, index, nil)
 		}
 		err := errors.Join(write(1, nil, good), s.db.Delete(key, nil))

@@ -46,17 +46,10 @@ type DueAlarm struct {
 // recordVersion is the first byte of a record. User values start with their encoding tag instead.
 const recordVersion = 1
 
-// recordVersion2 starts the record of an object with a nonzero class version. The class version follows.
-const recordVersion2 = 2
-
-// recordVersion3 starts the record of an object that uses its second page bank. The class version
-// and a flags byte follow.
-const recordVersion3 = 3
-
 const (
 	flagBank = 1 << iota
 	flagStaged
-	flagSwapping // since feature level 9; never together with flagStaged
+	flagSwapping // never together with flagStaged
 )
 
 // objectRecord extends ObjectRecord with stored counters that only Apply needs.
@@ -75,14 +68,7 @@ func appendObject(dst []byte, o *objectRecord) []byte {
 	if o.Swapping {
 		flags |= flagSwapping
 	}
-	switch {
-	case flags != 0:
-		dst = append(record.AppendClassVersion(append(dst, recordVersion3), o.Version), flags)
-	case o.Version != 0:
-		dst = record.AppendClassVersion(append(dst, recordVersion2), o.Version)
-	default:
-		dst = append(dst, recordVersion)
-	}
+	dst = append(record.AppendClassVersion(append(dst, recordVersion), o.Version), flags)
 	dst = record.AppendText(dst, o.Class)
 	dst = record.AppendText(dst, o.Name)
 	dst = binary.AppendUvarint(dst, o.Frame)
@@ -93,23 +79,13 @@ func appendObject(dst []byte, o *objectRecord) []byte {
 
 func decodeObject(data []byte) (objectRecord, error) {
 	var o objectRecord
-	r := record.NewReader(data)
-	switch r.Byte() {
-	case recordVersion:
-	case recordVersion2:
-		if o.Version = record.ReadClassVersion(&r); o.Version == 0 {
-			r.Fail()
-		}
-	case recordVersion3:
-		o.Version = record.ReadClassVersion(&r)
-		flags := r.Byte()
-		if flags == 0 || flags > flagBank|flagSwapping {
-			r.Fail()
-		}
-		o.Bank, o.Staged, o.Swapping = record.PageBank(flags&flagBank), flags&flagStaged != 0, flags&flagSwapping != 0
-	default:
+	r := newRecordReader(data)
+	o.Version = record.ReadClassVersion(&r)
+	flags := r.Byte()
+	if flags > flagBank|flagSwapping {
 		r.Fail()
 	}
+	o.Bank, o.Staged, o.Swapping = record.PageBank(flags&flagBank), flags&flagStaged != 0, flags&flagSwapping != 0
 	o.Class = r.Text(record.MaxTextBytes)
 	o.Name = r.Text(record.MaxTextBytes)
 	o.Frame = r.Uvarint()

@@ -60,7 +60,7 @@ func recordCodecs() map[string]func(data []byte) ([]byte, error) {
 
 // Existing state stores contain these encodings, so they must never change.
 func recordSamples() map[string][]string {
-	object := objectRecord{ObjectRecord: ObjectRecord{Class: "Counter", Name: "a", Frame: 300}, accepted: 3, open: 2}
+	object := objectRecord{ObjectRecord: ObjectRecord{Class: "Counter", Name: "a", Frame: 300, Version: 5, Bank: 1, Staged: true}, accepted: 3, open: 2}
 	withAuto := objectRecord{ObjectRecord: ObjectRecord{Auto: &actor.AutoReply{Request: "p", Reply: "q"}}}
 	socket := Socket{Sequence: 5, Tags: []string{"x", ""}, Protocol: "chat"}
 	quarantine := record.QuarantineState{
@@ -79,10 +79,10 @@ func recordSamples() map[string][]string {
 		},
 		"damage": {string(appendDamageMark(nil, DamageMark{Class: "C", Name: "a"})), "\x01\x01C\x01a"},
 		"object": {
-			string(appendObject(nil, &object)), "\x01\x07Counter\x01a\xac\x02\x03\x02\x00",
-			string(appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Bank: 1, Staged: true}})), "\x03\x00\x03\x00\x00\x00\x00\x00\x00",
-			string(appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Swapping: true}})), "\x03\x00\x04\x00\x00\x00\x00\x00\x00",
-			string(appendObject(nil, &withAuto)), "\x01\x00\x00\x00\x00\x00\x01\x01p\x01q",
+			string(appendObject(nil, &object)), "\x01\x05\x03\x07Counter\x01a\xac\x02\x03\x02\x00",
+			string(appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Bank: 1, Staged: true}})), "\x01\x00\x03\x00\x00\x00\x00\x00\x00",
+			string(appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Swapping: true}})), "\x01\x00\x04\x00\x00\x00\x00\x00\x00",
+			string(appendObject(nil, &withAuto)), "\x01\x00\x00\x00\x00\x00\x00\x00\x01\x01p\x01q",
 		},
 		"alarm": {string(
 			record.AppendAlarm([]byte{recordVersion}, record.Alarm{Due: 2, Scheduled: -1, Retries: 6}),

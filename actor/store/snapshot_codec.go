@@ -10,9 +10,10 @@ import (
 	"io"
 
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/draft"
 )
 
-// A snapshot stream is the magic, the version, and a sequence of frames. A frame is the payload
+// A snapshot stream is the magic, the version, the draft number and frames. A frame is the payload
 // length (4 bytes), a checksum (4 bytes) and the payload. The checksum is a running CRC-32C over
 // all payloads so far, which detects missing and reordered frames. A payload starts with its kind:
 //
@@ -45,7 +46,7 @@ type streamWriter struct {
 func newStreamWriter(out io.Writer) (*streamWriter, error) {
 	w := &streamWriter{out: out}
 	w.begin(frameRecords)
-	return w, w.write(append([]byte(streamMagic), streamVersion))
+	return w, w.write(append([]byte(streamMagic), streamVersion, draft.Number))
 }
 
 func (w *streamWriter) begin(kind byte) {
@@ -113,7 +114,7 @@ var errStream = fmt.Errorf("%w: invalid snapshot stream", record.ErrCorrupt)
 
 func newStreamReader(in io.Reader) (*streamReader, error) {
 	r := &streamReader{in: bufio.NewReader(in)}
-	head := make([]byte, len(streamMagic)+1)
+	head := make([]byte, len(streamMagic)+2)
 	if _, err := io.ReadFull(r.in, head); err != nil {
 		return nil, wrapEOF(err)
 	}
@@ -122,6 +123,9 @@ func newStreamReader(in io.Reader) (*streamReader, error) {
 	}
 	if version := head[len(streamMagic)]; version != streamVersion {
 		return nil, fmt.Errorf("%w: snapshot stream version %d, but this binary supports %d", ErrVersion, version, streamVersion)
+	}
+	if err := draft.Check(int(head[len(streamMagic)+1])); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrVersion, err)
 	}
 	return r, nil
 }

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/draft"
 )
 
 // fillStore applies random calls to a store and to a model.
@@ -183,7 +185,7 @@ func TestRestoreReportsEarliestAlarm(t *testing.T) {
 func fixChecksums(stream []byte) []byte {
 	stream = bytes.Clone(stream)
 	crc := uint32(0)
-	for rest := stream[min(len(stream), 4):]; len(rest) >= frameHeaderBytes; {
+	for rest := stream[min(len(stream), len(streamMagic)+2):]; len(rest) >= frameHeaderBytes; {
 		n := int(binary.BigEndian.Uint32(rest))
 		if n > len(rest)-frameHeaderBytes {
 			break
@@ -224,6 +226,10 @@ func TestRestoreRejectsCorruptStream(t *testing.T) {
 	later[len(streamMagic)]++
 	if err := to.Restore(1, bytes.NewReader(later)); !errors.Is(err, ErrVersion) {
 		t.Errorf("Restore of a later version = %v, want ErrVersion", err)
+	}
+	withoutDraft := slices.Delete(bytes.Clone(stream), len(streamMagic)+1, len(streamMagic)+2)
+	if err := to.Restore(1, bytes.NewReader(withoutDraft)); !errors.Is(err, draft.ErrOther) {
+		t.Errorf("Restore of a stream without a draft number = %v, want ErrOther", err)
 	}
 	if err := to.Restore(1, bytes.NewReader(stream)); err != nil {
 		t.Errorf("Restore after the failed ones = %v", err)
@@ -284,7 +290,7 @@ func FuzzStreamReader(f *testing.F) {
 	for shard := range uint32(testShards) {
 		f.Add(streamOf(f, s, shard))
 	}
-	f.Add([]byte("HFS\x01"))
+	f.Add(append([]byte(streamMagic), streamVersion, draft.Number))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		data = fixChecksums(data)
 		r, err := newStreamReader(bytes.NewReader(data))

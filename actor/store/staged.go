@@ -17,7 +17,7 @@ const (
 	stagedPut    byte = 1
 )
 
-// stage stores writes without applying them; see record.AdminStageWrites.
+// stage stores writes without applying them; see record.AdminStage.
 func (a *applier) stage(e *objectEdit, writes []record.Write) error {
 	for _, w := range writes {
 		if a.value = append(a.value[:0], stagedDelete); !w.Delete {
@@ -32,7 +32,7 @@ func (a *applier) stage(e *objectEdit, writes []record.Write) error {
 }
 
 // stepBytes is the size of the staged writes after which one step of a swap ends; see
-// record.AdminSwapInSteps. All replicas must agree on it, so it is part of the disk format.
+// record.AdminSwap. All replicas must agree on it, so it is part of the disk format.
 const stepBytes = 2 << 20
 
 // stagedWrite decodes the staged write at an iterator. The slices are valid until the iterator moves.
@@ -48,11 +48,11 @@ func stagedWrite(it *pebble.Iterator) (key, value []byte, put bool, err error) {
 }
 
 // applyStaged applies and removes an object's staged writes in key order, until their size reaches
-// limit. It reports whether any remain.
+// stepBytes. It reports whether any remain.
 //
 // It never stops between a delete and a put. Only stored keys have staged deletes, so an object whose
 // import has keys is not empty between two steps.
-func (a *applier) applyStaged(id actor.ID, limit int) (more bool, err error) {
+func (a *applier) applyStaged(id actor.ID) (more bool, err error) {
 	prefix := appendObjectKey(nil, a.shard, kindStaged, id)
 	it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)})
 	if err != nil {
@@ -68,7 +68,7 @@ func (a *applier) applyStaged(id actor.ID, limit int) (more bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if size >= limit && (!deleted || !put) {
+		if size >= stepBytes && (!deleted || !put) {
 			return true, a.out.DeleteRange(first, it.Key(), nil)
 		}
 		a.key = append(a.objectKey(kindKey, id), key...)

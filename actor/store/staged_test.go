@@ -40,7 +40,7 @@ func (s *swapTest) apply(batches ...record.Batch) {
 func (s *swapTest) stage(old map[string][]byte) {
 	all := maps.Clone(old)
 	maps.Copy(all, s.want)
-	stored, staged := record.Batch{Class: "C"}, record.Batch{Admin: record.AdminStageWrites}
+	stored, staged := record.Batch{Class: "C"}, record.Batch{Admin: record.AdminStage}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		before, had := old[key]
 		if had {
@@ -91,7 +91,7 @@ func (s *swapTest) check() (swapping bool) {
 func (s *swapTest) finish(steps int) (entries int) {
 	s.t.Helper()
 	discard := record.Batch{Admin: record.AdminDiscard, DeleteIfEmpty: true}
-	s.apply(record.Batch{Admin: record.AdminSwapInSteps}, discard)
+	s.apply(record.Batch{Admin: record.AdminSwap}, discard)
 	for entries = 1; s.check(); entries++ {
 		s.apply(append(slices.Repeat([]record.Batch{{Admin: record.AdminNextStep}}, steps), discard)...)
 	}

@@ -16,8 +16,7 @@ import (
 )
 
 // digestMarker, in raft.Log.Extensions, makes each replica hash its state as of that entry. The
-// entry itself is an Open entry of term 0, which the fence rejects. It therefore changes nothing,
-// and a release that does not know the marker handles it correctly.
+// entry itself is an Open entry of term 0, which the fence rejects. It therefore changes nothing.
 const digestMarker = "digest"
 
 // digestBytesPerSecond limits the disk and CPU time that hashing takes from requests.

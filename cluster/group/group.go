@@ -62,9 +62,6 @@ type SharedResources struct {
 	Log       *slog.Logger
 	Faults    fault.Set
 
-	// ComparesHistories reports whether all nodes understand term histories. Nil means false.
-	ComparesHistories func() bool
-
 	SnapshotEntries int64 // log entries between snapshots; 0 selects the default
 }
 
@@ -110,7 +107,7 @@ func (h *SharedResources) Open(cfg Config) (*Group, error) {
 		logs = earlySendingLog{Log: store, transport: transport}
 	}
 	history, err := termhistory.Open(logs, store, termhistory.Config{
-		Committed: g.fsm.position.Load(), Enabled: h.ComparesHistories, Diverged: cfg.Diverged,
+		Committed: g.fsm.position.Load(), Diverged: cfg.Diverged,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: start shard %d: %w", cfg.Shard, err)

@@ -67,7 +67,7 @@ type MembershipChange struct {
 	Ownership     uint64 `json:"ownership"`
 	Configuration uint64 `json:"configuration"`
 	// Round must be the latest rebalancer round in which the owner sent a report.
-	Round RebalanceRound `json:"look"` // older nodes expect the JSON key "look"
+	Round RebalanceRound `json:"round"`
 }
 
 // RebalanceRound identifies one pass of the rebalancer over all shards. Rounds are ordered by the control

@@ -333,7 +333,7 @@ func (r *runner) checkDatabases(ctx context.Context) {
 		return
 	}
 	found, err := started.CheckDatabases(ctx)
-	if err != nil { // older releases do not support the check
+	if err != nil {
 		r.result.Skipped = append(r.result.Skipped, report.SkippedItem{What: "SQL database check", Why: err.Error()})
 	}
 	r.result.Anomalies = append(r.result.Anomalies, found...)

@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-var archivedBinary = flag.String("archive-datadirs", "", "binary whose data directories TestWriteDataDirectories archives, under its file name")
+var archiveName = flag.String("archive-datadirs", "", "name under which TestWriteDataDirectories archives data directories of this build")
 
 const (
 	archiveDir = "testdata/datadirs"
@@ -68,7 +68,6 @@ func (e recordedExchange) try(t *testing.T, client *http.Client, url, adminURL s
 	t.Helper()
 	if e.Admin {
 		url = adminURL
-		e.Path = strings.Replace(e.Path, "/objects/notes%2FNotes/second/sql/query", notesQuery, 1) // as older archives have it
 	}
 	request, err := http.NewRequestWithContext(t.Context(), e.Method, url+e.Path, strings.NewReader(e.Body))
 	if err != nil {
@@ -81,8 +80,9 @@ func (e recordedExchange) try(t *testing.T, client *http.Client, url, adminURL s
 	return tryRequest(client, request)
 }
 
-// The data directories of earlier versions open with all their data, and accept further writes. The
-// nodes run in virtual time, shortly after the archive was written, so that nothing has expired.
+// The archived data directories open with all their data, and accept further writes. The nodes run in
+// virtual time, shortly after the archive was written, so that nothing has expired. If this test fails
+// after a deliberate change, see "Data formats" in CONTRIBUTING.md.
 func TestOldDataDirectories(t *testing.T) {
 	archives, err := filepath.Glob(archiveDir + "/*.zip")
 	if err != nil || len(archives) == 0 {
@@ -107,9 +107,6 @@ func checkArchivedData(t *testing.T, c *clustertest.Cluster, manifest archiveMan
 	timeDependent := regexp.MustCompile(`"remainingTtl":\d+`)
 	for _, name := range manifest.Nodes {
 		for _, e := range manifest.Exchanges {
-			if e.IdempotencyKey != "" { // development builds stored keys under other names
-				continue
-			}
 			got := e.send(t, client, c.Node(name).URL(), c.Node(name).AdminURL())
 			if timeDependent.ReplaceAllString(got, "") != timeDependent.ReplaceAllString(e.Response, "") {
 				t.Errorf("%s: %s %s = %s, want %s", name, e.Method, e.Path, got, e.Response)
@@ -183,15 +180,19 @@ func openDataDirectories(t *testing.T, dir string, names []string) *clustertest.
 	})
 	t.Cleanup(c.Close)
 	check(c.Form(names...))
-	for _, name := range names {
-		check(scripts[name].Attach(t.Context(), c.Node(name).Running()))
+	attached := make(chan error)
+	for _, name := range names { // together, because each node waits for the bundle on another
+		go func() { attached <- scripts[name].Attach(t.Context(), c.Node(name).Running()) }()
+	}
+	for range names {
+		check(<-attached)
 	}
 	return c
 }
 
-// TestWriteDataDirectories adds the archives of a version. See "Releases" in CONTRIBUTING.md.
+// TestWriteDataDirectories writes the archives of this build. See "Data formats" in CONTRIBUTING.md.
 func TestWriteDataDirectories(t *testing.T) {
-	if *archivedBinary == "" {
+	if *archiveName == "" {
 		t.Skip("needs -archive-datadirs")
 	}
 	writeArchive(t, "standalone", 1)
@@ -204,13 +205,16 @@ func writeArchive(t *testing.T, kind string, nodes int) {
 	t.Helper()
 	shards := fmt.Sprint("--shards=", clustertest.Shards)
 	c := prepareProcesses(t, nodes, shards)
-	c.binary = *archivedBinary
+	program, err := binary()
+	if err != nil {
+		t.Fatal(err)
+	}
 	dir := t.TempDir()
 	keyFile := filepath.Join(dir, archiveKeyFile)
 	if err := os.WriteFile(keyFile, bytes.Repeat([]byte("k"), 32), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	manifest := archiveManifest{Version: filepath.Base(c.binary), Started: time.Now()}
+	manifest := archiveManifest{Version: *archiveName, Started: time.Now()}
 	for i := range nodes {
 		name := fmt.Sprint("node-", i+1)
 		manifest.Nodes = append(manifest.Nodes, name)
@@ -228,7 +232,7 @@ func writeArchive(t *testing.T, kind string, nodes int) {
 		manifest.Exchanges = append(manifest.Exchanges, e)
 	}
 	admin := func(stdin string, args ...string) {
-		command := exec.Command(c.binary, append(args, "--admin", strings.TrimPrefix(c.nodes[0].adminURL, "http://"))...)
+		command := exec.Command(program, append(args, "--admin", strings.TrimPrefix(c.nodes[0].adminURL, "http://"))...)
 		command.Stdin = strings.NewReader(stdin)
 		if out, err := command.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", args, err, out)

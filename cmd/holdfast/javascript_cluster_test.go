@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -34,27 +33,25 @@ type jsCluster struct {
 	*clustertest.Cluster
 
 	t        *testing.T
-	level    int // feature level of nodes started from now on; 0 is the newest
 	attached map[string]cmd.RunningExtension
 }
 
 // withJSCluster runs a parallel test on a new jsCluster.
-func withJSCluster(t *testing.T, level int, test func(c *jsCluster)) {
+func withJSCluster(t *testing.T, test func(c *jsCluster)) {
 	t.Helper()
 	t.Parallel()
-	runJSCluster(t, level, 0, test)
+	runJSCluster(t, 0, test)
 }
 
 // runJSCluster is like withJSCluster, but does not mark the test as parallel. heartbeat is the Raft
 // heartbeat timeout, or 0 for the default.
-func runJSCluster(t *testing.T, level int, heartbeat time.Duration, test func(c *jsCluster)) {
+func runJSCluster(t *testing.T, heartbeat time.Duration, test func(c *jsCluster)) {
 	t.Helper()
 	clustertest.Bubble(t, func(t *testing.T) {
-		c := &jsCluster{t: t, level: level, attached: make(map[string]cmd.RunningExtension)}
+		c := &jsCluster{t: t, attached: make(map[string]cmd.RunningExtension)}
 		c.Cluster = clustertest.New(t, 0, func(node string, config *holdfast.Config) {
 			config.Log, config.Limits.IdleTimeout = slog.New(slog.DiscardHandler), time.Minute
 			config.Classes = map[string]actor.Class{}
-			config.FeatureLevel = c.level
 			attachment, err := javascript.Extend(cmd.Program{}, cmd.IOStreams{}).Configure(config)
 			c.check(err)
 			t.Cleanup(attachment.Close)
@@ -141,7 +138,7 @@ func buildProject(t *testing.T, dir string) *bundle.Bundle {
 // The example's counter keeps its value when its owner is killed.
 func TestJavaScriptCounterSurvivesFailover(t *testing.T) {
 	b := example(t, "typescript")
-	withJSCluster(t, 0, func(c *jsCluster) {
+	withJSCluster(t, func(c *jsCluster) {
 		c.check(c.deploy(b, 0))
 		for _, node := range c.Up() {
 			_, err := c.request("POST", c.Node(node).URL()+"/api/objects/Counter/x/increment", nil)
@@ -177,7 +174,7 @@ func TestJavaScriptSuiteOnCluster(t *testing.T) {
 func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time.Duration, elapse func(time.Duration)) (skipped bool) {
 	t.Helper()
 	t.Run(fmt.Sprint("elapse=", elapse != nil), func(t *testing.T) {
-		runJSCluster(t, 0, heartbeat, func(c *jsCluster) {
+		runJSCluster(t, heartbeat, func(c *jsCluster) {
 			defer func() { skipped = c.t.Skipped() }()
 			c.check(c.deploy(b, 0))
 			time.Sleep(heartbeat) // followers learn of the deployment with the next heartbeat
@@ -203,7 +200,7 @@ func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time
 // crash, a deployment and a partition.
 func TestJavaScriptChatUnderFaults(t *testing.T) {
 	chat := example(t, "chat")
-	withJSCluster(t, 0, func(c *jsCluster) {
+	withJSCluster(t, func(c *jsCluster) {
 		c.check(c.deploy(chat, 0))
 		room := "r"
 		for c.Owner("chat/Room", room).Name() == "a" { // node "a" is the clients' gateway and must stay up
@@ -263,20 +260,4 @@ func readChat(t *testing.T, socket *websocket.Conn, count int) (senders []string
 		senders = append(senders, m.Name)
 	}
 	return senders
-}
-
-// Deployments fail with an explanation until all nodes support the required feature level.
-func TestDeployRequiresFeatureLevel(t *testing.T) {
-	b := example(t, "typescript")
-	withJSCluster(t, 4, func(c *jsCluster) {
-		c.level = 0
-		for _, name := range c.Names() {
-			if err := c.deploy(b, 0); err == nil || !strings.Contains(err.Error(), "level") {
-				c.t.Errorf("deploy before the upgrade of %s = %v, want an error about the feature level", name, err)
-			}
-			c.Node(name).Kill()
-			c.restart(c.Node(name))
-		}
-		c.check(c.Eventually("a deployment", time.Minute, func() error { return c.deploy(b, 0) }))
-	})
 }

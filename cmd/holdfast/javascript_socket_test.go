@@ -11,7 +11,7 @@ import (
 // the time of the last automatic response, also after the object has hibernated.
 func TestWorkerSocketSurvivesFailover(t *testing.T) {
 	cases := buildProject(t, "../javascript/testdata/cases")
-	withJSCluster(t, 0, func(c *jsCluster) {
+	withJSCluster(t, func(c *jsCluster) {
 		c.check(c.deploy(cases, 0))
 		room := "r"
 		for c.Owner("cases/Room", room).Name() == "a" { // node "a" runs the Worker and must stay up

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -42,7 +41,6 @@ type simulation struct {
 	roomClass atomic.Pointer[string] // new name of class Room, if renamed
 
 	// Settings for nodes started from now on.
-	level   int                                         // feature level; 0: the newest
 	classes func(node string, c map[string]actor.Class) // modifies the classes; may be nil
 }
 
@@ -80,7 +78,6 @@ func newSimulation(t *testing.T, seed uint64, f injectedBugs) *simulation {
 
 // configure installs the test classes, checkers and injected bugs on a starting node.
 func (s *simulation) configure(node string, c *holdfast.Config) {
-	c.FeatureLevel = cmp.Or(s.level, c.FeatureLevel)
 	c.Log = slog.New(slog.NewTextHandler(s.trace, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", node)
 	c.Classes = objects.Classes()
 	c.Classes["Probe"] = newProbe(s.watch, node)

@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // nextRelease simulates a new program version: it migrates Probe, renames Room and adds a class.
@@ -94,44 +92,4 @@ func (p *simDriver) checkNewClass(upgraded int) error {
 		}
 	}
 	return nil
-}
-
-// In a rolling upgrade, new batch formats are written only after the last node supports them.
-func TestClusterUpgrade(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("slow")
-	}
-	var versions [3]atomic.Int64 // number of batches by format version, which is a batch's first byte
-	count := func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
-		versions[batch[0]].Add(1)
-		c.Commit(object, ownership, batch, done)
-	}
-	err := runScenario(t, 1, injectedBugs{commit: count}, func(p *simDriver) error {
-		p.sim.level = 1
-		if err := p.sim.Form(scenarioNodes()...); err != nil {
-			return err
-		}
-		p.load = p.sim.startDefaultLoad(scenarioNodes()...)
-		p.sim.level = 0
-		for _, name := range scenarioNodes() {
-			time.Sleep(2 * time.Second)
-			if old, now := versions[1].Load(), versions[2].Load(); old == 0 || now > 0 {
-				return errors.New("before the last node is upgraded there are batches that it cannot read, or none at all")
-			}
-			p.stopGracefully(name)
-			if err := p.healAndSettle(scenarioNodes()); err != nil {
-				return err
-			}
-		}
-		return p.sim.Eventually("batches of the new version", 10*time.Second, func() error {
-			if versions[2].Load() == 0 {
-				return errors.New("there are none")
-			}
-			return nil
-		})
-	})
-	if err != nil {
-		t.Error(err)
-	}
 }

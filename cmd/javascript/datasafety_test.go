@@ -127,7 +127,7 @@ func TestStrayPutDestroysNothing(t *testing.T) {
 			if err := json.Unmarshal([]byte(c.must("deploy", c.deployWithSecret(), "--output", "json")), &deployed); err != nil {
 				t.Fatal(err)
 			}
-			url := "http://" + c.address(0, "--admin") + strings.Replace(request.path, "VERSION", deployed.Version, 1)
+			url := "http://" + c.address(0, "--admin") + "/api/v1" + strings.Replace(request.path, "VERSION", deployed.Version, 1)
 			r, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, url, strings.NewReader(request.body))
 			r.Close = true
 			response, err := new(http.Client).Do(r)

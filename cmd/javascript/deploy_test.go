@@ -180,7 +180,7 @@ export default { fetch() {
 } }`)
 	c.must("deploy", dir)
 	known := get(t, c.url(0))
-	project := "http://" + c.address(0, "--admin") + "/projects/clicks"
+	project := "http://" + c.address(0, "--admin") + "/api/v1/projects/clicks"
 	var failures []js.UncaughtError
 	if err := json.Unmarshal([]byte(get(t, project+"/errors")), &failures); err != nil || len(failures) != 1 {
 		t.Fatalf("errors = %v, %v, want one", failures, err)

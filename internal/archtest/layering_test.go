@@ -32,7 +32,12 @@ type rule struct {
 
 const nothing = "-"
 
+// leaves are the packages that every layer may use. They depend on nothing else in this module.
+const leaves = "internal/draft"
+
 var rules = []rule{
+	{packages: leaves, only: nothing},
+
 	// The top-level layers, from the bottom up.
 	{packages: "placement", only: nothing, never: "net os time math/rand log"},
 	{packages: "actor", only: nothing, never: "github.com/hashicorp github.com/gorilla"},
@@ -144,7 +149,7 @@ func (g importGraph) violations() (found []string) {
 				deps := map[string]bool{}
 				g.collect(pkg, deps)
 				for dep := range deps {
-					if matches(dep, r.never) || r.only != "" && g[dep] != nil && !matches(dep, pattern+" "+r.only) {
+					if matches(dep, r.never) || r.only != "" && g[dep] != nil && !matches(dep, pattern+" "+leaves+" "+r.only) {
 						found = append(found, fmt.Sprintf("%s must not depend on %s", pkg, dep))
 					}
 				}

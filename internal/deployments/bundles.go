@@ -177,9 +177,6 @@ func (s *bundleStorageObject) Reports(ctx context.Context, trial int) ([]TrialLo
 
 func pinBundle(ctx context.Context, object actor.Caller, id string, revision uint64) error {
 	found, err := actor.Invoke[bool](ctx, object, "pin", projectRevision{revision})
-	if methodErr, ok := errors.AsType[*actor.RuntimeError](err); ok && methodErr.Status == http.StatusNotFound {
-		return nil // during a rolling upgrade, the owner may not have the method yet
-	}
 	if err == nil && !found {
 		return fmt.Errorf("deployment: version %s was deleted concurrently; deploy it again: %w", id, errNoBundle)
 	}

@@ -142,14 +142,3 @@ func TestStaleNodeCannotDeleteRecordedBundle(t *testing.T) {
 		})
 	}
 }
-
-func TestPinToleratesOlderOwner(t *testing.T) {
-	older := actor.ClassOf(
-		func(context.Context, actor.State) (*bundleStorageObject, error) { return new(bundleStorageObject), nil },
-		actor.Method("get", (*bundleStorageObject).Get),
-	)
-	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": older}})
-	if err := pinBundle(t.Context(), objectCaller{node, node.Target("Bundle", "a")}, "a", 1); err != nil {
-		t.Errorf("pinBundle = %v, want nil", err)
-	}
-}

@@ -65,7 +65,7 @@ const scriptEntry = "script"
 // appliedMigrations is the part of a bundle file that determines object IDs. A node that restarts
 // with a new file has no other record of the bundle that ran before.
 type appliedMigrations struct {
-	Format     int                `json:"form"`
+	Format     int                `json:"format"`
 	Script     string             `json:"script"`
 	Objects    []bundle.Binding   `json:"objects"`
 	Migrations []bundle.Migration `json:"migrations"`

@@ -36,7 +36,7 @@ type Project struct {
 	Trial    TrialLoadRequest `json:"trial,omitzero"`
 	Deployed Deployment       `json:"deployed,omitzero"`
 	// Previous is the version that was fully deployed before the current one, if any.
-	Previous string      `json:"before,omitempty"`
+	Previous string      `json:"previous,omitempty"`
 	Secrets  secrets.Set `json:"secrets,omitzero"`
 	// Public says which requests belong to the deployed version, in case its bundle cannot be read. It
 	// is nil if clients do not reach the project.
@@ -160,7 +160,7 @@ func (p *Project) inUse(v Version) bool {
 type storedProject struct {
 	Project
 
-	Format int `json:"form"`
+	Format int `json:"format"`
 }
 
 func (p *Project) encode() ([]byte, error) {

@@ -64,7 +64,7 @@ func TestProject(t *testing.T) {
 	if v, err := p.Find(strings.ToUpper(version(150).ID)); err != nil || v != version(150) {
 		t.Errorf("Find = %v, %v", v, err)
 	}
-	if _, err := decodeProject([]byte(`{"form":2}`)); err == nil || !strings.Contains(err.Error(), "upgrade the node") {
+	if _, err := decodeProject([]byte(`{"format":2}`)); err == nil || !strings.Contains(err.Error(), "upgrade the node") {
 		t.Errorf("Decode of a later format: %v", err)
 	}
 }
@@ -78,7 +78,7 @@ func FuzzDecode(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(data)
-	f.Add([]byte(`{"form":1,"deployed":{"version":"x"}}`))
+	f.Add([]byte(`{"format":1,"deployed":{"version":"x"}}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, err := decodeProject(data)
 		if err != nil {

@@ -638,7 +638,7 @@ func TestWorkerSocketEndsWithItsGrant(t *testing.T) {
 			s.send("m")
 			s.expect("m")
 		}
-		c.send(c.Node("a").AdminURL(), "", "POST /revocations?subject=alice")
+		c.send(c.Node("a").AdminURL(), "", "POST /api/v1/revocations?subject=alice")
 		alice.expect("closed 3000 token_revoked")
 		bob.expect("closed 3000 token_expired")
 	})
@@ -663,12 +663,5 @@ func TestWorkersNeedARule(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c.expect("a", "", "GET /api", "unauthenticated")
 		c.expect("a", c.user("alice"), "GET /api", "alice <nil>")
-	})
-}
-
-func TestIdentitiesWaitForTheFeatureLevel(t *testing.T) {
-	inAuthBubble(t, oneNode, func(config *holdfast.Config) { config.FeatureLevel = 7 }, func(_ *testing.T, c *authCluster) {
-		c.expect("a", c.user("alice"), "GET /objects/Room/r/who", "auth_unavailable")
-		c.expect("a", "", "GET /objects/Room/public/who", "[]")
 	})
 }

@@ -239,7 +239,6 @@ func (n *nodeBuilder) openHost() (err error) {
 		ShardOf:        n.shardOf,
 		Start:          n.cluster.StartID(),
 		Network:        network,
-		FeatureLevel:   n.cluster.FeatureLevel,
 		Clock:          n.clock,
 		Log:            n.log,
 		IdleTimeout:    cfg.Limits.IdleTimeout,
@@ -259,7 +258,6 @@ func (n *nodeBuilder) openServer() (err error) {
 	start := record.ClientGateway(n.cluster.StartID())
 	sockets, public := cfg.gatewayConfig(), cfg.serverConfig()
 	sockets.Budget, public.Budget = n.budget, n.budget
-	sockets.Sequenced = func() bool { return n.cluster.FeatureLevel() >= record.SequencedLevel }
 	sockets.Events, public.Events = m.GatewayEvents(), m.ServerEvents()
 	n.activity.ObserveClients(&public.Events, &sockets.Events)
 	public.TLS = reload.ServerTLS(n.files.httpCertificate)

@@ -21,7 +21,7 @@ const maxRPC = 32 << 20
 // followed by the structured-clone value, the web objects as JSON, and the bytes of the stream, if
 // any.
 const (
-	payloadVersion     = 2 // version 1 held only the structured-clone value
+	payloadVersion     = 1
 	payloadHeaderBytes = 9
 )
 

@@ -25,7 +25,7 @@ func TestAdminToken(t *testing.T) {
 		{"/metrics", nil, 200},
 	}
 	for _, path := range []string{
-		"/show", "/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/profile",
+		"/api/v1/show", "/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/profile",
 		"/debug/pprof/trace", "/debug/pprof/cmdline",
 	} {
 		for _, header := range []string{
@@ -36,8 +36,8 @@ func TestAdminToken(t *testing.T) {
 		}
 	}
 	calls = append(calls,
-		call{"/show", []string{"Authorization", "Bearer " + testToken}, 200},
-		call{"/show", []string{"Authorization", "bearer " + testToken, "Host", "holdfast.example.com"}, 200},
+		call{"/api/v1/show", []string{"Authorization", "Bearer " + testToken}, 200},
+		call{"/api/v1/show", []string{"Authorization", "bearer " + testToken, "Host", "holdfast.example.com"}, 200},
 		call{"/debug/pprof/", []string{"Authorization", "Bearer " + testToken}, 200},
 	)
 	for _, c := range calls {
@@ -52,7 +52,7 @@ func TestAdminToken(t *testing.T) {
 			t.Errorf("GET %s = %q: the token is in the response", c.path, body)
 		}
 	}
-	if resp, _ := s.call("POST", "/do/x/it"); resp.StatusCode != 401 {
+	if resp, _ := s.call("POST", "/api/v1/do/x/it"); resp.StatusCode != 401 {
 		t.Errorf("POST without a token = %d, want 401", resp.StatusCode)
 	}
 	if strings.Contains(s.log.String(), testToken) {
@@ -71,7 +71,7 @@ func TestAdminWithoutToken(t *testing.T) {
 		l, dial := loopback(tb)
 		return openListener{l}, dial
 	}, "")
-	for path, want := range map[string]int{"/livez": 200, "/metrics": 200, "/show": 403, "/debug/pprof/": 403} {
+	for path, want := range map[string]int{"/livez": 200, "/metrics": 200, "/api/v1/show": 403, "/debug/pprof/": 403} {
 		if resp, body := open.call("GET", path); resp.StatusCode != want || want == 403 && !strings.Contains(body, "token_not_set") {
 			t.Errorf("GET %s on an open port without a token = %d %q, want %d", path, resp.StatusCode, body, want)
 		}
@@ -82,7 +82,7 @@ func TestAdminWithoutToken(t *testing.T) {
 		"localhost:8081": 200, "127.0.0.1": 200, "[::1]:8081": 200, "127.5.6.7:1": 200, "LOCALHOST": 200,
 		"evil.example": 403, "evil.example:8081": 403, "127.0.0.1.evil.example": 403, "10.0.0.1": 403,
 	} {
-		if resp, body := local.call("GET", "/show", "Host", host); resp.StatusCode != want {
+		if resp, body := local.call("GET", "/api/v1/show", "Host", host); resp.StatusCode != want {
 			t.Errorf("GET /show of host %q = %d %q, want %d", host, resp.StatusCode, body, want)
 		}
 	}
@@ -101,7 +101,7 @@ func TestAdminRejectsCrossOrigin(t *testing.T) {
 		{"POST", []string{"Sec-Fetch-Site", "same-site"}, 403},
 		{"POST", []string{"Origin", "https://evil.example"}, 403},
 	} {
-		if resp, body := s.call(tc.method, "/do/x/it", tc.header...); resp.StatusCode != tc.want {
+		if resp, body := s.call(tc.method, "/api/v1/do/x/it", tc.header...); resp.StatusCode != tc.want {
 			t.Errorf("%s with %q = %d %q, want %d", tc.method, tc.header, resp.StatusCode, body, tc.want)
 		}
 	}
@@ -111,13 +111,13 @@ func TestCrossOriginRequestsCannotLockOut(t *testing.T) {
 	const token = "0123456789abcdef0123"
 	s := newTestServer(t, loopback, token)
 	for range 100 {
-		for method, path := range map[string]string{"POST": "/do/x/it", "GET": "/debug/pprof/cmdline"} {
+		for method, path := range map[string]string{"POST": "/api/v1/do/x/it", "GET": "/debug/pprof/cmdline"} {
 			if resp, body := s.call(method, path, "Sec-Fetch-Site", "cross-site"); resp.StatusCode != 403 {
 				t.Fatalf("cross-site %s = %d %q, want 403", method, resp.StatusCode, body)
 			}
 		}
 	}
-	if resp, body := s.call("POST", "/do/x/it", "Authorization", "Bearer "+token); resp.StatusCode != 200 {
+	if resp, body := s.call("POST", "/api/v1/do/x/it", "Authorization", "Bearer "+token); resp.StatusCode != 200 {
 		t.Errorf("the operator's request = %d %q, want 200", resp.StatusCode, body)
 	}
 }

@@ -37,14 +37,10 @@ func serveSample(t *testing.T, path string) *httptest.ResponseRecorder {
 }
 
 func TestOperationsAreServedUnderPrefix(t *testing.T) {
-	for path, deprecated := range map[string]bool{"/api/v1/trees/oak": false, "/trees/oak": true} {
-		response := serveSample(t, path)
-		if !strings.Contains(response.Body.String(), `"oak"`) || (response.Header().Get("Deprecation") != "") != deprecated {
-			t.Errorf("GET %s = %v, %s, want the tree and deprecated = %t", path, response.Header(), response.Body, deprecated)
+	for path, want := range map[string]int{"/api/v1/trees/oak": http.StatusOK, "/trees/oak": http.StatusNotFound, "/metrics": http.StatusOK} {
+		if response := serveSample(t, path); response.Code != want {
+			t.Errorf("GET %s = %d, want %d", path, response.Code, want)
 		}
-	}
-	if response := serveSample(t, "/metrics"); response.Code != http.StatusOK {
-		t.Errorf("GET /metrics = %d, want 200", response.Code)
 	}
 }
 

@@ -48,17 +48,6 @@ func JSON[T any](role Role, summary string, do func(*http.Request) (T, error), q
 // prefixed inserts Prefix into an [http.ServeMux] pattern.
 func prefixed(pattern string) string { return strings.Replace(pattern, "/", Prefix+"/", 1) }
 
-// deprecatedSince is the value of the Deprecation header (RFC 9745) of paths without Prefix.
-const deprecatedSince = "@1798243200"
-
-// deprecated marks the responses of h as deprecated.
-func deprecated(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Deprecation", deprecatedSince)
-		h.ServeHTTP(w, r)
-	})
-}
-
 // OperationFunc handles an admin request. Its result is sent as JSON, unless it is a [StreamingResult].
 type OperationFunc func(r *http.Request) (any, error)
 

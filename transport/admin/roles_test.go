@@ -84,7 +84,7 @@ func (s *roleServer) get(path, token string) (status int) {
 
 func TestRoles(t *testing.T) {
 	s := newRoleServer(t, nil, allTokenLines())
-	paths := []string{"/read", "/operate", "/data", "/both", "/debug/pprof/cmdline"}
+	paths := []string{"/api/v1/read", "/api/v1/operate", "/api/v1/data", "/api/v1/both", "/debug/pprof/cmdline"}
 	for token, want := range map[string][]int{
 		tokenOf("read"):         {200, 403, 403, 403, 403},
 		tokenOf("operate"):      {200, 200, 403, 403, 403},
@@ -104,7 +104,7 @@ func TestRoles(t *testing.T) {
 
 // Removing the last token must not turn on the access that a node without tokens grants locally.
 func TestEmptyTokenListDeniesAll(t *testing.T) {
-	if got := newRoleServer(t, nil, "# nobody\n").get("http://localhost/read", ""); got != http.StatusUnauthorized {
+	if got := newRoleServer(t, nil, "# nobody\n").get("http://localhost/api/v1/read", ""); got != http.StatusUnauthorized {
 		t.Errorf("GET /read = %d, want 401", got)
 	}
 }
@@ -119,20 +119,20 @@ func TestEndpointWithoutRoleIsRejected(t *testing.T) {
 func TestAuditLog(t *testing.T) {
 	var audit strings.Builder
 	s := newRoleServer(t, &audit, allTokenLines())
-	s.get("/read", tokenOf("both"))
-	s.get("/data", tokenOf("data"))
-	s.get("/both", tokenOf("data"))
-	s.get("/operate?fail", tokenOf("both"))
-	s.get("/operate?abort", tokenOf("operate"))
+	s.get("/api/v1/read", tokenOf("both"))
+	s.get("/api/v1/data", tokenOf("data"))
+	s.get("/api/v1/both", tokenOf("data"))
+	s.get("/api/v1/operate?fail", tokenOf("both"))
+	s.get("/api/v1/operate?abort", tokenOf("operate"))
 
 	want := []auditRecord{
-		{Stage: "started", Operator: "data", Role: "data", Path: "/data"},
-		{Stage: "finished", Operator: "data", Role: "data", Path: "/data", Status: 200},
-		{Stage: "denied", Operator: "data", Role: "operate,data", Path: "/both", Status: 403},
-		{Stage: "started", Operator: "both", Role: "operate", Path: "/operate", Query: "fail"},
-		{Stage: "finished", Operator: "both", Role: "operate", Path: "/operate", Query: "fail", Status: 409},
-		{Stage: "started", Operator: "operate", Role: "operate", Path: "/operate", Query: "abort"},
-		{Stage: "aborted", Operator: "operate", Role: "operate", Path: "/operate", Query: "abort"},
+		{Stage: "started", Operator: "data", Role: "data", Path: "/api/v1/data"},
+		{Stage: "finished", Operator: "data", Role: "data", Path: "/api/v1/data", Status: 200},
+		{Stage: "denied", Operator: "data", Role: "operate,data", Path: "/api/v1/both", Status: 403},
+		{Stage: "started", Operator: "both", Role: "operate", Path: "/api/v1/operate", Query: "fail"},
+		{Stage: "finished", Operator: "both", Role: "operate", Path: "/api/v1/operate", Query: "fail", Status: 409},
+		{Stage: "started", Operator: "operate", Role: "operate", Path: "/api/v1/operate", Query: "abort"},
+		{Stage: "aborted", Operator: "operate", Role: "operate", Path: "/api/v1/operate", Query: "abort"},
 	}
 	for i := range want {
 		want[i].Node, want[i].Method, want[i].Remote = "n1", "GET", "192.0.2.1:1234"
@@ -162,12 +162,12 @@ func TestDenialsCannotFillTheAuditLog(t *testing.T) {
 		s := newRoleServer(t, &audit, allTokenLines())
 		statuses := map[int]int{}
 		for range 200 {
-			statuses[s.get("/both?"+strings.Repeat("<", 15_000), tokenOf("data"))]++
+			statuses[s.get("/api/v1/both?"+strings.Repeat("<", 15_000), tokenOf("data"))]++
 		}
 		if records := strings.Count(audit.String(), "\n"); records != statuses[403] || statuses[429] != 200-denialBurst || audit.Len() > 100<<10 {
 			t.Errorf("statuses %v wrote %d records of %d bytes, want one per 403 and at most 100 KiB", statuses, records, audit.Len())
 		}
-		if own, other := s.get("/data", tokenOf("data")), s.get("/both", tokenOf("operate")); own != 200 || other != 403 {
+		if own, other := s.get("/api/v1/data", tokenOf("data")), s.get("/api/v1/both", tokenOf("operate")); own != 200 || other != 403 {
 			t.Errorf("afterwards, an allowed request = %d and another operator's denied one = %d, want 200 and 403", own, other)
 		}
 	})
@@ -177,21 +177,21 @@ func TestTokenGuessingIsThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, began := newRoleServer(t, nil, allTokenLines()), time.Now()
 		for range 1000 {
-			s.get("/read", "")
-			s.get("/missing", "")
+			s.get("/api/v1/read", "")
+			s.get("/api/v1/missing", "")
 		}
-		if got := s.get("/read", tokenOf("read")); got != 200 || time.Since(began) != 0 {
+		if got := s.get("/api/v1/read", tokenOf("read")); got != 200 || time.Since(began) != 0 {
 			t.Errorf("after requests without a token, an operator gets %d after %v, want 200 at once", got, time.Since(began))
 		}
 		for i := range 1050 {
-			if got := s.get("/read", fmt.Sprint("guess-", i)); got != 401 {
+			if got := s.get("/api/v1/read", fmt.Sprint("guess-", i)); got != 401 {
 				t.Fatalf("a wrong token = %d, want 401", got)
 			}
 		}
 		if took := time.Since(began); took < 90*time.Second {
 			t.Errorf("1,000 guesses beyond the burst took %v, want about 100 s", took)
 		}
-		if got := s.get("/read", tokenOf("read")); got != 200 {
+		if got := s.get("/api/v1/read", tokenOf("read")); got != 200 {
 			t.Errorf("an operator at the address of the guesses gets %d, want 200", got)
 		}
 	})
@@ -217,10 +217,10 @@ func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no space left
 
 func TestActionIsRejectedWithoutAuditRecord(t *testing.T) {
 	s := newRoleServer(t, fullDisk{}, allTokenLines())
-	if got := s.get("/operate", tokenOf("both")); got != http.StatusServiceUnavailable || s.ran != 0 || s.failed != 1 {
+	if got := s.get("/api/v1/operate", tokenOf("both")); got != http.StatusServiceUnavailable || s.ran != 0 || s.failed != 1 {
 		t.Errorf("GET /operate = %d, %d operations ran, %d failures were counted, want 503, 0 and 1", got, s.ran, s.failed)
 	}
-	if got := s.get("/read", tokenOf("both")); got != http.StatusOK {
+	if got := s.get("/api/v1/read", tokenOf("both")); got != http.StatusOK {
 		t.Errorf("GET /read = %d, want 200", got)
 	}
 }

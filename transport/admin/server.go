@@ -87,9 +87,7 @@ func New(cfg Config, log *slog.Logger) (*Server, error) {
 		if operation.Role == 0 {
 			return nil, fmt.Errorf("transport: admin endpoint %q declares no role", pattern)
 		}
-		handler := auth.protect(operation.Role, Handler(operation.Do, log))
-		mux.Handle(prefixed(pattern), handler)
-		mux.Handle(pattern, deprecated(handler)) // for the commands of an older release, as in the hooks of a Helm rollback
+		mux.Handle(prefixed(pattern), auth.protect(operation.Role, Handler(operation.Do, log)))
 	}
 	for path, profile := range map[string]http.HandlerFunc{
 		"":        pprof.Index, // also serves the named profiles

@@ -109,12 +109,12 @@ func TestAdmin(t *testing.T) {
 		{"GET", "/startupz", 200, "ok\n"},
 		{"GET", "/readyz", 503, "2 of 32 shards have no owner\n"},
 		{"GET", "/metrics", 200, "holdfast_test_total 3"},
-		{"GET", "/show", 200, `"answer": 42`},
-		{"POST", "/do/a%20b/it", 200, `"a b"`},
-		{"POST", "/reject", 503, `"code": "later"`},
-		{"POST", "/fail", 500, `"code": "internal"`},
+		{"GET", "/api/v1/show", 200, `"answer": 42`},
+		{"POST", "/api/v1/do/a%20b/it", 200, `"a b"`},
+		{"POST", "/api/v1/reject", 503, `"code": "later"`},
+		{"POST", "/api/v1/fail", 500, `"code": "internal"`},
 		{"POST", "/livez", 405, `supports GET, HEAD only`},
-		{"GET", "/reject", 405, `supports POST only`},
+		{"GET", "/api/v1/reject", 405, `supports POST only`},
 		{"GET", "/", 200, "<title>Holdfast"},
 		{"GET", "/objects/Counter/a", 404, `"code": "not_found"`},
 		{"GET", "/debug/pprof/", 200, "goroutine"},
@@ -135,7 +135,7 @@ func TestAdmin(t *testing.T) {
 		}
 	}
 	// The error ID must appear in the log.
-	_, body := s.call("POST", "/fail")
+	_, body := s.call("POST", "/api/v1/fail")
 	var e problem.Response
 	if err := json.Unmarshal([]byte(body), &e); err != nil || e.Error.ID == "" || !strings.Contains(s.log.String(), e.Error.ID) {
 		t.Errorf("POST /fail = %q, %v, want an ID that is in the log\n%s", body, err, s.log)
@@ -170,7 +170,7 @@ func TestAdminConnectionLimit(t *testing.T) {
 		}
 		held = append(held, conn)
 	}
-	if resp, body := s.call("GET", "/show", "Authorization", "Bearer "+testToken); resp.StatusCode != 200 {
+	if resp, body := s.call("GET", "/api/v1/show", "Authorization", "Bearer "+testToken); resp.StatusCode != 200 {
 		t.Errorf("GET /show during incomplete requests = %d %q, want 200", resp.StatusCode, body)
 	}
 	open := 0
@@ -204,7 +204,7 @@ func TestTokenlessRequestsBlockNobody(t *testing.T) {
 			t.Cleanup(func() { conn.Close() })
 			fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\n", path)
 			// The round trip gives the server time to start the request.
-			for _, needed := range []string{"/livez", "/metrics", "/show"} {
+			for _, needed := range []string{"/livez", "/metrics", "/api/v1/show"} {
 				if resp, body := s.call("GET", needed, "Authorization", "Bearer "+testToken); resp.StatusCode != 200 {
 					t.Fatalf("GET %s while requests for %s withhold their bodies = %d %q, want 200", needed, path, resp.StatusCode, body)
 				}

@@ -45,23 +45,6 @@ func TestMissingClassIsRetried(t *testing.T) {
 	}
 }
 
-// An older node that lacks a class returns ErrUnknownClass. The request is retried in that case
-// too.
-func TestUnknownClassFromOlderNodeIsRetried(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h, upgraded := newHop(t), time.Now().Add(time.Second)
-		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
-			if time.Now().Before(upgraded) {
-				return actor.ErrUnknownClass
-			}
-			return nil
-		}
-		if _, err := h.call(httptest.NewRequest("GET", "/", nil)); err != nil {
-			t.Errorf("a call during the upgrade = %v", err)
-		}
-	})
-}
-
 // The owner's ErrClassMissing takes precedence over later errors from other nodes.
 func TestMissingClassTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -38,9 +38,6 @@ type Config struct {
 	// reconnect at once. Default 1 s.
 	CloseSpread time.Duration
 
-	// Sequenced reports whether every node understands sequenced connections. If nil, they all do.
-	Sequenced func() bool
-
 	Events MetricHooks
 
 	// Budget is the node's memory budget. If nil, the gateway creates its own.
@@ -51,9 +48,6 @@ type Config struct {
 func (c *Config) Validate() error {
 	c.Events = c.Events.withDefaults()
 	connlimit.DefaultBudget(&c.Budget)
-	if c.Sequenced == nil {
-		c.Sequenced = func() bool { return true }
-	}
 	errs := []error{
 		connlimit.Default(&c.MessageBytes, 8<<20, "MessageBytes"),
 		connlimit.Default(&c.WindowMessages, 128, "WindowMessages"),

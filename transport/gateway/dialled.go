@@ -30,7 +30,7 @@ type dialledSocket struct {
 // Dial registers a socket for the upgrade request r to target, and returns the ID to dispatch r
 // with. class is the public class name, for metrics.
 func (g *Gateway) Dial(r *http.Request, target record.Target, class string) (actor.SocketID, record.PendingSocket, error) {
-	kind, err := g.kindOf(r)
+	kind, err := kindOf(r)
 	if err != nil {
 		return actor.SocketID{}, nil, err
 	}

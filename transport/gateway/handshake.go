@@ -33,7 +33,7 @@ func (g *Gateway) Serve(a *httpio.StatusWriter, r *http.Request, target record.T
 	if err := checkHandshake(r); err != nil {
 		return err
 	}
-	kind, err := g.kindOf(r)
+	kind, err := kindOf(r)
 	if err != nil {
 		return err
 	}
@@ -107,15 +107,13 @@ const (
 	sequencedClient                   // also resends and deduplicates messages; see sequenced.go
 )
 
-func (g *Gateway) kindOf(r *http.Request) (clientKind, error) {
+func kindOf(r *http.Request) (clientKind, error) {
 	session, err := host.HasSession(r)
 	switch sequenced := host.OffersSequencedProtocol(r); {
 	case err != nil:
 		return 0, err
 	case sequenced && !session:
 		return 0, actor.ErrSession
-	case sequenced && !g.cfg.Sequenced():
-		return 0, problem.ErrProtocolLevel
 	case sequenced:
 		return sequencedClient, nil
 	case session:
@@ -208,7 +206,7 @@ func ClaimUpgrade(r *http.Request, target record.Target, class string) (actor.So
 	if !ok {
 		return actor.SocketID{}, nil
 	}
-	kind, err := t.gateway.kindOf(r)
+	kind, err := kindOf(r)
 	if err != nil {
 		return actor.SocketID{}, err
 	}

@@ -262,9 +262,6 @@ func (s *Service) importObject(w http.ResponseWriter, r *http.Request, target re
 	switch {
 	case errors.Is(err, host.ErrHasData):
 		return errorResponse(http.StatusConflict, "exists", "The object has data. To overwrite it, add --replace.")
-	case errors.Is(err, host.ErrRestoreTooLarge):
-		return errorResponse(http.StatusRequestEntityTooLarge, "too_large",
-			"%v. The object is unchanged. Upgrade all nodes and remove --feature-level.", err)
 	case errors.Is(err, host.ErrOtherObject):
 		return errorResponse(http.StatusBadRequest, "bad_file", "%v. Check the class and name. The object's data is unchanged.", err)
 	case errors.Is(err, actor.ErrOutcomeUnknown):

@@ -135,7 +135,7 @@ func FuzzObjectsRequest(f *testing.F) {
 			if got.Class != class || !strings.EqualFold(got.ID.String(), object) || method != http.MethodPost {
 				t.Errorf("%s for %s/%s clears %+v", method, class, object, got)
 			}
-		case response.Code == http.StatusServiceUnavailable && problem.FromWireCode(word, "") != nil && len(node.freed) == 0:
+		case response.Code == http.StatusServiceUnavailable && word != "" && len(node.freed) == 0:
 		default:
 			t.Errorf("%s for %s/%s = %d %q, and %v are cleared", method, class, object, response.Code, word, node.freed)
 		}

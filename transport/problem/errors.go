@@ -35,8 +35,6 @@ var (
 	ErrVersion   = errors.New("transport: unsupported WebSocket version")
 	ErrNoUpgrade = errors.New("transport: status 101 for a request that is not a WebSocket handshake")
 	ErrNotOpened = errors.New("transport: status 101 without an accepted socket")
-
-	ErrProtocolLevel = errors.New("transport: the feature level is too low for the subprotocol")
 )
 
 // Errors of client authentication.

@@ -26,7 +26,7 @@ func TestOf(t *testing.T) {
 		{actor.ErrAborted, 500, "aborted"},
 		{actor.ErrMailboxFull, 503, "mailbox_full"},
 		{&host.QuarantineError{Wait: time.Minute}, 503, "quarantined"},
-		{actor.ErrStuck, 503, "overloaded"},
+		{actor.ErrStuck, 503, "stuck"},
 		{ErrBusy, 503, "overloaded"},
 		{&host.StorageVersionError{Stored: 2, Known: 1}, 503, "class_outdated"},
 		{actor.ErrDamaged, 503, "object_damaged"},
@@ -80,7 +80,6 @@ func TestOf(t *testing.T) {
 		{ErrMultipleCredentials, 400, "multiple_credentials"},
 		{actor.ErrForbidden, 403, "forbidden"},
 		{ErrAuthUnavailable, 503, "auth_unavailable"},
-		{actor.ErrIdentityFeatureLevel, 503, "auth_unavailable"},
 		{errors.New("anything else"), 500, "internal"},
 	} {
 		err := fmt.Errorf("actor: dispatch: %w", tc.err)

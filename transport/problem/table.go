@@ -18,9 +18,10 @@ type errorMapping struct {
 	code    string // stable; also a metric label
 	message string
 
-	wireCode string // sent between nodes; empty if only a gateway produces the error
-	reason   string // refines wireCode; older nodes ignore it
-	// details encodes the fields of an error as a suffix of wireCode, and parse decodes them.
+	// forwarded marks an error of an object's owner, which reaches the gateway as its code. No two such
+	// errors have the same code.
+	forwarded bool
+	// details encodes the fields of an error for another node, and parse decodes them.
 	details func(error) string
 	parse   func(details string) error
 }
@@ -35,29 +36,30 @@ func tables() [4]func() []errorMapping {
 func failures() []errorMapping {
 	return []errorMapping{
 		{
-			err: actor.ErrOutcomeUnknown, status: http.StatusGatewayTimeout, code: "outcome_unknown", wireCode: "outcome_unknown",
+			err: actor.ErrOutcomeUnknown, status: http.StatusGatewayTimeout, code: "outcome_unknown", forwarded: true,
 			message: "The request may or may not have taken effect. Check before you retry, or use an Idempotency-Key.",
 		},
 		{
 			match: is[*actor.FaultError], status: http.StatusInternalServerError, code: "object_failed",
-			wireCode: "fault:", details: faultDetails, parse: parseFault,
+			forwarded: true, details: faultDetails, parse: parseFault,
 			message: "The object's handler failed. Search the node's log for this error ID.",
 		},
 		{
-			err: actor.ErrHandlerTimeout, status: http.StatusInternalServerError, code: "handler_timeout", wireCode: "handler_timeout",
+			err: actor.ErrHandlerTimeout, status: http.StatusInternalServerError, code: "handler_timeout", forwarded: true,
 			message: "The object's handler timed out.",
 		},
 		{
-			err: actor.ErrAborted, status: http.StatusInternalServerError, code: "aborted", wireCode: "aborted",
+			err: actor.ErrAborted, status: http.StatusInternalServerError, code: "aborted",
+			forwarded: true, details: abortDetails, parse: parseAbort,
 			message: "The object was reset while it handled the request.",
 		},
 		{
-			err: actor.ErrResponseNotStored, status: http.StatusConflict, code: "already_completed", wireCode: "already_completed",
+			err: actor.ErrResponseNotStored, status: http.StatusConflict, code: "already_completed", forwarded: true,
 			message: "A request with this Idempotency-Key has completed and was not run again. Its response was too large to store, " +
 				"or has been deleted with the object. Read the object's state instead.",
 		},
 		{
-			err: idempotency.ErrExpired, status: http.StatusConflict, code: "idempotency_key_expired", wireCode: "key_expired",
+			err: idempotency.ErrExpired, status: http.StatusConflict, code: "idempotency_key_expired", forwarded: true,
 			message: "This retry has arrived too late to tell whether an earlier attempt took effect, and was not run. " +
 				"Check the object's state before you send the operation with a new key.",
 		},
@@ -67,7 +69,7 @@ func failures() []errorMapping {
 				"handles the route, and idempotency keys apply only to objects.",
 		},
 		{
-			err: actor.ErrPartiallyApplied, status: http.StatusConflict, code: "partially_applied", wireCode: "partially_applied",
+			err: actor.ErrPartiallyApplied, status: http.StatusConflict, code: "partially_applied", forwarded: true,
 			message: "An earlier request with this Idempotency-Key was interrupted and may have partly taken effect. " +
 				"Check the object's state, and use a new key for the remaining work.",
 		},
@@ -81,23 +83,23 @@ func rejections() []errorMapping {
 	const later = http.StatusServiceUnavailable
 	return []errorMapping{
 		{
-			err: actor.ErrMailboxFull, status: later, code: "mailbox_full", wireCode: "mailbox_full",
+			err: actor.ErrMailboxFull, status: later, code: "mailbox_full", forwarded: true,
 			message: "The object has too many queued requests. Nothing was done; try again.",
 		},
 		{
 			match: is[*host.QuarantineError], status: later, code: "quarantined",
-			wireCode: "quarantined:", details: quarantineDetails, parse: parseQuarantine,
+			forwarded: true, details: quarantineDetails, parse: parseQuarantine,
 			message: "The object is quarantined because it repeatedly crashed or blocked its node. " +
 				"Nothing was done; try again after Retry-After.",
 		},
 		{
 			match: is[*host.StorageVersionError], status: later, code: "class_outdated",
-			wireCode: "newer_version:", details: versionDetails, parse: parseVersion,
+			forwarded: true, details: versionDetails, parse: parseVersion,
 			message: "The object was written by a newer version of its class than its owner runs. " +
 				"Nothing was done. Upgrade all nodes to that version.",
 		},
 		{
-			err: actor.ErrDamaged, status: later, code: "object_damaged", wireCode: "overloaded", reason: "object_damaged",
+			err: actor.ErrDamaged, status: later, code: "object_damaged", forwarded: true,
 			message: "The object is damaged: one of its writes could not be applied. Nothing was done. An operator has to repair it.",
 		},
 		{
@@ -117,38 +119,36 @@ func rejections() []errorMapping {
 			message: "Too many invalid tokens came from your IP address. Nothing was done; wait for Retry-After, then try again.",
 		},
 		{err: ErrBusy, status: later, code: "overloaded", message: overloaded},
-		{err: actor.ErrStuck, status: later, code: "overloaded", wireCode: "stuck", message: overloaded},
-		{err: actor.ErrOverloaded, status: later, code: "overloaded", wireCode: "overloaded", message: overloaded},
 		{
-			// Older nodes ignore the reason and see only not_owner, so they still retry.
-			err: actor.ErrClassMissing, status: later, code: "class_missing", wireCode: "not_owner", reason: "class_missing",
+			err: actor.ErrStuck, status: later, code: "stuck", forwarded: true,
+			message: "A handler of the object has timed out and is still running. Nothing was done; try again.",
+		},
+		{err: actor.ErrOverloaded, status: later, code: "overloaded", forwarded: true, message: overloaded},
+		{
+			err: actor.ErrClassMissing, status: later, code: "class_missing", forwarded: true,
 			message: "Some nodes do not have this class, possibly during a rolling upgrade. Nothing was done; try again. " +
 				"If this persists, deploy the same program to all nodes.",
 		},
 		{
-			err: actor.ErrNotOwner, status: later, code: "not_owner", wireCode: "not_owner",
+			err: actor.ErrNotOwner, status: later, code: "not_owner", forwarded: true,
 			message: "No node owns the object right now. Nothing was done; try again.",
 		},
-		{
-			err: ErrProtocolLevel, status: later, code: "rejected",
-			message: "The subprotocol holdfast.v2 needs feature level 8. Nothing was done. Upgrade all nodes and remove --feature-level.",
-		},
-		{err: actor.ErrClosing, status: later, code: "closing", wireCode: "closing", message: closing},
+		{err: actor.ErrClosing, status: later, code: "closing", forwarded: true, message: closing},
 		{err: ErrClosed, status: later, code: "closing", message: closing},
 		{
-			err: actor.ErrStorageFull, status: http.StatusInsufficientStorage, code: "storage_full", wireCode: "storage_full",
+			err: actor.ErrStorageFull, status: http.StatusInsufficientStorage, code: "storage_full", forwarded: true,
 			message: "The node's disk is full. Nothing was done.",
 		},
 		{
-			err: actor.ErrRejected, status: later, code: "rejected", wireCode: "refused", // the wire code that older nodes expect
+			err: actor.ErrRejected, status: later, code: "rejected", forwarded: true,
 			message: "The request's writes were rejected. Nothing was done; try again.",
 		},
 		{
-			err: actor.ErrKeyInProgress, status: http.StatusConflict, code: "idempotency_in_progress", wireCode: "key_in_progress",
+			err: actor.ErrKeyInProgress, status: http.StatusConflict, code: "idempotency_in_progress", forwarded: true,
 			message: "A request with this Idempotency-Key is still running. Retry to get its response.",
 		},
 		{
-			err: actor.ErrTooManyIdempotencyKeys, status: http.StatusTooManyRequests, code: "too_many_idempotency_keys", wireCode: "too_many_keys",
+			err: actor.ErrTooManyIdempotencyKeys, status: http.StatusTooManyRequests, code: "too_many_idempotency_keys", forwarded: true,
 			message: "You have too many idempotency keys in this object. Nothing was done. Let a client library generate the keys, " +
 				"or try again when some have expired.",
 		},
@@ -173,25 +173,25 @@ func requestErrors() []errorMapping {
 	const tooSlow = "The request body did not arrive in time."
 	return []errorMapping{
 		{
-			err: actor.ErrKeyReused, status: http.StatusUnprocessableEntity, code: "idempotency_key_reused", wireCode: "key_reused",
+			err: actor.ErrKeyReused, status: http.StatusUnprocessableEntity, code: "idempotency_key_reused", forwarded: true,
 			message: "This Idempotency-Key was used with a different method, path, body, credential or custom header. " +
 				"The earlier attempt may have taken effect. Check that before you send the same operation with a new key.",
 		},
 		{
 			match: is[*idempotency.TimeError], status: http.StatusBadRequest, code: "idempotency_key_time",
-			wireCode: "key_time:", details: timeDetails, parse: parseTime,
+			forwarded: true, details: timeDetails, parse: parseTime,
 			message: "The time in the Idempotency-Key differs from the server's by over a minute. Nothing was done. " +
 				"Generate a new key with the time in the header Holdfast-Time.",
 		},
 		{
-			err: actor.ErrIdempotencyKey, status: http.StatusBadRequest, code: "bad_idempotency_key", wireCode: "bad_key",
+			err: actor.ErrIdempotencyKey, status: http.StatusBadRequest, code: "bad_idempotency_key", forwarded: true,
 			message: "Idempotency-Key must be a single value of 1 to 255 visible ASCII characters, optionally quoted.",
 		},
 		{
-			err: actor.ErrKeyedBody, status: http.StatusRequestEntityTooLarge, code: "body_too_large", wireCode: "keyed_body",
+			err: actor.ErrKeyedBody, status: http.StatusRequestEntityTooLarge, code: "body_too_large", forwarded: true,
 			message: "The body of a request with an Idempotency-Key must not exceed 1 MiB.",
 		},
-		{err: actor.ErrBodyTimeout, status: http.StatusRequestTimeout, code: "body_timeout", wireCode: "body_timeout", message: tooSlow},
+		{err: actor.ErrBodyTimeout, status: http.StatusRequestTimeout, code: "body_timeout", forwarded: true, message: tooSlow},
 		{err: ErrBodySlow, status: http.StatusRequestTimeout, code: "body_timeout", message: tooSlow},
 		{match: is[*http.MaxBytesError], status: http.StatusRequestEntityTooLarge, code: "body_too_large", message: tooLarge},
 		{
@@ -200,11 +200,11 @@ func requestErrors() []errorMapping {
 		},
 		{err: ErrBodyLarge, status: http.StatusRequestEntityTooLarge, code: "body_too_large", message: tooLarge},
 		{
-			err: actor.ErrBody, status: http.StatusBadRequest, code: "bad_body", wireCode: "bad_body",
+			err: actor.ErrBody, status: http.StatusBadRequest, code: "bad_body", forwarded: true,
 			message: "The request body could not be read.",
 		},
 		{
-			err: actor.ErrSession, status: http.StatusBadRequest, code: "bad_session_key", wireCode: "bad_session",
+			err: actor.ErrSession, status: http.StatusBadRequest, code: "bad_session_key", forwarded: true,
 			message: "Send one random session key of 22 to 64 letters, digits, '-' or '_'. " +
 				"If it is a subprotocol, also offer another one, such as holdfast.v1.",
 		},
@@ -225,11 +225,11 @@ func routingErrors() []errorMapping {
 	const method = http.StatusMethodNotAllowed
 	return []errorMapping{
 		{
-			err: actor.ErrUnknownClass, status: http.StatusNotFound, code: "unknown_class", wireCode: "unknown_class",
+			err: actor.ErrUnknownClass, status: http.StatusNotFound, code: "unknown_class", forwarded: true,
 			message: "Unknown class.",
 		},
 		{
-			err: actor.ErrInternalOnly, status: http.StatusForbidden, code: "objects_only", wireCode: "objects_only",
+			err: actor.ErrInternalOnly, status: http.StatusForbidden, code: "objects_only", forwarded: true,
 			message: "This class or method is internal. Only other objects may call it.",
 		},
 		{
@@ -237,7 +237,7 @@ func routingErrors() []errorMapping {
 			message: "An object name must be 1 to 1024 bytes of valid UTF-8, percent-encoded.",
 		},
 		{
-			err: actor.ErrBadID, status: http.StatusBadRequest, code: "bad_id", wireCode: "bad_id",
+			err: actor.ErrBadID, status: http.StatusBadRequest, code: "bad_id", forwarded: true,
 			message: "The object ID is not valid for this class and cluster.",
 		},
 		{
@@ -287,16 +287,12 @@ func authErrors() []errorMapping {
 			message: "The request has more than one token. Send only one.",
 		},
 		{
-			err: actor.ErrForbidden, status: http.StatusForbidden, code: "forbidden", wireCode: "forbidden",
+			err: actor.ErrForbidden, status: http.StatusForbidden, code: "forbidden", forwarded: true,
 			message: "You are not allowed to make this request.",
 		},
 		{
 			err: ErrAuthUnavailable, status: http.StatusServiceUnavailable, code: "auth_unavailable",
 			message: "The node cannot verify credentials right now. Nothing was done; try again.",
-		},
-		{
-			err: actor.ErrIdentityFeatureLevel, status: http.StatusServiceUnavailable, code: "auth_unavailable", wireCode: "identity_level",
-			message: "Authentication needs feature level 8. Nothing was done. Upgrade all nodes, and remove --feature-level.",
 		},
 	}
 }

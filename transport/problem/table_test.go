@@ -81,25 +81,20 @@ func sentinels(t *testing.T, file, pkg, comment string) (names []string) {
 func TestWireRoundTrip(t *testing.T) {
 	for _, part := range tables() {
 		for _, r := range part() {
-			if r.wireCode == "" || r.err == nil {
+			if !r.forwarded || r.err == nil {
 				continue
 			}
 			h := make(http.Header)
 			SetHeader(h, r.err)
-			if h.Get(HeaderError) != r.wireCode || h.Get(HeaderReason) != r.reason || !errors.Is(FromWireCode(r.wireCode, r.reason), r.err) {
-				t.Errorf("%v is encoded as %v and decoded as %v", r.err, h, FromWireCode(r.wireCode, r.reason))
+			if got := FromHeader(h); h.Get(HeaderError) != r.code || !errors.Is(got, r.err) {
+				t.Errorf("%v is encoded as %v and decoded as %v", r.err, h, got)
 			}
 		}
 	}
-	for wireCode, want := range map[string]error{
-		"a word of a later version": actor.ErrOutcomeUnknown, "internal": ErrPeer, "unknown_class": actor.ErrClassMissing,
-	} {
-		if got := FromHeader(http.Header{HeaderError: {wireCode}}); !errors.Is(got, want) {
-			t.Errorf("%q is read as %v, want %v", wireCode, got, want)
+	for code, want := range map[string]error{"a code of a later version": actor.ErrOutcomeUnknown, "internal": ErrPeer} {
+		if got := FromHeader(http.Header{HeaderError: {code}}); !errors.Is(got, want) {
+			t.Errorf("%q is read as %v, want %v", code, got, want)
 		}
-	}
-	if got := FromWireCode("not_owner", "a reason of a later version"); !errors.Is(got, actor.ErrNotOwner) {
-		t.Errorf("not_owner for an unknown reason is read as %v, want ErrNotOwner", got)
 	}
 }
 

@@ -16,8 +16,8 @@ import (
 
 // Response headers that carry a runtime error between nodes.
 const (
-	HeaderError  = "Holdfast-Error"  // the wire code
-	HeaderReason = "Holdfast-Reason" // optional detail
+	HeaderError   = "Holdfast-Error"         // the code
+	headerDetails = "Holdfast-Error-Details" // the fields of the error, if it has any
 )
 
 // maxReasonBytes limits the length of an ErrAborted reason that is sent to a peer.
@@ -27,18 +27,12 @@ const maxReasonBytes = 512
 func SetHeader(h http.Header, err error) {
 	for _, part := range tables() {
 		for _, r := range part() {
-			if r.wireCode == "" || !r.matches(err) {
+			if !r.forwarded || !r.matches(err) {
 				continue
 			}
-			wireCode := r.wireCode
+			h.Set(HeaderError, r.code)
 			if r.details != nil {
-				wireCode += r.details(err)
-			}
-			h.Set(HeaderError, wireCode)
-			if r.reason != "" {
-				h.Set(HeaderReason, r.reason)
-			} else if _, reason, ok := strings.Cut(err.Error(), actor.ErrAborted.Error()+": "); ok {
-				h.Set(HeaderReason, url.PathEscape(reason[:min(len(reason), maxReasonBytes)]))
+				h.Set(headerDetails, r.details(err))
 			}
 			return
 		}
@@ -46,45 +40,40 @@ func SetHeader(h http.Header, err error) {
 	h.Set(HeaderError, internal)
 }
 
-// FromHeader decodes the error in a peer's response, or returns nil. It converts ErrUnknownClass,
-// which older nodes send when they lack a class, to ErrClassMissing.
+// FromHeader decodes the error in a peer's response, or returns nil. An unrecognized code is an
+// unknown outcome.
 func FromHeader(h http.Header) error {
-	wireCode := h.Get(HeaderError)
-	if wireCode == "" {
+	code := h.Get(HeaderError)
+	switch code {
+	case "":
 		return nil
-	}
-	err := FromWireCode(wireCode, h.Get(HeaderReason))
-	if errors.Is(err, actor.ErrUnknownClass) {
-		return actor.ErrClassMissing
-	}
-	if reason, _ := url.PathUnescape(h.Get(HeaderReason)); reason != "" && errors.Is(err, actor.ErrAborted) {
-		return fmt.Errorf("%w: %s", err, reason)
-	}
-	return err
-}
-
-// FromWireCode decodes an error. It ignores an unrecognized reason, and maps an unrecognized code
-// to an unknown outcome.
-func FromWireCode(wireCode, reason string) error {
-	if wireCode == internal {
+	case internal:
 		return ErrPeer
 	}
-	found := actor.ErrOutcomeUnknown
 	for _, part := range tables() {
 		for _, r := range part() {
-			details, begins := strings.CutPrefix(wireCode, r.wireCode)
 			switch {
-			case r.wireCode == "" || !begins:
+			case !r.forwarded || r.code != code:
 			case r.parse != nil:
-				return r.parse(details)
-			case details == "" && r.reason == reason:
+				return r.parse(h.Get(headerDetails))
+			default:
 				return r.err
-			case details == "" && r.reason == "":
-				found = r.err
 			}
 		}
 	}
-	return found
+	return actor.ErrOutcomeUnknown
+}
+
+func abortDetails(err error) string {
+	_, reason, _ := strings.Cut(err.Error(), actor.ErrAborted.Error()+": ")
+	return url.PathEscape(reason[:min(len(reason), maxReasonBytes)])
+}
+
+func parseAbort(text string) error {
+	if reason, _ := url.PathUnescape(text); reason != "" {
+		return fmt.Errorf("%w: %s", actor.ErrAborted, reason)
+	}
+	return actor.ErrAborted
 }
 
 func faultDetails(err error) string {

@@ -151,13 +151,12 @@ func (p *BatchFrames) frameAfter(number uint64) int {
 	return sort.Search(len(p.frames), func(i int) bool { return p.frames[i].Frame.Number > number })
 }
 
-// TakeChange returns and clears the outbox changes for the next batch. Gateway positions are
-// included only if withAcks is set.
-func (o *Outbox) TakeChange(withAcks bool) record.OutboxChange {
+// TakeChange returns and clears the outbox changes for the next batch.
+func (o *Outbox) TakeChange() record.OutboxChange {
 	c := record.OutboxChange{Delivered: o.delivered}
 	o.delivered = nil
 	slices.Sort(c.Delivered)
-	if !o.acksChanged || !withAcks {
+	if !o.acksChanged {
 		return c
 	}
 	o.acksChanged = false

@@ -48,16 +48,16 @@ func TestOutboxRetainsUntilAcknowledged(t *testing.T) {
 		}
 	}
 	o.Acknowledge(7, 3)
-	if got := o.TakeChange(true).Delivered; !slices.Equal(got, []uint64{3}) {
+	if got := o.TakeChange().Delivered; !slices.Equal(got, []uint64{3}) {
 		t.Errorf("after the acknowledgement of 7, parts %v are delivered, want 3", got)
 	}
 	o.Acknowledge(8, 2)
 	o.Acknowledge(8, 2)
-	if got := o.TakeChange(true).Delivered; !slices.Equal(got, []uint64{1}) {
+	if got := o.TakeChange().Delivered; !slices.Equal(got, []uint64{1}) {
 		t.Errorf("after the acknowledgement of 8, parts %v are delivered, want 1", got)
 	}
 	o.Acknowledge(8, 100)
-	if got := o.TakeChange(true).Delivered; !slices.Equal(got, []uint64{4}) || o.Bytes != 0 || len(o.parts) != 0 {
+	if got := o.TakeChange().Delivered; !slices.Equal(got, []uint64{4}) || o.Bytes != 0 || len(o.parts) != 0 {
 		t.Errorf("at the end parts %v are delivered, %d bytes and %d parts left, want 4, 0, 0", got, o.Bytes, len(o.parts))
 	}
 }
@@ -69,19 +69,16 @@ func TestOutboxRecordsGatewayPositions(t *testing.T) {
 	o.Add(makeFrames(1, 10, 7, 8), maxBytes)
 	o.Add(makeFrames(3, 10, 7), maxBytes)
 	o.Add(makeFrames(4, 10, 7, 8), maxBytes)
-	if got := o.TakeChange(true); got.Delivered != nil || got.Acknowledged != nil {
+	if got := o.TakeChange(); got.Delivered != nil || got.Acknowledged != nil {
 		t.Errorf("change before any acknowledgement = %+v, want none", got)
 	}
 	o.Acknowledge(7, 3)
-	if got := o.TakeChange(false); !slices.Equal(got.Delivered, []uint64{3}) || got.Acknowledged != nil {
-		t.Errorf("change without acks = %+v, want only the delivered part", got)
-	}
 	want := []record.GatewayAck{{Gateway: 7, Frame: 1}}
-	change := o.TakeChange(true)
-	if change.Delivered != nil || !slices.Equal(change.Acknowledged, want) {
+	change := o.TakeChange()
+	if !slices.Equal(change.Delivered, []uint64{3}) || !slices.Equal(change.Acknowledged, want) {
 		t.Errorf("change = %+v, want %v", change, want)
 	}
-	if again := o.TakeChange(true); again.Acknowledged != nil {
+	if again := o.TakeChange(); again.Acknowledged != nil {
 		t.Errorf("second change = %+v, want none", again)
 	}
 
@@ -90,11 +87,11 @@ func TestOutboxRecordsGatewayPositions(t *testing.T) {
 	if got := numbers(next.After(7, 0)); !slices.Equal(got, []uint64{4}) {
 		t.Errorf("the next owner sends %v to the gateway that is ahead, want 4", got)
 	}
-	if got := next.TakeChange(true); got.Acknowledged != nil {
+	if got := next.TakeChange(); got.Acknowledged != nil {
 		t.Errorf("change after Load = %+v, want none", got)
 	}
 	next.Acknowledge(8, 2)
-	if got := next.TakeChange(true); got.Acknowledged == nil || len(got.Acknowledged) > 0 || !slices.Equal(got.Delivered, []uint64{1}) {
+	if got := next.TakeChange(); got.Acknowledged == nil || len(got.Acknowledged) > 0 || !slices.Equal(got.Delivered, []uint64{1}) {
 		t.Errorf("change with no gateway ahead = %+v, want the positions deleted", got)
 	}
 }

@@ -217,12 +217,11 @@ func (w *Buffer) Migrated() { w.changes.migrated = true }
 func (w *Buffer) HasRecord() bool { return w.stored.exists }
 
 // Seal returns the open batch and starts a new one. Call Frames.Post first. version is the class
-// version, keyTTL is the retention time of chosen idempotency keys, and withAcks allows the batch to
-// include gateway positions.
-func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, withAcks bool) *record.Batch {
+// version, and keyTTL is the retention time of chosen idempotency keys.
+func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration) *record.Batch {
 	c := &w.changes
 	b := &record.Batch{Object: object.ID, Alarm: c.alarm, Sockets: c.sockets, Auto: c.auto}
-	b.Frame, b.Outbox = w.Frames.seal(withAcks)
+	b.Frame, b.Outbox = w.Frames.seal()
 	b.Idempotency = w.Requests.seal(w.batch, keyTTL)
 	if w.ChangesObject() { // idempotency records alone do not create an object record
 		w.stored.addMetadata(b, object.Class, object.Name, version)
@@ -248,11 +247,11 @@ func (w *Buffer) Confirm(number uint64) {
 
 // FinalBatch returns the cleanup batch to commit on deactivation, or nil. If the object may be empty, the
 // batch asks the store to delete the object's record. Otherwise the batch deletes acknowledged frames.
-func (w *Buffer) FinalBatch(hasSockets, withAcks bool) *record.Batch {
+func (w *Buffer) FinalBatch(hasSockets bool) *record.Batch {
 	if w.stored.exists && w.stored.maybeEmpty && w.reply == nil && !hasSockets {
 		return &record.Batch{DeleteIfEmpty: true}
 	}
-	settled := w.Frames.outbox.TakeChange(withAcks)
+	settled := w.Frames.outbox.TakeChange()
 	if settled.Delivered == nil && settled.Acknowledged == nil {
 		return nil
 	}

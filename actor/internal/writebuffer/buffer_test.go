@@ -29,7 +29,7 @@ func TestSealIncludesAllChanges(t *testing.T) {
 	if behind := w.Frames.Post(); len(behind) > 0 {
 		t.Errorf("gateways %v are behind", behind)
 	}
-	b := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
+	b := w.Seal(record.Target{Class: "C"}, 0, time.Hour)
 	if keys := []string{b.Writes[0].Key, b.Writes[1].Key}; !slices.Equal(keys, []string{"a", "b"}) {
 		t.Errorf("the batch writes %q, want both keys in order", keys)
 	}
@@ -85,7 +85,7 @@ func TestRetainedFrameSurvivesRollback(t *testing.T) {
 		t.Error("there is nothing to seal")
 	}
 	w.Frames.Post()
-	if b := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true); b.Frame != 1 || len(b.Writes) > 0 {
+	if b := w.Seal(record.Target{Class: "C"}, 0, time.Hour); b.Frame != 1 || len(b.Writes) > 0 {
 		t.Errorf("batch has %d frames and %d writes, want only the frame", b.Frame, len(b.Writes))
 	}
 }
@@ -113,13 +113,13 @@ func TestRequestIsTrackedUntilCommitted(t *testing.T) {
 	if !w.Unsealed() || w.ChangesObject() {
 		t.Error("after Record, want Unsealed and not ChangesObject")
 	}
-	started := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
+	started := w.Seal(record.Target{Class: "C"}, 0, time.Hour)
 	if len(started.Idempotency) != 1 || started.Idempotency[0].Op != record.IdempotencyStarted || started.Idempotency[0].Expires == 0 {
 		t.Errorf("first batch = %+v, want the started record", started.Idempotency)
 	}
 	w.Confirm(1)
 	request.End([]byte("response"))
-	completed := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
+	completed := w.Seal(record.Target{Class: "C"}, 0, time.Hour)
 	if len(completed.Idempotency) != 1 || completed.Idempotency[0].Op != record.IdempotencyCompleted ||
 		string(completed.Idempotency[0].Response) != "response" {
 		t.Errorf("last batch = %+v, want the response", completed.Idempotency)

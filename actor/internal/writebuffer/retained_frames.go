@@ -48,8 +48,8 @@ func (r *RetainedFrames) HasRoom(frames []*record.Frame) bool {
 	return len(frames) == 0 || size <= r.budget.OutboxLimit()/4*3
 }
 
-func (r *RetainedFrames) seal(withAcks bool) (last uint64, change record.OutboxChange) {
-	change = r.outbox.TakeChange(withAcks)
+func (r *RetainedFrames) seal() (last uint64, change record.OutboxChange) {
+	change = r.outbox.TakeChange()
 	if len(r.current) > 0 {
 		last = r.outbox.Last
 		change.Number = r.current[0].Frame.Number

@@ -57,8 +57,7 @@ type Group struct {
 	port  *raftnet.Transport // nil on a standalone node
 	close func() error       // closes the store if Open created it
 
-	atMaxLevel atomic.Bool           // the cluster has reached this node's feature level
-	diverged   atomic.Pointer[error] // how the replica has diverged from its group, or nil
+	diverged atomic.Pointer[error] // how the replica has diverged from its group, or nil
 }
 
 // Config configures the local replica of the control group.
@@ -178,7 +177,6 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 func (g *Group) openHistory(cfg Config, store Store) (*termhistory.Log, error) {
 	history, err := termhistory.Open(store, store, termhistory.Config{
 		Committed: g.Table().Index,
-		Enabled:   func() bool { return g.FeatureLevel() >= table.RecoveryLevel },
 		Diverged: func(err error) {
 			if g.diverged.Store(&err); g.fsm.opened.Load() {
 				cfg.Diverged(err)
@@ -376,18 +374,6 @@ func (g *Group) Close() error {
 		return fmt.Errorf("cluster: close control group: %w", err)
 	}
 	return nil
-}
-
-// FeatureLevel returns the highest data format version that all nodes can read. It never decreases.
-func (g *Group) FeatureLevel() int {
-	if g.atMaxLevel.Load() {
-		return g.fsm.level
-	}
-	level := g.Table().FeatureLevel
-	if level >= g.fsm.level {
-		g.atMaxLevel.Store(true) // the level cannot rise further, so later calls skip the table's lock
-	}
-	return level
 }
 
 // RaiseLevelStandalone raises the feature level on a standalone node, which has no rebalancer.

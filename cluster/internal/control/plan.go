@@ -2,6 +2,7 @@ package control
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -55,7 +56,7 @@ func planPlacement(t *table.Table) *table.PlaceShards {
 // planFeatureLevel returns a command that raises the feature level to the highest that all members
 // support, or nil if the cluster is already there.
 func planFeatureLevel(t *table.Table, levels map[string]int) *table.RaiseFeatureLevel {
-	c := &table.RaiseFeatureLevel{Level: table.NewestFeatureLevel}
+	c := &table.RaiseFeatureLevel{Level: math.MaxInt}
 	for name, node := range t.Nodes {
 		c.Level = min(c.Level, levels[name])
 		c.Directories = append(c.Directories, node.DirectoryID)

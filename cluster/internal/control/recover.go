@@ -136,10 +136,6 @@ func (g *Group) RecoverShard(req table.RecoverShard) Response {
 	if resp, ok := g.requireLeader(); !ok {
 		return resp
 	}
-	if level := g.Table().FeatureLevel; level < table.RecoveryLevel {
-		return Response{Rejected: fmt.Sprintf("the cluster is at feature level %d, and recovering a shard needs level %d: "+
-			"stop the surviving nodes and recover their data directories instead", level, table.RecoveryLevel)}
-	}
 	if err := g.propose(table.Command{Recover: &req}); err != nil {
 		return Response{Rejected: err.Error(), Retryable: !errors.Is(err, errCommandRejected)}
 	}

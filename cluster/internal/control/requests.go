@@ -12,9 +12,9 @@ import (
 // Response is the result of a request for the control leader. The request succeeded if Rejected and
 // Leader are empty.
 type Response struct {
-	Rejected string `json:"refused,omitempty"`
+	Rejected string `json:"rejected,omitempty"`
 	// Retryable marks the failure as temporary.
-	Retryable bool `json:"later,omitempty"`
+	Retryable bool `json:"retryable,omitempty"`
 	// Conflict reports a metadata revision mismatch.
 	Conflict bool `json:"conflict,omitempty"`
 	// Leader redirects the request to another node.
@@ -23,9 +23,9 @@ type Response struct {
 	// MetadataRevision is the revision of the last metadata write.
 	MetadataRevision uint64 `json:"metadata_revision,omitempty"`
 
-	Joined     *JoinResponse       `json:"join,omitempty"`
-	Membership *MembershipResponse `json:"known,omitempty"`
-	// FeatureLevel is the highest level that the responder supports; 0 means level 1. If a join was
+	Joined     *JoinResponse       `json:"joined,omitempty"`
+	Membership *MembershipResponse `json:"membership,omitempty"`
+	// FeatureLevel is the highest level that the responder supports. If a join was
 	// rejected because the joining node is too old, the field holds the cluster's level instead.
 	FeatureLevel int `json:"feature_level,omitempty"`
 }
@@ -92,7 +92,7 @@ type MembershipRequest struct {
 // MembershipResponse is the response to a MembershipRequest.
 type MembershipResponse struct {
 	ClusterID string `json:"cluster_id"`
-	IsMember  bool   `json:"known"`
+	IsMember  bool   `json:"is_member"`
 }
 
 // CheckMembership serves a MembershipRequest or redirects to the leader.
@@ -161,10 +161,6 @@ func (g *Group) WriteMetadata(req table.WriteMetadata) Response {
 		return resp
 	}
 	t := g.Table()
-	if t.FeatureLevel < table.MetadataLevel {
-		return Response{Rejected: fmt.Sprintf("the cluster is at feature level %d, and metadata needs level %d: upgrade all nodes first",
-			t.FeatureLevel, table.MetadataLevel)}
-	}
 	if reason := req.CheckLimits(t); reason != "" {
 		return Response{Rejected: reason}
 	}

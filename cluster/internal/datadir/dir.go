@@ -20,6 +20,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/internal/draft"
 )
 
 // Errors returned by Open. The directory's data is left unchanged.
@@ -49,6 +50,7 @@ const (
 // Identity is the content of IdentityFile.
 type Identity struct {
 	Version     int    `json:"version"`
+	Draft       int    `json:"draft"`
 	Name        string `json:"name"`
 	DirectoryID string `json:"directory_id"`
 	// ClusterID is set once the node belongs to a cluster. From then on, an empty control group or
@@ -161,7 +163,7 @@ func (d *Dir) create(name string) error {
 	if _, err := rand.Read(d.id[:]); err != nil {
 		return fmt.Errorf("cluster: create data directory %s: %w", d.path, err)
 	}
-	if err := d.store(Identity{Version: directoryVersion, Name: name, DirectoryID: d.id.String()}); err != nil {
+	if err := d.store(Identity{Version: directoryVersion, Draft: draft.Number, Name: name, DirectoryID: d.id.String()}); err != nil {
 		return err
 	}
 	return d.makeSubdirs()
@@ -312,6 +314,9 @@ func decodeIdentity(data []byte) (Identity, replica.DirectoryID, error) {
 	var i Identity
 	if err := json.Unmarshal(data, &i); err != nil {
 		return Identity{}, replica.DirectoryID{}, fmt.Errorf("cluster: decode %s: %w: %w", IdentityFile, codec.ErrCorrupt, err)
+	}
+	if err := draft.Check(i.Draft); err != nil {
+		return Identity{}, replica.DirectoryID{}, fmt.Errorf("%w: use that build or an empty directory", err)
 	}
 	if i.Version != directoryVersion {
 		return Identity{}, replica.DirectoryID{}, fmt.Errorf("cluster: data directory has version %d, this program supports %d: %w",

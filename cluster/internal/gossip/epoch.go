@@ -7,8 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-// A recovered cluster appends its epoch, in hex, to the cluster ID that it gossips. Releases that
-// predate epochs therefore see another cluster, and refuse it too.
+// A recovered cluster appends its epoch, in hex, to the cluster ID that it gossips.
 
 const (
 	epochNumberBytes = 8

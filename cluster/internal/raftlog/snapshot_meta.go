@@ -23,7 +23,7 @@ type SnapshotMeta struct {
 	Servers            []raftlib.StoredServer `json:"servers"`
 	ConfigurationIndex uint64                 `json:"configuration_index"`
 	// File and Size describe the spooled content. They are set only in a pending-install marker.
-	File string `json:"received,omitempty"`
+	File string `json:"file,omitempty"`
 	Size int64  `json:"size,omitempty"`
 }
 

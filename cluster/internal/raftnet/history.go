@@ -21,11 +21,9 @@ func (t *Transport) CheckHistory(log *termhistory.Log) {
 	}
 }
 
-// withHistory adds the term history to a message if the receiver is certain to understand it.
+// withHistory adds the term history to a message.
 func (t *Transport) withHistory(m wire.Message) wire.Message {
-	if t.history != nil && t.history.Enabled() {
-		m.History = t.encodeHistory(m.Term)
-	}
+	m.History = t.encodeHistory(m.Term)
 	return m
 }
 
@@ -67,10 +65,8 @@ func (r *rpcReceiver) admitLeader(in *inboundRequest) wire.RejectReason {
 	switch {
 	case r.history == nil:
 		return wire.NotRejected
-	case in.message.History == nil && r.history.Enabled():
-		return wire.RejectNeedHistory
 	case in.message.History == nil:
-		return wire.NotRejected
+		return wire.RejectNeedHistory
 	}
 	node, _, _ := strings.Cut(string(in.sender), "/")
 	leader, err := termhistory.Decode(in.message.History)

@@ -19,8 +19,8 @@ import (
 type Command struct {
 	Form     *FormCluster       `json:"form,omitempty"`
 	Join     *JoinNode          `json:"join,omitempty"`
-	SetState *SetNodeState      `json:"mark,omitempty"`
-	Remove   *RemoveNode        `json:"forget,omitempty"`
+	SetState *SetNodeState      `json:"set_state,omitempty"`
+	Remove   *RemoveNode        `json:"remove,omitempty"`
 	Place    *PlaceShards       `json:"place,omitempty"`
 	Add      *AddReplica        `json:"add,omitempty"`
 	Drop     *DropReplica       `json:"drop,omitempty"`
@@ -123,7 +123,7 @@ func (c *FormCluster) apply(t *Table) (reason string) {
 	if c.ClusterID == "" || len(c.IDSecret) != IDSecretBytes || replica.ValidateName(c.Node) != nil || !ValidHeartbeat(c.HeartbeatMS) {
 		return "the command lacks a cluster ID, an ID secret, a heartbeat timeout or a node"
 	}
-	t.setLevel(c.FeatureLevel)
+	t.Version, t.FeatureLevel = tableVersion, c.FeatureLevel
 	t.ClusterID = c.ClusterID
 	t.IDSecret = c.IDSecret
 	t.HeartbeatMS = c.HeartbeatMS
@@ -149,8 +149,8 @@ type JoinNode struct {
 	Node        string `json:"node"`
 	DirectoryID string `json:"directory_id"`
 	Zone        string `json:"zone,omitempty"`
-	// FeatureLevel is the highest level that the node supports; 0 means FirstFeatureLevel.
-	FeatureLevel int `json:"feature_level,omitempty"`
+	// FeatureLevel is the highest level that the node supports.
+	FeatureLevel int `json:"feature_level"`
 	// Replaces is the number of a control replica that the node has discarded. The node keeps its
 	// shard replicas and gets a new control replica.
 	Replaces uint64 `json:"replaces,omitempty"`

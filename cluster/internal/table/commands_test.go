@@ -38,15 +38,15 @@ func checkApply(t *testing.T, table *Table, c Command, reason string) {
 func TestTableChanges(t *testing.T) {
 	const a, b, b2 = "0011223344556677", "1111111111111111", "2222222222222222"
 	table := &Table{}
-	checkApply(t, table, Command{Join: &JoinNode{Node: "b", DirectoryID: b}}, "not formed")
+	checkApply(t, table, Command{Join: &JoinNode{FeatureLevel: 1, Node: "b", DirectoryID: b}}, "not formed")
 	checkApply(t, table, Command{Form: testForm()}, "")
 	next := table.NextReplica
-	checkApply(t, table, Command{Join: &JoinNode{Node: "b", DirectoryID: b, Zone: "z"}}, "")
-	checkApply(t, table, Command{Join: &JoinNode{Node: "b", DirectoryID: b, Zone: "y"}}, "")
+	checkApply(t, table, Command{Join: &JoinNode{FeatureLevel: 1, Node: "b", DirectoryID: b, Zone: "z"}}, "")
+	checkApply(t, table, Command{Join: &JoinNode{FeatureLevel: 1, Node: "b", DirectoryID: b, Zone: "y"}}, "")
 	if got := table.Nodes["b"]; got != (Node{DirectoryID: b, Control: next, Zone: "y"}) || table.NextReplica != next+1 {
 		t.Errorf("b = %+v, next number %d, want control %d, zone y and %d", got, table.NextReplica, next, next+1)
 	}
-	checkApply(t, table, Command{Join: &JoinNode{Node: "x/y", DirectoryID: b}}, "name")
+	checkApply(t, table, Command{Join: &JoinNode{FeatureLevel: 1, Node: "x/y", DirectoryID: b}}, "name")
 
 	checkApply(t, table, Command{Place: &PlaceShards{Shards: []ShardPlacement{{Shard: 1, Wanted: []string{"b", "c"}}}}}, "unknown node")
 	checkApply(t, table, Command{Place: &PlaceShards{Shards: []ShardPlacement{{Shard: 9, Wanted: []string{"b"}}}}}, "shard 9")
@@ -66,7 +66,7 @@ func TestTableChanges(t *testing.T) {
 
 	// Node b loses its disk. Its old replica stays in the table until the Raft group has removed
 	// it.
-	checkApply(t, table, Command{Join: &JoinNode{Node: "b", DirectoryID: b2}}, "")
+	checkApply(t, table, Command{Join: &JoinNode{FeatureLevel: 1, Node: "b", DirectoryID: b2}}, "")
 	old := replica.ID{Node: "b", Directory: replica.DirectoryID{0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11}, Number: number}
 	if _, ok := table.Shards[1].ReplicaOn("b", b2); ok || !table.ReplicaLost(1, old) || table.Nodes["b"].Control == next {
 		t.Errorf("after the loss of b's disk shard 1 = %+v, b = %+v", table.Shards[1], table.Nodes["b"])
@@ -80,7 +80,7 @@ func TestTableChanges(t *testing.T) {
 	checkApply(t, table, Command{SetState: &SetNodeState{Node: "b", DirectoryID: b2, State: "odd"}}, "unknown node state")
 	checkApply(t, table, Command{Remove: &RemoveNode{Node: "b", DirectoryID: b2}}, "not left")
 	checkApply(t, table, Command{SetState: &SetNodeState{Node: "b", DirectoryID: b2, State: Left}}, "")
-	checkApply(t, table, Command{Join: &JoinNode{Node: "b", DirectoryID: b2}}, "decommissioned")
+	checkApply(t, table, Command{Join: &JoinNode{FeatureLevel: 1, Node: "b", DirectoryID: b2}}, "decommissioned")
 	checkApply(t, table, Command{Remove: &RemoveNode{Node: "b", DirectoryID: b}}, "")
 	if _, ok := table.Nodes["b"]; !ok {
 		t.Error("RemoveNode for a stale directory removed b")

@@ -10,34 +10,14 @@ import (
 // ErrTooOld means that the cluster writes data formats that this node cannot read.
 var ErrTooOld = errors.New("cluster: the program is too old for the cluster")
 
-// NewestFeatureLevel is the highest data format version that this build supports:
-//
-//	1  initial formats
-//	2  version 2 batches (package actor)
-//	3  class versions in batches
-//	4  SQL database pages in batches
-//	5  metadata in the cluster table
-//	6  stored page checksums, staged imports and repairs of damaged objects
-//	7  staged writes, and clusters that are restored from a backup; term histories in Raft
-//	   messages, and recovery from the loss of a quorum
-//	8  the identities of requests and sockets; sequenced connections
-//	9  imports whose staged writes are applied in steps
+// NewestFeatureLevel is the highest feature level that this build supports. A release that adds a
+// replicated format adds a level; docs/reference/formats.md lists them.
 //
 // A cluster starts at the level of the node that forms it. The control leader raises the level once
 // all members support a higher one. It never decreases.
-const NewestFeatureLevel = 9
+const NewestFeatureLevel = 1
 
-// SeedLevel is the feature level that introduced FormCluster.Control and MetadataRevision.
-const SeedLevel = 7
-
-// RecoveryLevel is the feature level that detecting divergence and recovering a shard require.
-const RecoveryLevel = 7
-
-// FirstFeatureLevel is assumed for nodes that report no level.
-const FirstFeatureLevel = 1
-
-// RaiseFeatureLevel raises the cluster's feature level. A build that does not know this command
-// exits when it reads the command.
+// RaiseFeatureLevel raises the cluster's feature level.
 type RaiseFeatureLevel struct {
 	Level int `json:"level"`
 	// Directories identifies the nodes that support Level. It must cover all members.
@@ -50,22 +30,13 @@ func (c *RaiseFeatureLevel) apply(t *Table) (reason string) {
 			return fmt.Sprintf("node %q has not reported support for feature level %d", name, c.Level)
 		}
 	}
-	t.setLevel(max(t.FeatureLevel, c.Level))
+	t.FeatureLevel = max(t.FeatureLevel, c.Level)
 	return ""
-}
-
-// setLevel sets the feature level. Above the first level it also raises the table's format version,
-// so that builds that predate feature levels reject the table.
-func (t *Table) setLevel(level int) {
-	t.FeatureLevel = level
-	if t.Version = firstTableVersion; level > FirstFeatureLevel {
-		t.Version = tableVersion
-	}
 }
 
 // CheckLevel returns ErrTooOld if level is below the cluster's feature level.
 func (t *Table) CheckLevel(node string, level int) error {
-	if level = max(level, FirstFeatureLevel); level >= t.FeatureLevel {
+	if level >= t.FeatureLevel {
 		return nil
 	}
 	return fmt.Errorf("%w: node %q reads feature level %d, and the cluster writes level %d: start it with the version of "+

@@ -24,12 +24,8 @@ func TestRaiseLevel(t *testing.T) {
 			t.Errorf("raise to %d with %v: level %d, %q, want level %d", test.level, test.directories, table.FeatureLevel, reason, test.want)
 		}
 	}
-	// Builds that predate feature levels reject the table by its version.
-	if table.Version == firstTableVersion {
-		t.Error("the table has the first version at level 2")
-	}
-	if reason := (&JoinNode{Node: "b", DirectoryID: strings.Repeat("0", len(directory))}).apply(table); !strings.Contains(reason,
+	if reason := (&JoinNode{Node: "b", FeatureLevel: 1, DirectoryID: strings.Repeat("0", len(directory))}).apply(table); !strings.Contains(reason,
 		"reads feature level 1") {
-		t.Errorf("the join of a node without a level: %q, want a rejection", reason)
+		t.Errorf("the join of a node of level 1: %q, want a rejection", reason)
 	}
 }

@@ -6,9 +6,6 @@ import (
 	"maps"
 )
 
-// MetadataLevel is the feature level that introduced metadata.
-const MetadataLevel = 5
-
 // Metadata limits. Every node holds all entries in memory, and every write goes through the control
 // group's log.
 const (

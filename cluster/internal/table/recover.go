@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// RecoverShard replaces all replicas of a shard with a new founder on Node. It needs RecoveryLevel.
+// RecoverShard replaces all replicas of a shard with a new founder on Node.
 type RecoverShard struct {
 	Shard placement.ShardID `json:"shard"`
 	// Recoveries must equal Shard.Recoveries, so that a repeated command has no effect.
@@ -64,7 +64,6 @@ const RecoveryGap = 1 << 16
 func (t *Table) Recovered(epoch replica.Epoch, survivors []string, shards []placement.ShardID) (*Table, error) {
 	next := *t
 	next.Epoch = epoch
-	next.setLevel(max(t.FeatureLevel, RecoveryLevel))
 	next.Nodes = maps.Clone(t.Nodes)
 	maps.DeleteFunc(next.Nodes, func(name string, _ Node) bool { return !slices.Contains(survivors, name) })
 	first := next.Nodes[survivors[0]]

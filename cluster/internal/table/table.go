@@ -17,9 +17,8 @@ import (
 
 // Format versions.
 const (
-	tableVersion      = 2 // from feature level 2 on
-	firstTableVersion = 1
-	commandVersion    = 1
+	tableVersion   = 1
+	commandVersion = 1
 )
 
 // MinHeartbeatTimeout is the shortest valid heartbeat timeout.
@@ -53,7 +52,7 @@ type Table struct {
 	// Configuration is the control group's latest committed configuration. It is tracked here
 	// because raft's GetConfiguration does not return the index.
 	Configuration ControlGroupMembership `json:"configuration"`
-	Metadata      MetadataSet            `json:"documents,omitzero"`
+	Metadata      MetadataSet            `json:"metadata,omitzero"`
 }
 
 // ControlGroupMembership is a Raft configuration of the control group with its log index.
@@ -145,7 +144,7 @@ func Decode(data []byte) (*Table, error) {
 	if !t.Formed() { // a snapshot may be taken before the first command
 		return &Table{Index: t.Index, Configuration: t.Configuration}, nil
 	}
-	if t.Version != firstTableVersion && t.Version != tableVersion {
+	if t.Version != tableVersion {
 		return nil, fmt.Errorf("cluster: decode table of version %d: %w", t.Version, codec.ErrUnknownVersion)
 	}
 	if err := placement.ValidateShards(len(t.Shards)); err != nil {

@@ -26,7 +26,7 @@ func TestFormCluster(t *testing.T) {
 	if reason, err := table.Apply(data); reason != "" || err != nil {
 		t.Fatalf("apply(form) = %q, %v", reason, err)
 	}
-	if !table.Formed() || table.ClusterID != "c1" || table.FeatureLevel != 1 || table.Version != firstTableVersion ||
+	if !table.Formed() || table.ClusterID != "c1" || table.FeatureLevel != 1 || table.Version != tableVersion ||
 		len(table.Shards) != 4 || table.HeartbeatMS != 500 {
 		t.Errorf("table = %+v", table)
 	}

@@ -21,8 +21,6 @@ const storeKey = "TermHistory"
 type Config struct {
 	// Committed is an index up to which the log is known to be committed before Raft starts.
 	Committed uint64
-	// Enabled reports whether all nodes of the cluster understand term histories. Nil means false.
-	Enabled func() bool
 	// Diverged is called at most once, with an error that wraps ErrDiverged, when a confirmed
 	// leader presents a conflicting history. It may be nil and must not block.
 	Diverged func(error)
@@ -87,9 +85,6 @@ func (l *Log) load() error {
 
 // Attach connects the log to its replica, which knows the commit index.
 func (l *Log) Attach(r *raft.Raft) { l.raft.Store(r) }
-
-// Enabled reports whether all nodes of the cluster understand term histories.
-func (l *Log) Enabled() bool { return l.cfg.Enabled != nil && l.cfg.Enabled() }
 
 func (l *Log) committed() uint64 {
 	if r := l.raft.Load(); r != nil {

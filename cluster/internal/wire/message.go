@@ -40,7 +40,7 @@ type Message struct {
 	Index   uint64 // previous log index for an append; otherwise the last index of the log or snapshot
 	LogTerm uint64 // term of the entry at Index
 
-	// History is the sender's encoded term history, or nil. It needs feature level 7.
+	// History is the sender's encoded term history, or nil.
 	History []byte
 
 	Commit  uint64      // MessageAppend only

@@ -27,9 +27,9 @@ const (
 	RejectStalled
 	RejectTicket
 	rejectFailed
-	RejectNeedHistory // since feature level 7
-	RejectDiverged    // only in response to a term history
-	rejectEnd         // first invalid value
+	RejectNeedHistory
+	RejectDiverged // only in response to a term history
+	rejectEnd      // first invalid value
 )
 
 // String implements fmt.Stringer.
@@ -74,7 +74,7 @@ type NumberedResponse struct {
 }
 
 // OverloadNotice returns the unsolicited response with which a node announces that its responses
-// may be late by the given time. Its ID is 0, which no request has, so older nodes ignore it.
+// may be late by the given time. Its ID is 0, which no request has.
 func OverloadNotice(grace time.Duration) NumberedResponse {
 	return NumberedResponse{Response: Response{Number: uint64(grace.Milliseconds())}}
 }

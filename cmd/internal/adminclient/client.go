@@ -48,8 +48,6 @@ type Client struct {
 	url   string // scheme and address
 	token string
 	http  *http.Client
-
-	unversioned atomic.Bool // the node has served the API only without its prefix
 }
 
 // New returns a client for an admin address. token may be empty.
@@ -83,31 +81,7 @@ func (c *Client) Do(ctx context.Context, method, path string) (*http.Response, e
 }
 
 // operation sends a request to the API and returns the body of a successful response.
-//
-// Releases before the API had a version serve it without the prefix. A newer command meets them
-// during a rolling upgrade, so it repeats a request for which the node has no endpoint.
 func (c *Client) operation(client *http.Client, request *http.Request) (io.ReadCloser, error) {
-	if c.unversioned.Load() {
-		return c.success(client, request)
-	}
-	versioned := request.Clone(request.Context())
-	versioned.URL.Path, versioned.URL.RawPath = admin.Prefix+request.URL.Path, admin.Prefix+request.URL.EscapedPath()
-	body, err := c.success(client, versioned)
-	if !HasCode(err, "not_found") || request.Body != nil && request.GetBody == nil {
-		return body, err
-	}
-	if request.GetBody != nil {
-		if request.Body, err = request.GetBody(); err != nil {
-			return nil, err
-		}
-	}
-	if body, err = c.success(client, request); err == nil {
-		c.unversioned.Store(true) // a node counts requests for unknown paths as failed logins
-	}
-	return body, err
-}
-
-func (c *Client) success(client *http.Client, request *http.Request) (io.ReadCloser, error) {
 	response, err := c.do(client, request)
 	if err != nil {
 		return nil, err
@@ -155,7 +129,7 @@ func (c *Client) Call(ctx context.Context, method, path string, into any) error 
 
 // Send is like Call, with a request body.
 func (c *Client) Send(ctx context.Context, method, path string, sent []byte, into any) error {
-	request, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(sent))
+	request, err := http.NewRequestWithContext(ctx, method, c.url+admin.Prefix+path, bytes.NewReader(sent))
 	if err != nil {
 		return fmt.Errorf("request to %s: %w", c.Address, err)
 	}
@@ -209,7 +183,7 @@ func (c *Client) CheckDatabases(ctx context.Context, visit func(inspect.Integrit
 // Stream posts an optional body of the given size and returns the response body, which the caller
 // must close. There is no size limit, and no timeout other than that of ctx.
 func (c *Client) Stream(ctx context.Context, path string, sent io.Reader, size int64) (io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url+path, sent)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url+admin.Prefix+path, sent)
 	if err != nil {
 		return nil, fmt.Errorf("request to %s: %w", c.Address, err)
 	}

@@ -21,10 +21,11 @@ import (
 
 	"github.com/holdfast-dev/holdfast/internal/backup/blob"
 	"github.com/holdfast-dev/holdfast/internal/clock"
+	"github.com/holdfast-dev/holdfast/internal/draft"
 )
 
 // formatVersion is the version of the archive's layout and of its JSON documents.
-const formatVersion = 2
+const formatVersion = 1
 
 const (
 	// FileBytes is the uncompressed size at which a snapshot or a log continues in a new file.
@@ -248,6 +249,7 @@ func (a *Archive) readAll(ctx context.Context, files []File, ahead int) iter.Seq
 // document is the envelope of an unencrypted JSON file.
 type document struct {
 	Version int             `json:"version"`
+	Draft   int             `json:"draft"`
 	SHA256  string          `json:"sha256"` // of Content
 	Content json.RawMessage `json:"content"`
 }
@@ -255,7 +257,7 @@ type document struct {
 func (a *Archive) putDocument(ctx context.Context, name string, content any) error {
 	encoded, err := json.Marshal(content)
 	if err == nil {
-		encoded, err = json.Marshal(document{Version: formatVersion, SHA256: checksum(encoded), Content: encoded})
+		encoded, err = json.Marshal(document{Version: formatVersion, Draft: draft.Number, SHA256: checksum(encoded), Content: encoded})
 	}
 	if err != nil {
 		return err
@@ -285,6 +287,8 @@ func decodeDocument(data []byte, content any) error {
 	switch err := json.Unmarshal(data, &d); {
 	case err != nil:
 		return fmt.Errorf("it is damaged or truncated: %w", err)
+	case d.Draft != draft.Number:
+		return fmt.Errorf("%w: %w", errVersion, draft.Check(d.Draft))
 	case d.Version != formatVersion:
 		return fmt.Errorf("%w %d; this release supports %d", errVersion, d.Version, formatVersion)
 	case d.SHA256 != checksum(d.Content):

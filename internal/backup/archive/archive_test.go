@@ -27,6 +27,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/draft"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -72,7 +73,7 @@ func newOneShard(t *testing.T, value []byte) *oneShard {
 }
 
 func (*oneShard) Cluster(context.Context) (ClusterInfo, error) {
-	seed, now := cluster.Seed{FeatureLevel: 7, IDSecret: make([]byte, record.IDSecretBytes)}, time.Now().Add(-time.Hour)
+	seed, now := cluster.Seed{FeatureLevel: 1, IDSecret: make([]byte, record.IDSecretBytes)}, time.Now().Add(-time.Hour)
 	return ClusterInfo{ID: testCluster, Shards: 1, Seed: seed, Earliest: now, Latest: now}, nil
 }
 
@@ -145,7 +146,7 @@ func verify(ctx context.Context, a *Archive) (decoded bool, err error) {
 	return a.Verify(ctx, p, nil)
 }
 
-// The sample in testdata was written by an earlier build, and must stay readable.
+// The sample in testdata must stay readable. See "Data formats" in CONTRIBUTING.md.
 func TestRestoreByTime(t *testing.T) {
 	sample := fmt.Sprint("testdata/version", formatVersion)
 	if *update {
@@ -325,10 +326,19 @@ func FuzzSegment(f *testing.F) {
 }
 
 func FuzzDocument(f *testing.F) {
-	f.Add(fmt.Appendf(nil, `{"version":1,"sha256":%q,"content":{}}`, checksum([]byte("{}"))))
+	f.Add(fmt.Appendf(nil, `{"version":1,"draft":%d,"sha256":%q,"content":{}}`, draft.Number, checksum([]byte("{}"))))
 	f.Fuzz(func(_ *testing.T, data []byte) {
 		if m := new(Manifest); decodeDocument(data, m) == nil {
 			m.summary()
 		}
 	})
+}
+
+func TestDocumentOfOtherDraftIsRefused(t *testing.T) {
+	for _, head := range []string{`"version":1`, `"version":2`, fmt.Sprint(`"version":1,"draft":`, draft.Number+1)} {
+		data := fmt.Appendf(nil, `{%s,"sha256":%q,"content":{}}`, head, checksum([]byte("{}")))
+		if err := decodeDocument(data, new(struct{})); !errors.Is(err, draft.ErrOther) || !errors.Is(err, errVersion) {
+			t.Errorf("decodeDocument(%s) = %v, want ErrOther and errVersion", data, err)
+		}
+	}
 }

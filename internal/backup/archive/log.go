@@ -22,7 +22,7 @@ import (
 // the segment starts follow, and then the entries. An entry is its index, its time, that time's lead
 // over Entry.At, the number of its batches, and the batches. Numbers are varints, and names and batches
 // are prefixed with their length.
-const segmentVersion = 2
+const segmentVersion = 1
 
 // Mark identifies a log entry. The time tells apart entries that have the same index in different
 // histories of a shard, which arise when a cluster is recovered or its disks are rolled back.
