@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/internal/traceexport"
+	"github.com/holdfast-dev/holdfast/cmd/internal/traceexport"
 )
 
 const serveHelp = `Holdfast runs durable objects: small, named, stateful servers. Each object has at most one

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/internal/history"
+	"github.com/holdfast-dev/holdfast/cmd/internal/history"
 )
 
 // Size of a counterLoad.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/internal/history"
+	"github.com/holdfast-dev/holdfast/cmd/internal/history"
 )
 
 // A node is repeatedly killed under load. No acknowledged write is lost and no counter value

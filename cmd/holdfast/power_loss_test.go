@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/internal/history"
+	"github.com/holdfast-dev/holdfast/cmd/internal/history"
 )
 
 // crashDisk is an in-memory disk that takes snapshots just before syncs. Each snapshot holds the

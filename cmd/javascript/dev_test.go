@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/cmd/internal/devserver"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
-	"github.com/holdfast-dev/holdfast/internal/devserver"
 )
 
 const wranglerFile = `name = "clicks"

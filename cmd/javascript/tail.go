@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/cmd/internal/devserver"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
-	"github.com/holdfast-dev/holdfast/internal/devserver"
 )
 
 func newTailCommand(s cmd.IOStreams) *cobra.Command {

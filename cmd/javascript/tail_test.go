@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd"
+	"github.com/holdfast-dev/holdfast/cmd/internal/devserver"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
-	"github.com/holdfast-dev/holdfast/internal/devserver"
 )
 
 // The tail command receives console output from every node, including messages below the nodes' log level.

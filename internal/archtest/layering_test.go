@@ -56,8 +56,8 @@ var rules = []rule{
 	{packages: ".$ actor cluster transport objects", never: "go.opentelemetry.io/otel/sdk go.opentelemetry.io/otel$"},
 
 	// Black-box checks do not depend on the code that they check.
-	{packages: "objects/suite internal/history", only: nothing},
-	{packages: "cmd/holdfast-load", only: "actor placement internal/history cmd/chaos cmd/internal transport/client transport/internal/envelope"},
+	{packages: "objects/suite cmd/internal/history", only: nothing},
+	{packages: "cmd/holdfast-load", only: "actor placement cmd/chaos cmd/internal transport/client transport/internal/envelope"},
 
 	// Within a layer, the compiler's ban on import cycles enforces most of the order. These rules
 	// cover the rest.

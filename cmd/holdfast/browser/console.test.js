@@ -297,7 +297,7 @@ test("holdfast dev serves the console without a login, but not to other sites", 
 })
 
 test("the history counts a second once, notices gaps and corrects clocks", async () => {
-  const source = readFileSync(new URL("../../../transport/admin/console/static/history.js", import.meta.url), "base64")
+  const source = readFileSync(new URL("../../../transport/internal/console/static/history.js", import.meta.url), "base64")
   const history = new (await import(`data:text/javascript;base64,${source}`)).History()
   const at = (second) => new Date(second * 1000).toISOString()
   const report = (node, now, ...seconds) => ({

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/internal/history"
+	"github.com/holdfast-dev/holdfast/cmd/internal/history"
 )
 
 // counters is the default number of objects, enough to cover several shards.
