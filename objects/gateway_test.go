@@ -15,8 +15,8 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/objects"
 )
@@ -24,7 +24,7 @@ import (
 // testGateway serves the objects of a node over in-memory connections. It has no limits; package
 // transport tests those on the real gateway.
 type testGateway struct {
-	node   *actortest.Node
+	node   *hosttest.Node
 	server *http.Server
 	dialed chan net.Conn
 	closed chan struct{}
@@ -51,7 +51,7 @@ type clientSocket struct {
 func newTestGateway(t *testing.T) *testGateway {
 	t.Helper()
 	d := &testGateway{
-		node:   actortest.New(t, host.Config{Classes: objects.Classes()}),
+		node:   hosttest.New(t, host.Config{Classes: objects.Classes()}),
 		dialed: make(chan net.Conn), closed: make(chan struct{}), sockets: make(map[actor.SocketID]*clientSocket),
 	}
 	d.open()

@@ -10,15 +10,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
 // writeRecorder records the keys that a node commits.
 type writeRecorder struct {
-	node   *actortest.Node
+	node   *hosttest.Node
 	random *regexp.Regexp // matches the random parts of keys
 
 	mu     sync.Mutex // guards writes
@@ -28,10 +28,10 @@ type writeRecorder struct {
 func newWriteRecorder(t *testing.T) *writeRecorder {
 	t.Helper()
 	l := &writeRecorder{
-		node:   actortest.New(t, host.Config{Classes: objects.Classes()}),
+		node:   hosttest.New(t, host.Config{Classes: objects.Classes()}),
 		random: regexp.MustCompile(`/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|/\d{15}\b`),
 	}
-	l.node.Committer.SetOutcome(func(c *actortest.PendingCommit) actortest.CommitOutcome {
+	l.node.Committer.SetOutcome(func(c *hosttest.PendingCommit) hosttest.CommitOutcome {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		for _, w := range c.Batch.Writes {
@@ -48,7 +48,7 @@ func newWriteRecorder(t *testing.T) *writeRecorder {
 			l.writes = append(l.writes, "-alarm")
 		case record.AlarmKeep:
 		}
-		return actortest.Apply
+		return hosttest.Apply
 	})
 	return l
 }

@@ -2,6 +2,5 @@
 // files, so tests can run in virtual time with [testing/synctest].
 //
 // [NewObject] is enough for most tests: it starts a single object that the test can call, evict,
-// crash and inspect. [New] starts a whole node, with a [Committer] that can delay, reject or lose
-// writes and a [Gateway] for WebSocket clients.
+// crash and inspect. [NewNode] is for tests that address several objects.
 package actortest

@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,19 +13,42 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Object is a durable object under test, running on its own in-memory node. To fire its alarm or
-// timers, run the test in a [testing/synctest] bubble and sleep until they are due.
-type Object struct {
-	node    *Node
-	target  record.Target
-	gateway *Gateway    // created by the first Dial after each restart
-	lost    atomic.Bool // a batch was lost; the next request needs a new ownership epoch
+// Node is an in-memory node that owns all objects.
+type Node struct {
+	tb      testing.TB
+	host    *hosttest.Node
+	classes map[string]actor.Class
+	gateway *hosttest.Gateway // created by the first Dial after each restart
+	lost    atomic.Bool       // a batch was lost; the next request needs a new ownership epoch
+	callers atomic.Uint64     // last stub ID used by CallAsObject
+}
 
-	callers  atomic.Uint64 // last stub ID used by CallAsObject
+// NewNode starts a node with the given classes. It stops when the test ends.
+func NewNode(tb testing.TB, classes map[string]actor.Class) *Node {
+	tb.Helper()
+	n := &Node{tb: tb, host: hosttest.New(tb, host.Config{}), classes: maps.Clone(classes)}
+	n.host.SetClasses(n.classes)
+	return n
+}
+
+// Object returns the object with the given class and name. It fails the test if either is invalid.
+func (n *Node) Object(class, name string) *Object {
+	n.tb.Helper()
+	return &Object{node: n, class: class, target: n.host.Target(class, name)}
+}
+
+// Object is a durable object under test. To fire its alarm or timers, run the test in a
+// [testing/synctest] bubble and sleep until they are due. The methods that simulate a failure or a
+// restart affect all objects of its node.
+type Object struct {
+	node     *Node
+	class    string
+	target   record.Target
 	identity actor.Identity
 }
 
@@ -37,9 +61,14 @@ const callerStart = 1 << 40
 // The map others holds any further classes that the object calls, and may be nil.
 func NewObject(tb testing.TB, class actor.Class, others map[string]actor.Class) *Object {
 	tb.Helper()
-	n := newNode(tb, host.Config{Classes: others}, map[string]actor.Class{objectClass: class})
-	return &Object{node: n, target: n.Target(objectClass, "a")}
+	classes := map[string]actor.Class{}
+	maps.Copy(classes, others)
+	classes[objectClass] = class
+	return NewNode(tb, classes).Object(objectClass, "a")
 }
+
+// ID returns the object's ID.
+func (o *Object) ID() actor.ID { return o.target.ID }
 
 // SetIdentity sets the client of later calls and sockets. The initial client is anonymous.
 func (o *Object) SetIdentity(id actor.Identity) { o.identity = id }
@@ -51,10 +80,10 @@ func (o *Object) Call(method, path, body string) (status int, response string, e
 }
 
 func (o *Object) call(r *http.Request) (status int, response string, err error) {
-	if o.lost.Swap(false) {
-		o.node.advanceEpoch()
+	if o.node.lost.Swap(false) {
+		o.node.host.AdvanceEpoch()
 	}
-	resp, response, err := o.node.StartRequest(o.target, r.WithContext(actor.WithIdentity(r.Context(), o.identity))).Wait()
+	resp, response, err := o.node.host.StartRequest(o.target, r.WithContext(actor.WithIdentity(r.Context(), o.identity))).Wait()
 	if err != nil {
 		return 0, "", err
 	}
@@ -64,7 +93,7 @@ func (o *Object) call(r *http.Request) (status int, response string, err error) 
 // CallAsObject is like Call, but the request appears to come from another object and so may reach
 // internal classes and methods.
 func (o *Object) CallAsObject(method, path, body string) (status int, response string, err error) {
-	position := callorder.Position{Start: callerStart, Stub: o.callers.Add(1), Number: 1, Base: 1}
+	position := callorder.Position{Start: callerStart, Stub: o.node.callers.Add(1), Number: 1, Base: 1}
 	ctx := callorder.WithPosition(context.Background(), func() callorder.Position { return position })
 	return o.call(httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body)))
 }
@@ -73,32 +102,41 @@ func (o *Object) CallAsObject(method, path, body string) (status int, response s
 // Failover and Reload, but not Evict, Crash or Upgrade.
 func (o *Object) Dial(path string) *Socket {
 	o.node.tb.Helper()
-	if o.gateway == nil || o.gateway.id != record.ClientGateway(o.node.cfg.Start) {
-		o.gateway = o.node.NewGateway()
+	if o.node.gateway == nil {
+		o.node.gateway = o.node.host.NewGateway()
 	}
-	o.gateway.SetIdentity(o.identity)
-	return o.gateway.Dial(o.target, path)
+	o.node.gateway.SetIdentity(o.identity)
+	return &Socket{o.node.gateway.Dial(o.target, path)}
 }
 
 // Evict deactivates the object, as an idle timeout or a shutdown would. The next event activates it
 // again.
 func (o *Object) Evict() {
 	o.node.tb.Helper()
-	o.node.Restart()
+	o.node.host.Restart()
+	o.node.gateway = nil
 }
 
 // Crash crashes and restarts the object's node. Uncommitted writes are lost.
 func (o *Object) Crash() {
 	o.node.tb.Helper()
-	o.node.Crash(nil)
+	o.node.host.Crash(nil)
+	o.node.gateway = nil
 }
 
 // Upgrade replaces the object's class and restarts it on the same storage. Use it to test
 // migrations.
 func (o *Object) Upgrade(class actor.Class) {
 	o.node.tb.Helper()
-	o.node.dynamic[objectClass] = class
-	o.node.Restart()
+	o.node.host.Stop()
+	o.setClass(class)
+	o.Evict()
+}
+
+func (o *Object) setClass(class actor.Class) {
+	o.node.tb.Helper()
+	o.node.classes[o.class] = class
+	o.node.host.SetClasses(o.node.classes)
 }
 
 // Move simulates a drain or rebalance. BeforeDeactivate runs, and the object is constructed again if
@@ -107,7 +145,7 @@ func (o *Object) Move() {
 	o.node.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	o.node.Host.Shards().Leave(ctx, shardOf(o.target.ID))
+	o.node.host.Host.Shards().Leave(ctx, hosttest.ShardOf(o.target.ID))
 	o.Failover()
 }
 
@@ -115,11 +153,11 @@ func (o *Object) Move() {
 // BeforeDeactivate does not run.
 func (o *Object) Failover() {
 	o.node.tb.Helper()
-	o.node.advanceEpoch()
-	if o.gateway == nil || o.gateway.id != record.ClientGateway(o.node.cfg.Start) {
+	o.node.host.AdvanceEpoch()
+	if o.node.gateway == nil {
 		return
 	}
-	if err := o.gateway.attach(o.target.ID); err != nil {
+	if err := o.node.gateway.Attach(); err != nil {
 		o.node.tb.Fatal(err)
 	}
 }
@@ -127,13 +165,10 @@ func (o *Object) Failover() {
 // Reload simulates a deployment: it replaces the object's class while the node keeps running.
 func (o *Object) Reload(class actor.Class) {
 	o.node.tb.Helper()
-	o.node.dynamic[objectClass] = class
-	if err := o.node.Host.Classes().Set(o.node.dynamic); err != nil {
-		o.node.tb.Fatal(err)
-	}
+	o.setClass(class)
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	if err := o.node.Host.Reload(ctx, objectClass, func(actor.ID) bool { return true }); err != nil {
+	if err := o.node.host.Host.Reload(ctx, o.class, func(actor.ID) bool { return true }); err != nil {
 		o.node.tb.Fatal(err)
 	}
 }
@@ -141,11 +176,11 @@ func (o *Object) Reload(class actor.Class) {
 // LoseNextBatch drops the object's next batch of writes, as a failover might. The request that made
 // the writes fails with [actor.ErrOutcomeUnknown].
 func (o *Object) LoseNextBatch() {
-	o.node.Committer.SetOutcome(func(*PendingCommit) CommitOutcome {
-		if o.lost.Swap(true) {
-			return Reject // later batches depend on the lost one
+	o.node.host.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome {
+		if o.node.lost.Swap(true) {
+			return hosttest.Reject // later batches depend on the lost one
 		}
-		return UnknownDropped
+		return hosttest.UnknownDropped
 	})
 }
 
@@ -153,7 +188,7 @@ func (o *Object) LoseNextBatch() {
 func (o *Object) Stored() map[string]string {
 	o.node.tb.Helper()
 	all := make(map[string]string)
-	err := o.node.store.List(o.target.ID, store.Range{}, func(key string, value []byte) bool {
+	err := o.node.host.Store().List(o.target.ID, store.Range{}, func(key string, value []byte) bool {
 		all[key] = string(value[1:]) // skip the encoding tag
 		return true
 	})
@@ -166,18 +201,9 @@ func (o *Object) Stored() map[string]string {
 // Alarm returns the time of the object's committed alarm, and whether one is set.
 func (o *Object) Alarm() (at time.Time, ok bool) {
 	o.node.tb.Helper()
-	record, ok, err := o.node.store.Alarm(o.target.ID)
+	record, ok, err := o.node.host.Store().Alarm(o.target.ID)
 	if err != nil {
 		o.node.tb.Fatal(err)
 	}
 	return time.UnixMilli(record.Due), ok
-}
-
-func (n *Node) advanceEpoch() {
-	n.Committer.SetOutcome(nil)
-	n.Committer.NextOwnership()
-	ownership, _ := n.Committer.Ownership(actor.ID{}) // an Object never injects ownership errors
-	for shard := range uint32(shards) {
-		n.Host.Shards().SetOwnership(shard, ownership)
-	}
 }

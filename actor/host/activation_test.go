@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -62,7 +62,7 @@ func TestBusyObjectIsNotEvicted(t *testing.T) {
 }
 
 func TestObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
-	g := (*actortest.Gateway)(nil)
+	g := (*hosttest.Gateway)(nil)
 	class := behavior{serve: routes{
 		"/nothing": func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
 		"/read":    value,
@@ -176,7 +176,7 @@ func TestNumberOfActivationsIsLimited(t *testing.T) {
 	}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, MaxActivations: 3}
 	inBubbleWith(t, cfg, func(b *testNode) {
-		call := func(name string) *actortest.Call { return b.StartCall(b.Target("Thing", name), "GET", "/", "") }
+		call := func(name string) *hosttest.Call { return b.StartCall(b.Target("Thing", name), "GET", "/", "") }
 		for _, name := range []string{"a", "b", "c", "a", "d", "a", "b"} {
 			b.wantBody(call(name), name, "")
 			advance(1)
@@ -210,7 +210,7 @@ func TestMailboxIsLimited(t *testing.T) {
 	t.Run("calls", func(t *testing.T) {
 		inBubble(t, class, func(b *testNode) {
 			b.begin("/hold", "")
-			var calls []*actortest.Call
+			var calls []*hosttest.Call
 			for range 1024 {
 				calls = append(calls, b.StartCall(b.thing, "GET", "/", ""))
 			}

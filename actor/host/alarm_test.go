@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 // setAlarm is a route that sets the alarm to a duration from now.
@@ -425,7 +425,7 @@ func TestLostAlarmCommitUsesNoRetry(t *testing.T) {
 	class := alarmClass(&d, nil)
 	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=1s")
-		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.Reject })
+		b.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { return hosttest.Reject })
 		for range 20 {
 			advance(time.Second)
 			b.Committer.NextOwnership()

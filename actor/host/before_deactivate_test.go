@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -130,7 +130,7 @@ func (g *game) BeforeDeactivate(ctx context.Context, reason actor.DeactivationRe
 }
 
 // checkTicks reports whether a socket has received the ticks from 1 to at least n, each once.
-func checkTicks(s *actortest.Socket, n int) error {
+func checkTicks(s *hosttest.Socket, n int) error {
 	got := s.Received()
 	for i, tick := range got {
 		if tick != strconv.Itoa(i+1) {
@@ -144,7 +144,7 @@ func checkTicks(s *actortest.Socket, n int) error {
 }
 
 // failover starts a new ownership epoch, and attaches the socket as its gateway would.
-func (b *testNode) failover(s *actortest.Socket) {
+func (b *testNode) failover(s *hosttest.Socket) {
 	b.t.Helper()
 	b.Committer.NextOwnership()
 	epoch, err := b.Committer.Ownership(b.thing.ID)

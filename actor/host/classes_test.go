@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 func TestNewReportsAllClassErrors(t *testing.T) {
@@ -253,7 +254,7 @@ func TestInterruptedDeletion(t *testing.T) {
 		if deleted, err := b.Host.Classes().DeleteObjects(ctx, "Thing"); deleted != 0 || err != nil {
 			t.Errorf("DeleteObjects that is cut short = %d, %v; want 0", deleted, err)
 		}
-		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.UnknownDropped })
+		b.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { return hosttest.UnknownDropped })
 		b.Committer.Release()
 		if deleted, err := b.Host.Classes().DeleteObjects(b.t.Context(), "Thing"); deleted != 0 || err == nil {
 			t.Errorf("DeleteObjects whose batch is lost = %d, %v; want an error", deleted, err)

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 func TestLostBatchIsInvisible(t *testing.T) {
@@ -25,7 +25,7 @@ func TestLostBatchIsInvisible(t *testing.T) {
 		lost := b.begin("/put?key=k", "lost")
 		reader := b.begin("/value?key=k", "")
 		after := b.begin("/put?key=k2", "lost too")
-		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.Reject })
+		b.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { return hosttest.Reject })
 		b.Committer.Release()
 		b.wantErr(lost, "the lost write", actor.ErrRejected)
 		b.wantErr(reader, "the read of it", actor.ErrRejected)
@@ -93,8 +93,8 @@ func TestOutcomeOfLostBatch(t *testing.T) {
 		{"the batch after an outside function", "/outside", 1, unknown, unknown},
 		{"the batch after a call", "/call", 1, unknown, unknown},
 	} {
-		for outcome, want := range map[actortest.CommitOutcome]error{
-			actortest.Reject: c.rejected, actortest.UnknownDropped: c.unknown, actortest.UnknownApplied: c.unknown,
+		for outcome, want := range map[hosttest.CommitOutcome]error{
+			hosttest.Reject: c.rejected, hosttest.UnknownDropped: c.unknown, hosttest.UnknownApplied: c.unknown,
 		} {
 			inBubble(t, class, func(b *testNode) {
 				b.Committer.Hold()
@@ -125,13 +125,13 @@ func TestOutcomeOfLostBatch(t *testing.T) {
 	}
 }
 
-func loseBatch(number int, outcome actortest.CommitOutcome) func(*actortest.PendingCommit) actortest.CommitOutcome {
+func loseBatch(number int, outcome hosttest.CommitOutcome) func(*hosttest.PendingCommit) hosttest.CommitOutcome {
 	seen := 0
-	return func(*actortest.PendingCommit) actortest.CommitOutcome {
+	return func(*hosttest.PendingCommit) hosttest.CommitOutcome {
 		if seen++; seen == number {
 			return outcome
 		}
-		return actortest.Apply
+		return hosttest.Apply
 	}
 }
 
@@ -149,7 +149,7 @@ func TestWriterBehindLostBatchGetsUnknown(t *testing.T) {
 		b.Committer.Hold()
 		syncing := b.begin("/sync", "")
 		other := b.begin("/put?key=k", "v") // its batch is sealed while the first one syncs
-		b.Committer.SetOutcome(loseBatch(2, actortest.Reject))
+		b.Committer.SetOutcome(loseBatch(2, hosttest.Reject))
 		b.Committer.Step(2)
 		b.wantErr(other, "the rejected write", actor.ErrRejected)
 		// The synced write has committed, but the response depends on the other request's failed batch.
@@ -218,7 +218,7 @@ func TestQueuedRequestsSurviveEpochChange(t *testing.T) {
 	}.class()
 	inBubble(t, class, func(b *testNode) {
 		holding := b.begin("/hold", "")
-		var queued []*actortest.Call
+		var queued []*hosttest.Call
 		for i := range 4 {
 			queued = append(queued, b.begin(fmt.Sprintf("/%d", i), ""))
 		}
@@ -241,9 +241,9 @@ func TestQueuedRequestsSurviveEpochChange(t *testing.T) {
 func TestOwnershipLossRacesWithCommits(t *testing.T) {
 	// The test commits three batches and varies the outcome of the second. This map gives the error
 	// that the second caller should get if that outcome arrives before ownership is lost.
-	outcomes := map[actortest.CommitOutcome]error{
-		actortest.Apply: nil, actortest.Reject: actor.ErrRejected,
-		actortest.UnknownApplied: actor.ErrOutcomeUnknown, actortest.UnknownDropped: actor.ErrOutcomeUnknown,
+	outcomes := map[hosttest.CommitOutcome]error{
+		hosttest.Apply: nil, hosttest.Reject: actor.ErrRejected,
+		hosttest.UnknownApplied: actor.ErrOutcomeUnknown, hosttest.UnknownDropped: actor.ErrOutcomeUnknown,
 	}
 	for outcome, reported := range outcomes {
 		for _, responsesFirst := range []bool{true, false} {
@@ -251,7 +251,7 @@ func TestOwnershipLossRacesWithCommits(t *testing.T) {
 				inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *testNode) {
 					b.Committer.Hold()
 					b.Committer.SetOutcome(loseBatch(2, outcome))
-					var calls []*actortest.Call
+					var calls []*hosttest.Call
 					for i := range 3 {
 						calls = append(calls, b.begin(fmt.Sprintf("/put?key=%d", i), "v"))
 					}

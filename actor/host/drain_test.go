@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 // TestDrain has the cases of "Draining" in DESIGN.md. A reload and a handover behave alike.
@@ -41,7 +41,7 @@ func TestDrain(t *testing.T) {
 	} {
 		for _, operation := range []string{"reload", "handover"} {
 			t.Run(name+", "+operation, func(t *testing.T) {
-				inBubbleOf(t, gameOptions{}.class(), host.Config{Network: new(actortest.Network)}, func(b *testNode) {
+				inBubbleOf(t, gameOptions{}.class(), host.Config{Network: new(hosttest.Network)}, func(b *testNode) {
 					const lead = 1005 * ms
 					b.NewGateway().Dial(b.thing, "/socket")
 					var clients sync.WaitGroup

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -57,7 +57,7 @@ func TestSocketsOfAMissingGateway(t *testing.T) {
 	l := new(closeRecorder)
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": l.class()},
-		Network: &actortest.Network{IsGone: func(uint64) bool { return over.Load() }},
+		Network: &hosttest.Network{IsGone: func(uint64) bool { return over.Load() }},
 	}
 	inBubbleWith(t, cfg, func(b *testNode) {
 		g := b.NewGateway()
@@ -94,7 +94,7 @@ func TestSocketsOfAMissingGateway(t *testing.T) {
 func TestCloseThatIsLostDuringALoad(t *testing.T) {
 	var asked func()
 	l := new(closeRecorder)
-	cfg := host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: &actortest.Network{IsGone: func(uint64) bool {
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: &hosttest.Network{IsGone: func(uint64) bool {
 		asked()
 		return false
 	}}}
@@ -134,7 +134,7 @@ func TestAcceptForAMissingGateway(t *testing.T) {
 	l := new(closeRecorder)
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": l.class()},
-		Network: &actortest.Network{IsGone: func(uint64) bool { return false }},
+		Network: &hosttest.Network{IsGone: func(uint64) bool { return false }},
 	}
 	inBubbleWith(t, cfg, func(b *testNode) {
 		g := b.NewGateway()
@@ -255,7 +255,7 @@ func TestAttach(t *testing.T) {
 }
 
 // attachingGateway implements record.ReattachingGateway.
-type attachingGateway struct{ *actortest.Gateway }
+type attachingGateway struct{ *hosttest.Gateway }
 
 func (attachingGateway) OwnershipEnded(func(actor.ID) bool) {}
 
@@ -263,7 +263,7 @@ func (attachingGateway) OwnershipEnded(func(actor.ID) bool) {}
 // socket and attaching again, in an endless loop.
 func TestAttachOpensNoSocketThatHasEnded(t *testing.T) {
 	l := new(closeRecorder)
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: new(actortest.Network)}, func(b *testNode) {
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: new(hosttest.Network)}, func(b *testNode) {
 		g := b.NewGateway()
 		b.Host.Sockets().AddGateway(g.ID(), attachingGateway{g})
 		socket := g.Dial(b.thing, "/")
@@ -339,7 +339,7 @@ func TestAttachHidesUncommittedClose(t *testing.T) {
 		if !attached {
 			t.Error("not attached")
 		}
-		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.UnknownDropped })
+		b.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { return hosttest.UnknownDropped })
 		b.Committer.Release()
 		synctest.Wait()
 		b.Committer.SetOutcome(nil)
@@ -358,11 +358,11 @@ func TestUndeliveredClosesEndWithOwnership(t *testing.T) {
 		g := b.NewGateway()
 		lose := func(round string) {
 			t.Helper()
-			var sockets []*actortest.Socket
+			var sockets []*hosttest.Socket
 			for i := range objects {
 				sockets = append(sockets, g.Dial(b.Target("Thing", fmt.Sprint(round, i)), "/"))
 			}
-			b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.UnknownDropped })
+			b.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { return hosttest.UnknownDropped })
 			for _, socket := range sockets {
 				socket.Close(actor.CloseInfo{Code: 1006}, nil)
 			}

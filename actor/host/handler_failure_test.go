@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 // A Go handler reports an ordinary failure with a status, not with a panic.
@@ -79,7 +79,7 @@ func TestPanicDropsTheWritesSinceTheLastYield(t *testing.T) {
 		gate.open()
 		synctest.Wait()
 		// The next activation starts once the previous activation's sealed batches have committed.
-		var queued []*actortest.Call
+		var queued []*hosttest.Call
 		for _, key := range []string{"sealed", "unsealed", "earlier", "in-flight"} {
 			queued = append(queued, b.begin("/value?key="+key, ""))
 		}
@@ -113,7 +113,7 @@ func TestQueuedEventsSurvivePanicInOrder(t *testing.T) {
 	}.class()
 	inBubble(t, class, func(b *testNode) {
 		panicking := b.begin("/panic", "")
-		var calls []*actortest.Call
+		var calls []*hosttest.Call
 		want := "start /panic start"
 		for i := range 20 {
 			path := fmt.Sprintf("/%d", i)
@@ -196,13 +196,13 @@ func TestConstructorThatFails(t *testing.T) {
 	inBubble(t, class, func(b *testNode) {
 		for _, name := range []string{"a", "b", "nothing"} {
 			target := b.Target("Thing", name)
-			calls := []*actortest.Call{b.StartCall(target, "GET", "/", ""), b.StartCall(target, "GET", "/", "")}
+			calls := []*hosttest.Call{b.StartCall(target, "GET", "/", ""), b.StartCall(target, "GET", "/", "")}
 			for _, c := range calls {
 				b.wantFault(c, "a call of "+name)
 			}
 		}
 		slow := b.Target("Thing", "slow")
-		calls := []*actortest.Call{b.StartCall(slow, "GET", "/", ""), b.StartCall(slow, "GET", "/", "")}
+		calls := []*hosttest.Call{b.StartCall(slow, "GET", "/", ""), b.StartCall(slow, "GET", "/", "")}
 		advance(30 * time.Second)
 		for _, c := range calls {
 			b.wantErr(c, "a call of slow", actor.ErrHandlerTimeout)
@@ -226,7 +226,7 @@ func TestConstructorReturnsNil(t *testing.T) {
 func TestPanicInAQueuedActivationDoesNotStopTheNode(t *testing.T) {
 	class := behavior{serve: func(actor.State, http.ResponseWriter, *http.Request) { panic("always") }}.class()
 	inBubble(t, class, func(b *testNode) {
-		var calls []*actortest.Call
+		var calls []*hosttest.Call
 		for range 50 {
 			calls = append(calls, b.StartCall(b.thing, "GET", "/", ""))
 		}

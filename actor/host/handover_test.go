@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -145,24 +145,24 @@ func TestLeaveWaitsForDependentCalls(t *testing.T) {
 	}.serve}.class()
 	for _, tt := range []struct {
 		name  string
-		begin func(b *testNode) []*actortest.Call
+		begin func(b *testNode) []*hosttest.Call
 		took  time.Duration
 		stays bool // the last call waits until Stay
 	}{
-		{"a queued call", func(b *testNode) []*actortest.Call {
-			return []*actortest.Call{b.begin("/run", ""), b.begin("/run", "")}
+		{"a queued call", func(b *testNode) []*hosttest.Call {
+			return []*hosttest.Call{b.begin("/run", ""), b.begin("/run", "")}
 		}, 2 * run, false},
-		{"a call within the shard", func(b *testNode) []*actortest.Call {
+		{"a call within the shard", func(b *testNode) []*hosttest.Call {
 			callee = b.sibling(true).Name
-			return []*actortest.Call{b.begin("/ask", "")}
+			return []*hosttest.Call{b.begin("/ask", "")}
 		}, run/2 + run, false},
-		{"a call of an object of another shard", func(b *testNode) []*actortest.Call {
+		{"a call of an object of another shard", func(b *testNode) []*hosttest.Call {
 			callee = b.sibling(true).Name
-			return []*actortest.Call{b.begin("/run", ""), b.StartCall(b.sibling(false), http.MethodPost, "/ask", "")}
+			return []*hosttest.Call{b.begin("/run", ""), b.StartCall(b.sibling(false), http.MethodPost, "/ask", "")}
 		}, run, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			inBubbleOf(t, class, host.Config{Network: new(actortest.Network)}, func(b *testNode) {
+			inBubbleOf(t, class, host.Config{Network: new(hosttest.Network)}, func(b *testNode) {
 				calls := tt.begin(b)
 				body, late := io.Pipe()
 				r := httptest.NewRequestWithContext(b.t.Context(), http.MethodPost, "/run", body)
@@ -222,9 +222,9 @@ func TestShardServesWhileLeaveWaits(t *testing.T) {
 
 // Leave waits for responses that are held for a commit or an ownership proof.
 func TestLeaveWaitsForOutputs(t *testing.T) {
-	for name, hold := range map[string]func(c *actortest.Committer) (release func()){
-		"a write": func(c *actortest.Committer) func() { c.Hold(); return c.Release },
-		"a proof": func(c *actortest.Committer) func() { c.HoldProofs(); return c.ReleaseProofs },
+	for name, hold := range map[string]func(c *hosttest.Committer) (release func()){
+		"a write": func(c *hosttest.Committer) func() { c.Hold(); return c.Release },
+		"a proof": func(c *hosttest.Committer) func() { c.HoldProofs(); return c.ReleaseProofs },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, behavior{serve: routes{"/put": put, "/value": value}.serve}.class(), func(b *testNode) {
@@ -283,7 +283,7 @@ func TestLeaveWithOverlappingObjectCalls(t *testing.T) {
 		s.Yield(r.Context(), func() { sleep(150 * time.Millisecond) })
 	}}.class(), func(b *testNode) {
 		took := make(chan time.Duration, 1)
-		var calls []*actortest.Call
+		var calls []*hosttest.Call
 		for i := range uint64(60) {
 			position := callorder.Position{Start: 99, Stub: i + 1, Number: 1, Base: 1, Chain: time.Now().UnixNano()}
 			ctx := callorder.WithPosition(b.t.Context(), func() callorder.Position { return position })

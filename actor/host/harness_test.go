@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -113,12 +113,12 @@ func put(s actor.State, w http.ResponseWriter, r *http.Request) error {
 
 // testNode is a node in a synctest bubble with one class, Thing.
 type testNode struct {
-	*actortest.Node
+	*hosttest.Node
 	t     *testing.T
 	thing record.Target // the object "a"
 
 	classes map[string]actor.Class // used at the next restart
-	network *actortest.Network     // nil for a standalone node
+	network *hosttest.Network      // nil for a standalone node
 }
 
 // inBubble runs a test on a node whose class Thing is the given one.
@@ -137,7 +137,7 @@ func inBubbleOf(t *testing.T, class actor.Class, cfg host.Config, test func(b *t
 func inBubbleWith(t *testing.T, cfg host.Config, test func(b *testNode)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		b := &testNode{Node: actortest.New(t, cfg), t: t, classes: cfg.Classes}
+		b := &testNode{Node: hosttest.New(t, cfg), t: t, classes: cfg.Classes}
 		b.thing = b.Target("Thing", "a")
 		test(b)
 	})
@@ -153,7 +153,7 @@ func (b *testNode) get(path string) string {
 func (b *testNode) state() actor.State { return b.Host.State(b.thing.ID) }
 
 // begin starts a request to the object "a" and waits until it finishes or blocks.
-func (b *testNode) begin(path, body string) *actortest.Call {
+func (b *testNode) begin(path, body string) *hosttest.Call {
 	b.t.Helper()
 	c := b.StartCall(b.thing, http.MethodPost, path, body)
 	synctest.Wait()
@@ -161,7 +161,7 @@ func (b *testNode) begin(path, body string) *actortest.Call {
 }
 
 // wantErr checks that a request has failed with the given error.
-func (b *testNode) wantErr(c *actortest.Call, what string, want error) {
+func (b *testNode) wantErr(c *hosttest.Call, what string, want error) {
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
@@ -173,7 +173,7 @@ func (b *testNode) wantErr(c *actortest.Call, what string, want error) {
 }
 
 // wantBody checks that a request has succeeded with the given response body.
-func (b *testNode) wantBody(c *actortest.Call, what, want string) {
+func (b *testNode) wantBody(c *hosttest.Call, what, want string) {
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
@@ -185,7 +185,7 @@ func (b *testNode) wantBody(c *actortest.Call, what, want string) {
 }
 
 // wantFault checks that a request has failed with a FaultError whose ID was logged.
-func (b *testNode) wantFault(c *actortest.Call, what string) {
+func (b *testNode) wantFault(c *hosttest.Call, what string) {
 	b.t.Helper()
 	synctest.Wait()
 	var fault *actor.FaultError

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -42,7 +42,7 @@ func (s *discardWriter) Write(p []byte) (int, error) { return len(p), nil }
 
 func benchDispatch(b *testing.B, method string, objects int) {
 	b.Helper()
-	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Thing": benchClass()}})
+	node := hosttest.New(b, host.Config{Classes: map[string]actor.Class{"Thing": benchClass()}})
 	targets := make([]record.Target, objects)
 	for i := range targets {
 		targets[i] = node.Target("Thing", fmt.Sprint(i))
@@ -83,7 +83,7 @@ func BenchmarkCall(b *testing.B) {
 			_ = resp.Body.Close()
 		}
 	})
-	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Thing": benchClass(), "Asker": asker}})
+	node := hosttest.New(b, host.Config{Classes: map[string]actor.Class{"Thing": benchClass(), "Asker": asker}})
 	target := node.Target("Asker", "a")
 	b.ReportAllocs()
 	for b.Loop() {
@@ -98,7 +98,7 @@ func BenchmarkIdleActivation(b *testing.B) {
 	for _, kind := range []struct{ name, method string }{{"read", http.MethodGet}, {"written", http.MethodPost}} {
 		b.Run(kind.name, func(b *testing.B) {
 			for b.Loop() {
-				node := actortest.New(b, host.Config{
+				node := hosttest.New(b, host.Config{
 					Classes: map[string]actor.Class{"Thing": benchClass()}, IdleTimeout: time.Hour,
 				})
 				node.MustCall(node.Target("Thing", "warm"), kind.method, "/", "")

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -43,9 +43,9 @@ func count(state actor.State, w http.ResponseWriter, r *http.Request) {
 	fmt.Fprint(w, n)
 }
 
-func counter(tb testing.TB) (*actortest.Node, record.Target) {
+func counter(tb testing.TB) (*hosttest.Node, record.Target) {
 	tb.Helper()
-	node := actortest.New(tb, host.Config{Classes: map[string]actor.Class{"Counter": handler(count)}})
+	node := hosttest.New(tb, host.Config{Classes: map[string]actor.Class{"Counter": handler(count)}})
 	return node, node.Target("Counter", "a")
 }
 
@@ -82,11 +82,11 @@ func TestParallelIncrementsGiveEachNumberOnce(t *testing.T) {
 func TestRejectedBatchHasNoEffect(t *testing.T) {
 	node, a := counter(t)
 	node.MustCall(a, "POST", "/increment", "")
-	for outcome, want := range map[actortest.CommitOutcome]error{
-		actortest.Reject:         actor.ErrRejected,
-		actortest.UnknownDropped: actor.ErrOutcomeUnknown,
+	for outcome, want := range map[hosttest.CommitOutcome]error{
+		hosttest.Reject:         actor.ErrRejected,
+		hosttest.UnknownDropped: actor.ErrOutcomeUnknown,
 	} {
-		node.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return outcome })
+		node.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { return outcome })
 		if _, err := node.Call(a, "POST", "/increment", ""); !errors.Is(err, want) {
 			t.Errorf("Call with outcome %d = %v, want %v", outcome, err, want)
 		}

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
@@ -66,12 +66,12 @@ func keyedRoutes() routes {
 }
 
 // beginKeyed is like testNode.begin, but the request carries an idempotency key.
-func (b *testNode) beginKeyed(key, method, path, body string) *actortest.Call {
+func (b *testNode) beginKeyed(key, method, path, body string) *hosttest.Call {
 	b.t.Helper()
 	return b.beginReader(key, method, path, strings.NewReader(body))
 }
 
-func (b *testNode) beginReader(key, method, path string, body io.Reader) *actortest.Call {
+func (b *testNode) beginReader(key, method, path string, body io.Reader) *hosttest.Call {
 	b.t.Helper()
 	r := httptest.NewRequestWithContext(context.Background(), method, path, body)
 	r.Header["Idempotency-Key"] = []string{key}
@@ -86,7 +86,7 @@ func (b *testNode) wantResponse(key, path, wantBody string, wantReplayed bool) {
 	b.wantKeyedResponse(b.beginKeyed(key, http.MethodPost, path, ""), key+" "+path, wantBody, wantReplayed)
 }
 
-func (b *testNode) wantKeyedResponse(c *actortest.Call, what, wantBody string, wantReplayed bool) {
+func (b *testNode) wantKeyedResponse(c *hosttest.Call, what, wantBody string, wantReplayed bool) {
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
@@ -197,7 +197,7 @@ func checkFingerprint(b *testNode) (err error) {
 			b.Committer.Hold()
 		}
 		first := b.beginKeyed(key, http.MethodPost, "/add?x=1", "body")
-		others := []*actortest.Call{
+		others := []*hosttest.Call{
 			b.beginKeyed(key, http.MethodPut, "/add?x=1", "body"),
 			b.beginKeyed(key, http.MethodPost, "/add?x=2", "body"),
 			b.beginKeyed(key, http.MethodPost, "/add?x=1", "bodY"),
@@ -304,16 +304,16 @@ func TestIdempotentRequestTakesEffectOnce(t *testing.T) {
 // lossCase says which batch of a call is lost, and how.
 type lossCase struct {
 	path    string
-	batch   int                     // 1-based; may exceed the number of batches
-	crash   bool                    // the node crashes before it is applied
-	outcome actortest.CommitOutcome // the batch's outcome if there is no crash
+	batch   int                    // 1-based; may exceed the number of batches
+	crash   bool                   // the node crashes before it is applied
+	outcome hosttest.CommitOutcome // the batch's outcome if there is no crash
 }
 
 func lossCases() (all []lossCase) {
 	for _, path := range []string{"/add", "/two"} {
 		for batch := 1; batch <= 4; batch++ {
 			all = append(all, lossCase{path: path, batch: batch, crash: true})
-			for _, outcome := range []actortest.CommitOutcome{actortest.Reject, actortest.UnknownDropped, actortest.UnknownApplied} {
+			for _, outcome := range []hosttest.CommitOutcome{hosttest.Reject, hosttest.UnknownDropped, hosttest.UnknownApplied} {
 				all = append(all, lossCase{path: path, batch: batch, outcome: outcome})
 			}
 		}
@@ -514,9 +514,9 @@ func TestFullBatchHasRoomForTheResponse(t *testing.T) {
 	}}.class()
 	inBubble(t, class, func(b *testNode) {
 		largest := 0
-		b.Committer.SetOutcome(func(c *actortest.PendingCommit) actortest.CommitOutcome {
+		b.Committer.SetOutcome(func(c *hosttest.PendingCommit) hosttest.CommitOutcome {
 			largest = max(largest, len(c.Batch.Append(nil)))
-			return actortest.Apply
+			return hosttest.Apply
 		})
 		if err := b.beginKeyed("k", http.MethodPost, "/", "").Err(); err != nil {
 			t.Fatal(err)
@@ -641,7 +641,7 @@ func TestSweeperTriesAgain(t *testing.T) {
 		}
 		n, err := b.Store().KeyCount()
 		want(t, "records", fmt.Sprint(n, err), fmt.Sprint(3*objects, err))
-		b.Committer.SetOutcome(loseBatch(1, actortest.Reject))
+		b.Committer.SetOutcome(loseBatch(1, hosttest.Reject))
 		advance(time.Hour + time.Second)
 		b.Committer.SetOutcome(nil)
 		b.Committer.NextOwnership()

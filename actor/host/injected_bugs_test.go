@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 // Each central guarantee has a checker, which must detect an injected bug that violates it.
@@ -48,7 +48,7 @@ func TestOutputGate(t *testing.T) {
 func checkOutputGate(b *testNode) (err error) {
 	b.Committer.Hold()
 	defer b.Committer.Release()
-	var calls []*actortest.Call
+	var calls []*hosttest.Call
 	for range 8 {
 		calls = append(calls, b.begin("/increment", ""), b.begin("/", ""))
 	}
@@ -70,8 +70,8 @@ func checkOutputGate(b *testNode) (err error) {
 
 // After a crash, a batch is applied entirely or not at all.
 func TestBatchIsAtomic(t *testing.T) {
-	for outcome, broken := range map[actortest.CommitOutcome]bool{
-		actortest.UnknownDropped: false, actortest.UnknownApplied: false, actortest.TornWrite: true,
+	for outcome, broken := range map[hosttest.CommitOutcome]bool{
+		hosttest.UnknownDropped: false, hosttest.UnknownApplied: false, hosttest.TornWrite: true,
 	} {
 		t.Run(fmt.Sprintf("outcome %d", outcome), func(t *testing.T) {
 			wantVariant(t, checkAtomic(t, outcome), broken)
@@ -81,7 +81,7 @@ func TestBatchIsAtomic(t *testing.T) {
 
 // checkAtomic sends requests that each write two keys and the alarm, and checks that all three
 // agree after a crash. It repeats the run with the crash at a different batch each time.
-func checkAtomic(t *testing.T, last actortest.CommitOutcome) (err error) {
+func checkAtomic(t *testing.T, last hosttest.CommitOutcome) (err error) {
 	t.Helper()
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		n := []byte(r.URL.Query().Get("n"))
@@ -117,8 +117,8 @@ func checkAtomic(t *testing.T, last actortest.CommitOutcome) (err error) {
 
 // Once a batch is lost, no later batch commits. Every acknowledged write has committed.
 func TestNothingCommitsOnTopOfALostBatch(t *testing.T) {
-	for outcome, broken := range map[actortest.CommitOutcome]bool{
-		actortest.Reject: false, actortest.UnknownDropped: false, actortest.UnknownApplied: false, actortest.AckUnapplied: true,
+	for outcome, broken := range map[hosttest.CommitOutcome]bool{
+		hosttest.Reject: false, hosttest.UnknownDropped: false, hosttest.UnknownApplied: false, hosttest.AckUnapplied: true,
 	} {
 		t.Run(fmt.Sprintf("outcome %d", outcome), func(t *testing.T) {
 			wantVariant(t, checkSuccessors(t, outcome), broken)
@@ -126,7 +126,7 @@ func TestNothingCommitsOnTopOfALostBatch(t *testing.T) {
 	}
 }
 
-func checkSuccessors(t *testing.T, outcome actortest.CommitOutcome) (err error) {
+func checkSuccessors(t *testing.T, outcome hosttest.CommitOutcome) (err error) {
 	t.Helper()
 	const writes = 10
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
@@ -137,7 +137,7 @@ func checkSuccessors(t *testing.T, outcome actortest.CommitOutcome) (err error) 
 	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		b.Committer.SetOutcome(loseBatch(5, outcome))
-		var calls []*actortest.Call
+		var calls []*hosttest.Call
 		for i := range writes {
 			calls = append(calls, b.begin(fmt.Sprintf("/%02d", i), ""))
 		}
@@ -174,7 +174,7 @@ func TestCounterSurvivesCrashes(t *testing.T) {
 		acked := 0
 		for round := range 12 {
 			b.Committer.Hold()
-			var calls []*actortest.Call
+			var calls []*hosttest.Call
 			for range 5 {
 				calls = append(calls, b.begin("/increment", ""))
 			}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 func TestYieldOpensInputGate(t *testing.T) {
@@ -357,7 +357,7 @@ func TestHandlerTimeout(t *testing.T) {
 		"/k": value,
 	}.serve}.class()
 	inBubble(t, class, func(b *testNode) {
-		b.wantBody(func() *actortest.Call { c := b.begin("/wait", ""); sleep(4 * time.Hour); return c }(), "a handler that waits outside", "ok")
+		b.wantBody(func() *hosttest.Call { c := b.begin("/wait", ""); sleep(4 * time.Hour); return c }(), "a handler that waits outside", "ok")
 
 		hanging := b.begin("/hang", "")
 		queued := b.begin("/k?key=k", "")

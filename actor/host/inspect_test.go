@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
@@ -135,7 +135,7 @@ func TestDeleteObjectKeepsRequestsFromRunningAgain(t *testing.T) {
 
 // A gateway drops a frame whose number it has seen, and may not have noticed the deletion yet.
 func TestFrameNumbersIncreaseAcrossDeletion(t *testing.T) {
-	inBubbleOf(t, tickingRoom(new(traceLog)), host.Config{Network: new(actortest.Network)}, func(b *testNode) {
+	inBubbleOf(t, tickingRoom(new(traceLog)), host.Config{Network: new(hosttest.Network)}, func(b *testNode) {
 		g := b.NewRemoteGateway(100)
 		b.Host.Sockets().AddGateway(100, attachingGateway{g})
 		g.Dial(b.thing, "/socket")

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -114,7 +115,7 @@ func TestFramesAfterFirstEffectAreRetained(t *testing.T) {
 		_, err := add(ctx, s, "n")
 		return errors.Join(err, notifyOther(ctx, s), socket.Send(ctx, frame), s.Storage().Sync(ctx), socket.Send(ctx, frame))
 	})
-	inBubbleOf(t, class, host.Config{Network: new(actortest.Network)}, func(b *testNode) {
+	inBubbleOf(t, class, host.Config{Network: new(hosttest.Network)}, func(b *testNode) {
 		g := b.NewGateway()
 		b.Host.Sockets().AddGateway(g.ID(), attachingGateway{g})
 		b.deliverMessage(g.Dial(b.thing, "/socket"), 1)

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -71,10 +71,10 @@ func quizMethods() []actor.MethodOf[*quiz] {
 
 // quizBubble runs a test on a node with the class Quiz. The test receives a function that sends a
 // request to the object "a" and returns the status and body.
-func quizBubble(t *testing.T, test func(n *actortest.Node, call func(method, path, body string) string)) {
+func quizBubble(t *testing.T, test func(n *hosttest.Node, call func(method, path, body string) string)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Quiz": actor.ClassOf(newQuiz, quizMethods()...)}})
+		n := hosttest.New(t, host.Config{Classes: map[string]actor.Class{"Quiz": actor.ClassOf(newQuiz, quizMethods()...)}})
 		test(n, func(method, path, body string) string {
 			resp, response, err := n.StartCall(n.Target("Quiz", "a"), method, path, body).Wait()
 			if err != nil {
@@ -86,7 +86,7 @@ func quizBubble(t *testing.T, test func(n *actortest.Node, call func(method, pat
 }
 
 func TestMethodsOfAClass(t *testing.T) {
-	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
+	quizBubble(t, func(n *hosttest.Node, call func(method, path, body string) string) {
 		for _, c := range []struct{ method, path, body, want string }{
 			{"POST", "/join", `{"Player":"ada","Seat":1,"FieldOfTheNextVersion":true}`, `200 {"Players":["ada"]}`},
 			{"POST", "/join", ``, `200 {"Players":["ada",""]}`},
@@ -130,7 +130,7 @@ func TestMethodsOfAClass(t *testing.T) {
 
 // Internal errors are logged and withheld from the caller.
 func TestMethodErrorsAreNotLeaked(t *testing.T) {
-	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
+	quizBubble(t, func(n *hosttest.Node, call func(method, path, body string) string) {
 		response := call("POST", "/broken", "")
 		if !strings.HasPrefix(response, `500 {"error":{"code":"method_failed"`) || strings.Contains(response, "password") {
 			t.Errorf("a method's own error produced %s", response)
@@ -151,7 +151,7 @@ func TestInvokeTellsRefusalsFromRuntimeErrors(t *testing.T) {
 		relay := actor.Method("relay", func(q *quiz, ctx context.Context, method string) (joinReply, error) {
 			return actor.Invoke[joinReply](ctx, q.state.NewObject("Quiz"), method, nil)
 		})
-		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Quiz": actor.ClassOf(newQuiz, append(quizMethods(), relay)...)}})
+		n := hosttest.New(t, host.Config{Classes: map[string]actor.Class{"Quiz": actor.ClassOf(newQuiz, append(quizMethods(), relay)...)}})
 		quiz := callerFunc(func(r *http.Request) (*http.Response, error) {
 			response, body, err := n.StartRequest(n.Target("Quiz", "a"), r).Wait()
 			if err == nil {
@@ -226,7 +226,7 @@ func TestMisspelledMethodOfAClassWithSockets(t *testing.T) {
 }
 
 func TestClassOfKeepsOptionalHandlers(t *testing.T) {
-	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
+	quizBubble(t, func(n *hosttest.Node, call func(method, path, body string) string) {
 		want(t, "wake", call("POST", "/wake", fmt.Sprint(int64(time.Minute))), "200 {}")
 		time.Sleep(2 * time.Minute)
 		synctest.Wait()

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -158,7 +158,7 @@ func TestBroadcastsAndOverrunsAreReported(t *testing.T) {
 		},
 	}.serve}.class()
 	cfg := host.Config{
-		Classes: map[string]actor.Class{"Thing": class}, Network: &actortest.Network{IsGone: func(uint64) bool { return false }},
+		Classes: map[string]actor.Class{"Thing": class}, Network: &hosttest.Network{IsGone: func(uint64) bool { return false }},
 		Budget: membudget.New(128 << 20), // the outbox holds 8 MiB
 		Events: events.Hooks{
 			Broadcast:     func(class string) { d.add("broadcast:%s", class) },

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 // migratingClass returns a key-value class with a version and a migration.
@@ -69,11 +69,11 @@ func TestMigrationRunsOnceForEachObject(t *testing.T) {
 		want(t, "the version before there was any", b.version(), 0)
 		batches := 0
 		b.upgrade(migratingClass(2, rename(2)))
-		b.Committer.SetOutcome(func(c *actortest.PendingCommit) actortest.CommitOutcome {
+		b.Committer.SetOutcome(func(c *hosttest.PendingCommit) hosttest.CommitOutcome {
 			if batches++; c.Batch.Version == nil || *c.Batch.Version != 2 || len(c.Batch.Writes) != 2 {
 				t.Errorf("a migration's batch is %+v, want both writes and version 2", c.Batch)
 			}
-			return actortest.Apply
+			return hosttest.Apply
 		})
 		for range 2 {
 			want(t, "what was migrated", b.get("/get?key=new"), "v, 0 to 2")

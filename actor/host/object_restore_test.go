@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 // restoreClass stores 1 MiB under a key with /fill, and lists its keys with /keys.
@@ -67,7 +67,7 @@ func TestInterruptedSwapIsFinished(t *testing.T) {
 	for name, next := range map[string]func(b *testNode){
 		"request": func(b *testNode) { want(t, "the keys", b.get("/keys"), restored) },
 		"request whose step fails": func(b *testNode) {
-			b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.UnknownApplied })
+			b.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { return hosttest.UnknownApplied })
 			b.wantErr(b.begin("/keys", ""), "the first request", actor.ErrRejected)
 			b.Restart()
 			want(t, "the keys after a failed step", b.get("/keys"), restored)

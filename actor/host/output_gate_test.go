@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 func TestOutputsWaitForEarlierWrites(t *testing.T) {
@@ -374,7 +374,7 @@ func TestLateProof(t *testing.T) {
 func checkLateProof(b *testNode) error {
 	b.Committer.HoldProofs()
 	defer b.Committer.ReleaseProofs()
-	var calls []*actortest.Call
+	var calls []*hosttest.Call
 	over := func() (n int) {
 		synctest.Wait()
 		for _, c := range calls {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -27,7 +27,7 @@ func slow(dr *latch) actor.Class {
 }
 
 // crashIn crashes the node after a handler has run for the given time.
-func (b *testNode) crashIn(dr *latch, ran time.Duration) *actortest.Call {
+func (b *testNode) crashIn(dr *latch, ran time.Duration) *hosttest.Call {
 	b.t.Helper()
 	c := b.begin("/slow", "")
 	advance(ran)
@@ -111,7 +111,7 @@ func TestFastHandlersAreNotMarked(t *testing.T) {
 	inBubble(t, slow(dr), func(b *testNode) {
 		var batches atomic.Int32
 		for range 5 {
-			b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { batches.Add(1); return actortest.Apply })
+			b.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { batches.Add(1); return hosttest.Apply })
 			b.crashIn(dr, 240*time.Millisecond)
 			b.get("/")
 		}
@@ -458,7 +458,7 @@ func TestRepeatedMassCrashesQuarantine(t *testing.T) {
 		for range 5 {
 			b.slowTogether(dr, objects)
 		}
-		var calls []*actortest.Call
+		var calls []*hosttest.Call
 		for _, object := range objects {
 			calls = append(calls, b.StartCall(object, http.MethodGet, "/", ""))
 		}

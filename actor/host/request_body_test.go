@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
@@ -400,7 +401,7 @@ func TestBudgetEvictsBodiesOfLargestConsumer(t *testing.T) {
 	}}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Budget: membudget.New(2 << 20)}
 	inBubbleWith(t, cfg, func(b *testNode) {
-		send := func(from string, length int64, body io.Reader) *actortest.Call {
+		send := func(from string, length int64, body io.Reader) *hosttest.Call {
 			r := httptest.NewRequest(http.MethodPost, "/", body).WithContext(requestmeta.WithClientIP(context.Background(), netip.MustParseAddr(from)))
 			r.ContentLength = length
 			c := b.StartRequest(b.thing, r)
@@ -409,7 +410,7 @@ func TestBudgetEvictsBodiesOfLargestConsumer(t *testing.T) {
 		}
 		b.begin("/hold", "")
 		honest := send("192.0.2.1", size, strings.NewReader(strings.Repeat("x", size)))
-		var greedy []*actortest.Call
+		var greedy []*hosttest.Call
 		for range 6 {
 			greedy = append(greedy, send("192.0.2.2", size, strings.NewReader(strings.Repeat("x", size))))
 		}
@@ -476,7 +477,7 @@ func TestBodyAndCallerOutsideOfTheEvent(t *testing.T) {
 		var read atomic.Int64
 		left, leave := context.WithCancel(t.Context())
 		defer leave()
-		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{"A": {New: func(context.Context, actor.State) (http.Handler, error) {
+		n := hosttest.New(t, host.Config{Classes: map[string]actor.Class{"A": {New: func(context.Context, actor.State) (http.Handler, error) {
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				host.WhenCallerLeaves(w, leave)
 				_, stream, _ := host.BodyOf(r)

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -99,13 +99,13 @@ func (h *chatRoom) observed() (queries, ends, texts []string) {
 }
 
 // inChatRoom runs a test with two remote gateways. The test decides which are dead.
-func inChatRoom(t *testing.T, test func(b *testNode, h *chatRoom, first, second *actortest.Gateway, over *atomic.Bool)) {
+func inChatRoom(t *testing.T, test func(b *testNode, h *chatRoom, first, second *hosttest.Gateway, over *atomic.Bool)) {
 	t.Helper()
 	h, over := new(chatRoom), new(atomic.Bool)
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": h.class()},
 		Budget:  membudget.New(128 << 20), // the outbox holds 8 MiB
-		Network: &actortest.Network{IsGone: func(start uint64) bool { return start == 100 && over.Load() }},
+		Network: &hosttest.Network{IsGone: func(start uint64) bool { return start == 100 && over.Load() }},
 	}
 	inBubbleWith(t, cfg, func(b *testNode) { test(b, h, b.NewRemoteGateway(100), b.NewRemoteGateway(200), over) })
 }
@@ -113,7 +113,7 @@ func inChatRoom(t *testing.T, test func(b *testNode, h *chatRoom, first, second 
 // checkResume checks the session of a client that reconnects after its gateway died.
 func checkResume(t *testing.T, prepare func(*host.Host), restart bool) (err error) {
 	t.Helper()
-	inChatRoom(t, func(b *testNode, h *chatRoom, first, second *actortest.Gateway, over *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, second *hosttest.Gateway, over *atomic.Bool) {
 		prepare(b.Host)
 		old := first.Dial(b.thing, sessionPath)
 		list := b.get("/list")
@@ -168,7 +168,7 @@ func checkResume(t *testing.T, prepare func(*host.Host), restart bool) (err erro
 	return err
 }
 
-func header(c *actortest.Call) http.Header {
+func header(c *hosttest.Call) http.Header {
 	resp, _, _ := c.Wait()
 	return resp.Header
 }
@@ -192,7 +192,7 @@ func TestResumeCheckerDetectsMissingReplay(t *testing.T) {
 // owner failed. A second gateway is lagging at the time. The client had acknowledged two of four messages.
 func replayAfterDoubleFailure(t *testing.T, prepare func(*host.Host)) (got []string) {
 	t.Helper()
-	inChatRoom(t, func(b *testNode, _ *chatRoom, first, second *actortest.Gateway, over *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, _ *chatRoom, first, second *hosttest.Gateway, over *atomic.Bool) {
 		prepare(b.Host)
 		b.Host.Sockets().AddGateway(100, attachingGateway{first})
 		b.Host.Sockets().AddGateway(200, attachingGateway{second})
@@ -245,7 +245,7 @@ func (c ackDroppingCommitter) Commit(object actor.ID, ownership uint64, data []b
 // If the client does not resume, the object gets one close event. It comes after 30 s if the socket
 // has a session, and immediately otherwise.
 func TestSessionsEnd(t *testing.T) {
-	inChatRoom(t, func(b *testNode, h *chatRoom, first, _ *actortest.Gateway, over *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, _ *hosttest.Gateway, over *atomic.Bool) {
 		first.Dial(b.thing, sessionPath)
 		first.Dial(b.thing, "/join")
 		over.Store(true)
@@ -270,7 +270,7 @@ func TestSessionsEnd(t *testing.T) {
 
 // For a hibernating object, the 30 s grace period starts with its next activation.
 func TestSessionsEndAfterALoad(t *testing.T) {
-	inChatRoom(t, func(b *testNode, h *chatRoom, first, second *actortest.Gateway, over *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, second *hosttest.Gateway, over *atomic.Bool) {
 		first.Dial(b.thing, sessionPath)
 		time.Sleep(10 * time.Minute) // it has left memory
 		over.Store(true)
@@ -292,7 +292,7 @@ func TestSessionsEndAfterALoad(t *testing.T) {
 
 // A resume supersedes a connection that is still open.
 func TestResumeTakesOver(t *testing.T) {
-	inChatRoom(t, func(b *testNode, h *chatRoom, first, second *actortest.Gateway, _ *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, second *hosttest.Gateway, _ *atomic.Bool) {
 		old := first.Dial(b.thing, sessionPath)
 		now := second.Dial(b.thing, sessionPath)
 		synctest.Wait()
@@ -313,7 +313,7 @@ func TestResumeTakesOver(t *testing.T) {
 
 // A session is identified by both path and key.
 func TestSessionsDiffer(t *testing.T) {
-	inChatRoom(t, func(b *testNode, h *chatRoom, first, _ *actortest.Gateway, _ *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, _ *hosttest.Gateway, _ *atomic.Bool) {
 		first.Dial(b.thing, sessionPath)
 		first.Dial(b.thing, strings.Replace(sessionPath, "/join", "/other", 1))
 		first.Dial(b.thing, sessionPath+"x")
@@ -335,14 +335,14 @@ func TestSessionsDiffer(t *testing.T) {
 func TestNoResumeAfterOutboxOverrun(t *testing.T) {
 	for _, next := range []bool{false, true} {
 		t.Run(fmt.Sprint("next owner: ", next), func(t *testing.T) {
-			inChatRoom(t, func(b *testNode, h *chatRoom, first, second *actortest.Gateway, _ *atomic.Bool) {
+			inChatRoom(t, func(b *testNode, h *chatRoom, first, second *hosttest.Gateway, _ *atomic.Bool) {
 				h.hold = make(chan struct{})
 				first.Dial(b.thing, sessionPath)
 				b.Host.Sockets().RemoveGateway(100, first)
 				b.get("/flood")
 				cut := b.begin("/say?held", "")
 				synctest.Wait()
-				var call *actortest.Call
+				var call *hosttest.Call
 				if !next { // the resume is queued ahead of the close
 					_, call = second.StartDial(b.thing, sessionPath, nil)
 					synctest.Wait()
@@ -381,7 +381,7 @@ func TestSessionAsSubprotocol(t *testing.T) {
 	}}.class()
 	inBubble(t, class, func(b *testNode) {
 		gateway := b.NewRemoteGateway(100)
-		begin := func(path string, offers ...string) *actortest.Call {
+		begin := func(path string, offers ...string) *hosttest.Call {
 			_, call := gateway.StartDial(b.thing, path, http.Header{"Sec-Websocket-Protocol": offers})
 			synctest.Wait()
 			return call
@@ -389,7 +389,7 @@ func TestSessionAsSubprotocol(t *testing.T) {
 		const named = "holdfast.session." + sessionKey
 		for _, tc := range []struct {
 			name    string
-			call    *actortest.Call
+			call    *hosttest.Call
 			session string
 		}{
 			{"new", begin("/r", "chat, "+named+",holdfast.v1"), "new"},

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -35,7 +35,7 @@ func TestFailureAfterAcceptIsSeenByTheClient(t *testing.T) {
 		g := b.NewGateway()
 		_, call := g.StartDial(b.thing, "/panic", nil)
 		b.wantFault(call, "the panicking request")
-		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.Reject })
+		b.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { return hosttest.Reject })
 		_, call = g.StartDial(b.thing, "/socket", nil)
 		b.wantErr(call, "a request whose accept is rejected", actor.ErrRejected)
 		b.Committer.SetOutcome(nil)
@@ -123,7 +123,7 @@ func TestFailedSocketEventIsNotRedelivered(t *testing.T) {
 }
 
 func TestMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
-	codes := map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011, actortest.UnknownApplied: 1011}
+	codes := map[hosttest.CommitOutcome]int{hosttest.Reject: 1013, hosttest.UnknownDropped: 1011, hosttest.UnknownApplied: 1011}
 	for outcome, code := range codes {
 		var d traceLog
 		class := socketClass(&d, behavior{message: func(ctx context.Context, s actor.State, socket actor.Socket, text string) error {
@@ -142,7 +142,7 @@ func TestMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 			b.Committer.Release()
 			synctest.Wait()
 			b.Committer.NextOwnership()
-			for name, s := range map[string]*actortest.Socket{"writer": writer, "reader": reader} {
+			for name, s := range map[string]*hosttest.Socket{"writer": writer, "reader": reader} {
 				wantReceived(t, s, "")
 				want(t, name+": acknowledged", fmt.Sprint(s.Acked()), "[]")
 				info, ok := s.Closed()
@@ -165,7 +165,7 @@ func TestMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 }
 
 func TestLostFailureBatch(t *testing.T) {
-	for outcome, code := range map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011} {
+	for outcome, code := range map[hosttest.CommitOutcome]int{hosttest.Reject: 1013, hosttest.UnknownDropped: 1011} {
 		var d traceLog
 		class := socketClass(&d, behavior{message: func(context.Context, actor.State, actor.Socket, string) error {
 			panic("on purpose")
@@ -187,7 +187,7 @@ func TestLostFailureBatch(t *testing.T) {
 }
 
 func TestCloseWhoseBatchIsLost(t *testing.T) {
-	for _, outcome := range []actortest.CommitOutcome{actortest.Reject, actortest.UnknownDropped} {
+	for _, outcome := range []hosttest.CommitOutcome{hosttest.Reject, hosttest.UnknownDropped} {
 		var d traceLog
 		inBubble(t, socketClass(&d, behavior{}).class(), func(b *testNode) {
 			s := b.NewGateway().Dial(b.thing, "/socket")

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -52,7 +52,7 @@ func socketClass(d *traceLog, more behavior) behavior {
 	return more
 }
 
-func (b *testNode) send(s *actortest.Socket, text string) {
+func (b *testNode) send(s *hosttest.Socket, text string) {
 	b.t.Helper()
 	if err := s.Send(text); err != nil {
 		b.t.Errorf("Send(%q) = %v", text, err)
@@ -60,7 +60,7 @@ func (b *testNode) send(s *actortest.Socket, text string) {
 	synctest.Wait()
 }
 
-func wantReceived(t *testing.T, s *actortest.Socket, want string) {
+func wantReceived(t *testing.T, s *hosttest.Socket, want string) {
 	t.Helper()
 	synctest.Wait()
 	if got := strings.Join(s.Received(), " "); got != want {
@@ -415,7 +415,7 @@ func TestBroadcasts(t *testing.T) {
 	}}.class()
 	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
-		var sockets []*actortest.Socket
+		var sockets []*hosttest.Socket
 		for i := range 20 {
 			sockets = append(sockets, g.Dial(b.thing, fmt.Sprintf("/socket?tag=t%d", i%2)))
 		}

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -288,7 +288,7 @@ func TestAfterCommitWaitsForWrites(t *testing.T) {
 		d.want(t, "")
 		b.Committer.Release()
 		d.want(t, "rejected:false")
-		b.Committer.SetOutcome(loseBatch(1, actortest.Reject))
+		b.Committer.SetOutcome(loseBatch(1, hosttest.Reject))
 		b.begin("/", "")
 		d.want(t, "rejected:true")
 	})

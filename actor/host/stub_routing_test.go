@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -35,11 +35,11 @@ func onTwoNodes(t *testing.T, class actor.Class, test func(near, far *testNode))
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}}
-		nearNetwork, farNetwork := new(actortest.Network), new(actortest.Network)
+		nearNetwork, farNetwork := new(hosttest.Network), new(hosttest.Network)
 		cfg.Network = nearNetwork
-		near := &testNode{Node: actortest.New(t, cfg), t: t, network: nearNetwork}
+		near := &testNode{Node: hosttest.New(t, cfg), t: t, network: nearNetwork}
 		cfg.Start, cfg.Network = 100, farNetwork
-		far := &testNode{Node: actortest.New(t, cfg), t: t}
+		far := &testNode{Node: hosttest.New(t, cfg), t: t}
 		near.thing = near.Target("Thing", "a")
 		far.thing = near.thing
 		nearNetwork.Router, farNetwork.Router = far.Host, near.Host
@@ -141,8 +141,8 @@ func TestCallToAnotherNodeIsCancelled(t *testing.T) {
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 	}.serve}.class()
 	synctest.Test(t, func(t *testing.T) {
-		network := new(actortest.Network)
-		b := &testNode{Node: actortest.New(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, Network: network}), t: t}
+		network := new(hosttest.Network)
+		b := &testNode{Node: hosttest.New(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, Network: network}), t: t}
 		b.thing = b.Target("Thing", "a")
 		network.Router = remoteRouter{b.Host, func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 			<-r.Context().Done()

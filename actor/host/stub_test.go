@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
@@ -292,7 +292,7 @@ func TestErrorsOfCalls(t *testing.T) {
 	}.serve}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": thing, "Asker": scripted(&f)}}
 	inBubbleWith(t, cfg, func(b *testNode) {
-		ask := func() *actortest.Call { return b.StartCall(b.Target("Asker", "a"), "GET", "/", "") }
+		ask := func() *hosttest.Call { return b.StartCall(b.Target("Asker", "a"), "GET", "/", "") }
 		f = func(ctx context.Context, s actor.State) {
 			var fault *actor.FaultError
 			_, err := stub(t, s, "callee").Do(ctx, request("GET", "/panic", nil))

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -25,7 +25,7 @@ func TestLargeEventsAreThrottled(t *testing.T) {
 	inBubble(t, behavior{serve: serve.serve}.class(), func(b *testNode) {
 		objects := b.manyTargets(40)
 		b.Committer.Hold()
-		var calls []*actortest.Call
+		var calls []*hosttest.Call
 		for _, object := range objects {
 			calls = append(calls, b.StartCall(object, http.MethodPost, "/put?key=a", large))
 		}
@@ -61,7 +61,7 @@ func TestYieldReleasesThrottle(t *testing.T) {
 		return dr.outside(r.Context(), s)
 	}}
 	inBubble(t, behavior{serve: serve.serve}.class(), func(b *testNode) {
-		var calls []*actortest.Call
+		var calls []*hosttest.Call
 		for _, object := range b.manyTargets(40) {
 			calls = append(calls, b.StartCall(object, http.MethodPost, "/wait", strings.Repeat("x", 300<<10)))
 		}
@@ -103,7 +103,7 @@ func TestLargeEventsDoNotStarve(t *testing.T) {
 			inBubble(t, behavior{serve: serve.serve}.class(), func(b *testNode) {
 				b.Host.WrapCommitter(func(c host.Committer) host.Committer { return &slowCommitter{c, 200 * time.Millisecond} })
 				targets := b.manyTargets(3)
-				var writers []*actortest.Call
+				var writers []*hosttest.Call
 				for _, object := range targets[1:] {
 					writers = append(writers, b.StartCall(object, http.MethodPost, "/fill", body))
 					time.Sleep(70 * time.Millisecond)
@@ -133,7 +133,7 @@ func grow(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 }
 
 // startGrowing starts one call of grow per target, and returns the calls and the number of batches they added.
-func (b *testNode) startGrowing(kib int, targets ...record.Target) (calls []*actortest.Call, batches int) {
+func (b *testNode) startGrowing(kib int, targets ...record.Target) (calls []*hosttest.Call, batches int) {
 	before := b.Committer.Pending()
 	for _, target := range targets {
 		calls = append(calls, b.StartCall(target, http.MethodPost, "/grow?kib="+strconv.Itoa(kib), ""))
@@ -142,7 +142,7 @@ func (b *testNode) startGrowing(kib int, targets ...record.Target) (calls []*act
 	return calls, b.Committer.Pending() - before
 }
 
-func (b *testNode) releaseAndWait(calls ...[]*actortest.Call) {
+func (b *testNode) releaseAndWait(calls ...[]*hosttest.Call) {
 	b.t.Helper()
 	b.Committer.Release()
 	synctest.Wait()

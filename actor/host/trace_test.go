@@ -17,8 +17,8 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
@@ -37,7 +37,7 @@ func withTracing(t *testing.T, class actor.Class, test func(b tracedNode)) {
 }
 
 // beginTraced is like begin, but the request belongs to a new trace. The trace's root is never ended.
-func (b tracedNode) beginTraced(path string) (_ *actortest.Call, traceID string) {
+func (b tracedNode) beginTraced(path string) (_ *hosttest.Call, traceID string) {
 	r := httptest.NewRequest(http.MethodPost, path, http.NoBody)
 	root := b.tracer.Request(r, time.Now(), false)
 	call := b.StartRequest(b.thing, r.WithContext(tracing.WithSpan(r.Context(), root)))

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
@@ -44,11 +44,11 @@ func rowsClass() actor.Class {
 }
 
 // rowsNode starts a node with rowsClass and counts the bytes committed.
-func rowsNode(tb testing.TB) (node *actortest.Node, object record.Target, logged *atomic.Int64) {
+func rowsNode(tb testing.TB) (node *hosttest.Node, object record.Target, logged *atomic.Int64) {
 	tb.Helper()
 	logged = new(atomic.Int64)
 	count := func(bytes int, _ time.Duration, _ error) { logged.Add(int64(bytes)) }
-	node = actortest.New(tb, host.Config{
+	node = hosttest.New(tb, host.Config{
 		Classes: map[string]actor.Class{"Rows": rowsClass()}, Events: events.Hooks{BatchDone: count},
 	})
 	object = node.Target("Rows", "a")
@@ -104,7 +104,7 @@ func BenchmarkStatements(b *testing.B) {
 				}
 				return "", nil
 			}}
-			node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
+			node := hosttest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
 			node.MustCall(node.Target("Rows", "a"), http.MethodPost, "/", "")
 		})
 	}
@@ -117,7 +117,7 @@ func BenchmarkColdReads(b *testing.B) {
 		"/row":    queryHandler(`SELECT text FROM rows WHERE rowid = (SELECT abs(random() % 100000) + 1)`),
 		"/scan":   queryHandler(`SELECT count(text) FROM rows`),
 	}
-	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
+	node := hosttest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
 	object := node.Target("Rows", "a")
 	node.MustCall(object, http.MethodPost, "/create", "")
 	for _, path := range []string{"/row", "/scan"} {
@@ -131,7 +131,7 @@ func BenchmarkColdReads(b *testing.B) {
 
 // BenchmarkOpen alternates between two objects on a node with room for one connection.
 func BenchmarkOpen(b *testing.B) {
-	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Budget: membudget.New(2 << 20)})
+	node := hosttest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Budget: membudget.New(2 << 20)})
 	objects := []record.Target{node.Target("Rows", "a"), node.Target("Rows", "b")}
 	for _, object := range objects {
 		node.MustCall(object, http.MethodPost, "/create", "")

@@ -15,8 +15,8 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
@@ -82,11 +82,11 @@ func TestInterruptedImportKeepsDatabase(t *testing.T) {
 		}
 
 		batches := 0
-		s.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome {
+		s.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome {
 			if batches++; batches > 1 {
-				return actortest.UnknownDropped
+				return hosttest.UnknownDropped
 			}
-			return actortest.Apply
+			return hosttest.Apply
 		})
 		if err := s.importFile("a", bytes.NewReader(large), len(large)); err == nil {
 			t.Error("an import succeeded although its owner failed")
@@ -108,7 +108,7 @@ func TestInterruptedImportKeepsDatabase(t *testing.T) {
 
 func TestImportSurvivesConstructorFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Shell": {
+		node := hosttest.New(t, host.Config{Classes: map[string]actor.Class{"Shell": {
 			New: func(context.Context, actor.State) (http.Handler, error) {
 				time.Sleep(time.Second)
 				return nil, errors.New("on purpose")

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
@@ -123,7 +124,7 @@ func TestLargeResultIsReported(t *testing.T) {
 		_, _, err := sqlite.Open(s).Rows(ctx, `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 28) SELECT zeroblob(1 << 20) FROM n`)
 		return http.NotFoundHandler(), err
 	}}
-	n := actortest.New(t, host.Config{
+	n := hosttest.New(t, host.Config{
 		Classes: map[string]actor.Class{"Report": class},
 		Events:  events.Hooks{NearLimit: func(limit events.Limit, _ bool) { reported = append(reported, limit) }},
 	})

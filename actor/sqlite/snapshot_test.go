@@ -9,15 +9,15 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
 // sqlNode is a node whose objects execute the request body as SQL. Their constructor reads the
 // database.
 type sqlNode struct {
-	*actortest.Node
+	*hosttest.Node
 
 	t *testing.T
 }
@@ -36,7 +36,7 @@ func newSQLNode(t *testing.T, private ...string) sqlNode {
 			fmt.Fprint(w, rows)
 		}), err
 	}}
-	return sqlNode{actortest.New(t, host.Config{Classes: map[string]actor.Class{"Shell": class}}), t}
+	return sqlNode{hosttest.New(t, host.Config{Classes: map[string]actor.Class{"Shell": class}}), t}
 }
 
 func (s sqlNode) run(name, query string) string {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
@@ -78,7 +78,7 @@ func TestStatementMemoryIsCharged(t *testing.T) {
 		ctx = sqlite.WithYield(ctx, func() error { most = max(most, l.Held(membudget.Databases)); return nil })
 		return queryHandler(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 120) SELECT i FROM n ORDER BY zeroblob(100000+i)`)(ctx, s, db)
 	}}
-	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"C": h.class()}, Budget: l})
+	node := hosttest.New(t, host.Config{Classes: map[string]actor.Class{"C": h.class()}, Budget: l})
 	for _, path := range []string{"/sort", "/small"} {
 		node.MustCall(node.Target("C", "a"), http.MethodPost, path, "")
 	}

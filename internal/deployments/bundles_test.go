@@ -10,14 +10,14 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
 type objectCaller struct {
-	node   *actortest.Node
+	node   *hosttest.Node
 	target record.Target
 }
 
@@ -47,7 +47,7 @@ func TestBundles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": newBundleClass()}})
+	node := hosttest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": newBundleClass()}})
 	object := objectCaller{node, node.Target("Bundle", id)}
 	put := func(number, of int) error {
 		part := packed[min(len(packed), number*PartBytes):min(len(packed), (number+1)*PartBytes)]
@@ -120,7 +120,7 @@ func TestStaleNodeCannotDeleteRecordedBundle(t *testing.T) {
 		{"removed later", []uint64{7}, 8, errNoBundle},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": newBundleClass()}})
+			node := hosttest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": newBundleClass()}})
 			ctx, object := t.Context(), objectCaller{node, node.Target("Bundle", id)}
 			if _, err := actor.Invoke[struct{}](ctx, object, "put", bundlePart{Of: 1, Body: packed}); err != nil {
 				t.Fatal(err)

@@ -22,7 +22,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 	"github.com/holdfast-dev/holdfast/transport"
@@ -137,7 +137,7 @@ type authCluster struct {
 	rulesFile   string
 	apiKey      string
 	activations atomic.Int64
-	log         actortest.LogBuffer
+	log         hosttest.LogBuffer
 	tokens      []string
 }
 

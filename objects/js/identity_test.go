@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 const identitySource = `
@@ -51,14 +51,14 @@ export class Thing extends DurableObject {
 
 func TestIdentityFollowsContinuations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := actortest.New(t, host.Config{Classes: load(t, Config{}, identitySource, "Thing").Classes()})
-		start := func(id actor.Identity, path string) *actortest.Call {
+		n := hosttest.New(t, host.Config{Classes: load(t, Config{}, identitySource, "Thing").Classes()})
+		start := func(id actor.Identity, path string) *hosttest.Call {
 			ctx := actor.WithIdentity(t.Context(), id)
 			defer synctest.Wait()
 			return n.StartRequest(n.Target("Thing", "a"), httptest.NewRequestWithContext(ctx, "GET", path, nil))
 		}
 		for _, test := range []struct {
-			call *actortest.Call
+			call *hosttest.Call
 			want string
 		}{
 			{start(actor.Identity{Subject: "alice"}, "/wait"), "alice alice"},

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
@@ -53,11 +53,11 @@ export default { async fetch(request, env) {
 
 // roomNode is a node that serves the class of roomSource in virtual time.
 type roomNode struct {
-	*actortest.Node
+	*hosttest.Node
 
 	t       *testing.T
 	script  *Script
-	gateway *actortest.Gateway
+	gateway *hosttest.Gateway
 	fetches atomic.Int32 // outgoing requests
 }
 
@@ -68,7 +68,7 @@ func withRoom(t *testing.T, members string, test func(n *roomNode)) {
 		n.script = load(t, Config{Fetch: n}, fmt.Sprintf(roomSource, members), "Room")
 		class := n.script.Classes()["Room"]
 		class.IdleTimeout = time.Hour
-		n.Node = actortest.New(t, host.Config{Classes: map[string]actor.Class{"Room": class}})
+		n.Node = hosttest.New(t, host.Config{Classes: map[string]actor.Class{"Room": class}})
 		n.gateway = n.NewGateway()
 		test(n)
 	})
@@ -85,7 +85,7 @@ func (n *roomNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-func (n *roomNode) start(object, path string) *actortest.Call {
+func (n *roomNode) start(object, path string) *hosttest.Call {
 	defer synctest.Wait()
 	return n.StartCall(n.Target("Room", object), "POST", path, "")
 }
@@ -97,11 +97,11 @@ func (n *roomNode) expect(object, path, want string) {
 	}
 }
 
-func (n *roomNode) dial() *actortest.Socket { return n.gateway.Dial(n.Target("Room", "a"), "/socket") }
+func (n *roomNode) dial() *hosttest.Socket { return n.gateway.Dial(n.Target("Room", "a"), "/socket") }
 
 // deliver sends a socket's first message to the object, and then waits. A second call simulates a
 // redelivery.
-func (n *roomNode) deliver(socket *actortest.Socket, text string, wait time.Duration) {
+func (n *roomNode) deliver(socket *hosttest.Socket, text string, wait time.Duration) {
 	n.t.Helper()
 	err := n.Host.Sockets().Take(n.t.Context(), record.InboundMessage{
 		Object: n.Target("Room", "a").ID, Socket: socket.ID(), Number: 1, Message: actor.Message{Kind: actor.Text, Data: []byte(text)},
@@ -132,7 +132,7 @@ func (n *roomNode) occupyVM() (release func()) {
 }
 
 // retainingGateway makes the host store the frames for sockets with sessions.
-type retainingGateway struct{ *actortest.Gateway }
+type retainingGateway struct{ *hosttest.Gateway }
 
 func (retainingGateway) OwnershipEnded(func(actor.ID) bool) {}
 

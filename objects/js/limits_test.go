@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 // CPU time accumulates across awaits.
@@ -31,7 +32,7 @@ func TestCPULimit(t *testing.T) {
 }
 
 func TestConsoleLimit(t *testing.T) {
-	var output actortest.LogBuffer
+	var output hosttest.LogBuffer
 	o := startObject(t, Config{Log: slog.New(slog.NewTextHandler(&output, nil))}, classWithFetch(`for (let i = 0; i < 300; i++) console.log("line"); return new Response("")`))
 	expectResponse(t, o, "/", "")
 	expectResponse(t, o, "/", "")
@@ -73,7 +74,7 @@ func TestHeapBudget(t *testing.T) {
 		script := loadBundle(t, Config{}, b)
 		var held atomic.Int64
 		script.runtime.LimitHeaps(16<<20, func(bytes int64) { held.Add(bytes) })
-		n := actortest.New(t, host.Config{Classes: script.Classes()})
+		n := hosttest.New(t, host.Config{Classes: script.Classes()})
 		for _, step := range []struct {
 			object, path, want string
 			mib                int64 // MiB in use after the request, excluding the overhead of the VMs
@@ -94,7 +95,7 @@ func TestHeapBudget(t *testing.T) {
 // When one object exhausts a VM's memory, the VM's other objects also move to a new VM.
 func TestAnExhaustedVMIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := actortest.New(t, host.Config{Classes: load(t, Config{}, leakingClass(), "Thing").Classes()})
+		n := hosttest.New(t, host.Config{Classes: load(t, Config{}, leakingClass(), "Thing").Classes()})
 		n.MustCall(n.Target("Thing", "good"), "GET", "/0", "")
 		if err := n.StartCall(n.Target("Thing", "bad"), "GET", "/200", "").Err(); !errors.Is(err, ErrMemory) {
 			t.Errorf("200 MiB end with %v, want ErrMemory", err)
@@ -184,7 +185,7 @@ func TestMisbehavingObjectIsContained(t *testing.T) {
 		return new Response("fine");`), "Thing")
 	b.CPUMillis = 200
 	classes := loadBundle(t, Config{MemoryBytes: 32 << 20}, b).Classes()
-	n := actortest.New(t, host.Config{Classes: classes})
+	n := hosttest.New(t, host.Config{Classes: classes})
 	call := func(object, path string) (int, string, error) {
 		resp, body, err := n.StartCall(n.Target("Thing", object), "GET", path, "").Wait()
 		return resp.StatusCode, body, err

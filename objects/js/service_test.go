@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
@@ -43,7 +43,7 @@ func TestBindingsPassTheOutputGate(t *testing.T) {
 					io.WriteString(w, "{}")
 				}), nil
 			}}
-			node := actortest.New(t, host.Config{Classes: callee.script.Classes()})
+			node := hosttest.New(t, host.Config{Classes: callee.script.Classes()})
 			if err := node.Host.Classes().Set(map[string]actor.Class{builtin.KVClassName: store, builtin.D1ClassName: store}); err != nil {
 				t.Fatal(err)
 			}

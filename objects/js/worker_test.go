@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 // workerResponse returns the body of the Worker's response.
@@ -112,7 +112,7 @@ func TestUncaughtExceptionIsAProblem(t *testing.T) {
 		script := load(t, Config{ShowErrors: show}, source, "Thing")
 		w := httptest.NewRecorder()
 		script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "POST", "/", nil), nil)
-		n := actortest.New(t, host.Config{Classes: script.Classes()})
+		n := hosttest.New(t, host.Config{Classes: script.Classes()})
 		response, _, err := n.StartCall(n.Target("Thing", "a"), "POST", "/", "").Wait()
 		if err != nil {
 			t.Fatal(err)

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
@@ -42,7 +42,7 @@ type callExecution struct {
 }
 
 type movingNode struct {
-	*actortest.Node
+	*hosttest.Node
 	name   string
 	server *Server
 	peers  *Client
@@ -97,8 +97,8 @@ func newMovingCluster(t *testing.T, seed uint64, broken bool) *movingCluster {
 	}
 	for i, name := range []string{"a", "b", "c"} {
 		n := &movingNode{name: name}
-		network := new(actortest.Network)
-		n.Node = actortest.New(t, host.Config{Classes: classes, Start: uint64(i * 100), Network: network})
+		network := new(hosttest.Network)
+		n.Node = hosttest.New(t, host.Config{Classes: classes, Start: uint64(i * 100), Network: network})
 		n.server = NewServer(ServerConfig{Local: n.Host, Log: slog.New(slog.DiscardHandler)})
 		n.peers = NewClient(func(_ context.Context, node string) (net.Conn, error) {
 			mine, theirs := net.Pipe()

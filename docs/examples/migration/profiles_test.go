@@ -6,7 +6,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
-	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // setName writes the format of version 0.
@@ -27,8 +26,8 @@ func TestMigrate(t *testing.T) {
 }
 
 func TestMembersAreProfiles(t *testing.T) {
-	n := actortest.New(t, host.Config{Classes: Classes()})
-	if target := n.Target("Member", "ada"); target.Class != "Profile" {
-		t.Errorf("members have the IDs of class %s, want those of Profile", target.Class)
+	before := actortest.NewNode(t, map[string]actor.Class{"Profile": Class()}).Object("Profile", "ada")
+	if after := actortest.NewNode(t, Classes()).Object("Member", "ada"); after.ID() != before.ID() {
+		t.Errorf("the member has the ID %s, want that of the profile, %s", after.ID(), before.ID())
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
-	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // call calls a method, which has to succeed.
@@ -77,28 +76,27 @@ func TestQueue(t *testing.T) {
 
 func TestCounter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{
+		n := actortest.NewNode(t, map[string]actor.Class{
 			"Partition": actor.ClassOf(NewPartition, actor.Method("like", (*Partition).Like)),
 			"Song":      actor.ClassOf(NewSong, actor.Method(report, (*Song).Report), actor.Method("likes", (*Song).Likes)),
-		}})
+		})
 		for i := range 20 {
-			n.MustCall(n.Target("Partition", fmt.Sprintf("hello.%d", i%3)), "POST", "/like", "")
+			call(t, n.Object("Partition", fmt.Sprintf("hello.%d", i%3)), "like", "")
 		}
 		time.Sleep(2 * time.Second)
-		want(t, "likes", n.MustCall(n.Target("Song", "hello"), "POST", "/likes", ""), "20\n")
+		want(t, "likes", call(t, n.Object("Song", "hello"), "likes", ""), "20")
 	})
 }
 
 func TestFanOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{
+		n := actortest.NewNode(t, map[string]actor.Class{
 			"Topic": actor.ClassOf(NewTopic, actor.Method("publish", (*Topic).Publish)),
 			"Relay": actor.ClassOf(NewRelay, actor.Method("publish", (*Relay).Publish)),
-		}})
-		gateway := n.NewGateway()
-		first, last := gateway.Dial(n.Target("Relay", "final.0"), "/"), gateway.Dial(n.Target("Relay", "final.15"), "/")
+		})
+		first, last := n.Object("Relay", "final.0").Dial("/"), n.Object("Relay", "final.15").Dial("/")
 		for _, text := range []string{`"on your marks"`, `"go"`} {
-			n.MustCall(n.Target("Topic", "final"), "POST", "/publish", text)
+			call(t, n.Object("Topic", "final"), "publish", text)
 		}
 		synctest.Wait()
 		for _, socket := range []*actortest.Socket{first, last} {

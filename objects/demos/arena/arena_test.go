@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/hosttest"
 )
 
 func newRoom(t *testing.T) *actortest.Object {
@@ -127,7 +128,7 @@ func TestSeats(t *testing.T) {
 // A room that the page cannot join would stay in the lobby, and be matched with every player.
 func TestRoomNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node := actortest.New(t, host.Config{Classes: Classes()})
+		node := hosttest.New(t, host.Config{Classes: Classes()})
 		gateway := node.NewGateway()
 		for _, name := range []string{"..", "a/b", "a b", "a\n", strings.Repeat("a", 33)} {
 			_, call := gateway.StartDial(node.Target("Arena", name), "/?name=mallory", nil)

@@ -1,4 +1,4 @@
-package actortest
+package hosttest
 
 import (
 	"bytes"
@@ -39,20 +39,16 @@ type Node struct {
 
 const shards = 4
 
-func shardOf(id actor.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8]) % shards) }
+// ShardOf returns the shard of an object on any Node.
+func ShardOf(id actor.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8]) % shards) }
 
 // New starts a node that runs the classes in cfg and stops when the test ends. It overwrites the
 // Store, Committer, Secret, ShardOf and Log fields.
 func New(tb testing.TB, cfg host.Config) *Node {
 	tb.Helper()
-	return newNode(tb, cfg, nil)
-}
-
-func newNode(tb testing.TB, cfg host.Config, dynamic map[string]actor.Class) *Node {
-	tb.Helper()
-	n := &Node{tb: tb, cfg: cfg, dynamic: dynamic, fs: vfs.NewMem(), Log: &LogBuffer{}}
+	n := &Node{tb: tb, cfg: cfg, fs: vfs.NewMem(), Log: &LogBuffer{}}
 	n.cfg.Secret = bytes.Repeat([]byte{7}, record.IDSecretBytes)
-	n.cfg.ShardOf = shardOf
+	n.cfg.ShardOf = ShardOf
 	n.start()
 	tb.Cleanup(n.Stop)
 	return n
@@ -60,10 +56,10 @@ func newNode(tb testing.TB, cfg host.Config, dynamic map[string]actor.Class) *No
 
 func (n *Node) start() {
 	n.tb.Helper()
-	n.Committer = newCommitter(shardOf)
+	n.Committer = newCommitter(ShardOf)
 	var h *host.Host
 	store, err := store.Open(store.Config{
-		Dir: "state", FS: n.fs, ShardOf: shardOf, Log: slog.New(slog.DiscardHandler),
+		Dir: "state", FS: n.fs, ShardOf: ShardOf, Log: slog.New(slog.DiscardHandler),
 		AlarmSet: func(shard uint32, due int64) { h.Shards().AlarmSet(shard, due) },
 	})
 	if err != nil {
@@ -146,6 +142,29 @@ func (n *Node) Restart() {
 	n.start()
 }
 
+// SetClasses replaces the classes that the node has in addition to those of its configuration. They
+// are kept across restarts.
+func (n *Node) SetClasses(classes map[string]actor.Class) {
+	n.tb.Helper()
+	n.dynamic = classes
+	if err := n.Host.Classes().Set(classes); err != nil {
+		n.tb.Fatal(err)
+	}
+}
+
+// AdvanceEpoch starts a new ownership epoch on all shards, in which batches commit normally.
+func (n *Node) AdvanceEpoch() {
+	n.Committer.SetOutcome(nil)
+	n.Committer.NextOwnership()
+	ownership, err := n.Committer.Ownership(actor.ID{})
+	if err != nil {
+		n.tb.Fatal(err)
+	}
+	for shard := range uint32(shards) {
+		n.Host.Shards().SetOwnership(shard, ownership)
+	}
+}
+
 // Store returns the node's store.
 func (n *Node) Store() *store.Store { return n.store }
 
@@ -198,7 +217,7 @@ func (n *Node) ObjectCount() int {
 }
 
 // errAborted reports a response that was aborted after its headers were sent.
-var errAborted = errors.New("actortest: response aborted")
+var errAborted = errors.New("hosttest: response aborted")
 
 // Call is an asynchronous request to an object.
 type Call struct {

@@ -1,7 +1,8 @@
-package actortest
+package hosttest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -22,20 +23,17 @@ type Gateway struct {
 	number   uint64
 	sockets  map[actor.SocketID]*Socket
 	identity actor.Identity
-	frames   []record.Frame // every frame delivered so far
+	frames   []record.Frame      // every frame delivered so far
+	last     map[actor.ID]uint64 // number of each object's last retained frame
 }
 
 // NewGateway registers the node's client gateway. It is valid until the node restarts.
-func (n *Node) NewGateway() *Gateway {
-	g := &Gateway{node: n, id: record.ClientGateway(n.cfg.Start), sockets: make(map[actor.SocketID]*Socket)}
-	n.Host.Sockets().AddGateway(g.id, g)
-	return g
-}
+func (n *Node) NewGateway() *Gateway { return n.NewRemoteGateway(record.ClientGateway(n.cfg.Start)) }
 
 // NewRemoteGateway registers a gateway of another node under the given ID. Remove it from the Host
 // to simulate a disconnect.
 func (n *Node) NewRemoteGateway(id uint64) *Gateway {
-	g := &Gateway{node: n, id: id, sockets: make(map[actor.SocketID]*Socket)}
+	g := &Gateway{node: n, id: id, sockets: make(map[actor.SocketID]*Socket), last: make(map[actor.ID]uint64)}
 	n.Host.Sockets().AddGateway(id, g)
 	return g
 }
@@ -108,26 +106,21 @@ func (g *Gateway) Dial(target record.Target, path string) *Socket {
 	return s
 }
 
-// attach reconnects the open sockets of an object after its ownership epoch has changed.
-func (g *Gateway) attach(object actor.ID) error {
-	var open []actor.SocketID
-	var last uint64
+// Attach reconnects the open sockets after the ownership epoch has changed.
+func (g *Gateway) Attach() (err error) {
+	open := make(map[actor.ID][]actor.SocketID)
 	g.mu.Lock()
 	for id, s := range g.sockets {
-		if s.object == object && s.open {
-			open = append(open, id)
+		if s.open {
+			open[s.object] = append(open[s.object], id)
 		}
 	}
-	for _, f := range g.frames {
-		if f.Kind != record.FrameAck {
-			last = max(last, f.Number)
-		}
-	}
+	last := maps.Clone(g.last)
 	g.mu.Unlock()
-	if len(open) == 0 {
-		return nil
+	for object, sockets := range open {
+		err = errors.Join(err, g.node.Host.Sockets().Attach(object, g.id, sockets, last[object]))
 	}
-	return g.node.Host.Sockets().Attach(object, g.id, open, last)
+	return err
 }
 
 // Deliver implements record.Gateway.
@@ -135,6 +128,9 @@ func (g *Gateway) Deliver(object actor.ID, f record.Frame) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.frames = append(g.frames, f)
+	if f.Kind != record.FrameAck {
+		g.last[object] = max(g.last[object], f.Number)
+	}
 	if f.Socket != (actor.SocketID{}) {
 		if s := g.sockets[f.Socket]; s != nil && s.object == object {
 			s.receive(f)
