@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/internal/registry"
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -32,7 +33,7 @@ type activation struct {
 	// Immutable.
 	host      *Host
 	target    record.Target
-	class     *registeredClass
+	class     *registry.Class
 	ownership uint64
 	state     State
 
@@ -53,7 +54,7 @@ type activation struct {
 	lru lruEntry
 }
 
-func newActivation(h *Host, t record.Target, class *registeredClass, ownership uint64) *activation {
+func newActivation(h *Host, t record.Target, class *registry.Class, ownership uint64) *activation {
 	act := &activation{
 		host: h, target: t, class: class, ownership: ownership,
 		lifecycle: newLifecycle(), writes: writebuffer.New(h.budget),
@@ -80,8 +81,8 @@ func (act *activation) learnName(name string) {
 }
 
 func (act *activation) log() *slog.Logger {
-	recorder := errorRecorder{next: act.host.log.Handler(), errors: &act.host.recentErrors, object: act.target.ID}
-	return slog.New(recorder).With(record.LogAttrs(act.class.name, act.name(), act.target.ID.String())...)
+	recorder := act.host.recentErrors.Handler(act.host.log.Handler(), act.target.ID)
+	return slog.New(recorder).With(record.LogAttrs(act.class.Name, act.name(), act.target.ID.String())...)
 }
 
 // fault logs a failure of the object's code and returns the error for its caller.
@@ -211,7 +212,7 @@ func (act *activation) onWatchdog() {
 		if act.host.fault.Has(fault.VolatileMarks) {
 			act.crashes.have = act.crashes.want
 		}
-		act.host.events.SlowHandler(act.class.name)
+		act.host.events.SlowHandler(act.class.Name)
 	}
 	commit := act.saveQuarantineStateLocked()
 	act.mu.Unlock()

@@ -96,7 +96,7 @@ func (act *activation) endAndUnlock(cause error, b failureBlame) {
 		act.log().Warn("unfinished waitUntil work was dropped; use an alarm for work that must finish", "reason", cause)
 	}
 	if !evicted {
-		act.host.events.Ended(act.class.name, cause)
+		act.host.events.Ended(act.class.Name, cause)
 	}
 	for _, fail := range tell {
 		fail()

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/internal/registry"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -29,7 +30,7 @@ func TestLateWatchdogStoresNothing(t *testing.T) {
 		conns:     newConnCache(membudget.New(1)),
 		committer: &batchCommitter{Committer: commits},
 	}
-	act := newActivation(h, record.Target{}, &registeredClass{}, 1)
+	act := newActivation(h, record.Target{}, &registry.Class{}, 1)
 	act.crashes.load(record.QuarantineState{}, record.QuarantineState{Strikes: 1}) // not saved yet
 	act.closeLocked()
 	act.onWatchdog()

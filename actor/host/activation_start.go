@@ -22,7 +22,7 @@ type activationStartup struct {
 	event    *event
 	prev     *activation     // the previous activation, or nil
 	clears   bool            // started only to clear a quarantine
-	unlocked <-chan struct{} // closed when the adminWriteLock is released; nil if there is no lock
+	unlocked <-chan struct{} // closed when the WriteLock is released; nil if there is no lock
 	// mayBeDeleted is set if the activation follows an administrative write, directly or after
 	// activations that did not start.
 	mayBeDeleted bool
@@ -337,7 +337,7 @@ func (s *activationStartup) construct(ctx context.Context, ev *event) {
 	}
 	if open := ev.unfinished(); open != "" { // the object exists, so it still gets Deactivate
 		act.end(act.fault("a constructor failed", open, ""), ev)
-	} else if err := act.class.validateObject(unwrapObject(object)); err != nil {
+	} else if err := act.class.ValidateObject(unwrapObject(object)); err != nil {
 		act.end(act.fault("the class is invalid", err.Error(), ""), ev)
 	}
 	act.mu.Lock()
@@ -371,7 +371,7 @@ func (s *activationStartup) migrate(ctx context.Context) bool {
 		return true
 	}
 	began, err := time.Now(), errors.New("the migration did not return")
-	defer func() { act.host.events.Migrated(act.class.name, time.Since(began), err) }()
+	defer func() { act.host.events.Migrated(act.class.Name, time.Since(began), err) }()
 	err = act.class.Migrate(ctx, &act.state, from)
 	if open := ev.unfinished(); err == nil && open != "" {
 		err = errors.New(open)

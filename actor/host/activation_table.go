@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/internal/registry"
+	"github.com/holdfast-dev/holdfast/actor/internal/topk"
 )
 
 var errTableFull = fmt.Errorf("%w: all objects in the node's memory are busy; retry or raise --max-objects", actor.ErrOverloaded)
@@ -25,18 +27,18 @@ type activationTable struct {
 
 	mu         sync.Mutex // guards the following fields, and each lruEntry; taken before activation.mu
 	byID       map[actor.ID]*activation
-	classes    map[*registeredClass]struct{} // classes that may have activations
-	locks      map[actor.ID]chan struct{}    // see adminWriteLock; closed on release
+	classes    map[*registry.Class]*lruEntry // the sentinel of the LRU list of each class that may have activations
+	locks      map[actor.ID]chan struct{}    // see WriteLock; closed on release
 	hibernated hibernatedSet
-	hot        hotObjects
-	usedBytes  int64 // sum of Class.MemoryBytes
-	closed     bool  // new activations are rejected
+	hot        topk.Counter // here because each event takes mu anyway
+	usedBytes  int64        // sum of Class.MemoryBytes
+	closed     bool         // new activations are rejected
 }
 
 func newActivationTable(shardOf func(actor.ID) uint32, limit int64) *activationTable {
 	return &activationTable{
 		shardOf: shardOf, evict: (*activation).evict, maxBytes: limit, wake: make(chan struct{}, 1), probe: make(chan struct{}),
-		byID: make(map[actor.ID]*activation), classes: make(map[*registeredClass]struct{}), locks: make(map[actor.ID]chan struct{}),
+		byID: make(map[actor.ID]*activation), classes: make(map[*registry.Class]*lruEntry), locks: make(map[actor.ID]chan struct{}),
 	}
 }
 
@@ -52,7 +54,7 @@ func (a *activationTable) get(object actor.ID) *activation {
 // it calls begin to create one. The previous activation, prev, is nil or has ended, but its batches
 // may still be committing. The error is ErrStuck, ErrClosing or ErrOverloaded.
 func (a *activationTable) getOrStart(
-	object actor.ID, class *registeredClass, begin func(prev *activation) *activation,
+	object actor.ID, class *registry.Class, begin func(prev *activation) *activation,
 ) (act *activation, began bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -77,15 +79,19 @@ func (a *activationTable) getOrStart(
 	}
 	a.byID[object] = act
 	a.hibernated.remove(a.shardOf(object), object)
-	if class.lru.empty() {
-		a.classes[class] = struct{}{}
+	list := a.classes[class]
+	if list == nil {
+		list = newLRUList()
+		a.classes[class] = list
+	}
+	if list.empty() {
 		select {
 		case a.wake <- struct{}{}:
 		default:
 		}
 	}
-	act.lru.used = time.Now()
-	class.lru.pushBack(&act.lru)
+	act.lru.used, act.lru.list = time.Now(), list
+	list.pushBack(&act.lru)
 	a.usedBytes += class.MemoryBytes
 	return act, true, nil
 }
@@ -126,10 +132,10 @@ func (a *activationTable) unlistLocked(act *activation) {
 func (a *activationTable) touch(act *activation, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.hot.count(&act.target, now)
+	a.hot.Add(&act.target, now)
 	if act.lru.prev != nil {
 		act.lru.used, act.lru.busyFor = now, 0
-		act.class.lru.pushBack(&act.lru)
+		act.lru.list.pushBack(&act.lru)
 	}
 }
 
@@ -228,15 +234,15 @@ func (a *activationTable) evictIdle(now time.Time) (wait time.Duration, ok bool)
 	return wait, ok
 }
 
-func (a *activationTable) evictIdleLocked(class *registeredClass, now time.Time) (wait time.Duration, ok bool) {
-	for !class.lru.empty() {
-		oldest := class.lru.next
+func (a *activationTable) evictIdleLocked(class *registry.Class, now time.Time) (wait time.Duration, ok bool) {
+	for list := a.classes[class]; !list.empty(); {
+		oldest := list.next
 		if wait := class.IdleTimeout - now.Sub(oldest.since()); wait > 0 {
 			return wait, true
 		}
 		if !a.evictLocked(oldest.act, now) {
 			oldest.busyFor = max(0, now.Sub(oldest.used))
-			class.lru.pushBack(oldest)
+			list.pushBack(oldest)
 		}
 	}
 	return 0, false
@@ -244,7 +250,7 @@ func (a *activationTable) evictIdleLocked(class *registeredClass, now time.Time)
 
 // makeRoomLocked evicts idle activations until there is room for another object of the class. An
 // empty table always has room.
-func (a *activationTable) makeRoomLocked(class *registeredClass) bool {
+func (a *activationTable) makeRoomLocked(class *registry.Class) bool {
 	for a.usedBytes > 0 && a.usedBytes+class.MemoryBytes > a.maxBytes {
 		if !a.evictOldestLocked() {
 			return false
@@ -255,14 +261,14 @@ func (a *activationTable) makeRoomLocked(class *registeredClass) bool {
 
 func (a *activationTable) evictOldestLocked() bool {
 	now := time.Now()
-	next := make(map[*registeredClass]*lruEntry, len(a.classes))
-	for class := range a.classes {
-		next[class] = class.lru.next
+	next := make(map[*registry.Class]*lruEntry, len(a.classes))
+	for class, list := range a.classes {
+		next[class] = list.next
 	}
 	for {
-		var oldest *registeredClass
+		var oldest *registry.Class
 		for class, e := range next {
-			if e != &class.lru && (oldest == nil || e.since().Before(next[oldest].since())) {
+			if e != a.classes[class] && (oldest == nil || e.since().Before(next[oldest].since())) {
 				oldest = class
 			}
 		}
@@ -338,7 +344,7 @@ func (act *activation) evict(now time.Time) evictionResult {
 func (act *activation) finishEvictionLocked() {
 	h, hasSockets := act.host, act.sockets.len() > 0
 	act.scheduleDeactivateLocked(act.object, nil)
-	h.events.Evicted(act.class.name, hasSockets)
+	h.events.Evicted(act.class.Name, hasSockets)
 	if act.finalLocked() != nil && (act.lifecycle.holds > 0 || act.writes.Unsealed()) {
 		return // BeforeDeactivate has timed out, so the store may not match the write buffer
 	}
@@ -361,6 +367,7 @@ func (act *activation) finishEvictionLocked() {
 // lruEntry is a node of a circular LRU list. The least recently used entry follows the sentinel.
 type lruEntry struct {
 	act        *activation
+	list       *lruEntry // the sentinel
 	prev, next *lruEntry
 	used       time.Time     // end of its last event
 	busyFor    time.Duration // how long after used the sweeper last found it busy
@@ -368,7 +375,11 @@ type lruEntry struct {
 
 func (e *lruEntry) since() time.Time { return e.used.Add(e.busyFor) }
 
-func (e *lruEntry) init() { e.prev, e.next = e, e }
+func newLRUList() *lruEntry {
+	e := new(lruEntry)
+	e.prev, e.next = e, e
+	return e
+}
 
 func (e *lruEntry) empty() bool { return e.next == e }
 

@@ -10,15 +10,13 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/internal/registry"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // newTestTable returns a table with a limit of 100 bytes. The table treats an activation as idle
 // unless it is listed in *busy.
-func newTestTable(busy *[]*activation, classes ...*registeredClass) *activationTable {
-	for _, class := range classes {
-		class.lru.init()
-	}
+func newTestTable(busy *[]*activation) *activationTable {
 	a := newActivationTable(func(actor.ID) uint32 { return 0 }, 100)
 	a.evict = func(act *activation, _ time.Time) evictionResult {
 		if slices.Contains(*busy, act) {
@@ -32,12 +30,12 @@ func newTestTable(busy *[]*activation, classes ...*registeredClass) *activationT
 // idOf returns the ID of the object with that number.
 func idOf(object byte) actor.ID { return actor.ID{0: object, 15: object} }
 
-func sizedClass(name string, bytes int64) *registeredClass {
-	return &registeredClass{name: name, Class: actor.Class{MemoryBytes: bytes, IdleTimeout: time.Minute}}
+func sizedClass(name string, bytes int64) *registry.Class {
+	return &registry.Class{Name: name, Class: actor.Class{MemoryBytes: bytes, IdleTimeout: time.Minute}}
 }
 
 // mustBegin begins an activation of the object with that number.
-func mustBegin(t *testing.T, a *activationTable, class *registeredClass, object byte) *activation {
+func mustBegin(t *testing.T, a *activationTable, class *registry.Class, object byte) *activation {
 	t.Helper()
 	act, began, err := a.getOrStart(idOf(object), class, newBare(class, object))
 	if err != nil || !began {
@@ -46,7 +44,7 @@ func mustBegin(t *testing.T, a *activationTable, class *registeredClass, object 
 	return act
 }
 
-func newBare(class *registeredClass, object byte) func(*activation) *activation {
+func newBare(class *registry.Class, object byte) func(*activation) *activation {
 	return func(*activation) *activation {
 		act := &activation{class: class, target: record.Target{ID: idOf(object)}}
 		act.lru.act = act
@@ -56,7 +54,7 @@ func newBare(class *registeredClass, object byte) func(*activation) *activation 
 
 func TestOneLiveActivationPerObject(t *testing.T) {
 	class := sizedClass("A", 60)
-	a := newTestTable(new([]*activation), class)
+	a := newTestTable(new([]*activation))
 	first := mustBegin(t, a, class, 1)
 	if again, began, err := a.getOrStart(idOf(1), class, nil); again != first || began || err != nil {
 		t.Errorf("while the first runs: another one is %v, began %v, %v, want the first", again != first, began, err)
@@ -88,7 +86,7 @@ func TestFullTableEvictsIdleActivations(t *testing.T) {
 		var busy []*activation
 		small, large := sizedClass("small", 20), sizedClass("large", 60)
 		huge := sizedClass("huge", 1000)
-		a := newTestTable(&busy, small, large, huge)
+		a := newTestTable(&busy)
 		mustBegin(t, a, huge, 0) // an empty table always has room
 		var all []*activation
 		for object := range byte(5) {
@@ -119,7 +117,7 @@ func TestSweepEvictsIdleActivations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var busy []*activation
 		class := sizedClass("A", 1)
-		a := newTestTable(&busy, class)
+		a := newTestTable(&busy)
 		closing, over := make(chan struct{}), make(chan struct{})
 		go func() { a.sweep(closing); close(over) }()
 		mustBegin(t, a, class, 1)

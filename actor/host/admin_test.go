@@ -51,7 +51,7 @@ func TestDeleteObjectsStopsRunningObjects(t *testing.T) {
 			b.setClasses(nil)
 			b.Committer.Hold()
 			time.AfterFunc(100*time.Millisecond, b.Committer.Release)
-			if _, err := b.Host.Classes().DeleteObjects(b.t.Context(), "Gone"); err != nil {
+			if _, err := b.Admin().Classes().DeleteObjects(b.t.Context(), "Gone"); err != nil {
 				t.Error(err)
 			}
 			advance(2 * time.Second)
@@ -71,7 +71,7 @@ func TestActivationWaitsForDeletionInFlight(t *testing.T) {
 		b.Committer.Hold()
 		ctx, cancel := context.WithTimeout(b.t.Context(), time.Second)
 		defer cancel()
-		if _, err := b.Host.Classes().DeleteObjects(ctx, "Gone"); err != nil {
+		if _, err := b.Admin().Classes().DeleteObjects(ctx, "Gone"); err != nil {
 			t.Error(err)
 		}
 		b.setClasses(classes)
@@ -205,7 +205,7 @@ func TestImportMigratesFirst(t *testing.T) {
 }
 
 func (b *testNode) importPage() error {
-	return b.Host.Databases().Import(b.t.Context(), b.thing, true, func(yield func([]host.SQLPage, error) bool) {
-		yield([]host.SQLPage{{Number: 1, Data: make([]byte, 256)}}, nil)
+	return b.Admin().ImportPages(b.t.Context(), b.thing, true, func(yield func([][]byte, error) bool) {
+		yield([][]byte{make([]byte, 256)}, nil)
 	})
 }

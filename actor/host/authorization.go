@@ -55,7 +55,7 @@ func (w *responseWriter) authorize(r *http.Request) bool {
 			if err == nil {
 				err = denied
 			}
-			w.pipe.fail(err)
+			w.pipe.Fail(err)
 		}})
 	}
 	return false

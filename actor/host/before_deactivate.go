@@ -96,7 +96,7 @@ func (act *activation) runFinal(ctx context.Context, final *finalEvent) {
 	if err != nil {
 		act.log().Warn("BeforeDeactivate failed; the object may lose its unsaved state", "reason", string(final.reason), "error", err)
 	}
-	act.host.events.BeforeDeactivate(act.class.name, err)
+	act.host.events.BeforeDeactivate(act.class.Name, err)
 }
 
 // callBeforeDeactivate is the body of a Deactivate event. It calls done once the writes have committed.

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/hosttest"
+	"github.com/holdfast-dev/holdfast/actor/objectadmin"
 )
 
 func TestNewReportsAllClassErrors(t *testing.T) {
@@ -205,19 +206,19 @@ func TestDataOfARemovedClass(t *testing.T) {
 				g.Dial(target, "/socket")
 			}
 		}
-		if _, err := b.Host.Classes().DeleteObjects(b.t.Context(), "Gone"); !errors.Is(err, host.ErrClassServed) {
+		if _, err := b.Admin().Classes().DeleteObjects(b.t.Context(), "Gone"); !errors.Is(err, objectadmin.ErrClassServed) {
 			t.Errorf("DeleteObjects of a class that is there = %v, want ErrClassServed", err)
 		}
 		delete(b.classes, "Gone")
 		b.Restart()
-		objects, shards, err := b.Host.Classes().CountObjects(b.t.Context())
+		objects, shards, err := b.Admin().Classes().CountObjects(b.t.Context())
 		if want := map[string]int{"Thing": 1, "Gone": gone}; err != nil || fmt.Sprint(objects, shards) != fmt.Sprint(want, 4) {
 			t.Errorf("CountObjects() = %v, %d, %v; want %v, 4", objects, shards, err, want)
 		}
 		var full atomic.Bool
 		full.Store(true) // for one batch
 		b.Host.WrapCommitter(func(c host.Committer) host.Committer { return &overloadedCommitter{c, &full} })
-		deleted, err := b.Host.Classes().DeleteObjects(b.t.Context(), "Gone")
+		deleted, err := b.Admin().Classes().DeleteObjects(b.t.Context(), "Gone")
 		if deleted != gone || err != nil || full.Load() {
 			t.Errorf("DeleteObjects() = %d, %v; want %d", deleted, err, gone)
 		}
@@ -251,12 +252,12 @@ func TestInterruptedDeletion(t *testing.T) {
 		b.Committer.Hold()
 		ctx, cancel := context.WithCancel(b.t.Context())
 		go func() { synctest.Wait(); cancel() }()
-		if deleted, err := b.Host.Classes().DeleteObjects(ctx, "Thing"); deleted != 0 || err != nil {
+		if deleted, err := b.Admin().Classes().DeleteObjects(ctx, "Thing"); deleted != 0 || err != nil {
 			t.Errorf("DeleteObjects that is cut short = %d, %v; want 0", deleted, err)
 		}
 		b.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome { return hosttest.UnknownDropped })
 		b.Committer.Release()
-		if deleted, err := b.Host.Classes().DeleteObjects(b.t.Context(), "Thing"); deleted != 0 || err == nil {
+		if deleted, err := b.Admin().Classes().DeleteObjects(b.t.Context(), "Thing"); deleted != 0 || err == nil {
 			t.Errorf("DeleteObjects whose batch is lost = %d, %v; want an error", deleted, err)
 		}
 	})

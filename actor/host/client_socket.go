@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/internal/cond"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -40,7 +41,7 @@ type ClientSocket struct {
 	auto   *actor.AutoReply
 	queue  queue[actor.Message] // received messages that have not been read yet
 	closed *actor.SocketClosedError
-	change conditionVariable
+	change cond.Var
 
 	gated       int                  // messages that wait at the output gate
 	unsent      queue[actor.Message] // messages that wait for room in the send window
@@ -139,7 +140,7 @@ func (c *ClientSocket) next() (m actor.Message, more <-chan struct{}, err error)
 	if c.closed != nil {
 		return actor.Message{}, nil, c.closed
 	}
-	return actor.Message{}, c.change.waitLocked(), nil
+	return actor.Message{}, c.change.Changed(), nil
 }
 
 // Send implements actor.ClientSocket.
@@ -198,7 +199,7 @@ func (c *ClientSocket) await(ctx context.Context, done func() bool) error {
 		if done() {
 			return nil
 		}
-		return c.change.waitLocked()
+		return c.change.Changed()
 	}
 	more := changed()
 	if more == nil {
@@ -248,7 +249,7 @@ func (c *ClientSocket) emit(ctx context.Context, send func()) error {
 		}
 		c.mu.Lock()
 		c.gated--
-		c.change.broadcast()
+		c.change.Broadcast()
 		c.mu.Unlock()
 		c.flush(false)
 	}})
@@ -341,7 +342,7 @@ func (c *ClientSocket) acknowledgeLocked(number uint64) {
 	for c.window.len() > 0 && c.sent-uint64(c.window.len()) < c.acked {
 		c.windowBytes -= c.window.pop()
 	}
-	c.change.broadcast()
+	c.change.Broadcast()
 }
 
 func (c *ClientSocket) receive(m actor.Message) {
@@ -349,7 +350,7 @@ func (c *ClientSocket) receive(m actor.Message) {
 	if c.closed == nil {
 		c.queue.push(m)
 		c.countLocked(m, 1)
-		c.change.broadcast()
+		c.change.Broadcast()
 	}
 	c.mu.Unlock()
 	c.wakeListener()
@@ -366,7 +367,7 @@ func (c *ClientSocket) shutdown(info actor.CloseInfo) {
 	c.mu.Lock()
 	if c.closed == nil {
 		c.closed, c.closing = &actor.SocketClosedError{Code: info.Code, Reason: info.Reason}, &info
-		c.change.broadcast()
+		c.change.Broadcast()
 	}
 	c.mu.Unlock()
 	c.wakeListener()
@@ -546,7 +547,7 @@ func (c *ClientSocket) wakeListener() {
 		c.mu.Lock()
 		l.posted, l.done = err != nil, err != nil
 		if l.done {
-			c.change.broadcast()
+			c.change.Broadcast()
 		}
 		c.mu.Unlock()
 		c.wakeListener()

@@ -107,7 +107,7 @@ func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 	ev.effects.writers = nil
 	for _, gateway := range w.Frames.Post() { // gateways whose retained frames were dropped
 		sockets := act.sockets.atGateway(gateway)
-		act.host.events.OutboxOverrun(act.class.name, len(sockets))
+		act.host.events.OutboxOverrun(act.class.Name, len(sockets))
 		act.disconnectLocked(actor.CloseInfo{Code: closeTryLater, Reason: "the gateway is too far behind"}, sockets...)
 	}
 	object := record.Target{Class: act.target.Class, ID: act.target.ID, Name: act.name()}

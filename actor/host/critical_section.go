@@ -158,6 +158,6 @@ func (act *activation) startedLocked(object http.Handler) {
 		act.lifecycle.become(activationRunning)
 		act.catchUpLocked()
 		act.host.shards.restarts.remove(act.target.ID)
-		act.host.events.Activated(act.class.name)
+		act.host.events.Activated(act.class.Name)
 	}
 }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/httpbody"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/registry"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
@@ -46,17 +49,17 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 	if err != nil {
 		return h.reject(err)
 	}
-	c := &incomingRequest{request: r, target: target, socket: socket, pipe: newClientPipe(h.budget, w, r)}
+	c := &incomingRequest{request: r, target: target, socket: socket, pipe: httpbody.NewClientPipe(h.budget, w, r)}
 	c.identity, c.fromObject = actor.IdentityOf(r.Context()), fromStub && !position.External()
 	c.span, c.chain, c.stub = tracing.SpanOf(r.Context()), chain, position.StubID()
 	err = c.receive(h, w, ownership)
 	if c.pump != nil {
-		defer c.pump.stop()
+		defer c.pump.Stop()
 	}
 	if err != nil {
 		return h.reject(err)
 	}
-	return c.pipe.copyTo(w, r)
+	return c.pipe.CopyTo(w, r)
 }
 
 func (h *Host) awaitHandover(r *http.Request, object actor.ID, chain int64) error {
@@ -76,28 +79,34 @@ var errObjectsFull = fmt.Errorf("%w: the node's objects have reached their memor
 	actor.ErrOverloaded)
 
 // admit checks memory, ownership and class before any work is done for a request.
-func (h *Host) admit(target record.Target) (ownership uint64, class *registeredClass, err error) {
+func (h *Host) admit(target record.Target) (ownership uint64, class *registry.Class, err error) {
 	if h.budget.ObjectsFull() {
 		return 0, nil, errObjectsFull
 	}
 	if ownership, err = h.committer.Ownership(target.ID); err != nil {
 		return 0, nil, err
 	}
-	if class, err = h.classes.runnable(target); err != nil {
+	if class, err = h.classes.Find(target.Class); err != nil {
 		return 0, nil, err
 	}
 	return ownership, class, nil
+}
+
+// Admit returns the target's class, or the error with which a request to it would be rejected at once.
+func (h *Host) Admit(target record.Target) (*registry.Class, error) {
+	_, class, err := h.admit(target)
+	return class, err
 }
 
 // incomingRequest is a request that has not reached its object's mailbox yet.
 type incomingRequest struct {
 	request *http.Request
 	target  record.Target
-	socket  actor.SocketID // non-zero for a WebSocket upgrade
-	epoch   uint64         // required ownership epoch; 0 means any
-	body    *bufferedBody  // nil if the body is empty or streamed
-	pump    *bodyPump      // the caller stops it
-	pipe    *responsePipe
+	socket  actor.SocketID   // non-zero for a WebSocket upgrade
+	epoch   uint64           // required ownership epoch; 0 means any
+	body    *httpbody.Buffer // nil if the body is empty or streamed
+	pump    *httpbody.Pump   // the caller stops it
+	pipe    *httpbody.Pipe
 
 	identity   actor.Identity
 	fromObject bool          // another object is the caller
@@ -108,17 +117,17 @@ type incomingRequest struct {
 
 func (c *incomingRequest) receive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
 	place, ordered := callorder.PositionOf(c.request.Context())
-	prepare := prepareBody
+	prepare := httpbody.Prepare
 	if ordered {
 		turn, rejection := h.callOrder.Acquire(c.request.Context(), place, ownership)
 		if rejection != nil {
 			return rejection
 		}
 		defer func() { turn.Release(!errors.Is(err, actor.ErrNotOwner)) }()
-		c.epoch, prepare = ownership, prepareCallBody
+		c.epoch, prepare = ownership, httpbody.PrepareCall
 	}
 	if c.body, c.pump, err = prepare(h.budget, w, c.request); err != nil {
-		c.body.release()
+		c.body.Release()
 		return err
 	}
 	return c.deliver(h)
@@ -128,13 +137,13 @@ func (c *incomingRequest) receive(h *Host, w http.ResponseWriter, ownership uint
 func (c *incomingRequest) deliver(h *Host) (err error) {
 	defer func() {
 		if err != nil {
-			c.body.release()
+			c.body.Release()
 		}
 	}()
 	if err := c.identity.Validate(); err != nil {
 		return err
 	}
-	whole := c.body.bytes()
+	whole := c.body.Bytes()
 	key, err := idempotency.KeyOf(c.request, c.socket, c.identity, whole)
 	if err == nil && key != nil && c.pump != nil {
 		err = actor.ErrKeyedBody
@@ -151,9 +160,9 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 	}
 	a, socket, pump := c.pipe, c.socket, c.pump
 	resumeOnly := socket != actor.SocketID{} && slices.Contains(offers(c.request), resumeProtocol)
-	ev := newEvent(events.Request, a.fail)
+	ev := newEvent(events.Request, a.Fail)
 	ev.size, ev.requestBody, ev.name, ev.epoch = int64(len(whole)), c.body, c.target.Name, c.epoch
-	ev.key, ev.identity, ev.caller.skip, ev.parentSpan = key, c.identity, a.abandoned, c.span
+	ev.key, ev.identity, ev.caller.skip, ev.parentSpan = key, c.identity, a.Abandoned, c.span
 	ev.followUp, ev.fromObject = requestmeta.IsFollowUp(r), c.fromObject
 	ev.chain, ev.stub = c.chain, c.stub
 	ev.body = func(ctx context.Context, ev *event) {
@@ -163,7 +172,7 @@ func (c *incomingRequest) deliver(h *Host) (err error) {
 		}
 		w.serve(r, pump)
 	}
-	c.body.setResponse(a)
+	c.body.SetResponse(a)
 	_, err = h.deliver(c.target, ev)
 	return err
 }
@@ -205,12 +214,32 @@ func (h *Host) deliverStored(object actor.ID, ev *event) (full <-chan struct{}, 
 }
 
 // target looks up the class of a stored object. The storage version is checked here, because an
-// activation that fails to start would not notify a gateway that is attaching.
+// activation that fails to start would not notify a gateway that is attaching. The error is a
+// StorageVersionError if the object holds data from a newer version of the class.
 func (h *Host) target(object actor.ID) (record.Target, error) {
 	if act := h.activations.get(object); act != nil {
 		return act.target, nil
 	}
-	return h.classes.target(object)
+	stored, ok, err := h.store.Object(object)
+	if err != nil {
+		return record.Target{}, err
+	}
+	if !ok {
+		return record.Target{}, fmt.Errorf("%w: object %s has no record", actor.ErrUnknownClass, object)
+	}
+	if damaged, err := h.store.Damaged(object); err != nil || damaged {
+		return record.Target{}, cmp.Or(err, actor.ErrDamaged)
+	}
+	if class, err := h.classes.Find(stored.Class); err == nil && stored.Version > class.Version {
+		empty, err := h.store.Empty(object)
+		if err == nil && !empty {
+			err = &StorageVersionError{Stored: stored.Version, Known: class.Version}
+		}
+		if err != nil {
+			return record.Target{}, err
+		}
+	}
+	return record.Target{Class: stored.Class, ID: object, Name: stored.Name}, nil
 }
 
 // activation returns the object's activation, starting one if needed. If it starts one, it also
@@ -232,11 +261,11 @@ func (h *Host) activation(target record.Target, first *event) (act *activation, 
 }
 
 // mayRun checks that this node may run the given event, and returns the object's ownership epoch and class.
-func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, class *registeredClass, err error) {
+func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, class *registry.Class, err error) {
 	if ownership, err = h.committer.Ownership(target.ID); err != nil {
 		return 0, nil, err
 	}
-	if class, err = h.classes.runnable(target); err != nil {
+	if class, err = h.classes.Find(target.Class); err != nil {
 		return 0, nil, err
 	}
 	switch {
@@ -272,4 +301,21 @@ func (h *Host) eventDone(act *activation, ev *event, now time.Duration) {
 	h.activations.touch(act, h.runners.origin.Add(now))
 	h.events.EventDone(ev.kind, ev.progress.began-ev.progress.posted, now-ev.progress.began)
 	h.work.count(ev, -1)
+}
+
+// Activate starts the object and waits until its constructor has run.
+func (h *Host) Activate(ctx context.Context, target record.Target) error {
+	outcome := make(chan error, 2) // the activation can fail while the body runs
+	ev := newEvent(events.Import, func(err error) { outcome <- err })
+	ev.name = target.Name
+	ev.body = func(context.Context, *event) { outcome <- nil }
+	if _, err := h.deliver(target, ev); err != nil {
+		return err
+	}
+	select {
+	case err := <-outcome:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/internal/cond"
 )
 
 const (
@@ -46,9 +47,9 @@ type drain struct {
 
 	mu       sync.Mutex // guards the following fields; leaf lock
 	stage    drainStage
-	began    time.Time         // when the stage last became drainDraining
-	admitted int               // counts the handlers that were admitted in that stage
-	changed  conditionVariable // of the stage
+	began    time.Time // when the stage last became drainDraining
+	admitted int       // counts the handlers that were admitted in that stage
+	changed  cond.Var  // of the stage
 }
 
 // try waits until no handler is slow, and then makes a short attempt to stop. It repeats that until it
@@ -173,7 +174,7 @@ func (d *drain) watch(act *activation, condition drainCondition) (changed <-chan
 	if !busy {
 		return nil, 0
 	}
-	return act.gate.mailbox.draining.changed.waitLocked(), atMost
+	return act.gate.mailbox.draining.changed.Changed(), atMost
 }
 
 func (d *drain) holdsLocked() bool { return d.stage == drainDraining || d.stage == drainStopped }
@@ -189,7 +190,7 @@ func (d *drain) setStage(stage drainStage) {
 	d.mu.Lock()
 	if d.stage != stage && d.stage != drainReleased {
 		d.stage, d.began = stage, time.Now()
-		d.changed.broadcast()
+		d.changed.Broadcast()
 	}
 	d.mu.Unlock()
 	d.join()
@@ -209,7 +210,7 @@ func (d *drain) join() {
 func (d *drain) release() {
 	d.mu.Lock()
 	d.stage = drainReleased
-	d.changed.broadcast()
+	d.changed.Broadcast()
 	d.mu.Unlock()
 	for _, act := range d.scope() {
 		act.mu.Lock()
@@ -248,7 +249,7 @@ func (d *drain) blocks(chain int64) (changed <-chan struct{}) {
 	if !d.holdsLocked() || d.stage == drainDraining && chain <= d.began.UnixNano() {
 		return nil
 	}
-	return d.changed.waitLocked()
+	return d.changed.Changed()
 }
 
 // admits reports whether an event may wait for the input gate. The caller holds activation.mu.
@@ -285,9 +286,9 @@ func (d *drain) admits(ev *event) bool {
 // being evicted. It is guarded by activation.mu.
 type activationDrain struct {
 	drains  []*drain
-	paused  []actor.SocketID  // connections with a slow handler, whose further events wait
-	final   *finalEvent       // nil until BeforeDeactivate is about to run
-	changed conditionVariable // an event has finished or yielded, or an output was sent
+	paused  []actor.SocketID // connections with a slow handler, whose further events wait
+	final   *finalEvent      // nil until BeforeDeactivate is about to run
+	changed cond.Var         // an event has finished or yielded, or an output was sent
 }
 
 func (act *activation) drainingLocked() *activationDrain {
@@ -323,7 +324,7 @@ func (a *activationDrain) admits(ev *event) bool {
 // signal wakes the drains that wait for the activation. a may be nil.
 func (a *activationDrain) signal() {
 	if a != nil {
-		a.changed.broadcast()
+		a.changed.Broadcast()
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/httpbody"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
@@ -27,12 +28,12 @@ type event struct {
 	followUp    bool // see requestmeta.FollowUpPrefix
 	waitUntil   bool // a handler has asked to keep the object running for it; see wait_until.go
 	body        func(ctx context.Context, ev *event)
-	size        int64         // bytes counted against the mailbox
-	charge      func(int64)   // charges a message to the memory budget; may be nil
-	requestBody *bufferedBody // nil unless it is a request with a buffered body
-	name        string        // the object's name, if the caller knows it
-	epoch       uint64        // required ownership epoch; 0 means any
-	parentSpan  *tracing.Span // of a request's caller; may be nil
+	size        int64            // bytes counted against the mailbox
+	charge      func(int64)      // charges a message to the memory budget; may be nil
+	requestBody *httpbody.Buffer // nil unless it is a request with a buffered body
+	name        string           // the object's name, if the caller knows it
+	epoch       uint64           // required ownership epoch; 0 means any
+	parentSpan  *tracing.Span    // of a request's caller; may be nil
 
 	ctx eventContext // of the handler; set when the event runs
 
@@ -292,7 +293,7 @@ func (ev *event) expire() {
 	ev.countFailure()
 	ev.traceIn(ev).abort(actor.ErrHandlerTimeout)
 	act.end(actor.ErrHandlerTimeout, ev)
-	act.host.events.GateTimeout(act.class.name)
+	act.host.events.GateTimeout(act.class.Name)
 	ev.report(ran, true)
 	if stuck {
 		act.host.runners.abandon()
@@ -304,7 +305,7 @@ func (ev *event) report(ran time.Duration, expired bool) {
 	stack := act.host.runners.stack(ev.runner.Load())
 	act.log().WarnContext(ev.traceContext(), "slow handler", "kind", ev.kind.String(),
 		"ran", ran.Round(time.Millisecond), "ended", expired, "stack", stack)
-	act.host.events.StackLogged(act.class.name)
+	act.host.events.StackLogged(act.class.Name)
 }
 
 func (ev *event) outcomeOf(cause error) error {

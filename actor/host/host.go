@@ -9,11 +9,14 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
+	"github.com/holdfast-dev/holdfast/actor/compute"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/errorlog"
 	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/internal/quarantine"
+	"github.com/holdfast-dev/holdfast/actor/internal/registry"
 	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
@@ -62,7 +65,7 @@ const (
 // Host runs the objects of the shards that its node owns.
 type Host struct {
 	// Immutable.
-	classes   *ClassRegistry
+	classes   *registry.Registry
 	store     *store.Store
 	committer *batchCommitter
 	log       *slog.Logger
@@ -85,7 +88,7 @@ type Host struct {
 	throttle    *writeThrottle
 	work        *workTracker
 
-	recentErrors recentErrors
+	recentErrors errorlog.Log
 	limitLog     limitLog
 	frameFloor   frameFloor
 }
@@ -113,7 +116,9 @@ func New(cfg Config) (*Host, error) {
 	cfg.setDefaults()
 	alarms, expiries := schedule.NewTimer(), schedule.NewTimer()
 	committer := &batchCommitter{cfg.Committer, cfg.Store}
-	classes, err := newClasses(&cfg, alarms.Owned)
+	classes, err := registry.New(registry.Config{
+		Static: cfg.Classes, Secret: cfg.Secret, IdleTimeout: cfg.IdleTimeout, StorageBytes: cfg.StorageBytes,
+	})
 	if len(cfg.Secret) != record.IDSecretBytes {
 		err = errors.Join(err, fmt.Errorf("actor: the ID secret has %d bytes, want %d", len(cfg.Secret), record.IDSecretBytes))
 	}
@@ -158,7 +163,7 @@ func New(cfg Config) (*Host, error) {
 		undelivered: h.sockets.undelivered, fault: cfg.fault,
 	}
 	h.alarms.start()
-	classes.changed, classes.host = h.alarms.retry, h
+	classes.Changed = h.alarms.retry
 	h.keys.start()
 	h.work.spawn(func() { h.throttle.run(h.work.closing) })
 	h.work.spawn(func() { h.activations.sweep(h.work.closing) })
@@ -167,12 +172,12 @@ func New(cfg Config) (*Host, error) {
 }
 
 // Classes returns the class registry.
-func (h *Host) Classes() *ClassRegistry { return h.classes }
+func (h *Host) Classes() *registry.Registry { return h.classes }
 
-// IDs is [ClassRegistry.IDs].
+// IDs is [registry.Registry.IDs].
 func (h *Host) IDs(class string) (record.IDSource, bool) { return h.classes.IDs(class) }
 
-// IDsFrom is [ClassRegistry.IDsFrom].
+// IDsFrom is [registry.Registry.IDsFrom].
 func (h *Host) IDsFrom(idName string) record.IDSource { return h.classes.IDsFrom(idName) }
 
 // NewSequence returns a sequence that keeps calls in order. It is for callers other than objects.
@@ -183,6 +188,9 @@ func (h *Host) Shards() *ShardOwnership { return h.shards }
 
 // Sockets returns the interface for gateways.
 func (h *Host) Sockets() *GatewayAPI { return h.sockets }
+
+// Pool returns the processor slots and memory that SQL statements share.
+func (h *Host) Pool() *compute.Pool { return h.conns.pool }
 
 // Close rejects new requests and messages with ErrClosing, drains all activations until ctx
 // ends, and then ends them. Sealed batches still commit. It

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/httpbody"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -28,17 +29,17 @@ func (w *responseWriter) claimKey() (run bool) {
 	act.host.events.Idempotency(idempotencyOutcome(before != nil, verdict))
 	switch {
 	case before != nil && act.host.fault.Has(fault.EagerReplay):
-		w.pipe.push(replay(before))
+		w.pipe.Push(replay(before))
 		return false
 	case before != nil || verdict != nil:
 		act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) {
 			switch {
 			case err != nil:
-				w.pipe.fail(err)
+				w.pipe.Fail(err)
 			case verdict != nil:
-				w.pipe.fail(verdict)
+				w.pipe.Fail(verdict)
 			default:
-				w.pipe.push(replay(before))
+				w.pipe.Push(replay(before))
 			}
 		}})
 		return false
@@ -47,8 +48,8 @@ func (w *responseWriter) claimKey() (run bool) {
 	return true
 }
 
-func replay(a *idempotency.Response) responseChunk {
-	return responseChunk{status: a.Status, header: a.ReplayHeader(), body: a.Body, end: true}
+func replay(a *idempotency.Response) httpbody.Chunk {
+	return httpbody.Chunk{Status: a.Status, Header: a.ReplayHeader(), Body: a.Body, End: true}
 }
 
 func idempotencyOutcome(replayed bool, err error) events.IdempotencyOutcome {
@@ -162,11 +163,11 @@ func (ev *event) recordKeysLocked() {
 }
 
 // encodeForReplay returns what a retry will get in place of the response, whose last chunk is given.
-func (w *responseWriter) encodeForReplay(last responseChunk) []byte {
-	if !w.storable || headerBytes(last.header) > idempotency.MaxHeaderBytes {
+func (w *responseWriter) encodeForReplay(last httpbody.Chunk) []byte {
+	if !w.storable || headerBytes(last.Header) > idempotency.MaxHeaderBytes {
 		return []byte(record.ResponseOmitted)
 	}
-	encoded := (&idempotency.Response{Status: last.status, Header: last.header, Body: last.body}).Append(nil)
+	encoded := (&idempotency.Response{Status: last.Status, Header: last.Header, Body: last.Body}).Append(nil)
 	if host := w.act.host; len(encoded) > idempotency.SmallResponseBytes {
 		own, err := host.store.ClientIdempotencyTotals(w.act.target.ID, w.ev.key.Client)
 		if err != nil || own.Bytes >= host.keys.quota.Bytes { // the request has run, so an error must not fail it

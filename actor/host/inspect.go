@@ -1,12 +1,13 @@
 package host
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"slices"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/actor/internal/errorlog"
 )
 
 // ReadCommitted calls read, which may read the state store for the shards of the given objects. If
@@ -39,72 +40,89 @@ func (h *Host) ReadCommitted(ctx context.Context, objects []actor.ID, read func(
 	return nil
 }
 
-// ObjectView is what an operator can see of an object.
-type ObjectView struct {
-	*store.ObjectSnapshot
-
-	Class         string // the current name of the class
-	Name          string // empty if the object is unnamed or its name is unknown
-	PrivateTables []string
-	Stored        bool // it has a key, a page, an alarm or a stored socket
-	Active        bool // it is in memory
-	Stuck         bool // its activation has ended, but a handler is still running
+// Activity is the state of an object in memory.
+type Activity struct {
+	Active bool // it is in memory
+	Stuck  bool // its activation has ended, but a handler is still running
 	// TransientSockets counts the open sockets that cannot hibernate, and are therefore not stored.
 	TransientSockets int
 }
 
-// Inspect returns an object's committed state, including every acknowledged write. It runs no code
-// of the class and stores nothing. The caller must close the view.
-func (h *Host) Inspect(ctx context.Context, target record.Target) (*ObjectView, error) {
-	class, err := h.classes.runnable(target)
-	if err != nil {
-		return nil, err
+// Activity returns the object's state in memory.
+func (h *Host) Activity(object actor.ID) (a Activity) {
+	act := h.activations.get(object)
+	if act == nil {
+		return a
 	}
-	view := &ObjectView{Class: class.name, Name: target.Name, PrivateTables: class.PrivateTables}
-	err = h.ReadCommitted(ctx, []actor.ID{target.ID}, func() (err error) {
-		if view.ObjectSnapshot, err = h.store.SnapshotObject(target.ID); err != nil {
-			return err
+	_, a.Stuck = act.hasEnded()
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	a.Active = !act.lifecycle.ended()
+	for _, socket := range act.sockets.list {
+		if socket.transient && a.Active {
+			a.TransientSockets++
 		}
-		empty, err := view.Empty()
-		view.Stored = !empty
-		return err
-	})
-	if err != nil {
-		if view.ObjectSnapshot != nil {
-			err = errors.Join(err, view.Close())
+	}
+	return a
+}
+
+// ActiveObjects returns the objects of a class that have an activation.
+func (h *Host) ActiveObjects(idName string) (active []actor.ID) {
+	for _, act := range h.activations.all() {
+		if act.target.Class == idName {
+			active = append(active, act.target.ID)
 		}
-		return nil, err
 	}
-	if view.Name == "" {
-		view.Name = view.Record().Name
+	return active
+}
+
+// RecentErrors returns the last errors of an object on this node, newest first.
+func (h *Host) RecentErrors(object actor.ID) []errorlog.Entry { return h.recentErrors.Of(object) }
+
+// RecordError adds to the object's recent errors. It is for errors that are not written to [State.Log].
+func (s *State) RecordError(event, text string) {
+	s.act.host.recentErrors.Add(s.act.target.ID, event, text)
+}
+
+// HotObject is an object with its recent load.
+type HotObject struct {
+	Class  string // the current name of the class
+	Name   string // empty if the object is unnamed or its name is unknown
+	ID     actor.ID
+	Rate   float64 // events per second; never an overestimate
+	Queued int     // events in the mailbox now
+}
+
+// HotObjects returns at most limit objects of the owned shards that have handled the most events in
+// the last 10 to 20 s, busiest first. Events include requests, messages, alarms, timers and starts.
+func (h *Host) HotObjects(limit int) []HotObject {
+	h.activations.mu.Lock()
+	counts, covered := h.activations.hot.Counts(time.Now())
+	h.activations.mu.Unlock()
+	var all []HotObject
+	indexes := make(map[actor.ID]int)
+	for _, c := range counts {
+		if _, err := h.committer.Ownership(c.Target.ID); err != nil {
+			continue
+		}
+		i, seen := indexes[c.Target.ID]
+		if !seen {
+			i, indexes[c.Target.ID] = len(all), len(all)
+			all = append(all, HotObject{Class: h.classes.NameOf(c.Target.Class), ID: c.Target.ID})
+		}
+		all[i].Name = cmp.Or(all[i].Name, c.Target.Name)
+		all[i].Rate += float64(c.Events) / covered.Seconds()
 	}
-	if act := h.activations.get(target.ID); act != nil {
-		_, view.Stuck = act.hasEnded()
-		act.mu.Lock()
-		defer act.mu.Unlock()
-		view.Active = !act.lifecycle.ended()
-		for _, socket := range act.sockets.list {
-			if socket.transient && view.Active {
-				view.TransientSockets++
+	slices.SortStableFunc(all, func(a, b HotObject) int { return cmp.Compare(b.Rate, a.Rate) })
+	all = all[:min(limit, len(all))]
+	for i := range all {
+		if act := h.activations.get(all[i].ID); act != nil {
+			act.mu.Lock()
+			if all[i].Name = cmp.Or(all[i].Name, act.name()); !act.lifecycle.ended() {
+				all[i].Queued = act.gate.mailbox.len()
 			}
+			act.mu.Unlock()
 		}
 	}
-	return view, nil
-}
-
-// Evict ends an object's activation as a reload does, and reports whether it had one. Running
-// handlers get 10 s to finish, and BeforeDeactivate runs. Stored sockets stay open.
-func (h *Host) Evict(ctx context.Context, object actor.ID) (wasActive bool, err error) {
-	lock, err := h.lockObject(ctx, object, true)
-	if err != nil {
-		return false, err
-	}
-	lock.release()
-	return lock.wasActive, nil
-}
-
-// Protected reports whether the target's class sets [actor.Class.Protected].
-func (h *Host) Protected(target record.Target) bool {
-	class, err := h.classes.runnable(target)
-	return err == nil && class.Protected
+	return all
 }

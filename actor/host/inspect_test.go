@@ -19,7 +19,7 @@ import (
 
 // inspect describes the object "a" as "stored active".
 func (b *testNode) inspect() (string, error) {
-	view, err := b.Host.Inspect(b.t.Context(), b.thing)
+	view, err := b.Admin().Inspect(b.t.Context(), b.thing)
 	if err != nil {
 		return "", err
 	}
@@ -43,7 +43,7 @@ func TestInspectRunsNoCode(t *testing.T) {
 		b.get("/put?key=k")
 		b.wantInspected("true true")
 		for _, active := range []bool{true, false} {
-			if was, err := b.Host.Evict(b.t.Context(), b.thing.ID); was != active || err != nil {
+			if was, err := b.Admin().Evict(b.t.Context(), b.thing.ID); was != active || err != nil {
 				t.Errorf("Evict = %t, %v, want %t", was, err, active)
 			}
 			b.wantInspected("true false")

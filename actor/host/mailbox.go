@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/internal/cond"
 )
 
 // mailbox is the FIFO queue of events that wait for the input gate. Only unstarted events count
@@ -21,7 +22,7 @@ type mailbox struct {
 	// Socket events have limits of their own. They wait at those limits and refill them at once, so a few
 	// busy sockets would otherwise get every request rejected.
 	ofSockets, ofOthers mailboxLoad
-	space               conditionVariable // signalled when capacity is freed
+	space               cond.Var // signalled when capacity is freed
 }
 
 // mailboxLoad counts unstarted events.
@@ -98,7 +99,7 @@ func (m *mailbox) holdsEarlierCall(ev *event) bool {
 // closed when there may be room. The byte limit does not apply while no bytes are queued.
 func (m *mailbox) full(ev *event, limit int) <-chan struct{} {
 	if load := m.loadOf(ev); load.events >= limit || load.bytes > 0 && load.bytes+ev.size > maxMailboxBytes {
-		return m.space.waitLocked()
+		return m.space.Changed()
 	}
 	return nil
 }
@@ -156,7 +157,7 @@ func (m *mailbox) pushFront(first []*event) {
 // began stops counting a started event against the mailbox limits.
 func (m *mailbox) began(ev *event) {
 	m.count(ev, -1)
-	m.space.broadcast()
+	m.space.Broadcast()
 }
 
 // ended admits the next event from the same connection as ev.
@@ -168,7 +169,7 @@ func (m *mailbox) ended(ev *event) {
 
 // takeAll empties the mailbox, and returns the events that did not begin, in order.
 func (m *mailbox) takeAll() []*event {
-	m.space.broadcast()
+	m.space.Broadcast()
 	m.sections = nil
 	return m.lanes.takeAll(m.takeInOrder())
 }

@@ -33,18 +33,18 @@ var errDeleted = fmt.Errorf("%w: the object was deleted", errLocked)
 // nothing to delete. If the outcome is unknown, the object is either unchanged or deleted, and
 // repeating the call deletes any remaining responses.
 func (h *Host) DeleteObject(ctx context.Context, object actor.ID) error {
-	lock, err := h.lockObject(ctx, object, true)
+	lock, err := h.Lock(ctx, object, true)
 	if err != nil {
 		return err
 	}
-	defer lock.release()
-	found, err := lock.deleteObject(ctx)
+	defer lock.Release()
+	found, err := lock.Delete(ctx)
 	if err != nil {
 		return err
 	}
 	lock.committed = nil
 	// An object can have more responses than fit into one batch.
-	hadResponses, err := h.keys.rewrite(object, omitResponses, func(b *record.Batch) error { return lock.commit(ctx, b) })
+	hadResponses, err := h.keys.rewrite(object, omitResponses, func(b *record.Batch) error { return lock.Commit(ctx, b) })
 	h.keys.timer.ScheduleNow(h.activations.shardOf(object)) // a batch may have rewritten a record that the sweeper just deleted
 	if err == nil && !found && !hadResponses && !lock.wasActive {
 		return store.ErrNoObject
@@ -52,8 +52,8 @@ func (h *Host) DeleteObject(ctx context.Context, object actor.ID) error {
 	return err
 }
 
-// deleteObject deletes the locked object, and reports whether anything of it was stored.
-func (l *adminWriteLock) deleteObject(ctx context.Context) (found bool, err error) {
+// Delete deletes the locked object, and reports whether anything of it was stored.
+func (l *WriteLock) Delete(ctx context.Context) (found bool, err error) {
 	h := l.host
 	var stored store.ObjectRecord
 	var sockets []store.Socket
@@ -75,14 +75,14 @@ func (l *adminWriteLock) deleteObject(ctx context.Context) (found bool, err erro
 	}
 	forget := func() {
 		h.quarantines.Forget(l.object)
-		h.recentErrors.forget(l.object)
+		h.recentErrors.Forget(l.object)
 	}
 	if !found {
 		forget()
 		return false, nil
 	}
 	if stored.Staged {
-		if err := l.commit(ctx, &record.Batch{Admin: record.AdminDiscard}); err != nil {
+		if err := l.Commit(ctx, &record.Batch{Admin: record.AdminDiscard}); err != nil {
 			return true, err
 		}
 	}
@@ -94,13 +94,9 @@ func (l *adminWriteLock) deleteObject(ctx context.Context) (found bool, err erro
 	l.committed = func() {
 		forget()
 		h.sockets.undelivered.take(l.object)
-		for i := range sockets {
-			conn := sockets[i].Conn
-			h.gateways.Deliver(conn.Gateway(), l.object,
-				record.Frame{Kind: record.FrameClose, Socket: conn, Code: closeDeleted, Reason: closeDeletedReason})
-		}
+		l.closeSockets(sockets, closeDeleted, closeDeletedReason)
 	}
-	return true, l.commit(ctx, b)
+	return true, l.Commit(ctx, b)
 }
 
 // frameFloor is the number after which a new object starts to number its retained frames. It is the

@@ -56,7 +56,7 @@ func TestRestoreOfLargeObject(t *testing.T) {
 	}
 	inBubble(t, restoreClass(), func(b *testNode) {
 		stream := b.exportAndReplace(129)
-		wantErr(t, "the restore", b.Host.RestoreObject(b.t.Context(), b.thing, true, bytes.NewReader(stream)), nil)
+		wantErr(t, "the restore", b.Admin().Restore(b.t.Context(), b.thing, true, bytes.NewReader(stream)), nil)
 		want(t, "the keys", b.get("/keys"), "0 1 2 3 4 5 128 ")
 	})
 }
@@ -85,7 +85,7 @@ func TestInterruptedSwapIsFinished(t *testing.T) {
 			b.Committer.Hold()
 			b.Committer.Step(4) // the staged batches
 			go func() { synctest.Wait(); cancel() }()
-			wantErr(t, name+": the restore", b.Host.RestoreObject(ctx, b.thing, true, bytes.NewReader(stream)), actor.ErrOutcomeUnknown)
+			wantErr(t, name+": the restore", b.Admin().Restore(ctx, b.thing, true, bytes.NewReader(stream)), actor.ErrOutcomeUnknown)
 			b.Restart()
 			if stored, _, err := b.Store().Object(b.thing.ID); err != nil || !stored.Swapping {
 				t.Errorf("%s: the record is %+v, %v, want an unfinished swap", name, stored, err)

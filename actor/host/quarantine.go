@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/internal/cond"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -37,7 +38,7 @@ type crashState struct {
 	saving   bool                   // a batch is in flight
 	failure  error                  // outcome of the last batch
 	fenced   bool                   // a commit has failed permanently
-	saved    conditionVariable      // signalled when a commit ends
+	saved    cond.Var               // signalled when a commit ends
 	running  *event                 // the marked event
 }
 
@@ -118,7 +119,7 @@ func (s *crashTracker) saveDone(err error) (again bool) {
 	case !noRoom:
 		s.fenced = true
 	}
-	s.saved.broadcast()
+	s.saved.Broadcast()
 	return !noRoom
 }
 
@@ -129,7 +130,7 @@ func (s *crashTracker) stored() (wait <-chan struct{}, err error) {
 	case s.crashState == nil:
 		return nil, nil
 	case s.saving:
-		return s.saved.waitLocked(), nil
+		return s.saved.Changed(), nil
 	case s.want == s.have:
 		return nil, nil
 	case isRejection(s.failure):
@@ -224,7 +225,7 @@ func reportStrikeLocked(act *activation, p record.QuarantineState, reason string
 	wait, rejected := p.Remaining(time.Now())
 	act.log().Warn("object received a quarantine strike", "reason", reason, "since", time.UnixMilli(since).UTC(),
 		"strikes", p.Strikes, "quarantined", rejected, "quarantine", wait)
-	act.host.events.Strike(act.class.name, rejected)
+	act.host.events.Strike(act.class.Name, rejected)
 }
 
 // QuarantineError rejects a request to an object that fails repeatedly or is suspected of crashing
@@ -245,7 +246,7 @@ func (e *QuarantineError) Unwrap() error { return actor.ErrOverloaded }
 func (h *Host) Quarantined() ([]record.QuarantinedObject, error) {
 	all, err := h.quarantines.List(time.Now())
 	for i := range all {
-		all[i].Class = h.classes.nameOf(all[i].Class)
+		all[i].Class = h.classes.NameOf(all[i].Class)
 	}
 	return all, err
 }
@@ -297,11 +298,11 @@ func (h *Host) clearDamage(ctx context.Context, object actor.ID) error {
 	if damaged, err := h.store.Damaged(object); err != nil || !damaged {
 		return err
 	}
-	lock, err := h.lockObject(ctx, object, false)
+	lock, err := h.Lock(ctx, object, false)
 	if err != nil {
 		return err
 	}
-	defer lock.release()
+	defer lock.Release()
 	defer h.alarms.retry()
-	return lock.commit(ctx, &record.Batch{Admin: record.AdminRepair})
+	return lock.Commit(ctx, &record.Batch{Admin: record.AdminRepair})
 }

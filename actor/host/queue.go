@@ -44,24 +44,3 @@ func (q *queue[T]) takeAll() []T {
 	q.items, q.head = nil, 0
 	return items
 }
-
-// conditionVariable is a condition variable that can be used in a select. Its owner's mutex guards it. The
-// zero value is ready to use.
-type conditionVariable struct {
-	c chan struct{}
-}
-
-// waitLocked returns a channel that the next broadcast closes.
-func (s *conditionVariable) waitLocked() <-chan struct{} {
-	if s.c == nil {
-		s.c = make(chan struct{})
-	}
-	return s.c
-}
-
-func (s *conditionVariable) broadcast() {
-	if s.c != nil {
-		close(s.c)
-		s.c = nil
-	}
-}

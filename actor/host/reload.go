@@ -38,7 +38,7 @@ var errReloaded = errors.New("actor: the activation ended for a reload")
 func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
 	var timed, others []*activation
 	for _, act := range h.activations.all() {
-		if act.class.name != class || !match(act.target.ID) {
+		if act.class.Name != class || !match(act.target.ID) {
 			continue
 		}
 		act.mu.Lock()
@@ -50,7 +50,7 @@ func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bo
 		act.mu.Unlock()
 	}
 	for _, target := range h.shards.restarts.all() {
-		if h.classes.nameOf(target.Class) == class && match(target.ID) {
+		if h.classes.NameOf(target.Class) == class && match(target.ID) {
 			_, _, _ = h.activation(target, nil) // on failure, the object stays in the list
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"net/http"
 	"strconv"
-	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/httpbody"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
@@ -22,7 +22,7 @@ type responseWriter struct {
 	act     *activation
 	ev      *event
 	ctx     context.Context
-	pipe    *responsePipe
+	pipe    *httpbody.Pipe
 	upgrade actor.SocketID // non-zero for a WebSocket upgrade
 	session record.Session // zero if the client has no session
 	head    bool           // the request's method is HEAD
@@ -84,7 +84,7 @@ func (w *responseWriter) RetractUpgradeError() bool {
 func (w *responseWriter) Write(p []byte) (int, error) {
 	w.act.mu.Lock()
 	ev, err := w.act.holderLocked(w.ctx)
-	limit := responseBufferBytes
+	limit := httpbody.FlushBytes
 	if w.act.writes.Unsealed() { // a flush would split the handler's writes into two batches
 		limit = actor.MaxBatchBytes
 	}
@@ -138,7 +138,7 @@ func (w *responseWriter) FlushError() error {
 
 // awaitRoom applies backpressure: it yields until the pipe accepts n more bytes.
 func (w *responseWriter) awaitRoom(n int) error {
-	full := w.pipe.reserve(n)
+	full := w.pipe.Reserve(n)
 	if full == nil {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (w *responseWriter) awaitRoom(n int) error {
 		case <-w.act.lifecycle.done:
 			return actor.ErrEnded
 		}
-		full = w.pipe.reserve(n)
+		full = w.pipe.Reserve(n)
 	}
 	return ev.reacquire()
 }
@@ -171,15 +171,15 @@ func (w *responseWriter) finish() {
 }
 
 func (w *responseWriter) emit(end bool) {
-	p := responseChunk{body: w.buffer, end: end}
+	p := httpbody.Chunk{Body: w.buffer, End: end}
 	if !w.headSent {
-		p.status, p.header = w.status, w.sent
+		p.Status, p.Header = w.status, w.sent
 		w.headSent = true
 		if end {
-			maps.Copy(p.header, w.trailer())
+			maps.Copy(p.Header, w.trailer())
 		}
 	} else if end {
-		p.header = w.trailer()
+		p.Header = w.trailer()
 	}
 	w.buffer = nil
 	var stored []byte
@@ -211,16 +211,16 @@ func (w *responseWriter) abort() bool {
 		w.endKeyedLocked(nil)
 	}
 	failure := act.fault("handler aborted its response", http.ErrAbortHandler.Error(), "")
-	act.emitLocked(gatedOutput{ev: ev, send: func(err error) { w.pipe.fail(cmp.Or(err, failure)) }})
+	act.emitLocked(gatedOutput{ev: ev, send: func(err error) { w.pipe.Fail(cmp.Or(err, failure)) }})
 	return true
 }
 
-func (w *responseWriter) release(p responseChunk, err error) {
+func (w *responseWriter) release(p httpbody.Chunk, err error) {
 	if err != nil {
-		w.pipe.fail(err)
+		w.pipe.Fail(err)
 		return
 	}
-	w.pipe.push(p)
+	w.pipe.Push(p)
 }
 
 // acceptLocked queues the 101 response. session is "new", "resumed" or empty.
@@ -234,39 +234,13 @@ func (w *responseWriter) acceptLocked(protocol, session string) {
 	if protocol != "" {
 		header.Set("Sec-Websocket-Protocol", protocol)
 	}
-	p := responseChunk{status: w.status, header: header, end: true, upgrade: true}
+	p := httpbody.Chunk{Status: w.status, Header: header, End: true, Upgrade: true}
 	w.act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) { w.release(p, err) }})
 }
 
 func (w *responseWriter) trailer() http.Header {
-	trailer := trailerOf(w.sent, w.header)
+	trailer := httpbody.TrailerOf(w.sent, w.header)
 	requestmeta.DropReservedHeaders(trailer)
-	return trailer
-}
-
-// trailerOf returns the fields of header that are trailers. A field is a trailer if it was
-// announced in the Trailer header, or if its name starts with http.TrailerPrefix. The result is nil
-// if there are no trailers.
-func trailerOf(sent, header http.Header) (trailer http.Header) {
-	add := func(key string, values []string) {
-		if trailer == nil {
-			trailer = make(http.Header)
-		}
-		trailer[key] = values
-	}
-	for _, declared := range sent["Trailer"] {
-		for key := range strings.SplitSeq(declared, ",") {
-			key = http.CanonicalHeaderKey(strings.TrimSpace(key))
-			if values, ok := header[key]; ok {
-				add(key, values)
-			}
-		}
-	}
-	for key, values := range header {
-		if strings.HasPrefix(key, http.TrailerPrefix) {
-			add(key, values)
-		}
-	}
 	return trailer
 }
 
@@ -274,20 +248,20 @@ func bodyAllowed(status int) bool {
 	return status >= 200 && status != http.StatusNoContent && status != http.StatusNotModified
 }
 
-func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
-	whole, ok := w.ev.requestBody.begin()
+func (w *responseWriter) serve(r *http.Request, pump *httpbody.Pump) {
+	whole, ok := w.ev.requestBody.Begin()
 	if !ok || !w.authorize(r) || !w.claimKey() {
 		return
 	}
 	r = r.WithContext(w.ctx)
-	r.Body = wholeBody(whole)
+	r.Body = httpbody.Of(whole)
 	if r.Header[requestmeta.HeaderCallKey] != nil {
 		r.Header = maps.Clone(r.Header) // the caller needs it if the call is resent
 		delete(r.Header, requestmeta.HeaderCallKey)
 	}
 	if pump != nil {
-		if pump.conn == nil {
-			defer pump.stop() // a local object call has no Dispatch to stop it
+		if pump.Local() {
+			defer pump.Stop() // a local object call has no Dispatch to stop it
 		}
 		r.Body = &streamedBody{act: w.act, ctx: w.ctx, pump: pump}
 	}
@@ -315,6 +289,6 @@ func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
 // replaces any earlier callback.
 func WhenCallerLeaves(w http.ResponseWriter, f func()) {
 	if w, ok := w.(*responseWriter); ok {
-		w.pipe.onLeave(f)
+		w.pipe.OnLeave(f)
 	}
 }

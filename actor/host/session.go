@@ -260,7 +260,7 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 	}
 	act.releaseGatewayLocked(old.Gateway())
 	w.acceptLocked(s.protocol, "resumed")
-	act.host.events.Resumed(act.class.name)
+	act.host.events.Resumed(act.class.Name)
 	return true, false
 }
 

@@ -120,3 +120,6 @@ func (s *ShardOwnership) awaitHandover(caller context.Context, object actor.ID, 
 		}
 	}
 }
+
+// Owned returns the shards that this node owns.
+func (s *ShardOwnership) Owned() []uint32 { return s.alarms.Owned() }

@@ -186,7 +186,7 @@ func (s *State) Broadcast(ctx context.Context, message actor.Message, opt actor.
 	for gateway := range act.sockets.gateways() {
 		act.sendFrameLocked(ev, gateway, frame)
 	}
-	act.host.events.Broadcast(act.class.name)
+	act.host.events.Broadcast(act.class.Name)
 	return nil
 }
 
@@ -482,7 +482,7 @@ func (act *activation) multicastLocked(ev *event, message *record.Frame, opt act
 	for i, gateway := range gateways {
 		act.sendFrameLocked(ev, gateway, frames[i])
 	}
-	act.host.events.Broadcast(act.class.name)
+	act.host.events.Broadcast(act.class.Name)
 	return nil
 }
 

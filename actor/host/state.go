@@ -19,7 +19,7 @@ type State struct {
 func (s *State) ID() actor.ID { return s.act.target.ID }
 
 // Class implements actor.State.
-func (s *State) Class() string { return s.act.class.name }
+func (s *State) Class() string { return s.act.class.Name }
 
 // Name implements actor.State.
 func (s *State) Name() string { return s.act.name() }

@@ -82,7 +82,7 @@ func (act *activation) chargeLocked(change writebuffer.Usage, exempt bool) error
 	}
 	exempt = exempt || change.Total() <= 0 || act.gate.holder.kind == events.Start
 	if !exempt && usage.Total()+change.Total() > act.class.StorageBytes {
-		act.host.events.QuotaExceeded(act.class.name)
+		act.host.events.QuotaExceeded(act.class.Name)
 		return actor.ErrObjectFull
 	}
 	usage.Keys += change.Keys

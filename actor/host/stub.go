@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/httpbody"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
@@ -81,7 +82,7 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 	if s.err != nil {
 		return nil, s.err
 	}
-	whole, pump, err := callBody(r)
+	whole, pump, err := httpbody.OfCall(r)
 	if err != nil {
 		return nil, err
 	}
@@ -92,9 +93,8 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 	inner.Host = cmp.Or(inner.Host, r.URL.Host)
 	c := &Call{
 		act: s.act, target: s.target, sequence: s.sequence, socket: socket, request: inner, whole: whole, pump: pump,
-		identity: actor.IdentityOf(ctx), pipe: newResponsePipe(),
+		identity: actor.IdentityOf(ctx), pipe: httpbody.NewPipe(tracing.SpanOf(ctx).Call(s.target.Class, s.target.ID)),
 	}
-	c.pipe.span = tracing.SpanOf(ctx).Call(s.target.Class, s.target.ID)
 	s.act.mu.Lock()
 	ev, err := s.act.holderLocked(ctx)
 	if err == nil {
@@ -105,23 +105,11 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 		err = s.act.emit(ctx, true, c.send)
 	}
 	if err != nil {
-		c.pipe.span.End(err)
+		c.pipe.Span().End(err)
 		c.close()
 		return nil, err
 	}
 	return c, nil
-}
-
-func callBody(r *http.Request) (whole []byte, pump *bodyPump, err error) {
-	switch {
-	case r.Body == nil || r.Body == http.NoBody:
-		return nil, nil, nil
-	case r.GetBody != nil && r.ContentLength >= 0 && r.ContentLength <= maxBufferedBody:
-		whole, err = io.ReadAll(r.Body)
-		return whole, nil, err
-	default:
-		return nil, startPump(r.Body, nil), nil
-	}
 }
 
 // Call implements actor.Call.
@@ -133,9 +121,9 @@ type Call struct {
 	socket   actor.SocketID      // non-zero for a WebSocket upgrade
 	identity actor.Identity      // on whose behalf the call is made
 	request  *http.Request
-	whole    []byte    // a buffered body
-	pump     *bodyPump // a streamed body, or nil
-	pipe     *responsePipe
+	whole    []byte         // a buffered body
+	pump     *httpbody.Pump // a streamed body, or nil
+	pipe     *httpbody.Pipe
 	chain    int64 // see event.chainOfCallLocked
 
 	dials  *ClientSocket // the client end of socket, or nil
@@ -149,7 +137,7 @@ func (c *Call) send(err error) {
 		err = c.dispatch()
 	}
 	if err != nil {
-		c.pipe.fail(err)
+		c.pipe.Fail(err)
 		c.stopBody()
 	}
 }
@@ -169,7 +157,7 @@ func (c *Call) dispatch() error {
 		return err
 	}
 	c.number = number
-	c.pipe.onSettle(c, direct && !standalone && c.pump == nil) // a streamed body cannot be resent
+	c.pipe.OnSettle((*pipedCall)(c), direct && !standalone && c.pump == nil) // a streamed body cannot be resent
 	switch {
 	case standalone:
 		return c.post(0)
@@ -179,7 +167,7 @@ func (c *Call) dispatch() error {
 			return err
 		}
 		c.sequence.MarkRouted()
-		c.pipe.onSettle(c, false)
+		c.pipe.OnSettle((*pipedCall)(c), false)
 	}
 	return h.work.trySpawn(func() { c.route(c.pipe) })
 }
@@ -189,48 +177,53 @@ func (c *Call) post(ownership uint64) error {
 	h := c.act.host
 	p := incomingRequest{
 		request: c.request, target: c.target, socket: c.socket, epoch: ownership,
-		body: objectBody(h.budget, c.whole), pump: c.pump, pipe: c.pipe, identity: c.identity, fromObject: true, span: c.pipe.span,
+		body: httpbody.NewBuffer(h.budget, c.whole), pump: c.pump, pipe: c.pipe, identity: c.identity, fromObject: true, span: c.pipe.Span(),
 		chain: c.chain, stub: c.sequence.StubID(),
 	}
 	return p.deliver(h)
 }
 
-// resend routes a local call through the network after its target has moved.
-func (c *Call) resend(next *responsePipe) {
+// pipedCall is a Call as its pipe sees it.
+type pipedCall Call
+
+// Settle implements httpbody.Call.
+func (c *pipedCall) Settle() { c.sequence.Settle(c.number) }
+
+// Resend implements httpbody.Call. It routes a local call through the network after its target has moved.
+func (c *pipedCall) Resend(next *httpbody.Pipe) {
 	c.sequence.MarkRouted()
-	next.onSettle(c, false)
-	if err := c.act.host.work.trySpawn(func() { c.route(next) }); err != nil {
-		next.fail(err)
+	next.OnSettle(c, false)
+	if err := c.act.host.work.trySpawn(func() { (*Call)(c).route(next) }); err != nil {
+		next.Fail(err)
 	}
 }
 
 // route sends the call through the network. It returns when the response ends or is abandoned, or
 // the calling activation ends.
-func (c *Call) route(a *responsePipe) {
+func (c *Call) route(a *httpbody.Pipe) {
 	h := c.act.host
 	h.budget.Add(membudget.Objects, int64(len(c.whole)))
 	defer h.budget.Add(membudget.Objects, -int64(len(c.whole)))
 	ctx, cancel := context.WithCancel(&eventContext{done: c.act.lifecycle.done})
 	defer cancel()
-	a.onLeave(cancel)
+	a.OnLeave(cancel)
 	if !h.fault.Has(fault.NoCallOrder) {
 		ctx = callorder.WithPosition(ctx, func() callorder.Position { return c.sequence.Position(c.number, c.chain) })
 	}
-	r := c.request.WithContext(actor.WithIdentity(tracing.WithSpan(ctx, a.span), c.identity))
-	r.Body, r.ContentLength = wholeBody(c.whole), int64(len(c.whole))
+	r := c.request.WithContext(actor.WithIdentity(tracing.WithSpan(ctx, a.Span()), c.identity))
+	r.Body, r.ContentLength = httpbody.Of(c.whole), int64(len(c.whole))
 	if c.pump != nil {
-		defer c.pump.stop()
-		r.Body, r.ContentLength = &pumpReader{c.pump}, -1
+		defer c.pump.Stop()
+		r.Body, r.ContentLength = c.pump.Reader(), -1
 	}
-	w := &remoteResponseWriter{pipe: a, left: ctx.Done(), header: make(http.Header)}
-	w.finish(w.run(func() error { return h.network.Dispatch(w, r, c.target, c.socket) }))
+	a.Serve(ctx.Done(), func(w http.ResponseWriter) error { return h.network.Dispatch(w, r, c.target, c.socket) })
 }
 
 // Response implements actor.Call.
 func (c *Call) Response(ctx context.Context) (*http.Response, error) {
-	var head responseChunk
+	var head httpbody.Chunk
 	var failure error
-	err := c.act.state.Yield(ctx, func() { head, failure = c.pipe.receive(ctx.Done()) })
+	err := c.act.state.Yield(ctx, func() { head, failure = c.pipe.Receive(ctx.Done()) })
 	if err == nil {
 		err = failure
 	}
@@ -242,9 +235,9 @@ func (c *Call) Response(ctx context.Context) (*http.Response, error) {
 
 // Notify implements actor.Call.
 func (c *Call) Notify(f func(*http.Response, error)) {
-	c.pipe.whenReady(func() {
+	c.pipe.WhenReady(func() {
 		_ = c.act.host.work.trySpawn(func() {
-			head, err := c.pipe.receive(nil)
+			head, err := c.pipe.Receive(nil)
 			if errors.Is(err, actor.ErrCallerLeft) {
 				err = fmt.Errorf("%w: the call was cancelled", actor.ErrOutcomeUnknown)
 			}
@@ -259,8 +252,8 @@ func (c *Call) Cancel() { c.close() }
 
 // response builds the response from its first chunk. When a read of the body has to block, it does
 // so inside the wait function. Closing the given channel cancels the read.
-func (c *Call) response(head responseChunk, err error, left <-chan struct{}, wait func(func()) error) (*http.Response, error) {
-	if c.dials != nil && (err != nil || head.status != http.StatusSwitchingProtocols) {
+func (c *Call) response(head httpbody.Chunk, err error, left <-chan struct{}, wait func(func()) error) (*http.Response, error) {
+	if c.dials != nil && (err != nil || head.Status != http.StatusSwitchingProtocols) {
 		c.dials.lost()
 	}
 	if err != nil {
@@ -268,34 +261,32 @@ func (c *Call) response(head responseChunk, err error, left <-chan struct{}, wai
 		return nil, err
 	}
 	resp := &http.Response{
-		Status: http.StatusText(head.status), StatusCode: head.status, Header: head.header,
+		Status: http.StatusText(head.Status), StatusCode: head.Status, Header: head.Header,
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, ContentLength: -1, Trailer: make(http.Header),
 	}
-	if head.end {
+	if head.End {
 		c.close()
-		resp.ContentLength = int64(len(head.body))
-		resp.Body = io.NopCloser(bytes.NewReader(head.body))
+		resp.ContentLength = int64(len(head.Body))
+		resp.Body = io.NopCloser(bytes.NewReader(head.Body))
 		return resp, nil
 	}
-	resp.Body = &callBodyReader{call: c, responseBody: responseBody{
-		pipe: c.pipe, left: left, current: head.body, trailer: resp.Trailer, wait: wait,
-	}}
+	resp.Body = &callBodyReader{call: c, Reader: c.pipe.Reader(head, resp.Trailer, left, wait)}
 	return resp, nil
 }
 
 func (c *Call) close() {
-	c.pipe.abandon()
+	c.pipe.Abandon()
 	c.stopBody()
 }
 
 func (c *Call) stopBody() {
 	if c.pump != nil {
-		c.pump.stop()
+		c.pump.Stop()
 	}
 }
 
 type callBodyReader struct {
-	responseBody
+	io.Reader
 	call *Call
 }
 

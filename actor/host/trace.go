@@ -32,7 +32,7 @@ type invocationTrace struct {
 // beginTrace starts the spans of an invocation whose handler is about to run. It returns nil if the
 // invocation belongs to no trace.
 func (ev *event) beginTrace() *invocationTrace {
-	tracer, class, object := ev.act.host.tracer, ev.act.class.name, ev.act.target.ID
+	tracer, class, object := ev.act.host.tracer, ev.act.class.Name, ev.act.target.ID
 	queued := ev.act.host.runners.now() - ev.progress.posted
 	posted := time.Now().Add(-queued) // the wall clock may have been set since the origin
 	var span *tracing.Span

@@ -56,7 +56,7 @@ func (w *workTracker) count(ev *event, n int64) {
 	if ev.charge != nil {
 		ev.charge(n * ev.size)
 	} else if n < 0 {
-		ev.requestBody.release()
+		ev.requestBody.Release()
 	}
 	if ev.kind != events.Task {
 		w.add(n)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/objectadmin"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
@@ -164,6 +165,9 @@ func (n *Node) AdvanceEpoch() {
 		n.Host.Shards().SetOwnership(shard, ownership)
 	}
 }
+
+// Admin returns the operations on the node's objects. It is valid until the node restarts.
+func (n *Node) Admin() *objectadmin.Admin { return objectadmin.New(n.Host, n.store) }
 
 // Store returns the node's store.
 func (n *Node) Store() *store.Store { return n.store }

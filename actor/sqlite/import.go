@@ -11,8 +11,6 @@ import (
 	"os"
 
 	"github.com/ncruces/go-sqlite3"
-
-	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 const importPages = 4 << 20 / PageBytes
@@ -28,15 +26,15 @@ const (
 // ErrInvalidFile means that a file cannot be used as an object's database.
 var ErrInvalidFile = errors.New("sqlite: the file cannot be imported")
 
-// ImportBatches splits a file of size bytes, written by [Convert], into batches of up to 4 MiB.
+// ImportBatches splits a file of size bytes, written by [Convert], into batches of consecutive pages, up to 4 MiB each.
 // Errors wrap [ErrInvalidFile].
-func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.SQLPage, error] {
-	return func(yield func([]host.SQLPage, error) bool) {
+func ImportBatches(file io.Reader, size int64) iter.Seq2[[][]byte, error] {
+	return func(yield func([][]byte, error) bool) {
 		first, err := readPage(file, 1)
 		if err == nil {
-			err = checkHeader(first.Data, size)
+			err = checkHeader(first, size)
 		}
-		batch := []host.SQLPage{first}
+		batch := [][]byte{first}
 		for number := uint32(2); err == nil && int64(number) <= size/PageBytes; number++ {
 			if len(batch) == importPages {
 				if !yield(batch, nil) {
@@ -44,7 +42,7 @@ func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.SQLPage, error] 
 				}
 				batch = nil
 			}
-			var page host.SQLPage
+			var page []byte
 			page, err = readPage(file, number)
 			batch = append(batch, page)
 		}
@@ -56,10 +54,10 @@ func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.SQLPage, error] 
 	}
 }
 
-func readPage(file io.Reader, number uint32) (host.SQLPage, error) {
-	page := host.SQLPage{Number: number, Data: make([]byte, PageBytes)}
-	if _, err := io.ReadFull(file, page.Data); err != nil {
-		return host.SQLPage{}, fmt.Errorf("%w: read page %d: %w", ErrInvalidFile, number, err)
+func readPage(file io.Reader, number uint32) ([]byte, error) {
+	page := make([]byte, PageBytes)
+	if _, err := io.ReadFull(file, page); err != nil {
+		return nil, fmt.Errorf("%w: read page %d: %w", ErrInvalidFile, number, err)
 	}
 	return page, nil
 }

@@ -33,7 +33,7 @@ func (s sqlNode) export(name string) []byte {
 }
 
 func (s sqlNode) importFile(name string, file io.Reader, size int) error {
-	return s.Host.Databases().Import(s.t.Context(), s.Target("Shell", name), true, sqlite.ImportBatches(file, int64(size)))
+	return s.Admin().ImportPages(s.t.Context(), s.Target("Shell", name), true, sqlite.ImportBatches(file, int64(size)))
 }
 
 func TestRequestsWaitForImport(t *testing.T) {
@@ -138,7 +138,7 @@ func FuzzImportBatches(f *testing.F) {
 	f.Add("text", uint8(1), int64(-1))
 	f.Fuzz(func(t *testing.T, start string, pages uint8, size int64) {
 		for batch, err := range sqlite.ImportBatches(padded(start, int(pages)), size) {
-			if !errors.Is(err, sqlite.ErrInvalidFile) && (int64(len(batch))*sqlite.PageBytes != size || batch[0].Number != 1) {
+			if !errors.Is(err, sqlite.ErrInvalidFile) && int64(len(batch))*sqlite.PageBytes != size {
 				t.Errorf("a file of %d bytes gives %d pages, %v", size, len(batch), err)
 			}
 		}

@@ -46,12 +46,12 @@ func (s sqlNode) run(name, query string) string {
 
 func (s sqlNode) snapshot(name string) sqlite.Snapshot {
 	s.t.Helper()
-	pages, err := s.Host.Inspect(s.t.Context(), s.Target("Shell", name))
+	pages, err := s.Admin().Inspect(s.t.Context(), s.Target("Shell", name))
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { pages.Close() })
-	return sqlite.Snapshot{Page: pages.Page, Pool: s.Host.Databases().Pool(), Private: pages.PrivateTables}
+	return sqlite.Snapshot{Page: pages.Page, Pool: s.Host.Pool(), Private: pages.PrivateTables}
 }
 
 func TestSnapshotIsolation(t *testing.T) {

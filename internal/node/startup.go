@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/objectadmin"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
@@ -293,10 +294,11 @@ func (n *nodeBuilder) openServer() (err error) {
 	if n.peers != nil {
 		n.api.Owners = n.peers.objects
 	}
-	n.api.Classes = peers.NewClassDirectory(rpc, n.host.Classes(), clusterMembers(n.cluster))
+	objects := objectadmin.New(n.host, n.store)
+	n.api.Classes = peers.NewClassDirectory(rpc, objects.Classes(), clusterMembers(n.cluster))
 	n.api.Inspector = inspect.New(inspect.Config{
-		Host: n.host, Store: n.store, Members: clusterMembers(n.cluster), Owners: owners, Peers: rpc, Log: n.log, Context: n.objects.Context,
-		Spool: n.cluster.Spool,
+		Host: n.host, Admin: objects, Store: n.store, Members: clusterMembers(n.cluster), Owners: owners, Peers: rpc, Log: n.log,
+		Context: n.objects.Context, Spool: n.cluster.Spool,
 	})
 	n.backup.Attach(n.cluster, n.store, rpc)
 	n.api.Backup = n.backup

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
-	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/httpbody"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
@@ -102,7 +102,7 @@ func (l *outboundLink) encodeRequest(w http.ResponseWriter, r *http.Request, tar
 		request.Body.State = wire.BodyComplete
 	}
 	if whole && request.ContentLength > 0 {
-		if request.Body.Data, err = host.ReadBody(l.client.budget, w, r); err != nil {
+		if request.Body.Data, err = httpbody.Read(l.client.budget, w, r); err != nil {
 			return nil, false, err
 		}
 	}

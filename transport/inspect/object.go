@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/objectadmin"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -19,7 +19,7 @@ import (
 
 // view is an object as of the moment at which its owner received a request.
 type view struct {
-	*host.ObjectView
+	*objectadmin.View
 
 	id actor.ID
 }
@@ -32,7 +32,7 @@ func (v view) ref() admin.ObjectRef {
 type readOperation func(w http.ResponseWriter, r *http.Request, v view) error
 
 func (s *Service) withView(ctx context.Context, target record.Target, use func(v view) error) error {
-	object, err := s.cfg.Host.Inspect(ctx, target)
+	object, err := s.cfg.Admin.Inspect(ctx, target)
 	if err != nil {
 		return unavailable(err)
 	}
@@ -255,14 +255,14 @@ func exportObject(w http.ResponseWriter, r *http.Request, v view) error {
 
 func (s *Service) importObject(w http.ResponseWriter, r *http.Request, target record.Target) error {
 	replace := r.URL.Query().Get("replace") == "true"
-	err := s.cfg.Host.CheckRestore(target, replace)
+	err := s.cfg.Admin.CheckRestore(target, replace)
 	if err == nil {
-		err = s.withUpload(r, target.ID, func(content io.Reader) error { return s.cfg.Host.RestoreObject(r.Context(), target, replace, content) })
+		err = s.withUpload(r, target.ID, func(content io.Reader) error { return s.cfg.Admin.Restore(r.Context(), target, replace, content) })
 	}
 	switch {
-	case errors.Is(err, host.ErrHasData):
+	case errors.Is(err, objectadmin.ErrHasData):
 		return errorResponse(http.StatusConflict, "exists", "The object has data. To overwrite it, add --replace.")
-	case errors.Is(err, host.ErrOtherObject):
+	case errors.Is(err, objectadmin.ErrOtherObject):
 		return errorResponse(http.StatusBadRequest, "bad_file", "%v. Check the class and name. The object's data is unchanged.", err)
 	case errors.Is(err, actor.ErrOutcomeUnknown):
 		return errorResponse(http.StatusServiceUnavailable, "not_restored",
@@ -312,7 +312,7 @@ func (s *Service) evict(w http.ResponseWriter, r *http.Request, v view) (err err
 	ctx, cancel := context.WithTimeout(r.Context(), changeTimeout)
 	defer cancel()
 	done := Eviction{ObjectRef: v.ref()}
-	if done.WasActive, err = s.cfg.Host.Evict(ctx, v.id); err != nil {
+	if done.WasActive, err = s.cfg.Admin.Evict(ctx, v.id); err != nil {
 		return unavailable(err)
 	}
 	return writeJSON(w, done)

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/compute"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/objectadmin"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -45,7 +46,7 @@ const (
 	OpEvict     Operation = "/object/evict"
 	OpDelete    Operation = "/object/delete"
 	OpExport    Operation = "/object/export"
-	OpImport    Operation = "/sql/restore" // see [host.Host.RestoreObject]
+	OpImport    Operation = "/sql/restore" // see [objectadmin.Admin.Restore]
 	OpSQLTables Operation = "/sql/tables"
 	OpSQLQuery  Operation = "/sql/query"
 	OpSQLExport Operation = "/sql/export"
@@ -55,6 +56,7 @@ const (
 // Config configures a Service.
 type Config struct {
 	Host    *host.Host
+	Admin   *objectadmin.Admin
 	Store   *store.Store
 	Members peers.MembershipView
 	Owners  link.OwnerResolver
@@ -102,7 +104,7 @@ func (s *Service) local(target record.Target, operation Operation) admin.Streami
 	}
 	write := func(slots chan struct{}, do func(http.ResponseWriter, *http.Request, record.Target) error) admin.StreamingResult {
 		return s.limit(slots, func(w http.ResponseWriter, r *http.Request) error {
-			if s.cfg.Host.Protected(target) {
+			if s.cfg.Admin.Protected(target) {
 				return errorResponse(http.StatusForbidden, "protected", "The objects of this class cannot be deleted or overwritten.")
 			}
 			return do(w, r, target)
@@ -225,7 +227,7 @@ func (s *Service) withUpload(r *http.Request, object actor.ID, use func(content 
 	return use(bufio.NewReader(file))
 }
 
-func (s *Service) pool() *compute.Pool { return s.cfg.Host.Databases().Pool() }
+func (s *Service) pool() *compute.Pool { return s.cfg.Host.Pool() }
 
 func errorResponse(status int, code, format string, args ...any) error {
 	return &admin.Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}

@@ -12,7 +12,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/objectadmin"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
@@ -86,15 +86,15 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 	if r.ContentLength > sqlite.MaxDatabaseBytes {
 		return errorResponse(http.StatusBadRequest, "bad_file", "The file exceeds the limit of %d bytes.", int64(sqlite.MaxDatabaseBytes))
 	}
-	databases, replace := s.cfg.Host.Databases(), r.URL.Query().Get("replace") == "true"
-	err := databases.CheckImport(target, replace)
+	databases, replace := s.cfg.Admin, r.URL.Query().Get("replace") == "true"
+	err := databases.CheckImportPages(target, replace)
 	if err == nil {
 		err = s.withUpload(r, target.ID, func(content io.Reader) error {
-			return databases.Import(r.Context(), target, replace, sqlite.ImportBatches(content, r.ContentLength))
+			return databases.ImportPages(r.Context(), target, replace, sqlite.ImportBatches(content, r.ContentLength))
 		})
 	}
 	switch {
-	case errors.Is(err, host.ErrHasPages):
+	case errors.Is(err, objectadmin.ErrHasPages):
 		return errorResponse(http.StatusConflict, "exists", "The object has a database. To replace it, add --replace.")
 	case errors.Is(err, sqlite.ErrInvalidFile):
 		return errorResponse(http.StatusBadRequest, "bad_file", "%v.", err)

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/objectadmin"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -50,7 +50,7 @@ func (n *classNode) CountObjects(context.Context) (map[string]int, int, error) {
 
 func (n *classNode) DeleteObjects(_ context.Context, idName string) (int, error) {
 	if slices.ContainsFunc(n.classes, func(info record.ClassInfo) bool { return info.IDName == idName }) {
-		return 0, host.ErrClassServed
+		return 0, objectadmin.ErrClassServed
 	}
 	deleted := min(n.objects[idName], 10)
 	n.objects[idName] -= deleted

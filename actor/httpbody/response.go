@@ -1,4 +1,4 @@
-package host
+package httpbody
 
 import (
 	"errors"
@@ -7,47 +7,68 @@ import (
 	"maps"
 	"net/http"
 	"net/netip"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/internal/cond"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
-// responsePipe carries a response from a handler to its caller. The output gate pushes chunks
+const (
+	// FlushBytes is the size at which a response is flushed.
+	FlushBytes         = 64 << 10
+	responseQueueBytes = 256 << 10 // flushed but unread bytes above which the handler must wait
+)
+
+// Call is the object call whose response a Pipe carries.
+type Call interface {
+	// Settle is called once the response has started, failed or been abandoned. It must not block.
+	Settle()
+	// Resend is called in place of Settle, to send the call again with another pipe.
+	Resend(next *Pipe)
+}
+
+// Pipe carries a response from a handler to its caller. The output gate pushes chunks
 // without blocking, and the caller receives them.
-type responsePipe struct {
-	mu        sync.Mutex        // guards the following fields
-	ready     chan struct{}     // capacity 1; wakes the caller
-	notify    func()            // see whenReady; may be nil
-	space     conditionVariable // chunks were received, or the caller left
-	chunks    []responseChunk
-	bytes     int           // flushed but not yet received
-	started   bool          // the caller has received the first chunk
-	gone      bool          // the caller left
-	retryable bool          // the call may be resent after ErrNotOwner
-	left      func()        // see onLeave; may be nil
-	call      *Call         // the object call to settle, or nil
-	next      *responsePipe // replaces this pipe after a resend
-	err       error         // no more chunks will follow
+type Pipe struct {
+	mu        sync.Mutex    // guards the following fields
+	ready     chan struct{} // capacity 1; wakes the caller
+	notify    func()        // see whenReady; may be nil
+	space     cond.Var      // chunks were received, or the caller left
+	chunks    []Chunk
+	bytes     int    // flushed but not yet received
+	started   bool   // the caller has received the first chunk
+	gone      bool   // the caller left
+	retryable bool   // the call may be resent after ErrNotOwner
+	left      func() // see onLeave; may be nil
+	call      Call   // the object call to settle, or nil
+	next      *Pipe  // replaces this pipe after a resend
+	err       error  // no more chunks will follow
 
 	account *responseMemoryAccount // nil for local object calls; set before delivery
 	span    *tracing.Span          // of an object call, until its response begins; may be nil; set before delivery
 }
 
-type responseChunk struct {
-	status  int         // only in the first chunk
-	header  http.Header // headers in the first chunk, trailers in the last
-	body    []byte
-	end     bool
-	upgrade bool
+// Chunk is a part of a response.
+type Chunk struct {
+	Status  int         // only in the first chunk
+	Header  http.Header // headers in the first chunk, trailers in the last
+	Body    []byte
+	End     bool
+	Upgrade bool
 }
 
-func newResponsePipe() *responsePipe { return &responsePipe{ready: make(chan struct{}, 1)} }
+// NewPipe returns the pipe of an object call. It ends span, which may be nil, when the response begins.
+func NewPipe(span *tracing.Span) *Pipe { return &Pipe{ready: make(chan struct{}, 1), span: span} }
 
-func (rp *responsePipe) wakeLocked() {
+// Span returns the span that was passed to NewPipe.
+func (rp *Pipe) Span() *tracing.Span { return rp.span }
+
+func (rp *Pipe) wakeLocked() {
 	select {
 	case rp.ready <- struct{}{}:
 	default:
@@ -58,43 +79,43 @@ func (rp *responsePipe) wakeLocked() {
 	}
 }
 
-// whenReady calls notify once, as soon as receive would not block. notify must not block.
-func (rp *responsePipe) whenReady(notify func()) {
+// WhenReady calls notify once, as soon as receive would not block. notify must not block.
+func (rp *Pipe) WhenReady(notify func()) {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	rp.whenReadyLocked(notify)
 }
 
-func (rp *responsePipe) whenReadyLocked(notify func()) {
+func (rp *Pipe) whenReadyLocked(notify func()) {
 	switch {
 	case len(rp.chunks) > 0 || rp.err != nil || rp.gone:
 		notify()
 	case rp.next != nil:
-		rp.next.whenReady(notify)
+		rp.next.WhenReady(notify)
 	default:
 		rp.notify = notify
 	}
 }
 
-// push adds a chunk that has passed the output gate.
-func (rp *responsePipe) push(p responseChunk) {
-	if p.status != 0 {
-		rp.span.SetStatus(p.status)
+// Push adds a chunk that has passed the output gate.
+func (rp *Pipe) Push(p Chunk) {
+	if p.Status != 0 {
+		rp.span.SetStatus(p.Status)
 		rp.span.End(nil)
 	}
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	if rp.err == nil && !rp.gone && rp.next == nil {
 		rp.settleLocked()
-		rp.account.add(len(p.body))
+		rp.account.add(len(p.Body))
 		rp.chunks = append(rp.chunks, p)
 		rp.wakeLocked()
 	}
 }
 
-// onSettle arranges for call c to be marked as settled when its response starts, fails or is
+// OnSettle arranges for call c to be marked as settled when its response starts, fails or is
 // abandoned. If retryable is set and the call fails with ErrNotOwner, the call is resent instead.
-func (rp *responsePipe) onSettle(c *Call, retryable bool) {
+func (rp *Pipe) OnSettle(c Call, retryable bool) {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	rp.call, rp.retryable = c, retryable
@@ -103,39 +124,38 @@ func (rp *responsePipe) onSettle(c *Call, retryable bool) {
 	}
 }
 
-func (rp *responsePipe) settleLocked() {
+func (rp *Pipe) settleLocked() {
 	if rp.call != nil {
-		rp.call.sequence.Settle(rp.call.number)
+		rp.call.Settle()
 		rp.call = nil
 	}
 }
 
-// fail ends the response with an error, or resends a retryable call. The first error wins.
-func (rp *responsePipe) fail(err error) {
+// Fail ends the response with an error, or resends a retryable call. The first error wins.
+func (rp *Pipe) Fail(err error) {
 	rp.mu.Lock()
 	if rp.err != nil || rp.next != nil {
 		rp.mu.Unlock()
 		return
 	}
 	if call := rp.call; call != nil && rp.retryable && !rp.gone && errors.Is(err, actor.ErrNotOwner) {
-		next := newResponsePipe()
-		next.span = rp.span
+		next := NewPipe(rp.span)
 		rp.call, rp.next = nil, next
 		rp.wakeLocked()
 		rp.mu.Unlock()
-		call.resend(next)
+		call.Resend(next)
 		return
 	}
 	defer rp.span.End(err)
 	defer rp.mu.Unlock()
 	rp.settleLocked()
 	rp.err = err
-	rp.space.broadcast()
+	rp.space.Broadcast()
 	rp.wakeLocked()
 }
 
-// abandon discards the response because the caller has left.
-func (rp *responsePipe) abandon() {
+// Abandon discards the response because the caller has left.
+func (rp *Pipe) Abandon() {
 	rp.span.End(actor.ErrCallerLeft)
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
@@ -145,19 +165,19 @@ func (rp *responsePipe) abandon() {
 		rp.err = actor.ErrCallerLeft // for a concurrent or later receive
 	}
 	rp.account.close()
-	rp.space.broadcast()
+	rp.space.Broadcast()
 	rp.wakeLocked()
 	rp.settleLocked()
 	if rp.left != nil {
 		rp.left()
 	}
 	if rp.next != nil {
-		rp.next.abandon()
+		rp.next.Abandon()
 	}
 }
 
-// onLeave calls f when the caller leaves. f must not block.
-func (rp *responsePipe) onLeave(f func()) {
+// OnLeave calls f when the caller leaves. f must not block.
+func (rp *Pipe) OnLeave(f func()) {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	rp.left = f
@@ -166,13 +186,14 @@ func (rp *responsePipe) onLeave(f func()) {
 	}
 }
 
-func (rp *responsePipe) abandoned() bool {
+// Abandoned reports whether the caller has left.
+func (rp *Pipe) Abandoned() bool {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	return rp.gone
 }
 
-func (rp *responsePipe) hasChunk() bool {
+func (rp *Pipe) hasChunk() bool {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	if rp.next != nil {
@@ -181,17 +202,17 @@ func (rp *responsePipe) hasChunk() bool {
 	return len(rp.chunks) > 0
 }
 
-// receive waits for the next chunk. It returns ErrCallerLeft if the given channel is closed first.
-func (rp *responsePipe) receive(left <-chan struct{}) (responseChunk, error) {
+// Receive waits for the next chunk. It returns ErrCallerLeft if the given channel is closed first.
+func (rp *Pipe) Receive(left <-chan struct{}) (Chunk, error) {
 	for {
 		rp.mu.Lock()
 		if len(rp.chunks) > 0 {
 			p := rp.chunks[0]
-			rp.chunks[0] = responseChunk{} // let the body be garbage collected
+			rp.chunks[0] = Chunk{} // let the body be garbage collected
 			rp.chunks = rp.chunks[1:]
 			rp.started = true
-			rp.bytes -= len(p.body)
-			rp.space.broadcast()
+			rp.bytes -= len(p.Body)
+			rp.space.Broadcast()
 			rp.mu.Unlock()
 			return p, nil
 		}
@@ -199,36 +220,36 @@ func (rp *responsePipe) receive(left <-chan struct{}) (responseChunk, error) {
 		rp.mu.Unlock()
 		switch {
 		case err != nil:
-			return responseChunk{}, err
+			return Chunk{}, err
 		case next != nil:
-			return next.receive(left)
+			return next.Receive(left)
 		}
 		select {
 		case <-rp.ready:
 		case <-left:
-			return responseChunk{}, actor.ErrCallerLeft
+			return Chunk{}, actor.ErrCallerLeft
 		}
 	}
 }
 
-// reserve counts n bytes that are about to be flushed. If the pipe is full, it instead returns a
+// Reserve counts n bytes that are about to be flushed. If the pipe is full, it instead returns a
 // channel that is closed when there may be room.
-func (rp *responsePipe) reserve(n int) (full <-chan struct{}) {
+func (rp *Pipe) Reserve(n int) (full <-chan struct{}) {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()
 	if rp.bytes > responseQueueBytes && !rp.gone && rp.err == nil {
-		return rp.space.waitLocked()
+		return rp.space.Changed()
 	}
 	rp.bytes += n
 	return nil
 }
 
-// copyTo streams the response to w. It returns an error only if nothing was written; a later
+// CopyTo streams the response to w. It returns an error only if nothing was written; a later
 // failure aborts the connection.
-func (rp *responsePipe) copyTo(w http.ResponseWriter, r *http.Request) error {
-	defer rp.abandon()
+func (rp *Pipe) CopyTo(w http.ResponseWriter, r *http.Request) error {
+	defer rp.Abandon()
 	for first := true; ; first = false {
-		p, err := rp.receive(r.Context().Done())
+		p, err := rp.Receive(r.Context().Done())
 		switch {
 		case err != nil && first:
 			return err
@@ -236,21 +257,21 @@ func (rp *responsePipe) copyTo(w http.ResponseWriter, r *http.Request) error {
 			panic(http.ErrAbortHandler)
 		}
 		if first {
-			maps.Copy(w.Header(), p.header)
-			w.WriteHeader(p.status)
-		} else if p.end {
-			maps.Copy(w.Header(), p.header)
+			maps.Copy(w.Header(), p.Header)
+			w.WriteHeader(p.Status)
+		} else if p.End {
+			maps.Copy(w.Header(), p.Header)
 		}
-		if p.upgrade {
+		if p.Upgrade {
 			return nil
 		}
-		if len(p.body) > 0 {
-			if _, err := w.Write(p.body); err != nil {
+		if len(p.Body) > 0 {
+			if _, err := w.Write(p.Body); err != nil {
 				return nil // the client disconnected; the handler continues
 			}
-			rp.written(len(p.body))
+			rp.written(len(p.Body))
 		}
-		if p.end {
+		if p.End {
 			return nil
 		}
 		if f, ok := w.(http.Flusher); ok {
@@ -262,12 +283,18 @@ func (rp *responsePipe) copyTo(w http.ResponseWriter, r *http.Request) error {
 // responseBody is the streamed response body of an object call. A Read that blocks is a yield
 // point.
 type responseBody struct {
-	pipe    *responsePipe
+	pipe    *Pipe
 	wait    func(f func()) error // runs f with the caller's gate open
 	left    <-chan struct{}
 	current []byte
 	end     bool
 	trailer http.Header
+}
+
+// Reader returns the body of a response whose first chunk is head, and stores its trailers in trailer.
+// A read that has to block does so inside wait, until left is closed.
+func (rp *Pipe) Reader(head Chunk, trailer http.Header, left <-chan struct{}, wait func(func()) error) io.Reader {
+	return &responseBody{pipe: rp, left: left, current: head.Body, trailer: trailer, wait: wait}
 }
 
 func (b *responseBody) Read(p []byte) (int, error) {
@@ -286,9 +313,9 @@ func (b *responseBody) Read(p []byte) (int, error) {
 
 func (b *responseBody) next() error {
 	there := b.pipe.hasChunk()
-	var p responseChunk
+	var p Chunk
 	var err error
-	take := func() { p, err = b.pipe.receive(b.left) }
+	take := func() { p, err = b.pipe.Receive(b.left) }
 	if there {
 		take()
 	} else if back := b.wait(take); back != nil {
@@ -297,20 +324,15 @@ func (b *responseBody) next() error {
 	if err != nil {
 		return err
 	}
-	b.current, b.end = p.body, p.end
-	if p.end {
-		maps.Copy(b.trailer, p.header)
+	b.current, b.end = p.Body, p.End
+	if p.End {
+		maps.Copy(b.trailer, p.Header)
 	}
 	return nil
 }
 
-func (b *responseBody) Close() error {
-	b.pipe.abandon()
-	return nil
-}
-
 // responseMemoryAccount charges the chunks queued for a client to the memory budget. Chunks of up to
-// firstBodyBytes are exempt. It is guarded by responsePipe.mu.
+// firstBodyBytes are exempt. It is guarded by Pipe.mu.
 type responseMemoryAccount struct {
 	// Immutable.
 	budget *membudget.Budget
@@ -321,8 +343,9 @@ type responseMemoryAccount struct {
 	account *membudget.Account // nil until the first large chunk
 }
 
-func newClientPipe(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *responsePipe {
-	a := newResponsePipe()
+// NewClientPipe returns the pipe of a client's request. Its chunks are charged to the budget.
+func NewClientPipe(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *Pipe {
+	a := NewPipe(nil)
 	a.account = &responseMemoryAccount{budget: l, client: requestmeta.ClientIP(r.Context()), w: w, evict: a.evict}
 	return a
 }
@@ -344,7 +367,7 @@ func (r *responseMemoryAccount) close() {
 }
 
 // written releases the budget for n bytes that were sent to the client.
-func (rp *responsePipe) written(n int) {
+func (rp *Pipe) written(n int) {
 	if n <= firstBodyBytes {
 		return
 	}
@@ -355,20 +378,27 @@ func (rp *responsePipe) written(n int) {
 
 // evict drops the response to free memory. If the response has already begun, the client loses its
 // connection. Otherwise the client gets status 504.
-func (rp *responsePipe) evict() {
+func (rp *Pipe) evict() {
 	rp.mu.Lock()
 	rp.chunks = nil
 	if rp.started && !rp.gone { // once the caller has left, the connection may serve another request
 		_ = http.NewResponseController(rp.account.w).SetWriteDeadline(time.Now())
 	}
 	rp.mu.Unlock()
-	rp.fail(errResponseEvicted)
+	rp.Fail(errResponseEvicted)
 }
 
-// remoteResponseWriter feeds the response to a remote object call into a responsePipe.
+// Serve fills the pipe with what dispatch writes, or fails it with the error of dispatch. Writes stop
+// waiting for room when left is closed.
+func (rp *Pipe) Serve(left <-chan struct{}, dispatch func(http.ResponseWriter) error) {
+	w := &remoteResponseWriter{pipe: rp, left: left, header: make(http.Header)}
+	w.finish(w.run(dispatch))
+}
+
+// remoteResponseWriter feeds the response to a remote object call into a Pipe.
 type remoteResponseWriter struct {
 	// Immutable.
-	pipe *responsePipe
+	pipe *Pipe
 	left <-chan struct{} // closed when the caller stops waiting
 
 	// Touched only by the goroutine of the call.
@@ -393,7 +423,7 @@ func (w *remoteResponseWriter) WriteHeader(status int) {
 func (w *remoteResponseWriter) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
 	w.buffer = append(w.buffer, p...)
-	if len(w.buffer) >= responseBufferBytes {
+	if len(w.buffer) >= FlushBytes {
 		return len(p), w.FlushError()
 	}
 	return len(p), nil
@@ -405,30 +435,30 @@ func (w *remoteResponseWriter) Flush() { _ = w.FlushError() }
 // FlushError pushes the buffered data into the pipe.
 func (w *remoteResponseWriter) FlushError() error {
 	w.WriteHeader(http.StatusOK)
-	for full := w.pipe.reserve(len(w.buffer)); full != nil; full = w.pipe.reserve(len(w.buffer)) {
+	for full := w.pipe.Reserve(len(w.buffer)); full != nil; full = w.pipe.Reserve(len(w.buffer)) {
 		select {
 		case <-full:
 		case <-w.left:
 			return actor.ErrCallerLeft
 		}
 	}
-	w.push(responseChunk{body: w.buffer})
+	w.push(Chunk{Body: w.buffer})
 	return nil
 }
 
-func (w *remoteResponseWriter) push(p responseChunk) {
+func (w *remoteResponseWriter) push(p Chunk) {
 	if !w.headSent {
 		w.headSent = true
-		p.status = w.status
+		p.Status = w.status
 		header := w.sent.Clone()
-		maps.Copy(header, p.header)
-		p.header = header
+		maps.Copy(header, p.Header)
+		p.Header = header
 	}
 	w.buffer = nil
-	w.pipe.push(p)
+	w.pipe.Push(p)
 }
 
-func (w *remoteResponseWriter) run(dispatch func() error) (err error) {
+func (w *remoteResponseWriter) run(dispatch func(http.ResponseWriter) error) (err error) {
 	defer func() {
 		switch p := recover(); p {
 		case nil:
@@ -438,14 +468,40 @@ func (w *remoteResponseWriter) run(dispatch func() error) (err error) {
 			panic(p)
 		}
 	}()
-	return dispatch()
+	return dispatch(w)
 }
 
 func (w *remoteResponseWriter) finish(err error) {
 	if err != nil {
-		w.pipe.fail(err)
+		w.pipe.Fail(err)
 		return
 	}
 	w.WriteHeader(http.StatusOK)
-	w.push(responseChunk{body: w.buffer, header: trailerOf(w.sent, w.header), end: true, upgrade: w.status == http.StatusSwitchingProtocols})
+	w.push(Chunk{Body: w.buffer, Header: TrailerOf(w.sent, w.header), End: true, Upgrade: w.status == http.StatusSwitchingProtocols})
+}
+
+// TrailerOf returns the fields of header that are trailers. A field is a trailer if it was
+// announced in the Trailer header, or if its name starts with http.TrailerPrefix. The result is nil
+// if there are no trailers.
+func TrailerOf(sent, header http.Header) (trailer http.Header) {
+	add := func(key string, values []string) {
+		if trailer == nil {
+			trailer = make(http.Header)
+		}
+		trailer[key] = values
+	}
+	for _, declared := range sent["Trailer"] {
+		for key := range strings.SplitSeq(declared, ",") {
+			key = http.CanonicalHeaderKey(strings.TrimSpace(key))
+			if values, ok := header[key]; ok {
+				add(key, values)
+			}
+		}
+	}
+	for key, values := range header {
+		if strings.HasPrefix(key, http.TrailerPrefix) {
+			add(key, values)
+		}
+	}
+	return trailer
 }

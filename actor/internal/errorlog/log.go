@@ -1,4 +1,4 @@
-package host
+package errorlog
 
 import (
 	"context"
@@ -18,29 +18,30 @@ const (
 	maxErrorTextBytes  = 512
 )
 
-// RecentError is a failure of an object, or a warning or error that it has logged.
-type RecentError struct {
+// Entry is a failure of an object, or a warning or error that it has logged.
+type Entry struct {
 	Time  time.Time
 	Event string
 	Text  string
 }
 
-// recentErrors holds the last errors of each object, across its activations. The zero value is empty.
-type recentErrors struct {
+// Log holds the last errors of each object, across its activations. The zero value is empty.
+type Log struct {
 	mu       sync.Mutex // guards the following fields; leaf lock
-	byObject map[actor.ID][]RecentError
+	byObject map[actor.ID][]Entry
 	order    []actor.ID // the keys of byObject, by the time of their first error
 }
 
-func (r *recentErrors) add(object actor.ID, event, text string) {
+// Add records an error.
+func (r *Log) Add(object actor.ID, event, text string) {
 	shorten := func(s string) string {
 		return strings.Clone(strings.ToValidUTF8(s[:min(len(s), maxErrorTextBytes)], ""))
 	}
-	e := RecentError{Time: time.Now(), Event: shorten(event), Text: shorten(text)}
+	e := Entry{Time: time.Now(), Event: shorten(event), Text: shorten(text)}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.byObject == nil {
-		r.byObject = make(map[actor.ID][]RecentError)
+		r.byObject = make(map[actor.ID][]Entry)
 	}
 	all, known := r.byObject[object]
 	if !known {
@@ -52,7 +53,8 @@ func (r *recentErrors) add(object actor.ID, event, text string) {
 	r.byObject[object] = slices.Insert(all[:min(len(all), maxErrorsPerObject-1)], 0, e)
 }
 
-func (r *recentErrors) forget(object actor.ID) {
+// Forget drops the object's entries.
+func (r *Log) Forget(object actor.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, known := r.byObject[object]; known {
@@ -61,22 +63,22 @@ func (r *recentErrors) forget(object actor.ID) {
 	}
 }
 
-// RecentErrors returns the last errors of an object on this node, newest first.
-func (h *Host) RecentErrors(object actor.ID) []RecentError {
-	h.recentErrors.mu.Lock()
-	defer h.recentErrors.mu.Unlock()
-	return slices.Clone(h.recentErrors.byObject[object])
+// Of returns the last errors of an object, newest first.
+func (r *Log) Of(object actor.ID) []Entry {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.byObject[object])
 }
 
-// RecordError adds to the object's recent errors. It is for errors that are not written to [State.Log].
-func (s *State) RecordError(event, text string) {
-	s.act.host.recentErrors.add(s.act.target.ID, event, text)
+// Handler returns a handler that passes records to next, and adds warnings and errors to the object's entries.
+func (r *Log) Handler(next slog.Handler, object actor.ID) slog.Handler {
+	return errorRecorder{next: next, errors: r, object: object}
 }
 
 // errorRecorder copies the warnings and errors in an object's log to its recent errors.
 type errorRecorder struct {
 	next   slog.Handler
-	errors *recentErrors
+	errors *Log
 	object actor.ID
 }
 
@@ -94,7 +96,7 @@ func (h errorRecorder) Handle(ctx context.Context, r slog.Record) error {
 				attributes = append(attributes, a.Key+"="+a.Value.Resolve().String())
 			}
 		}
-		h.errors.add(h.object, r.Message, strings.Join(attributes, " "))
+		h.errors.Add(h.object, r.Message, strings.Join(attributes, " "))
 	}
 	if !h.next.Enabled(ctx, r.Level) {
 		return nil

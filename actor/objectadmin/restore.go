@@ -1,4 +1,4 @@
-package host
+package objectadmin
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"io"
 	"iter"
 
+	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/internal/registry"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
@@ -19,79 +21,69 @@ const (
 	stagedWriteOverhead = 48
 )
 
-// Errors from RestoreObject. The object is unchanged.
+// Errors from Restore. The object is unchanged.
 var (
 	ErrHasData     = errors.New("actor: the object has data")
 	ErrOtherObject = errors.New("actor: the data belongs to another object")
 )
 
-// RestoreObject atomically replaces an object's keys, SQL database, alarm and class version with the
+// Restore atomically replaces an object's keys, SQL database, alarm and class version with the
 // content of an object stream (see [store.Store.ExportObject]), and repairs the object if it is
 // damaged. Its sockets are closed and their sessions end, because their clients have seen the replaced
-// data. Its idempotency records are kept. If RestoreObject fails, the object is unchanged. If the
+// data. Its idempotency records are kept. If Restore fails, the object is unchanged. If the
 // outcome is unknown, the object has either all old or all new data. The stream must be of the same
 // object, or of the object with the same class and name in another cluster.
 //
 // The object is stopped meanwhile and restarts afterwards, so content must not be read from the
 // network. Unless replace is set, an object that has a key, a page or an alarm gets ErrHasData.
-func (h *Host) RestoreObject(ctx context.Context, target record.Target, replace bool, content io.Reader) (err error) {
-	r, err := h.newRestore(target, replace) // before the lock, so that a rejection does not stop the object
+func (a *Admin) Restore(ctx context.Context, target record.Target, replace bool, content io.Reader) error {
+	r, err := a.newRestore(target, replace) // before the lock, so that a rejection does not stop the object
 	if err != nil {
 		return err
 	}
-	if r.lock, err = h.lockObject(ctx, target.ID, true); err != nil {
+	if r.lock, err = a.host.Lock(ctx, target.ID, true); err != nil {
 		return err
 	}
-	defer r.lock.release()
+	defer r.lock.Release()
 	if err := r.check(replace); err != nil {
 		return err
 	}
-	if r.stored.Staged {
-		if err := r.lock.commit(ctx, &record.Batch{Admin: record.AdminDiscard}); err != nil {
-			return err
-		}
-	}
-	defer func() {
-		if err != nil { // if the discard fails too, the next activation or import repeats it
-			r.lock.propose(&record.Batch{Admin: record.AdminDiscard, DeleteIfEmpty: true})
-		}
-	}()
+	return r.lock.Replace(ctx, true, func() (*record.Batch, error) { return r.prepareSwap(ctx, content) })
+}
+
+// prepareSwap stages the content, and returns the batch that activates it.
+func (r *objectRestore) prepareSwap(ctx context.Context, content io.Reader) (*record.Batch, error) {
 	object, err := r.stage(ctx, content)
 	switch {
 	case err != nil:
-		return err
-	case !belongsTo(object, target):
-		return fmt.Errorf("%w, which has the name %q and the ID %s", ErrOtherObject, object.Record.Name, object.ID)
+		return nil, err
+	case !belongsTo(object, r.target):
+		return nil, fmt.Errorf("%w, which has the name %q and the ID %s", ErrOtherObject, object.Record.Name, object.ID)
 	case object.Record.Version > r.class.Version:
-		return &StorageVersionError{Stored: object.Record.Version, Known: r.class.Version}
+		return nil, &host.StorageVersionError{Stored: object.Record.Version, Known: r.class.Version}
 	}
 	swap := &record.Batch{
-		Class: target.Class, Name: object.Record.Name, Version: &object.Record.Version,
-		Alarm: record.AlarmChange{Op: record.AlarmDelete}, Admin: record.AdminSwap,
+		Class: r.target.Class, Name: object.Record.Name, Version: &object.Record.Version,
+		Alarm: record.AlarmChange{Op: record.AlarmDelete},
 	}
 	if object.Alarm != nil {
 		swap.Alarm = record.AlarmChange{Op: record.AlarmSet, Record: *object.Alarm}
 	}
-	defer h.alarms.retry() // the alarm of a damaged object can run again
-	if err := r.commit(ctx, swap); err != nil {
-		return err
-	}
-	_ = r.lock.finishSwap(ctx) // the restore has committed; if this fails, the next activation or lock continues
-	return nil
+	return swap, nil
 }
 
-// CheckRestore returns the error with which RestoreObject would now reject any content.
-func (h *Host) CheckRestore(target record.Target, replace bool) error {
-	_, err := h.newRestore(target, replace)
+// CheckRestore returns the error with which Restore would now reject any content.
+func (a *Admin) CheckRestore(target record.Target, replace bool) error {
+	_, err := a.newRestore(target, replace)
 	return err
 }
 
-func (h *Host) newRestore(target record.Target, replace bool) (*objectRestore, error) {
-	_, class, err := h.admit(target)
+func (a *Admin) newRestore(target record.Target, replace bool) (*objectRestore, error) {
+	class, err := a.host.Admit(target)
 	if err != nil {
 		return nil, err
 	}
-	r := &objectRestore{store: h.store, target: target, class: class}
+	r := &objectRestore{store: a.store, target: target, class: class}
 	return r, r.check(replace)
 }
 
@@ -106,8 +98,8 @@ func belongsTo(object store.ExportedObject, target record.Target) bool {
 type objectRestore struct {
 	store  *store.Store
 	target record.Target
-	class  *registeredClass
-	lock   *adminWriteLock
+	class  *registry.Class
+	lock   *host.WriteLock
 	stored store.ObjectRecord
 
 	batch      record.Batch // not yet committed
@@ -126,29 +118,6 @@ func (r *objectRestore) check(replace bool) (err error) {
 		return err
 	}
 	return ErrHasData
-}
-
-// commit commits the swap, and detaches the object's sockets in the same batch. The next activation
-// gets their close events. If this node fails before it has told the gateways, they learn it when they attach.
-func (r *objectRestore) commit(ctx context.Context, swap *record.Batch) error {
-	sockets, err := r.store.Sockets(r.target.ID)
-	if err != nil {
-		return err
-	}
-	for i := range sockets {
-		swap.Sockets = append(swap.Sockets, record.SocketChange{
-			Op: record.SocketSession, Socket: sockets[i].Socket, Conn: record.DetachedConn(uint64(i)), Number: sockets[i].Number,
-		})
-	}
-	r.lock.committed = func() {
-		for i := range sockets {
-			conn := sockets[i].Conn
-			r.lock.host.gateways.Deliver(conn.Gateway(), r.target.ID,
-				record.Frame{Kind: record.FrameClose, Socket: conn, Code: closeRestart, Reason: "the object was restored"})
-		}
-	}
-	defer func() { r.lock.committed = nil }()
-	return r.lock.commit(ctx, swap)
 }
 
 // stage writes the stream's pages to the inactive bank. It merges the stream's keys with the stored
@@ -208,5 +177,5 @@ func (r *objectRestore) flush(ctx context.Context) error {
 	b := r.batch
 	b.Class, b.Name, b.Admin = r.target.Class, r.target.Name, record.AdminStage
 	r.batch, r.batchBytes = record.Batch{}, 0
-	return r.lock.commit(ctx, &b)
+	return r.lock.Commit(ctx, &b)
 }

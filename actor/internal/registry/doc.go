@@ -1,0 +1,2 @@
+// Package registry holds the classes of a node by name, alias and ID name.
+package registry

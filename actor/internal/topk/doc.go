@@ -1,0 +1,2 @@
+// Package topk finds the objects with the most events.
+package topk
