@@ -130,7 +130,7 @@ linters:
       - path: _test\.go # in a synctest bubble Sleep is the clock
         linters: [forbidigo]
         text: time\.Sleep
-      - path: ^cluster/(clustertest|internal/(batchlist|memnet))/ # used only in synctest bubbles
+      - path: ^cluster/(clustersim|internal/(batchlist|memnet))/ # used only in synctest bubbles
         linters: [forbidigo]
         text: time\.Sleep
       - source: (Run|Bubble)\(t, .*func\(t \*testing\.T # a test body, not a helper

@@ -51,7 +51,7 @@ cluster: build ## start three nodes on 127.0.0.1:8080, :8180 and :8280 (data in 
 .PHONY: image
 image: ## build a container image of PROGRAM for ARCH in bin/, without Docker
 	GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.release=$(VERSION)' -o bin/$(PROGRAM)-linux-$(ARCH) ./cmd/$(PROGRAM)
-	$(GO) run ./deploy/image -binary bin/$(PROGRAM)-linux-$(ARCH) -arch $(ARCH) -version '$(VERSION)' -name '$(IMAGE)' -o bin/$(PROGRAM)-image-$(ARCH).tar
+	$(GO) -C deploy/image run . -binary $(CURDIR)/bin/$(PROGRAM)-linux-$(ARCH) -arch $(ARCH) -version '$(VERSION)' -name '$(IMAGE)' -o $(CURDIR)/bin/$(PROGRAM)-image-$(ARCH).tar
 
 .PHONY: release
 release: ## build Linux and macOS archives with checksums in bin/release

@@ -4,28 +4,95 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 	"net/netip"
 	"slices"
+	"time"
 
-	"github.com/holdfast-dev/holdfast/transport"
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Types for Config.Auth. See docs/guides/authentication.md.
-type (
-	// AuthConfig selects how clients are authenticated and what they may access.
-	AuthConfig = auth.Config
-	// JWTConfig describes the JSON Web Tokens that a node accepts.
-	JWTConfig = auth.JWTConfig
-	// Authenticator is a function that identifies the client of a request.
-	Authenticator = auth.Authenticator
-	// Credential is the result of an [Authenticator].
-	Credential = auth.Credential
-	// Worker gives a handler of HTTPConfig.Middleware the name by which rules know it. Only a rule with
-	// "worker": "*" covers a handler without a name.
-	Worker = transport.Worker
-)
+// AuthConfig selects how clients are authenticated and authorized. Unless Disabled is set, it needs
+// RulesFile and at least one of JWT, KeysFile and Authenticator. See docs/guides/authentication.md.
+type AuthConfig struct {
+	// Disabled lets every client call every object. No other field may be set.
+	Disabled bool
+
+	// RulesFile is the path of the authorization rules. It is reloaded when it changes.
+	RulesFile string
+	// JWT, if set, accepts JSON Web Tokens.
+	JWT *JWTConfig
+	// KeysFile is the path of the hashed API keys. It is reloaded when it changes.
+	KeysFile string
+	// Authenticator, if set, is asked about every request that has neither a valid JWT nor a valid
+	// API key.
+	Authenticator Authenticator
+	// Cookie names a cookie that holds the token of requests without a bearer token.
+	Cookie string
+}
+
+// JWTConfig describes the tokens to accept. A token must have the claims sub and exp. If neither
+// JWKS nor SecretFile is set, the keys are found by OpenID Connect discovery at Issuer.
+type JWTConfig struct {
+	// Issuer and Audience must match the claims iss and aud. They are required, except that both
+	// default to "holdfast" with SecretFile.
+	Issuer, Audience string
+	// JWKS is the URL or file path of the issuer's public keys. A URL must use HTTPS unless its host
+	// is a loopback address.
+	JWKS string
+	// SecretFile is the path of a shared secret of at least 32 bytes, for tokens signed with HS256.
+	// It is reloaded when it changes.
+	SecretFile string
+	// Claims names the claims to copy to actor.Identity. Rules can use all claims.
+	Claims []string
+	// MaxLifetime is the longest accepted time between a token's iat and exp. Default: 24 hours.
+	MaxLifetime time.Duration
+}
+
+// An Authenticator identifies the client of a request. token is the request's bearer token, or
+// empty. When a WebSocket refreshes its token, r has the headers of the handshake.
+//
+// It returns the zero Credential if the request has no credential. An error rejects the request
+// with status 401, or with 503 if the error wraps [ErrAuthUnavailable]. The error's text is
+// neither logged nor sent, because it may quote the credential. Results are not cached.
+type Authenticator func(r *http.Request, token string) (Credential, error)
+
+// Credential is the result of authentication.
+type Credential struct {
+	Identity actor.Identity
+	// IssuedAt is compared with the time at which the subject was revoked. If it is zero, the
+	// credential is rejected for as long as the subject is on the revocation list.
+	IssuedAt time.Time
+	// Expires is when the credential's WebSockets are closed. Zero means never.
+	Expires time.Time
+}
+
+// Worker gives a handler of HTTPConfig.Route the name by which rules know it. Only a rule with
+// "worker": "*" covers a handler without a name.
+type Worker struct {
+	http.Handler
+
+	Name string
+}
+
+// Enabled reports whether c, which may be nil, authenticates clients.
+func (c *AuthConfig) Enabled() bool { return c != nil && !c.Disabled }
+
+func (c *AuthConfig) authConfig() *auth.Config {
+	if c == nil {
+		return nil
+	}
+	a := &auth.Config{Disabled: c.Disabled, RulesFile: c.RulesFile, JWT: (*auth.JWTConfig)(c.JWT), KeysFile: c.KeysFile, Cookie: c.Cookie}
+	if c.Authenticator != nil {
+		a.Authenticator = func(r *http.Request, token string) (auth.Credential, error) {
+			credential, err := c.Authenticator(r, token)
+			return auth.Credential(credential), err
+		}
+	}
+	return a
+}
 
 // ErrAuthUnavailable is for an [Authenticator] that cannot decide, for example because its database
 // is down. The client gets status 503 instead of 401.
@@ -33,9 +100,9 @@ var ErrAuthUnavailable = problem.ErrAuthUnavailable
 
 // Revoke rejects the credentials that a subject has been issued so far, and closes the subject's
 // WebSockets on all nodes. The revocation is durable when Revoke returns. The subject of an API key is
-// "key:NAME", and any other subject is a user. Errors have type [*admin.Error].
+// "key:NAME", and any other subject is a user.
 func (n *Node) Revoke(ctx context.Context, subject string) error {
-	_, err := n.node.Admin().Revoke(ctx, subject, true)
+	_, err := n.node().Admin().Revoke(ctx, subject, true)
 	return err
 }
 
@@ -45,7 +112,7 @@ func (c Config) validateAuth() error {
 			"authenticated, or set Auth.Disabled to let everyone call every object", through)
 	}
 	var errs []error
-	for _, invalid := range c.Auth.Check() {
+	for _, invalid := range c.Auth.authConfig().Check() {
 		errs = append(errs, &FieldError{Field: "Auth." + invalid.Field, Err: invalid.Err})
 	}
 	if c.Auth != nil && c.Auth.Cookie != "" && slices.Contains(c.HTTP.Origins, "*") {

@@ -15,12 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/backup"
@@ -29,6 +28,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
@@ -58,12 +58,9 @@ type Config struct {
 	// probes and metrics need no token. Without AdminToken and AdminTokensFile, the admin API is
 	// available on loopback only.
 	AdminToken string
-	// AdminTokensFile is the path of a list of named tokens with roles, in the format of
-	// [admin.ParseTokens]. It is reloaded on change.
+	// AdminTokensFile is the path of a list of named tokens with roles, as 'holdfast admin-token'
+	// writes it. It is reloaded on change.
 	AdminTokensFile string
-	// AdminHandlers adds endpoints to the admin API, keyed by [http.ServeMux] pattern, such as
-	// "POST /projects/{name}/deploy", and served under /api/v1. Each must declare the role that it requires.
-	AdminHandlers map[string]admin.Operation
 	// ReadyCheck, if set, is an additional condition for /readyz and [Node.Ready]. It returns the reason
 	// why the embedding program cannot serve clients yet, or nil. It is called concurrently, and must
 	// not block.
@@ -84,7 +81,7 @@ type Config struct {
 
 	// Cluster configures peer discovery and authentication. If it is nil, the node is standalone.
 	Cluster *ClusterConfig
-	// HTTP configures host and origin checks, reverse proxies and middleware.
+	// HTTP configures host and origin checks, reverse proxies, routes and middleware.
 	HTTP HTTPConfig
 	// Auth selects how clients are authenticated and what they may access. If it is nil, every client
 	// may call every object, and nothing may suggest that other machines reach the node: HTTPAddr must be
@@ -117,8 +114,11 @@ type Config struct {
 	// Its span processors must not block, so use a batching one. Shut it down after the node. The node
 	// uses neither the global provider nor the OTEL_* environment variables.
 	TracerProvider trace.TracerProvider
-	// Platform replaces the network, disk and clock, mainly for tests.
+	// Platform replaces parts of the operating system.
 	Platform Platform
+
+	// Internal is reserved for Holdfast's own packages. Leave it as it is.
+	Internal any
 }
 
 // ClusterConfig configures how a node discovers and authenticates its peers.
@@ -248,18 +248,18 @@ type HTTPConfig struct {
 	// DiscloseNodes tells every user of a client library the names of its socket's gateway and owner.
 	// Otherwise only trusted backends learn them.
 	DiscloseNodes bool
-	// Middleware, if set, can intercept client requests. It returns the handler for r, or nil to
+	// Route, if set, can intercept client requests. It returns the handler for r, or nil to
 	// route r to an object by its path. The handler reaches objects with [Object.Do] or
 	// [Object.Start]. Intercepted requests are not checked against Origins, so the handler must
 	// implement CORS itself, including preflight requests. If authentication is enabled, a rule with
 	// "worker" must allow the request; see [Worker]. The handler's calls to objects are not checked by rules.
-	Middleware func(r *http.Request) http.Handler
-	// Wrap, if set, is ordinary HTTP middleware around the public listener. It sees every well-formed
+	Route func(r *http.Request) http.Handler
+	// Middleware, if set, is ordinary HTTP middleware around the public listener. It sees every well-formed
 	// request, with a normalized URL but with all of the client's headers, before any limit or check
 	// applies. It can authenticate a request by passing it on with a context
 	// from [actor.WithIdentity]. If it wraps the http.ResponseWriter, the wrapper needs an Unwrap
 	// method; see [http.ResponseController]. It must not hijack connections.
-	Wrap func(next http.Handler) http.Handler
+	Middleware func(next http.Handler) http.Handler
 }
 
 // Limits sets resource limits and timeouts. A zero field selects the default.
@@ -298,32 +298,40 @@ type Limits struct {
 	CloseSpread time.Duration
 }
 
-// RateLimits limits what one client may ask of one node; see docs/operations/operating.md.
-type RateLimits = transport.RateLimits
+// RateLimits limits what one client may ask of one node. The value -1 disables a limit.
+//
+// Zero selects the default, which applies only on a node that authenticates clients, and neither to
+// API keys nor to private addresses. Those usually stand for many users: a backend, or a proxy that
+// is not listed as trusted. A positive value applies to every client except trusted backends.
+type RateLimits struct {
+	// Identity limits each authenticated client. Defaults: 500 requests, 256 sockets, 200 messages.
+	Identity ClientLimits
+	// Anonymous limits each address from which clients come without an identity. Defaults: 100
+	// requests, 256 sockets, 500 messages.
+	Anonymous ClientLimits
+	// AuthFailures limits the invalid tokens per second from one address, with a burst of five times
+	// as many. Above it, only tokens that the node has already verified are accepted. Default: 10.
+	AuthFailures int
+}
 
-// ClientLimits are the limits of one client in [RateLimits].
-type ClientLimits = transport.ClientLimits
+// ClientLimits are the limits of one client. Each rate allows a burst of twice as many.
+type ClientLimits struct {
+	Requests int // per second, including WebSocket handshakes; further ones get status 429
+	Sockets  int // WebSockets that are open or await a resume; further handshakes get status 429
+	Messages int // per second over all its WebSockets, including pings; further ones are delayed
+}
 
-// Platform replaces the operating system's network, disk and clock. A nil field selects the real
-// one. Package clustertest uses it to run whole clusters in memory.
+// Platform replaces the operating system's listeners, dialer and clock. A nil field selects the real one.
 type Platform struct {
-	// These listeners replace HTTPAddr, AdminAddr and PeerAddr. The node closes them.
+	// These listeners replace HTTPAddr, AdminAddr and Cluster.PeerAddr. The node closes those that it uses.
 	HTTPListener, AdminListener, PeerListener net.Listener
 	// Dial connects to another node's peer listener.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
-	// Gossip replaces the UDP and TCP sockets at GossipAddr.
-	Gossip memberlist.Transport
-	// FS is the file system that holds the data directory, except for the control group's state.
-	FS vfs.FS
-	// Control stores the control group's state. It must outlive the node.
-	Control cluster.ControlStore
 	// Clock is the monotonic clock for leases. It must keep running while the machine is suspended.
 	Clock func() time.Duration
 	// Fatal is called when an I/O error leaves the disk contents unknown. It must end the process
 	// and not return. Default: panic.
 	Fatal func(error)
-	// Hooks is reserved for Holdfast's own tests.
-	Hooks node.TestHooks
 }
 
 const (
@@ -395,14 +403,6 @@ func hostNodeName() string {
 	}
 	return cmp.Or(name, "node")
 }
-
-// Key is the credential with which nodes authenticate each other and encrypt their traffic. Create
-// one with [NewKey], or with [link.LoadCredentials] to reload it from a file.
-type Key = link.Credentials
-
-// NewKey derives a key from a shared secret of at least 32 bytes. For key rotation, secret may hold
-// two secrets on separate lines: the first is used and both are accepted.
-func NewKey(secret []byte) (*Key, error) { return link.NewCredentials(secret) }
 
 // FieldError reports an invalid [Config] field.
 type FieldError struct {
@@ -577,22 +577,67 @@ func checkName(name string) error {
 	return nil
 }
 
+// nodeConfig assigns each setting to the component that it configures.
 func (c Config) nodeConfig() *node.Config {
-	return &node.Config{
-		Dir: c.Dir, Name: c.Name, DefaultName: hostNodeName(), Classes: c.Classes, Shards: c.Shards, FeatureLevel: c.FeatureLevel,
-		HTTPAddr: c.HTTPAddr, HTTP: c.HTTP.serverConfig(), AdminAddr: c.AdminAddr, AdminToken: c.AdminToken, AdminHandlers: c.AdminHandlers,
+	l, p := c.Limits, c.Platform
+	n := &node.Config{
+		Cluster: cluster.Config{
+			Dir: c.Dir, Name: c.Name, DefaultName: hostNodeName(), Bootstrap: cluster.BootstrapConfig{Shards: c.Shards},
+			FeatureLevel: c.FeatureLevel, Clock: p.Clock, Fatal: p.Fatal,
+		},
+		Host: host.Config{
+			Classes: c.Classes, IdleTimeout: l.IdleTimeout, KeyTTL: l.IdempotencyTTL, MaxActivations: l.Objects, StorageBytes: l.ObjectBytes,
+		},
+		HTTP:    c.HTTP.serverConfig(),
+		Gateway: gateway.Config{MessageBytes: l.MessageBytes, CloseSpread: max(l.CloseSpread, 1)}, // 0 would select the gateway's default
+		Auth:    c.Auth.authConfig(),
+		Backup:  (*backup.Schedule)(c.Backup),
+		Public:  node.Listener{Addr: c.HTTPAddr, Open: p.HTTPListener, Cert: c.HTTP.TLS.Cert, Key: c.HTTP.TLS.Key},
+		Admin:   node.Listener{Addr: c.AdminAddr, Open: p.AdminListener, Cert: c.AdminTLS.Cert, Key: c.AdminTLS.Key},
+
+		AdminToken: c.AdminToken, AdminTokensFile: c.AdminTokensFile, AuditLog: c.AuditLog,
+		MemoryBytes: l.MemoryBytes, ProcessBytes: l.ProcessBytes, StopTimeout: l.StopTimeout,
 		ReadyCheck: c.ReadyCheck, FinishWork: c.FinishWork, Problems: c.Problems, SharedSettings: c.SharedSettings,
-		HTTPTLS: node.TLSFiles(c.HTTP.TLS), AdminTLS: node.TLSFiles(c.AdminTLS), AdminTokensFile: c.AdminTokensFile, AuditLog: c.AuditLog,
-		Cluster: (*node.ClusterConfig)(c.Cluster), Limits: node.Limits(c.Limits), Platform: node.Platform(c.Platform),
-		Backup: (*backup.Schedule)(c.Backup), Restore: (*node.RestoreConfig)(c.Restore), Auth: c.Auth,
-		Version: c.Build.Version, Revision: c.Build.Revision, GoVersion: c.Build.Go, Log: c.Log, Metrics: c.Metrics,
-		TracerProvider: c.TracerProvider,
+		Version: c.Build.Version, Revision: c.Build.Revision, GoVersion: c.Build.Go,
+		Log: c.Log, Metrics: c.Metrics, TracerProvider: c.TracerProvider, Extras: *node.ExtrasOf(&c.Internal),
 	}
+	n.HTTP.BodyBytes = l.BodyBytes
+	n.HTTP.Rates = transport.RateLimits{
+		Identity: transport.ClientLimits(l.Rates.Identity), Anonymous: transport.ClientLimits(l.Rates.Anonymous), AuthFailures: l.Rates.AuthFailures,
+	}
+	if k := c.Cluster; k != nil {
+		n.Cluster.Network = &cluster.Network{
+			Join: k.Join, BootstrapExpect: k.BootstrapExpect, WaitForName: k.WaitForName, GossipBind: k.GossipAddr,
+			Zone: k.Zone, GracePeriod: k.GracePeriod, VerifyInterval: k.VerifyInterval,
+		}
+		n.Peers = &node.PeerConfig{
+			Listener: node.Listener{Addr: k.PeerAddr, Open: p.PeerListener}, Dial: p.Dial,
+			ClusterKey: k.Key.credentials(), Certificates: k.Certificates.credentials(), AdvertiseHost: k.AdvertiseHost, AdvertiseURL: k.AdvertiseURL,
+		}
+	}
+	if r := c.Restore; r != nil {
+		n.Restore = &node.RestoreConfig{
+			Archive:   archive.Config{Location: r.Location, Identities: r.Identities},
+			Selection: archive.Selection{Cluster: r.Cluster, Backup: r.Backup, At: r.At},
+			Key:       r.Key.credentials(), OldKey: r.OldKey.credentials(), SkipSecrets: r.SkipSecrets,
+		}
+	}
+	return n
 }
 
 func (c HTTPConfig) serverConfig() transport.ServerConfig {
-	return transport.ServerConfig{
-		TrustedProxies: c.TrustedProxies, TrustedBackends: c.TrustedBackends, Hosts: c.Hosts, Origins: c.Origins, Middleware: c.Middleware,
-		TrustedHeaders: c.TrustedHeaders, Wrap: c.Wrap, DiscloseNodes: c.DiscloseNodes,
+	server := transport.ServerConfig{
+		TrustedProxies: c.TrustedProxies, TrustedBackends: c.TrustedBackends, Hosts: c.Hosts, Origins: c.Origins,
+		TrustedHeaders: c.TrustedHeaders, Middleware: c.Middleware, DiscloseNodes: c.DiscloseNodes,
 	}
+	if c.Route != nil {
+		server.Route = func(r *http.Request) http.Handler {
+			handler := c.Route(r)
+			if worker, ok := handler.(Worker); ok {
+				return transport.Worker(worker)
+			}
+			return handler
+		}
+	}
+	return server
 }

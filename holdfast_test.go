@@ -274,7 +274,7 @@ func (p *echoSocket) SocketMessage(ctx context.Context, socket actor.Socket, m a
 	return socket.SendText(ctx, p.state.Name()+" heard "+string(m.Data))
 }
 
-func TestMiddlewareForwardsWebSocket(t *testing.T) {
+func TestRouteForwardsWebSocket(t *testing.T) {
 	var node *Node
 	program := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		resp, err := node.Object("Parrot", "polly").Do(r.Context(), r)
@@ -289,7 +289,7 @@ func TestMiddlewareForwardsWebSocket(t *testing.T) {
 		c.Classes = map[string]actor.Class{"Parrot": {New: func(_ context.Context, s actor.State) (http.Handler, error) {
 			return &echoSocket{s}, nil
 		}}}
-		c.HTTP.Middleware = func(r *http.Request) http.Handler {
+		c.HTTP.Route = func(r *http.Request) http.Handler {
 			if r.URL.Path != "/chat" {
 				return nil
 			}

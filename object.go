@@ -7,7 +7,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
-	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // Object is a handle through which the embedding program reaches one object, on whichever node
@@ -19,17 +18,17 @@ type Object struct {
 
 // Object returns a handle to the object with the given class and name.
 func (n *Node) Object(class, name string) *Object {
-	return &Object{n.node, n.node.Objects().Object(class, name)}
+	return &Object{n.node(), n.node().Objects().Object(class, name)}
 }
 
 // ObjectByID returns a handle to the object with the given class and ID of 64 hexadecimal digits.
 func (n *Node) ObjectByID(class, id string) *Object {
-	return &Object{n.node, n.node.Objects().ObjectByID(class, id)}
+	return &Object{n.node(), n.node().Objects().ObjectByID(class, id)}
 }
 
 // NewObject returns a handle to a new object that has a unique ID and no name.
 func (n *Node) NewObject(class string) *Object {
-	return &Object{n.node, n.node.Objects().NewObject(class)}
+	return &Object{n.node(), n.node().Objects().NewObject(class)}
 }
 
 // ID returns the object's ID. If [Object.Err] reports an error, the ID is zero.
@@ -46,7 +45,7 @@ func (o *Object) Err() error { return o.handle.Err }
 // request may have taken effect. That error also results from canceling ctx after the request was sent,
 // and from reading the body of an aborted response.
 //
-// A handler returned by HTTPConfig.Middleware can forward a client's WebSocket. To do so, it sends a
+// A handler returned by HTTPConfig.Route can forward a client's WebSocket. To do so, it sends a
 // request with the Upgrade header and a context derived from the client's request. Only the first such
 // request gets the socket. If the response has status 101, the handler must also respond with 101.
 func (o *Object) Do(ctx context.Context, r *http.Request) (*http.Response, error) {
@@ -62,19 +61,16 @@ func (o *Object) Start(ctx context.Context, r *http.Request, done func(*http.Res
 	return o.handle.Start(ctx, r, done)
 }
 
-// Location returns the object's shard and its last known owner, without activating the object.
-func (o *Object) Location(ctx context.Context) (admin.ObjectLocation, error) {
-	return o.node.Admin().Location(ctx, o.handle)
-}
-
-// ClearQuarantine resets the object's failure count, so that it can run again immediately. Errors
-// have type [*admin.Error], with status 404 if the object does not exist.
-func (o *Object) ClearQuarantine(ctx context.Context) (admin.ObjectRef, error) {
-	return o.node.Admin().ClearQuarantine(ctx, o.handle)
+// ClearQuarantine resets the object's failure count, so that it can run again immediately. It fails if the
+// object does not exist.
+func (o *Object) ClearQuarantine(ctx context.Context) error {
+	_, err := o.node.Admin().ClearQuarantine(ctx, o.handle)
+	return err
 }
 
 // ClearIdempotencyKeys deletes the idempotency keys that the object's clients have chosen. A request that
-// is retried with one of those keys runs again. Errors are like those of [Object.ClearQuarantine].
-func (o *Object) ClearIdempotencyKeys(ctx context.Context) (admin.ObjectRef, error) {
-	return o.node.Admin().ClearIdempotencyKeys(ctx, o.handle)
+// is retried with one of those keys runs again. It fails if the object does not exist.
+func (o *Object) ClearIdempotencyKeys(ctx context.Context) error {
+	_, err := o.node.Admin().ClearIdempotencyKeys(ctx, o.handle)
+	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
 	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -118,11 +119,7 @@ func (n *Node) callLeader(ctx context.Context, req peerRequest, local func() con
 		if resp.Leader == "" && (resp.Rejected == "" || !resp.Retryable) {
 			return resp, nil
 		}
-		timer := time.NewTimer(leaderRetryInterval)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !retry.Sleep(ctx, leaderRetryInterval) {
 			return resp, fmt.Errorf("%s: %w", cmp.Or(resp.Rejected, control.ErrNoLeader.Error()), context.Cause(ctx))
 		}
 	}

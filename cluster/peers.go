@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +25,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
+	"github.com/holdfast-dev/holdfast/internal/peerrpc"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -35,6 +38,7 @@ type peerNetwork struct {
 	cfg          peersConfig
 	members      *gossip.MemberTracker
 	seeds        *gossip.SeedDiscovery
+	rpc          *peerrpc.Endpoint
 	cancel       context.CancelFunc
 	addrsChanged chan struct{} // capacity 1; signaled when gossip addresses may have changed
 	unverified   chan struct{} // capacity 1; signaled when gossip reports a dead member alive
@@ -68,6 +72,11 @@ func openPeers(cfg peersConfig) (*peerNetwork, error) {
 	if err := p.startGossip(); err != nil {
 		return nil, err
 	}
+	p.rpc = peerrpc.New(func(ctx context.Context, node string) (net.Conn, error) {
+		return p.mux.Load().DialRequests(ctx, node, nil)
+	}, rpcIdleTimeout, cfg.log)
+	p.rpc.Handle("POST "+rpcPath, http.HandlerFunc(p.serve))
+	p.running.Go(func() { _ = p.rpc.Serve() }) // its listener cannot fail
 	p.mux.Store(p.newMux(cfg.timeout))
 	cfg.network.Handle(func(conn net.Conn) { p.mux.Load().Serve(conn) })
 	ctx, cancel := context.WithCancel(context.Background())
@@ -144,13 +153,10 @@ func (p *peerNetwork) verifyLoop(ctx context.Context) {
 func (p *peerNetwork) ping(ctx context.Context, m gossip.Member) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*p.cfg.timeout)
 	defer cancel()
-	conn, err := p.cfg.network.Dial(ctx, m.PeerAddr)
-	if err != nil {
-		return false
-	}
+	atAddress := func(ctx context.Context, _ string) (net.Conn, error) { return p.cfg.network.Dial(ctx, m.PeerAddr) }
 	// A live peer rejects the empty request, so a rejection counts as success.
-	_, err = roundTrip(string(m.Node), peerRequest{}, func(request []byte) ([]byte, error) {
-		return p.mux.Load().RequestOver(ctx, conn, string(m.Node), request)
+	_, err := p.callOver(ctx, string(m.Node), peerRequest{}, func(ctx context.Context, node string) (net.Conn, error) {
+		return p.mux.Load().DialRequests(ctx, node, atAddress)
 	})
 	return err == nil || errors.Is(err, errRPCRejected)
 }
@@ -178,7 +184,7 @@ func (p *peerNetwork) saveAddressesLoop(ctx context.Context) {
 func (p *peerNetwork) newMux(timeout time.Duration) *raftnet.Mux {
 	return raftnet.New(raftnet.Config{
 		Node: p.cfg.dir.Name(), Directory: p.cfg.dir.ID(), Timeout: timeout, Dial: p.dial, Clock: p.cfg.clock,
-		Stalled: p.cfg.stalled, Load: p.cfg.load, Declines: p.cfg.rpc.declines, Handler: serveRPC(p.handle),
+		Stalled: p.cfg.stalled, Load: p.cfg.load, Declines: p.cfg.rpc.declines, Requests: p.rpc.Accept,
 		SnapshotSent: p.cfg.events.SnapshotSent, Log: p.cfg.log, Faults: p.cfg.faults,
 	})
 }
@@ -202,8 +208,15 @@ func (p *peerNetwork) dial(ctx context.Context, node string) (net.Conn, error) {
 	return p.cfg.network.Dial(ctx, address)
 }
 
-func (p *peerNetwork) handle(ctx context.Context, req peerRequest) peerResponse {
-	return p.cfg.rpc.handle(ctx, req, p.members.IsAlive)
+func (p *peerNetwork) serve(w http.ResponseWriter, r *http.Request) {
+	var req peerRequest
+	if err := peerrpc.Decode(r.Body, &req); err != nil {
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), rpcTimeout)
+	defer cancel()
+	peerrpc.Respond(w, p.cfg.rpc.handle(ctx, req, p.members.IsAlive))
 }
 
 // transport returns the Raft transport for a local replica. p is nil on a standalone node.
@@ -214,13 +227,24 @@ func (p *peerNetwork) transport(group wire.GroupID, me replica.ID) (raft.Transpo
 	return p.mux.Load().Open(group, me.Number)
 }
 
+// call sends an RPC. After an error other than errRPCRejected, the outcome is unknown.
 func (p *peerNetwork) call(ctx context.Context, node string, req peerRequest) (peerResponse, error) {
-	ask := p.mux.Load().Request
-	// These requests are frequent and idempotent, so they reuse a connection.
-	if req.View != nil || req.Report != nil || req.Verify != nil && req.Verify.Replica != 0 && !req.Verify.Differs {
-		ask = p.mux.Load().Poll
+	return p.callOver(ctx, node, req, nil)
+}
+
+// callOver is like call, but connects with dial unless that is nil.
+func (p *peerNetwork) callOver(ctx context.Context, node string, req peerRequest, dial peerrpc.DialFunc) (peerResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, rpcTimeout)
+	defer cancel()
+	var resp peerResponse
+	err := p.rpc.Call(ctx, peerrpc.Request{Node: node, Method: http.MethodPost, Path: rpcPath, Body: req, Poll: req.poll(), Dial: dial}, &resp)
+	switch {
+	case err != nil:
+		return peerResponse{}, fmt.Errorf("cluster: %w", err)
+	case resp.Rejected != "":
+		return resp, fmt.Errorf("%w by %s: %s", errRPCRejected, node, resp.Rejected)
 	}
-	return roundTrip(node, req, func(request []byte) ([]byte, error) { return ask(ctx, node, request) })
+	return resp, nil
 }
 
 func (p *peerNetwork) leave() {
@@ -240,7 +264,7 @@ func (p *peerNetwork) close() error {
 	p.leave()
 	var err error
 	if mux := p.mux.Load(); mux != nil {
-		err = mux.Close()
+		err = errors.Join(mux.Close(), p.rpc.Shutdown(context.Background())) // the mux has closed the connections
 	}
 	p.running.Wait()
 	return errors.Join(err, p.members.Close())
@@ -253,11 +277,7 @@ const membershipPollInterval = 2 * time.Second
 func (p *peerNetwork) pollMembership(ctx context.Context) error {
 	req := peerRequest{Membership: &control.MembershipRequest{Node: p.cfg.dir.Name(), Directory: p.cfg.dir.Identity().DirectoryID}}
 	for {
-		timer := time.NewTimer(membershipPollInterval)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !retry.Sleep(ctx, membershipPollInterval) {
 			return nil
 		}
 		for _, m := range p.members.All() {

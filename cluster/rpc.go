@@ -2,21 +2,25 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/group"
-	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
-	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// rpcVersion is the version of the peer RPC encoding: one version byte followed by JSON.
-const rpcVersion = 1
+const (
+	// rpcPath includes the version of peerRequest and peerResponse.
+	rpcPath = "/cluster/v1"
+	// rpcTimeout limits the duration of an RPC. A membership change must fit within it.
+	rpcTimeout = 10 * time.Second
+	// rpcIdleTimeout is how long a connection is kept for the next poll. It is short because the peer may
+	// vanish unnoticed, and a poll on the old connection then blocks for the whole of rpcTimeout.
+	rpcIdleTimeout = time.Second
+)
 
 // peerRequest is an RPC request. At most one field is set; an empty request is a ping.
 type peerRequest struct {
@@ -59,52 +63,9 @@ var (
 	errRPCRejected  = errors.New("cluster: peer RPC: rejected")
 )
 
-func encodeRPC(v any) ([]byte, error) {
-	body, err := json.Marshal(v)
-	if err != nil {
-		return nil, fmt.Errorf("cluster: peer RPC: encode: %w", err)
-	}
-	return append([]byte{rpcVersion}, body...), nil
-}
-
-func decodeRPC(data []byte, v any) error {
-	if len(data) == 0 || data[0] != rpcVersion {
-		return fmt.Errorf("%w: %w", errMalformedRPC, codec.ErrUnknownVersion)
-	}
-	if err := json.Unmarshal(data[1:], v); err != nil {
-		return fmt.Errorf("%w: %w", errMalformedRPC, err)
-	}
-	return nil
-}
-
-// roundTrip encodes a request, sends it with the exchange callback and decodes the response. If
-// there is no response, the outcome is unknown.
-func roundTrip(node string, req peerRequest, exchange func([]byte) ([]byte, error)) (peerResponse, error) {
-	data, err := encodeRPC(req)
-	if err != nil {
-		return peerResponse{}, err
-	}
-	if data, err = exchange(data); err != nil {
-		return peerResponse{}, err
-	}
-	var a peerResponse
-	if err := decodeRPC(data, &a); err != nil {
-		return peerResponse{}, err
-	}
-	if a.Rejected != "" {
-		return a, fmt.Errorf("%w by %s: %s", errRPCRejected, node, a.Rejected)
-	}
-	return a, nil
-}
-
-func serveRPC(handle func(context.Context, peerRequest) peerResponse) func(context.Context, []byte) ([]byte, error) {
-	return func(ctx context.Context, data []byte) ([]byte, error) {
-		var req peerRequest
-		if err := decodeRPC(data, &req); err != nil {
-			return nil, err
-		}
-		return encodeRPC(handle(ctx, req))
-	}
+// poll reports whether the request is frequent and changes nothing.
+func (r peerRequest) poll() bool {
+	return r.View != nil || r.Report != nil || r.Verify != nil && r.Verify.Replica != 0 && !r.Verify.Differs
 }
 
 // rpcHandler serves requests from peers. They can arrive as soon as gossip starts, before the rest
@@ -235,7 +196,7 @@ func (r rebalancerClient) Report(ctx context.Context, node string, at group.Reba
 // Change implements control.NodeClient.
 func (r rebalancerClient) Change(ctx context.Context, owner string, c group.MembershipChange) error {
 	if owner == r.self {
-		ctx, cancel := context.WithTimeout(ctx, raftnet.RequestTimeout) // same limit as an RPC
+		ctx, cancel := context.WithTimeout(ctx, rpcTimeout)
 		defer cancel()
 		return r.rpc.joined.Load().replicas.change(ctx, c)
 	}

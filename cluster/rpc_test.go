@@ -1,11 +1,9 @@
 package cluster
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/cluster/group"
-	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
@@ -22,39 +20,4 @@ func TestStartingNodeRejectsRPCs(t *testing.T) {
 	if got := c.clusterSize(); got != 1 {
 		t.Errorf("nodes = %d, want 1", got)
 	}
-}
-
-func FuzzDecodeRPC(f *testing.F) {
-	for _, v := range []any{
-		peerRequest{Promise: &promiseRequest{Node: "a", Directory: "0011223344556677"}},
-		peerRequest{Change: &group.MembershipChange{
-			Shard: 1, Kind: 3, Replica: "a/0011223344556677/9", Ownership: 3, Configuration: 4,
-			Round: group.RebalanceRound{Term: 2, Number: 1},
-		}},
-		peerResponse{Owned: []group.MembershipReport{
-			{Shard: 1, Ownership: 7, Replicas: []raftlib.ReplicaReport{{ID: "a/0011223344556677/9", Voter: true}}},
-		}},
-	} {
-		data, err := encodeRPC(v)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(data)
-	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		var req peerRequest
-		var a peerResponse
-		for _, v := range []any{&req, &a} {
-			if err := decodeRPC(data, v); err != nil {
-				if !errors.Is(err, errMalformedRPC) {
-					t.Errorf("decodeRPC(%q) = %v, want errMalformedRPC", data, err)
-				}
-				continue
-			}
-			again, err := encodeRPC(v)
-			if err != nil {
-				t.Errorf("encodeRPC(%+v) = %d bytes, %v", v, len(again), err)
-			}
-		}
-	})
 }

@@ -2,129 +2,23 @@ package cmd
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"net"
-	"net/netip"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
-const defaultAdminAddr = "127.0.0.1:8081"
+type adminClient = command.AdminClient
 
-// AdminCommand makes cmd a client of the admin API. It adds --output and the flags that begin
-// with --admin, and calls run with a client configured from them.
-func AdminCommand(s IOStreams, cmd *cobra.Command,
-	run func(ctx context.Context, node *AdminClient, args []string) error,
-) *cobra.Command {
-	flags := addAdminFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		node, err := flags.open(cmd, s)
-		if err != nil {
-			return err
-		}
-		return run(cmd.Context(), node, args)
-	}
-	return cmd
+func adminCommand(s IOStreams, cmd *cobra.Command, run func(ctx context.Context, node *adminClient, args []string) error) *cobra.Command {
+	return command.Admin(command.Streams(s), cmd, run)
 }
 
-type adminFlags struct {
-	address    string
-	tokenFile  string
-	caFile     string
-	serverName string
-	output     *command.OutputFlag
-}
-
-func addAdminFlags(cmd *cobra.Command) *adminFlags {
-	f := &adminFlags{address: defaultAdminAddr}
-	flags := cmd.Flags()
-	flags.SortFlags = false
-	flags.StringVar(&f.address, "admin", f.address, "admin address of the node to contact: HOST:PORT, or https://HOST:PORT for TLS")
-	flags.StringVar(&f.tokenFile, "admin-token-file", f.tokenFile, "file containing an admin token")
-	flags.StringVar(&f.caFile, "admin-ca", "", "CA certificates (PEM) that verify the node, instead of the system's; implies TLS")
-	flags.StringVar(&f.serverName, "admin-server-name", "", "name in the node's certificate, if it is not the host of --admin; implies TLS")
-	f.output = command.AddOutput(flags)
-	return f
-}
-
-// open validates the flags and returns a client. The flags that begin with --admin default to
-// environment variables, like those of a node. The other flags ignore the environment, so that a
-// variable cannot turn on a flag such as --force.
-func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*AdminClient, error) {
-	for name, value := range map[string]*string{
-		"admin": &f.address, "admin-token-file": &f.tokenFile, "admin-ca": &f.caFile, "admin-server-name": &f.serverName,
-	} {
-		if text, ok := s.LookupEnv(command.EnvironmentName(name)); ok && !cmd.Flags().Changed(name) {
-			*value = text
-		}
-	}
-	address, secure := strings.CutPrefix(f.address, "https://")
-	f.address = strings.TrimSuffix(strings.TrimPrefix(address, "http://"), "/")
-	if err := command.CheckAddress("admin", f.address); err != nil {
-		return nil, command.Usage(err)
-	}
-	if err := f.output.Validate(); err != nil {
-		return nil, command.Usage(err)
-	}
-	token, err := loadAdminToken(f.tokenFile)
-	if err != nil {
-		return nil, err
-	}
-	var config *tls.Config
-	if secure || f.caFile != "" || f.serverName != "" {
-		if config, err = f.tlsConfig(); err != nil {
-			return nil, err
-		}
-	}
-	return &AdminClient{f.output.To(s.Stdout), adminclient.NewTLS(dialable(f.address), token, config)}, nil
-}
-
-func (f *adminFlags) tlsConfig() (*tls.Config, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.serverName}
-	if f.caFile == "" {
-		return config, nil
-	}
-	authorities, err := os.ReadFile(f.caFile)
-	if err != nil {
-		return nil, fmt.Errorf("--admin-ca: %w", err)
-	}
-	config.RootCAs = x509.NewCertPool()
-	if !config.RootCAs.AppendCertsFromPEM(authorities) {
-		return nil, fmt.Errorf("--admin-ca: %s has no PEM certificate", f.caFile)
-	}
-	return config, nil
-}
-
-// dialable replaces a wildcard host such as 0.0.0.0 with the loopback address.
-func dialable(address string) string {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return address
-	}
-	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
-		return net.JoinHostPort("127.0.0.1", port)
-	}
-	return address
-}
-
-// AdminClient sends requests to one node's admin API (Call, Send) and prints results in the format
-// selected by --output (Print, Printf).
-type AdminClient struct {
-	command.Printer
-	*adminclient.Client
-}
-
-// retry calls attempt until it succeeds, fails permanently, or ctx is done.
-func retry(ctx context.Context, interval time.Duration, transient func(error) bool, attempt func() error) error {
+// retryTransient calls attempt until it succeeds, fails permanently, or ctx is done.
+func retryTransient(ctx context.Context, interval time.Duration, transient func(error) bool, attempt func() error) error {
 	var last error
 	for {
 		err := attempt()
@@ -134,7 +28,7 @@ func retry(ctx context.Context, interval time.Duration, transient func(error) bo
 		if last == nil || ctx.Err() == nil { // if ctx interrupted this attempt, keep the previous error
 			last = err
 		}
-		if !loadclient.Pause(ctx, interval) {
+		if !retry.Sleep(ctx, interval) {
 			return fmt.Errorf("timed out; last attempt: %w", last)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -283,8 +284,8 @@ func TestDialable(t *testing.T) {
 		"0.0.0.0:8081": "127.0.0.1:8081", ":8081": "127.0.0.1:8081", "[::]:8081": "127.0.0.1:8081",
 		"10.1.2.3:8081": "10.1.2.3:8081", "node:8081": "node:8081",
 	} {
-		if got := dialable(address); got != want {
-			t.Errorf("dialable(%q) = %q, want %q", address, got, want)
+		if got := command.Dialable(address); got != want {
+			t.Errorf("command.Dialable(%q) = %q, want %q", address, got, want)
 		}
 	}
 }

@@ -62,7 +62,7 @@ Deploying JavaScript needs both operate and data.`,
 
 // appendTokenLine appends to a list of admin tokens. It leaves any other kind of file unchanged.
 func appendTokenLine(path, line string) error {
-	existing, err := readSecret(path)
+	existing, err := command.ReadSecret(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

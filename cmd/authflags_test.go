@@ -96,7 +96,8 @@ func TestProgramWithAuthenticatorAndMiddleware(t *testing.T) {
 	go func() {
 		defer listener.Close()
 		args := []string{"--data", t.TempDir(), "--shards", "1", "--admin", "127.0.0.1:0", "--log-level", "error", "--auth-rules", rules}
-		exited <- Run(ctx, program, args, command.OnPlatform(streams, holdfast.Platform{HTTPListener: listener}))
+		program.Configure = func(c *holdfast.Config) { c.Platform.HTTPListener = listener }
+		exited <- Run(ctx, program, args, streams)
 	}()
 	for _, test := range [][4]string{
 		{"/login", "Other", "", "login page"},

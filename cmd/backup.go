@@ -72,7 +72,7 @@ the secret for object IDs, so encrypt it or restrict access to it. It never expi
 		Args: oneArgument,
 	}
 	recipients := cmd.Flags().StringSlice("recipient", nil, "age public key for which to encrypt the backup; may be repeated")
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
 		to, err := archive.Open(archive.Config{Location: args[0], Recipients: *recipients})
 		if err != nil {
 			return command.Usage(err)
@@ -93,7 +93,7 @@ the secret for object IDs, so encrypt it or restrict access to it. It never expi
 }
 
 // adminSource reads a cluster through a node's admin API.
-type adminSource struct{ node *AdminClient }
+type adminSource struct{ node *adminClient }
 
 func (a adminSource) Cluster(ctx context.Context) (info archive.ClusterInfo, err error) {
 	err = a.node.Call(ctx, http.MethodPost, backup.ClusterPath, &info)
@@ -193,7 +193,7 @@ func (f *pointFlags) config(location string) (*holdfast.RestoreConfig, error) {
 		}
 	}
 	if f.identityFile != "" {
-		identities, err := readSecret(f.identityFile)
+		identities, err := command.ReadSecret(f.identityFile)
 		if err != nil {
 			return nil, fmt.Errorf("--%sidentity-file: %w", f.prefix, err)
 		}

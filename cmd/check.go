@@ -152,7 +152,7 @@ func (c smokeTest) send(ctx context.Context, method, address string, want int, i
 		response, ok := errors.AsType[*adminclient.ResponseError](err)
 		return !ok || response.Status == http.StatusServiceUnavailable || response.Status == http.StatusGatewayTimeout
 	}
-	return retry(ctx, checkRetryInterval, transient, func() error { return c.try(ctx, method, address, key, want, into) })
+	return retryTransient(ctx, checkRetryInterval, transient, func() error { return c.try(ctx, method, address, key, want, into) })
 }
 
 func (c smokeTest) try(ctx context.Context, method, address, key string, want int, into any) error {

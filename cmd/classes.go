@@ -28,7 +28,7 @@ A class with no nodes was removed from the program but still has data; see docs/
 		Args: command.NoArgs,
 	}
 	cmd.AddCommand(newDeleteClassCommand(s))
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		var list peers.ClassList
 		if err := node.Call(ctx, http.MethodGet, "/classes", &list); err != nil {
 			return err
@@ -80,7 +80,7 @@ that any node still runs cannot be deleted.`,
 		}
 		return command.Usage(fmt.Errorf("delete requires CLASS and --objects, the count shown by 'holdfast classes'"))
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
 		total, err := deleteClass(ctx, node, args[0], *objects)
 		if err != nil {
 			return err
@@ -91,7 +91,7 @@ that any node still runs cannot be deleted.`,
 
 // deleteClass repeats the request until no objects remain, because the node deletes them in
 // batches.
-func deleteClass(ctx context.Context, node *AdminClient, class string, objects int) (peers.ClassDeletionProgress, error) {
+func deleteClass(ctx context.Context, node *adminClient, class string, objects int) (peers.ClassDeletionProgress, error) {
 	total := peers.ClassDeletionProgress{Class: class, Left: objects}
 	for {
 		var done peers.ClassDeletionProgress

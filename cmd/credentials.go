@@ -39,7 +39,7 @@ backend or identity provider issues the tokens.`,
 			if request.Claims, err = parseClaims(claims); err != nil {
 				return command.Usage(err)
 			}
-			secret, err := readSecret(secretFile)
+			secret, err := command.ReadSecret(secretFile)
 			if err != nil {
 				return fmt.Errorf("--secret-file: %w", err)
 			}
@@ -164,7 +164,7 @@ of a key is refused, unless --user confirms that it also names a user.`,
 	cmd.Flags().BoolVar(&undo, "undo", false, "remove the subject from the revocation list")
 	cmd.Flags().BoolVar(&user, "user", false, "the subject is a user, even if an API key has the same name")
 	cmd.Flags().BoolVar(&list, "list", false, "print the revocation list")
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
 		if list {
 			return listRevocations(ctx, node)
 		}
@@ -186,7 +186,7 @@ of a key is refused, unless --user confirms that it also names a user.`,
 	})
 }
 
-func listRevocations(ctx context.Context, node *AdminClient) error {
+func listRevocations(ctx context.Context, node *adminClient) error {
 	var list auth.Revocations
 	if err := node.Call(ctx, http.MethodGet, "/revocations", &list); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -36,13 +36,13 @@ empty data directory.`,
 	}
 	force := cmd.Flags().Bool("force", false, "proceed even if fewer than three nodes would remain")
 	wait := cmd.Flags().Bool("wait", false, "print progress and wait until the node has left")
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
-		d, err := node.decommission(ctx, placement.NodeID(args[0]), *force)
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
+		d, err := decommission(ctx, node, placement.NodeID(args[0]), *force)
 		if err != nil {
 			return err
 		}
 		if *wait {
-			w := decommissionWaiter{clusterPoller: node.poller()}
+			w := decommissionWaiter{clusterPoller: newClusterPoller(node)}
 			if !node.JSON {
 				w.progress = s.Stdout
 			}
@@ -62,8 +62,8 @@ func newRecommissionCommand(s IOStreams) *cobra.Command {
 		Short: "Cancel a decommission in progress",
 		Args:  requireNodeName,
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
-		d, err := node.recommission(ctx, placement.NodeID(args[0]))
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
+		d, err := recommission(ctx, node, placement.NodeID(args[0]))
 		if err != nil {
 			return err
 		}
@@ -71,12 +71,12 @@ func newRecommissionCommand(s IOStreams) *cobra.Command {
 	})
 }
 
-func (c *AdminClient) decommission(ctx context.Context, node placement.NodeID, force bool) (d admin.DecommissionStatus, err error) {
+func decommission(ctx context.Context, c *adminClient, node placement.NodeID, force bool) (d admin.DecommissionStatus, err error) {
 	path := fmt.Sprintf("/nodes/%s/decommission?force=%t", url.PathEscape(string(node)), force)
 	return d, c.Call(ctx, http.MethodPost, path, &d)
 }
 
-func (c *AdminClient) recommission(ctx context.Context, node placement.NodeID) (d admin.DecommissionStatus, err error) {
+func recommission(ctx context.Context, c *adminClient, node placement.NodeID) (d admin.DecommissionStatus, err error) {
 	return d, c.Call(ctx, http.MethodPost, "/nodes/"+url.PathEscape(string(node))+"/recommission", &d)
 }
 
@@ -92,7 +92,7 @@ func requireNodeName(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-func printDecommissionStatus(node *AdminClient, d admin.DecommissionStatus) error {
+func printDecommissionStatus(node *adminClient, d admin.DecommissionStatus) error {
 	switch d.State {
 	case "left":
 		return node.Printf(d, "%s has left the cluster. You can stop it and delete its data.\n", d.Node)
@@ -151,7 +151,7 @@ func (w decommissionWaiter) wait(ctx context.Context, nodes []placement.NodeID) 
 			return statuses(all), nil
 		case stale:
 			return nil, fmt.Errorf("%w: %w", errProgressUnknown, err)
-		case !loadclient.Pause(ctx, w.interval):
+		case !retry.Sleep(ctx, w.interval):
 			return nil, errWaitCanceled
 		}
 	}
@@ -212,7 +212,7 @@ type clusterPoller struct {
 	staleTimeout time.Duration
 }
 
-func (c *AdminClient) poller() clusterPoller {
+func newClusterPoller(c *adminClient) clusterPoller {
 	return clusterPoller{overview: c.Overview, interval: time.Second, retryTimeout: 30 * time.Second, staleTimeout: 10 * time.Second}
 }
 
@@ -239,7 +239,7 @@ func (w clusterPoller) fetch(ctx context.Context) (cluster.Overview, error) {
 		if err == nil || !isTransient(err) || time.Since(began) >= limit {
 			return o, err
 		}
-		if !loadclient.Pause(ctx, w.interval) {
+		if !retry.Sleep(ctx, w.interval) {
 			return o, context.Cause(ctx)
 		}
 	}

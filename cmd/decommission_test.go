@@ -96,7 +96,7 @@ func TestDecommissionWaiter(t *testing.T) {
 }
 
 func testPoller(overview func(context.Context) (cluster.Overview, error)) clusterPoller {
-	l := (&AdminClient{}).poller()
+	l := newClusterPoller(&adminClient{})
 	l.overview = overview
 	return l
 }

@@ -28,7 +28,7 @@ SIGTERM drains a node automatically. Use this command to verify the handover bef
 			return nil
 		},
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		var d admin.DrainStatus
 		if err := node.Call(ctx, http.MethodPost, "/drain", &d); err != nil {
 			return err

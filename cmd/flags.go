@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
 type serveConfig struct {
@@ -40,7 +39,7 @@ type serveConfig struct {
 
 func defaultConfig() *serveConfig {
 	node := holdfast.Config{
-		HTTPAddr: "127.0.0.1:8080", AdminAddr: defaultAdminAddr, Cluster: &holdfast.ClusterConfig{}, Backup: &holdfast.BackupConfig{},
+		HTTPAddr: "127.0.0.1:8080", AdminAddr: command.DefaultAdminAddr, Cluster: &holdfast.ClusterConfig{}, Backup: &holdfast.BackupConfig{},
 	}.WithDefaults()
 	c := &serveConfig{
 		node: node, cluster: *node.Cluster, backup: *node.Backup, restore: pointFlags{prefix: "restore-"}, logLevel: "info", logFormat: "text",
@@ -97,7 +96,7 @@ func (c *serveConfig) nodeConfig() (holdfast.Config, error) {
 }
 
 func (c *serveConfig) readSecrets(node *holdfast.Config) error {
-	token, err := loadAdminToken(c.adminTokenFile)
+	token, err := command.LoadAdminToken(c.adminTokenFile)
 	node.AdminToken = token
 	if node.Cluster == nil {
 		return err
@@ -151,13 +150,12 @@ func (c *serveConfig) validate() error {
 // loadKeys loads the peer credentials. They are reloaded when their files change.
 func (c *serveConfig) loadKeys(cluster *holdfast.ClusterConfig) (err error) {
 	if c.clusterKeyFile != "" {
-		if cluster.Key, err = link.LoadCredentials(link.CredentialFiles{ClusterKey: c.clusterKeyFile}); err != nil {
+		if cluster.Key, err = holdfast.LoadKey(c.clusterKeyFile); err != nil {
 			return fmt.Errorf("--cluster-key-file: %w; create one key for all nodes with: head -c 32 /dev/urandom | base64 > cluster.key", err)
 		}
 	}
 	if c.peerCert != "" {
-		files := link.CredentialFiles{Certificate: c.peerCert, Key: c.peerKey, Authorities: c.peerCA, Host: c.peerHost}
-		if cluster.Certificates, err = link.LoadCredentials(files); err != nil {
+		if cluster.Certificates, err = holdfast.LoadCertificates(holdfast.TLSFiles{Cert: c.peerCert, Key: c.peerKey}, c.peerCA, c.peerHost); err != nil {
 			return fmt.Errorf("--peer-cert, --peer-key, --peer-ca, --peer-host: %w", err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/objects"
+	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
 func TestLoadKeys(t *testing.T) {
@@ -80,7 +81,7 @@ func TestLoadKeysFromCertificate(t *testing.T) {
 	if err := cfg.loadKeys(&cluster); err != nil || cluster.Key != nil {
 		t.Fatalf("loadKeys(certificate) = %+v, %v, want no key of gossip", cluster, err)
 	}
-	if got, want := cluster.Certificates.Expires(), template.NotAfter; !got.Equal(want.Truncate(time.Second)) {
+	if got, want := (*link.Credentials)(cluster.Certificates).Expires(), template.NotAfter; !got.Equal(want.Truncate(time.Second)) {
 		t.Errorf("Expires() = %v, want %v", got, want)
 	}
 	cfg.peerHost = "www.example.com"

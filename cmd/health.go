@@ -48,9 +48,9 @@ No token is required. Use this for container health checks in images without cur
 			return nil
 		},
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
 		probe := slices.Concat(args, []string{"ready"})[0]
-		reason, err := node.health(ctx, probePaths()[probe])
+		reason, err := probeHealth(ctx, node, probePaths()[probe])
 		if err != nil {
 			return err
 		}
@@ -70,8 +70,8 @@ type healthResult struct {
 	Result string `json:"result"` // "ok", or the reason for the failure
 }
 
-// health runs a probe and returns "ok" or the reason for its failure.
-func (c *AdminClient) health(ctx context.Context, path string) (string, error) {
+// probeHealth runs a probe and returns "ok" or the reason for its failure.
+func probeHealth(ctx context.Context, c *adminClient, path string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	response, err := c.Do(ctx, http.MethodGet, path)

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
 	clusterfault "github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
@@ -36,14 +37,14 @@ func injectBug(cfg *holdfast.Config, s IOStreams) error {
 		"no-fence": clusterfault.NoFence, "own-before-open": clusterfault.OwnBeforeOpen, "vote-empty": clusterfault.VoteEmpty,
 		"ack-before-sync": clusterfault.AckBeforeSync, "ignore-stall": clusterfault.IgnoreStall,
 	}
-	hooks := &cfg.Platform.Hooks
+	extras := node.ExtrasOf(&cfg.Internal)
 	if bug, ok := ofActor[name]; ok {
-		hooks.Host = func(c *host.Config) { *c = c.WithFaults(bug) }
-		hooks.Relay = func(c *relay.Config) { *c = c.WithFaults(bug) }
+		extras.Host = func(c *host.Config) { *c = c.WithFaults(bug) }
+		extras.Relay = func(c *relay.Config) { *c = c.WithFaults(bug) }
 		return nil
 	}
 	if bug, ok := ofCluster[name]; ok {
-		hooks.Cluster = func(c *cluster.Config) { *c = c.WithFaults(bug) }
+		extras.Cluster = func(c *cluster.Config) { *c = c.WithFaults(bug) }
 		return nil
 	}
 	known := append(slices.Collect(maps.Keys(ofActor)), slices.Collect(maps.Keys(ofCluster))...)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/signal"
@@ -35,11 +36,13 @@ type Program struct {
 	Version string // default: the module version
 	// Authenticator, if set, identifies clients. --auth then defaults to custom, and must include it.
 	Authenticator holdfast.Authenticator
-	// Middleware, if set, wraps the handler of the public listener; see holdfast.HTTPConfig.Wrap.
+	// Middleware, if set, wraps the handler of the public listener; see holdfast.HTTPConfig.Middleware.
 	Middleware func(next http.Handler) http.Handler
 	// TracerProvider, if set, receives the node's spans in place of the provider that the OTEL_*
 	// environment variables describe. The program must shut it down, so it should use Run instead of Main.
 	TracerProvider trace.TracerProvider
+	// Configure, if set, changes the configuration that the flags describe, before any extension does.
+	Configure func(*holdfast.Config)
 	// Extend, if set, adds commands and flags to the program. It may be called more than once. For
 	// JavaScript support, set it to javascript.Extend from package cmd/javascript.
 	Extend func(Program, IOStreams) Extension
@@ -98,13 +101,14 @@ func (p Program) build() holdfast.BuildInfo {
 	return b
 }
 
-// IOStreams gives [Run] its environment and standard streams. All fields except Stdin are required:
-//
-//	LookupEnv      func(name string) (string, bool)
-//	Stdin          io.Reader
-//	Stdout, Stderr io.Writer
-//	Die            func() // called after a fatal disk error; must exit the process immediately
-type IOStreams = command.IOStreams
+// IOStreams gives [Run] its environment and standard streams. All fields except Stdin are required.
+type IOStreams struct {
+	LookupEnv func(name string) (string, bool)
+	Stdin     io.Reader
+	Stdout    io.Writer // results
+	Stderr    io.Writer // logs and errors
+	Die       func()    // called after a fatal disk error; must exit the process immediately
+}
 
 // Run runs one command line and returns its exit code; see [Main]. Canceling ctx shuts a running
 // node down gracefully.

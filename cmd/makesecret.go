@@ -137,7 +137,7 @@ func (m kubeSecretCreator) ensure(ctx context.Context, name string, data map[str
 	}
 	result := &makeSecretResult{Namespace: m.namespace, Name: name}
 	var existing kube.Secret
-	err := retry(ctx, makeSecretRetryInterval, kube.IsTransient, func() (err error) {
+	err := retryTransient(ctx, makeSecretRetryInterval, kube.IsTransient, func() (err error) {
 		if err = m.api.CreateSecret(ctx, secret); !hasKubeStatus(err, http.StatusConflict) {
 			result.Created = err == nil
 			return err

@@ -39,7 +39,7 @@ Without arguments, list the quarantined and damaged objects in the shards that t
 		}
 		return command.Usage(errors.New("objects unquarantine requires CLASS and either NAME or --id, or no arguments"))
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
 		if len(args) == 0 {
 			var q admin.QuarantineList
 			if err := node.Call(ctx, http.MethodGet, "/quarantine", &q); err != nil {
@@ -82,7 +82,7 @@ to legitimate clients and duplicates are harmless. Keys expire after --idempoten
 		Example: `  holdfast objects clear-idempotency-keys Counter clicks
   holdfast objects clear-idempotency-keys Counter --id 3f0c...`,
 	}
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, _ []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, _ []string) error {
 		var done admin.ObjectRef
 		if err := node.Call(ctx, http.MethodPost, object.path("/clear-idempotency-keys"), &done); err != nil {
 			return err

@@ -74,10 +74,10 @@ func (o objectAddress) path(endpoint string, query ...any) string {
 	return "/object" + endpoint + "?" + values.Encode()
 }
 
-// objectCommand is like AdminCommand, for commands of the form "verb CLASS NAME ARGS...", whose last
+// objectCommand is like adminCommand, for commands of the form "verb CLASS NAME ARGS...", whose last
 // argument may be optional. It calls run with the object's address and the remaining arguments.
 func objectCommand(s IOStreams, cmd *cobra.Command,
-	run func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error,
+	run func(ctx context.Context, node *adminClient, object objectAddress, args []string) error,
 ) *cobra.Command {
 	id := cmd.Flags().String("id", "", "object ID, instead of NAME")
 	wanted := strings.Fields(cmd.Use)[1:]
@@ -93,7 +93,7 @@ func objectCommand(s IOStreams, cmd *cobra.Command,
 		}
 		return command.Usage(fmt.Errorf("%s %s requires %s; --id can replace NAME", cmd.Parent().Name(), cmd.Name(), strings.Join(wanted, " ")))
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
 		return run(ctx, node, addressOf(args, *id), args[addressArgs():])
 	})
 }
@@ -102,13 +102,13 @@ func objectCommand(s IOStreams, cmd *cobra.Command,
 const failoverWait = 30 * time.Second
 
 // readObjects gets a path, and repeats the request during a failover.
-func readObjects(ctx context.Context, node *AdminClient, path string, into any) error {
+func readObjects(ctx context.Context, node *adminClient, path string, into any) error {
 	attempts, cancel := context.WithTimeout(ctx, failoverWait)
 	defer cancel()
 	transient := func(err error) bool {
 		return adminclient.HasCode(err, "unavailable") || adminclient.HasCode(err, "busy")
 	}
-	return retry(attempts, time.Second, transient, func() error { return node.Call(ctx, http.MethodGet, path, into) })
+	return retryTransient(attempts, time.Second, transient, func() error { return node.Call(ctx, http.MethodGet, path, into) })
 }
 
 // pageFlags select a part of a list.
@@ -128,7 +128,7 @@ func addPageFlags(cmd *cobra.Command, items, names string) *pageFlags {
 }
 
 // printPages prints one page of the list at path, or all of them. rows returns a page's table and cursor.
-func printPages[T any](ctx context.Context, node *AdminClient, notes io.Writer, f *pageFlags, path string,
+func printPages[T any](ctx context.Context, node *adminClient, notes io.Writer, f *pageFlags, path string,
 	rows func(page T) (table texttable.Table, next string),
 ) error {
 	for cursor, first := f.cursor, true; ; first = false {
@@ -170,7 +170,7 @@ the order of their names. Paging continues across failovers, and shows each obje
 		},
 	}
 	flags := addPageFlags(cmd, "objects", "names")
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
 		path := "/objects?class=" + url.QueryEscape(args[0])
 		return printPages(ctx, node, s.Stderr, flags, path, func(page inspect.ObjectList) (t texttable.Table, next string) {
 			t.Add("NAME", "SHARD", "ID")
@@ -198,7 +198,7 @@ func newShowObjectCommand(s IOStreams) *cobra.Command {
 need the admin role data. The owner keeps the last 10 errors of an object in memory.`,
 		Example: `  holdfast objects show ChatRoom lobby`,
 	}
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, _ []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, _ []string) error {
 		var report objectReport
 		if err := readObjects(ctx, node, object.path(""), &report.ObjectStatus); err != nil {
 			return err
@@ -272,7 +272,7 @@ Binary data is shown as {"hex":"..."}. To read an object's SQL database, use 'ho
   holdfast objects get arena/Player ann inventory`,
 	}
 	flags := addPageFlags(cmd, "keys", "keys")
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, args []string) error {
 		if len(args) == 1 {
 			var entry inspect.Entry
 			if err := readObjects(ctx, node, object.path("/value", "key", args[0]), &entry); err != nil {
@@ -317,7 +317,7 @@ formats that other programs read, use 'objects get --all -o json' and 'sql expor
 		Example: `  holdfast objects export arena/Player ann ann.holdfast`,
 	}
 	private := cmd.Flags().Bool("include-private", false, "allow exporting private tables; the node logs this")
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, args []string) error {
 		size, err := download(ctx, node, object.path("/export", "include-private", *private), args[0])
 		if err != nil {
 			return err
@@ -384,7 +384,7 @@ cluster. The object restarts and keeps its idempotency keys. Its WebSockets are 
 	}
 	replace := cmd.Flags().Bool("replace", false, "overwrite the object's data; without it, only an empty object is imported")
 	confirm := addConfirmation(s, cmd)
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, args []string) error {
 		if err := checkObjectFile(args[0]); err != nil { // the node would stop the object before it notices
 			return err
 		}
@@ -412,7 +412,7 @@ Backups keep the data until they expire; see docs/operations/inspecting.md.`,
 		Example: `  holdfast objects delete arena/Player ann`,
 	}
 	confirm := addConfirmation(s, cmd)
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, _ []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, _ []string) error {
 		if err := confirm(ctx, fmt.Sprintf("Permanently delete all data of %s?", object)); err != nil {
 			return err
 		}
@@ -434,7 +434,7 @@ hibernate are closed. An object with timers and open WebSockets starts again at 
 		Example: `  holdfast objects evict ChatRoom lobby`,
 	}
 	confirm := addConfirmation(s, cmd)
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, _ []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, _ []string) error {
 		if err := confirm(ctx, fmt.Sprintf("Evict %s, and discard the state that it has not stored?", object)); err != nil {
 			return err
 		}

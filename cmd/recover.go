@@ -184,7 +184,7 @@ unreachable. If such a node returns, it sets its replica aside.`,
 	only := cmd.Flags().UintSlice("shard", nil, "recover only these shards")
 	allowEmpty := cmd.Flags().Bool("allow-empty", false, "restart shards that have no reachable replica without any of their objects")
 	yes := addYes(cmd)
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		o, err := node.Overview(ctx)
 		if err != nil {
 			return err
@@ -232,7 +232,7 @@ func planShardRecovery(o cluster.Overview, only []uint) ([]shardRecovery, error)
 	return plan, nil
 }
 
-func recoverShards(ctx context.Context, node *AdminClient, plan []shardRecovery, allowEmpty bool) error {
+func recoverShards(ctx context.Context, node *adminClient, plan []shardRecovery, allowEmpty bool) error {
 	skipped := 0
 	for i, r := range plan {
 		var source uint64

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
 func newRestoreCommand(s IOStreams) *cobra.Command {
@@ -98,7 +99,9 @@ time is restored. If JavaScript projects have secrets, give the new cluster's ke
 		if *shards == 0 {
 			*shards = point.Backup.Shards
 		}
-		restored, err := node.RestoreConfig(options).Seed(cmd.Context(), from, point)
+		restored, err := node.RestoreConfig{
+			Key: (*link.Credentials)(options.Key), OldKey: (*link.Credentials)(options.OldKey), SkipSecrets: options.SkipSecrets,
+		}.Seed(cmd.Context(), from, point)
 		if err != nil {
 			return notRestored(keys.explain(err))
 		}
@@ -152,7 +155,7 @@ func readKey(flag, path string) (key *holdfast.Key, err error) {
 	if path == "" {
 		return nil, nil //nolint:nilnil // no key
 	}
-	secret, err := readSecret(path)
+	secret, err := command.ReadSecret(path)
 	if err == nil {
 		key, err = holdfast.NewKey(secret)
 	}
@@ -201,7 +204,7 @@ The object is first rebuilt in the temporary directory (TMPDIR), which needs roo
 		}
 		return command.Usage(errors.New("restore object requires LOCATION, CLASS and either NAME or --id"))
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, client *AdminClient, args []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, client *adminClient, args []string) error {
 		from, selection, err := flags.open(cmd.Flags(), args[0])
 		if err != nil {
 			return err
@@ -240,7 +243,7 @@ The object is first rebuilt in the temporary directory (TMPDIR), which needs roo
 }
 
 // resolveForCluster is Resolve, but prefers the running cluster's own backups to those of others.
-func resolveForCluster(ctx context.Context, client *AdminClient, from *archive.Archive, s archive.Selection) (*archive.Point, error) {
+func resolveForCluster(ctx context.Context, client *adminClient, from *archive.Archive, s archive.Selection) (*archive.Point, error) {
 	if s.Cluster == "" && s.Backup == "" {
 		var status admin.NodeStatus
 		if err := client.Call(ctx, http.MethodGet, "/node", &status); err != nil {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -51,12 +51,17 @@ back. The command is idempotent, and decommissions continue after it times out.
 		}
 		return nil
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		ctx, cancel := context.WithTimeout(ctx, *timeout)
 		defer cancel()
 		d := scaleDownCommand{
-			clusterPoller: node.poller(), prefix: *prefix, replicas: *replicas, force: *force, progress: s.Stdout,
-			decommission: node.decommission, recommission: node.recommission,
+			clusterPoller: newClusterPoller(node), prefix: *prefix, replicas: *replicas, force: *force, progress: s.Stdout,
+			decommission: func(ctx context.Context, id placement.NodeID, force bool) (admin.DecommissionStatus, error) {
+				return decommission(ctx, node, id, force)
+			},
+			recommission: func(ctx context.Context, id placement.NodeID) (admin.DecommissionStatus, error) {
+				return recommission(ctx, node, id)
+			},
 		}
 		if node.JSON {
 			d.progress = io.Discard
@@ -234,7 +239,7 @@ func (s scaleDownCommand) decommissionOne(ctx context.Context, node placement.No
 		if time.Since(began) >= s.retryTimeout {
 			return err
 		}
-		if !loadclient.Pause(ctx, s.interval) {
+		if !retry.Sleep(ctx, s.interval) {
 			return context.Cause(ctx)
 		}
 	}

@@ -1,49 +1,13 @@
 package cmd
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"runtime"
 
-	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/reload"
 )
-
-const maxSecretBytes = 64 << 10
-
-// loadAdminToken reads the --admin-token-file. It returns "" if path is empty.
-func loadAdminToken(path string) (string, error) {
-	if path == "" {
-		return "", nil
-	}
-	content, err := readSecret(path)
-	if err != nil {
-		return "", fmt.Errorf("--admin-token-file: %w", err)
-	}
-	token, err := admin.ParseToken(content)
-	if err != nil {
-		return "", fmt.Errorf("--admin-token-file: %w (create one with: head -c 32 /dev/urandom | base64 > admin.token)", err)
-	}
-	return token, nil
-}
-
-func readSecret(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	secret, err := io.ReadAll(io.LimitReader(f, maxSecretBytes+1))
-	if err = errors.Join(err, f.Close()); err != nil {
-		return nil, err
-	}
-	if len(secret) > maxSecretBytes {
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, maxSecretBytes)
-	}
-	return secret, nil
-}
 
 // Group permissions are not checked, because Kubernetes mounts Secrets with group access.
 const othersRead = 0o004

@@ -44,7 +44,7 @@ const serveExamples = `  holdfast                                     # standalo
 func newServeCommand(s IOStreams, p Program) *cobra.Command {
 	cfg := defaultConfig()
 	cfg.node.Classes, cfg.node.Build, cfg.node.TracerProvider = p.Classes, p.build(), p.TracerProvider
-	cfg.auth.config.Authenticator, cfg.node.HTTP.Wrap = p.Authenticator, p.Middleware
+	cfg.auth.config.Authenticator, cfg.node.HTTP.Middleware = p.Authenticator, p.Middleware
 	var extension Extension
 	if p.Extend != nil {
 		extension = p.Extend(p, s)
@@ -59,7 +59,7 @@ func newServeCommand(s IOStreams, p Program) *cobra.Command {
 			if err := setFromEnvironment(cmd.Flags(), s.LookupEnv); err != nil {
 				return command.Usage(err)
 			}
-			return serve(cmd.Context(), cfg, extension, s)
+			return serve(cmd.Context(), cfg, p.Configure, extension, s)
 		},
 	}
 	addFlags(cmd.Flags(), cfg)
@@ -70,7 +70,7 @@ func newServeCommand(s IOStreams, p Program) *cobra.Command {
 }
 
 // serve runs a node until ctx is done or the node fails, then shuts it down gracefully.
-func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStreams) error {
+func serve(ctx context.Context, flags *serveConfig, configure func(*holdfast.Config), extension Extension, s IOStreams) error {
 	cfg, err := flags.nodeConfig()
 	if err != nil {
 		return err
@@ -86,10 +86,12 @@ func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStr
 		return err
 	}
 	cfg.Log, cfg.Limits.ProcessBytes = log, applyMemoryLimit()
-	cfg.Platform = command.PlatformOf(s)
 	cfg.Platform.Fatal = func(err error) {
 		log.Error("fatal error; exiting", "error", err)
 		s.Die()
+	}
+	if configure != nil {
+		configure(&cfg)
 	}
 	if err := injectBug(&cfg, s); err != nil {
 		return err
@@ -161,9 +163,9 @@ func printBanner(w io.Writer, cfg holdfast.Config, node *holdfast.Node) error {
 
 func listenerURL(address net.Addr, files holdfast.TLSFiles) string {
 	if files.Cert != "" {
-		return "https://" + dialable(address.String())
+		return "https://" + command.Dialable(address.String())
 	}
-	return "http://" + dialable(address.String())
+	return "http://" + command.Dialable(address.String())
 }
 
 // exampleRequest returns curl arguments for the first class that has an example without a body.

@@ -48,7 +48,7 @@ func newSQLTablesCommand(s IOStreams) *cobra.Command {
 		Short:   "List the tables, indexes, views and triggers of an object",
 		Example: `  holdfast sql tables Club chess`,
 	}
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, _ []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, _ []string) error {
 		var schema inspect.Schema
 		if err := node.Call(ctx, http.MethodPost, object.path("/sql/tables"), &schema); err != nil {
 			return err
@@ -75,7 +75,7 @@ func newSQLQueryCommand(s IOStreams) *cobra.Command {
 		Example: `  holdfast sql query Club chess 'SELECT * FROM scores ORDER BY points DESC' --limit 10`,
 	}
 	limit := cmd.Flags().Int("limit", inspect.DefaultRows, fmt.Sprintf("rows to show, at most %d", inspect.MaxRows))
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, args []string) error {
 		result, err := queryDatabase(ctx, node, object, args[0], *limit)
 		if err != nil {
 			return err
@@ -100,7 +100,7 @@ func newSQLPlanCommand(s IOStreams) *cobra.Command {
 		Short:   "Show the query plan of a statement",
 		Example: `  holdfast sql plan Club chess "SELECT * FROM games WHERE player = 'ann'"`,
 	}
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, args []string) error {
 		plan, err := queryDatabase(ctx, node, object, "EXPLAIN QUERY PLAN "+args[0], inspect.MaxRows)
 		if err != nil {
 			return err
@@ -119,7 +119,7 @@ func newSQLPlanCommand(s IOStreams) *cobra.Command {
 	})
 }
 
-func queryDatabase(ctx context.Context, node *AdminClient, object objectAddress, query string, limit int) (inspect.QueryResult, error) {
+func queryDatabase(ctx context.Context, node *adminClient, object objectAddress, query string, limit int) (inspect.QueryResult, error) {
 	var rows inspect.QueryResult
 	err := node.Send(ctx, http.MethodPost, object.path("/sql/query", "limit", limit), []byte(query), &rows)
 	return rows, err
@@ -171,7 +171,7 @@ In the absence of writes, nodes that hold the same shards print the same checksu
 		Example: `  holdfast sql check --admin 127.0.0.1:8181`,
 		Args:    command.NoArgs,
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		found, all := sqlCheckResult{Problems: []inspect.IntegrityCheckResult{}}, sha256.New()
 		err := node.CheckDatabases(ctx, func(c inspect.IntegrityCheckResult) {
 			found.Databases++
@@ -215,7 +215,7 @@ running. Its key-value data and alarm are not exported.`,
 		Example: `  holdfast sql export Club chess chess.sqlite`,
 	}
 	private := cmd.Flags().Bool("include-private", false, "allow exporting private tables; the node logs this")
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) error {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, args []string) error {
 		size, err := download(ctx, node, object.path("/sql/export", "include-private", *private), args[0])
 		if err != nil {
 			return err
@@ -237,7 +237,7 @@ stay. The import is atomic: if it is interrupted, the old database is unchanged.
 		Example: `  holdfast sql import Club chess chess.sqlite --replace`,
 	}
 	replace := cmd.Flags().Bool("replace", false, "overwrite the object's existing database")
-	return objectCommand(s, cmd, func(ctx context.Context, node *AdminClient, object objectAddress, args []string) (err error) {
+	return objectCommand(s, cmd, func(ctx context.Context, node *adminClient, object objectAddress, args []string) (err error) {
 		dir, err := os.MkdirTemp("", "holdfast-import-")
 		if err != nil {
 			return fmt.Errorf("create a temporary copy of %s: %w; set TMPDIR", args[0], err)
@@ -256,7 +256,7 @@ stay. The import is atomic: if it is interrupted, the old database is unchanged.
 }
 
 // download writes the response of an endpoint to a new file.
-func download(ctx context.Context, node *AdminClient, path, name string) (size int64, err error) {
+func download(ctx context.Context, node *adminClient, path, name string) (size int64, err error) {
 	content, err := node.Stream(ctx, path, nil, 0)
 	if err != nil {
 		return 0, err
@@ -273,7 +273,7 @@ func download(ctx context.Context, node *AdminClient, path, name string) (size i
 	return size, nil
 }
 
-func upload(ctx context.Context, node *AdminClient, path, name string) (size int64, err error) {
+func upload(ctx context.Context, node *adminClient, path, name string) (size int64, err error) {
 	info, err := os.Stat(name)
 	if err != nil {
 		return 0, err

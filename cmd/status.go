@@ -76,7 +76,7 @@ The exit code is 3 if any shard has no known owner. A node that is down does not
 cluster degraded while every shard has a quorum and an owner.`,
 		Args: command.NoArgs,
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		o, err := node.Overview(ctx)
 		if err != nil {
 			return err
@@ -268,7 +268,7 @@ OWNED counts the shards that a node owns, and PREFERRED those for which it is th
 owner. Unknown values are shown as ?.`,
 		Args: command.NoArgs,
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		o, err := node.Overview(ctx)
 		if err != nil {
 			return err
@@ -326,7 +326,7 @@ Replicas are voters unless marked:
   !  unreachable, stalled or stopped`,
 		Args: command.NoArgs,
 	}
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		o, err := node.Overview(ctx)
 		if err != nil {
 			return err

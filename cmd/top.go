@@ -29,7 +29,7 @@ events, and never overstates a rate.`,
 		Args: command.NoArgs,
 	}
 	limit := cmd.Flags().Int("limit", inspect.DefaultTopSize, fmt.Sprintf("objects to show, at most %d", inspect.MaxTopSize))
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		var list inspect.TopList
 		if err := node.Call(ctx, http.MethodGet, "/top?limit="+strconv.Itoa(*limit), &list); err != nil {
 			return err

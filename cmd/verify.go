@@ -39,7 +39,7 @@ The exit code is 1 unless all shards are equal.`,
 		Args: command.NoArgs,
 	}
 	only := cmd.Flags().UintSlice("shard", nil, "check only these shards")
-	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		o, err := node.Overview(ctx)
 		if err != nil {
 			return err
@@ -87,7 +87,7 @@ type verification struct {
 	Error string `json:"error"` // why the comparison did not start
 }
 
-func verifyShard(ctx context.Context, node *AdminClient, shard placement.ShardID) verification {
+func verifyShard(ctx context.Context, node *adminClient, shard placement.ShardID) verification {
 	v, err := node.Verify(ctx, shard)
 	if err != nil {
 		return verification{cluster.Verification{Shard: shard, Outcome: cluster.VerifyIncomplete}, err.Error()}

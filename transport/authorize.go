@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Worker is a handler of ServerConfig.Middleware that rules can name. Only a rule for all Workers covers
+// Worker is a handler of ServerConfig.Route that rules can name. Only a rule for all Workers covers
 // any other handler.
 type Worker struct {
 	http.Handler
@@ -22,7 +22,7 @@ type Worker struct {
 	Name string
 }
 
-// Rejection is a handler of ServerConfig.Middleware that needs no rule, because it only tells the
+// Rejection is a handler of ServerConfig.Route that needs no rule, because it only tells the
 // client that the request cannot be served.
 type Rejection struct{ http.Handler }
 

@@ -76,7 +76,7 @@ func (p *browserPolicy) checkHost(r *http.Request) error {
 	return nil
 }
 
-// checkOrigin rejects a cross-origin request to an object. It does not apply to middleware.
+// checkOrigin rejects a cross-origin request to an object. It does not apply to handlers of ServerConfig.Route.
 func (p *browserPolicy) checkOrigin(r *http.Request) error {
 	if !p.all && !p.originAllowed(r) {
 		return problem.ErrOrigin

@@ -63,15 +63,15 @@ type ServerConfig struct {
 	Origins []string
 	// Index is the content of / and /objects.
 	Index IndexPageContent
-	// Middleware, if set, is called for each request. It returns the handler for the request, or
+	// Route, if set, is called for each request. It returns the handler for the request, or
 	// nil to let the server route the request by its path; see also [Worker] and [Rejection]. The handler receives requests from all
 	// origins and is responsible for CORS. It can pass a WebSocket request on to an object; see
-	// [gateway.Gateway.ServeMiddleware]. Idempotency keys do not apply to the handler, so it
+	// [gateway.Gateway.ServeRouted]. Idempotency keys do not apply to the handler, so it
 	// never gets a client library's retry of a request whose outcome is unknown.
-	Middleware func(r *http.Request) http.Handler
-	// Wrap, if set, wraps the server's handler. It gets normalized requests before all limits and
+	Route func(r *http.Request) http.Handler
+	// Middleware, if set, wraps the server's handler. It gets normalized requests before all limits and
 	// checks, and must not hijack connections.
-	Wrap func(http.Handler) http.Handler
+	Middleware func(http.Handler) http.Handler
 	// Auth authenticates and authorizes clients. If it is nil, every client may call every object.
 	Auth *auth.Service
 	// Classes looks up on other nodes the classes that this node lacks. It is nil on a single node.

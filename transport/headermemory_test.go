@@ -243,4 +243,3 @@ func TestLargeHeadersGetBackpressure(t *testing.T) {
 		}
 	})
 }
-

@@ -36,7 +36,7 @@ func newRecordingServer(tb testing.TB, cfg ServerConfig) *recordingServer {
 	tb.Helper()
 	x := new(recordingServer)
 	cfg.Hosts = []string{"example.com", "*.example.com"}
-	cfg.Middleware = func(r *http.Request) http.Handler {
+	cfg.Route = func(r *http.Request) http.Handler {
 		if classPrefix(r.URL.EscapedPath()) != "" {
 			return nil
 		}

@@ -13,27 +13,15 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// RateLimits limits what one client may ask of one node. The value -1 disables a limit.
-//
-// Zero selects the default, which applies only on a node that authenticates clients, and neither to
-// API keys nor to private addresses. Those usually stand for many users: a backend, or a proxy that
-// is not listed as trusted. A positive value applies to every client except trusted backends.
+// RateLimits limits what one client may ask of one node; see holdfast.RateLimits.
 type RateLimits struct {
-	// Identity limits each authenticated client. Defaults: 500 requests, 256 sockets, 200 messages.
-	Identity ClientLimits
-	// Anonymous limits each address from which clients come without an identity. Defaults: 100
-	// requests, 256 sockets, 500 messages.
-	Anonymous ClientLimits
-	// AuthFailures limits the invalid tokens per second from one address, with a burst of five times
-	// as many. Above it, only tokens that the node has already verified are accepted. Default: 10.
-	AuthFailures int
+	Identity, Anonymous ClientLimits
+	AuthFailures        int
 }
 
-// ClientLimits are the limits of one client. Each rate allows a burst of twice as many.
+// ClientLimits are the limits of one client; see holdfast.ClientLimits.
 type ClientLimits struct {
-	Requests int // per second, including WebSocket handshakes; further ones get status 429
-	Sockets  int // WebSockets that are open or await a resume; further handshakes get status 429
-	Messages int // per second over all its WebSockets, including pings; further ones are delayed
+	Requests, Sockets, Messages int
 }
 
 func (c ClientLimits) resolve(defaults connlimit.Rates, useDefaults bool) connlimit.Rates {

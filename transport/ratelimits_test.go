@@ -55,7 +55,7 @@ func newLimitedServer(t *testing.T, cfg ServerConfig, authenticate bool) *limite
 		}
 		return s.accept(w, target, record.Frame{Socket: socket})
 	}
-	cfg.Middleware = func(r *http.Request) http.Handler {
+	cfg.Route = func(r *http.Request) http.Handler {
 		if r.URL.Path != "/worker" {
 			return nil
 		}

@@ -25,7 +25,7 @@ func TestRefusalThroughTheSocket(t *testing.T) {
 			}
 		}
 	}
-	x := newTestServer(t, &fakeDispatcher{}, loopback, ServerConfig{Middleware: func(r *http.Request) http.Handler {
+	x := newTestServer(t, &fakeDispatcher{}, loopback, ServerConfig{Route: func(r *http.Request) http.Handler {
 		if strings.HasPrefix(r.URL.Path, "/worker/") {
 			return http.HandlerFunc(worker)
 		}

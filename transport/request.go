@@ -30,13 +30,13 @@ const streamedBodyBytes = 1 << 20
 type clientRequest struct {
 	httpio.StatusWriter
 
-	server     *Server
-	request    *http.Request // as received
-	class      string        // empty until the class is known to exist
-	problem    string        // the runtime's error code, if it responded with an error
-	middleware bool          // a middleware handles the request
-	direct     bool          // the client asks for the owner of object
-	object     actor.ID      // zero until the request is routed
+	server  *Server
+	request *http.Request // as received
+	class   string        // empty until the class is known to exist
+	problem string        // the runtime's error code, if it responded with an error
+	routed  bool          // a handler of ServerConfig.Route serves the request
+	direct  bool          // the client asks for the owner of object
+	object  actor.ID      // zero until the request is routed
 
 	address       netip.Addr    // the client's, or zero behind a proxy that is not trusted
 	cookieAllowed bool          // the request's origin may use the client's cookies
@@ -73,7 +73,7 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpio.TimeoutBod
 
 // FinishHeaders implements httpio.HeaderHook.
 func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
-	if !c.middleware {
+	if !c.routed {
 		c.server.policy.setHeaders(h, c.request)
 	}
 	if c.object != (actor.ID{}) && h[problem.Header] == nil {
@@ -153,9 +153,9 @@ func (c *clientRequest) serve(r *http.Request) error {
 	crossOrigin := s.policy.checkOrigin(r)
 	c.dropUntrustedHeaders(r)
 	r = c.withLocator(r)
-	if s.cfg.Middleware != nil && r.URL.EscapedPath() != clientModulePath {
-		if handler := s.cfg.Middleware(r); handler != nil {
-			return c.serveMiddleware(r, handler)
+	if s.cfg.Route != nil && r.URL.EscapedPath() != clientModulePath {
+		if handler := s.cfg.Route(r); handler != nil {
+			return c.serveRouted(r, handler)
 		}
 	}
 	if crossOrigin != nil {
@@ -258,7 +258,7 @@ func (c *clientRequest) serveObject(r *http.Request, rt parsedRoute, ids record.
 	return c.finish(r, err, target)
 }
 
-func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (err error) {
+func (c *clientRequest) serveRouted(r *http.Request, handler http.Handler) (err error) {
 	allowed := r
 	if _, rejects := handler.(Rejection); rejects {
 		err = c.count(r)
@@ -273,12 +273,12 @@ func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (
 	case idempotency.IsRetry(r):
 		return idempotency.ErrNotRepeatable
 	}
-	r, c.middleware = allowed, true
+	r, c.routed = allowed, true
 	if r.ContentLength > c.server.cfg.BodyBytes {
 		return problem.ErrBodyLarge
 	}
 	if websocket.IsWebSocketUpgrade(r) {
-		err = c.server.gateway.ServeMiddleware(&c.StatusWriter, r, handler)
+		err = c.server.gateway.ServeRouted(&c.StatusWriter, r, handler)
 	} else {
 		r = r.WithContext(r.Context())
 		if c.Body != nil {
@@ -292,7 +292,7 @@ func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (
 }
 
 // finish returns the error to send to the client, or aborts the response if it has already begun.
-// target is zero for a middleware.
+// target is zero for a handler of ServerConfig.Route.
 func (c *clientRequest) finish(r *http.Request, err error, target record.Target) error {
 	switch {
 	case err == nil:
@@ -301,7 +301,7 @@ func (c *clientRequest) finish(r *http.Request, err error, target record.Target)
 		panic(http.ErrAbortHandler) // otherwise net/http would send a 200
 	case c.Status != 0:
 		source := []any{"path", connlimit.Truncate(r.URL.Path)}
-		if !c.middleware {
+		if !c.routed {
 			source = record.LogAttrs(c.class, target.Name, target.ID.String())
 		}
 		c.server.cfg.Tracer.Logger(c.server.log).ErrorContext(r.Context(), "response aborted", append(source, "error", err)...)

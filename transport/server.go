@@ -27,7 +27,7 @@ type Server struct {
 	log        *slog.Logger
 	rejections *connlimit.RejectionLog
 	http       *http.Server
-	wrapped    http.Handler // serveRequest inside ServerConfig.Wrap, or nil
+	wrapped    http.Handler // serveRequest inside ServerConfig.Middleware, or nil
 	policy     *browserPolicy
 	index      *indexPage
 	module     *clientModule
@@ -85,8 +85,8 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 			endRequest(c, state)
 		},
 	}
-	if cfg.Wrap != nil {
-		s.wrapped = cfg.Wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serveRequest(w, r, nil) }))
+	if cfg.Middleware != nil {
+		s.wrapped = cfg.Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serveRequest(w, r, nil) }))
 	}
 	gateway.SetDispatcher(dispatcher)
 	return s, nil

@@ -22,6 +22,8 @@ const (
 	// backgroundGrace is how long a drain waits for work that a handler or tick has started, counted from
 	// that start. It is short, because new events wait meanwhile.
 	backgroundGrace = 400 * time.Millisecond
+	// endingTime is how long interrupted handlers get to return.
+	endingTime = 250 * time.Millisecond
 )
 
 // drainStage is the progress of a drain. Any stage can be followed by drainReleased.
@@ -81,11 +83,11 @@ func (d *drain) force(ctx context.Context) {
 	}
 }
 
-// reserveForBeforeDeactivate returns a context that ends early enough for runBeforeDeactivate to follow
-// within ctx.
-func (d *drain) reserveForBeforeDeactivate(ctx context.Context) (context.Context, context.CancelFunc) {
+// reserveForEnding returns a context that ends early enough for runBeforeDeactivate and the end of the
+// activations to follow within ctx.
+func (d *drain) reserveForEnding(ctx context.Context) (context.Context, context.CancelFunc) {
 	if !slices.ContainsFunc(d.scope(), (*activation).hasBeforeDeactivate) {
-		return context.WithCancel(ctx)
+		return reserveTime(ctx, endingTime)
 	}
 	return reserveTime(ctx, actor.DeactivateTimeout)
 }

@@ -205,7 +205,7 @@ func (h *Host) Close(ctx context.Context) error {
 	for _, handover := range h.shards.drains.setShutdown(d) {
 		handover.release()
 	}
-	draining, cancel := d.reserveForBeforeDeactivate(ctx)
+	draining, cancel := d.reserveForEnding(ctx)
 	defer cancel()
 	d.force(draining)
 	d.runBeforeDeactivate(ctx)

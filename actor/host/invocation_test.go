@@ -10,14 +10,13 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // deliverMessage queues a message through the API for gateways that can redeliver lost messages.
-func (b *testNode) deliverMessage(socket *actortest.Socket, number uint64) {
+func (b *testNode) deliverMessage(socket *hosttest.Socket, number uint64) {
 	b.t.Helper()
 	arrival := record.InboundMessage{Object: b.thing.ID, Socket: socket.ID(), Number: number, Message: actor.Message{Kind: actor.Text}}
 	if err := b.Host.Sockets().Take(b.t.Context(), arrival); err != nil {

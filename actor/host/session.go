@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // Limits on a session key. 128 random bits take 22 characters in base64, 32 in hexadecimal and 36
@@ -206,10 +207,7 @@ func (w *responseWriter) resume(r *http.Request) bool {
 		}
 		ev, err := w.act.yield(w.ctx, eventYielded)
 		if err == nil {
-			select {
-			case <-time.After(replayPoll):
-			case <-w.ctx.Done():
-			}
+			retry.Sleep(w.ctx, replayPoll)
 			err = ev.reacquire()
 		}
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // overloadedRetry is the delay before retrying an administrative batch that was rejected as overloaded.
@@ -190,10 +191,7 @@ func (l *WriteLock) Commit(ctx context.Context, b *record.Batch) error {
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", actor.ErrOutcomeUnknown, context.Cause(ctx))
 		}
-		select {
-		case <-time.After(overloadedRetry):
-		case <-ctx.Done():
-		}
+		retry.Sleep(ctx, overloadedRetry)
 	}
 	return context.Cause(ctx)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // fingerprintOf hashes everything that a retry must repeat in order to get the stored response. An
@@ -23,12 +24,12 @@ func fingerprintOf(r *http.Request, id actor.Identity, body []byte) (f record.Fi
 	}
 	slices.Sort(names)
 	head := make([]byte, 0, 256)
-	for _, field := range []string{r.Method, r.URL.RequestURI(), string(id.Claims)} {
-		head = record.AppendText(head, field)
+	for _, text := range []string{r.Method, r.URL.RequestURI(), string(id.Claims)} {
+		head = field.AppendText(head, text)
 	}
 	head = binary.AppendUvarint(head, uint64(len(names)))
 	for _, name := range names {
-		head = record.AppendText(record.AppendText(head, name), strings.Join(r.Header[name], ", "))
+		head = field.AppendText(field.AppendText(head, name), strings.Join(r.Header[name], ", "))
 	}
 	hash := sha256.New()
 	hash.Write(head)

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // DefaultTTL is the default retention time of a chosen key.
@@ -143,7 +144,7 @@ func KeyOf(r *http.Request, socket actor.SocketID, id actor.Identity, body []byt
 	if !ok || text == "" || len(text) > maxKeyBytes {
 		return nil, actor.ErrIdempotencyKey
 	}
-	sum := sha256.Sum256(append(record.AppendText(nil, text), id.Key()...))
+	sum := sha256.Sum256(append(field.AppendText(nil, text), id.Key()...))
 	key.Name, key.Fingerprint = string(append(name, sum[:nameHashBytes]...)), fingerprintOf(r, id, body)
 	return key, nil
 }

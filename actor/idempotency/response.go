@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // Response is the HTTP response stored under an idempotency key.
@@ -30,7 +31,7 @@ func (r *Response) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(r.Status))
 	dst = binary.AppendUvarint(dst, uint64(len(r.Header)))
 	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
-		dst = record.AppendText(dst, name)
+		dst = field.AppendText(dst, name)
 		dst = record.AppendTexts(dst, r.Header[name])
 	}
 	return append(dst, r.Body...)
@@ -42,7 +43,7 @@ func DecodeResponse(data []byte) (*Response, error) {
 	if string(data) == record.ResponseOmitted {
 		return nil, actor.ErrResponseNotStored
 	}
-	r := record.NewReader(data)
+	r := field.NewReader(data)
 	if r.Byte() != responseVersion {
 		r.Fail()
 	}

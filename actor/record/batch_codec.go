@@ -8,7 +8,11 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
+
+// ErrCorrupt reports stored data that is invalid in every supported format.
+var ErrCorrupt = errors.New("actor: corrupt state")
 
 // ErrBadBatch reports a malformed batch or an unsupported batch format.
 var ErrBadBatch = errors.New("actor: invalid batch")
@@ -121,7 +125,7 @@ func (b *Batch) has(s batchSectionID) bool {
 func (b *Batch) appendSection(dst []byte, s batchSectionID) []byte {
 	switch s {
 	case sectionRecord:
-		return AppendText(AppendText(dst, mustFitText(b.Class)), mustFitText(b.Name))
+		return field.AppendText(field.AppendText(dst, mustFitText(b.Class)), mustFitText(b.Name))
 	case sectionWrites:
 		return appendWrites(dst, b.Writes)
 	case sectionAlarm:
@@ -170,7 +174,7 @@ func DecodeBatch(data []byte) (*Batch, error) {
 // Decode is like DecodeBatch but overwrites b, reusing its slices.
 func (b *Batch) Decode(data []byte) error {
 	*b = Batch{Writes: b.Writes[:0], Pages: b.Pages[:0], Sockets: b.Sockets[:0]}
-	r := FieldReader{data: data}
+	r := field.NewReader(data)
 	switch version := r.Byte(); {
 	case len(data) == 0:
 		return fmt.Errorf("%w: empty", ErrBadBatch)
@@ -184,12 +188,12 @@ func (b *Batch) Decode(data []byte) error {
 	return err
 }
 
-func (b *Batch) decodeSections(r *FieldReader) error {
+func (b *Batch) decodeSections(r *field.Reader) error {
 	copy(b.Object[:], r.Fixed(len(b.Object)))
 	last := batchSectionID(0)
 	for range r.Byte() {
 		s, content := nextSection(r)
-		if r.bad || s <= last {
+		if r.Failed() || s <= last {
 			r.Fail()
 			return nil
 		}
@@ -200,7 +204,7 @@ func (b *Batch) decodeSections(r *FieldReader) error {
 		case s > sectionLast:
 			return fmt.Errorf("%w: section %d is from a newer release; this binary supports up to %d", ErrBadBatch, s, sectionLast)
 		}
-		in := FieldReader{data: content}
+		in := field.NewReader(content)
 		b.decodeSection(&in, s)
 		if !in.Done() || !b.has(s) {
 			return fmt.Errorf("%w: section %d of %d bytes is malformed", ErrBadBatch, s, len(content))
@@ -209,7 +213,7 @@ func (b *Batch) decodeSections(r *FieldReader) error {
 	return nil
 }
 
-func nextSection(r *FieldReader) (s batchSectionID, content []byte) {
+func nextSection(r *field.Reader) (s batchSectionID, content []byte) {
 	s = batchSectionID(r.Uvarint())
 	length := r.Fixed(sectionLengthBytes)
 	if length == nil || binary.BigEndian.Uint32(length) > math.MaxInt32 {
@@ -219,7 +223,7 @@ func nextSection(r *FieldReader) (s batchSectionID, content []byte) {
 	return s, r.Fixed(int(binary.BigEndian.Uint32(length)))
 }
 
-func (b *Batch) decodeSection(r *FieldReader, s batchSectionID) {
+func (b *Batch) decodeSection(r *field.Reader, s batchSectionID) {
 	switch s {
 	case sectionRecord:
 		b.Class, b.Name = r.Text(MaxTextBytes), r.Text(MaxTextBytes)
@@ -266,7 +270,7 @@ func (b *Batch) decodeSection(r *FieldReader, s batchSectionID) {
 // ScansObject reports whether an encoded batch sets DeleteIfEmpty or Admin, whose effects depend on a
 // scan of the object's keys. It does not fully decode the batch.
 func ScansObject(data []byte) bool {
-	r := FieldReader{data: data}
+	r := field.NewReader(data)
 	r.Fixed(1 + len(actor.ID{})) // version and object
 	for range r.Byte() {
 		if s, _ := nextSection(&r); s == sectionDeleteIfEmpty || s == sectionAdmin {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // fullBatch uses every field of the format.
@@ -258,12 +259,12 @@ func TestDecodeBatchAllocatesInProportion(t *testing.T) {
 func withoutSkipped(data []byte) []byte {
 	const count = 1 + len(actor.ID{})
 	known := bytes.Clone(data[:count+1])
-	for r := (FieldReader{data: data[count+1:]}); len(r.data) > 0; {
-		before := r.data
+	for r := (field.NewReader(data[count+1:])); r.Len() > 0; {
+		before := data[len(data)-r.Len():]
 		if s, _ := nextSection(&r); s&sectionOptional != 0 {
 			known[count]--
 		} else {
-			known = append(known, before[:len(before)-len(r.data)]...)
+			known = append(known, before[:len(before)-r.Len()]...)
 		}
 	}
 	return known

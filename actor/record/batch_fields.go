@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // Field size limits are part of the format. They are far above the runtime's limits, so that
@@ -15,7 +16,7 @@ const (
 	MaxBlobBytes = 64 << 20 // a value or an attachment
 )
 
-// Minimum encoded sizes, for FieldReader.Count.
+// Minimum encoded sizes, for field.Reader.Count.
 const (
 	minWriteBytes  = 2
 	minSocketBytes = 1 + len(actor.SocketID{})
@@ -74,7 +75,7 @@ func appendWrites(dst []byte, writes []Write) []byte {
 		if i > 0 && writes[i-1].Key >= w.Key {
 			panic(fmt.Sprintf("actor: batch with key %q after %q", w.Key, writes[i-1].Key))
 		}
-		dst = AppendText(dst, mustFitText(w.Key))
+		dst = field.AppendText(dst, mustFitText(w.Key))
 		switch {
 		case w.Delete:
 			dst = append(dst, 0)
@@ -115,13 +116,13 @@ func appendSocketChange(dst []byte, c *SocketChange) []byte {
 	case SocketOpen:
 		dst = binary.AppendUvarint(dst, uint64(len(c.Tags)))
 		for _, tag := range c.Tags {
-			dst = AppendText(dst, mustFitText(tag))
+			dst = field.AppendText(dst, mustFitText(tag))
 		}
-		return AppendText(dst, mustFitText(c.Protocol))
+		return field.AppendText(dst, mustFitText(c.Protocol))
 	case SocketClosed:
 		return dst
 	case SocketAttach:
-		return AppendOptional(dst, mustFitBlob(c.Attachment))
+		return field.AppendOptional(dst, mustFitBlob(c.Attachment))
 	case SocketMessage:
 		return binary.AppendUvarint(dst, c.Number)
 	case SocketSession:
@@ -179,14 +180,14 @@ func mustFitBlob(b []byte) []byte {
 	return b
 }
 
-func (b *Batch) decodeWrites(r *FieldReader) {
+func (b *Batch) decodeWrites(r *field.Reader) {
 	n := r.Count(minWriteBytes)
 	b.Writes = slices.Grow(b.Writes, n)
 	for i := range n {
 		w := Write{Key: r.Text(MaxTextBytes)}
 		w.Value = r.Optional(MaxBlobBytes)
 		w.Delete = w.Value == nil
-		if r.bad || (i > 0 && b.Writes[i-1].Key >= w.Key) {
+		if r.Failed() || (i > 0 && b.Writes[i-1].Key >= w.Key) {
 			r.Fail()
 			return
 		}
@@ -194,7 +195,7 @@ func (b *Batch) decodeWrites(r *FieldReader) {
 	}
 }
 
-func (b *Batch) decodeAlarm(r *FieldReader) {
+func (b *Batch) decodeAlarm(r *field.Reader) {
 	b.Alarm.Op = AlarmOp(r.Byte())
 	b.Alarm.If = r.Varint()
 	switch b.Alarm.Op {
@@ -206,7 +207,7 @@ func (b *Batch) decodeAlarm(r *FieldReader) {
 	}
 }
 
-func (b *Batch) decodeSockets(r *FieldReader) {
+func (b *Batch) decodeSockets(r *field.Reader) {
 	n := r.Count(minSocketBytes)
 	b.Sockets = slices.Grow(b.Sockets, n)
 	for range n {
@@ -230,14 +231,14 @@ func (b *Batch) decodeSockets(r *FieldReader) {
 		default:
 			r.Fail()
 		}
-		if r.bad {
+		if r.Failed() {
 			return
 		}
 		b.Sockets = append(b.Sockets, c)
 	}
 }
 
-func (b *Batch) decodeDelivered(r *FieldReader) {
+func (b *Batch) decodeDelivered(r *field.Reader) {
 	last := uint64(0)
 	for range r.Count(1) {
 		step := r.Uvarint()
@@ -251,10 +252,10 @@ func (b *Batch) decodeDelivered(r *FieldReader) {
 }
 
 // ReadGatewayAcks is the inverse of AppendGatewayAcks. It never returns nil.
-func ReadGatewayAcks(r *FieldReader) []GatewayAck {
+func ReadGatewayAcks(r *field.Reader) []GatewayAck {
 	all := make([]GatewayAck, r.Count(minGatewayAckBytes))
 	for i := range all {
-		all[i] = GatewayAck{Gateway: r.uint64(), Frame: r.Uvarint()}
+		all[i] = GatewayAck{Gateway: r.Uint64(), Frame: r.Uvarint()}
 		if i > 0 && all[i].Gateway <= all[i-1].Gateway {
 			r.Fail()
 		}
@@ -271,7 +272,7 @@ func AppendClassVersion(dst []byte, version int) []byte {
 }
 
 // ReadClassVersion is the inverse of AppendClassVersion.
-func ReadClassVersion(r *FieldReader) int {
+func ReadClassVersion(r *field.Reader) int {
 	version := r.Uvarint()
 	if version > actor.MaxClassVersion {
 		r.Fail()
@@ -288,7 +289,7 @@ func AppendAlarm(dst []byte, a Alarm) []byte {
 }
 
 // ReadAlarm is the inverse of AppendAlarm.
-func ReadAlarm(r *FieldReader) Alarm {
+func ReadAlarm(r *field.Reader) Alarm {
 	return Alarm{Due: r.Varint(), Scheduled: r.Varint(), Retries: r.Byte()}
 }
 
@@ -296,13 +297,13 @@ func ReadAlarm(r *FieldReader) Alarm {
 func AppendTexts(dst []byte, texts []string) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(texts)))
 	for _, text := range texts {
-		dst = AppendText(dst, text)
+		dst = field.AppendText(dst, text)
 	}
 	return dst
 }
 
 // ReadTexts reads a list of strings. It returns nil for an empty list.
-func ReadTexts(r *FieldReader) []string {
+func ReadTexts(r *field.Reader) []string {
 	n := r.Count(minTagBytes)
 	if n == 0 {
 		return nil

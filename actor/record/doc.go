@@ -3,5 +3,5 @@
 // API.
 //
 // Replicas compare encoded bytes, so each value has exactly one encoding per format version and
-// [FieldReader] rejects all others.
+// [field.Reader] rejects all others.
 package record

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // NewSocketID combines a gateway ID with a socket number that is unique on that gateway.
@@ -141,15 +142,15 @@ func (f *Frame) Append(dst []byte) []byte {
 			dst = binary.AppendUvarint(dst, f.Session)
 		}
 		dst = AppendTexts(dst, f.Tags)
-		return AppendAutoReply(AppendText(dst, f.Protocol), f.Auto)
+		return AppendAutoReply(field.AppendText(dst, f.Protocol), f.Auto)
 	case FrameMessage:
 		if Sequenced(f.Socket) {
 			dst = binary.AppendUvarint(dst, f.Origin)
 		}
-		dst = appendSocketIDs(AppendText(dst, f.Tag), f.Except)
+		dst = appendSocketIDs(field.AppendText(dst, f.Tag), f.Except)
 		return append(append(dst, byte(f.Message)), f.Data...)
 	case FrameClose:
-		return AppendText(binary.AppendUvarint(dst, uint64(f.Code)), f.Reason)
+		return field.AppendText(binary.AppendUvarint(dst, uint64(f.Code)), f.Reason)
 	case FrameAutoReply:
 		return AppendAutoReply(dst, f.Auto)
 	case FrameAttached:
@@ -161,7 +162,7 @@ func (f *Frame) Append(dst []byte) []byte {
 
 // DecodeFrame is the inverse of Append. The frame's Data field shares memory with the input.
 func DecodeFrame(data []byte) (Frame, error) {
-	r := FieldReader{data: data}
+	r := field.NewReader(data)
 	f := Frame{Kind: FrameKind(r.Byte()), Number: r.Uvarint()}
 	copy(f.Socket[:], r.Fixed(len(f.Socket)))
 	switch f.Kind {
@@ -182,7 +183,7 @@ func DecodeFrame(data []byte) (Frame, error) {
 		if f.Message != actor.Text && f.Message != actor.Binary {
 			r.Fail()
 		}
-		f.Data, r.data = r.data, nil
+		f.Data = r.Rest(field.NoLimit)
 	case FrameClose:
 		code := r.Uvarint()
 		if code > 0xffff {
@@ -224,7 +225,7 @@ func appendSocketIDs(dst []byte, sockets []actor.SocketID) []byte {
 	return dst
 }
 
-func readSocketIDs(r *FieldReader) []actor.SocketID {
+func readSocketIDs(r *field.Reader) []actor.SocketID {
 	n := r.Count(len(actor.SocketID{}))
 	if n == 0 {
 		return nil
@@ -241,11 +242,11 @@ func AppendAutoReply(dst []byte, auto *actor.AutoReply) []byte {
 	if auto == nil {
 		return append(dst, 0)
 	}
-	return AppendText(AppendText(append(dst, 1), auto.Request), auto.Reply)
+	return field.AppendText(field.AppendText(append(dst, 1), auto.Request), auto.Reply)
 }
 
 // ReadAutoReply is the inverse of AppendAutoReply.
-func ReadAutoReply(r *FieldReader) *actor.AutoReply {
+func ReadAutoReply(r *field.Reader) *actor.AutoReply {
 	switch r.Byte() {
 	case 0:
 	case 1:

@@ -3,6 +3,8 @@ package record
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // IdempotencyOp is an operation on an idempotency record.
@@ -55,7 +57,7 @@ func appendIdempotency(dst []byte, changes []IdempotencyChange) []byte {
 		if c.Key == "" || unknown || (c.Op == IdempotencyCompleted && len(c.Response) == 0) || len(c.Response) > MaxBlobBytes {
 			panic(fmt.Sprintf("actor: batch with op %d on idempotency key %q, response of %d bytes", c.Op, c.Key, len(c.Response)))
 		}
-		dst = AppendText(append(dst, byte(c.Op)), mustFitText(c.Key))
+		dst = field.AppendText(append(dst, byte(c.Op)), mustFitText(c.Key))
 		dst = binary.AppendVarint(dst, c.Expires)
 		if c.Op == IdempotencyExpired {
 			continue
@@ -70,7 +72,7 @@ func appendIdempotency(dst []byte, changes []IdempotencyChange) []byte {
 	return dst
 }
 
-func (b *Batch) decodeIdempotency(r *FieldReader) {
+func (b *Batch) decodeIdempotency(r *field.Reader) {
 	n := r.Count(minIdempotencyBytes)
 	if n == 0 {
 		r.Fail()
@@ -93,7 +95,7 @@ func (b *Batch) decodeIdempotency(r *FieldReader) {
 		if c.Key == "" {
 			r.Fail()
 		}
-		if r.bad {
+		if r.Failed() {
 			return
 		}
 		b.Idempotency = append(b.Idempotency, c)

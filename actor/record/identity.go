@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 const identityVersion = 1
@@ -14,12 +15,12 @@ const MaxIdentityBytes = 1 + 2*actor.MaxSubjectBytes + actor.MaxClaimsBytes + 3*
 // AppendIdentity encodes a valid identity for storage or for another node.
 func AppendIdentity(dst []byte, id actor.Identity) []byte {
 	dst = append(dst, identityVersion)
-	return AppendText(AppendText(AppendText(dst, id.Issuer), id.Subject), string(id.Claims))
+	return field.AppendText(field.AppendText(field.AppendText(dst, id.Issuer), id.Subject), string(id.Claims))
 }
 
 // DecodeIdentity is the inverse of AppendIdentity. It returns ErrCorrupt for invalid data.
 func DecodeIdentity(data []byte) (actor.Identity, error) {
-	r := NewReader(data)
+	r := field.NewReader(data)
 	id := readIdentity(&r)
 	if !r.Done() {
 		return actor.Identity{}, fmt.Errorf("%w: identity", ErrCorrupt)
@@ -27,7 +28,7 @@ func DecodeIdentity(data []byte) (actor.Identity, error) {
 	return id, nil
 }
 
-func readIdentity(r *FieldReader) actor.Identity {
+func readIdentity(r *field.Reader) actor.Identity {
 	if r.Byte() != identityVersion {
 		r.Fail()
 	}

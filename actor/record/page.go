@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // PageChange modifies one SQL database page. Most changes touch few bytes, so they are sent as a
@@ -81,7 +83,7 @@ func ChangePage(number uint32, old, page []byte) PageChange {
 // Apply returns the patched page without modifying old. It returns ErrCorrupt if the patch does not
 // fit old.
 func (c *PageChange) Apply(old []byte) ([]byte, error) {
-	r := FieldReader{data: c.Patch}
+	r := field.NewReader(c.Patch)
 	page := make([]byte, r.Uvarint())
 	if c.Op == PageChanged {
 		if len(old) != len(page) {
@@ -89,7 +91,7 @@ func (c *PageChange) Apply(old []byte) ([]byte, error) {
 		}
 		copy(page, old)
 	}
-	for at := 0; len(r.data) > 0; {
+	for at := 0; r.Len() > 0; {
 		at += int(r.Uvarint())
 		at += copy(page[at:], r.Bytes(len(page)))
 	}
@@ -135,12 +137,12 @@ func nextDifference(a, b []byte, at int) int {
 }
 
 func validPatch(patch []byte) bool {
-	r := FieldReader{data: patch}
+	r := field.NewReader(patch)
 	size := r.Uvarint()
 	if size == 0 || size > MaxPageBytes {
 		return false
 	}
-	for at := uint64(0); len(r.data) > 0; {
+	for at := uint64(0); r.Len() > 0; {
 		skip := r.Uvarint()
 		run := r.Bytes(MaxPageBytes)
 		if skip > size || len(run) == 0 {
@@ -176,7 +178,7 @@ func appendPages(dst []byte, pages []PageChange) []byte {
 // maxPatchBytes leaves room for a whole page plus run headers.
 const maxPatchBytes = 2 * MaxPageBytes
 
-func (b *Batch) decodePages(r *FieldReader) {
+func (b *Batch) decodePages(r *field.Reader) {
 	n := r.Count(minPageBytes)
 	b.Pages = slices.Grow(b.Pages, n)
 	for i := range n {
@@ -190,7 +192,7 @@ func (b *Batch) decodePages(r *FieldReader) {
 			c.Patch = r.Bytes(maxPatchBytes)
 			good = validPatch(c.Patch)
 		}
-		if r.bad || !good {
+		if r.Failed() || !good {
 			r.Fail()
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // Quarantine policy. Go code cannot be killed or limited in memory, so one object could crash each
@@ -133,8 +134,8 @@ type QuarantinedObject struct {
 
 // AppendQuarantine appends p to dst. The enclosing batch or record supplies the format version.
 func AppendQuarantine(dst []byte, p *QuarantineState) []byte {
-	dst = AppendText(dst, mustFitText(p.Class))
-	dst = AppendText(dst, mustFitText(p.Name))
+	dst = field.AppendText(dst, mustFitText(p.Class))
+	dst = field.AppendText(dst, mustFitText(p.Name))
 	dst = binary.AppendUvarint(dst, p.Marked)
 	dst = binary.AppendVarint(dst, p.Since)
 	dst = append(dst, p.Warnings<<4|p.Strikes&0xf) // both are below 16
@@ -144,7 +145,7 @@ func AppendQuarantine(dst []byte, p *QuarantineState) []byte {
 }
 
 // ReadQuarantine is the inverse of AppendQuarantine.
-func ReadQuarantine(r *FieldReader) QuarantineState {
+func ReadQuarantine(r *field.Reader) QuarantineState {
 	p := QuarantineState{
 		Class: r.Text(MaxTextBytes), Name: r.Text(MaxTextBytes),
 		Marked: r.Uvarint(), Since: r.Varint(),

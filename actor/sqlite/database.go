@@ -93,7 +93,7 @@ func (d *DB) run(ctx context.Context, c *queryExecution) error {
 		return err
 	}
 	pragmas := maps.Clone(d.session.pragmas)
-	if err = c.run(d.conn, newWatchdog(ctx, d.pages.Pool(), MaxStatementTime)); err == nil {
+	if err = c.run(d.conn, newWatchdog(ctx, new(d.pages.Pool().Begin()), MaxStatementTime)); err == nil {
 		d.session.lastInsertID = c.result.LastInsertID
 	}
 	d.pages.ReportUsage(events.LimitQueryResultBytes, c.watch.rowBytes, MaxResultBytes)

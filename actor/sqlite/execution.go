@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
-
-	"github.com/holdfast-dev/holdfast/actor/compute"
 )
 
 // queryExecution is one run of a query, which may contain several statements. It leaves no cursor
@@ -212,22 +210,22 @@ func bindValue(s *sqlite3.Stmt, at int, value driver.Value) error {
 }
 
 // watchdog enforces a query's time and memory limits and time-slices the query. It implements
-// context.Context because the library has no other progress hook. The library calls Err before each
+// context.Context because the library has no other progress callback. The library calls Err before each
 // row and every 1,000 instructions.
 type watchdog struct {
 	context.Context
 
 	deadline time.Time
-	job      compute.Job
+	job      Job
 	yield    func() error // overrides job.Yield; see WithYield
 	conn     *connection
 	rowBytes int64 // size of the rows collected so far
 	cause    error // why the query was interrupted
 }
 
-func newWatchdog(ctx context.Context, pool *compute.Pool, limit time.Duration) watchdog {
+func newWatchdog(ctx context.Context, job Job, limit time.Duration) watchdog {
 	yield, _ := ctx.Value(yieldKey{}).(func() error)
-	return watchdog{Context: ctx, deadline: time.Now().Add(limit), job: pool.Begin(), yield: yield}
+	return watchdog{Context: ctx, deadline: time.Now().Add(limit), job: job, yield: yield}
 }
 
 type yieldKey struct{}

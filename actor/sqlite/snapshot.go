@@ -11,7 +11,6 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/holdfast-dev/holdfast/actor/compute"
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
@@ -27,8 +26,18 @@ var ErrPrivate = errors.New("sqlite: the class keeps this table private")
 // activate the object.
 type Snapshot struct {
 	Page    func(number uint32) ([]byte, error) // returns nil for a page that was never written
-	Pool    *compute.Pool
-	Private []string // tables whose rows Query and Tables do not read
+	Begin   func() Job                          // starts the accounting for one statement
+	Private []string                            // tables whose rows Query and Tables do not read
+}
+
+// Job limits the processor time and memory of one statement.
+type Job interface {
+	// Yield may wait so that other statements can run. An error aborts the statement.
+	Yield(ctx context.Context) error
+	// Grow reports the statement's total memory use. An error aborts the statement.
+	Grow(bytes int64) error
+	// End is called when the statement has finished.
+	End()
 }
 
 // Table describes a table, an index, a view or a trigger. Its JSON form is stable.
@@ -81,7 +90,7 @@ func (s Snapshot) Query(ctx context.Context, query string, maxRows int) (columns
 	}
 	defer conn.close()
 	c := &queryExecution{query: query, maxRows: maxRows}
-	if err := c.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
+	if err := c.run(conn, newWatchdog(ctx, s.Begin(), MaxStatementTime)); err != nil {
 		return nil, nil, err
 	}
 	return c.result.Columns, c.rows, nil
@@ -96,7 +105,7 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 	defer conn.close()
 	schema := &queryExecution{query: `SELECT name, type, sql FROM sqlite_schema WHERE sql NOT NULL AND name NOT GLOB 'sqlite_*'
 		AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow') ORDER BY tbl_name, name != tbl_name, name`}
-	if err := schema.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
+	if err := schema.run(conn, newWatchdog(ctx, s.Begin(), MaxStatementTime)); err != nil {
 		return nil, err
 	}
 	tables, until := make([]Table, len(schema.rows)), time.Now().Add(maxCountTime)
@@ -105,7 +114,7 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 		if t.Private = s.private(t.Name); t.Type == "table" && !t.Private && !conn.broken {
 			// SQLite can interrupt count(1), but not count(*).
 			count := &queryExecution{query: `SELECT count(1) FROM "` + strings.ReplaceAll(t.Name, `"`, `""`) + `"`}
-			if count.run(conn, newWatchdog(ctx, s.Pool, time.Until(until))) == nil {
+			if count.run(conn, newWatchdog(ctx, s.Begin(), time.Until(until))) == nil {
 				rows, _ := count.rows[0][0].(int64)
 				t.Rows = &rows
 			}
@@ -124,7 +133,7 @@ func (s Snapshot) Check(ctx context.Context) error {
 	}
 	defer conn.close()
 	c := &queryExecution{query: `PRAGMA integrity_check(1)`}
-	if err := c.run(conn, newWatchdog(ctx, s.Pool, maxCheckTime)); err != nil {
+	if err := c.run(conn, newWatchdog(ctx, s.Begin(), maxCheckTime)); err != nil {
 		return err
 	}
 	if verdict := c.rows[0][0]; verdict != "ok" {
@@ -174,7 +183,7 @@ func (s Snapshot) private(table string) bool {
 func (s Snapshot) privateRoots(ctx context.Context, conn *connection) (map[uint32]string, error) {
 	trees := &queryExecution{query: `SELECT rootpage, tbl_name, tbl_name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
 		FROM sqlite_schema WHERE rootpage > 0`}
-	if err := trees.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
+	if err := trees.run(conn, newWatchdog(ctx, s.Begin(), MaxStatementTime)); err != nil {
 		return nil, err
 	}
 	roots := make(map[uint32]string)

@@ -51,7 +51,7 @@ func (s sqlNode) snapshot(name string) sqlite.Snapshot {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { pages.Close() })
-	return sqlite.Snapshot{Page: pages.Page, Pool: s.Host.Pool(), Private: pages.PrivateTables}
+	return sqlite.Snapshot{Page: pages.Page, Begin: func() sqlite.Job { return new(s.Host.Pool().Begin()) }, Private: pages.PrivateTables}
 }
 
 func TestSnapshotIsolation(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // An object is damaged when a committed patch cannot be applied to the current content of its page.
@@ -28,7 +29,7 @@ type DamageMark struct {
 }
 
 func appendDamageMark(dst []byte, mark DamageMark) []byte {
-	return record.AppendText(record.AppendText(append(dst, recordVersion), mark.Class), mark.Name)
+	return field.AppendText(field.AppendText(append(dst, recordVersion), mark.Class), mark.Name)
 }
 
 func decodeDamageMark(data []byte) (DamageMark, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // IdempotencyRecord is the stored state of an idempotency key. It is independent of the object's record
@@ -37,11 +38,11 @@ func appendIdempotencyRecord(dst []byte, k *IdempotencyRecord) []byte {
 	} else {
 		dst = append(binary.AppendVarint(append(dst, idempotencyRecordWithClient), k.Expires), k.Client[:]...)
 	}
-	return record.AppendOptional(append(dst, k.Fingerprint[:]...), k.Response)
+	return field.AppendOptional(append(dst, k.Fingerprint[:]...), k.Response)
 }
 
 func decodeIdempotencyRecord(data []byte) (k IdempotencyRecord, err error) {
-	r := record.NewReader(data)
+	r := field.NewReader(data)
 	version := r.Byte()
 	k.Expires = r.Varint()
 	if version == idempotencyRecordWithClient {

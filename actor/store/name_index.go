@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // The name index orders the object records of each shard by class and name. It is derived from the
@@ -38,7 +39,7 @@ func appendLocalKey(dst []byte, kind byte, shard uint32) []byte {
 }
 
 func appendClassKey(dst []byte, shard uint32, class string) []byte {
-	return record.AppendText(appendLocalKey(dst, localNames, shard), class)
+	return field.AppendText(appendLocalKey(dst, localNames, shard), class)
 }
 
 // indexEntry is the part of an object record that determines its key in the name index.

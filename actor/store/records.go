@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // ObjectRecord is an object's stored metadata.
@@ -69,8 +70,8 @@ func appendObject(dst []byte, o *objectRecord) []byte {
 		flags |= flagSwapping
 	}
 	dst = append(record.AppendClassVersion(append(dst, recordVersion), o.Version), flags)
-	dst = record.AppendText(dst, o.Class)
-	dst = record.AppendText(dst, o.Name)
+	dst = field.AppendText(dst, o.Class)
+	dst = field.AppendText(dst, o.Name)
 	dst = binary.AppendUvarint(dst, o.Frame)
 	dst = binary.AppendUvarint(dst, o.accepted)
 	dst = binary.AppendUvarint(dst, o.open)
@@ -110,7 +111,7 @@ func decodeQuarantine(data []byte) (record.QuarantineState, error) {
 func appendSocket(dst []byte, s *Socket) []byte {
 	dst = append(dst, recordVersion)
 	dst = binary.AppendUvarint(dst, s.Sequence)
-	dst = record.AppendText(dst, s.Protocol)
+	dst = field.AppendText(dst, s.Protocol)
 	return record.AppendTexts(dst, s.Tags)
 }
 
@@ -155,7 +156,7 @@ func decodeGatewayAcks(data []byte) ([]record.GatewayAck, error) {
 func appendPosition(dst []byte, index uint64, header []byte) []byte {
 	dst = append(dst, recordVersion)
 	dst = binary.AppendUvarint(dst, index)
-	return record.AppendOptional(dst, header)
+	return field.AppendOptional(dst, header)
 }
 
 func decodePosition(data []byte) (index uint64, header []byte, err error) {
@@ -165,15 +166,15 @@ func decodePosition(data []byte) (index uint64, header []byte, err error) {
 	return index, header, finishRecord(&r, "position", data)
 }
 
-func newRecordReader(data []byte) record.FieldReader {
-	r := record.NewReader(data)
+func newRecordReader(data []byte) field.Reader {
+	r := field.NewReader(data)
 	if r.Byte() != recordVersion {
 		r.Fail()
 	}
 	return r
 }
 
-func finishRecord(r *record.FieldReader, kind string, data []byte) error {
+func finishRecord(r *field.Reader, kind string, data []byte) error {
 	if !r.Done() {
 		return fmt.Errorf("%w: %s record %x", record.ErrCorrupt, kind, data[:min(len(data), 64)])
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/internal/draft"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // A snapshot stream is the magic, the version, the draft number and frames. A frame is the payload
@@ -61,10 +62,7 @@ func (w *streamWriter) write(data []byte) error {
 
 // record adds a record. key excludes the shard prefix.
 func (w *streamWriter) record(key, value []byte) error {
-	w.frame = binary.AppendUvarint(w.frame, uint64(len(key)))
-	w.frame = append(w.frame, key...)
-	w.frame = binary.AppendUvarint(w.frame, uint64(len(value)))
-	w.frame = append(w.frame, value...)
+	w.frame = field.AppendBytes(field.AppendBytes(w.frame, key), value)
 	w.records++
 	if len(w.frame) < streamFrameBytes {
 		return nil
@@ -170,14 +168,10 @@ func (r *streamReader) frame() ([]byte, error) {
 }
 
 func (r *streamReader) visit(rest []byte, visit func(key, value []byte) error) error {
-	for len(rest) > 0 {
-		var key, value []byte
-		var ok bool
-		if key, rest, ok = cutBytes(rest); !ok || len(key) == 0 {
-			return fmt.Errorf("%w: key of record %d", errStream, r.records)
-		}
-		if value, rest, ok = cutBytes(rest); !ok {
-			return fmt.Errorf("%w: value of record %d", errStream, r.records)
+	for in := field.NewReader(rest); in.Len() > 0; {
+		key, value := in.Bytes(field.NoLimit), in.Bytes(field.NoLimit)
+		if in.Failed() || len(key) == 0 {
+			return fmt.Errorf("%w: record %d is malformed", errStream, r.records)
 		}
 		if bytes.Compare(key, r.last) <= 0 {
 			return fmt.Errorf("%w: record %d is out of order", errStream, r.records)
@@ -192,28 +186,15 @@ func (r *streamReader) visit(rest []byte, visit func(key, value []byte) error) e
 }
 
 func (r *streamReader) end(payload []byte) (uint64, error) {
-	records, n := binary.Uvarint(payload)
-	if n <= 0 {
-		return 0, fmt.Errorf("%w: end", errStream)
-	}
-	index, m := binary.Uvarint(payload[n:])
-	if m <= 0 || n+m != len(payload) || records != r.records || index == 0 {
+	in := field.NewReader(payload)
+	records, index := in.Uvarint(), in.Uvarint()
+	if !in.Done() || records != r.records || index == 0 {
 		return 0, fmt.Errorf("%w: bad trailer after %d records", errStream, r.records)
 	}
 	if _, err := r.in.ReadByte(); !errors.Is(err, io.EOF) {
 		return 0, fmt.Errorf("%w: data after the trailer", errStream)
 	}
 	return index, nil
-}
-
-// cutBytes splits a length-prefixed value from the front of data.
-func cutBytes(data []byte) (value, rest []byte, ok bool) {
-	length, n := binary.Uvarint(data)
-	if n <= 0 || length > uint64(len(data)-n) {
-		return nil, nil, false
-	}
-	data = data[n:]
-	return data[:length:length], data[length:], true
 }
 
 func wrapEOF(err error) error {

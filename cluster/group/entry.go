@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // entryVersion is the format version of log entries. A replica stops at an entry with a higher
@@ -43,7 +44,7 @@ func appendOpen(dst []byte, term uint64) []byte {
 }
 
 // appendBatchesHeader encodes the header of an entry of kind entryBatches. The caller must then
-// append the given number of batches with codec.AppendBytes.
+// append the given number of batches with field.AppendBytes.
 func appendBatchesHeader(dst []byte, term, epoch, n uint64, count int) []byte {
 	dst = append(dst, entryVersion, byte(entryBatches))
 	dst = binary.AppendUvarint(dst, term)
@@ -61,7 +62,7 @@ func decodeEntry(data []byte) (entry, error) {
 		return entry{}, fmt.Errorf("cluster: decode entry of version %d: %w", data[0], codec.ErrUnknownVersion)
 	}
 	e := entry{kind: entryKind(data[1])}
-	r := codec.NewReader(data[2:])
+	r := field.NewReader(data[2:])
 	switch e.kind {
 	case entryOpen:
 		e.term = r.Uvarint()
@@ -79,7 +80,7 @@ func decodeEntry(data []byte) (entry, error) {
 	return e, nil
 }
 
-func readBatches(r *codec.Reader) [][]byte {
+func readBatches(r *field.Reader) [][]byte {
 	count := r.Uvarint()
 	// Each batch takes at least one byte. Check the count before allocating.
 	if count > uint64(r.Len()) {
@@ -88,7 +89,7 @@ func readBatches(r *codec.Reader) [][]byte {
 	}
 	batches := make([][]byte, 0, count)
 	for range count {
-		batches = append(batches, r.Bytes())
+		batches = append(batches, r.Bytes(field.NoLimit))
 	}
 	return batches
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 const fenceVersion = 1
@@ -53,7 +54,7 @@ func decodeFence(header []byte) (fence, error) {
 	if header[0] != fenceVersion {
 		return fence{}, fmt.Errorf("cluster: decode header of version %d: %w", header[0], codec.ErrUnknownVersion)
 	}
-	r := codec.NewReader(header[1:])
+	r := field.NewReader(header[1:])
 	f := fence{epoch: r.Uvarint(), term: r.Uvarint(), seq: r.Uvarint()}
 	if !r.Done() {
 		return fence{}, fmt.Errorf("cluster: decode header: %w", codec.ErrCorrupt)

@@ -26,8 +26,8 @@ const (
 	resultStopped
 )
 
-// fsmHooks are the callbacks from a shardFSM to its Group.
-type fsmHooks struct {
+// fsmCallbacks are the callbacks from a shardFSM to its Group.
+type fsmCallbacks struct {
 	applied    func(e entry, o applyResult)     // after each entryBatches is applied or rejected
 	report     func(AppliedEntry)               // see Events.EntryApplied; may be nil
 	logged     func(entries, logBytes int)      // after entries are applied or skipped
@@ -67,10 +67,10 @@ func (r *applyBuffer) end() {
 // batches to the StateMachine in one atomic step.
 type shardFSM struct {
 	// Set once, before Raft starts.
-	shard  placement.ShardID
-	sm     StateMachine
-	faults fault.Set
-	hooks  fsmHooks
+	shard     placement.ShardID
+	sm        StateMachine
+	faults    fault.Set
+	callbacks fsmCallbacks
 
 	// Owned by Raft's apply goroutine.
 	fence  fence
@@ -130,10 +130,10 @@ func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 	f.report(logs, position)
 	for i, e := range f.buffer.entries {
 		if e.kind == entryBatches {
-			f.hooks.applied(e, f.buffer.results[i].(applyResult)) //nolint:errcheck,forcetypeassert // add stores no other type
+			f.callbacks.applied(e, f.buffer.results[i].(applyResult)) //nolint:errcheck,forcetypeassert // add stores no other type
 		}
 	}
-	f.hooks.logged(len(f.buffer.results), logBytes)
+	f.callbacks.logged(len(f.buffer.results), logBytes)
 	if failure != nil {
 		f.stop(logs[len(f.buffer.results)].Index, failure)
 		for range len(logs) - len(f.buffer.results) {
@@ -143,9 +143,9 @@ func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 	return f.buffer.results
 }
 
-// report passes the buffered entries to hooks.report. position is the state's index before them.
+// report passes the buffered entries to callbacks.report. position is the state's index before them.
 func (f *shardFSM) report(logs []*raft.Log, position uint64) {
-	if f.hooks.report == nil {
+	if f.callbacks.report == nil {
 		return
 	}
 	for i, e := range f.buffer.entries {
@@ -159,7 +159,7 @@ func (f *shardFSM) report(logs []*raft.Log, position uint64) {
 		if f.buffer.results[i] == resultApplied {
 			applied.Batches = e.batches
 		}
-		f.hooks.report(applied)
+		f.callbacks.report(applied)
 	}
 }
 
@@ -212,7 +212,7 @@ func (f *shardFSM) commit(next fence, index uint64, logs []*raft.Log) error {
 		if l.Type == raft.LogConfiguration {
 			c := raft.DecodeConfiguration(l.Data)
 			f.meta = raftlog.NewSnapshotMeta(l.Index, l.Term, c, l.Index)
-			f.hooks.configured(c, l.Index)
+			f.callbacks.configured(c, l.Index)
 		}
 		f.meta.Index, f.meta.Term = l.Index, l.Term
 	}
@@ -267,7 +267,7 @@ func (f *shardFSM) stop(index uint64, err error) {
 	f.mu.Lock()
 	f.meta = raftlog.SnapshotMeta{} // never send this state to a follower
 	f.mu.Unlock()
-	f.hooks.stopped(index, err)
+	f.callbacks.stopped(index, err)
 }
 
 func (f *shardFSM) resultForAll(logs []*raft.Log, o applyResult) []any {
@@ -292,7 +292,7 @@ func (f *shardFSM) Snapshot() (raft.FSMSnapshot, error) {
 func (f *shardFSM) Restore(snapshot io.ReadCloser) error {
 	err := f.broken
 	if err == nil {
-		err = f.hooks.install(snapshot)
+		err = f.callbacks.install(snapshot)
 	}
 	if err != nil && f.broken == nil && !errors.Is(err, errOldSnapshot) {
 		f.stop(f.position.Load(), err)

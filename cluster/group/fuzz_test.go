@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // encode is a reference encoder for the entries that submitLocked builds incrementally.
@@ -16,7 +17,7 @@ func (e entry) encode() []byte {
 	}
 	data := appendBatchesHeader(nil, e.term, e.epoch, e.seq, len(e.batches))
 	for _, batch := range e.batches {
-		data = codec.AppendBytes(data, batch)
+		data = field.AppendBytes(data, batch)
 	}
 	return data
 }

@@ -158,12 +158,12 @@ func (g *Group) prepare(h *SharedResources, snapshots *snapshotStore, bootstrap 
 		return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
 	}
 	g.fsm = newShardFSM(g.shard, h.State, position, fence, snap, h.Faults)
-	g.fsm.hooks = fsmHooks{
+	g.fsm.callbacks = fsmCallbacks{
 		applied: g.proposals.applied, logged: g.compactor.due.add, configured: g.members.update,
 		install: g.compactor.install, stopped: g.stopped,
 	}
 	if report := h.Events.EntryApplied; report != nil {
-		g.fsm.hooks.report = func(e AppliedEntry) { report(g.shard, e) }
+		g.fsm.callbacks.report = func(e AppliedEntry) { report(g.shard, e) }
 	}
 	snapshots.fsm = g.fsm
 	if err := snapshots.recoverInstall(); err != nil {

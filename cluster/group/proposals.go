@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // watchPeriod is how long an entry may be in flight before the leader loop waits for its
@@ -144,7 +144,7 @@ func (p *proposalPipeline) submitEntryLocked() {
 	data = appendBatchesHeader(data, p.own.term, p.own.epoch, p.own.nextSeq, batches)
 	for _, next := range gathered {
 		if !next.isProof {
-			data = codec.AppendBytes(data, next.batch)
+			data = field.AppendBytes(data, next.batch)
 		}
 	}
 	f := &inflightEntry{

@@ -90,7 +90,7 @@ func (h *SharedResources) applyWholeLog(shard placement.ShardID, number uint64) 
 		return nil, err
 	}
 	fsm := newShardFSM(shard, h.State, position, fence, raftlog.SnapshotMeta{}, h.Faults)
-	fsm.hooks = fsmHooks{
+	fsm.callbacks = fsmCallbacks{
 		applied: func(entry, applyResult) {}, logged: func(int, int) {}, configured: func(raft.Configuration, uint64) {},
 		install: func(io.Reader) error { return errNoContent }, stopped: func(uint64, error) {},
 	}

@@ -118,7 +118,7 @@ func (r *installRun) open(t *testing.T, fs vfs.FS) (n installNode, err error) {
 	n.snapshots = &snapshotStore{shard: 0, log: log, spool: spool.New(fs, "snapshots", nil), faults: r.faults}
 	position, _, err := n.state.Position(0)
 	n.snapshots.fsm = newShardFSM(0, n.state, position, fence{}, raftlog.SnapshotMeta{}, r.faults)
-	n.snapshots.fsm.hooks.configured = func(raft.Configuration, uint64) {}
+	n.snapshots.fsm.callbacks.configured = func(raft.Configuration, uint64) {}
 	return n, err
 }
 

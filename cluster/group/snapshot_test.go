@@ -29,7 +29,7 @@ func testSnapshots(t *testing.T, fs vfs.FS, sm StateMachine, position uint64, f 
 	}
 	s := &snapshotStore{shard: 2, log: g, spool: spool.New(fs, "snapshots", nil)}
 	s.fsm = newShardFSM(2, sm, position, f, raftlog.SnapshotMeta{}, fault.Set{})
-	s.fsm.hooks.configured = func(raft.Configuration, uint64) {}
+	s.fsm.callbacks.configured = func(raft.Configuration, uint64) {}
 	return s
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"net/netip"
 	"os"
 	"sync"
@@ -20,7 +21,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/hostfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/local"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
-	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/internal/node"
 )
 
 // nodeCommand is the hidden subcommand that runs a node.
@@ -39,7 +40,8 @@ func runNode(ctx context.Context, p Program) (code int) {
 	defer follower.Wait()
 	defer stop()
 
-	platform := holdfast.Platform{FS: diskfault.New(vfs.Default, os.Getenv(local.DiskModeVariable)), Clock: m.Clock}
+	var dial func(context.Context, string) (net.Conn, error)
+	var members memberlist.Transport
 	if address, ok := os.LookupEnv(local.ProxyVariable); ok {
 		gossip, err := listenForGossip(address)
 		if err != nil {
@@ -47,10 +49,19 @@ func runNode(ctx context.Context, p Program) (code int) {
 			return 1
 		}
 		proxy := netfault.InProcessProxy(m.Link)
-		platform.Dial, platform.Gossip = proxy.Dial, proxy.Gossip(gossip)
+		dial, members = proxy.Dial, proxy.Gossip(gossip)
+	}
+	own := p.Program.Configure
+	p.Program.Configure = func(c *holdfast.Config) {
+		if own != nil {
+			own(c)
+		}
+		extras := node.ExtrasOf(&c.Internal)
+		extras.FS, extras.Gossip = diskfault.New(vfs.Default, os.Getenv(local.DiskModeVariable)), members
+		c.Platform.Dial, c.Platform.Clock = dial, m.Clock
 	}
 	streams := cmd.IOStreams{LookupEnv: os.LookupEnv, Stdout: os.Stdout, Stderr: os.Stderr, Die: func() { os.Exit(1) }}
-	return cmd.Run(ctx, p.Program, os.Args[2:], command.OnPlatform(streams, platform))
+	return cmd.Run(ctx, p.Program, os.Args[2:], streams)
 }
 
 func listenForGossip(address string) (*memberlist.NetTransport, error) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/tui"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // Values of --view.
@@ -52,7 +52,7 @@ const sampleTimeout = 3 * time.Second
 
 // sampleOwners periodically records the owner of each shard until ctx ends.
 func (r *runner) sampleOwners(ctx context.Context) {
-	for more := true; more; more = loadclient.Pause(ctx, sampleEvery) {
+	for more := true; more; more = retry.Sleep(ctx, sampleEvery) {
 		at := r.load.Now()
 		asking, cancel := context.WithTimeout(ctx, sampleTimeout)
 		owners, _ := r.target.Monitor().Owners(asking) // on error, record a sample without owners
@@ -67,7 +67,7 @@ func (r *runner) showProgress(ctx context.Context) {
 	from, looked := 0, r.load.Now()
 	state := tui.State{Title: fmt.Sprintf("seed %d, %s", r.result.Seed, r.result.Target)}
 	lastResponse := make([]time.Duration, r.result.Shards) // time of each shard's last response
-	for loadclient.Pause(ctx, sampleEvery) {
+	for retry.Sleep(ctx, sampleEvery) {
 		at := r.load.Now()
 		r.mu.Lock()
 		var owners []string
@@ -125,7 +125,7 @@ const liveCheckInterval = 5 * time.Second
 
 // checkLive checks the history during the run, and saves the nodes' metrics at the first violation.
 func (r *runner) checkLive(ctx context.Context) {
-	for pause := liveCheckInterval; loadclient.Pause(ctx, pause); {
+	for pause := liveCheckInterval; retry.Sleep(ctx, pause); {
 		started := time.Now()
 		found := r.load.CheckLive()
 		pause = max(liveCheckInterval, 9*time.Since(started))

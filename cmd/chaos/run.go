@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/tui"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -142,7 +142,7 @@ func (r *runner) execute(ctx context.Context) {
 	defer unwatch()
 	r.injectAll(ctx)
 	r.setPhase("quiet")
-	loadclient.Pause(ctx, faultInterval)
+	retry.Sleep(ctx, faultInterval)
 	stop()
 	users.Wait()
 	r.restore(ctx)
@@ -188,7 +188,7 @@ func (r *runner) injectAll(ctx context.Context) {
 		return
 	}
 	end := time.Now().Add(r.options.duration)
-	for n := 0; loadclient.Pause(ctx, faultInterval); n++ {
+	for n := 0; retry.Sleep(ctx, faultInterval); n++ {
 		f, ok := next(n, time.Now().After(end))
 		if !ok {
 			return
@@ -266,7 +266,7 @@ func (r *runner) runFault(ctx context.Context, f plan.Fault) bool {
 	record.Nodes = affected
 	r.setPhase(f.String(), affected...)
 	if err == nil {
-		loadclient.Pause(ctx, f.Length)
+		retry.Sleep(ctx, f.Length)
 	}
 	undoing := context.WithoutCancel(ctx) // undo the fault even after Ctrl-C
 	if undo != nil {

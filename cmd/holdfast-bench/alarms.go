@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -38,7 +38,7 @@ func (s *clusterSuite) dueAlarms(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprintf(os.Stderr, "the alarms are set, and due in %v\n", time.Until(due).Round(time.Second))
-	if !loadclient.Pause(ctx, time.Until(due)) {
+	if !retry.Sleep(ctx, time.Until(due)) {
 		return ctx.Err()
 	}
 	ctx, cancel := context.WithTimeout(ctx, alarmTimeout)
@@ -47,7 +47,7 @@ func (s *clusterSuite) dueAlarms(ctx context.Context) error {
 	meter := startMeter(s.nodes)
 	var half time.Duration
 	for runs := 0.0; runs < float64(total); {
-		if !loadclient.Pause(ctx, alarmPoll) {
+		if !retry.Sleep(ctx, alarmPoll) {
 			return errors.Join(fmt.Errorf("%.0f of %d alarms ran: %w", runs, total, ctx.Err()), profiled())
 		}
 		var err error

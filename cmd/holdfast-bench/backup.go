@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -123,7 +123,7 @@ func timeBackup(ctx context.Context, o options, dir, data, location string) (too
 	var poller sync.WaitGroup
 	peak := idle.residentBytes
 	poller.Go(func() {
-		for loadclient.Pause(polling, memoryPoll) {
+		for retry.Sleep(polling, memoryPoll) {
 			now, _ := usageOf(node.cmd.Process.Pid) // if the node has exited, the backup fails
 			peak = max(peak, now.residentBytes)
 		}

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // formTimeout limits the wait for a new cluster to balance its shards.
@@ -100,7 +100,7 @@ func (n processCluster) waitSettled(ctx context.Context, quiet time.Duration) er
 		if owned == shards && shared && time.Since(since) > quiet {
 			return nil
 		}
-		if !loadclient.Pause(ctx, scrapePause) {
+		if !retry.Sleep(ctx, scrapePause) {
 			return fmt.Errorf("the cluster did not settle: %s%w", last, context.Cause(ctx))
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // etcdTool is etcd's load generator. It is built in a temporary module, so that Holdfast does not
@@ -103,7 +104,7 @@ func (e *etcdCluster) waitUp(ctx context.Context) error {
 			if err == nil {
 				break
 			}
-			if !loadclient.Pause(ctx, scrapePause) {
+			if !retry.Sleep(ctx, scrapePause) {
 				return fmt.Errorf("etcd: %s did not become healthy: %w", endpoint, err)
 			}
 		}

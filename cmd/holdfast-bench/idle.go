@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // measureIdle measures the CPU and memory of an idle node for several shard counts.
@@ -70,7 +70,7 @@ func (n processCluster) idleUsage(ctx context.Context, wait time.Duration) (cpu,
 		}
 	}
 	began := time.Now()
-	if !loadclient.Pause(ctx, wait) {
+	if !retry.Sleep(ctx, wait) {
 		return 0, 0, ctx.Err()
 	}
 	length := time.Since(began)

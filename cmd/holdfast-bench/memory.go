@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -131,7 +131,7 @@ func (n heapMeasuredNode) scrapeUntil(ctx context.Context, enough func(map[strin
 		if err != nil || enough(metrics) {
 			return metrics, err
 		}
-		if !loadclient.Pause(ctx, scrapePause) {
+		if !retry.Sleep(ctx, scrapePause) {
 			return nil, fmt.Errorf("memory: the node did not settle: %w", ctx.Err())
 		}
 	}

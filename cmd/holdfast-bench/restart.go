@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // restartResult describes a rolling restart as the players saw it.
@@ -106,7 +106,7 @@ func (n processCluster) waitBalanced(ctx context.Context) error {
 		if total == shards && slices.Min(owned) >= math.Floor(shards/members/2) {
 			return nil
 		}
-		if !loadclient.Pause(ctx, scrapePause) {
+		if !retry.Sleep(ctx, scrapePause) {
 			return fmt.Errorf("the nodes own %v of %v shards: %w", owned, shards, context.Cause(ctx))
 		}
 	}

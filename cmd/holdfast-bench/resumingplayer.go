@@ -11,7 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // clusterRooms is the number of rooms in the benchmarks with three nodes.
@@ -51,7 +51,7 @@ func awaitTicks(ctx context.Context, all []*resumingPlayer) (pauses []time.Durat
 	for _, p := range all {
 		pause, ok := p.takePause(began)
 		for ; !ok; pause, ok = p.takePause(began) {
-			if !loadclient.Pause(ctx, tickInterval) {
+			if !retry.Sleep(ctx, tickInterval) {
 				return nil, fmt.Errorf("%s receives no ticks: %w", p.path, context.Cause(ctx))
 			}
 		}
@@ -78,7 +78,7 @@ func (p *resumingPlayer) play(ctx context.Context) {
 	for ; ctx.Err() == nil; p.node++ {
 		socket, _, err := dialSocket(ctx, p.addresses()[p.node%members], p.path)
 		if err != nil {
-			loadclient.Pause(ctx, 10*time.Millisecond)
+			retry.Sleep(ctx, 10*time.Millisecond)
 			continue
 		}
 		p.read(ctx, socket)

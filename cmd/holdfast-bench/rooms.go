@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/holdfast-bench/internal/players"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 	"github.com/holdfast-dev/holdfast/docs/examples/gameloop"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const gameNode = "cmd/holdfast-bench/gamenode"
@@ -253,13 +253,13 @@ func (l *roomLoad) try(ctx context.Context, rooms int) (roomStep, error) {
 		fmt.Fprintf(os.Stderr, "%-8s %5d rooms: %v\n", l.server.name, rooms, err)
 		return roomStep{failure: err.Error()}, context.Cause(ctx)
 	}
-	loadclient.Pause(ctx, settle)
+	retry.Sleep(ctx, settle)
 	l.pool.Sample(0)
 	meter, profiled := startMeter(processCluster{l.server.process}), func() error { return nil }
 	if l.server.adminAddr != "" {
 		profiled = startProfile(ctx, l.server.process, l.profiles, fmt.Sprintf("rooms-%s-%d", l.server.name, rooms), l.slice)
 	}
-	loadclient.Pause(ctx, l.slice)
+	retry.Sleep(ctx, l.slice)
 	serverCPU, ownCPU, err := meter.per(1)
 	s := l.pool.Sample(2 * tickInterval)
 	if err := errors.Join(err, profiled(), context.Cause(ctx)); err != nil {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -64,7 +64,7 @@ func dialSocket(ctx context.Context, address, path string) (*websocket.Conn, htt
 // setUpSocket is like dialSocket, but repeats a handshake that gets 503 or 504.
 func setUpSocket(ctx context.Context, address, path string) (socket *websocket.Conn, err error) {
 	for range maxAttempts {
-		if socket, _, err = dialSocket(ctx, address, path); !errors.Is(err, errUnavailable) || !loadclient.Pause(ctx, firstBackoff) {
+		if socket, _, err = dialSocket(ctx, address, path); !errors.Is(err, errUnavailable) || !retry.Sleep(ctx, firstBackoff) {
 			break
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -91,7 +91,7 @@ func (s *clusterSuite) reconnectStorm(ctx context.Context) error {
 	for i := range rooms {
 		publishers.Go(func() { rooms[i].publish(publishCtx, publishInterval*time.Duration(i)/time.Duration(len(rooms))) })
 	}
-	if !loadclient.Pause(ctx, s.slice) {
+	if !retry.Sleep(ctx, s.slice) {
 		return ctx.Err()
 	}
 	profiled := s.profile(ctx, survivors[0], "storm", 2*s.slice)
@@ -143,14 +143,14 @@ func (s *clusterSuite) reportStorm(sessions []stormSession, killed time.Time) {
 // poll returns when done reports true, after the timeout, or when ctx ends.
 func poll(ctx context.Context, timeout time.Duration, done func() bool) {
 	for end := time.Now().Add(timeout); !done() && time.Now().Before(end); {
-		if !loadclient.Pause(ctx, stormPoll) {
+		if !retry.Sleep(ctx, stormPoll) {
 			return
 		}
 	}
 }
 
 func (r *stormRoom) publish(ctx context.Context, first time.Duration) {
-	for wait := first; loadclient.Pause(ctx, wait); wait = publishInterval {
+	for wait := first; retry.Sleep(ctx, wait); wait = publishInterval {
 		r.publishNext()
 	}
 }
@@ -179,7 +179,7 @@ func (c *stormSession) run(ctx context.Context, socket *websocket.Conn, addresse
 	for {
 		readUntilClosed(ctx, socket, c.receive)
 		for wait := firstBackoff; ; wait = min(2*wait, maxBackoff) {
-			if !loadclient.Pause(ctx, wait+rand.N(wait)) {
+			if !retry.Sleep(ctx, wait+rand.N(wait)) {
 				return
 			}
 			next, header, err := dialSocket(ctx, addresses[rand.N(len(addresses))], c.path)

@@ -61,7 +61,7 @@ func runAttacks(t *testing.T, memory int, all []clusterAttack) {
 			a.run(ctx, newAttacker(t, c))
 			t.Logf("%-24s %s; %s", a.name, l.latencies.reset(), checkPeakMemory(t, c, memory))
 			for i, p := range c.nodes {
-				if err := p.cmd.Process.Signal(noSignal); err != nil {
+				if err := p.Cmd.Process.Signal(noSignal); err != nil {
 					t.Fatalf("node %d has ended: %v\n%s", i+1, err, p.stderr)
 				}
 			}
@@ -94,11 +94,11 @@ func limitMemory(t *testing.T, p *nodeProcess, memory int) {
 	const groups = "/sys/fs/cgroup/memory"
 	dir, err := os.MkdirTemp(groups, "holdfast-attack-") //nolint:usetesting // cgroups must be created there
 	if err != nil {
-		t.Logf("no cgroup for process %d: %v", p.cmd.Process.Pid, err)
+		t.Logf("no cgroup for process %d: %v", p.Cmd.Process.Pid, err)
 		return
 	}
 	t.Cleanup(func() { os.Remove(dir) })
-	for file, value := range map[string]int{"memory.limit_in_bytes": memory, "cgroup.procs": p.cmd.Process.Pid} {
+	for file, value := range map[string]int{"memory.limit_in_bytes": memory, "cgroup.procs": p.Cmd.Process.Pid} {
 		if err := os.WriteFile(filepath.Join(dir, file), []byte(strconv.Itoa(value)), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -114,7 +114,7 @@ func checkPeakMemory(t *testing.T, c *processCluster, memory int) string {
 	for i, p := range c.nodes {
 		peak := peakMemory(t, p)
 		// Reset the peak; see clear_refs in proc(5).
-		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.cmd.Process.Pid), []byte("5"), 0o200); err != nil {
+		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.Cmd.Process.Pid), []byte("5"), 0o200); err != nil {
 			t.Errorf("node %d has ended: %v\n%s", i+1, err, p.stderr)
 			continue
 		}

@@ -112,7 +112,7 @@ func TestHungLocationDoesNotBlockShutdown(t *testing.T) {
 		}
 		return nil
 	})
-	defer time.AfterFunc(time.Minute, func() { node.cmd.Process.Kill() }).Stop()
+	defer time.AfterFunc(time.Minute, func() { node.Cmd.Process.Kill() }).Stop()
 	if code := node.stop(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("the node exits with %d, want 0", code)
 	}

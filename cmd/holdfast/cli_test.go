@@ -51,7 +51,7 @@ func TestStartupErrors(t *testing.T) {
 			if err == nil {
 				t.Fatalf("the binary started with %v, want it to fail", test.args)
 			}
-			if code := p.cmd.ProcessState.ExitCode(); code != exitFailure {
+			if code := p.Cmd.ProcessState.ExitCode(); code != exitFailure {
 				t.Errorf("exit code = %d, want %d", code, exitFailure)
 			}
 			if lines := strings.Count(err.Error(), "\n"); lines != 1 {
@@ -127,7 +127,7 @@ func TestSecondSignalAbortsShutdown(t *testing.T) {
 	defer conn.Close()
 	// A request with a missing body blocks the shutdown.
 	io.WriteString(conn, "POST /objects/Counter/a/increment HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n")
-	p.cmd.Process.Signal(syscall.SIGTERM)
+	p.Cmd.Process.Signal(syscall.SIGTERM)
 	p.stderr.await(t, "a second signal to exit immediately")
 	if code := p.stop(t, syscall.SIGTERM); code == 0 {
 		t.Error("exit code after a second signal = 0, want it to be an end by signal")

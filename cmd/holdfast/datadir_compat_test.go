@@ -20,9 +20,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-dev/holdfast"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/javascript"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
@@ -92,7 +93,7 @@ func TestOldDataDirectories(t *testing.T) {
 		t.Run(filepath.Base(archive), func(t *testing.T) {
 			t.Parallel()
 			dir, manifest := extractArchive(t, archive)
-			clustertest.Bubble(t, func(t *testing.T) {
+			clustersim.Bubble(t, func(t *testing.T) {
 				time.Sleep(time.Until(manifest.Started.Add(archiveAlarmDelay - time.Minute)))
 				c := openDataDirectories(t, dir, manifest.Nodes)
 				checkArchivedData(t, c, manifest)
@@ -101,7 +102,7 @@ func TestOldDataDirectories(t *testing.T) {
 	}
 }
 
-func checkArchivedData(t *testing.T, c *clustertest.Cluster, manifest archiveManifest) {
+func checkArchivedData(t *testing.T, c *clustersim.Cluster, manifest archiveManifest) {
 	t.Helper()
 	client, url := c.Client(), c.Node(manifest.Nodes[0]).URL()
 	timeDependent := regexp.MustCompile(`"remainingTtl":\d+`)
@@ -145,7 +146,7 @@ func extractArchive(t *testing.T, path string) (dir string, manifest archiveMani
 
 // openDataDirectories starts the named nodes on the real disk and a simulated network. A single node
 // runs standalone.
-func openDataDirectories(t *testing.T, dir string, names []string) *clustertest.Cluster {
+func openDataDirectories(t *testing.T, dir string, names []string) *clustersim.Cluster {
 	t.Helper()
 	check := func(err error) {
 		t.Helper()
@@ -157,15 +158,16 @@ func openDataDirectories(t *testing.T, dir string, names []string) *clustertest.
 	secret, err := os.ReadFile(keyFile)
 	check(err)
 	scripts := make(map[string]cmd.RunningExtension)
-	c := clustertest.New(t, 0, func(node string, config *holdfast.Config) {
-		config.Dir, config.Platform.FS, config.Platform.Control = filepath.Join(dir, node), nil, nil
+	c := clustersim.New(t, 0, func(node string, config *holdfast.Config) {
+		extras := internalnode.ExtrasOf(&config.Internal)
+		config.Dir, extras.FS, extras.Control = filepath.Join(dir, node), nil, nil
 		config.Classes = objects.Classes()
 		config.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
 		extension := javascript.Extend(cmd.Program{}, cmd.IOStreams{})
 		if len(names) == 1 {
 			check(config.Platform.PeerListener.Close())
-			check(config.Platform.Gossip.Shutdown())
-			config.Cluster, config.Platform.PeerListener, config.Platform.Gossip = nil, nil, nil
+			check(internalnode.ExtrasOf(&config.Internal).Gossip.Shutdown())
+			config.Cluster, config.Platform.PeerListener, internalnode.ExtrasOf(&config.Internal).Gossip = nil, nil, nil
 			var flags pflag.FlagSet
 			extension.AddFlags(&flags)
 			check(flags.Set("secrets-key-file", keyFile))
@@ -203,7 +205,7 @@ func TestWriteDataDirectories(t *testing.T) {
 // archive thus has data in the state store, and data that must be recovered from the log.
 func writeArchive(t *testing.T, kind string, nodes int) {
 	t.Helper()
-	shards := fmt.Sprint("--shards=", clustertest.Shards)
+	shards := fmt.Sprint("--shards=", clustersim.Shards)
 	c := prepareProcesses(t, nodes, shards)
 	program, err := binary()
 	if err != nil {

@@ -21,7 +21,7 @@ func extend(p cmd.Program, s cmd.IOStreams) cmd.Extension {
 	return &demoExtension{Extension: javascript.Extend(p, s)}
 }
 
-// demoExtension adds the demos to another extension, whose middleware takes precedence.
+// demoExtension adds the demos to another extension, whose routes take precedence.
 type demoExtension struct {
 	cmd.Extension
 
@@ -69,8 +69,8 @@ func (e *demoExtension) Configure(config *holdfast.Config) (cmd.RunningExtension
 	if err != nil {
 		return nil, err
 	}
-	workers := config.HTTP.Middleware
-	config.HTTP.Middleware = func(r *http.Request) http.Handler {
+	workers := config.HTTP.Route
+	config.HTTP.Route = func(r *http.Request) http.Handler {
 		if handler := workers(r); handler != nil {
 			return handler
 		}

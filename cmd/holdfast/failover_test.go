@@ -76,7 +76,7 @@ func (f *failoverTest) round(how failureMode, victim int) {
 	began := time.Now()
 	f.firsts.watch(objects, began)
 	f.gaps.reset()
-	if err := p.cmd.Process.Signal(how.signal); err != nil {
+	if err := p.Cmd.Process.Signal(how.signal); err != nil {
 		f.t.Fatal(err)
 	}
 	f.await("after %s of node %d", how.name, victim+1)
@@ -177,7 +177,7 @@ func (f *failoverTest) thaw(p *nodeProcess) {
 			}
 		})
 	}
-	if err := p.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+	if err := p.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		f.t.Fatal(err)
 	}
 	asking.Wait()

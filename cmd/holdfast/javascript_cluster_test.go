@@ -18,7 +18,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/javascript"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
@@ -30,7 +30,7 @@ var deployed = flag.Bool("deployed", false, "run the suite on the TypeScript cla
 
 // jsCluster is a simulated three-node cluster that accepts JavaScript deployments.
 type jsCluster struct {
-	*clustertest.Cluster
+	*clustersim.Cluster
 
 	t        *testing.T
 	attached map[string]cmd.RunningExtension
@@ -47,9 +47,9 @@ func withJSCluster(t *testing.T, test func(c *jsCluster)) {
 // heartbeat timeout, or 0 for the default.
 func runJSCluster(t *testing.T, heartbeat time.Duration, test func(c *jsCluster)) {
 	t.Helper()
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		c := &jsCluster{t: t, attached: make(map[string]cmd.RunningExtension)}
-		c.Cluster = clustertest.New(t, 0, func(node string, config *holdfast.Config) {
+		c.Cluster = clustersim.New(t, 0, func(node string, config *holdfast.Config) {
 			config.Log, config.Limits.IdleTimeout = slog.New(slog.DiscardHandler), time.Minute
 			config.Classes = map[string]actor.Class{}
 			attachment, err := javascript.Extend(cmd.Program{}, cmd.IOStreams{}).Configure(config)
@@ -57,7 +57,7 @@ func runJSCluster(t *testing.T, heartbeat time.Duration, test func(c *jsCluster)
 			t.Cleanup(attachment.Close)
 			c.attached[node] = attachment
 		})
-		c.Network.Default = clustertest.LinkConfig{} // no latency, because some test cases compare timestamps
+		c.Network.Default = clustersim.LinkConfig{} // no latency, because some test cases compare timestamps
 		c.Heartbeat = heartbeat
 		defer c.Close()
 		c.check(c.Form("a", "b", "c"))
@@ -80,7 +80,7 @@ func (c *jsCluster) attach(node string) {
 }
 
 // restart starts a node that was killed.
-func (c *jsCluster) restart(node *clustertest.Node) {
+func (c *jsCluster) restart(node *clustersim.Node) {
 	node.Start()
 	c.attach(node.Name())
 	c.check(c.Eventually("the cluster settles", time.Minute, func() error { return c.Settled("a", "b", "c") }))

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 )
 
 var kills = flag.Int("kills", 3, "how often TestKill kills the node")
@@ -49,7 +49,7 @@ func runTests(m *testing.M) int {
 	defer os.RemoveAll(testDir)
 	code := m.Run()
 	if code == 0 {
-		if err := clustertest.FindLeaks(); err != nil {
+		if err := clustersim.FindLeaks(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 )
 
 // The metrics reflect a failover. A room's owner loses power while a client is connected to the room
@@ -47,7 +47,7 @@ func TestClusterMetrics(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if s.OwnerOf(clustertest.ShardOf(id)) != "a" {
+			if s.OwnerOf(clustersim.ShardOf(id)) != "a" {
 				room = name
 			}
 		}
@@ -72,12 +72,12 @@ func TestClusterMetrics(t *testing.T) {
 		all := scrapes("a", "b", "c")
 		for i, one := range all {
 			one.want(t, fmt.Sprint("node ", i, " of a cluster"), map[string]float64{
-				"nodes_up": 3, `nodes{state="in"}`: 3, "control_has_leader": 1, "shards": clustertest.Shards,
-				"replicas": clustertest.Shards, "shards_under_replicated": 0, "shards_without_owner": 0, "ready": 1,
+				"nodes_up": 3, `nodes{state="in"}`: 3, "control_has_leader": 1, "shards": clustersim.Shards,
+				"replicas": clustersim.Shards, "shards_under_replicated": 0, "shards_without_owner": 0, "ready": 1,
 			})
 		}
 		for sample, want := range map[string]float64{
-			"shards_owned": clustertest.Shards, "control_leader": 1,
+			"shards_owned": clustersim.Shards, "control_leader": 1,
 			"shards_moving": 0, "sockets_awaiting_owner": 0,
 		} {
 			if got := sum(all, sample); got != want {
@@ -91,8 +91,8 @@ func TestClusterMetrics(t *testing.T) {
 		})
 		// Shards start on one node and are then replicated.
 		if sent, installed := sum(all, `rebalance_steps_total{outcome="ok",step="promote"}`), sum(all,
-			"ownerships_acquired_total"); sent < 2*clustertest.Shards || installed < clustertest.Shards {
-			t.Errorf("%v promotions and %v ownerships, want %v and %v at least", sent, installed, 2*clustertest.Shards, clustertest.Shards)
+			"ownerships_acquired_total"); sent < 2*clustersim.Shards || installed < clustersim.Shards {
+			t.Errorf("%v promotions and %v ownerships, want %v and %v at least", sent, installed, 2*clustersim.Shards, clustersim.Shards)
 		}
 
 		gone := ""
@@ -130,10 +130,10 @@ func TestClusterMetrics(t *testing.T) {
 		err = s.Eventually("metrics of two of three", time.Minute, func() error {
 			time.Sleep(time.Second) // scrapes are expensive
 			all := scrapes("a", left)
-			if got := sum(all, "shards_under_replicated"); got != clustertest.Shards {
-				return fmt.Errorf("%v shards are reduced, want %v", got, clustertest.Shards)
+			if got := sum(all, "shards_under_replicated"); got != clustersim.Shards {
+				return fmt.Errorf("%v shards are reduced, want %v", got, clustersim.Shards)
 			}
-			if sum(all, "sockets_awaiting_owner") != 0 || sum(all, "shards_owned") != clustertest.Shards || sum(all, "control_leader") != 1 {
+			if sum(all, "sockets_awaiting_owner") != 0 || sum(all, "shards_owned") != clustersim.Shards || sum(all, "control_leader") != 1 {
 				return errors.New("not all is served again")
 			}
 			for _, one := range all {

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
 	"github.com/holdfast-dev/holdfast/transport"
 )
@@ -72,9 +73,9 @@ func (d *fullDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 func TestFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemNode(t)
-		disk := &fullDisk{FS: m.cfg.Platform.FS}
+		disk := &fullDisk{FS: internalnode.ExtrasOf(&m.cfg.Internal).FS}
 		disk.free.Store(1 << 40)
-		m.cfg.Platform.FS = disk
+		internalnode.ExtrasOf(&m.cfg.Internal).FS = disk
 		m.start()
 		client := newClient(t, m.dial())
 		counter := m.object("Counter", "a")

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/history"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 )
 
 // crashDisk is an in-memory disk that takes snapshots just before syncs. Each snapshot holds the
@@ -131,9 +132,9 @@ func (r crashRun) run(t *testing.T) error {
 	t.Helper()
 	m := newMemNode(t)
 	disk := newCrashDisk()
-	m.cfg.Platform.FS = disk
+	internalnode.ExtrasOf(&m.cfg.Internal).FS = disk
 	if r.faults != nil {
-		m.cfg.Platform.Hooks.Host = func(c *host.Config) { c.Committer = faultyCommitter{c.Committer, r.faults} }
+		internalnode.ExtrasOf(&m.cfg.Internal).Host = func(c *host.Config) { c.Committer = faultyCommitter{c.Committer, r.faults} }
 	}
 	m.start()
 	h := &history.History{}
@@ -152,7 +153,7 @@ func (r crashRun) run(t *testing.T) error {
 	errs := []error{l.wait(), checkHistory(ctx, newClient(t, m.dial()), m.url, h.Copy())}
 	m.stop()
 
-	m.cfg.Platform.Hooks.Host = nil
+	internalnode.ExtrasOf(&m.cfg.Internal).Host = nil
 	for i, c := range disk.crashes {
 		if err := verifyCrash(ctx, t, m, c); err != nil {
 			errs = append(errs, fmt.Errorf("crash %d of %d, after %d writes: %w", i+1, len(disk.crashes), len(c.history), err))
@@ -166,7 +167,7 @@ func (r crashRun) run(t *testing.T) error {
 
 func verifyCrash(ctx context.Context, t *testing.T, m *testNode, c crashImage) error {
 	t.Helper()
-	m.cfg.Platform.FS = c.disk
+	internalnode.ExtrasOf(&m.cfg.Internal).FS = c.disk
 	if err := m.tryStart(); err != nil {
 		return err
 	}
@@ -267,8 +268,8 @@ func powerLossInSQL(t *testing.T, skipSync bool) error {
 	m, disk := newMemNode(t), newCrashDisk()
 	var state *store.Store
 	m.cfg.Shards, m.cfg.Classes = 1, map[string]actor.Class{"Table": newTable()}
-	m.cfg.Platform.FS = disk
-	m.cfg.Platform.Hooks.Opened = func(_ *cluster.Node, _ *host.Host, s *store.Store) { state = s }
+	internalnode.ExtrasOf(&m.cfg.Internal).FS = disk
+	internalnode.ExtrasOf(&m.cfg.Internal).Opened = func(_ *cluster.Node, _ *host.Host, s *store.Store) { state = s }
 	insert := func(ctx context.Context, call string) error {
 		_, err := tryHTTP(ctx, newClient(t, m.dial()), http.MethodPost, m.object("Table", "x")+"/?"+call, "")
 		return err
@@ -291,7 +292,7 @@ func powerLossInSQL(t *testing.T, skipSync bool) error {
 	}
 	m.stop()
 	for i, c := range disk.crashes {
-		m.cfg.Platform.FS = c.disk
+		internalnode.ExtrasOf(&m.cfg.Internal).FS = c.disk
 		m.start()
 		_, err := tryHTTP(t.Context(), newClient(t, m.dial()), http.MethodGet, m.object("Table", "x")+"/", "")
 		if err == nil {

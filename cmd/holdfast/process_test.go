@@ -1,12 +1,9 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,17 +13,19 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
 )
 
 // nodeProcess is a running holdfast binary.
 type nodeProcess struct {
-	cmd      *exec.Cmd
+	*localnode.Process
+
 	url      string // base URL
 	adminURL string // base URL
 	data     string // data directory, from the banner
 	banner   string
 	stderr   *safeBuffer
-	drained  sync.WaitGroup // tracks the goroutine that discards stdout after the banner
 }
 
 // startProcess runs the binary on ports that are free and waits until it is up.
@@ -79,66 +78,38 @@ func tryProcess(t *testing.T, args ...string) (*nodeProcess, error) {
 // runProcess starts cmd and waits for the node's banner.
 func runProcess(t *testing.T, cmd *exec.Cmd) (*nodeProcess, error) {
 	t.Helper()
-	p := &nodeProcess{cmd: cmd, stderr: &safeBuffer{}}
-	p.cmd.Stderr = p.stderr
-	stdout, err := p.cmd.StdoutPipe()
+	stderr := &safeBuffer{}
+	cmd.Stderr = stderr
+	process, banner, err := localnode.Serve(cmd)
+	if process == nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { process.Kill() })
+	p := &nodeProcess{Process: process, url: banner.URL, adminURL: banner.AdminURL, data: banner.Data, banner: banner.Text, stderr: stderr}
 	if err != nil {
-		t.Fatal(err)
+		return p, errors.New(stderr.String())
 	}
-	if err := p.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if p.cmd.ProcessState == nil {
-			p.kill(t)
-		}
-	})
-	lines := bufio.NewScanner(stdout)
-	up := false
-	for !up && lines.Scan() {
-		p.banner += lines.Text() + "\n"
-		key, value, _ := strings.Cut(strings.TrimSpace(lines.Text()), " ")
-		switch value = strings.TrimSpace(value); key {
-		case "clients":
-			p.url = value
-		case "admin":
-			p.adminURL = value
-		case "data":
-			p.data = value
-		case "try":
-			up = true
-		}
-	}
-	if !up {
-		p.cmd.Wait()
-		return p, errors.New(p.stderr.String())
-	}
-	p.drained.Go(func() { io.Copy(io.Discard, stdout) })
 	return p, nil
 }
 
 // kill sends SIGKILL and waits for the exit.
 func (p *nodeProcess) kill(t *testing.T) {
 	t.Helper()
-	if err := p.cmd.Process.Signal(syscall.SIGKILL); err != nil {
-		t.Fatalf("kill: %v\n%s", err, p.stderr)
-	}
-	p.wait()
+	p.stop(t, syscall.SIGKILL)
 }
 
 // stop sends a signal and returns the exit code.
 func (p *nodeProcess) stop(t *testing.T, signal syscall.Signal) int {
 	t.Helper()
-	if err := p.cmd.Process.Signal(signal); err != nil {
+	if err := p.Cmd.Process.Signal(signal); err != nil {
 		t.Fatalf("signal %v: %v\n%s", signal, err, p.stderr)
 	}
 	return p.wait()
 }
 
 func (p *nodeProcess) wait() int {
-	p.drained.Wait()
-	p.cmd.Wait()
-	return p.cmd.ProcessState.ExitCode()
+	p.Wait()
+	return p.Cmd.ProcessState.ExitCode()
 }
 
 // safeBuffer is a buffer that is safe for concurrent use.
@@ -239,15 +210,14 @@ func prepareProcesses(t *testing.T, n int, flags ...string) *processCluster {
 	if err := os.WriteFile(key, bytes.Repeat([]byte("k"), 32), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	net := fmt.Sprintf("127.%d.%d", 1+rand.IntN(254), rand.IntN(255))
-	host := func(i int) string { return fmt.Sprintf("%s.%d", net, i+1) }
+	subnet := strings.TrimSuffix(localnode.Loopback().String(), "1")
+	host := func(i int) string { return fmt.Sprint(subnet, i+1) }
 	c := &processCluster{nodes: make([]*nodeProcess, n), seeds: host(0) + "," + host(n/2) + "," + host(n-1)}
 	for i := range n {
-		args := append([]string{
-			"--name", fmt.Sprintf("node-%d", i+1), "--data", filepath.Join(dir, fmt.Sprint(i+1)),
-			"--http", host(i) + ":8080", "--admin", host(i) + ":8081", "--peer-addr", host(i) + ":7000", "--gossip", host(i) + ":7946",
-			"--cluster-key-file", key,
-		}, flags...)
+		args := append(localnode.Member{
+			Name: fmt.Sprintf("node-%d", i+1), Data: filepath.Join(dir, fmt.Sprint(i+1)), KeyFile: key,
+			HTTP: host(i) + ":8080", Admin: host(i) + ":8081", Peer: host(i) + ":7000", Gossip: host(i) + ":7946",
+		}.Flags(), flags...)
 		if i > 0 {
 			args = append(args, "--join", c.seeds)
 		}

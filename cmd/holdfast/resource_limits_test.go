@@ -120,14 +120,14 @@ func TestHeaderBurstStaysWithinMemoryLimit(t *testing.T) {
 	p := startWithMemoryMiB(t, mib)
 	conns := flood(t, p, 3000, "GET / HTTP/1.1\r\nHost: localhost\r\n")
 	wantHealthy(t, p, mib) // the node has accepted all earlier connections
-	if err := p.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := p.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	headers := shortFields(8000)
 	for _, conn := range conns {
 		_, _ = io.WriteString(conn, headers) // the node may have closed the connection
 	}
-	if err := p.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+	if err := p.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	// The node refuses requests while evicted connections still hold most of the budget.
@@ -223,7 +223,7 @@ func TestSocketsStayWithinMemoryLimit(t *testing.T) {
 // peakMemory returns the process's peak resident memory, excluding file-backed pages.
 func peakMemory(t *testing.T, p *nodeProcess) int {
 	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Cmd.Process.Pid))
 	if err != nil {
 		t.Skip(err) // not Linux
 	}

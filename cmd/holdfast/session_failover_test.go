@@ -36,7 +36,7 @@ func TestSessionsSurviveGatewayFailure(t *testing.T) {
 				stays.mustSend(t, i)
 			}
 			leaves.mustReceive(t, 5)
-			if err := c.nodes[2].cmd.Process.Signal(syscall.SIGKILL); err != nil {
+			if err := c.nodes[2].Cmd.Process.Signal(syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
 			c.nodes[2].wait()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -47,7 +47,7 @@ func (s *simulation) checkQuorums() error {
 			running[shard.Shard]++
 		}
 	}
-	for shard := range placement.ShardID(clustertest.Shards) {
+	for shard := range placement.ShardID(clustersim.Shards) {
 		if running[shard] <= placement.ReplicationFactor/2 {
 			return fmt.Errorf("%d replicas of shard %d run", running[shard], shard)
 		}
@@ -64,7 +64,7 @@ func (s *simulation) awaitOwners() error {
 		s.t.Logf("all shards had owners after %v", time.Since(began))
 		return nil
 	}
-	for shard := range placement.ShardID(clustertest.Shards) {
+	for shard := range placement.ShardID(clustersim.Shards) {
 		if s.OwnerOf(shard) == "" {
 			err = fmt.Errorf("%w\nshard %d:\n%s", err, shard, timeline(parseTimeline(s.trace.String(), "", int(shard)), began.Add(-maxOwnerless)))
 		}
@@ -139,7 +139,7 @@ func (s *simulation) checkReplicasEqual() error {
 	if err := s.sameIndexes(); err != nil {
 		return err // skip the expensive hashing until the indexes match
 	}
-	for shard := range placement.ShardID(clustertest.Shards) {
+	for shard := range placement.ShardID(clustersim.Shards) {
 		var first *replicaState
 		for _, name := range s.Up() {
 			state, err := replicaStateOf(s.Node(name).Internals(), shard)
@@ -189,7 +189,7 @@ type replicaState struct {
 }
 
 // replicaStateOf returns nil if the node holds no replica of the shard.
-func replicaStateOf(n clustertest.Internals, shard placement.ShardID) (*replicaState, error) {
+func replicaStateOf(n clustersim.Internals, shard placement.ShardID) (*replicaState, error) {
 	at := slices.IndexFunc(n.Cluster.Status().Shards, func(st group.Status) bool { return st.Shard == shard })
 	index, _, err := n.Store.Position(uint32(shard))
 	if err != nil || at < 0 {

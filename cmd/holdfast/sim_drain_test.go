@@ -13,7 +13,7 @@ import (
 	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -87,7 +87,7 @@ func drainUnderLoad(t *testing.T, s *simulation) error {
 		return err
 	}
 	// Each shard needs three callers and one callee.
-	names := make([][]string, clustertest.Shards)
+	names := make([][]string, clustersim.Shards)
 	ids, _ := s.Node("a").Internals().Host.IDs("Caller")
 	for i := range 100 {
 		name := fmt.Sprint("caller", i)
@@ -110,8 +110,8 @@ func drainUnderLoad(t *testing.T, s *simulation) error {
 	}
 	for shard, these := range names {
 		for i, gateway := range []string{"a", "b", "c"} {
-			call(gateway, these[i], "/run/"+these[3])                               // same shard
-			call(gateway, these[i], "/run/"+names[(shard+1)%clustertest.Shards][3]) // another shard
+			call(gateway, these[i], "/run/"+these[3])                              // same shard
+			call(gateway, these[i], "/run/"+names[(shard+1)%clustersim.Shards][3]) // another shard
 		}
 	}
 	time.Sleep(callerDelay / 2)
@@ -125,7 +125,7 @@ func drainUnderLoad(t *testing.T, s *simulation) error {
 	if err := <-drained; err != nil {
 		return err
 	}
-	for shard := range placement.ShardID(clustertest.Shards) {
+	for shard := range placement.ShardID(clustersim.Shards) {
 		if s.OwnerOf(shard) == owner {
 			return fmt.Errorf("%s is drained and owns shard %d", owner, shard)
 		}

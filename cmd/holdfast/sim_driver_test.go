@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -81,7 +81,7 @@ func (p *simDriver) runFaults(count int) {
 	p.pause(0)
 	for range count {
 		if seed, ok := p.plan.seedAt(p.round); ok {
-			p.sim.Random = clustertest.NewRand(seed)
+			p.sim.Random = clustersim.NewRand(seed)
 		}
 		p.round++
 		p.sim.coverage.startRound(p.round)
@@ -103,7 +103,7 @@ func (p *simDriver) healOldest() {
 }
 
 // setLinks changes the links between a node and all others.
-func (p *simDriver) setLinks(name string, out, in func(*clustertest.LinkConfig)) {
+func (p *simDriver) setLinks(name string, out, in func(*clustersim.LinkConfig)) {
 	for _, other := range p.sim.Names() {
 		if other == name {
 			continue
@@ -114,23 +114,23 @@ func (p *simDriver) setLinks(name string, out, in func(*clustertest.LinkConfig))
 }
 
 // degradeLinks is like setLinks, but logs the fault and returns a function that heals it.
-func (p *simDriver) degradeLinks(what, name string, out, in func(*clustertest.LinkConfig)) func() {
+func (p *simDriver) degradeLinks(what, name string, out, in func(*clustersim.LinkConfig)) func() {
 	p.logf("%s %s", name, what)
 	p.setLinks(name, out, in)
 	usual := p.sim.Network.Default
 	return func() {
 		p.logf("links of %s are healed", name)
-		p.setLinks(name, func(w *clustertest.LinkConfig) { *w = usual }, func(w *clustertest.LinkConfig) { *w = usual })
+		p.setLinks(name, func(w *clustersim.LinkConfig) { *w = usual }, func(w *clustersim.LinkConfig) { *w = usual })
 	}
 }
 
-func unchanged(*clustertest.LinkConfig)   {}
-func cutOff(w *clustertest.LinkConfig)    { w.Cut = true }
-func lossyLink(w *clustertest.LinkConfig) { w.Jitter, w.Loss = 40*time.Millisecond, 0.15 }
+func unchanged(*clustersim.LinkConfig)   {}
+func cutOff(w *clustersim.LinkConfig)    { w.Cut = true }
+func lossyLink(w *clustersim.LinkConfig) { w.Jitter, w.Loss = 40*time.Millisecond, 0.15 }
 
-func (p *simDriver) randomDelay() func(*clustertest.LinkConfig) {
+func (p *simDriver) randomDelay() func(*clustersim.LinkConfig) {
 	d := p.between(20*time.Millisecond, 450*time.Millisecond)
-	return func(w *clustertest.LinkConfig) { w.Delay = d }
+	return func(w *clustersim.LinkConfig) { w.Delay = d }
 }
 
 func (p *simDriver) isolate(name string) func() {
@@ -300,7 +300,7 @@ func (p *simDriver) removeOthers(stay []string) error {
 
 // checkDecommissioned checks that a decommissioned node holds no replicas. A node that never learned
 // of its decommission may keep its replicas, but must then refuse to restart.
-func (p *simDriver) checkDecommissioned(n *clustertest.Node) error {
+func (p *simDriver) checkDecommissioned(n *clustersim.Node) error {
 	err := p.sim.Eventually(n.Name()+" gives its replicas up", 10*time.Second, func() error {
 		if n.Running() != nil && len(n.Internals().Cluster.Status().Shards) > 0 {
 			return fmt.Errorf("it holds %d", len(n.Internals().Cluster.Status().Shards))

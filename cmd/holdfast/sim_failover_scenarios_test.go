@@ -12,7 +12,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -81,7 +81,7 @@ func (p *simDriver) chatHandover() error {
 		gateway, successor := loc.others[at], loc.others[1-at]
 		p.load.setGateways(gateway)
 		p.logf("%s owns %s; its link to gateway %s, and the link from there to %s, are delayed", loc.owner, loc.object, gateway, successor)
-		late := func(w *clustertest.LinkConfig) { w.Delay = 100 * time.Millisecond }
+		late := func(w *clustersim.LinkConfig) { w.Delay = 100 * time.Millisecond }
 		p.sim.Network.Set(loc.owner, gateway, late)
 		p.sim.Network.Set(gateway, successor, late)
 		time.Sleep(p.between(300*time.Millisecond, 500*time.Millisecond))

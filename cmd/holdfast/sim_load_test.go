@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 )
 
 // Size of a simulation's load.
@@ -104,7 +104,7 @@ type simClient struct {
 	load   *simLoad
 	id     int
 	random *rand.Rand
-	host   *clustertest.Host
+	host   *clustersim.Host
 	http   *http.Client
 	count  int
 }

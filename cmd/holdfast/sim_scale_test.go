@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
 	"github.com/holdfast-dev/holdfast/placement"
@@ -48,7 +48,7 @@ const (
 
 // largeCluster is a multi-zone cluster with event counters.
 type largeCluster struct {
-	*clustertest.Cluster
+	*clustersim.Cluster
 
 	t         *testing.T
 	elections atomic.Int64
@@ -59,7 +59,7 @@ type largeCluster struct {
 func newLargeCluster(t *testing.T, shards int) *largeCluster {
 	t.Helper()
 	l := &largeCluster{t: t}
-	l.Cluster = clustertest.New(t, 1, l.configure)
+	l.Cluster = clustersim.New(t, 1, l.configure)
 	l.Shards = shards
 	return l
 }
@@ -70,10 +70,9 @@ func (l *largeCluster) configure(node string, c *holdfast.Config) {
 	number, _ := strconv.Atoi(strings.TrimPrefix(node, "n"))
 	c.Cluster.Zone = fmt.Sprint("zone-", number%scaleZones)
 	c.Cluster.GracePeriod = scaleGrace
-	c.Platform.Hooks = internalnode.TestHooks{
-		Cluster: l.count,
-		Host:    func(c *host.Config) { c.Committer = batchRecorder{c.Committer, &l.first} },
-	}
+	extras := internalnode.ExtrasOf(&c.Internal)
+	extras.Cluster = l.count
+	extras.Host = func(c *host.Config) { c.Committer = batchRecorder{c.Committer, &l.first} }
 }
 
 func (l *largeCluster) count(c *cluster.Config) {
@@ -325,7 +324,7 @@ func TestLargeCluster(t *testing.T) {
 	sizes := sizesOf(t, *scaleNodes)
 	nodes := sizes[len(sizes)-1]
 	more := nodes + max(1, nodes/3)
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		l := newLargeCluster(t, *scaleShards)
 		defer l.Close()
 		l.measure(fmt.Sprintf("%d nodes form a cluster", nodes), func() error { return errors.Join(l.form(nodes), l.awaitBalanced(nodes)) })
@@ -394,7 +393,7 @@ func TestClusterScale(t *testing.T) {
 		"|---|---|---|---|---|---|---|---|---|---|",
 	}
 	for _, nodes := range sizesOf(t, *scaleNodes) {
-		clustertest.Bubble(t, func(t *testing.T) {
+		clustersim.Bubble(t, func(t *testing.T) {
 			l := newLargeCluster(t, *scaleShards)
 			defer l.Close()
 			formed := l.measure(fmt.Sprintf("%d nodes form", nodes), func() error { return errors.Join(l.form(nodes), l.awaitBalanced(nodes)) })

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	clusterfault "github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -167,9 +167,9 @@ func (p *simDriver) delayedResponses() error {
 		p.logf("%s owns %s", loc.owner, loc.object)
 		// The latency rises in two steps. A single step would leave a gap between two responses that
 		// exceeds the heartbeat timeout, and the owner would step down before it is isolated.
-		end := p.degradeLinks("has inbound latency", loc.owner, unchanged, func(w *clustertest.LinkConfig) { w.Delay = late / 2 })
+		end := p.degradeLinks("has inbound latency", loc.owner, unchanged, func(w *clustersim.LinkConfig) { w.Delay = late / 2 })
 		time.Sleep(late)
-		p.setLinks(loc.owner, unchanged, func(w *clustertest.LinkConfig) { w.Delay = late })
+		p.setLinks(loc.owner, unchanged, func(w *clustersim.LinkConfig) { w.Delay = late })
 		time.Sleep(p.between(600*time.Millisecond, time.Second))
 		p.setLinks(loc.owner, cutOff, unchanged)
 		time.Sleep(late - time.Millisecond)

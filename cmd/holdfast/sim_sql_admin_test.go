@@ -15,14 +15,14 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 )
 
 // tableCluster runs a test on three nodes, after inserting one row into the object Table/x. follower
 // is a node that does not own the object.
-func tableCluster(t *testing.T, test func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node)) {
+func tableCluster(t *testing.T, test func(t *testing.T, c *clustersim.Cluster, follower *clustersim.Node)) {
 	t.Helper()
-	clustertest.Run(t, 3, map[string]actor.Class{"Table": newTable()}, func(t *testing.T, c *clustertest.Cluster) {
+	clustersim.Run(t, 3, map[string]actor.Class{"Table": newTable()}, func(t *testing.T, c *clustersim.Cluster) {
 		post(t, c.Client(), c.Node("a").URL()+"/objects/Table/x/?first")
 		time.Sleep(5 * time.Second) // wait for the followers to apply the write
 		followers := slices.DeleteFunc(c.Names(), func(name string) bool { return name == c.Owner("Table", "x").Name() })
@@ -40,7 +40,7 @@ func (r slowReader) Read(p []byte) (int, error) {
 
 func TestSQLOperationsReachTheOwner(t *testing.T) {
 	t.Parallel()
-	tableCluster(t, func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {
+	tableCluster(t, func(t *testing.T, c *clustersim.Cluster, follower *clustersim.Node) {
 		t.Helper()
 		client, database := c.Client(), follower.AdminURL()+"/api/v1/object/sql/"
 		file, err := tryHTTP(t.Context(), client, http.MethodPost, database+"export?class=Table&name=x", "")
@@ -73,7 +73,7 @@ func TestSQLOperationsReachTheOwner(t *testing.T) {
 // stops only the damaged replica.
 func TestSQLDamageStopsTheReplica(t *testing.T) {
 	t.Parallel()
-	tableCluster(t, func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {
+	tableCluster(t, func(t *testing.T, c *clustersim.Cluster, follower *clustersim.Node) {
 		t.Helper()
 		client, object := c.Client(), c.Any().Object("Table", "x").ID()
 		damagePage(t, follower, object, 2)
@@ -99,7 +99,7 @@ func TestSQLDamageStopsTheReplica(t *testing.T) {
 }
 
 // damagePage overwrites a page of one replica while its node is stopped.
-func damagePage(t *testing.T, node *clustertest.Node, object actor.ID, number byte) {
+func damagePage(t *testing.T, node *clustersim.Node, object actor.ID, number byte) {
 	t.Helper()
 	dir := node.Internals().Cluster.StateDir()
 	node.Stop()

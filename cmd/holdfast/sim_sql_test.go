@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/actor/store"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 )
 
 // newTable returns a class whose POST handler stores its query string both in a SQL table and in
@@ -132,10 +132,10 @@ func runSQLFailover(t *testing.T, f injectedBugs) (err error) {
 		}
 		w := &tableWriters{simulation: s, client: newClient(t, s.Network.Dial), nodes: scenarioNodes()}
 		defer w.client.CloseIdleConnections()
-		for _, inject := range []func(owner *clustertest.Node) error{
-			func(n *clustertest.Node) error { n.Kill(); return w.restart(n) },
-			func(n *clustertest.Node) error { n.PowerOff(); return w.restart(n) },
-			func(n *clustertest.Node) error { _ = n.Shutdown(); return w.restart(n) },
+		for _, inject := range []func(owner *clustersim.Node) error{
+			func(n *clustersim.Node) error { n.Kill(); return w.restart(n) },
+			func(n *clustersim.Node) error { n.PowerOff(); return w.restart(n) },
+			func(n *clustersim.Node) error { _ = n.Shutdown(); return w.restart(n) },
 			w.replace,
 		} {
 			if err = w.run(inject); err != nil {
@@ -183,7 +183,7 @@ func (w *tableWriters) write(stop <-chan struct{}) {
 }
 
 // run applies a fault to the owner under load and then checks all replicas.
-func (w *tableWriters) run(inject func(owner *clustertest.Node) error) error {
+func (w *tableWriters) run(inject func(owner *clustersim.Node) error) error {
 	before, stop := len(w.acknowledged), make(chan struct{})
 	var writers sync.WaitGroup
 	for range 4 {
@@ -209,31 +209,31 @@ func (w *tableWriters) run(inject func(owner *clustertest.Node) error) error {
 	return w.Eventually("equal replicas with all that was acknowledged", w.Timeout(), w.check)
 }
 
-func (w *tableWriters) restart(n *clustertest.Node) error {
+func (w *tableWriters) restart(n *clustersim.Node) error {
 	time.Sleep(2 * time.Second)
 	n.StartAsync()
 	return n.Wait(w.Timeout())
 }
 
 // replace moves the replicas of a node to a new one.
-func (w *tableWriters) replace(old *clustertest.Node) error {
+func (w *tableWriters) replace(old *clustersim.Node) error {
 	fresh := w.Add("new", 0, scenarioNodes()...)
 	fresh.Start()
 	w.nodes[slices.Index(w.nodes, old.Name())] = fresh.Name()
 	return w.Eventually("a decommission", w.Timeout(), func() error {
-		_, err := fresh.Running().Decommission(context.Background(), old.Name(), false)
+		err := fresh.Running().Decommission(context.Background(), old.Name(), false)
 		return err
 	})
 }
 
 // owner returns the node that owns the table's shard. There is none if the shard has stopped.
-func (w *tableWriters) owner() (node *clustertest.Node, err error) {
+func (w *tableWriters) owner() (node *clustersim.Node, err error) {
 	object, err := w.object()
 	if err != nil {
 		return nil, err
 	}
 	err = w.Eventually("an owner", electionTimeout, func() error {
-		name := w.OwnerOf(clustertest.ShardOf(object))
+		name := w.OwnerOf(clustersim.ShardOf(object))
 		if name == "" {
 			return errors.New("there is none")
 		}

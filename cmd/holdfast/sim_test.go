@@ -17,7 +17,7 @@ import (
 	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	clusterfault "github.com/holdfast-dev/holdfast/cluster/fault"
 	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
@@ -25,7 +25,7 @@ import (
 
 // simulation is a cluster that runs in virtual time, together with the checkers that observe it.
 type simulation struct {
-	*clustertest.Cluster
+	*clustersim.Cluster
 
 	// Immutable.
 	t           *testing.T
@@ -66,7 +66,7 @@ func newSimulation(t *testing.T, seed uint64, f injectedBugs) *simulation {
 		t: t, started: time.Now(), history: &opHistory{}, watch: newSingleOwnerChecker(), generations: newHostGenerations(), bugs: f,
 		trace: &simLog{}, coverage: newCoverage(),
 	}
-	s.Cluster = clustertest.New(t, seed, s.configure)
+	s.Cluster = clustersim.New(t, seed, s.configure)
 	s.Network.Interrupted = func(host string, off bool) {
 		s.generations.advance(host, off)
 		if off {
@@ -89,16 +89,15 @@ func (s *simulation) configure(node string, c *holdfast.Config) {
 	if s.classes != nil {
 		s.classes(node, c.Classes)
 	}
-	c.Platform.Hooks = internalnode.TestHooks{
-		Cluster: func(c *cluster.Config) {
-			s.bugs.breakCluster(c)
-			s.coverage.watch(node, &c.Events)
-		},
-		Relay: s.bugs.breakRelay,
-		Host: func(c *host.Config) {
-			s.bugs.breakHost(c)
-			c.Committer = s.watched(node, c.Committer)
-		},
+	extras := internalnode.ExtrasOf(&c.Internal)
+	extras.Cluster = func(c *cluster.Config) {
+		s.bugs.breakCluster(c)
+		s.coverage.watch(node, &c.Events)
+	}
+	extras.Relay = s.bugs.breakRelay
+	extras.Host = func(c *host.Config) {
+		s.bugs.breakHost(c)
+		c.Committer = s.watched(node, c.Committer)
 	}
 }
 
@@ -110,7 +109,7 @@ func (s *simulation) watched(node string, c host.Committer) host.Committer {
 	return faultyCommitter{watched, s.bugs.commit}
 }
 
-func shardOfObject(object actor.ID) uint32 { return uint32(clustertest.ShardOf(object)) }
+func shardOfObject(object actor.ID) uint32 { return uint32(clustersim.ShardOf(object)) }
 
 var (
 	simSeeds = flag.Int("seeds", 12, "number of simulation runs")
@@ -158,7 +157,7 @@ func runPlan(t *testing.T, plan simPlan, f injectedBugs, script func(*simDriver)
 		return fmt.Sprintf("%s, seed %d, plan %s (node logs: %s)", t.Name(), plan.seed, plan, (&runError{trace: logs}).saveLog(t))
 	})
 	defer w.watchOutside()()
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		t.Cleanup(w.watchInside())
 		s := newSimulation(t, plan.seed, f)
 		s.trace = logs

@@ -38,12 +38,12 @@ func TestSocketsSurviveFailover(t *testing.T) {
 		p.open(failure.victim, max(1, *sockets/roomMembers))
 		p.chat(5)
 		victim := c.nodes[failure.victim]
-		if err := victim.cmd.Process.Signal(failure.signal); err != nil {
+		if err := victim.Cmd.Process.Signal(failure.signal); err != nil {
 			t.Fatal(err)
 		}
 		p.chat(5)
 		if failure.signal == syscall.SIGSTOP {
-			if err := victim.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+			if err := victim.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
 				t.Fatal(err)
 			}
 		} else {

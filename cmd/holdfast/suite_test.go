@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/objects/suite"
 )
 
@@ -78,7 +78,7 @@ func runOnCluster(t *testing.T, c suite.Case, heartbeat time.Duration, elapse fu
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSimulation(t, rand.Uint64(), injectedBugs{})
-			s.Network.Default, s.Heartbeat = clustertest.LinkConfig{}, heartbeat // no latency: some test cases compare timestamps
+			s.Network.Default, s.Heartbeat = clustersim.LinkConfig{}, heartbeat // no latency: some test cases compare timestamps
 			defer s.Close()
 			defer func() { skipped = t.Skipped() }()
 			if err := s.Form("a", "b", "c"); err != nil {

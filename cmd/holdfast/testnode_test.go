@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
 )
@@ -25,7 +25,7 @@ type testNode struct {
 	t   *testing.T
 	cfg holdfast.Config // has no listeners; tryStart adds new ones
 
-	network *clustertest.Network // nil if the node uses the real loopback network
+	network *clustersim.Network // nil if the node uses the real loopback network
 
 	node     *holdfast.Node
 	url      string
@@ -50,13 +50,13 @@ func newTestNode(t *testing.T) *testNode {
 func newMemNode(t *testing.T) *testNode {
 	t.Helper()
 	m := newTestNode(t)
-	m.network = clustertest.NewNetwork(0)
+	m.network = clustersim.NewNetwork(0)
 	m.cfg.Dir = "/data"
 	m.cfg.Shards = 4 // for a quick start
-	m.cfg.Platform = holdfast.Platform{
+	*internalnode.ExtrasOf(&m.cfg.Internal) = internalnode.Extras{
 		FS: vfs.NewMem(), Control: cluster.NewMemoryControlStore(),
 		// Make heartbeats rare. Otherwise, simulating days of virtual time would be slow.
-		Hooks: internalnode.TestHooks{Cluster: func(c *cluster.Config) { c.Bootstrap.HeartbeatTimeout = time.Hour }},
+		Cluster: func(c *cluster.Config) { c.Bootstrap.HeartbeatTimeout = time.Hour },
 	}
 	return m
 }

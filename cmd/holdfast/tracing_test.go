@@ -31,7 +31,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/tracing"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
@@ -173,7 +173,7 @@ func TestTraceReachesOTLPReceiver(t *testing.T) {
 	c.env = []string{"OTEL_EXPORTER_OTLP_ENDPOINT=" + collector.URL, "OTEL_TRACES_SAMPLER=parentbased_always_off", "OTEL_BSP_SCHEDULE_DELAY=50"}
 	c.startAll(t)
 	await(t, "deploy", func() error {
-		deploy := exec.Command(c.nodes[0].cmd.Path, "deploy", "testdata/tracing", "--admin", strings.TrimPrefix(c.nodes[0].adminURL, "http://"))
+		deploy := exec.Command(c.nodes[0].Cmd.Path, "deploy", "testdata/tracing", "--admin", strings.TrimPrefix(c.nodes[0].adminURL, "http://"))
 		if out, err := deploy.CombinedOutput(); err != nil {
 			return fmt.Errorf("%w\n%s", err, out)
 		}
@@ -245,11 +245,11 @@ func relayClass() actor.Class {
 // A program supplies its own provider, and its Go objects are on three different nodes.
 func TestTraceAcrossNodes(t *testing.T) {
 	t.Parallel()
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		recorder := tracetest.NewSpanRecorder()
 		sampler := sdktrace.ParentBased(sdktrace.NeverSample())
 		provider := sdktrace.NewTracerProvider(sdktrace.WithSampler(sampler), sdktrace.WithSpanProcessor(recorder))
-		c := clustertest.New(t, 0, func(_ string, config *holdfast.Config) {
+		c := clustersim.New(t, 0, func(_ string, config *holdfast.Config) {
 			config.Classes, config.Log, config.TracerProvider = map[string]actor.Class{"Caller": relayClass()}, slog.New(slog.DiscardHandler), provider
 		})
 		defer c.Close()

@@ -18,12 +18,13 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
 // projectClient calls the admin API of one project.
 type projectClient struct {
-	node     *cmd.AdminClient
+	node     *command.AdminClient
 	name     string
 	progress io.Writer
 }
@@ -184,9 +185,7 @@ func (pc *projectClient) pollTrial(ctx context.Context, timeout time.Duration, d
 		if over, err := done(now); over || err != nil {
 			return err
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, 50*time.Millisecond) {
 			return ctx.Err()
 		}
 	}
@@ -212,7 +211,7 @@ func projectCommand(
 	s cmd.IOStreams, c *cobra.Command, run func(ctx context.Context, p *projectClient, args []string) error,
 ) *cobra.Command {
 	name := c.Flags().String("project", "", "project name; optional if the cluster has only one project")
-	return cmd.AdminCommand(s, c, func(ctx context.Context, node *cmd.AdminClient, args []string) error {
+	return command.Admin(command.Streams(s), c, func(ctx context.Context, node *command.AdminClient, args []string) error {
 		p := &projectClient{node: node, name: *name, progress: s.Stderr}
 		if p.name == "" {
 			var names []string

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd"
+	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
 func writeTestFile(t *testing.T, name, text string) {
@@ -192,7 +192,7 @@ func TestRestoreAfterKeyRotation(t *testing.T) {
 	c.stop(0)
 	c.writeKeys("n")
 	writeTestFile(t, oldKeyFile, strings.Repeat("k", 32))
-	oldKey, err := holdfast.NewKey([]byte(strings.Repeat("k", 32)))
+	oldKey, err := link.NewCredentials([]byte(strings.Repeat("k", 32)))
 	if err != nil {
 		t.Fatal(err)
 	}

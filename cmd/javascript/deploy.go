@@ -57,14 +57,14 @@ func newDeployCommand(s cmd.IOStreams) *cobra.Command {
 	flags.BoolVar(&d.dryRun, "dry-run", false, "build and validate locally without contacting a node")
 	flags.BoolVar(&d.allowUnsupported, "allow-unsupported", false,
 		"deploy despite unknown keys and unsupported bindings, which throw when they are used")
-	return cmd.AdminCommand(s, c, func(ctx context.Context, node *cmd.AdminClient, args []string) error {
+	return command.Admin(command.Streams(s), c, func(ctx context.Context, node *command.AdminClient, args []string) error {
 		var dir string
 		dir, d.options.Main = projectPath(args)
 		return d.run(ctx, node, dir)
 	})
 }
 
-func (d *deployCommand) run(ctx context.Context, node *cmd.AdminClient, dir string) error {
+func (d *deployCommand) run(ctx context.Context, node *command.AdminClient, dir string) error {
 	if len(d.message) > deployments.MaxMessageBytes {
 		return command.Usage(fmt.Errorf("--message has %d bytes; the limit is %d", len(d.message), deployments.MaxMessageBytes))
 	}

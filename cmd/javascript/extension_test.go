@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
@@ -69,7 +70,7 @@ func TestRestartWithEditedMigrationIsRejected(t *testing.T) {
 			if got := get(t, "http://"+node.HTTPAddr().String()+"/?id=a"); got != step.count {
 				t.Errorf("count with %q = %q, want %s", step.migrations, got, step.count)
 			}
-			for metadata, changed := node.Metadata(); len(metadata) == 0; metadata, changed = node.Metadata() {
+			for metadata, changed := (*internalnode.Node)(node).Cluster().Metadata(); len(metadata) == 0; metadata, changed = (*internalnode.Node)(node).Cluster().Metadata() {
 				<-changed // the node records its migrations in the background
 			}
 		}

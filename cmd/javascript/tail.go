@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/cmd/internal/devserver"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 func newTailCommand(s cmd.IOStreams) *cobra.Command {
@@ -79,9 +80,7 @@ func (pc *projectClient) tail(ctx context.Context, s cmd.IOStreams, query url.Va
 		if len(now.Entries) > 0 {
 			continue
 		}
-		select {
-		case <-time.After(deployments.TailInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, deployments.TailInterval) {
 			return ctx.Err()
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd"
+	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/cmd/internal/devserver"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
 )
@@ -68,7 +69,7 @@ func TestTail(t *testing.T) {
 func TestTailEscapesControlCharacters(t *testing.T) {
 	for _, asJSON := range []bool{false, true} {
 		var out strings.Builder
-		pc := &projectClient{node: new(cmd.AdminClient)}
+		pc := &projectClient{node: new(command.AdminClient)}
 		pc.node.JSON = asJSON
 		entry := deployments.LogEntry{Text: "\x1b[2J\u009b\u202e"}
 		err := pc.printEntry(t.Context(), testStreams(&out, &out), devserver.NewConsoleLogger(&out).Handler(), entry)

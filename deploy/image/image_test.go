@@ -3,18 +3,19 @@ package main
 import (
 	"archive/tar"
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
 // buildBinary builds a small static program for Linux.
@@ -74,14 +75,6 @@ func unpack(t *testing.T, archive []byte) map[string]entry {
 	}
 }
 
-func decode[T any](t *testing.T, content []byte) (v T) {
-	t.Helper()
-	if err := json.Unmarshal(content, &v); err != nil {
-		t.Fatalf("%v in %s", err, content)
-	}
-	return v
-}
-
 // Builds in different directories produce identical images.
 func TestReproducible(t *testing.T) {
 	args := []string{"-name", "localhost/holdfast:test", "-version", "v1.2.3", "-arch", runtime.GOARCH}
@@ -101,49 +94,34 @@ func TestReproducible(t *testing.T) {
 	if err != nil || bytes.Equal(first, dated) || strings.Contains(stdoutDated, digest) {
 		t.Errorf("SOURCE_DATE_EPOCH changed nothing: %q, %v", stdoutDated, err)
 	}
-	for name, e := range unpack(t, dated) {
-		if e.header.ModTime.Unix() != 1795460127 {
-			t.Errorf("%s has modification time %v, want SOURCE_DATE_EPOCH", name, e.header.ModTime)
-		}
-	}
 }
 
-// The OCI index and the Docker manifest describe the same image, with correct digests.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
 func TestArchive(t *testing.T) {
 	for _, arch := range []string{"amd64", "arm64"} {
 		binary := buildBinary(t, arch)
-		archive, _, err := makeImage(t, "", "-name", "localhost/holdfast:test", "-version", "v1.2.3", "-arch", arch, "-binary", binary)
+		archive, _, err := makeImage(t, "1795460127", "-name", "localhost/holdfast:test", "-version", "v1.2.3", "-arch", arch, "-binary", binary)
 		if err != nil {
 			t.Fatal(err)
 		}
-		files := unpack(t, archive)
-		blob := func(d blobDescriptor) []byte {
-			content := files[d.path()].content
-			sum := sha256.Sum256(content)
-			if d.Digest != "sha256:"+hex.EncodeToString(sum[:]) || d.Size != len(content) {
-				t.Errorf("%s of %d bytes points to %x of %d bytes", d.Digest, d.Size, sum, len(content))
+		open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(archive)), nil }
+		image := must(tarball.Image(open, new(must(name.NewTag("localhost/holdfast:test")))))
+		if err := validate.Image(image); err != nil {
+			t.Error(err)
+		}
+		c, root := must(image.ConfigFile()), unpack(t, must(io.ReadAll(mutate.Extract(image))))
+		for path, e := range root {
+			if e.header.ModTime.Unix() != 1795460127 {
+				t.Errorf("%s has modification time %v, want SOURCE_DATE_EPOCH", path, e.header.ModTime)
 			}
-			return content
 		}
-		i := decode[imageIndex](t, files["index.json"].content)
-		if len(i.Manifests) != 1 || i.Manifests[0].Platform.Architecture != arch ||
-			i.Manifests[0].Annotations["io.containerd.image.name"] != "localhost/holdfast:test" {
-			t.Fatalf("index = %+v", i)
-		}
-		m := decode[manifest](t, blob(i.Manifests[0]))
-		c := decode[imageConfig](t, blob(m.Config))
-		d := decode[[]dockerManifest](t, files["manifest.json"].content)
-		if len(d) != 1 || d[0].RepoTags[0] != "localhost/holdfast:test" || d[0].Config != m.Config.path() || len(d[0].Layers) != len(m.Layers) {
-			t.Fatalf("manifest.json = %+v, and the OCI manifest %+v", d, m)
-		}
-		root := make(map[string]entry)
-		for n, l := range m.Layers {
-			if c.RootFS.DiffIDs[n] != l.Digest || d[0].Layers[n] != l.path() {
-				t.Errorf("layer %d is %s, %s and %s", n, l.Digest, c.RootFS.DiffIDs[n], d[0].Layers[n])
-			}
-			maps.Copy(root, unpack(t, blob(l)))
-		}
-		program, data := root["holdfast"], root["data/"]
+		program, data := root["holdfast"], root["data"]
 		want, err := os.ReadFile(binary)
 		if err != nil {
 			t.Fatal(err)

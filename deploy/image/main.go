@@ -1,5 +1,7 @@
 // Command image packages a static binary as a container image without a container engine. The
 // output is reproducible and works with docker load, podman load, ctr image import and skopeo.
+//
+// It is a module of its own, so that programs that embed Holdfast do not depend on its libraries.
 package main
 
 import (
@@ -21,7 +23,7 @@ func main() {
 	}
 }
 
-// run writes the archive and prints the manifest digest.
+// run writes the archive and prints the image's ID.
 func run(args []string, lookupEnv func(string) (string, bool), stdout io.Writer) error {
 	flags := flag.NewFlagSet("image", flag.ContinueOnError)
 	flags.SetOutput(stdout)

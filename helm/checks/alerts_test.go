@@ -294,7 +294,7 @@ func TestAlertEdgeCases(t *testing.T) {
 		{"HoldfastShardsWithoutOwner", without("32x90"), nil},
 		{"HoldfastRebalanceStalled", leaving("9x90"), []float64{1}},
 		{"HoldfastRebalanceStalled", leaving("0+1x90"), nil},
-		{"HoldfastRebalanceStalled", down, nil}, // covered by HoldfastNodeDown
+		{"HoldfastRebalanceStalled", down, nil},                                  // covered by HoldfastNodeDown
 		{"HoldfastBackupBehind", restorable("0x90", "0x90"), []float64{90 * 60}}, // no node knows a restorable time
 		{"HoldfastErrors", few, []float64{0.5}},
 		{"HoldfastManyErrors", few, nil}, // too little traffic to page

@@ -33,7 +33,7 @@ type rule struct {
 const nothing = "-"
 
 // leaves are the packages that every layer may use. They depend on nothing else in this module.
-const leaves = "internal/draft"
+const leaves = "internal/draft internal/field internal/retry internal/peerrpc"
 
 var rules = []rule{
 	{packages: leaves, only: nothing},
@@ -41,7 +41,7 @@ var rules = []rule{
 	// The top-level layers, from the bottom up.
 	{packages: "placement", only: nothing, never: "net os time math/rand log"},
 	{packages: "actor", only: nothing, never: "github.com/hashicorp github.com/gorilla"},
-	{packages: "cluster", except: "cluster/clustertest", only: "placement"},
+	{packages: "cluster", except: "cluster/clustertest cluster/clustersim", only: "placement"},
 	{packages: "transport", only: "actor placement", never: "github.com/hashicorp"},
 	{packages: "objects", only: "actor"},
 	{packages: ". internal", never: "cmd github.com/spf13"},

@@ -22,9 +22,10 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -47,7 +48,7 @@ func (s *pausedStream) Read(p []byte) (int, error) {
 // counts start from it, with its metadata, alarms and idempotency records.
 func TestFullBackup(t *testing.T) {
 	inBubble(t, func(t *testing.T, location string) {
-		c := startCluster(t, "abc", clustertest.Shards, func(*holdfast.Config) {})
+		c := startCluster(t, "abc", clustersim.Shards, func(*holdfast.Config) {})
 		defer c.Close()
 		const keyed, alarmed, large = objects, objects + 1, objects + 2
 		c.call(http.MethodPost, keyed, "", "Idempotency-Key", "once")
@@ -58,12 +59,12 @@ func TestFullBackup(t *testing.T) {
 		via := slices.DeleteFunc(c.Names(), func(name string) bool { return name == victim.Name() })[0]
 		load := c.startLoad(via)
 		time.Sleep(3 * time.Second)
-		if err := victim.Running().PutMetadata(t.Context(), "project/shop", 0, []byte("v1")); err != nil {
+		if err := (*internalnode.Node)(victim.Running()).Cluster().WriteMetadata(t.Context(), "project/shop", 0, []byte("v1")); err != nil {
 			t.Fatal(err)
 		}
 		before, attempts := load.before(time.Now()), 0
 		source := adminSource{c: c, url: c.Node(via).AdminURL() + "/api/v1", wrap: func(shard int, stream io.ReadCloser) io.ReadCloser {
-			if placement.ShardID(shard) != clustertest.ShardOf(object) {
+			if placement.ShardID(shard) != clustersim.ShardOf(object) {
 				return stream
 			}
 			attempts++
@@ -74,7 +75,7 @@ func TestFullBackup(t *testing.T) {
 		if err != nil || attempts < 2 {
 			t.Fatalf("Create = %v after %d attempts for the interrupted shard, want success after a retry", err, attempts)
 		}
-		oldMetadata, _ := c.Any().Metadata()
+		oldMetadata, _ := (*internalnode.Node)(c.Any()).Cluster().Metadata()
 		c.Close()
 
 		for nodes, shards := range map[string]int{"vwxyz": 8, "z": 1} {
@@ -91,7 +92,7 @@ func TestFullBackup(t *testing.T) {
 			if count := r.call(http.MethodPost, keyed, "", "Idempotency-Key", "once"); count != 1 {
 				t.Errorf("on %s, a retried request gives the count %d, want 1", nodes, count)
 			}
-			metadata, _ := r.Any().Metadata()
+			metadata, _ := (*internalnode.Node)(r.Any()).Cluster().Metadata()
 			if got := metadata["project/shop"]; string(got.Body) != "v1" || got.Revision <= oldMetadata["project/shop"].Revision {
 				t.Errorf("on %s, the metadata is %+v, want v1 with a revision above that of %+v", nodes, got, oldMetadata)
 			}
@@ -138,7 +139,7 @@ func TestIsolatedOwnerServesNoSnapshot(t *testing.T) {
 // time has exactly the writes and the metadata from before that time.
 func TestContinuousBackup(t *testing.T) {
 	inBubble(t, func(t *testing.T, location string) {
-		c := startCluster(t, "abc", clustertest.Shards, continuously(location))
+		c := startCluster(t, "abc", clustersim.Shards, continuously(location))
 		defer c.Close()
 		time.Sleep(2 * rpo)
 		states := make(map[time.Time][objects]int)
@@ -151,7 +152,7 @@ func TestContinuousBackup(t *testing.T) {
 			return now
 		}
 		early := step()
-		if err := c.Any().PutMetadata(t.Context(), "project/shop", 0, []byte("v1")); err != nil {
+		if err := (*internalnode.Node)(c.Any()).Cluster().WriteMetadata(t.Context(), "project/shop", 0, []byte("v1")); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -194,7 +195,7 @@ func TestContinuousBackup(t *testing.T) {
 		for at, want := range states {
 			r := startCluster(t, "z", 8, restoring(holdfast.RestoreConfig{Location: location, At: at}))
 			r.expect(want)
-			if metadata, _ := r.Any().Metadata(); (len(metadata) == 0) != at.Equal(early) {
+			if metadata, _ := (*internalnode.Node)(r.Any()).Cluster().Metadata(); (len(metadata) == 0) != at.Equal(early) {
 				t.Errorf("at %v the metadata is %v", at, metadata)
 			}
 			r.Close()
@@ -269,8 +270,8 @@ func TestMetadataChangesDuringOutage(t *testing.T) {
 		versions := map[string]time.Time{"": time.Now()}
 		for _, version := range []string{"v1", "v2"} {
 			time.Sleep(time.Second)
-			metadata, _ := c.Any().Metadata()
-			if err := c.Any().PutMetadata(t.Context(), "project/shop", metadata["project/shop"].Revision, []byte(version)); err != nil {
+			metadata, _ := (*internalnode.Node)(c.Any()).Cluster().Metadata()
+			if err := (*internalnode.Node)(c.Any()).Cluster().WriteMetadata(t.Context(), "project/shop", metadata["project/shop"].Revision, []byte(version)); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
@@ -285,7 +286,7 @@ func TestMetadataChangesDuringOutage(t *testing.T) {
 		c.Close()
 		for want, at := range versions {
 			r := startCluster(t, "z", 1, restoring(holdfast.RestoreConfig{Location: location, At: at}))
-			if metadata, _ := r.Any().Metadata(); string(metadata["project/shop"].Body) != want {
+			if metadata, _ := (*internalnode.Node)(r.Any()).Cluster().Metadata(); string(metadata["project/shop"].Body) != want {
 				t.Errorf("at %v the metadata is %q, want %q", at, metadata["project/shop"].Body, want)
 			}
 			r.Close()
@@ -299,7 +300,8 @@ func TestBackupAcrossRecovery(t *testing.T) {
 		var survivor cluster.Config
 		c := startCluster(t, "abc", 2, func(cfg *holdfast.Config) {
 			if continuously(location)(cfg); cfg.Name == "a" {
-				survivor = cluster.Config{Dir: cfg.Dir, FS: cfg.Platform.FS, Control: cfg.Platform.Control, Log: cfg.Log}
+				extras := internalnode.ExtrasOf(&cfg.Internal)
+				survivor = cluster.Config{Dir: cfg.Dir, FS: extras.FS, Control: extras.Control, Log: cfg.Log}
 			}
 		})
 		defer c.Close()
@@ -450,7 +452,7 @@ func TestRestoreObject(t *testing.T) {
 		point, err := from.Resolve(t.Context(), archive.Selection{At: good, Object: &id})
 		var stream bytes.Buffer
 		if err == nil {
-			err = from.ExportObject(t.Context(), point, store.Config{Dir: "state", FS: clustertest.NewDisk()}, &stream, nil)
+			err = from.ExportObject(t.Context(), point, store.Config{Dir: "state", FS: clustersim.NewDisk()}, &stream, nil)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -521,11 +523,11 @@ func TestInterruptedRestore(t *testing.T) {
 		time.Sleep(rpo)
 		c.Close()
 		from := &holdfast.RestoreConfig{Location: location}
-		var interrupted *clustertest.Disk
+		var interrupted *clustersim.Disk
 		var r testCluster
 		r = newCluster(t, 4, func(cfg *holdfast.Config) {
 			cfg.Restore = from
-			cfg.Platform.Hooks.Cluster = func(cfg *cluster.Config) {
+			internalnode.ExtrasOf(&cfg.Internal).Cluster = func(cfg *cluster.Config) {
 				if seed := cfg.Bootstrap.Seed; seed != nil && interrupted == nil {
 					cfg.Bootstrap.Seed = func(ctx context.Context, dir string, shards int) (cluster.Seed, error) {
 						_, err := seed(ctx, dir, shards)
@@ -594,7 +596,7 @@ func TestOldNodesAreRefused(t *testing.T) {
 		}
 		c.Node("b").StartAsync()
 		time.Sleep(time.Minute)
-		if nodes := c.Node("a").Running().Overview(t.Context()).Nodes; len(nodes) != 1 {
+		if nodes := (*internalnode.Node)(c.Node("a").Running()).Cluster().Overview(t.Context()).Nodes; len(nodes) != 1 {
 			t.Errorf("the restored cluster has the nodes %+v, want only its own", nodes)
 		}
 		if log, _ := os.ReadFile(logFile.Name()); !bytes.Contains(log, []byte("restored from a backup")) {

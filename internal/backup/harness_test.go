@@ -18,7 +18,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 )
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	if m.Run() != 0 {
 		return
 	}
-	if err := clustertest.FindLeaks(); err != nil {
+	if err := clustersim.FindLeaks(); err != nil {
 		panic(err)
 	}
 }
@@ -91,7 +91,7 @@ const (
 
 // testCluster is a simulated cluster of journals.
 type testCluster struct {
-	*clustertest.Cluster
+	*clustersim.Cluster
 
 	t      *testing.T
 	client *http.Client
@@ -99,7 +99,7 @@ type testCluster struct {
 
 func newCluster(t *testing.T, shards int, configure func(*holdfast.Config)) testCluster {
 	t.Helper()
-	c := clustertest.New(t, 1, func(_ string, cfg *holdfast.Config) {
+	c := clustersim.New(t, 1, func(_ string, cfg *holdfast.Config) {
 		cfg.Classes, cfg.Log = map[string]actor.Class{"Journal": {New: newJournal}}, slog.New(slog.DiscardHandler)
 		if os.Getenv("BACKUP_TEST_LOG") != "" {
 			cfg.Log = slog.New(slog.NewTextHandler(t.Output(), nil)).With("node", cfg.Name)
@@ -310,5 +310,5 @@ func inBubble(t *testing.T, test func(t *testing.T, location string)) {
 	}
 	t.Parallel()
 	location := t.TempDir()
-	clustertest.Bubble(t, func(t *testing.T) { t.Helper(); test(t, location) })
+	clustersim.Bubble(t, func(t *testing.T) { t.Helper(); test(t, location) })
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 )
 
@@ -90,7 +90,7 @@ func TestDamageIsRepaired(t *testing.T) {
 func TestNodeWithoutBackup(t *testing.T) {
 	inBubble(t, func(t *testing.T, _ string) {
 		location, without := newMemoryLocation(), ""
-		c := startCluster(t, "abc", clustertest.Shards, func(cfg *holdfast.Config) {
+		c := startCluster(t, "abc", clustersim.Shards, func(cfg *holdfast.Config) {
 			if cfg.Name != without {
 				location.use(cfg, holdfast.BackupConfig{})
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 )
 
 // memoryLocation is a blob.Store with faults. Unlike a directory, it can hang in virtual time.
@@ -58,7 +59,7 @@ func (s *locationState) names(text string) []string {
 // use makes a node back up to the location.
 func (l *memoryLocation) use(cfg *holdfast.Config, schedule holdfast.BackupConfig) {
 	schedule.Location = "memory"
-	cfg.Backup, cfg.Platform.Hooks.Backup = &schedule, func(cfg *backup.Config) { cfg.Store = l }
+	cfg.Backup, internalnode.ExtrasOf(&cfg.Internal).Backup = &schedule, func(cfg *backup.Config) { cfg.Store = l }
 }
 
 // snapshot returns an archive with the current files and without faults. The caller must close it.

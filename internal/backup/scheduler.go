@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/clock"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -35,24 +36,29 @@ type scheduler struct {
 	faults  fault.Set
 
 	// Owned by the job in progress, or else by run.
-	backupRetry, pruneRetry backoff
+	backupRetry, pruneRetry attempts
 	pruneDue                bool               // the log may have files that no backup needs
 	repaired                []archive.Position // by shard: the newest positions before the last backup
 
 	fullFailures, pruneFailures atomic.Uint64
 }
 
-// backoff doubles the pause before each further attempt.
-type backoff struct {
-	pause time.Duration
+// attempts spaces out the repetitions of a job.
+type attempts struct {
+	count int
 	until time.Time
 }
 
-func (b *backoff) elapsed() bool { return !time.Now().Before(b.until) }
+func (a *attempts) elapsed() bool { return !time.Now().Before(a.until) }
 
-func (b *backoff) extend(first time.Duration) {
-	b.pause = min(max(2*b.pause, first), maxFailurePause)
-	b.until = time.Now().Add(b.pause)
+// pause returns the time between the last attempt and the next.
+func (a *attempts) pause(first time.Duration) time.Duration {
+	return retry.Backoff{First: first, Max: maxFailurePause}.After(a.count)
+}
+
+func (a *attempts) extend(first time.Duration) {
+	a.count++
+	a.until = time.Now().Add(a.pause(first))
 }
 
 // job is the work that a check has found. It runs beside further checks.
@@ -147,7 +153,7 @@ func (s *scheduler) due(catalog *archive.Catalog, point *archive.Point, err erro
 // admit removes from a job what must wait, and reports whether anything is left.
 func (s *scheduler) admit(j *job) bool {
 	if j.reason == "" {
-		s.backupRetry.pause = 0
+		s.backupRetry.count = 0
 	}
 	if !s.backupRetry.elapsed() {
 		j.reason = ""
@@ -173,14 +179,14 @@ func (s *scheduler) work(ctx context.Context, j job) {
 	s.backupRetry.extend(s.checkPeriod()) // also after a success, until a check finds that it has helped
 	if err != nil {
 		s.fullFailures.Add(1)
-		s.log.Error("scheduled backup failed", "error", err, "retry_in", s.backupRetry.pause)
+		s.log.Error("scheduled backup failed", "error", err, "retry_in", s.backupRetry.pause(s.checkPeriod()))
 		return
 	}
 	if j.reason == "interval" {
-		s.backupRetry.pause = 0
+		s.backupRetry.count = 0
 	}
 	// Backups that repeated gaps make necessary take at most half of the time.
-	s.backupRetry.until = time.Now().Add(min(max(s.backupRetry.pause, time.Since(began)), s.cfg.Interval))
+	s.backupRetry.until = time.Now().Add(min(max(s.backupRetry.pause(s.checkPeriod()), time.Since(began)), s.cfg.Interval))
 	s.repaired = make([]archive.Position, b.Shards)
 	for shard := range s.repaired {
 		s.repaired[shard] = j.catalog.Newest(shard)
@@ -191,10 +197,10 @@ func (s *scheduler) work(ctx context.Context, j job) {
 func (s *scheduler) prune(ctx context.Context, expired []string) {
 	err := s.archive.Prune(ctx, s.node.HistoryID(), s.node.Shards(), expired)
 	if s.pruneDue = err != nil; err == nil || ctx.Err() != nil {
-		s.pruneRetry = backoff{until: time.Now().Add(s.checkPeriod())}
+		s.pruneRetry = attempts{until: time.Now().Add(s.checkPeriod())}
 		return
 	}
 	s.pruneFailures.Add(1)
 	s.pruneRetry.extend(s.checkPeriod())
-	s.log.Warn("could not delete expired backups", "error", err, "retry_in", s.pruneRetry.pause)
+	s.log.Warn("could not delete expired backups", "error", err, "retry_in", s.pruneRetry.pause(s.checkPeriod()))
 }

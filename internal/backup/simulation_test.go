@@ -17,12 +17,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -55,12 +56,12 @@ func (w *wallClocks) set(offset time.Duration, nodes ...string) {
 // use also dates log entries by the clock of their leader, which applies them first. Raft reads the true time.
 func (w *wallClocks) use(cfg *holdfast.Config) {
 	node := cfg.Name
-	cfg.Platform.Hooks.WallClock = func() time.Time {
+	internalnode.ExtrasOf(&cfg.Internal).WallClock = func() time.Time {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return time.Now().Add(w.offsets[node])
 	}
-	cfg.Platform.Hooks.Cluster = func(cfg *cluster.Config) {
+	internalnode.ExtrasOf(&cfg.Internal).Cluster = func(cfg *cluster.Config) {
 		applied := cfg.Events.WithDefaults().EntryApplied
 		cfg.Events.EntryApplied = func(shard placement.ShardID, e group.AppliedEntry) {
 			w.mu.Lock()
@@ -131,15 +132,15 @@ type simulation struct {
 
 func simulate(t *testing.T, seed uint64, bugs ...fault.Fault) (violation error) {
 	t.Helper()
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		s := &simulation{location: newMemoryLocation(), clocks: newWallClocks()}
-		s.testCluster = startCluster(t, "abc", clustertest.Shards, func(cfg *holdfast.Config) {
+		s.testCluster = startCluster(t, "abc", clustersim.Shards, func(cfg *holdfast.Config) {
 			s.location.use(cfg, holdfast.BackupConfig{Interval: 4 * time.Minute, Retention: 2 * time.Minute})
 			s.clocks.use(cfg)
-			cfg.Platform.Hooks.Backup = func(cfg *backup.Config) { cfg.Store, cfg.Faults = s.location, fault.Of(bugs...) }
+			internalnode.ExtrasOf(&cfg.Internal).Backup = func(cfg *backup.Config) { cfg.Store, cfg.Faults = s.location, fault.Of(bugs...) }
 		})
 		defer s.Close()
-		s.Random = clustertest.NewRand(seed)
+		s.Random = clustersim.NewRand(seed)
 		s.load = s.startLoad(s.Names()...)
 		defer s.load.stop()
 		violation = s.run()

@@ -15,8 +15,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/client"
 )
@@ -97,7 +98,7 @@ func TestSessionsEndWithTheirHistory(t *testing.T) {
 				return err
 			}
 			var stream bytes.Buffer
-			exportErr := from.ExportObject(s.t.Context(), point, store.Config{Dir: "state", FS: clustertest.NewDisk()}, &stream, nil)
+			exportErr := from.ExportObject(s.t.Context(), point, store.Config{Dir: "state", FS: clustersim.NewDisk()}, &stream, nil)
 			_, err = s.try(http.MethodPost, s.Node("a").AdminURL()+"/api/v1/object/import?class=Journal&name=0&replace=true", &stream)
 			return errors.Join(exportErr, err)
 		},
@@ -125,7 +126,8 @@ func TestSessionsEndWithTheirHistory(t *testing.T) {
 					continuously(location)(cfg)
 					cfg.Restore = s.restore
 					if cfg.Name == "c" {
-						s.offline = cluster.Config{Dir: cfg.Dir, FS: cfg.Platform.FS, Control: cfg.Platform.Control, Log: cfg.Log}
+						extras := internalnode.ExtrasOf(&cfg.Internal)
+						s.offline = cluster.Config{Dir: cfg.Dir, FS: extras.FS, Control: extras.Control, Log: cfg.Log}
 					}
 				})
 				defer s.Close()

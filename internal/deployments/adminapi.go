@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/secrets"
 	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
@@ -123,7 +123,7 @@ func toAdminError(err error) error {
 		{errMigrationFailed, http.StatusConflict, "migration_failed"},
 		{errDatabaseUnavailable, http.StatusServiceUnavailable, "unavailable"},
 		{errNoBundle, http.StatusNotFound, "no_bundle"},
-		{holdfast.ErrMetadataRejected, http.StatusConflict, "rejected"},
+		{cluster.ErrMetadataRejected, http.StatusConflict, "rejected"},
 		{actor.ErrNotOwner, http.StatusServiceUnavailable, "unavailable"},
 		{actor.ErrOutcomeUnknown, http.StatusServiceUnavailable, "unknown"},
 		{context.DeadlineExceeded, http.StatusServiceUnavailable, "unknown"},
@@ -268,7 +268,7 @@ func (c *Controller) getTrial(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, node := range c.host.node.Overview(r.Context()).Nodes {
+	for _, node := range c.host.cluster().Overview(r.Context()).Nodes {
 		name := string(node.Name)
 		if node.Alive && !slices.ContainsFunc(t.Reports, func(r TrialLoadReport) bool { return r.Node == name }) {
 			t.Pending = append(t.Pending, name)

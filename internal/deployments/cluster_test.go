@@ -13,20 +13,20 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // testCluster is a cluster of controllers in virtual time.
 type testCluster struct {
-	*clustertest.Cluster
+	*clustersim.Cluster
 
 	t           *testing.T
 	http        *http.Client
-	entry       *clustertest.Node // gets the test's requests
-	deployments map[string]int    // the last deployment number of each project
-	rollback    bool              // deployments are rollbacks
+	entry       *clustersim.Node // gets the test's requests
+	deployments map[string]int   // the last deployment number of each project
+	rollback    bool             // deployments are rollbacks
 	controllers map[string]*Controller
 }
 
@@ -36,7 +36,7 @@ func runCluster(t *testing.T, nodes string, test func(c *testCluster), changes .
 	if testing.Short() {
 		t.Skip("starts a cluster")
 	}
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		c := startCluster(t, nodes, changes...)
 		defer c.Close()
 		test(c)
@@ -47,7 +47,7 @@ func runCluster(t *testing.T, nodes string, test func(c *testCluster), changes .
 func startCluster(t *testing.T, nodes string, changes ...func(*holdfast.Config)) *testCluster {
 	t.Helper()
 	c := &testCluster{t: t, deployments: make(map[string]int), controllers: make(map[string]*Controller)}
-	c.Cluster = clustertest.New(t, 1, func(node string, config *holdfast.Config) {
+	c.Cluster = clustersim.New(t, 1, func(node string, config *holdfast.Config) {
 		config.Log, config.Shards = slog.New(slog.DiscardHandler), 4 // few shards make idle minutes cheap
 		config.Classes = map[string]actor.Class{}
 		for _, change := range changes {

@@ -13,7 +13,9 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/internal/secrets"
+	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
 // Controller serves the deployment endpoints of the admin API and keeps its node running the
@@ -32,7 +34,8 @@ type Controller struct {
 // NewController adds the controller's handlers and log capture to config. Secrets are encrypted
 // with key, and are unavailable if key is nil. Call Attach once the node has started.
 func NewController(config *holdfast.Config, options ScriptHostOptions, key *holdfast.Key) (*Controller, error) {
-	ring := secrets.NewKeyring(key)
+	credentials := (*link.Credentials)(key)
+	ring := secrets.NewKeyring(credentials)
 	if _, err := ring.Keys(); err != nil { // the first call makes the keyring remember the initial keys
 		return nil, err
 	}
@@ -49,10 +52,11 @@ func NewController(config *holdfast.Config, options ScriptHostOptions, key *hold
 	if config.Problems = c.reconciler.Problems; own != nil {
 		config.Problems = func() []string { return slices.Concat(own(), c.reconciler.Problems()) }
 	}
-	config.AdminHandlers = c.adminHandlers()
-	maps.Copy(config.AdminHandlers, host.inspectHandlers(c.registry.fetchByPrefix))
+	extras := node.ExtrasOf(&config.Internal)
+	extras.AdminHandlers = c.adminHandlers()
+	maps.Copy(extras.AdminHandlers, host.inspectHandlers(c.registry.fetchByPrefix))
 	if key != nil {
-		key.OnRotation(c.reencrypt)
+		credentials.OnRotation(c.reencrypt)
 	}
 	return c, nil
 }
@@ -70,8 +74,8 @@ func (c *Controller) reencrypt() error {
 }
 
 // Attach starts the controller and waits up to 10 s for the deployed projects to load.
-func (c *Controller) Attach(ctx context.Context, node *holdfast.Node) error {
-	if err := c.host.Attach(node); err != nil {
+func (c *Controller) Attach(ctx context.Context, started *holdfast.Node) error {
+	if err := c.host.Attach(started); err != nil {
 		return err
 	}
 	c.hasNode.Store(true)

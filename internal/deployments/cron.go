@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 )
 
@@ -30,7 +31,7 @@ func (h cronHost) Crons(project string) (expressions []string, ready bool) {
 }
 
 // ClockTrusted implements builtin.CronHost.
-func (h cronHost) ClockTrusted() bool { return h.node.ClockTrusted() }
+func (h cronHost) ClockTrusted() bool { return h.components().Clock().Trusted() }
 
 // StartCron implements builtin.CronHost.
 func (h cronHost) StartCron(project, expression string, scheduled time.Time) {
@@ -49,7 +50,7 @@ func (h cronHost) StartCron(project, expression string, scheduled time.Time) {
 // schedule agrees with this node, and then every resyncInterval. It returns when the host closes.
 func (h cronHost) keepSynced() {
 	var again <-chan time.Time
-	for retry := minRetryDelay; ; {
+	for failures := 0; ; {
 		select {
 		case <-h.activated:
 		case <-again:
@@ -58,13 +59,15 @@ func (h cronHost) keepSynced() {
 		}
 		err := h.sync()
 		if err == nil {
-			again, retry = time.After(resyncInterval), minRetryDelay
+			again, failures = time.After(resyncInterval), 0
 			continue
 		}
-		if retry == maxRetryDelay && !errors.Is(err, actor.ErrClosing) { // nodes normally disagree for a moment
+		failures++
+		pause := retry.Backoff{First: minRetryDelay, Max: maxRetryDelay}.After(failures)
+		if pause == maxRetryDelay && !errors.Is(err, actor.ErrClosing) { // nodes normally disagree for a moment
 			h.log.Warn("could not update the cron schedules; retrying", "error", err)
 		}
-		again, retry = time.After(retry), min(2*retry, maxRetryDelay)
+		again = time.After(pause)
 	}
 }
 

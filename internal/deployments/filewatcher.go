@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/transport/reload"
 )
@@ -64,7 +65,7 @@ func (f *FileWatcher) Attach(ctx context.Context, node *holdfast.Node) error {
 	if err := f.host.Attach(node); err != nil {
 		return err
 	}
-	if _, err := checkAppliedMigrations(node, f.first); err != nil {
+	if _, err := checkAppliedMigrations(f.host.cluster(), f.first); err != nil {
 		return fmt.Errorf("--script %s: %w", f.file, err)
 	}
 	if err := f.run(ctx, f.first); err != nil && !errors.Is(err, errDatabaseUnavailable) {
@@ -129,8 +130,8 @@ func (f *FileWatcher) watch(ctx context.Context) {
 func (f *FileWatcher) record(ctx context.Context, b *bundle.Bundle) (done bool) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // reloads wait for this call
 	defer cancel()
-	err := recordAppliedMigrations(ctx, f.host.node, b)
-	if errors.Is(err, ErrOrphanedObjects) || errors.Is(err, holdfast.ErrMetadataRejected) {
+	err := recordAppliedMigrations(ctx, f.host.cluster(), b)
+	if errors.Is(err, ErrOrphanedObjects) || errors.Is(err, cluster.ErrMetadataRejected) {
 		f.host.log.Warn("could not record the bundle's migrations", "file", f.file, "error", err)
 		return true
 	}

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/cluster"
 )
 
 // 'holdfast tail' polls one node, but objects run on all of them. A subscription is therefore
@@ -82,7 +82,7 @@ func (l tailSubscription) active() bool {
 	return left > 0 && left <= 2*subscriptionTTL
 }
 
-func activeSubscriptions(metadata map[string]holdfast.Metadata) map[string]tailSubscription {
+func activeSubscriptions(metadata map[string]cluster.Metadata) map[string]tailSubscription {
 	all := make(map[string]tailSubscription)
 	for name, item := range metadata {
 		var l tailSubscription
@@ -137,12 +137,12 @@ func (s logTailService) subscribe(r *http.Request) (any, error) {
 		}
 		l.Object = object.ID().String()
 	}
-	metadata, _ := s.host.node.Metadata()
+	metadata, _ := s.host.cluster().Metadata()
 	now := activeSubscriptions(metadata)
 	for name, item := range metadata { // remove expired subscriptions
 		if id, ok := strings.CutPrefix(name, subscriptionPrefix); ok && now[id] == (tailSubscription{}) {
-			err := s.host.node.PutMetadata(r.Context(), name, item.Revision, nil)
-			if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
+			err := s.host.cluster().WriteMetadata(r.Context(), name, item.Revision, nil)
+			if err != nil && !errors.Is(err, cluster.ErrMetadataConflict) {
 				return nil, err
 			}
 		}
@@ -157,7 +157,7 @@ func (s logTailService) renew(ctx context.Context, id string, l tailSubscription
 	if err != nil {
 		return err
 	}
-	return s.host.node.PutMetadata(ctx, subscriptionPrefix+id, revision, body)
+	return s.host.cluster().WriteMetadata(ctx, subscriptionPrefix+id, revision, body)
 }
 
 // poll returns the next entries and renews the subscription.
@@ -167,10 +167,10 @@ func (s logTailService) poll(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, adminError(http.StatusBadRequest, "bad_number", "'from' must be a number: the 'next' field of the previous response.")
 	}
-	metadata, _ := s.host.node.Metadata()
+	metadata, _ := s.host.cluster().Metadata()
 	if l, ok := activeSubscriptions(metadata)[id]; ok && time.Until(l.Until) < subscriptionTTL/2 {
 		err := s.renew(r.Context(), id, l, metadata[subscriptionPrefix+id].Revision)
-		if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
+		if err != nil && !errors.Is(err, cluster.ErrMetadataConflict) {
 			return nil, err
 		}
 	}
@@ -179,8 +179,8 @@ func (s logTailService) poll(r *http.Request) (any, error) {
 
 func (s logTailService) unsubscribe(r *http.Request) (any, error) {
 	name := subscriptionPrefix + r.PathValue("session")
-	metadata, _ := s.host.node.Metadata()
-	return struct{}{}, s.host.node.PutMetadata(r.Context(), name, metadata[name].Revision, nil)
+	metadata, _ := s.host.cluster().Metadata()
+	return struct{}{}, s.host.cluster().WriteMetadata(r.Context(), name, metadata[name].Revision, nil)
 }
 
 // LogEntry is a log line of an object or a Worker.

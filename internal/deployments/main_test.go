@@ -5,12 +5,12 @@ import (
 	"os"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 )
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if err := clustertest.FindLeaks(); code == 0 && err != nil {
+	if err := clustersim.FindLeaks(); code == 0 && err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}

@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
@@ -74,7 +74,7 @@ type appliedMigrations struct {
 // checkAppliedMigrations applies [CheckRollback] to the recorded bundle and b, and returns the
 // metadata entry. It accepts b if there is no readable record of the same project. It uses this
 // node's copy of the metadata, so it needs no quorum.
-func checkAppliedMigrations(node *holdfast.Node, b *bundle.Bundle) (entry holdfast.Metadata, err error) {
+func checkAppliedMigrations(node *cluster.Node, b *bundle.Bundle) (entry cluster.Metadata, err error) {
 	metadata, _ := node.Metadata()
 	entry = metadata[scriptEntry]
 	var last appliedMigrations
@@ -85,7 +85,7 @@ func checkAppliedMigrations(node *holdfast.Node, b *bundle.Bundle) (entry holdfa
 }
 
 // recordAppliedMigrations makes b the recorded bundle, if it passes checkAppliedMigrations.
-func recordAppliedMigrations(ctx context.Context, node *holdfast.Node, b *bundle.Bundle) error {
+func recordAppliedMigrations(ctx context.Context, node *cluster.Node, b *bundle.Bundle) error {
 	entry, err := checkAppliedMigrations(node, b)
 	if err != nil {
 		return err
@@ -94,5 +94,5 @@ func recordAppliedMigrations(ctx context.Context, node *holdfast.Node, b *bundle
 	if err != nil || bytes.Equal(body, entry.Body) {
 		return err
 	}
-	return node.PutMetadata(ctx, scriptEntry, entry.Revision, body)
+	return node.WriteMetadata(ctx, scriptEntry, entry.Revision, body)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/secrets"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
@@ -26,11 +27,11 @@ type projectStore struct {
 const projectPrefix = secrets.ProjectPrefix
 
 func (r projectStore) project(name string) (*Project, error) {
-	metadata, _ := r.host.node.Metadata()
+	metadata, _ := r.host.cluster().Metadata()
 	return projectOf(metadata[projectPrefix+name])
 }
 
-func projectOf(item holdfast.Metadata) (*Project, error) {
+func projectOf(item cluster.Metadata) (*Project, error) {
 	p, err := decodeProject(item.Body)
 	if err != nil {
 		return nil, err
@@ -41,7 +42,7 @@ func projectOf(item holdfast.Metadata) (*Project, error) {
 
 func (r projectStore) names() []string {
 	names := []string{}
-	metadata, _ := r.host.node.Metadata()
+	metadata, _ := r.host.cluster().Metadata()
 	for name := range metadata {
 		if project, ok := strings.CutPrefix(name, projectPrefix); ok {
 			names = append(names, project)
@@ -56,7 +57,7 @@ func (r projectStore) names() []string {
 // result.
 func (r projectStore) update(ctx context.Context, name string, change func(p *Project) error) (*Project, error) {
 	for {
-		metadata, _ := r.host.node.Metadata()
+		metadata, _ := r.host.cluster().Metadata()
 		item := metadata[projectPrefix+name]
 		p, err := projectOf(item)
 		if err != nil {
@@ -72,8 +73,8 @@ func (r projectStore) update(ctx context.Context, name string, change func(p *Pr
 		if bytes.Equal(body, item.Body) {
 			return p, nil
 		}
-		err = r.host.node.PutMetadata(ctx, projectPrefix+name, item.Revision, body)
-		if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
+		err = r.host.cluster().WriteMetadata(ctx, projectPrefix+name, item.Revision, body)
+		if err != nil && !errors.Is(err, cluster.ErrMetadataConflict) {
 			return nil, err
 		}
 		if waitErr := r.awaitNewer(ctx, name, item.Revision); err == nil || waitErr != nil {
@@ -108,7 +109,7 @@ func (r projectStore) awaitNewer(ctx context.Context, name string, revision uint
 	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
 	for {
-		metadata, changed := r.host.node.Metadata()
+		metadata, changed := r.host.cluster().Metadata()
 		if metadata[projectPrefix+name].Revision != revision {
 			return nil
 		}

@@ -10,8 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/internal/secrets"
 )
 
@@ -43,16 +44,17 @@ const (
 )
 
 func (rc *reconciler) run(ctx context.Context) {
-	retry := minRetryDelay
+	failures := 0
 	for ctx.Err() == nil {
-		metadata, changed := rc.host.node.Metadata()
+		metadata, changed := rc.host.cluster().Metadata()
 		rc.capture.setSubscriptions(activeSubscriptions(metadata))
 		pause := resyncInterval
 		if err := rc.reconcile(ctx, metadata); err == nil {
-			retry = minRetryDelay
+			failures = 0
 		} else if ctx.Err() == nil {
 			rc.host.log.Error("could not apply the deployed projects; retrying", "error", err)
-			pause, retry = retry, min(2*retry, maxRetryDelay)
+			failures++
+			pause = retry.Backoff{First: minRetryDelay, Max: maxRetryDelay}.After(failures)
 		}
 		timer := time.NewTimer(pause)
 		select {
@@ -64,7 +66,7 @@ func (rc *reconciler) run(ctx context.Context) {
 	}
 }
 
-func (rc *reconciler) reconcile(ctx context.Context, metadata map[string]holdfast.Metadata) error {
+func (rc *reconciler) reconcile(ctx context.Context, metadata map[string]cluster.Metadata) error {
 	projects := make(map[string]*Project)
 	var errs []error
 	for name, item := range metadata {

@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -89,10 +90,11 @@ func TestStartWithClockAhead(t *testing.T) {
 	const month = 30 * 24 * time.Hour
 	dir, location := t.TempDir(), t.TempDir()
 	startAt := func(at time.Duration, test func(c *testCluster)) {
-		clustertest.Bubble(t, func(t *testing.T) {
+		clustersim.Bubble(t, func(t *testing.T) {
 			time.Sleep(at)
 			c := startCluster(t, "a", func(cfg *holdfast.Config) {
-				cfg.Dir, cfg.Platform.FS, cfg.Platform.Control = dir, nil, nil
+				extras := internalnode.ExtrasOf(&cfg.Internal)
+				cfg.Dir, extras.FS, extras.Control = dir, nil, nil
 				cfg.Backup = &holdfast.BackupConfig{Location: location, Interval: time.Minute, Retention: time.Hour}
 			})
 			defer c.Close()

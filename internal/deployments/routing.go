@@ -52,7 +52,7 @@ func (h *ScriptHost) route(r *http.Request) http.Handler {
 	if handler == nil {
 		handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.serveWorker(w, r, project, key) })
 	}
-	return holdfast.Worker{Name: project, Handler: handler}
+	return transport.Worker{Name: project, Handler: handler}
 }
 
 // exposesClass reports whether a project without a Worker has the class.

@@ -20,7 +20,10 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/activity"
+	"github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
@@ -113,8 +116,8 @@ type ScriptHostOptions struct {
 	Development bool
 }
 
-// NewScriptHost returns a host without projects, and sets the middleware, the admin handlers, the
-// readiness check and the shutdown hook of config. Call Attach once the node has started.
+// NewScriptHost returns a host without projects, and sets the route, the admin handlers, the
+// readiness check and FinishWork of config. Call Attach once the node has started.
 func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHost {
 	// Workers run in UTC. The engine reads TZ once, when it creates its first VM. Make Go read the
 	// original TZ first, so that log timestamps keep the local time zone.
@@ -122,7 +125,7 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	_ = os.Setenv("TZ", "UTC0") // fails only for an invalid name
 	var h *ScriptHost
 	usageOf := func(limit events.Limit) func(used, capacity int64) {
-		return func(used, capacity int64) { h.node.ReportUsage(limit, used, capacity) } // no script runs before Attach
+		return func(used, capacity int64) { h.components().Host().ReportUsage(limit, used, capacity) } // no script runs before Attach
 	}
 	fetch := outbound.Config{
 		Allow: options.FetchAllow, Dial: options.FetchDial,
@@ -144,7 +147,9 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 	h.active.Store(new([]runningReleases))
 	h.reserved.Store(new([]routeReservation))
 	h.ctx, h.cancel = context.WithCancel(context.Background())
-	config.HTTP.Middleware, config.AdminHandlers = h.route, h.inspectHandlers(nil)
+	config.HTTP.Route = h.route
+	extras := node.ExtrasOf(&config.Internal)
+	extras.AdminHandlers, extras.FormatScriptValue = h.inspectHandlers(nil), h.runtime.FormatValue
 	finishOwn := config.FinishWork
 	config.FinishWork = func(ctx context.Context) {
 		h.runtime.AwaitWorkers(ctx)
@@ -167,12 +172,19 @@ func NewScriptHost(config *holdfast.Config, options ScriptHostOptions) *ScriptHo
 
 // Attach connects the host to its started node. It registers the system classes at once, because
 // other nodes may need the bundles and databases in this node's shards to load their projects.
-func (h *ScriptHost) Attach(node *holdfast.Node) error {
-	h.node = node
-	h.runtime.LimitHeaps(node.HeapLimit(), node.AddHeapBytes)
+func (h *ScriptHost) Attach(started *holdfast.Node) error {
+	h.node = started
+	budget := h.components().Budget() // heaps are outside the Go heap, and may take half of the budget
+	h.runtime.LimitHeaps(budget.Limit()/2, func(delta int64) { budget.Add(membudget.Heaps, delta) })
 	h.crons.Go(cronHost{h}.keepSynced)
-	return node.SetClasses(h.systemClasses)
+	return started.SetClasses(h.systemClasses)
 }
+
+// components returns the parts of the node that its stable API does not expose.
+func (h *ScriptHost) components() *node.Node { return (*node.Node)(h.node) }
+
+// cluster returns the node's replication layer, which holds the metadata.
+func (h *ScriptHost) cluster() *cluster.Node { return h.components().Cluster() }
 
 func (h *ScriptHost) markReady() { h.readyOnce.Do(func() { close(h.ready) }) }
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/objects/js/builtin"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/js/project"
@@ -193,13 +193,13 @@ func TestBundleFileAppliesD1Migrations(t *testing.T) {
 		t.Skip("starts a cluster")
 	}
 	file := filepath.Join(t.TempDir(), "app.bundle")
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		c := &testCluster{t: t}
 		packed, err := newProject("app", evalWorker, d1Store("CREATE TABLE IF NOT EXISTS t (v); INSERT INTO t VALUES (1)")).Pack()
 		c.check(err)
 		c.check(WriteFile(file, packed))
 		watchers := make(map[string]*FileWatcher)
-		c.Cluster = clustertest.New(t, 1, func(node string, config *holdfast.Config) {
+		c.Cluster = clustersim.New(t, 1, func(node string, config *holdfast.Config) {
 			config.Log, config.Shards = slog.New(slog.DiscardHandler), 4
 			config.Classes = map[string]actor.Class{}
 			watchers[node], err = NewFileWatcher(config, ScriptHostOptions{}, file)
@@ -213,7 +213,7 @@ func TestBundleFileAppliesD1Migrations(t *testing.T) {
 		for _, node := range c.Names() {
 			c.check(watchers[node].Attach(t.Context(), c.Node(node).Running()))
 		}
-		if err := c.Node("a").Running().Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "JavaScript") {
+		if err := c.Node("a").Running().Ready(); err == nil || !strings.Contains(err.Error(), "JavaScript") {
 			t.Errorf("Ready() = %v on a node that does not run the bundle, want that as the reason", err)
 		}
 		c.Heal()
@@ -223,7 +223,7 @@ func TestBundleFileAppliesD1Migrations(t *testing.T) {
 				if _, got := c.eval("", `env.DB.prepare("SELECT v FROM t").raw()`); got != "[[1]]" {
 					return fmt.Errorf("the rows are %s", got)
 				}
-				return c.entry.Running().Ready(t.Context())
+				return c.entry.Running().Ready()
 			}))
 		}
 	})

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
@@ -77,20 +77,20 @@ func (t target) path() string {
 
 // A testCluster is three nodes in virtual time that run the interpreters.
 type testCluster struct {
-	*clustertest.Cluster
+	*clustersim.Cluster
 
 	t           *testing.T
 	http        *http.Client
-	owner       *clustertest.Node // owns the object of every program
-	gateway     *clustertest.Node // a node other than the owner
-	deployments map[string]int    // number of deployments, by project name
+	owner       *clustersim.Node // owns the object of every program
+	gateway     *clustersim.Node // a node other than the owner
+	deployments map[string]int   // number of deployments, by project name
 }
 
 // runBatch runs programs side by side on a new cluster, and returns their histories.
 func runBatch(t *testing.T, f fault, programs []program) []history {
 	t.Helper()
 	histories := make([]history, len(programs))
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		ctx := t.Context()
 		c := &testCluster{t: t, deployments: make(map[string]int)}
 		defer func() { c.Close() }()
@@ -143,7 +143,7 @@ func (c *testCluster) check(err error) {
 
 func (c *testCluster) start() {
 	controllers := make(map[string]*deployments.Controller)
-	c.Cluster = clustertest.New(c.t, *seedFlag, func(node string, config *holdfast.Config) {
+	c.Cluster = clustersim.New(c.t, *seedFlag, func(node string, config *holdfast.Config) {
 		config.Log = slog.New(slog.DiscardHandler)
 		if *logFlag {
 			config.Log = slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("at", node)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
@@ -38,7 +38,7 @@ func TestWorkerWaitsForOwnerToLoadClass(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a whole cluster")
 	}
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		c := &testCluster{t: t, deployments: make(map[string]int)}
 		defer func() { c.Close() }()
 		c.start()

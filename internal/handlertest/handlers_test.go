@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 )
 
 var (
@@ -25,7 +25,7 @@ const batchSize = 250
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if err := clustertest.FindLeaks(); code == 0 && err != nil {
+	if err := clustersim.FindLeaks(); code == 0 && err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}

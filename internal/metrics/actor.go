@@ -34,10 +34,10 @@ func (m *Registry) addActivations(e *events.Hooks) {
 		"Migrations of an object's storage to the current class version, by outcome.", "outcome", outcomes())
 	migration := m.histogram("migration_duration_seconds", "Duration of Class.Migrate.", latencyBuckets())
 
-	hooks := m.classCounters2("before_deactivate_total", "Calls of BeforeDeactivate, by outcome. After an error, unsaved state may be lost.",
+	calls := m.classCounters2("before_deactivate_total", "Calls of BeforeDeactivate, by outcome. After an error, unsaved state may be lost.",
 		"outcome", outcomes())
 
-	e.BeforeDeactivate = func(class string, err error) { hooks.of(class).of(okOrError(err)).Inc() }
+	e.BeforeDeactivate = func(class string, err error) { calls.of(class).of(okOrError(err)).Inc() }
 	e.Migrated = func(class string, took time.Duration, err error) {
 		migrations.of(class).of(okOrError(err)).Inc()
 		migration.Observe(took.Seconds())

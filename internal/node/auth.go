@@ -17,7 +17,7 @@ func (n *nodeBuilder) openAuth() (err error) {
 		return nil
 	}
 	n.auth, err = auth.New(*n.cfg.Auth, auth.Options{
-		Log: n.log, Throttle: transport.NewAuthThrottle(n.cfg.Limits.Rates, n.metrics.CountRateLimited),
+		Log: n.log, Throttle: transport.NewAuthThrottle(n.cfg.HTTP.Rates, n.metrics.CountRateLimited),
 	})
 	if invalid, ok := errors.AsType[*auth.FieldError](err); ok {
 		return &ConfigError{Field: "Auth." + invalid.Field, Err: invalid.Err}

@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/auth"
 )
@@ -130,7 +130,7 @@ func (o *room) SocketClose(ctx context.Context, _ actor.Socket, info actor.Close
 
 // authCluster is a cluster that accepts JWTs and one API key.
 type authCluster struct {
-	*clustertest.Cluster
+	*clustersim.Cluster
 
 	t           *testing.T
 	client      *http.Client
@@ -144,7 +144,7 @@ type authCluster struct {
 // inAuthBubble runs a test. It also checks that no token was logged, even at debug level.
 func inAuthBubble(t *testing.T, names []string, change func(*holdfast.Config), test func(*testing.T, *authCluster)) {
 	t.Helper()
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		file := func(content string) string {
 			path := filepath.Join(t.TempDir(), "file")
 			if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
@@ -162,7 +162,7 @@ func inAuthBubble(t *testing.T, names []string, change func(*holdfast.Config), t
 			c.activations.Add(1)
 			return &room{state}, nil
 		}, actor.Method("whoami", (*room).Whoami))
-		c.Cluster = clustertest.New(t, 0, func(_ string, config *holdfast.Config) {
+		c.Cluster = clustersim.New(t, 0, func(_ string, config *holdfast.Config) {
 			own := settings
 			config.Classes, config.Auth = map[string]actor.Class{"Room": class, "Inbox": class}, &own
 			config.Cluster.AdvertiseURL = "http://" + config.Name
@@ -344,7 +344,7 @@ func TestIdentityReachesHandlersOnEveryNode(t *testing.T) {
 func TestIdentityHeaderCannotBeForged(t *testing.T) {
 	// Control characters are not allowed in HTTP headers, but a program can pass them to Node.Handler.
 	forge := func(config *holdfast.Config) {
-		config.HTTP.Wrap = func(next http.Handler) http.Handler {
+		config.HTTP.Middleware = func(next http.Handler) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				r.Header.Set("Holdfast-Identity", forgedIdentity())
 				next.ServeHTTP(w, r)
@@ -610,7 +610,7 @@ func TestOnlyBackendsLearnOwners(t *testing.T) {
 // A socket that a Worker serves itself is closed like any other when its grant ends.
 func TestWorkerSocketEndsWithItsGrant(t *testing.T) {
 	worker := func(config *holdfast.Config) {
-		config.HTTP.Middleware = func(*http.Request) http.Handler {
+		config.HTTP.Route = func(*http.Request) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				conn, err := record.HandshakeOf(r.Context()).Accept("")
 				if err != nil {
@@ -647,7 +647,7 @@ func TestWorkerSocketEndsWithItsGrant(t *testing.T) {
 func TestWorkersNeedARule(t *testing.T) {
 	var node *holdfast.Node
 	worker := func(config *holdfast.Config) {
-		config.HTTP.Middleware = func(*http.Request) http.Handler {
+		config.HTTP.Route = func(*http.Request) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				subject, err := actor.Invoke[string](r.Context(), node.Object("Inbox", "shared"), "whoami", struct{}{})
 				fmt.Fprint(w, subject, " ", err)

@@ -9,115 +9,93 @@ import (
 	"net"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
-	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/backup"
 	"github.com/holdfast-dev/holdfast/internal/clock"
 	"github.com/holdfast-dev/holdfast/transport"
-	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/auth"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/link"
-	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// Config is a validated holdfast.Config with its defaults applied. Package holdfast documents the
-// fields of the types in this file.
+// Config configures a node. Package holdfast fills it from its own Config, which documents the settings.
 type Config struct {
-	Dir, Name, DefaultName          string
-	HTTPAddr, AdminAddr, AdminToken string
-	Version, Revision, GoVersion    string
-	Shards, FeatureLevel            int
+	// The settings of the components. The node adds what connects them.
+	Cluster cluster.Config // Network is nil on a standalone node
+	Host    host.Config
+	HTTP    transport.ServerConfig
+	Gateway gateway.Config
+	Auth    *auth.Config
+	Backup  *backup.Schedule
+	Restore *RestoreConfig
 
-	Classes        map[string]actor.Class
-	AdminHandlers  map[string]admin.Operation
+	Public, Admin Listener
+	Peers         *PeerConfig // nil on a standalone node
+
+	AdminToken, AdminTokensFile string
+	AuditLog                    io.Writer
+
+	MemoryBytes  int64
+	ProcessBytes uint64
+	StopTimeout  time.Duration
+
 	ReadyCheck     func() error
 	FinishWork     func(ctx context.Context)
 	Problems       func() []string
 	SharedSettings map[string]string
-	Cluster        *ClusterConfig
-	HTTP           transport.ServerConfig
-	Auth           *auth.Config
-	Limits         Limits
-	Backup         *backup.Schedule
-	Restore        *RestoreConfig
+
+	Version, Revision, GoVersion string
+
 	Log            *slog.Logger
 	Metrics        prometheus.Registerer
 	TracerProvider trace.TracerProvider
-	Platform       Platform
-
-	HTTPTLS, AdminTLS TLSFiles
-	AdminTokensFile   string
-	AuditLog          io.Writer
+	Extras         Extras
 
 	resources resourceLimits
 }
 
-// ClusterConfig mirrors holdfast.ClusterConfig.
-type ClusterConfig struct {
-	Key             *link.Credentials
-	Certificates    *link.Credentials
-	Insecure        bool
-	Join            []string
-	BootstrapExpect int
-	WaitForName     bool
-	PeerAddr        string
-	GossipAddr      string
-	AdvertiseHost   string
-	AdvertiseURL    string
-	Zone            string
-	GracePeriod     time.Duration
-	VerifyInterval  time.Duration
+// Listener configures a listener. It is disabled if it has neither Addr nor Open.
+type Listener struct {
+	Addr      string
+	Open      net.Listener // replaces Addr
+	Cert, Key string       // paths; empty without TLS
+}
+
+// PeerConfig configures the connections between nodes.
+type PeerConfig struct {
+	Listener Listener // without TLS files
+
+	Dial                        func(ctx context.Context, address string) (net.Conn, error)
+	ClusterKey, Certificates    *link.Credentials
+	AdvertiseHost, AdvertiseURL string
 }
 
 // certificate returns the key that authenticates the node to its peers, or nil.
-func (c *ClusterConfig) certificate() *link.Credentials {
+func (c *PeerConfig) certificate() *link.Credentials {
 	if c == nil {
 		return nil
 	}
-	return cmp.Or(c.Certificates, c.Key)
+	return cmp.Or(c.Certificates, c.ClusterKey)
 }
 
-// Limits mirrors holdfast.Limits.
-type Limits struct {
-	MemoryBytes    int64
-	ProcessBytes   uint64
-	Objects        int
-	ObjectBytes    int64
-	BodyBytes      int64
-	MessageBytes   int
-	Rates          transport.RateLimits
-	IdleTimeout    time.Duration
-	IdempotencyTTL time.Duration
-	StopTimeout    time.Duration
-	CloseSpread    time.Duration
+// supplied returns the listeners that the program has opened.
+func (c *Config) supplied() listeners {
+	l := listeners{public: c.Public.Open, admin: c.Admin.Open}
+	if c.Peers != nil {
+		l.peer = c.Peers.Listener.Open
+	}
+	return l
 }
 
-// Platform mirrors holdfast.Platform.
-type Platform struct {
-	HTTPListener, AdminListener, PeerListener net.Listener
-	Dial                                      func(ctx context.Context, address string) (net.Conn, error)
-	Gossip                                    memberlist.Transport
-	FS                                        vfs.FS
-	Control                                   cluster.ControlStore
-	Clock                                     func() time.Duration
-	Fatal                                     func(error)
-	Hooks                                     TestHooks
-}
+// CloseListeners closes the listeners that the program has opened.
+func (c *Config) CloseListeners() error { return c.supplied().close() }
 
-// CloseListeners closes the listeners in p.
-func (p *Platform) CloseListeners() error {
-	return listeners{p.HTTPListener, p.AdminListener, p.PeerListener}.close()
-}
-
-func (p *Platform) clockMonitor() *clock.Monitor {
-	wall, elapsed := p.Hooks.WallClock, p.Clock
+func (c *Config) clockMonitor() *clock.Monitor {
+	wall, elapsed := c.Extras.WallClock, c.Cluster.Clock
 	if wall == nil {
 		wall = time.Now
 	}
@@ -127,31 +105,11 @@ func (p *Platform) clockMonitor() *clock.Monitor {
 	return clock.NewMonitor(wall, elapsed)
 }
 
-func (p *Platform) fatal(err error) {
-	if p.Fatal != nil {
-		p.Fatal(err)
+func (c *Config) fatal(err error) {
+	if c.Cluster.Fatal != nil {
+		c.Cluster.Fatal(err)
 	}
 	panic(err)
-}
-
-// TestHooks let Holdfast's own tests inspect a node and inject bugs.
-type TestHooks struct {
-	// Backup, Cluster, Host and Relay modify the configuration of a component before it is created.
-	Backup  func(*backup.Config)
-	Cluster func(*cluster.Config)
-	Host    func(*host.Config)
-	Relay   func(*relay.Config)
-	// WallClock replaces time.Now as the clock that the node judges, and by which it backs up.
-	WallClock func() time.Time
-	// Opened receives the components before the node starts serving.
-	Opened func(*cluster.Node, *host.Host, *store.Store)
-}
-
-func applyHook[T any](c T, hook func(*T)) T {
-	if hook != nil {
-		hook(&c)
-	}
-	return c
 }
 
 // ConfigError reports a setting that cannot be used on this machine. holdfast.Start converts it to

@@ -7,7 +7,7 @@ const (
 
 // Allocate returns the memory budget and the limit of uncommitted bytes for a process memory limit.
 func Allocate(processBytes uint64) (budget, inFlight int64, err error) {
-	cfg := &Config{Limits: Limits{ProcessBytes: processBytes}}
+	cfg := &Config{ProcessBytes: processBytes}
 	err = cfg.allocateResources(0)
-	return cfg.Limits.MemoryBytes, cfg.resources.inFlight, err
+	return cfg.MemoryBytes, cfg.resources.inFlight, err
 }

@@ -8,11 +8,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
-// TLSFiles mirrors holdfast.TLSFiles.
-type TLSFiles struct {
-	Cert, Key string
-}
-
 // listenerFiles holds the files of the public and admin listeners, and reloads them on change. A
 // field is nil if its file is not configured.
 type listenerFiles struct {
@@ -26,10 +21,10 @@ type listenerFiles struct {
 
 func loadListenerFiles(cfg *Config) (_ *listenerFiles, err error) {
 	f := &listenerFiles{stop: make(chan struct{})}
-	if f.httpCertificate, err = f.loadCertificate("HTTP.TLS.Cert", "public certificate", cfg.HTTPTLS); err != nil {
+	if f.httpCertificate, err = f.loadCertificate("HTTP.TLS.Cert", "public certificate", cfg.Public); err != nil {
 		return nil, err
 	}
-	if f.adminCertificate, err = f.loadCertificate("AdminTLS.Cert", "admin certificate", cfg.AdminTLS); err != nil {
+	if f.adminCertificate, err = f.loadCertificate("AdminTLS.Cert", "admin certificate", cfg.Admin); err != nil {
 		return nil, err
 	}
 	if cfg.AdminTokensFile != "" {
@@ -41,7 +36,7 @@ func loadListenerFiles(cfg *Config) (_ *listenerFiles, err error) {
 	return f, nil
 }
 
-func (f *listenerFiles) loadCertificate(field, name string, files TLSFiles) (*reload.Certificate, error) {
+func (f *listenerFiles) loadCertificate(field, name string, files Listener) (*reload.Certificate, error) {
 	if files.Cert == "" {
 		return nil, nil
 	}
@@ -66,7 +61,7 @@ func (f *listenerFiles) close() {
 }
 
 // scheme returns the URL scheme of a listener.
-func (f TLSFiles) scheme() string {
+func (f Listener) scheme() string {
 	if f.Cert != "" {
 		return "https"
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/inspect"
 )
@@ -67,14 +67,14 @@ func callJSON(client *http.Client, method, url string, into any) error {
 }
 
 type tallyCluster struct {
-	*clustertest.Cluster
+	*clustersim.Cluster
 
 	t *testing.T
 }
 
 func runTallies(t *testing.T, test func(t *testing.T, c tallyCluster)) {
 	t.Helper()
-	clustertest.Run(t, 3, tallyClasses(), func(t *testing.T, c *clustertest.Cluster) { test(t, tallyCluster{c, t}) })
+	clustersim.Run(t, 3, tallyClasses(), func(t *testing.T, c *clustersim.Cluster) { test(t, tallyCluster{c, t}) })
 }
 
 func (c tallyCluster) add(via, name string) {

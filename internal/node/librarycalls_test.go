@@ -21,7 +21,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/client"
 )
@@ -84,8 +84,8 @@ func TestLibraryCallsScale(t *testing.T) {
 			if err := os.WriteFile(rules, []byte(`{"rules": [{"class": "Lobby", "name": "*"}]}`), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			clustertest.Bubble(t, func(t *testing.T) {
-				c := clustertest.New(t, 1, func(_ string, config *holdfast.Config) {
+			clustersim.Bubble(t, func(t *testing.T) {
+				c := clustersim.New(t, 1, func(_ string, config *holdfast.Config) {
 					config.Classes, config.Log = map[string]actor.Class{"Lobby": class}, slog.New(slog.DiscardHandler)
 					config.Auth = &holdfast.AuthConfig{RulesFile: rules, JWT: &holdfast.JWTConfig{SecretFile: secret}}
 				})
@@ -117,7 +117,7 @@ func (c lossyConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func runBursts(t *testing.T, c *clustertest.Cluster, call library) {
+func runBursts(t *testing.T, c *clustersim.Cluster, call library) {
 	t.Helper()
 	var joined, unknown, failovers int
 	var peak uint64

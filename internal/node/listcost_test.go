@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/inspect"
@@ -48,7 +49,7 @@ func startListedCluster(t *testing.T, objects int) *listedCluster {
 				Insecure: true, BootstrapExpect: 3, Join: []string{network + "1"}, PeerAddr: address + ":0", GossipAddr: address + ":7946",
 			},
 		}
-		config.Platform.Hooks.Opened = func(replica *cluster.Node, h *host.Host, _ *store.Store) {
+		internalnode.ExtrasOf(&config.Internal).Opened = func(replica *cluster.Node, h *host.Host, _ *store.Store) {
 			if c.replicas[i] = replica; i == 0 {
 				c.ids, _ = h.IDs("Tally")
 			}

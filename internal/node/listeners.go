@@ -13,9 +13,9 @@ type listeners struct {
 	public, admin, peer net.Listener
 }
 
-// listen opens the listeners that Platform does not supply. On error it closes all of them.
+// listen opens the listeners that the program has not supplied. On error it closes all of them.
 func listen(ctx context.Context, cfg *Config) (listeners, error) {
-	p := listeners{cfg.Platform.HTTPListener, cfg.Platform.AdminListener, cfg.Platform.PeerListener}
+	p := cfg.supplied()
 	open := func(l *net.Listener, field, address string) error {
 		if *l != nil || address == "" {
 			return nil
@@ -28,12 +28,12 @@ func listen(ctx context.Context, cfg *Config) (listeners, error) {
 		*l = opened
 		return nil
 	}
-	err := open(&p.public, "HTTPAddr", cfg.HTTPAddr)
+	err := open(&p.public, "HTTPAddr", cfg.Public.Addr)
 	if err == nil {
-		err = open(&p.admin, "AdminAddr", cfg.AdminAddr)
+		err = open(&p.admin, "AdminAddr", cfg.Admin.Addr)
 	}
-	if err == nil && cfg.Cluster != nil {
-		err = open(&p.peer, "Cluster.PeerAddr", cfg.Cluster.PeerAddr)
+	if err == nil && cfg.Peers != nil {
+		err = open(&p.peer, "Cluster.PeerAddr", cfg.Peers.Listener.Addr)
 	}
 	if err != nil {
 		return listeners{}, errors.Join(err, p.close())

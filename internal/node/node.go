@@ -70,17 +70,17 @@ type Node struct {
 }
 
 // Start starts a node and returns once it serves clients. On error it releases everything,
-// including the listeners in cfg.Platform.
+// including the listeners in cfg.
 func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	var logs *activity.LogBuffer
 	cfg.Log, logs = activity.CaptureLog(cfg.Log)
-	cfg.Limits.ProcessBytes = cmp.Or(cfg.Limits.ProcessBytes, health.RuntimeMemoryLimit())
+	cfg.ProcessBytes = cmp.Or(cfg.ProcessBytes, health.RuntimeMemoryLimit())
 	if err := cfg.allocateResources(openFileLimit()); err != nil {
-		return nil, errors.Join(err, cfg.Platform.CloseListeners())
+		return nil, errors.Join(err, cfg.CloseListeners())
 	}
 	files, err := loadListenerFiles(cfg)
 	if err != nil {
-		return nil, errors.Join(err, cfg.Platform.CloseListeners())
+		return nil, errors.Join(err, cfg.CloseListeners())
 	}
 	// Listen first, so that a port conflict is detected before anything is written to disk.
 	bound, err := listen(ctx, cfg)
@@ -88,12 +88,12 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		log: cfg.Log, servers: newServerGroup(bound), budget: membudget.New(cfg.Limits.MemoryBytes), stopTimeout: cfg.Limits.StopTimeout,
+		log: cfg.Log, servers: newServerGroup(bound), budget: membudget.New(cfg.MemoryBytes), stopTimeout: cfg.StopTimeout,
 	}
-	n.files, n.finishWork, n.clock = files, cfg.FinishWork, cfg.Platform.clockMonitor()
+	n.files, n.finishWork, n.clock = files, cfg.FinishWork, cfg.clockMonitor()
 	files.watch(n.log)
 	var drain func(context.Context) error
-	if cfg.Cluster != nil {
+	if cfg.Peers != nil {
 		drain = n.handOver
 	}
 	n.health = health.NewMonitor(drain, n.log)
@@ -101,8 +101,8 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 	n.activity = activity.New(logs)
 	n.api = &adminapi.API{Version: cfg.Version, Health: n.health, HandOver: n.handOver, Activity: n.activity, Clock: n.clock}
 	n.metrics = metrics.New(metrics.Config{
-		Version: cfg.Version, Revision: cfg.Revision, GoVersion: cfg.GoVersion, Classes: slices.Sorted(maps.Keys(cfg.Classes)),
-		External: cfg.Metrics, Health: n.health, MemoryLimit: cfg.Limits.ProcessBytes, Certificate: cfg.Cluster.certificate(),
+		Version: cfg.Version, Revision: cfg.Revision, GoVersion: cfg.GoVersion, Classes: slices.Sorted(maps.Keys(cfg.Host.Classes)),
+		External: cfg.Metrics, Health: n.health, MemoryLimit: cfg.ProcessBytes, Certificate: cfg.Peers.certificate(),
 	})
 	if err := (&nodeBuilder{Node: n, cfg: cfg}).run(ctx); err != nil {
 		err = errors.Join(err, n.Shutdown(context.WithoutCancel(ctx)))
@@ -163,7 +163,7 @@ func (n *Node) memoryUsage() uint64 {
 
 func (n *Node) sample(cfg *Config) *metrics.NodeSample {
 	s := &metrics.NodeSample{
-		MaxActivations: cfg.Limits.Objects, MaxConnections: cfg.resources.connections, MaxRequests: cfg.resources.requests,
+		MaxActivations: cfg.Host.MaxActivations, MaxConnections: cfg.resources.connections, MaxRequests: cfg.resources.requests,
 		Cluster: n.cluster.Status(), Disk: n.cluster.Disk(), LogBytes: n.cluster.LogDiskBytes(),
 		Standalone: n.peers == nil, Draining: n.cluster.Draining(), Host: n.host.Stats(), Relay: n.relay.Stats(),
 	}

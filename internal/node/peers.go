@@ -20,7 +20,7 @@ import (
 // peerNetwork holds the clients and servers through which a clustered node talks to its peers.
 type peerNetwork struct {
 	link   *link.Connector
-	gossip memberlist.Transport // nil if Platform.Gossip is set
+	gossip memberlist.Transport // nil if Extras.Gossip is set
 	dialer *link.Dialer         // set once the cluster is open
 
 	// Set by open.
@@ -64,7 +64,7 @@ func (d peerDirectory) Alive() (names []string) {
 
 // publicURL returns the URL at which backends reach this node's public listener, or "" if there is
 // none.
-func publicURL(cfg *ClusterConfig, scheme string, public net.Listener) string {
+func publicURL(cfg *PeerConfig, scheme string, public net.Listener) string {
 	if cfg.AdvertiseURL != "" {
 		return cfg.AdvertiseURL
 	}
@@ -73,7 +73,7 @@ func publicURL(cfg *ClusterConfig, scheme string, public net.Listener) string {
 
 // listenerURL returns the URL of a listener. It returns "" if l is nil, or on a standalone node,
 // which advertises no address.
-func listenerURL(cfg *ClusterConfig, scheme string, l net.Listener) string {
+func listenerURL(cfg *PeerConfig, scheme string, l net.Listener) string {
 	tcp, ok := addressOf(l).(*net.TCPAddr)
 	if !ok || cfg == nil {
 		return ""
@@ -112,34 +112,24 @@ func (p *peerNetwork) close() error {
 
 // clusterNetwork builds the network configuration for cluster.Open. peerLink must already be
 // serving.
-func clusterNetwork(cfg *ClusterConfig, peerLink *link.Connector, address net.Addr, members memberlist.Transport,
+func clusterNetwork(cfg *Config, peerLink *link.Connector, address net.Addr, members memberlist.Transport,
 	keys *cluster.GossipKeys,
 ) (*cluster.Network, error) {
 	internal, gossip := address.String(), ""
 	if tcp, ok := address.(*net.TCPAddr); ok {
 		var err error
-		if gossip, err = advertisedHost(cfg.AdvertiseHost, tcp); err != nil {
+		if gossip, err = advertisedHost(cfg.Peers.AdvertiseHost, tcp); err != nil {
 			return nil, err
 		}
 		internal = net.JoinHostPort(gossip, strconv.Itoa(tcp.Port))
 	}
-	return &cluster.Network{
-		Join:            cfg.Join,
-		BootstrapExpect: cfg.BootstrapExpect,
-		WaitForName:     cfg.WaitForName,
-		Zone:            cfg.Zone,
-		GracePeriod:     cfg.GracePeriod,
-		VerifyInterval:  cfg.VerifyInterval,
-		PeerAddr:        internal,
-		GossipBind:      cfg.GossipAddr,
-		GossipAdvertise: gossip,
-		GossipKeys:      keys,
-		GossipTransport: members,
-		Dial: func(ctx context.Context, address string) (net.Conn, error) {
-			return peerLink.Dial(ctx, address, link.ProtocolRaft)
-		},
-		Handle: func(accept func(net.Conn)) { peerLink.Handle(link.ProtocolRaft, accept) },
-	}, nil
+	network := *cfg.Cluster.Network
+	network.PeerAddr, network.GossipAdvertise, network.GossipKeys, network.GossipTransport = internal, gossip, keys, members
+	network.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+		return peerLink.Dial(ctx, address, link.ProtocolRaft)
+	}
+	network.Handle = func(accept func(net.Conn)) { peerLink.Handle(link.ProtocolRaft, accept) }
+	return &network, nil
 }
 
 // advertisedHost returns the host at which peers reach this node. In order of preference, that is
@@ -164,15 +154,15 @@ func advertisedHost(advertise string, listening *net.TCPAddr) (string, error) {
 
 // gossipKeys derives the gossip keys from the cluster key and updates them on key rotation. It must
 // be called before a link starts watching the key.
-func (c *ClusterConfig) gossipKeys() (*cluster.GossipKeys, error) {
-	if c.Key == nil {
+func (c *PeerConfig) gossipKeys() (*cluster.GossipKeys, error) {
+	if c.ClusterKey == nil {
 		return nil, nil
 	}
-	keys, err := cluster.NewGossipKeys(c.Key.GossipKeys())
+	keys, err := cluster.NewGossipKeys(c.ClusterKey.GossipKeys())
 	if err != nil {
 		return nil, configError("Cluster.Key", "cannot be used for gossip: %w", err)
 	}
-	c.Key.OnGossipKeys(keys.Replace)
+	c.ClusterKey.OnGossipKeys(keys.Replace)
 	return keys, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/transport"
-	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
 // MinMemoryBytes is the smallest usable memory budget.
@@ -45,8 +44,8 @@ type resourceLimits struct {
 // allocateResources sets c.resources and the default of Limits.MemoryBytes. files is the file
 // descriptor limit, or 0 if there is none.
 func (c *Config) allocateResources(files int) error {
-	limit := int64(c.Limits.ProcessBytes)
-	memory := &c.Limits.MemoryBytes
+	limit := int64(c.ProcessBytes)
+	memory := &c.MemoryBytes
 	if *memory == 0 {
 		*memory = defaultMemoryBytes
 		if limit > 0 {
@@ -67,7 +66,7 @@ func (c *Config) allocateResources(files int) error {
 	s.stateFiles, s.logFiles = min(files/databasePart, maxStateFiles), min(files/databasePart, maxLogFiles)
 	free := files - s.stateFiles - s.logFiles - min(files/otherPart, maxOtherFiles)
 	connectionBytes := int64(transport.ConnectionBytes)
-	if c.HTTPTLS.Cert != "" {
+	if c.Public.Cert != "" {
 		connectionBytes += transport.TLSBytes
 	}
 	s.connections = min(maxConnections, free, int(*memory/2/connectionBytes))
@@ -77,18 +76,4 @@ func (c *Config) allocateResources(files int) error {
 		s.inFlight = min(max(limit/16, minInFlight), maxInFlight)
 	}
 	return nil
-}
-
-func (c *Config) serverConfig() transport.ServerConfig {
-	server := c.HTTP
-	server.BodyBytes, server.Connections, server.Requests = c.Limits.BodyBytes, c.resources.connections, c.resources.requests
-	server.Rates = c.Limits.Rates
-	return server
-}
-
-func (c *Config) gatewayConfig() gateway.Config {
-	return gateway.Config{
-		MessageBytes: c.Limits.MessageBytes, CloseWait: socketCloseTimeout,
-		CloseSpread: max(c.Limits.CloseSpread, 1), // 0 would select the gateway's default
-	}
 }

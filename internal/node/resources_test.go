@@ -26,7 +26,7 @@ func TestAllocateResources(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			cfg := &Config{}
-			cfg.Limits.MemoryBytes, cfg.Limits.ProcessBytes = tc.max, tc.memory
+			cfg.MemoryBytes, cfg.ProcessBytes = tc.max, tc.memory
 			err := cfg.allocateResources(tc.files)
 			if tc.want != "" {
 				if err == nil || !strings.Contains(err.Error(), tc.want) {
@@ -34,8 +34,8 @@ func TestAllocateResources(t *testing.T) {
 				}
 				return
 			}
-			if err != nil || cfg.Limits.MemoryBytes != tc.bytes || cfg.resources.connections != tc.conns {
-				t.Errorf("allocateResources = %v: %d bytes, %d connections, want %d and %d", err, cfg.Limits.MemoryBytes, cfg.resources.connections, tc.bytes, tc.conns)
+			if err != nil || cfg.MemoryBytes != tc.bytes || cfg.resources.connections != tc.conns {
+				t.Errorf("allocateResources = %v: %d bytes, %d connections, want %d and %d", err, cfg.MemoryBytes, cfg.resources.connections, tc.bytes, tc.conns)
 			}
 		})
 	}

@@ -20,13 +20,10 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// RestoreConfig mirrors holdfast.RestoreConfig.
+// RestoreConfig selects a backup, and the keys for its secrets; see holdfast.RestoreConfig.
 type RestoreConfig struct {
-	Location    string
-	Identities  string
-	Cluster     string
-	Backup      string
-	At          time.Time
+	Archive     archive.Config
+	Selection   archive.Selection
 	Key, OldKey *link.Credentials
 	SkipSecrets bool
 }
@@ -41,18 +38,18 @@ func (c *Config) seed() cluster.SeedFunc {
 		return nil
 	}
 	return func(ctx context.Context, stateDir string, shards int) (cluster.Seed, error) {
-		from, err := archive.Open(archive.Config{Location: r.Location, Identities: r.Identities})
+		from, err := archive.Open(r.Archive)
 		if err != nil {
 			return cluster.Seed{}, fmt.Errorf("restore: %w", err)
 		}
 		defer from.Close()
-		point, err := from.Resolve(ctx, archive.Selection{Cluster: r.Cluster, Backup: r.Backup, At: r.At})
+		point, err := from.Resolve(ctx, r.Selection)
 		if err != nil {
 			return cluster.Seed{}, fmt.Errorf("restore: %w", err)
 		}
 		options := *r
-		if c.Cluster != nil {
-			options.Key = cmp.Or(r.Key, c.Cluster.Key)
+		if c.Peers != nil {
+			options.Key = cmp.Or(r.Key, c.Peers.ClusterKey)
 		}
 		seed, err := options.Seed(ctx, from, point)
 		if err != nil {
@@ -61,8 +58,8 @@ func (c *Config) seed() cluster.SeedFunc {
 		c.Log.Info("restoring a backup", "from", from.String(), "id", point.Backup.ID, "with", point.Describe(), "shards", shards)
 		logged := time.Now()
 		state := store.Config{
-			Dir: stateDir, FS: c.Platform.FS, Files: c.resources.stateFiles, Log: c.Log,
-			Fatal: func(message string) { c.Platform.fatal(errors.New(message)) },
+			Dir: stateDir, FS: c.Extras.FS, Files: c.resources.stateFiles, Log: c.Log,
+			Fatal: func(message string) { c.fatal(errors.New(message)) },
 		}
 		err = from.Restore(ctx, point, state, shards, func(p archive.Progress) {
 			if time.Since(logged) >= restoreLogInterval {

@@ -16,10 +16,10 @@ func (n *nodeBuilder) sharedSettings() map[string]string {
 		"backup-to": "", "auth": "", "admin-token-file": cfg.AdminToken, "admin-tokens-file": cfg.AdminTokensFile != "",
 		"origin": sorted(cfg.HTTP.Origins), "trusted-proxies": sorted(cfg.HTTP.TrustedProxies),
 		"trusted-backends": sorted(cfg.HTTP.TrustedBackends), "trusted-headers": sorted(cfg.HTTP.TrustedHeaders),
-		"idempotency-ttl": cfg.Limits.IdempotencyTTL, "max-object-bytes": cfg.Limits.ObjectBytes,
-		"max-body-bytes": cfg.Limits.BodyBytes, "max-message-bytes": cfg.Limits.MessageBytes,
+		"idempotency-ttl": cfg.Host.KeyTTL, "max-object-bytes": cfg.Host.StorageBytes,
+		"max-body-bytes": cfg.HTTP.BodyBytes, "max-message-bytes": cfg.Gateway.MessageBytes,
 	}
-	if c := cfg.Cluster; c != nil {
+	if c := cfg.Cluster.Network; c != nil {
 		values["grace-period"], values["verify-interval"] = c.GracePeriod, c.VerifyInterval
 	}
 	if b := cfg.Backup; b != nil {

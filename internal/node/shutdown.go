@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // A graceful shutdown runs in phases. Each has its own timeout, so operators can compute a
@@ -139,12 +141,7 @@ const lingerTime = 500 * time.Millisecond
 
 func (n *Node) linger(ctx context.Context) {
 	n.cluster.Leave()
-	timer := time.NewTimer(lingerTime)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	retry.Sleep(ctx, lingerTime)
 }
 
 func (n *Node) handOver(ctx context.Context) error {

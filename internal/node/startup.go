@@ -57,7 +57,7 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 		return err
 	}
 	backups := backup.Config{Schedule: cfg.Backup, MemoryBytes: cfg.resources.inFlight, Clock: n.clock, Log: n.log}
-	if n.backup, err = backup.New(applyHook(backups, cfg.Platform.Hooks.Backup)); err != nil {
+	if n.backup, err = backup.New(*modified(&backups, cfg.Extras.Backup)); err != nil {
 		return err
 	}
 	m.RegisterBackup(n.backup.Stats)
@@ -78,14 +78,14 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	n.health.Opened(n.cluster, func(ctx context.Context) error {
 		return errors.Join(n.host.CheckLiveness(ctx), n.cluster.CheckLiveness(ctx))
 	})
-	if opened := cfg.Platform.Hooks.Opened; opened != nil {
+	if opened := cfg.Extras.Opened; opened != nil {
 		opened(n.cluster, n.host, n.store)
 	}
 	n.checks.Start(ctx)
 	if err := n.cluster.Start(ctx, n.store); err != nil {
 		return err
 	}
-	if cfg.Cluster != nil && cfg.Cluster.BootstrapExpect > 1 && n.cluster.Status().StartNumber == 1 {
+	if cfg.Peers != nil && cfg.Cluster.Network.BootstrapExpect > 1 && n.cluster.Status().StartNumber == 1 {
 		if err := health.WaitForReplication(ctx, n.cluster.Overview, n.log); err != nil {
 			return err
 		}
@@ -93,9 +93,9 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	n.startAuth(ctx)
 	n.logOpenAccess()
 	n.backup.Start()
-	n.health.Started(cfg.Limits.ProcessBytes, n.memoryUsage)
+	n.health.Started(cfg.ProcessBytes, n.memoryUsage)
 	n.log.Info("client limits", "connections", cfg.resources.connections, "requests", cfg.resources.requests, "memory_mib",
-		cfg.Limits.MemoryBytes>>20)
+		cfg.MemoryBytes>>20)
 	n.servers.serve(n.servers.listeners.public, n.server.Serve)
 	return nil
 }
@@ -108,13 +108,13 @@ func (n *nodeBuilder) openAdmin() (err error) {
 			Ready:   func(context.Context) error { return n.health.Ready() },
 			Started: func(context.Context) error { return n.health.Startup() },
 		},
-		Metrics: m.Gatherer(), Operations: n.api.Handlers(cfg.AdminHandlers),
+		Metrics: m.Gatherer(), Operations: n.api.Handlers(cfg.Extras.AdminHandlers),
 		Token: cfg.AdminToken, Tokens: n.files.adminTokens, TLS: reload.ServerTLS(n.files.adminCertificate),
 		Rejected: func() { m.CountUnauthenticated("admin") },
 		Audit:    cfg.AuditLog, AuditFailed: m.AuditFailures(),
 		Node: func() string {
 			if !n.health.IsOpen() { // the data directory, which has the name, may not be open
-				return cfg.Name
+				return cfg.Cluster.Name
 			}
 			return n.cluster.Name()
 		},
@@ -145,31 +145,19 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	platform := &cfg.Platform
-	clusterConfig := applyHook(cluster.Config{
-		Dir:          cfg.Dir,
-		Name:         cfg.Name,
-		DefaultName:  cfg.DefaultName,
-		Bootstrap:    cluster.BootstrapConfig{Shards: cfg.Shards, Seed: cfg.seed()},
-		FeatureLevel: cfg.FeatureLevel,
-		Network:      network,
-		Clock:        platform.Clock,
-		Limits:       cluster.Limits{InFlightBytes: cfg.resources.inFlight, LogFiles: cfg.resources.logFiles},
-		Log:          n.log,
-		FS:           platform.FS,
-		Control:      platform.Control,
-		Events:       events,
-		Fatal:        platform.Fatal,
-	}, platform.Hooks.Cluster)
-	n.cluster, err = cluster.Open(ctx, clusterConfig)
+	c := cfg.Cluster
+	c.Bootstrap.Seed, c.Network, c.Events, c.Log = cfg.seed(), network, events, n.log
+	c.Limits = cluster.Limits{InFlightBytes: cfg.resources.inFlight, LogFiles: cfg.resources.logFiles}
+	c.FS, c.Control = cfg.Extras.FS, cfg.Extras.Control
+	n.cluster, err = cluster.Open(ctx, *modified(&c, cfg.Extras.Cluster))
 	if err != nil {
 		return err
 	}
 	if n.peers != nil {
 		n.peers.dialer = link.NewDialer(n.peers.link, peerDirectory{n.cluster})
 	}
-	if shards := n.cluster.Shards(); cfg.Shards != 0 && shards != cfg.Shards {
-		n.log.Warn("ignoring the configured shard count: it was fixed when the cluster was created", "wanted", cfg.Shards, "shards", shards)
+	if wanted, shards := cfg.Cluster.Bootstrap.Shards, n.cluster.Shards(); wanted != 0 && shards != wanted {
+		n.log.Warn("ignoring the configured shard count: it was fixed when the cluster was created", "wanted", wanted, "shards", shards)
 	}
 	return nil
 }
@@ -177,29 +165,29 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 // openLink starts the peer listener, which is needed to bootstrap or join a cluster.
 func (n *nodeBuilder) openLink() (*cluster.Network, error) {
 	cfg := n.cfg
-	if cfg.Cluster == nil {
+	if cfg.Peers == nil {
 		return nil, nil
 	}
-	gossipKeys, err := cfg.Cluster.gossipKeys()
+	gossipKeys, err := cfg.Peers.gossipKeys()
 	if err != nil {
 		return nil, err
 	}
-	key := cfg.Cluster.certificate()
-	peerLink := link.New(key, cfg.Platform.Dial, n.log)
+	key := cfg.Peers.certificate()
+	peerLink := link.New(key, cfg.Peers.Dial, n.log)
 	n.peers = &peerNetwork{link: peerLink}
 	peerLink.OnReject(n.metrics.CountUnauthenticated)
-	if cfg.Cluster.Key != key {
-		peerLink.Watch(cfg.Cluster.Key)
+	if cfg.Peers.ClusterKey != key {
+		peerLink.Watch(cfg.Peers.ClusterKey)
 	}
 	n.servers.serve(n.servers.listeners.peer, n.peers.link.Serve)
-	members := cfg.Platform.Gossip
+	members := cfg.Extras.Gossip
 	if members == nil {
-		if n.peers.gossip, err = cluster.ListenGossip(cfg.Cluster.GossipAddr, peerLink.GossipLimiter()); err != nil {
+		if n.peers.gossip, err = cluster.ListenGossip(cfg.Cluster.Network.GossipBind, peerLink.GossipLimiter()); err != nil {
 			return nil, bindError("Cluster.GossipAddr", err)
 		}
 		members = n.peers.gossip
 	}
-	return clusterNetwork(cfg.Cluster, peerLink, n.servers.listeners.peer.Addr(), members, gossipKeys)
+	return clusterNetwork(cfg, peerLink, n.servers.listeners.peer.Addr(), members, gossipKeys)
 }
 
 // openTracer must follow openCluster, which determines the node's name.
@@ -216,48 +204,34 @@ func (n *nodeBuilder) openStore() (err error) {
 	cfg := n.cfg
 	n.store, err = store.Open(store.Config{
 		Dir:      n.cluster.StateDir(),
-		FS:       cfg.Platform.FS,
+		FS:       cfg.Extras.FS,
 		Files:    cfg.resources.stateFiles,
 		ShardOf:  n.shardOf,
 		AlarmSet: func(shard uint32, due int64) { n.host.Shards().AlarmSet(shard, due) },
 		Log:      n.log,
-		Fatal:    func(message string) { cfg.Platform.fatal(errors.New(message)) },
+		Fatal:    func(message string) { cfg.fatal(errors.New(message)) },
 	})
 	return err
 }
 
 func (n *nodeBuilder) openHost() (err error) {
-	cfg := n.cfg
-	var network record.Network
+	c := n.cfg.Host
 	if n.peers != nil {
-		network = remoteRouter{n.Node}
+		c.Network = remoteRouter{n.Node}
 	}
-	n.host, err = host.New(applyHook(host.Config{
-		Classes:        cfg.Classes,
-		Secret:         n.cluster.IDSecret(),
-		Store:          n.store,
-		Committer:      raftCommitter{node: n.cluster, shards: n.cluster.Shards()},
-		ShardOf:        n.shardOf,
-		Start:          n.cluster.StartID(),
-		Network:        network,
-		Clock:          n.clock,
-		Log:            n.log,
-		IdleTimeout:    cfg.Limits.IdleTimeout,
-		KeyTTL:         cfg.Limits.IdempotencyTTL,
-		MaxActivations: cfg.Limits.Objects,
-		StorageBytes:   cfg.Limits.ObjectBytes,
-		Budget:         n.budget,
-		Events:         n.metrics.ActorEvents(),
-		Tracer:         n.tracer,
-		OnUnhealthy:    n.health.SelfDrain,
-	}, cfg.Platform.Hooks.Host))
+	c.Secret, c.Start, c.ShardOf = n.cluster.IDSecret(), n.cluster.StartID(), n.shardOf
+	c.Store, c.Committer = n.store, raftCommitter{node: n.cluster, shards: n.cluster.Shards()}
+	c.Clock, c.Budget, c.OnUnhealthy = n.clock, n.budget, n.health.SelfDrain
+	c.Log, c.Events, c.Tracer = n.log, n.metrics.ActorEvents(), n.tracer
+	n.host, err = host.New(*modified(&c, n.cfg.Extras.Host))
 	return err
 }
 
 func (n *nodeBuilder) openServer() (err error) {
 	cfg, m := n.cfg, n.metrics
 	start := record.ClientGateway(n.cluster.StartID())
-	sockets, public := cfg.gatewayConfig(), cfg.serverConfig()
+	sockets, public := cfg.Gateway, cfg.HTTP
+	sockets.CloseWait, public.Connections, public.Requests = socketCloseTimeout, cfg.resources.connections, cfg.resources.requests
 	sockets.Budget, public.Budget = n.budget, n.budget
 	sockets.Events, public.Events = m.GatewayEvents(), m.ServerEvents()
 	n.activity.ObserveClients(&public.Events, &sockets.Events)
@@ -269,11 +243,11 @@ func (n *nodeBuilder) openServer() (err error) {
 	}
 	owners := newOwnerResolver(n.cluster)
 	gateways := map[uint64]record.Gateway{start: n.gateway}
-	if cfg.Cluster != nil {
-		loop, dialled := n.host.Sockets().ObjectGateway()
-		gateways[loop] = dialled
+	if cfg.Peers != nil {
+		number, dialled := n.host.Sockets().ObjectGateway()
+		gateways[number] = dialled
 	}
-	relaying := applyHook(relay.Config{Gateways: gateways, Events: m.RelayEvents(), Budget: n.budget}, cfg.Platform.Hooks.Relay)
+	relaying := *modified(&relay.Config{Gateways: gateways, Events: m.RelayEvents(), Budget: n.budget}, cfg.Extras.Relay)
 	n.relay, err = relay.New(relaying, n.host.Sockets(), owners, n.peers.dial(link.ProtocolSockets), n.log)
 	if err != nil {
 		return err
@@ -281,7 +255,7 @@ func (n *nodeBuilder) openServer() (err error) {
 	router := forward.Config{Local: n.host, Resolver: owners, Relay: n.relay, Budget: n.budget, Events: m.ForwardEvents()}
 	var rpc *peers.AdminRPC
 	if n.peers != nil {
-		router.PublicURL = publicURL(cfg.Cluster, cfg.HTTPTLS.scheme(), n.servers.listeners.public)
+		router.PublicURL = publicURL(cfg.Peers, cfg.Public.scheme(), n.servers.listeners.public)
 		n.peers.open(n.host, n.relay, owners, forward.ServerConfig{
 			Local: n.host, Hints: owners, Admission: n.admission.Forwarded, PublicURL: router.PublicURL, Budget: n.budget, Log: n.log,
 			Tracer: n.tracer,
@@ -298,14 +272,14 @@ func (n *nodeBuilder) openServer() (err error) {
 	n.api.Classes = peers.NewClassDirectory(rpc, objects.Classes(), clusterMembers(n.cluster))
 	n.api.Inspector = inspect.New(inspect.Config{
 		Host: n.host, Admin: objects, Store: n.store, Members: clusterMembers(n.cluster), Owners: owners, Peers: rpc, Log: n.log,
-		Context: n.objects.Context, Spool: n.cluster.Spool,
+		Context: n.objects.Context, Spool: n.cluster.Spool, FormatScriptValue: cfg.Extras.FormatScriptValue,
 	})
 	n.backup.Attach(n.cluster, n.store, rpc)
 	n.api.Backup = n.backup
 	problems := n.openChecks(rpc)
 	n.activity.Attach(activity.Sources{
 		Problems: problems,
-		Version:  cfg.Version, AdminURL: listenerURL(cfg.Cluster, cfg.AdminTLS.scheme(), n.servers.listeners.admin),
+		Version:  cfg.Version, AdminURL: listenerURL(cfg.Peers, cfg.Admin.scheme(), n.servers.listeners.admin),
 		Objects: func() int { return n.host.Stats().Activations }, Backup: n.backup.Stats, Members: clusterMembers(n.cluster), Peers: rpc,
 	})
 	if n.peers != nil { // all RPC handlers are registered by now
@@ -350,12 +324,12 @@ func homePage(cfg *Config, deployed func() []string) transport.IndexPageContent 
 		return home
 	}
 	home.Deployed = deployed
-	for _, name := range slices.Sorted(maps.Keys(cfg.Classes)) {
-		if cfg.Classes[name].Internal {
+	for _, name := range slices.Sorted(maps.Keys(cfg.Host.Classes)) {
+		if cfg.Host.Classes[name].Internal {
 			continue
 		}
 		class := transport.ClassSummary{Name: name}
-		if intro := cfg.Classes[name].Example; intro != nil {
+		if intro := cfg.Host.Classes[name].Example; intro != nil {
 			class.About = intro.Description
 			class.Try = &transport.ExampleRequest{Method: intro.Method, Path: "/objects/" + name + "/" + intro.Path, Body: intro.Body}
 		}

@@ -15,7 +15,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 )
 
 // jar is a counter whose class changes between the versions in classVersions.
@@ -50,10 +51,10 @@ func classVersions() (before, after map[string]actor.Class) {
 // During a rolling upgrade no write is lost, and a class that any node has is never reported as
 // unknown.
 func TestRollingClassUpgrade(t *testing.T) {
-	clustertest.Bubble(t, func(t *testing.T) {
+	clustersim.Bubble(t, func(t *testing.T) {
 		before, after := classVersions()
 		program := map[string]map[string]actor.Class{"a": before, "b": before, "c": before}
-		c := clustertest.New(t, 1, func(node string, config *holdfast.Config) {
+		c := clustersim.New(t, 1, func(node string, config *holdfast.Config) {
 			config.Classes = program[node]
 			config.Log = slog.New(slog.DiscardHandler)
 		})
@@ -125,7 +126,7 @@ func TestRollingClassUpgrade(t *testing.T) {
 		}
 		addAll(map[string]string{"Sweets": "200", "New": "200", "Same": "200", "Jar": "404 unknown_class", "Old": "404 unknown_class"})
 
-		list, err := c.Any().Classes(t.Context())
+		list, err := (*internalnode.Node)(c.Any()).Admin().Classes.List(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -144,7 +145,7 @@ func TestRollingClassUpgrade(t *testing.T) {
 			t.Errorf("the deletion of the remaining objects = %d %s, want 4", status, response)
 		}
 		time.Sleep(time.Second)
-		if list, err := c.Any().Classes(t.Context()); err != nil || len(list.Classes) != 3 {
+		if list, err := (*internalnode.Node)(c.Any()).Admin().Classes.List(t.Context()); err != nil || len(list.Classes) != 3 {
 			t.Errorf("Classes() after it = %+v, %v; want 3", list, err)
 		}
 	})
@@ -153,7 +154,7 @@ func TestRollingClassUpgrade(t *testing.T) {
 func TestInternalClassRejectsClients(t *testing.T) {
 	class := actor.ClassOf(newJar, actor.Method("add", add("count")))
 	class.Internal = true
-	clustertest.Run(t, 1, map[string]actor.Class{"Jar": class}, func(t *testing.T, c *clustertest.Cluster) {
+	clustersim.Run(t, 1, map[string]actor.Class{"Jar": class}, func(t *testing.T, c *clustersim.Cluster) {
 		for method, path := range map[string]string{"POST": "/ids/Jar", "GET": "/objects/Jar/a/"} {
 			r, err := http.NewRequestWithContext(t.Context(), method, c.Node("a").URL()+path, http.NoBody)
 			if err != nil {

@@ -17,8 +17,9 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	"github.com/holdfast-dev/holdfast/internal/activity"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -26,13 +27,13 @@ func TestMain(m *testing.M) {
 	if m.Run() != 0 {
 		return
 	}
-	if err := clustertest.FindLeaks(); err != nil {
+	if err := clustersim.FindLeaks(); err != nil {
 		panic(err)
 	}
 }
 
 type testCluster struct {
-	*clustertest.Cluster
+	*clustersim.Cluster
 
 	t *testing.T
 }
@@ -43,8 +44,8 @@ func run(t *testing.T, configure func(*holdfast.Config), test func(c testCluster
 		t.Skip("simulates a cluster for several minutes")
 	}
 	t.Parallel()
-	clustertest.Bubble(t, func(t *testing.T) {
-		c := clustertest.New(t, 1, func(_ string, cfg *holdfast.Config) {
+	clustersim.Bubble(t, func(t *testing.T) {
+		c := clustersim.New(t, 1, func(_ string, cfg *holdfast.Config) {
 			cfg.Classes, cfg.Log = map[string]actor.Class{}, slog.New(slog.DiscardHandler)
 			configure(cfg)
 		})
@@ -152,7 +153,7 @@ func TestOutvotedClock(t *testing.T) {
 	var offset atomic.Int64
 	run(t, func(cfg *holdfast.Config) {
 		if configure(cfg); cfg.Name == "c" {
-			cfg.Platform.Hooks.WallClock = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
+			internalnode.ExtrasOf(&cfg.Internal).WallClock = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
 		}
 	}, func(c testCluster) {
 		owned := func() (n int) {

@@ -166,7 +166,7 @@ func (h webAPIHost) BeginTimer(options web.TimerOptions) (web.AsyncOp, error) {
 }
 
 // loopOperation is the wait for a run of an interval, or for a message of an unmanagedSocket. Each counts
-// as a new handler. A loop would otherwise use up the limits of the handler that has started it.
+// as a new handler. A game loop would otherwise use up the limits of the handler that has started it.
 type loopOperation struct {
 	web.AsyncOp
 

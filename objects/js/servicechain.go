@@ -69,7 +69,7 @@ func serviceChainOf(ctx context.Context) *serviceChain {
 
 // serviceCounters finds the counter of a chain that has passed through an object call. No node learns
 // when a chain has ended, so the table keeps the counters that were used most recently. Those include
-// the counter of any loop that is running.
+// the counter of any call cycle that is running.
 type serviceCounters struct {
 	mu            sync.Mutex // guards the following fields
 	recent, older map[uint64]*serviceCounter

@@ -106,7 +106,7 @@ func TestAResetConsumesOnlyTheMessageThatCausedIt(t *testing.T) {
 			time.Sleep(time.Second)
 			for socket, want := range map[*actortest.Socket]bool{innocent: true, offender: false} {
 				if _, lost := socket.Closed(); lost != want { // the test gateway closes the socket instead of redelivering
-					t.Errorf("%s: a message is lost: %v, want %v; acknowledged: %v", reset, lost, want, socket.Acked())
+					t.Errorf("%s: a message is lost: %v, want %v", reset, lost, want)
 				}
 			}
 		})

@@ -107,7 +107,7 @@ func (s *unmanagedSocket) listen(receive func(context.Context, actor.Message, er
 }
 
 // receiveNext waits for one message, so a script that falls behind slows down the peer. The wait
-// counts as a loop, which keeps an object in memory but delays neither a deployment nor a move.
+// counts like an interval, which keeps an object in memory but delays neither a deployment nor a move.
 func (s *unmanagedSocket) receiveNext(receive func(context.Context, actor.Message, error), release func()) error {
 	work, err := webAPIHost{s.vm}.BeginTimer(web.TimerOptions{Repeats: true})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 	"github.com/holdfast-dev/holdfast/transport/reload"
@@ -122,9 +123,7 @@ func (a *authenticator) authenticate(r *http.Request) (operator, *Error) {
 	}
 	address := connlimit.ParseAddress(r.RemoteAddr)
 	if a.failures.Exceeded(address) {
-		select {
-		case <-time.After(guessDelay):
-		case <-r.Context().Done():
+		if !retry.Sleep(r.Context(), guessDelay) {
 			return operator{}, tokenRequired()
 		}
 	}

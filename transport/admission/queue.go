@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -130,9 +131,7 @@ func (q *Queue) AcquirePatiently(ctx context.Context, from netip.Addr) (Slot, er
 		if !errors.Is(err, ErrShed) || time.Until(deadline) < pause {
 			return slot, q.count(err)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause) {
 			return Slot{}, actor.ErrCallerLeft
 		}
 	}
@@ -213,10 +212,7 @@ func (q *Queue) fullLocked(from netip.Addr) bool {
 // no further request meanwhile, so the wait is backpressure on clients that ignore Retry-After.
 func (q *Queue) PaceRejection(ctx context.Context) {
 	if wait := q.reserveRejection(); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+		retry.Sleep(ctx, wait)
 	}
 }
 

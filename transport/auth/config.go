@@ -11,41 +11,23 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Config selects how clients are authenticated and authorized. Unless Disabled is set, it needs
-// RulesFile and at least one of JWT, KeysFile and Authenticator.
+// Config selects how clients are authenticated and authorized; see holdfast.AuthConfig.
 type Config struct {
-	// Disabled lets every client call every object. No other field may be set.
-	Disabled bool
-
-	// RulesFile is the path of the authorization rules. It is reloaded when it changes.
-	RulesFile string
-	// JWT, if set, accepts JSON Web Tokens.
-	JWT *JWTConfig
-	// KeysFile is the path of the hashed API keys. It is reloaded when it changes.
-	KeysFile string
-	// Authenticator, if set, is asked about every request that has neither a valid JWT nor a valid
-	// API key.
+	Disabled      bool
+	RulesFile     string
+	JWT           *JWTConfig
+	KeysFile      string
 	Authenticator Authenticator
-	// Cookie names a cookie that holds the token of requests without a bearer token.
-	Cookie string
+	Cookie        string
 }
 
-// JWTConfig describes the tokens to accept. A token must have the claims sub and exp. If neither
-// JWKS nor SecretFile is set, the keys are found by OpenID Connect discovery at Issuer.
+// JWTConfig describes the tokens to accept; see holdfast.JWTConfig.
 type JWTConfig struct {
-	// Issuer and Audience must match the claims iss and aud. They are required, except that both
-	// default to "holdfast" with SecretFile.
 	Issuer, Audience string
-	// JWKS is the URL or file path of the issuer's public keys. A URL must use HTTPS unless its host
-	// is a loopback address.
-	JWKS string
-	// SecretFile is the path of a shared secret of at least 32 bytes, for tokens signed with HS256.
-	// It is reloaded when it changes.
-	SecretFile string
-	// Claims names the claims to copy to actor.Identity. Rules can use all claims.
-	Claims []string
-	// MaxLifetime is the longest accepted time between a token's iat and exp. Default: 24 hours.
-	MaxLifetime time.Duration
+	JWKS             string
+	SecretFile       string
+	Claims           []string
+	MaxLifetime      time.Duration
 }
 
 // Defaults of a JWTConfig.
@@ -54,12 +36,7 @@ const (
 	DefaultMaxLifetime = 24 * time.Hour
 )
 
-// An Authenticator identifies the client of a request. token is the request's bearer token, or
-// empty. When a WebSocket refreshes its token, r has the headers of the handshake.
-//
-// It returns the zero Credential if the request has no credential. An error rejects the request
-// with status 401, or with 503 if the error wraps holdfast.ErrAuthUnavailable. The error's text is
-// neither logged nor sent, because it may quote the credential. Results are not cached.
+// An Authenticator identifies the client of a request; see holdfast.Authenticator.
 type Authenticator func(r *http.Request, token string) (Credential, error)
 
 // Credential is the result of authentication.

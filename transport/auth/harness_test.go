@@ -105,6 +105,19 @@ func encode(data []byte) string { return base64.RawURLEncoding.EncodeToString(da
 // edKey returns the Ed25519 key with the given ID.
 func edKey(id string) ed25519.PrivateKey { return ed25519.NewKeyFromSeed(fmt.Appendf(nil, "%32s", id)) }
 
+// jwk is a JSON Web Key (RFC 7517).
+type jwk struct {
+	ID        string `json:"kid,omitempty"`
+	Type      string `json:"kty"`
+	Use       string `json:"use,omitempty"`
+	Algorithm string `json:"alg,omitempty"`
+	Curve     string `json:"crv,omitempty"`
+	N         string `json:"n,omitempty"`
+	E         string `json:"e,omitempty"`
+	X         string `json:"x,omitempty"`
+	Y         string `json:"y,omitempty"`
+}
+
 func edJWK(id string) jwk {
 	return jwk{ID: id, Type: "OKP", Curve: "Ed25519", X: encode(edKey(id)[ed25519.SeedSize:])}
 }

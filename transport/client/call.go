@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -148,7 +149,7 @@ func (c *call) run(ctx context.Context) (*http.Response, error) {
 			return response, nil
 		}
 		result = c.report(result, failure)
-		delay := backoff(attempts - 1)
+		delay := backoff(attempts)
 		if attempts > 1 { // the first retry goes to another node
 			delay += failure.retryAfter
 		}
@@ -165,7 +166,7 @@ func (c *call) run(ctx context.Context) (*http.Response, error) {
 		default:
 			return nil, result
 		}
-		if c.unsure && !c.safe && c.key == "" || attempts == cfg.MaxAttempts || !sleep(ctx, delay) {
+		if c.unsure && !c.safe && c.key == "" || attempts == cfg.MaxAttempts || !retry.Sleep(ctx, delay) {
 			return nil, result
 		}
 	}

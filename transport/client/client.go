@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // Config configures a Client. Only Endpoints is required.
@@ -117,16 +119,5 @@ func (o Object) WithoutKeys() Object {
 
 // backoff returns a random delay. Its upper limit doubles from 100 ms to 5 s.
 func backoff(failures int) time.Duration {
-	return rand.N(min(100*time.Millisecond<<min(failures, 6), 5*time.Second))
-}
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
+	return rand.N(retry.Backoff{First: 100 * time.Millisecond, Max: 5 * time.Second}.After(failures))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/transport/internal/envelope"
 )
 
@@ -182,7 +183,7 @@ func (c *connection) closeWhen(socket, reading context.Context) {
 	case <-socket.Done():
 		frame := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
 		if c.ws.WriteControl(websocket.CloseMessage, frame, time.Now().Add(closeWait)) == nil {
-			sleep(reading, closeWait)
+			retry.Sleep(reading, closeWait)
 		}
 	case <-reading.Done():
 	}
@@ -344,7 +345,7 @@ func (c *connection) send(kind envelope.Kind, number uint64, m actor.Message) er
 
 // refreshTokens replaces the connection's token before it expires, until ctx ends.
 func (c *connection) refreshTokens(ctx context.Context, token accessToken) {
-	for !token.staleAt.IsZero() && sleep(ctx, time.Until(token.staleAt)) {
+	for !token.staleAt.IsZero() && retry.Sleep(ctx, time.Until(token.staleAt)) {
 		attempt, cancel := context.WithTimeout(ctx, c.socket.client.cfg.AttemptTimeout)
 		next, err := c.socket.client.tokens.get(attempt, token.text)
 		cancel()

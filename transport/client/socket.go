@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // SocketOptions configure [Object.Connect]. Zero values select the defaults.
@@ -355,7 +356,7 @@ func (s *Socket) run(ctx context.Context) {
 				}
 			})
 		}
-		if s.failures++; !sleep(ctx, backoff(s.failures-1)) {
+		if s.failures++; !retry.Sleep(ctx, backoff(s.failures)) {
 			s.leave()
 			closed = errClosed()
 		}

@@ -157,22 +157,22 @@ func (h *hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return conn, rw, nil
 }
 
-// pendingUpgrade is a WebSocket handshake that a middleware may pass on to one object, or accept
+// pendingUpgrade is a WebSocket handshake that a handler may pass on to one object, or accept
 // itself. It implements record.Handshake.
 type pendingUpgrade struct {
 	gateway *Gateway
 	client  netip.Addr
 
 	mu     sync.Mutex // guards the following fields
-	closed bool       // the handshake has been claimed, or the middleware has returned
+	closed bool       // the handshake has been claimed, or the handler has returned
 	socket *socket    // nil unless claimed
 }
 
-// ServeMiddleware is like Serve, but lets a middleware choose the object; see [ClaimUpgrade]. If
-// the middleware relays the object's 101, the client is connected directly to the object. The
-// middleware may also serve the socket itself; see [record.Handshake]. Any response other than 101
+// ServeRouted is like Serve, but lets a handler choose the object; see [ClaimUpgrade]. If
+// the handler relays the object's 101, the client is connected directly to the object. The
+// handler may also serve the socket itself; see [record.Handshake]. Any response other than 101
 // declines the WebSocket.
-func (g *Gateway) ServeMiddleware(a *httpio.StatusWriter, r *http.Request, middleware http.Handler) error {
+func (g *Gateway) ServeRouted(a *httpio.StatusWriter, r *http.Request, handler http.Handler) error {
 	if err := checkHandshake(r); err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (g *Gateway) ServeMiddleware(a *httpio.StatusWriter, r *http.Request, middl
 			s.abandon()
 		}
 	}()
-	middleware.ServeHTTP(a, r.WithContext(record.WithHandshake(r.Context(), t)))
+	handler.ServeHTTP(a, r.WithContext(record.WithHandshake(r.Context(), t)))
 	s := t.close()
 	switch {
 	case !a.Upgraded:
@@ -199,7 +199,7 @@ func (g *Gateway) ServeMiddleware(a *httpio.StatusWriter, r *http.Request, middl
 }
 
 // ClaimUpgrade assigns a client's handshake to target and returns the socket ID. r's context must
-// derive from the request passed to the middleware. The ID is zero if that request was not a
+// derive from the request passed to the handler. The ID is zero if that request was not a
 // handshake or has been claimed already. class is the public class name, for metrics.
 func ClaimUpgrade(r *http.Request, target record.Target, class string) (actor.SocketID, error) {
 	t, ok := record.HandshakeOf(r.Context()).(*pendingUpgrade)

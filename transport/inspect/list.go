@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
@@ -220,9 +221,7 @@ func askOwners[T any](ctx context.Context, s *Service, path string, query peerQu
 		if err == nil || time.Now().After(deadline) {
 			return all, err
 		}
-		select {
-		case <-time.After(listRetryPause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, listRetryPause) {
 			return nil, err
 		}
 	}

@@ -21,7 +21,8 @@ import (
 type view struct {
 	*objectadmin.View
 
-	id actor.ID
+	id     actor.ID
+	format ValueFormatter
 }
 
 func (v view) ref() admin.ObjectRef {
@@ -36,7 +37,7 @@ func (s *Service) withView(ctx context.Context, target record.Target, use func(v
 	if err != nil {
 		return unavailable(err)
 	}
-	return errors.Join(use(view{object, target.ID}), object.Close())
+	return errors.Join(use(view{object, target.ID, s.cfg.FormatScriptValue}), object.Close())
 }
 
 // exists reports whether an object has data, is in memory, or is being kept from running.
@@ -204,7 +205,7 @@ func listKeys(w http.ResponseWriter, r *http.Request, v view) error {
 			list.Next = encodeCursor(key)
 			return false
 		}
-		list.Keys = append(list.Keys, newEntry(key, value, maxListedValueBytes))
+		list.Keys = append(list.Keys, newEntry(key, value, maxListedValueBytes, v.format))
 		return true
 	})
 	if err != nil {
@@ -218,7 +219,7 @@ func getValue(w http.ResponseWriter, r *http.Request, v view) error {
 	var entry *Entry
 	err := v.Keys(wanted, "", func(key string, value []byte) bool {
 		if key == wanted {
-			entry = new(newEntry(key, value, record.MaxBlobBytes))
+			entry = new(newEntry(key, value, record.MaxBlobBytes, v.format))
 		}
 		return false
 	})

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/compute"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/objectadmin"
 	"github.com/holdfast-dev/holdfast/actor/record"
@@ -67,6 +66,8 @@ type Config struct {
 	Context func(context.Context) (context.Context, context.CancelFunc)
 	// Spool copies an upload for a shard to a temporary file, which is removed when it is closed.
 	Spool func(shard placement.ShardID, content io.Reader, size int64) (io.ReadCloser, error)
+	// FormatScriptValue is nil if the program has no JavaScript engine. Such values are then shown as bytes.
+	FormatScriptValue ValueFormatter
 }
 
 // Service runs the operations of one node.
@@ -227,7 +228,7 @@ func (s *Service) withUpload(r *http.Request, object actor.ID, use func(content 
 	return use(bufio.NewReader(file))
 }
 
-func (s *Service) pool() *compute.Pool { return s.cfg.Host.Pool() }
+func (s *Service) beginJob() sqlite.Job { return new(s.cfg.Host.Pool().Begin()) }
 
 func errorResponse(status int, code, format string, args ...any) error {
 	return &admin.Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}
@@ -300,7 +301,7 @@ func (s *Service) checkObject(ctx context.Context, object actor.ID) (size int64,
 		return 0, "", err
 	}
 	defer func() { err = errors.Join(err, pages.Close()) }()
-	db := sqlite.Snapshot{Page: pages.Page, Pool: s.pool()}
+	db := sqlite.Snapshot{Page: pages.Page, Begin: s.beginJob}
 	if size, err = db.Size(); size == 0 {
 		return 0, "", err
 	}

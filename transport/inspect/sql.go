@@ -32,7 +32,7 @@ type ImportResult struct {
 type sqlOperation func(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error
 
 func (s *Service) database(v view) sqlite.Snapshot {
-	return sqlite.Snapshot{Page: v.Page, Pool: s.pool(), Private: v.PrivateTables}
+	return sqlite.Snapshot{Page: v.Page, Begin: s.beginJob, Private: v.PrivateTables}
 }
 
 // onDatabase runs an operation on the object's database, which must exist.

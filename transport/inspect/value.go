@@ -26,9 +26,13 @@ type Entry struct {
 // maxValueDepth limits the nesting of a decoded value, because indenting it takes quadratic space.
 const maxValueDepth = 100
 
+// A ValueFormatter converts a stored JavaScript value to JSON of at most limit bytes and the given nesting
+// depth. It returns nil if the value is invalid or exceeds a limit; tooLarge reports the first limit.
+type ValueFormatter func(stored []byte, limit, depth int) (value json.RawMessage, tooLarge bool)
+
 // newEntry decodes a stored value, which starts with its encoding tag. It omits a value that has more
-// than limit bytes, or whose JSON has several times as many.
-func newEntry(key string, stored []byte, limit int) Entry {
+// than limit bytes, or whose JSON has several times as many. format may be nil.
+func newEntry(key string, stored []byte, limit int, format ValueFormatter) Entry {
 	var tag actor.Encoding
 	if len(stored) > 0 {
 		tag, stored = actor.Encoding(stored[0]), stored[1:]
@@ -44,12 +48,12 @@ func newEntry(key string, stored []byte, limit int) Entry {
 		}
 	case tag == actor.EncodingStructured && e.Omitted:
 		e.Encoding = "javascript"
-	case tag == actor.EncodingStructured:
+	case tag == actor.EncodingStructured && format != nil:
 		most := min(maxExpansion*limit, maxDecodedBytes)
-		switch value, err := decodeStructured(stored, most); {
-		case err == nil:
+		switch value, tooLarge := format(stored, most, maxValueDepth); {
+		case value != nil && jsonDepth(value) <= maxValueDepth:
 			e.Encoding, e.Value = "javascript", value
-		case len(value) > most && most < maxDecodedBytes:
+		case tooLarge && most < maxDecodedBytes:
 			e.Encoding, e.Omitted = "javascript", true
 		}
 	case tag == actor.EncodingRaw && !e.Omitted && isText(stored):

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
@@ -118,14 +119,15 @@ func (l *Connector) Serve(listener net.Listener) error {
 	}
 	l.listener = listener
 	l.mu.Unlock()
-	var pause time.Duration
+	failures := 0
 	for {
 		conn, err := listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return nil
 		}
 		if temporary(err) { // for example, too many open files
-			pause = min(max(2*pause, minAcceptPause), maxAcceptPause)
+			failures++
+			pause := retry.Backoff{First: minAcceptPause, Max: maxAcceptPause}.After(failures)
 			l.log.Warn("accept failed on peer listener; retrying", "error", err, "pause", pause)
 			<-time.After(pause)
 			continue
@@ -133,7 +135,7 @@ func (l *Connector) Serve(listener net.Listener) error {
 		if err != nil {
 			return fmt.Errorf("transport: accept peers: %w", err)
 		}
-		pause = 0
+		failures = 0
 		l.accept(conn)
 	}
 }
@@ -300,46 +302,6 @@ func (l *Connector) Close() error {
 	l.wg.Wait()
 	return err
 }
-
-// Listener adapts the connections that a Connector accepts to net.Listener.
-type Listener struct {
-	conns chan net.Conn
-	done  chan struct{}
-	once  sync.Once
-}
-
-// NewListener returns a listener.
-func NewListener() *Listener {
-	return &Listener{conns: make(chan net.Conn), done: make(chan struct{})}
-}
-
-// Push passes conn to Accept, or closes it if the listener is closed.
-func (l *Listener) Push(conn net.Conn) {
-	select {
-	case l.conns <- conn:
-	case <-l.done:
-		conn.Close() //nolint:errcheck // the connection is being discarded
-	}
-}
-
-// Accept implements net.Listener.
-func (l *Listener) Accept() (net.Conn, error) {
-	select {
-	case conn := <-l.conns:
-		return conn, nil
-	case <-l.done:
-		return nil, net.ErrClosed
-	}
-}
-
-// Close implements net.Listener.
-func (l *Listener) Close() error {
-	l.once.Do(func() { close(l.done) })
-	return nil
-}
-
-// Addr implements net.Listener.
-func (l *Listener) Addr() net.Addr { return &net.UnixAddr{Name: "link", Net: "unix"} }
 
 // MaxMessageBytes is the largest client message that a socket link carries.
 const MaxMessageBytes = 32 << 20

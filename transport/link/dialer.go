@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -221,9 +223,7 @@ func DirectRoute(conn net.Conn) <-chan struct{} {
 
 func (d *Dialer) watchDirect(ctx context.Context, node string, t *tunnelConn) {
 	for {
-		select {
-		case <-time.After(directInterval):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, directInterval) {
 			return
 		}
 		if conn, err := d.dialDirect(ctx, node, ProtocolTunnel); err == nil {

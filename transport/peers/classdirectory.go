@@ -73,9 +73,9 @@ func NewClassDirectory(rpc *AdminRPC, host ClassHost, cluster MembershipView) *C
 	if rpc == nil {
 		return c
 	}
-	c.rpc.mux.Handle(classesPath, jsonHandler(func(*http.Request) (any, error) { return host.List(), nil }))
-	c.rpc.mux.Handle(countPath, jsonHandler(func(r *http.Request) (any, error) { return c.count(r.Context()) }))
-	c.rpc.mux.Handle(deletePath, jsonHandler(func(r *http.Request) (any, error) {
+	c.rpc.Handle(classesPath, jsonHandler(func(*http.Request) (any, error) { return host.List(), nil }))
+	c.rpc.Handle(countPath, jsonHandler(func(r *http.Request) (any, error) { return c.count(r.Context()) }))
+	c.rpc.Handle(deletePath, jsonHandler(func(r *http.Request) (any, error) {
 		return c.deleteLocal(r.Context(), r.Header.Get(link.HeaderClass))
 	}))
 	return c

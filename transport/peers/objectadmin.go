@@ -15,8 +15,8 @@ import (
 
 // These paths are part of the peer protocol.
 const (
-	clearQuarantinePath = "/pardon"
-	clearKeysPath       = "/clear-request-keys"
+	clearQuarantinePath = "/clear-quarantine"
+	clearKeysPath       = "/clear-idempotency-keys"
 )
 
 // LocalObjectAdmin runs admin operations on this node's objects.
@@ -37,8 +37,8 @@ type ObjectAdminRouter struct {
 // NewObjectAdminRouter returns an ObjectAdminRouter and registers its handlers. Call it before AdminRPC.Serve.
 func NewObjectAdminRouter(rpc *AdminRPC, local LocalObjectAdmin, resolver link.OwnerResolver) *ObjectAdminRouter {
 	o := &ObjectAdminRouter{local: local, resolver: resolver, rpc: rpc}
-	rpc.mux.Handle(clearQuarantinePath, o.serveOwner(local.ClearQuarantine))
-	rpc.mux.Handle(clearKeysPath, o.serveOwner(local.ClearIdempotencyKeys))
+	rpc.Handle(clearQuarantinePath, o.serveOwner(local.ClearQuarantine))
+	rpc.Handle(clearKeysPath, o.serveOwner(local.ClearIdempotencyKeys))
 	return o
 }
 

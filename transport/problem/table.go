@@ -65,7 +65,7 @@ func failures() []errorMapping {
 		},
 		{
 			err: idempotency.ErrNotRepeatable, status: http.StatusConflict, code: "not_repeatable",
-			message: "An earlier attempt may have taken effect. This retry was not run, because a Worker or middleware " +
+			message: "An earlier attempt may have taken effect. This retry was not run, because a Worker or the program " +
 				"handles the route, and idempotency keys apply only to objects.",
 		},
 		{

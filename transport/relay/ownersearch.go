@@ -8,6 +8,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
@@ -57,7 +58,7 @@ func (s *ownerSearch) run() {
 	timeout := time.NewTimer(s.relay.cfg.OwnerTimeout)
 	defer timeout.Stop()
 	s.backOff()
-	for pause := minSearchPause; ; {
+	for attempts := 1; ; {
 		owner, ok, changed := s.relay.resolver.Owner(s.stream.id.Object)
 		if ok && s.try(owner, changed) {
 			return
@@ -66,14 +67,14 @@ func (s *ownerSearch) run() {
 			return
 		}
 		if s.backOff() { // the attempt found a route, which has failed already
-			pause = minSearchPause
+			attempts = 1
 		}
-		again := time.NewTimer(pause)
+		again := time.NewTimer(retry.Backoff{First: minSearchPause, Max: maxSearchPause}.After(attempts))
 		select {
 		case <-changed:
-			pause = minSearchPause
+			attempts = 1
 		case <-again.C:
-			pause = min(2*pause, maxSearchPause)
+			attempts++
 		case <-timeout.C:
 			s.giveUp()
 		case <-s.relay.tasks.ctx.Done():
@@ -99,7 +100,7 @@ func (s *ownerSearch) backOff() bool {
 	}
 	again := time.Until(st.attachedAt.Add(min(max(reattachPause, time.Since(st.flappingSince)/10), maxSearchPause)))
 	st.mu.Unlock()
-	sleep(s.relay.tasks.ctx, again)
+	retry.Sleep(s.relay.tasks.ctx, again)
 	return true
 }
 

@@ -258,15 +258,3 @@ func (g *localGateway) OwnershipEnded(of func(actor.ID) bool) {
 func abnormalClose(reason string) actor.CloseInfo {
 	return actor.CloseInfo{Code: websocket.CloseAbnormalClosure, Reason: reason}
 }
-
-func sleep(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
@@ -152,7 +153,7 @@ func (d *sessionExpiry) run() {
 		}
 		first := d.queue[0]
 		d.mu.Unlock()
-		sleep(d.relay.tasks.ctx, time.Until(first.until))
+		retry.Sleep(d.relay.tasks.ctx, time.Until(first.until))
 		if d.relay.tasks.ctx.Err() != nil {
 			return
 		}

@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // Overhead estimates the memory that a retained frame uses besides its data.
@@ -275,7 +276,7 @@ func AppendPart(dst []byte, frames []RetainedFrame) []byte {
 // DecodePart is the inverse of AppendPart. first is the expected sequence number of the first
 // frame. The frames alias data.
 func DecodePart(first uint64, data []byte) (*BatchFrames, error) {
-	r := record.NewReader(data)
+	r := field.NewReader(data)
 	if r.Byte() != partVersion {
 		r.Fail()
 	}

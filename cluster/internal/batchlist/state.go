@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // State is a group.StateMachine that stores each shard's batches in the order applied. As in the
@@ -170,7 +170,7 @@ func (p *stateSnapshot) WriteTo(w io.Writer) (int64, error) {
 	out := bufio.NewWriter(w)
 	total, sum := 0, crc32.NewIEEE()
 	for iter.First(); iter.Valid(); iter.Next() {
-		record := codec.AppendBytes(codec.AppendBytes(nil, iter.Key()), iter.Value())
+		record := field.AppendBytes(field.AppendBytes(nil, iter.Key()), iter.Value())
 		total += len(record)
 		sum.Write(record)
 		if _, err := out.Write(record); err != nil {
@@ -198,9 +198,9 @@ func (s *State) Restore(shard uint32, content io.Reader) error {
 		return err
 	}
 	var position []byte
-	r := codec.NewReader(data)
+	r := field.NewReader(data)
 	for r.Len() > crc32.Size {
-		key, value := r.Bytes(), r.Bytes()
+		key, value := r.Bytes(field.NoLimit), r.Bytes(field.NoLimit)
 		if r.Failed() {
 			return errors.New("test state: truncated snapshot")
 		}
@@ -210,7 +210,7 @@ func (s *State) Restore(shard uint32, content io.Reader) error {
 			return err
 		}
 	}
-	if r.Len() != crc32.Size || binary.BigEndian.Uint32(r.Rest()) != crc32.ChecksumIEEE(data[:len(data)-crc32.Size]) {
+	if r.Len() != crc32.Size || binary.BigEndian.Uint32(r.Rest(field.NoLimit)) != crc32.ChecksumIEEE(data[:len(data)-crc32.Size]) {
 		return errors.New("test state: snapshot checksum mismatch")
 	}
 	if position == nil {

@@ -1,3 +1,2 @@
-// Package codec provides the binary decoding helpers and data errors shared by the cluster's disk
-// and wire formats.
+// Package codec provides the data errors shared by the cluster's disk and wire formats.
 package codec

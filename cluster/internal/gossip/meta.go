@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/internal/field"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -41,8 +41,8 @@ func (m Meta) Validate() error {
 // append encodes a version byte followed by the length-prefixed fields.
 func (m Meta) append(dst []byte) []byte {
 	dst = append(dst, memberMetaVersion)
-	for _, field := range []string{joinEpoch(m.Cluster, m.Epoch), m.Directory.String(), m.Zone, m.PeerAddr} {
-		dst = codec.AppendBytes(dst, []byte(field))
+	for _, text := range []string{joinEpoch(m.Cluster, m.Epoch), m.Directory.String(), m.Zone, m.PeerAddr} {
+		dst = field.AppendText(dst, text)
 	}
 	return dst
 }
@@ -53,10 +53,10 @@ func decodeMemberMeta(data []byte) (Meta, error) {
 	if len(data) == 0 || data[0] != memberMetaVersion {
 		return Meta{}, errMemberMeta
 	}
-	r := codec.NewReader(data[1:])
-	m := Meta{Cluster: string(r.Bytes())}
-	directory := string(r.Bytes())
-	m.Zone, m.PeerAddr = string(r.Bytes()), string(r.Bytes())
+	r := field.NewReader(data[1:])
+	m := Meta{Cluster: string(r.Bytes(field.NoLimit))}
+	directory := string(r.Bytes(field.NoLimit))
+	m.Zone, m.PeerAddr = string(r.Bytes(field.NoLimit)), string(r.Bytes(field.NoLimit))
 	if !r.Done() {
 		return Meta{}, errMemberMeta
 	}

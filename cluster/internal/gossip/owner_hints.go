@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/internal/field"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -105,7 +105,7 @@ func appendHints(dst []byte, list []OwnerHint) []byte {
 	for _, hint := range list {
 		dst = binary.AppendUvarint(dst, uint64(hint.Shard))
 		dst = binary.AppendUvarint(dst, hint.Ownership)
-		dst = codec.AppendBytes(dst, []byte(hint.Node))
+		dst = field.AppendBytes(dst, []byte(hint.Node))
 	}
 	return dst
 }
@@ -116,7 +116,7 @@ func decodeHints(data []byte) ([]OwnerHint, error) {
 	if len(data) == 0 || data[0] != hintVersion {
 		return nil, errHints
 	}
-	r := codec.NewReader(data[1:])
+	r := field.NewReader(data[1:])
 	count := r.Uvarint()
 	if count > placement.MaxShards {
 		return nil, errHints
@@ -125,7 +125,7 @@ func decodeHints(data []byte) ([]OwnerHint, error) {
 	for range count {
 		shard := r.Uvarint()
 		ownership := r.Uvarint()
-		node := string(r.Bytes())
+		node := string(r.Bytes(field.NoLimit))
 		if shard >= placement.MaxShards || ownership == 0 || replica.ValidateName(node) != nil {
 			return nil, errHints
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // Join attempts back off exponentially while no seed responds. After a success they repeat every
@@ -78,8 +79,8 @@ func formatJoinError(err error) string {
 
 // Run contacts the seed addresses repeatedly until ctx ends.
 func (s *SeedDiscovery) Run(ctx context.Context, m *MemberTracker) {
-	pause := minJoinBackoff
-	for {
+	for failures := 1; ; failures++ {
+		pause := retry.Backoff{First: minJoinBackoff, Max: maxJoinBackoff}.After(failures)
 		reached, err := s.joinOnce(ctx, m)
 		reason := "no peer responded"
 		if err != nil {
@@ -89,7 +90,7 @@ func (s *SeedDiscovery) Run(ctx context.Context, m *MemberTracker) {
 		case ctx.Err() != nil:
 			return
 		case reached > 0:
-			pause = minJoinBackoff
+			failures = 0
 			s.lastError.Store(nil)
 		case pause == maxJoinBackoff && !s.Quiet:
 			s.Log.Warn("no join address reachable", "join", strings.Join(s.Targets, ","), "error", reason)
@@ -103,12 +104,7 @@ func (s *SeedDiscovery) Run(ctx context.Context, m *MemberTracker) {
 		if reached > 0 {
 			wait = m.Scale(rejoinInterval)
 		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-timer.C:
-			pause = min(2*pause, maxJoinBackoff)
-		case <-ctx.Done():
-			timer.Stop()
+		if !retry.Sleep(ctx, wait) {
 			return
 		}
 	}

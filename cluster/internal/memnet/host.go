@@ -8,7 +8,8 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"time"
+
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // Host is a machine on the network, from Network.Boot until Down.
@@ -161,14 +162,10 @@ func (h *Host) handshake(ctx context.Context, to string) error {
 	if out+home == 0 {
 		return ctx.Err()
 	}
-	timer := time.NewTimer(out + home)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
+	if !retry.Sleep(ctx, out+home) {
 		return ctx.Err()
 	}
+	return nil
 }
 
 type addr string

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // recordVersion is the format version of a stored log entry.
@@ -43,10 +44,10 @@ func decodeRecord(data []byte, index uint64, l *raft.Log) error {
 	if data[1] > byte(raft.LogConfiguration) {
 		return fmt.Errorf("cluster: decode log record %d of type %d: %w", index, data[1], codec.ErrUnknownVersion)
 	}
-	r := codec.NewReader(data[2:])
+	r := field.NewReader(data[2:])
 	term := r.Uvarint()
 	at := r.Uvarint()
-	extensions := r.Bytes()
+	extensions := r.Bytes(field.NoLimit)
 	if r.Failed() {
 		return fmt.Errorf("cluster: decode log record %d: %w", index, codec.ErrCorrupt)
 	}
@@ -58,7 +59,7 @@ func decodeRecord(data []byte, index uint64, l *raft.Log) error {
 		l.Extensions = extensions
 	}
 	if r.Len() > 0 {
-		l.Data = r.Rest()
+		l.Data = r.Rest(field.NoLimit)
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ import (
 // Raft sees a response only after it has stored the entries and asked to send them, so its commit
 // rule is unchanged. See DESIGN.md.
 func (t *Transport) SendEarly(logs []*raft.Log) {
-	hooks := t.hooks.Load()
-	if hooks == nil || len(logs) == 0 || hooks.state() != raft.Leader || len(wire.FirstEntries(logs)) < len(logs) {
+	accessors := t.accessors.Load()
+	if accessors == nil || len(logs) == 0 || accessors.state() != raft.Leader || len(wire.FirstEntries(logs)) < len(logs) {
 		return
 	}
 	for _, l := range logs {
@@ -26,7 +26,7 @@ func (t *Transport) SendEarly(logs []*raft.Log) {
 	}
 	var space [4]*appendPipeline
 	for _, p := range t.pipelines.appendAll(space[:0]) {
-		p.sendEarly(logs, hooks.commitIndex())
+		p.sendEarly(logs, accessors.commitIndex())
 	}
 }
 

@@ -333,7 +333,7 @@ func newFakeReplica(t *testing.T, m *Mux, group wire.GroupID, number uint64, sta
 	p.inTerm.Store(term)
 	p.follow("")
 	p.contact.Store(new(time.Time))
-	target.hooks.Store(&raftAccessors{
+	target.accessors.Store(&raftAccessors{
 		state:       func() raft.RaftState { return raft.RaftState(p.is.Load()) },
 		term:        p.inTerm.Load,
 		commitIndex: func() uint64 { return 0 },

@@ -30,7 +30,7 @@ func (t *Transport) withHistory(m wire.Message) wire.Message {
 // encodeHistory returns the term history for a message of the given term, or nil if the replica
 // has none or is still starting.
 func (t *Transport) encodeHistory(term uint64) []byte {
-	if t.history == nil || t.hooks.Load() == nil {
+	if t.history == nil || t.accessors.Load() == nil {
 		return nil
 	}
 	h := t.history.History()
@@ -42,7 +42,7 @@ func (t *Transport) encodeHistory(term uint64) []byte {
 // within the duration of a lease.
 func (t *Transport) hasQuorum(term uint64) bool {
 	var voters []raft.ServerID
-	for _, server := range t.hooks.Load().configuration().Servers {
+	for _, server := range t.accessors.Load().configuration().Servers {
 		if server.Suffrage == raft.Voter {
 			voters = append(voters, server.ID)
 		}

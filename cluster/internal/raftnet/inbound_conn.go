@@ -56,7 +56,8 @@ func (m *Mux) receive(conn net.Conn) error {
 		return m.receiveSnapshot(conn, r, h)
 	}
 	if h.Kind == wire.ConnRequests {
-		return m.serveRequests(conn, r)
+		m.serveRequests(conn, r)
+		return nil
 	}
 	m.accepted.replace(inboundLinkKey{node: h.Node, kind: h.Kind}, conn)
 	a := &inboundConn{

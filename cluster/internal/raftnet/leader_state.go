@@ -30,17 +30,17 @@ func newLeaderState(cfg *Config, self raft.ServerID, state *atomic.Pointer[raftA
 // given term and no later leader had been elected. It reads the clock, then the Raft state, then
 // the term. This order detects a replica that lost leadership and regained it in a later term.
 func (l *leaderState) HoldsLease(term uint64) bool {
-	hooks := l.state.Load()
-	if hooks == nil {
+	accessors := l.state.Load()
+	if accessors == nil {
 		return false
 	}
 	now := l.cfg.Clock()
-	if hooks.state() != raft.Leader || hooks.term() != term {
+	if accessors.state() != raft.Leader || accessors.term() != term {
 		return false
 	}
 	var space [16]raft.ServerID
 	voters := space[:0]
-	for _, server := range hooks.configuration().Servers {
+	for _, server := range accessors.configuration().Servers {
 		if server.Suffrage == raft.Voter {
 			voters = append(voters, server.ID)
 		}
@@ -67,21 +67,21 @@ func (l *leaderState) acknowledged(c *outboundRPC) {
 
 // Follower returns whether a follower is responding, and its match index.
 func (l *leaderState) Follower(id raft.ServerID) (healthy bool, matched uint64) {
-	hooks := l.state.Load()
-	if hooks == nil {
+	accessors := l.state.Load()
+	if accessors == nil {
 		return false, 0
 	}
-	matched, lastContact := l.progress.get(id, hooks.term())
+	matched, lastContact := l.progress.get(id, accessors.term())
 	return time.Since(lastContact) < healthyTimeouts*l.cfg.Timeout, matched
 }
 
 // lastResponse returns when a follower last responded in this term, or the zero time.
 func (l *leaderState) lastResponse(id raft.ServerID) time.Time {
-	hooks := l.state.Load()
-	if hooks == nil {
+	accessors := l.state.Load()
+	if accessors == nil {
 		return time.Time{}
 	}
-	_, lastContact := l.progress.get(id, hooks.term())
+	_, lastContact := l.progress.get(id, accessors.term())
 	return lastContact
 }
 

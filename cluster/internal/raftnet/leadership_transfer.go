@@ -26,12 +26,12 @@ var errDeclined = errors.New("cluster: the replica declined leadership")
 
 // requestTicket gets a ticket from the successor. It fails if the ticket may already have expired.
 func (t *Transport) requestTicket(id raft.ServerID) (*transferTicket, error) {
-	hooks := t.hooks.Load()
-	if hooks == nil {
+	accessors := t.accessors.Load()
+	if accessors == nil {
 		return nil, errRPCCanceled
 	}
-	ticket := &transferTicket{issuer: id, term: hooks.term(), asked: t.mux.cfg.Clock()}
-	if hooks.state() != raft.Leader {
+	ticket := &transferTicket{issuer: id, term: accessors.term(), asked: t.mux.cfg.Clock()}
+	if accessors.state() != raft.Leader {
 		return nil, errRPCCanceled
 	}
 	reply, err := t.roundTrip(id, wire.Message{Kind: wire.MessageTicket, Term: ticket.term}, ticketTTL)
@@ -59,12 +59,12 @@ func (t *Transport) FetchTicket(id raft.ServerID) error {
 // TimeoutNow implements raft.Transport. It ends the lease, if the caller has not already done so.
 // It uses the ticket from FetchTicket if that is still valid, and otherwise requests a new one.
 func (t *Transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.TimeoutNowRequest, _ *raft.TimeoutNowResponse) error {
-	hooks := t.hooks.Load()
-	if hooks == nil {
+	accessors := t.accessors.Load()
+	if accessors == nil {
 		return errRPCCanceled
 	}
-	term := hooks.term()
-	if hooks.state() != raft.Leader {
+	term := accessors.term()
+	if accessors.state() != raft.Leader {
 		return errRPCCanceled
 	}
 	t.lease.end(term)
@@ -104,7 +104,7 @@ func (t *Transport) FindSuccessor(ctx context.Context, to raft.ServerID, last ui
 	declined := make(map[raft.ServerID]bool)
 	for {
 		left := false
-		for _, server := range t.hooks.Load().configuration().Servers {
+		for _, server := range t.accessors.Load().configuration().Servers {
 			if server.Suffrage != raft.Voter || server.ID == t.id || to != "" && server.ID != to || declined[server.ID] {
 				continue
 			}

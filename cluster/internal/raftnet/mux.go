@@ -41,7 +41,6 @@ type Mux struct {
 	heard      atomic.Pointer[time.Time]                  // time of the last heartbeat frame from any peer
 	busy       chan struct{}                              // capacity 1; schedules a tick
 	accepted   *inboundConnSet
-	idle       idleConnPool
 	snapshots  *outgoingSnapshotSet
 	running    sync.WaitGroup
 
@@ -68,16 +67,13 @@ type Config struct {
 	Load *overload.Monitor
 	// Declines, if set, reports whether this node declines leadership transfers.
 	Declines func() bool
-	// Handler, if set, serves node-to-node requests. An error closes the connection without a
-	// response.
-	Handler func(ctx context.Context, request []byte) ([]byte, error)
+	// Requests, if set, takes over the connections of Mux.DialRequests. Close waits until it has closed them.
+	Requests func(net.Conn)
 	// SnapshotSent, if set, reports an attempt to install a shard's snapshot on a follower.
 	SnapshotSent func(shard placement.ShardID, bytes int64, latency time.Duration, err error)
 	Log          *slog.Logger
 	Faults       fault.Set
 }
-
-var errNoHandler = errors.New("cluster: this node serves no peer requests")
 
 // New starts a Mux. The caller must close it.
 func New(cfg Config) *Mux {
@@ -92,9 +88,6 @@ func New(cfg Config) *Mux {
 	}
 	if cfg.Declines == nil {
 		cfg.Declines = func() bool { return false }
-	}
-	if cfg.Handler == nil {
-		cfg.Handler = func(context.Context, []byte) ([]byte, error) { return nil, errNoHandler }
 	}
 	if cfg.SnapshotSent == nil {
 		cfg.SnapshotSent = func(placement.ShardID, int64, time.Duration, error) {}
@@ -128,7 +121,7 @@ func (m *Mux) Open(group wire.GroupID, number uint64) (*Transport, error) {
 // receiver returns the receiver of the addressed replica, or nil if that replica is not running.
 func (m *Mux) receiver(a wire.ReplicaRoute) *rpcReceiver {
 	p := m.transports[a.Group].Load()
-	if p == nil || p.me.Directory != a.Directory || p.me.Number != a.To || p.hooks.Load() == nil {
+	if p == nil || p.me.Directory != a.Directory || p.me.Number != a.To || p.accessors.Load() == nil {
 		return nil
 	}
 	return p.rpcReceiver
@@ -218,20 +211,17 @@ func (m *Mux) tick(now time.Time) (again, heartbeats bool) {
 	return again, heartbeats
 }
 
-func (m *Mux) dialPeer(ctx context.Context, node string, kind wire.ConnKind) (net.Conn, error) {
+// dialPeer connects to a node and writes the hello frame.
+func (m *Mux) dialPeer(ctx context.Context, dial func(context.Context, string) (net.Conn, error), node string, kind wire.ConnKind,
+) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*m.cfg.Timeout)
 	defer cancel()
-	conn, err := m.cfg.Dial(ctx, node)
+	conn, err := dial(ctx, node)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: raft connection to %s: %w", node, err)
 	}
-	return m.sendHello(ctx, conn, node, kind)
-}
-
-// sendHello writes the hello frame before ctx's deadline. It closes conn on failure.
-func (m *Mux) sendHello(ctx context.Context, conn net.Conn, node string, kind wire.ConnKind) (net.Conn, error) {
 	deadline, _ := ctx.Deadline()
-	err := conn.SetDeadline(deadline)
+	err = conn.SetDeadline(deadline)
 	if err == nil {
 		_, err = conn.Write(wire.AppendHello(nil, wire.Hello{Kind: kind, Node: m.cfg.Node, Directory: m.cfg.Directory, Target: node}))
 	}
@@ -255,7 +245,6 @@ func (m *Mux) Close() error {
 	}
 	m.mu.Unlock()
 	m.accepted.close()
-	m.idle.close()
 	m.snapshots.close()
 	for _, l := range links {
 		l.close()
@@ -269,30 +258,4 @@ func (m *Mux) Close() error {
 	m.accepted.wait()
 	m.running.Wait()
 	return errors.Join(errs...)
-}
-
-// backoff is an exponential delay between dials.
-type backoff struct {
-	pause time.Duration
-}
-
-func (b *backoff) increase() { b.pause = min(max(2*b.pause, minDialPause), maxDialPause) }
-
-func (b *backoff) reset() { b.pause = 0 }
-
-// wait returns after the pause, or earlier if skip receives a value.
-func (b *backoff) wait(ctx context.Context, skip <-chan struct{}) error {
-	if b.pause == 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(b.pause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-skip:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // peerLink queues and sends RPCs of one kind (control or appends) to one peer, for all groups. It
@@ -128,16 +129,16 @@ func (l *peerLink) skipBackoff() {
 // run connects whenever there is something to send, and sends it.
 func (l *peerLink) run() {
 	ctx := l.mux.ctx
-	var pause backoff
+	dials := 0 // since the peer last responded
 	for l.await(ctx) {
-		conn, err := l.connect(ctx, &pause)
+		conn, err := l.connect(ctx, &dials)
 		if err != nil {
 			continue // the mux is closing, or nothing is left to send
 		}
 		conn.send(ctx)
 		conn.close()
 		if conn.received.Load() != 0 {
-			pause.reset() // the peer responded, so the connection was good
+			dials = 0
 		}
 		l.requeuePending(conn)
 	}
@@ -165,16 +166,23 @@ func (l *peerLink) hasWork() bool {
 }
 
 // connect dials with exponential backoff until it succeeds or nothing is left to send.
-func (l *peerLink) connect(ctx context.Context, pause *backoff) (*outboundConn, error) {
+func (l *peerLink) connect(ctx context.Context, dials *int) (*outboundConn, error) {
 	for {
-		if err := pause.wait(ctx, l.reachable); err != nil {
+		if *dials > 0 {
+			select {
+			case <-time.After(retry.Backoff{First: minDialPause, Max: maxDialPause}.After(*dials)):
+			case <-l.reachable:
+			case <-ctx.Done():
+			}
+		}
+		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
 		if !l.hasWork() {
 			return nil, errRPCTimeout
 		}
-		raw, err := l.mux.dialPeer(ctx, l.node, l.kind)
-		pause.increase()
+		raw, err := l.mux.dialPeer(ctx, l.mux.cfg.Dial, l.node, l.kind)
+		*dials++
 		if err != nil {
 			continue
 		}

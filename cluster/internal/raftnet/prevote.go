@@ -171,6 +171,6 @@ func (t *Transport) tryPreVote(id raft.ServerID, args *raft.RequestPreVoteReques
 
 // campaigning reports whether the replica is collecting pre-votes for term.
 func (t *Transport) campaigning(term uint64) bool {
-	hooks := t.hooks.Load()
-	return hooks != nil && hooks.state() == raft.Candidate && hooks.term()+1 == term
+	accessors := t.accessors.Load()
+	return accessors != nil && accessors.state() == raft.Candidate && accessors.term()+1 == term
 }

@@ -98,8 +98,8 @@ func (r *rpcReceiver) processVote(in *inboundRequest) wire.Response {
 	if cfg.Clock()-r.opened < cfg.Timeout && !cfg.Faults.Has(fault.VoteAfterRestart) {
 		return wire.Response{Rejected: wire.RejectJustStarted}
 	}
-	hooks := r.state.Load()
-	if len(hooks.configuration().Servers) == 0 && !cfg.Faults.Has(fault.VoteEmpty) {
+	accessors := r.state.Load()
+	if len(accessors.configuration().Servers) == 0 && !cfg.Faults.Has(fault.VoteEmpty) {
 		return wire.Response{Rejected: wire.RejectNoConfiguration}
 	}
 	if r.stalled() {
@@ -112,7 +112,7 @@ func (r *rpcReceiver) processVote(in *inboundRequest) wire.Response {
 	defer r.changing.Unlock()
 	candidate := raft.ServerID(in.sender)
 	if in.message.Kind == wire.MessagePreVote && !r.reservation.mayGrant(candidate, logPosition{in.message.LogTerm, in.message.Index}) {
-		return wire.Response{Term: hooks.term()}
+		return wire.Response{Term: accessors.term()}
 	}
 	reply := r.deliver(in, nil, false)
 	if r.stalled() {
@@ -158,8 +158,8 @@ func (r *rpcReceiver) issueTicket(m *wire.Message, sender []byte) wire.Response 
 
 // follows reports whether the replica is a follower of that leader in that term.
 func (r *rpcReceiver) follows(leader raft.ServerID, term uint64) bool {
-	hooks := r.state.Load()
-	return hooks.state() == raft.Follower && hooks.term() == term && hooks.leader() == leader
+	accessors := r.state.Load()
+	return accessors.state() == raft.Follower && accessors.term() == term && accessors.leader() == leader
 }
 
 // deliver passes a request to Raft's main loop. It gives up if the timer channel fires first.
@@ -214,14 +214,14 @@ func (r *rpcReceiver) deliver(in *inboundRequest, late <-chan time.Time, allowFa
 // If a condition stops holding while the heartbeat is being processed, the heartbeat is rejected,
 // so that it does not extend the leader's lease.
 func (r *rpcReceiver) fastHeartbeat(request *raft.AppendEntriesRequest, response chan raft.RPCResponse) (wire.Response, bool) {
-	hooks, handler := r.state.Load(), r.handler.Load()
+	accessors, handler := r.state.Load(), r.handler.Load()
 	if handler == nil || !r.changing.TryRLock() {
 		return wire.Response{}, false
 	}
 	defer r.changing.RUnlock()
 	start := time.Now()
 	half := r.cfg.Timeout / 2
-	quiet := start.Sub(hooks.lastContact()) < half
+	quiet := start.Sub(accessors.lastContact()) < half
 	active := r.active.Load()
 	if active != nil && !active.stalledAt.IsZero() && start.After(active.stalledAt) {
 		return wire.Response{Rejected: wire.RejectStalled}, true

@@ -68,15 +68,15 @@ func (c *outboundRPC) abandoned() bool {
 		return true
 	default:
 	}
-	hooks := c.transport.hooks.Load()
-	if hooks == nil {
+	accessors := c.transport.accessors.Load()
+	if accessors == nil {
 		return false
 	}
 	switch c.message.Kind {
 	case wire.MessageVote, wire.MessagePreVote:
-		return hooks.state() != raft.Candidate
+		return accessors.state() != raft.Candidate
 	default:
-		return hooks.state() != raft.Leader || hooks.term() != c.message.Term
+		return accessors.state() != raft.Leader || accessors.term() != c.message.Term
 	}
 }
 

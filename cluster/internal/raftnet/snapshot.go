@@ -68,7 +68,7 @@ func (t *Transport) sendSnapshot(id raft.ServerID, m wire.Message, data io.Reade
 	case <-s.ctx.Done():
 		return wire.Response{}, errRPCCanceled
 	}
-	conn, err := t.mux.dialPeer(s.ctx, to.Node, wire.ConnSnapshot)
+	conn, err := t.mux.dialPeer(s.ctx, t.mux.cfg.Dial, to.Node, wire.ConnSnapshot)
 	if err != nil {
 		return wire.Response{}, err
 	}

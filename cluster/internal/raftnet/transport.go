@@ -23,7 +23,7 @@ type Transport struct {
 	closer    sync.Once
 	ids       replicaIDCache
 	pipelines pipelineSet
-	hooks     atomic.Pointer[raftAccessors]
+	accessors atomic.Pointer[raftAccessors]
 	ticket    atomic.Pointer[transferTicket] // for the next TimeoutNow; may be nil
 }
 
@@ -40,14 +40,14 @@ type raftAccessors struct {
 
 func newTransport(m *Mux, group wire.GroupID, me replica.ID) *Transport {
 	p := &Transport{localReplica: localReplica{group: group, me: me, id: me.ServerID()}, mux: m}
-	p.rpcReceiver = newReceiver(&m.cfg, p.localReplica, &p.hooks)
-	p.leaderState = newLeaderState(&m.cfg, p.id, &p.hooks)
+	p.rpcReceiver = newReceiver(&m.cfg, p.localReplica, &p.accessors)
+	p.leaderState = newLeaderState(&m.cfg, p.id, &p.accessors)
 	return p
 }
 
 // Attach connects the transport to its replica. Until then it rejects all incoming requests.
 func (t *Transport) Attach(r *raft.Raft) {
-	t.hooks.Store(&raftAccessors{
+	t.accessors.Store(&raftAccessors{
 		state: r.State,
 		term:  r.CurrentTerm,
 		leader: func() raft.ServerID {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // historyVersion is the format version of an encoded History.
@@ -101,7 +102,7 @@ func (h History) Encode() []byte {
 
 // Decode is the inverse of History.Encode.
 func Decode(data []byte) (History, error) {
-	r := codec.NewReader(data)
+	r := field.NewReader(data)
 	if version := r.Byte(); !r.Failed() && version != historyVersion {
 		return History{}, fmt.Errorf("cluster: decode term history of version %d: %w", version, codec.ErrUnknownVersion)
 	}

@@ -5,8 +5,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// Intercept returns a file system that calls the given hook before each operation on fs and its
-// files. If the hook returns an error, the operation fails with that error.
+// Intercept returns a file system that calls a function before each operation on fs and its
+// files. If that returns an error, the operation fails with that error.
 func Intercept(fs vfs.FS, before errorfs.InjectorFunc) vfs.FS {
 	return &interceptedFS{errorfs.Wrap(fs, before), before}
 }

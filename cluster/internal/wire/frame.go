@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/internal/field"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -61,7 +62,7 @@ const (
 	ConnControl  ConnKind = 1 // heartbeats, votes, tickets
 	ConnAppends  ConnKind = 2
 	ConnSnapshot ConnKind = 3 // one snapshot
-	ConnRequests ConnKind = 4 // node-to-node requests, one at a time
+	ConnRequests ConnKind = 4 // requests of package peerrpc
 )
 
 // Hello is the first frame of a connection. Its layout is the same in all versions: version, kind,
@@ -86,14 +87,14 @@ func AppendHello(dst []byte, h Hello) []byte {
 
 // DecodeHello decodes a Hello frame. It fails if the peer uses another protocol version.
 func DecodeHello(data []byte) (Hello, error) {
-	r := codec.NewReader(data)
+	r := field.NewReader(data)
 	version, kind := r.Byte(), ConnKind(r.Byte())
 	if r.Failed() || version != muxVersion {
 		return Hello{}, fmt.Errorf("cluster: hello of version %d: %w", version, codec.ErrUnknownVersion)
 	}
-	h := Hello{Kind: kind, Node: string(r.Next(int(r.Byte())))}
-	copy(h.Directory[:], r.Next(len(h.Directory)))
-	h.Target = string(r.Next(int(r.Byte())))
+	h := Hello{Kind: kind, Node: string(r.Fixed(int(r.Byte())))}
+	copy(h.Directory[:], r.Fixed(len(h.Directory)))
+	h.Target = string(r.Fixed(int(r.Byte())))
 	if !r.Done() || h.Kind < ConnControl || h.Kind > ConnRequests {
 		return Hello{}, fmt.Errorf("%w: hello of %d bytes", ErrProtocol, len(data))
 	}
@@ -159,27 +160,27 @@ func AppendAddress(dst []byte, a ReplicaRoute) []byte {
 	return binary.AppendUvarint(dst, a.From)
 }
 
-func readAddress(r *codec.Reader) ReplicaRoute {
+func readAddress(r *field.Reader) ReplicaRoute {
 	group := r.Uvarint()
 	if group >= GroupCount {
 		r.Fail()
 		return ReplicaRoute{}
 	}
 	a := ReplicaRoute{Group: GroupID(group)}
-	copy(a.Directory[:], r.Next(len(a.Directory)))
+	copy(a.Directory[:], r.Fixed(len(a.Directory)))
 	a.To, a.From = r.Uvarint(), r.Uvarint()
 	return a
 }
 
 // DecodeFrame decodes the header of a message frame.
 func DecodeFrame(data []byte) (Frame, error) {
-	r := codec.NewReader(data)
+	r := field.NewReader(data)
 	f := Frame{Kind: FrameKind(r.Byte())}
 	f.Address, f.ID = readAddress(&r), r.Uvarint()
 	if f.Kind == FrameFirst {
 		f.Total = r.Uvarint()
 	}
-	f.Body = r.Rest()
+	f.Body = r.Rest(field.NoLimit)
 	if r.Failed() || f.Kind > FrameMore || f.Kind < FrameMessage || f.Total > MaxMessageBytes {
 		return Frame{}, fmt.Errorf("%w: frame of kind %d with %d bytes", ErrProtocol, f.Kind, len(data))
 	}
@@ -195,7 +196,7 @@ func AppendHeartbeat(dst []byte, h Heartbeat) []byte {
 
 // DecodeHeartbeats adds the heartbeats of a frame to dst.
 func DecodeHeartbeats(dst []Heartbeat, data []byte) ([]Heartbeat, error) {
-	r := codec.NewReader(data)
+	r := field.NewReader(data)
 	if kind := FrameKind(r.Byte()); kind != FrameHeartbeats {
 		r.Fail()
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // MaxAppendBytes limits the size of an append, unless it consists of a single larger entry. Raft
@@ -76,7 +76,7 @@ func entrySize(entry *raft.Log) int {
 // AppendMessage adds a message to dst.
 func AppendMessage(dst []byte, m *Message) []byte {
 	if m.History != nil {
-		dst = codec.AppendBytes(append(dst, byte(m.Kind)|flagHistory), m.History)
+		dst = field.AppendBytes(append(dst, byte(m.Kind)|flagHistory), m.History)
 	} else {
 		dst = append(dst, byte(m.Kind))
 	}
@@ -125,11 +125,11 @@ func appendEntry(dst []byte, entry *raft.Log) []byte {
 
 // DecodeMessage decodes a message. The byte slices in the result share memory with the input.
 func DecodeMessage(data []byte) (*Message, error) {
-	r := codec.NewReader(data)
+	r := field.NewReader(data)
 	kind := r.Byte()
 	m := &Message{Kind: MessageKind(kind &^ flagHistory)}
 	if kind&flagHistory != 0 {
-		if m.History = r.Bytes(); len(m.History) == 0 {
+		if m.History = r.Bytes(field.NoLimit); len(m.History) == 0 {
 			r.Fail()
 		}
 	}
@@ -151,7 +151,7 @@ func DecodeMessage(data []byte) (*Message, error) {
 		m.Snapshot.Version = raft.SnapshotVersion(r.Uvarint())
 		m.Snapshot.ConfigurationIndex = r.Uvarint()
 		m.Snapshot.Size = int64(r.Uvarint())
-		m.Snapshot.Configuration = r.Rest()
+		m.Snapshot.Configuration = r.Rest(field.NoLimit)
 		if m.Snapshot.Size < 0 || m.Snapshot.Version < raft.SnapshotVersionMin || m.Snapshot.Version > raft.SnapshotVersionMax {
 			r.Fail()
 		}
@@ -164,7 +164,7 @@ func DecodeMessage(data []byte) (*Message, error) {
 	return m, nil
 }
 
-func readEntries(r *codec.Reader) []*raft.Log {
+func readEntries(r *field.Reader) []*raft.Log {
 	count := r.Uvarint()
 	// Each entry takes at least six bytes. Check the count before allocating.
 	if count > uint64(r.Len())/6 {
@@ -183,10 +183,10 @@ func readEntries(r *codec.Reader) []*raft.Log {
 		if at := r.Uvarint(); at != 0 {
 			l.AppendedAt = time.Unix(0, int64(at))
 		}
-		if extensions := r.Bytes(); len(extensions) > 0 {
+		if extensions := r.Bytes(field.NoLimit); len(extensions) > 0 {
 			l.Extensions = extensions
 		}
-		if data := r.Bytes(); len(data) > 0 {
+		if data := r.Bytes(field.NoLimit); len(data) > 0 {
 			l.Data = data
 		}
 		if r.Failed() || l.Type > raft.LogConfiguration {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // MaxResponses limits the responses in a frame.
@@ -115,7 +115,7 @@ func AppendResponses(dst []byte, responses []NumberedResponse) []byte {
 
 // DecodeResponses appends the responses in a frame to dst.
 func DecodeResponses(dst []NumberedResponse, data []byte) ([]NumberedResponse, error) {
-	r := codec.NewReader(data)
+	r := field.NewReader(data)
 	if kind := FrameKind(r.Byte()); kind != frameResponses {
 		r.Fail()
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/builtin"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -157,7 +157,7 @@ func (l *loadRun) conclude(ctx context.Context) {
 }
 
 func (l *loadRun) printProgress(ctx context.Context, progress io.Writer) {
-	for reported := 0; loadclient.Pause(ctx, progressEvery); {
+	for reported := 0; retry.Sleep(ctx, progressEvery); {
 		f := report.Count(l.clients.Since(reported))
 		reported += f.Ops
 		//nolint:errcheck // progress output is best effort

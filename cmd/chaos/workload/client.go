@@ -18,7 +18,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/transport/client"
 )
 
@@ -55,7 +55,7 @@ func (c *Client) Pace(ctx context.Context) bool {
 		c.ResetEndpoint()
 	}
 	every := c.run.cfg.Every
-	return loadclient.Pause(ctx, every/2+time.Duration(c.random.Int64N(int64(every)+1)))
+	return retry.Sleep(ctx, every/2+time.Duration(c.random.Int64N(int64(every)+1)))
 }
 
 // Object returns the workload's object with the given class and number, as "Class/ID". Each run
@@ -90,7 +90,7 @@ func (c *Client) newObject(ctx context.Context, class string) (string, error) {
 			return "", fmt.Errorf("%w: %s", ErrNoClass, class)
 		}
 		c.endpoint++
-		if !loadclient.Pause(ctx, retryPause) {
+		if !retry.Sleep(ctx, retryPause) {
 			return "", fmt.Errorf("create an object of class %s: %w: %s", class, context.Cause(ctx), c.Cause(err))
 		}
 	}
@@ -112,7 +112,7 @@ func (c *Client) Do(ctx context.Context, object, method, path, body string) Op {
 func (c *Client) DoOnce(ctx context.Context, key, object, method, path, body string) Op {
 	for {
 		o := c.send(ctx, Op{Object: object, Request: method + " " + path, Body: body, Key: key})
-		if o.Outcome == Done || !loadclient.Pause(ctx, retryPause) {
+		if o.Outcome == Done || !retry.Sleep(ctx, retryPause) {
 			return o
 		}
 	}
@@ -122,7 +122,7 @@ func (c *Client) DoOnce(ctx context.Context, key, object, method, path, body str
 func (c *Client) DoWithRetry(ctx context.Context, object, method, path, body string) Op {
 	for {
 		o := c.Do(ctx, object, method, path, body)
-		if o.Outcome == Done || !loadclient.Pause(ctx, retryPause) {
+		if o.Outcome == Done || !retry.Sleep(ctx, retryPause) {
 			return o
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/transport/client"
 )
 
@@ -70,7 +70,7 @@ func (r *Run) RunClients(ctx context.Context) {
 			c := r.client(w.Name(), i, number)
 			clients.Go(func() {
 				defer c.close()
-				if loadclient.Pause(ctx, time.Duration(c.random.Int64N(int64(r.cfg.Every)+1))) { // stagger the starts
+				if retry.Sleep(ctx, time.Duration(c.random.Int64N(int64(r.cfg.Every)+1))) { // stagger the starts
 					w.Run(ctx, c)
 				}
 			})

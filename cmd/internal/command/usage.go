@@ -14,26 +14,14 @@ import (
 	"github.com/holdfast-dev/holdfast"
 )
 
-// IOStreams gives a command access to the environment, the standard streams and process exit.
-type IOStreams struct {
+// Streams has the fields of cmd.IOStreams, which converts to it.
+type Streams struct {
 	LookupEnv func(name string) (string, bool)
-	Stdin     io.Reader // may be nil
-	Stdout    io.Writer // results
-	Stderr    io.Writer // logs and errors
-	Die       func()    // exits the process immediately
-
-	platform holdfast.Platform // see OnPlatform
+	Stdin     io.Reader
+	Stdout    io.Writer
+	Stderr    io.Writer
+	Die       func()
 }
-
-// OnPlatform returns a copy of s that makes the serve command use the given platform. The chaos tool
-// uses it to inject disk, clock and network faults.
-func OnPlatform(s IOStreams, platform holdfast.Platform) IOStreams {
-	s.platform = platform
-	return s
-}
-
-// PlatformOf returns the platform set by OnPlatform, or the zero value.
-func PlatformOf(s IOStreams) holdfast.Platform { return s.platform }
 
 // UsageError reports invalid flags or arguments.
 type UsageError struct{ err error }

@@ -3,8 +3,6 @@ package devserver
 import (
 	"bufio"
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -12,12 +10,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
@@ -34,8 +35,8 @@ type localCluster struct {
 	file       string
 	newCommand func(number int) *exec.Cmd
 
-	mu      sync.Mutex  // guards the following fields
-	running []*exec.Cmd // by node number
+	mu      sync.Mutex           // guards the following fields
+	running []*localnode.Process // by node number
 	started bool
 	closing atomic.Bool // also read without mu
 	wg      sync.WaitGroup
@@ -48,7 +49,7 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 		return nil, fmt.Errorf("locate the executable: %w", err)
 	}
 	key := filepath.Join(data, "cluster.key")
-	if err := ensureClusterKey(key); err != nil {
+	if err := localnode.EnsureKey(key); err != nil {
 		return nil, err
 	}
 	if strings.HasSuffix(s.HTTPAddr, ":0") || strings.HasSuffix(s.AdminAddr, ":0") {
@@ -56,9 +57,9 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 	}
 	// Four consecutive port ranges are used: public, admin (by default), peer and gossip.
 	admin, peer, gossip := s.adminAddr(), addToPort(s.HTTPAddr, 2*MaxNodes), addToPort(s.HTTPAddr, 3*MaxNodes)
-	lc := &localCluster{out: s.Stdout, file: filepath.Join(data, "script.bundle"), running: make([]*exec.Cmd, s.Nodes+1)}
+	lc := &localCluster{out: s.Stdout, file: filepath.Join(data, "script.bundle"), running: make([]*localnode.Process, s.Nodes+1)}
 	common := []string{
-		"serve", "--shards", "16", "--log-format", "json", "--cluster-key-file", key,
+		"serve", "--shards", "16", "--log-format", "json",
 		"--bootstrap-expect", strconv.Itoa(s.Nodes), "--script", lc.file, "--auth", "none",
 	}
 	for _, network := range allow {
@@ -70,24 +71,16 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 	}
 	lc.newCommand = func(number int) *exec.Cmd {
 		name, i := strconv.Itoa(number), number-1
-		c := exec.Command(program, common...) //nolint:noctx // stopped by close
-		c.Args = append(c.Args, "--name", "node-"+name, "--data", filepath.Join(data, "cluster", name),
-			"--http", addToPort(s.HTTPAddr, i), "--admin", addToPort(admin, i),
-			"--peer-addr", addToPort(peer, i), "--gossip", addToPort(gossip, i))
+		member := localnode.Member{
+			Name: "node-" + name, Data: filepath.Join(data, "cluster", name), KeyFile: key,
+			HTTP: addToPort(s.HTTPAddr, i), Admin: addToPort(admin, i), Peer: addToPort(peer, i), Gossip: addToPort(gossip, i),
+		}
+		c := exec.Command(program, slices.Concat(common, member.Flags())...) //nolint:noctx // stopped by close
 		c.Stderr, c.SysProcAttr = newChildLogWriter(s.Stderr, "node "+name, &lc.closing), childProcAttr()
 		return c
 	}
 	printf(s.Stdout, "Enter a node's number to kill it, and again to restart it. Ctrl-C stops all nodes.\n")
 	return lc, nil
-}
-
-func ensureClusterKey(file string) error {
-	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // never fails
-	return os.WriteFile(file, []byte(base64.StdEncoding.EncodeToString(secret)), 0o600)
 }
 
 // Run implements bundleRunner.
@@ -117,8 +110,8 @@ func (lc *localCluster) Run(ctx context.Context, b *bundle.Bundle) error {
 }
 
 func (lc *localCluster) startLocked(number int) error {
-	c := lc.newCommand(number)
-	if err := c.Start(); err != nil {
+	c, err := localnode.Start(lc.newCommand(number))
+	if err != nil {
 		return fmt.Errorf("start node %d: %w", number, err)
 	}
 	lc.running[number] = c
@@ -142,7 +135,7 @@ func (lc *localCluster) toggle(number int) error {
 	case lc.closing.Load() || !lc.started:
 		return nil
 	case c != nil:
-		return c.Process.Kill()
+		return c.Signal(syscall.SIGKILL)
 	}
 	printf(lc.out, "starting node %d\n", number)
 	return lc.startLocked(number)
@@ -151,21 +144,14 @@ func (lc *localCluster) toggle(number int) error {
 // close stops all nodes gracefully, so that objects can save their state in BeforeDeactivate. It kills
 // the nodes that still run after stopTimeout.
 func (lc *localCluster) close() {
-	lc.stopAll(stopChild)
-	kill := time.AfterFunc(stopTimeout, func() { lc.stopAll((*os.Process).Kill) })
-	defer kill.Stop()
-	lc.wg.Wait()
-}
-
-func (lc *localCluster) stopAll(stop func(*os.Process) error) {
 	lc.mu.Lock()
-	defer lc.mu.Unlock()
 	lc.closing.Store(true)
-	for _, c := range lc.running {
-		if c != nil {
-			_ = stop(c.Process) // it may have exited
-		}
+	running := slices.Clone(lc.running)
+	lc.mu.Unlock()
+	for _, c := range running {
+		lc.wg.Go(func() { _ = errors.Join(stopChild(c), c.KillAfter(stopTimeout)) }) // nothing more can be done
 	}
+	lc.wg.Wait()
 }
 
 // readCommands reads one node number per line, and kills or restarts that node.

@@ -6,13 +6,15 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
 )
 
 // sleepingCluster returns a cluster whose processes do nothing.
 func sleepingCluster(t *testing.T, out io.Writer) (f *localCluster, started *atomic.Int32) {
 	t.Helper()
 	started = new(atomic.Int32)
-	f = &localCluster{out: out, running: make([]*exec.Cmd, 3)}
+	f = &localCluster{out: out, running: make([]*localnode.Process, 3)}
 	f.newCommand = func(int) *exec.Cmd {
 		started.Add(1)
 		return exec.Command("sleep", "600")

@@ -1,8 +1,9 @@
 package devserver
 
 import (
-	"os"
 	"syscall"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
 )
 
 // childProcAttr shields a child from the terminal's signals, and has the kernel kill it when this
@@ -12,4 +13,4 @@ func childProcAttr() *syscall.SysProcAttr {
 }
 
 // stopChild starts a child's graceful shutdown.
-func stopChild(p *os.Process) error { return p.Signal(syscall.SIGTERM) }
+func stopChild(p *localnode.Process) error { return p.Signal(syscall.SIGTERM) }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"os/exec"
 	"testing"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
 )
 
 // A node that is killed runs no BeforeDeactivate, so its rooms would rewind.
@@ -14,7 +16,7 @@ func TestCloseWaitsForGracefulShutdown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster := &localCluster{out: io.Discard, running: make([]*exec.Cmd, 2), started: true, newCommand: func(int) *exec.Cmd { return node }}
+	cluster := &localCluster{out: io.Discard, running: make([]*localnode.Process, 2), started: true, newCommand: func(int) *exec.Cmd { return node }}
 	if err := cluster.toggle(1); err != nil {
 		t.Fatal(err)
 	}

@@ -3,8 +3,9 @@
 package devserver
 
 import (
-	"os"
 	"syscall"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
 )
 
 // childProcAttr returns nil: only Linux can tie a child's lifetime to its parent.
@@ -12,4 +13,4 @@ func childProcAttr() *syscall.SysProcAttr { return nil }
 
 // stopChild does nothing. Ctrl-C reaches the child directly, and a second signal would abort its
 // graceful shutdown.
-func stopChild(*os.Process) error { return nil }
+func stopChild(*localnode.Process) error { return nil }

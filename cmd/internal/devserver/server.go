@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/traceexport"
 	"github.com/holdfast-dev/holdfast/internal/activity"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
@@ -227,10 +228,8 @@ func (all watchedFiles) awaitChange(ctx context.Context) {
 				return
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, max(15*time.Millisecond, 10*time.Since(began))) {
 			return
-		case <-time.After(max(15*time.Millisecond, 10*time.Since(began))):
 		}
 	}
 }

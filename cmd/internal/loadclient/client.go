@@ -28,15 +28,3 @@ func Fetch(ctx context.Context, method, url, body string, timeout time.Duration)
 	}
 	return io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 }
-
-// Pause sleeps for the given duration. It returns false if ctx is done.
-func Pause(ctx context.Context, length time.Duration) bool {
-	timer := time.NewTimer(length)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -19,6 +19,8 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"golang.org/x/time/rate"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -108,11 +110,12 @@ func (c *client) upload(ctx context.Context, batch []*tracepb.ResourceSpans) err
 	ctx, cancel := context.WithTimeout(ctx, c.settings.timeout)
 	defer cancel()
 	defer context.AfterFunc(c.aborted, cancel)()
-	for backoff := firstBackoff; ; backoff *= 2 {
-		retry, after, err := c.post(ctx, body)
-		if !retry {
+	for failures := 1; ; failures++ {
+		again, after, err := c.post(ctx, body)
+		if !again {
 			return err
 		}
+		backoff := retry.Backoff{First: firstBackoff, Max: c.settings.timeout}.After(failures)
 		select {
 		case <-time.After(max(after, backoff/2+rand.N(backoff))):
 		case <-ctx.Done():
@@ -124,7 +127,7 @@ func (c *client) upload(ctx context.Context, batch []*tracepb.ResourceSpans) err
 }
 
 // post makes one attempt. If it may be repeated, after is the delay that the collector has asked for.
-func (c *client) post(ctx context.Context, body []byte) (retry bool, after time.Duration, _ error) {
+func (c *client) post(ctx context.Context, body []byte) (again bool, after time.Duration, _ error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.settings.endpoint.String(), bytes.NewReader(body))
 	if err != nil {
 		return false, 0, withoutURL(err)
@@ -145,9 +148,9 @@ func (c *client) post(ctx context.Context, body []byte) (retry bool, after time.
 		return false, 0, nil
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16)
-		retry, after = true, time.Duration(seconds)*time.Second
+		again, after = true, time.Duration(seconds)*time.Second
 	}
-	return retry, after, fmt.Errorf("the collector responded with status %d", response.StatusCode)
+	return again, after, fmt.Errorf("the collector responded with status %d", response.StatusCode)
 }
 
 // withoutURL removes the URL, whose path or query may hold a token, from an error of net/http.

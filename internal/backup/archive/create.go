@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -164,10 +165,7 @@ func (c *creation) copyShard(ctx context.Context, shard int) error {
 				break // the rest is deleted with the backup
 			}
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-		}
+		retry.Sleep(ctx, retryPause)
 	}
 	return context.Cause(ctx)
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
 // segmentVersion is the first byte of a log segment. The generation's name and the index after which
@@ -71,7 +72,7 @@ func Entries(data []byte) iter.Seq2[Entry, error] {
 }
 
 func decodeEntry(data []byte) (e Entry, ok bool) {
-	r := record.NewReader(data)
+	r := field.NewReader(data)
 	e.Index, e.Time = r.Uvarint(), r.Varint()
 	e.At = e.Time - r.Varint()
 	for range r.Count(len(actor.ID{})) { // a batch names its object
@@ -105,7 +106,7 @@ type segment struct {
 }
 
 func segmentHeader(generation string, after uint64) []byte {
-	return binary.AppendUvarint(record.AppendText([]byte{segmentVersion}, generation), after)
+	return binary.AppendUvarint(field.AppendText([]byte{segmentVersion}, generation), after)
 }
 
 // PutSegment stores the encoded entries that follow the index after and end with last, whose Entry.At

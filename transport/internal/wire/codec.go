@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/internal/field"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -53,8 +54,8 @@ func AppendAttach(dst []byte, a AttachRequest) []byte {
 
 // DecodeAttach decodes a KindAttach message.
 func DecodeAttach(body []byte) (a AttachRequest, err error) {
-	r := decoder{rest: body}
-	a.Last = r.uvarint()
+	r := newDecoder(body)
+	a.Last = r.Uvarint()
 	a.Sockets = r.sockets()
 	return a, r.end()
 }
@@ -70,12 +71,12 @@ func AppendMessage(dst []byte, socket actor.SocketID, number uint64, m actor.Mes
 
 // DecodeMessage decodes a KindMessage message. The data aliases body.
 func DecodeMessage(body []byte) (socket actor.SocketID, number uint64, m actor.Message, err error) {
-	r := decoder{rest: body}
-	socket, number = r.socket(), r.uvarint()
-	m.Kind = actor.MessageKind(r.byte())
-	m.Data, r.rest = r.rest, nil
+	r := newDecoder(body)
+	socket, number = r.socket(), r.Uvarint()
+	m.Kind = actor.MessageKind(r.Byte())
+	m.Data = r.Rest(field.NoLimit)
 	if m.Kind != actor.Text && m.Kind != actor.Binary {
-		r.bad = true
+		r.Fail()
 	}
 	return socket, number, m, r.end()
 }
@@ -87,8 +88,8 @@ func AppendAck(dst []byte, frame uint64) []byte {
 
 // DecodeAck decodes a KindAck message.
 func DecodeAck(body []byte) (frame uint64, err error) {
-	r := decoder{rest: body}
-	frame = r.uvarint()
+	r := newDecoder(body)
+	frame = r.Uvarint()
 	return frame, r.end()
 }
 
@@ -98,7 +99,7 @@ func AppendClosed(dst []byte, socket actor.SocketID, c SocketClosed) []byte {
 	dst = append(dst, socket[:]...)
 	dst = binary.AppendUvarint(dst, uint64(c.Info.Code))
 	dst = append(dst, boolByte(c.Info.Clean))
-	dst = appendText(dst, c.Info.Reason)
+	dst = field.AppendText(dst, c.Info.Reason)
 	kind, text := byte(causeNone), ""
 	if c.Cause != nil {
 		text = c.Cause.Error()
@@ -111,17 +112,17 @@ func AppendClosed(dst []byte, socket actor.SocketID, c SocketClosed) []byte {
 			kind = causeProtocol
 		}
 	}
-	return appendText(append(dst, kind), text)
+	return field.AppendText(append(dst, kind), text)
 }
 
 // DecodeClosed decodes a KindClosed message.
 func DecodeClosed(body []byte) (socket actor.SocketID, c SocketClosed, err error) {
-	r := decoder{rest: body}
+	r := newDecoder(body)
 	socket = r.socket()
 	c.Info.Code = r.code()
-	c.Info.Clean = r.byte() == 1
-	c.Info.Reason = r.text()
-	kind, text := r.byte(), r.text()
+	c.Info.Clean = r.Byte() == 1
+	c.Info.Reason = r.Text(field.NoLimit)
+	kind, text := r.Byte(), r.Text(field.NoLimit)
 	switch kind {
 	case causeNone:
 	case causeTooLarge:
@@ -131,7 +132,7 @@ func DecodeClosed(body []byte) (socket actor.SocketID, c SocketClosed, err error
 	case causeProtocol:
 		c.Cause = fmt.Errorf("%w: on another node: %s", problem.ErrProtocol, text)
 	default:
-		r.bad = true
+		r.Fail()
 	}
 	return socket, c, r.end()
 }
@@ -142,10 +143,6 @@ func AppendFrame(dst []byte, gateway uint64, f record.Frame) []byte {
 		f.Except = slices.DeleteFunc(slices.Clone(f.Except), func(id actor.SocketID) bool { return id.Gateway() != gateway })
 	}
 	return f.Append(append(dst, KindFrame))
-}
-
-func appendText(dst []byte, text string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
 }
 
 func appendSockets(dst []byte, sockets []actor.SocketID) []byte {
@@ -163,74 +160,34 @@ func boolByte(b bool) byte {
 	return 0
 }
 
-// decoder reads fields from a message. After an error it returns zero values, and end fails.
-type decoder struct {
-	rest []byte
-	bad  bool
-}
+// decoder reads the fields of a message.
+type decoder struct{ field.Reader }
+
+func newDecoder(body []byte) decoder { return decoder{field.NewReader(body)} }
 
 func (r *decoder) end() error {
-	if r.bad || len(r.rest) > 0 {
+	if !r.Done() {
 		return ErrProtocol
 	}
 	return nil
 }
 
-func (r *decoder) bytes(n int) []byte {
-	if r.bad || n > len(r.rest) {
-		r.bad, r.rest = true, nil
-		return nil
-	}
-	b := r.rest[:n]
-	r.rest = r.rest[n:]
-	return b
-}
-
-func (r *decoder) byte() byte {
-	if b := r.bytes(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (r *decoder) uvarint() uint64 {
-	v, n := binary.Uvarint(r.rest)
-	if n <= 0 {
-		r.bad, r.rest = true, nil
-		return 0
-	}
-	r.rest = r.rest[n:]
-	return v
-}
-
 func (r *decoder) code() int {
-	v := r.uvarint()
+	v := r.Uvarint()
 	if v > 0xffff {
-		r.bad = true
+		r.Fail()
 		return 0
 	}
 	return int(v)
 }
-
-// count reads an element count and checks it against the remaining input.
-func (r *decoder) count(bytes int) int {
-	v := r.uvarint()
-	if v > uint64(len(r.rest)/bytes) {
-		r.bad, r.rest = true, nil
-		return 0
-	}
-	return int(v)
-}
-
-func (r *decoder) text() string { return string(r.bytes(r.count(1))) }
 
 func (r *decoder) socket() (id actor.SocketID) {
-	copy(id[:], r.bytes(len(id)))
+	copy(id[:], r.Fixed(len(id)))
 	return id
 }
 
 func (r *decoder) sockets() []actor.SocketID {
-	n := r.count(len(actor.SocketID{}))
+	n := r.Count(len(actor.SocketID{}))
 	if n == 0 {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
+	"github.com/holdfast-dev/holdfast/internal/field"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
@@ -77,7 +78,7 @@ type Error struct {
 func AppendRequest(dst []byte, r *Request) []byte {
 	dst, start := beginHead(dst, KindRequest)
 	for _, text := range [...]string{r.Class, r.Name, r.Method, r.Host, r.RemoteAddr, r.Path, r.RawPath, r.RawQuery} {
-		dst = appendText(dst, text)
+		dst = field.AppendText(dst, text)
 	}
 	dst = append(dst, boolByte(r.ForceQuery))
 	dst = append(dst, r.Socket[:]...)
@@ -95,10 +96,10 @@ func DecodeRequest(body []byte) (r Request, err error) {
 	for _, text := range [...]*string{&r.Class, &r.Name, &r.Method, &r.Host, &r.RemoteAddr, &r.Path, &r.RawPath, &r.RawQuery} {
 		*text = d.text()
 	}
-	r.ForceQuery = d.byte() == 1
+	r.ForceQuery = d.Byte() == 1
 	r.Socket = d.socket()
-	r.Position = callorder.Position{Start: d.uvarint(), Stub: d.uvarint(), Number: d.uvarint(), Base: d.uvarint(), Chain: int64(d.uvarint())}
-	length := d.uvarint()
+	r.Position = callorder.Position{Start: d.Uvarint(), Stub: d.Uvarint(), Number: d.Uvarint(), Base: d.Uvarint(), Chain: int64(d.Uvarint())}
+	length := d.Uvarint()
 	r.ContentLength = int64(length) - 1
 	r.Header, r.Trailer = d.header(), d.header()
 	ordered := r.Position != callorder.Position{}
@@ -135,14 +136,14 @@ func DecodeResponse(body []byte) (r Response, err error) {
 // AppendError encodes a KindError message.
 func AppendError(dst []byte, e Error) []byte {
 	dst = appendHeader(append(dst, KindError), e.Header)
-	return binary.AppendUvarint(appendText(dst, e.Hint.Node), e.Hint.Ownership)
+	return binary.AppendUvarint(field.AppendText(dst, e.Hint.Node), e.Hint.Ownership)
 }
 
 // DecodeError decodes a KindError message.
 func DecodeError(body []byte) (e Error, err error) {
 	d := newHeadDecoder(body)
 	e.Header = d.header()
-	e.Hint = link.OwnerHint{Node: d.text(), Ownership: d.uvarint()}
+	e.Hint = link.OwnerHint{Node: d.text(), Ownership: d.Uvarint()}
 	return e, d.end()
 }
 
@@ -179,8 +180,8 @@ func AppendWindow(dst []byte, bytes int) []byte {
 
 // DecodeWindow decodes a KindWindow message.
 func DecodeWindow(body []byte) (bytes int, err error) {
-	d := decoder{rest: body}
-	n := d.uvarint()
+	d := newDecoder(body)
+	n := d.Uvarint()
 	if n > math.MaxInt32 {
 		return 0, ErrProtocol
 	}
@@ -203,9 +204,9 @@ func endHead(dst []byte, start int) []byte {
 func appendHeader(dst []byte, h http.Header) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(h)))
 	for name, values := range h {
-		dst = binary.AppendUvarint(appendText(dst, name), uint64(len(values)))
+		dst = binary.AppendUvarint(field.AppendText(dst, name), uint64(len(values)))
 		for _, value := range values {
-			dst = appendText(dst, value)
+			dst = field.AppendText(dst, value)
 		}
 	}
 	return dst
@@ -218,33 +219,35 @@ type headDecoder struct {
 	all string // a copy of the input
 }
 
-func newHeadDecoder(head []byte) headDecoder { return headDecoder{decoder{rest: head}, string(head)} }
+func newHeadDecoder(head []byte) headDecoder { return headDecoder{newDecoder(head), string(head)} }
 
 // splitHead returns a decoder for the head at the start of body, and the bytes after that head.
 func splitHead(body []byte) (_ headDecoder, rest []byte) {
 	if len(body) < headLengthBytes || uint64(binary.BigEndian.Uint32(body)) > uint64(len(body)-headLengthBytes) {
-		return headDecoder{decoder: decoder{bad: true}}, nil
+		var d headDecoder
+		d.Fail()
+		return d, nil
 	}
 	end := headLengthBytes + int(binary.BigEndian.Uint32(body))
 	return newHeadDecoder(body[headLengthBytes:end]), body[end:]
 }
 
 func (d *headDecoder) text() string {
-	n := len(d.bytes(d.count(1)))
-	end := len(d.all) - len(d.rest)
+	n := len(d.Fixed(d.Count(1)))
+	end := len(d.all) - d.Len()
 	return d.all[end-n : end]
 }
 
 // header returns nil if there are no fields.
 func (d *headDecoder) header() http.Header {
-	n := d.count(2)
+	n := d.Count(2)
 	if n == 0 {
 		return nil
 	}
 	h, values := make(http.Header, n), make([]string, 0, n)
 	for range n {
 		name, first := d.text(), len(values)
-		for range d.count(1) {
+		for range d.Count(1) {
 			values = append(values, d.text())
 		}
 		if h[name] = nil; len(values) > first {

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -177,7 +177,7 @@ func (d *delayedCounterObject) SocketMessage(ctx context.Context, socket actor.S
 		return err
 	}
 	return d.state.Outside(ctx, func(ctx context.Context) error {
-		loadclient.Pause(ctx, awaitAfterReply)
+		retry.Sleep(ctx, awaitAfterReply)
 		return nil
 	})
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -122,7 +122,7 @@ func (w *twoStepObject) runSteps(ctx context.Context, key string) error {
 		return err
 	}
 	err = w.state.Outside(ctx, func(ctx context.Context) error {
-		loadclient.Pause(ctx, betweenStep)
+		retry.Sleep(ctx, betweenStep)
 		return nil
 	})
 	if err != nil {

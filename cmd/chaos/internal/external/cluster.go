@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // Cluster is an existing cluster. One goroutine may inject faults while others call Endpoints and
@@ -114,7 +115,7 @@ func (c *Cluster) WaitHealthy(ctx context.Context) error {
 			if err == nil {
 				break
 			}
-			if !loadclient.Pause(ctx, probeInterval) {
+			if !retry.Sleep(ctx, probeInterval) {
 				return fmt.Errorf("%s does not serve clients at %s: %w", endpoint.Node, endpoint.URL, err)
 			}
 		}
@@ -205,7 +206,7 @@ func (c *Cluster) undo(ctx context.Context, p *activeFault) (err error) {
 		if err = run(ctx, filepath.Dir(c.path), p.Undo, p.Environment); err == nil {
 			return c.journal.remove(p)
 		}
-		if !loadclient.Pause(ctx, undoPause) {
+		if !retry.Sleep(ctx, undoPause) {
 			break
 		}
 	}

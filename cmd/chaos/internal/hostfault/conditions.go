@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const pollInterval = 50 * time.Millisecond
@@ -52,7 +52,7 @@ func New(path string, clock func() time.Duration) *Injector {
 
 // Poll reloads the conditions until ctx ends.
 func (m *Injector) Poll(ctx context.Context) {
-	for loadclient.Pause(ctx, pollInterval) {
+	for retry.Sleep(ctx, pollInterval) {
 		m.load()
 	}
 }

@@ -3,15 +3,12 @@ package local
 import (
 	"context"
 	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
-	"math/big"
 	"net/netip"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -22,7 +19,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/transport/inspect"
 )
 
@@ -64,10 +62,10 @@ const (
 
 // Start starts the nodes. Use WaitHealthy to wait until they have formed a cluster.
 func Start(cfg Config) (*Cluster, error) {
-	c := &Cluster{cfg: cfg, token: secret()}
+	c := &Cluster{cfg: cfg, token: rand.Text()}
 	c.monitor = monitor.New(c.adminClients)
 	err := errors.Join(
-		os.WriteFile(filepath.Join(cfg.Dir, keyFile), []byte(secret()), 0o600),
+		localnode.EnsureKey(filepath.Join(cfg.Dir, keyFile)),
 		os.WriteFile(filepath.Join(cfg.Dir, tokenFile), []byte(c.token), 0o600),
 	)
 	if err != nil {
@@ -89,13 +87,6 @@ func Start(cfg Config) (*Cluster, error) {
 	return c, nil
 }
 
-func secret() string {
-	const size = 32
-	bytes := make([]byte, size)
-	rand.Read(bytes) // never fails
-	return base64.StdEncoding.EncodeToString(bytes)
-}
-
 // subnet returns the first address of the network. The clients connect from this address.
 func subnet(network *netfault.Network) (netip.Addr, error) {
 	if network != nil {
@@ -103,19 +94,7 @@ func subnet(network *netfault.Network) (netip.Addr, error) {
 		clients := netip.AddrFrom4([4]byte{198, 18, 77, 1})
 		return clients, network.JoinSelf(clients)
 	}
-	if runtime.GOOS != "linux" {
-		return netip.AddrFrom4([4]byte{127, 0, 0, 1}), nil // the only loopback address on macOS
-	}
-	const most = 254
-	// A random loopback address prevents port conflicts between concurrent runs.
-	pick := func() byte {
-		n, err := rand.Int(rand.Reader, big.NewInt(most))
-		if err != nil {
-			panic(err) // never fails
-		}
-		return byte(n.Int64() + 1)
-	}
-	return netip.AddrFrom4([4]byte{127, pick(), pick(), 1}), nil
+	return localnode.Loopback(), nil
 }
 
 // all returns the current nodes. The slice must not be modified.
@@ -147,10 +126,11 @@ func (c *Cluster) add() (*node, error) {
 		n.env = append(n.env, ProxyVariable+"="+n.hostPort(gossipPort))
 	}
 	n.admin = adminclient.New(n.hostPort(adminPort), c.token)
-	n.args = append(n.args,
-		"--name", name, "--data", filepath.Join(n.dir, "data"), "--cluster-key-file", filepath.Join(c.cfg.Dir, keyFile),
-		"--admin-token-file", filepath.Join(c.cfg.Dir, tokenFile), "--http", n.hostPort(httpPort), "--admin", n.hostPort(adminPort),
-		"--peer-addr", n.hostPort(peerPort), "--gossip", n.hostPort(gossipPort),
+	member := localnode.Member{
+		Name: name, Data: filepath.Join(n.dir, "data"), KeyFile: filepath.Join(c.cfg.Dir, keyFile),
+		HTTP: n.hostPort(httpPort), Admin: n.hostPort(adminPort), Peer: n.hostPort(peerPort), Gossip: n.hostPort(gossipPort),
+	}
+	n.args = append(member.Flags(), "--admin-token-file", filepath.Join(c.cfg.Dir, tokenFile),
 		"--bootstrap-expect", fmt.Sprint(c.cfg.Nodes), "--shards", fmt.Sprint(c.cfg.Shards))
 	n.args = append(n.args, c.cfg.Flags...)
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
@@ -290,7 +270,7 @@ func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error
 	if err != nil || len(first.anomalies(first)) == 0 {
 		return nil, err
 	}
-	loadclient.Pause(ctx, applyDelay)
+	retry.Sleep(ctx, applyDelay)
 	second, err := c.checkReplicas(ctx)
 	return second.anomalies(first), err
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // The disasters in this file destroy data by design. So that the workloads can still demand every
@@ -156,7 +156,7 @@ func awaitView(ctx context.Context, n *node, what string, met func(cluster.Overv
 		if o, err := n.admin.Overview(ctx); err == nil && met(o) {
 			return nil
 		}
-		if !n.running() || !loadclient.Pause(ctx, logPollInterval) {
+		if !n.running() || !retry.Sleep(ctx, logPollInterval) {
 			return fmt.Errorf("%s did not %s: %s", n.name, what, n.logTail())
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/diskfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // smallHeap sets a memory limit below what a node needs, so the garbage collector runs constantly.
@@ -37,7 +37,7 @@ const bufferPeriod = time.Second
 func losePower(ctx context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
 	undo := func(context.Context) error { return plan.Parallel(victims, startNode) }
 	err := plan.Parallel(victims, setDiskMode(diskfault.BufferWrites))
-	loadclient.Pause(ctx, bufferPeriod)
+	retry.Sleep(ctx, bufferPeriod)
 	return undo, errors.Join(err, plan.Parallel(victims, (*node).kill), plan.Parallel(victims, setDiskMode(diskfault.None)))
 }
 

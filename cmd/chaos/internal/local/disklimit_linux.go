@@ -25,10 +25,10 @@ func (n *node) limitFiles(size uint64) error {
 		return nil
 	}
 	var limit unix.Rlimit
-	err := unix.Prlimit(n.process.Load().Pid, unix.RLIMIT_FSIZE, nil, &limit)
+	err := unix.Prlimit(n.process.Load().Cmd.Process.Pid, unix.RLIMIT_FSIZE, nil, &limit)
 	if err == nil {
 		limit.Cur = min(size, limit.Max)
-		err = unix.Prlimit(n.process.Load().Pid, unix.RLIMIT_FSIZE, &limit, nil)
+		err = unix.Prlimit(n.process.Load().Cmd.Process.Pid, unix.RLIMIT_FSIZE, &limit, nil)
 	}
 	if err != nil && !errors.Is(err, unix.ESRCH) { // the process may have exited
 		return fmt.Errorf("set the file size limit of %s: %w", n.name, err)

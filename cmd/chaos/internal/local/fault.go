@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/diskfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // A faultInjector injects one kind of fault. The caller must call a non-nil Undo even after an error.
@@ -150,11 +150,11 @@ func starve(_ context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
 		var err error
 		for err == nil {
 			err = plan.Parallel(victims, sendSignal(syscall.SIGSTOP))
-			if !loadclient.Pause(starving, starvedSlice-starvedShare) {
+			if !retry.Sleep(starving, starvedSlice-starvedShare) {
 				break
 			}
 			err = errors.Join(err, plan.Parallel(victims, sendSignal(syscall.SIGCONT)))
-			if !loadclient.Pause(starving, starvedShare) {
+			if !retry.Sleep(starving, starvedShare) {
 				break
 			}
 		}

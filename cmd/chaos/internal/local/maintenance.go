@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // settleTimeout limits each step of a maintenance operation.
@@ -99,7 +100,7 @@ func rotateKey(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	if err != nil {
 		return nil, err
 	}
-	after := secret()
+	after := localnode.NewKey()
 	for _, content := range []string{string(before) + "\n" + after, after + "\n" + string(before), after} {
 		if err := c.setKey(ctx, path, content); err != nil {
 			return noUndo, err
@@ -121,7 +122,7 @@ func (c *Cluster) setKey(ctx context.Context, path, content string) error {
 	}
 	for _, n := range c.all() {
 		for !bytes.Contains(n.readLog(from[n]), []byte("cluster keys reloaded")) {
-			if !loadclient.Pause(ctx, logPollInterval) {
+			if !retry.Sleep(ctx, logPollInterval) {
 				return fmt.Errorf("%s did not reload the cluster key", n.name)
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/hostfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
+	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
 )
 
 // Offsets from a node's first port. Each node has its own ports, because nodes on loopback share an
@@ -67,14 +68,7 @@ type node struct {
 	admin      *adminclient.Client
 	conditions hostfault.Conditions // accessed only by the goroutine that injects faults
 
-	process atomic.Pointer[process] // the latest process; nil before the first start
-}
-
-// process is one run of a node.
-type process struct {
-	*os.Process
-
-	ended chan struct{} // closed on exit
+	process atomic.Pointer[localnode.Process] // the latest process; nil before the first start
 }
 
 func (n *node) hostPort(port int) string {
@@ -86,23 +80,12 @@ func (n *node) conditionsFile() string { return filepath.Join(n.dir, "conditions
 func (n *node) writeConditions() error { return hostfault.Write(n.conditionsFile(), n.conditions) }
 
 // running reports whether the node's process exists. A frozen process counts as running.
-func (n *node) running() bool {
-	p := n.process.Load()
-	if p == nil {
-		return false
-	}
-	select {
-	case <-p.ended:
-		return false
-	default:
-		return true
-	}
-}
+func (n *node) running() bool { return n.process.Load().Running() }
 
 func (n *node) wait(ctx context.Context) {
 	if p := n.process.Load(); p != nil {
 		select {
-		case <-p.ended:
+		case <-p.Exited():
 		case <-ctx.Done():
 		}
 	}
@@ -138,67 +121,38 @@ func (n *node) start(environment ...string) error {
 	if err := start(); err != nil {
 		return fmt.Errorf("start %s: %w", n.name, err)
 	}
-	p := &process{cmd.Process, make(chan struct{})}
-	n.process.Store(p)
-	go func() {
-		cmd.Wait()                                 //nolint:errcheck // the node logs the cause
+	n.process.Store(localnode.Adopt(cmd, func() {
 		os.Remove(filepath.Join(n.dir, aliveFile)) //nolint:errcheck // it matters only if a child of the node keeps the lock
-		close(p.ended)
-	}()
+	}))
 	if n.host == nil { // record the PID for Sweep; this is unnecessary in namespaces, where the kernel kills leftover nodes
-		_, err = fmt.Fprint(alive, p.Pid)
+		_, err = fmt.Fprint(alive, cmd.Process.Pid)
 	}
 	return err
 }
 
-func (n *node) signal(s syscall.Signal) error {
-	if !n.running() {
-		return nil
-	}
-	if err := n.process.Load().Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return fmt.Errorf("signal %v to %s: %w", s, n.name, err)
-	}
-	return nil
-}
+func (n *node) signal(s syscall.Signal) error { return n.named(n.process.Load().Signal(s)) }
 
 // kill sends SIGKILL and waits for the exit.
-func (n *node) kill() error {
-	err := n.signal(syscall.SIGKILL)
-	if p := n.process.Load(); err == nil && p != nil {
-		<-p.ended
-	}
-	return err
-}
+func (n *node) kill() error { return n.named(n.process.Load().Kill()) }
 
 func (n *node) forceStop() error {
-	err := n.signal(syscall.SIGTERM)
-	if p := n.process.Load(); p != nil {
-		timer := time.NewTimer(forceStopGrace)
-		defer timer.Stop()
-		select {
-		case <-p.ended:
-		case <-timer.C:
-		}
+	if err := errors.Join(n.signal(syscall.SIGTERM), n.process.Load().KillAfter(forceStopGrace)); n.running() {
+		return err
 	}
-	return errors.Join(err, n.kill())
+	return nil
 }
 
 // stop sends SIGTERM and waits for the process to exit. If that takes longer than stopTimeout, stop
 // kills the process and returns an error.
 func (n *node) stop() error {
-	err := errors.Join(n.signal(syscall.SIGCONT), n.signal(syscall.SIGTERM))
-	p := n.process.Load()
-	if p == nil {
-		return err
+	return errors.Join(n.signal(syscall.SIGCONT), n.signal(syscall.SIGTERM), n.named(n.process.Load().KillAfter(stopTimeout)))
+}
+
+func (n *node) named(err error) error {
+	if err != nil {
+		return fmt.Errorf("%s: %w", n.name, err)
 	}
-	timer := time.NewTimer(stopTimeout)
-	defer timer.Stop()
-	select {
-	case <-p.ended:
-		return err
-	case <-timer.C:
-		return errors.Join(err, n.kill(), fmt.Errorf("%s did not stop within %v", n.name, stopTimeout))
-	}
+	return nil
 }
 
 // remove stops the process and releases its network namespace.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -66,7 +66,7 @@ func awaitBackup(ctx context.Context, location string, at time.Time) (slowest ar
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	for slowest.ID == "" {
-		if !loadclient.Pause(ctx, backupPoll) {
+		if !retry.Sleep(ctx, backupPoll) {
 			return slowest, fmt.Errorf("no backup covers the end of the run: %w", context.Cause(ctx))
 		}
 		catalog, err := from.List(ctx, "")

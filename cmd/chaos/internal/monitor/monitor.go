@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -89,7 +89,7 @@ func (m *Monitor) OwnerOf(ctx context.Context, class, name string) (string, erro
 		if err != nil || place.Owner != "" {
 			return place.Owner, err
 		}
-		if !loadclient.Pause(ctx, pollInterval) {
+		if !retry.Sleep(ctx, pollInterval) {
 			return "", fmt.Errorf("%s/%s has no owner: %w", class, name, ctx.Err())
 		}
 	}
@@ -133,7 +133,7 @@ func (m *Monitor) await(ctx context.Context, complaint string, good func(cluster
 		if err == nil && good(view) {
 			return nil
 		}
-		if !loadclient.Pause(ctx, pollInterval) {
+		if !retry.Sleep(ctx, pollInterval) {
 			return errors.Join(fmt.Errorf("%s: %s", complaint, problems(view)), err)
 		}
 	}

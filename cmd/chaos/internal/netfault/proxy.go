@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 const (
@@ -34,7 +34,7 @@ type InProcessProxy func(address string) LinkImpairments
 // and all data has been delivered.
 func (p InProcessProxy) Dial(ctx context.Context, address string) (net.Conn, error) {
 	for link := p(address); link.Out.Cut || link.In.Cut; link = p(address) {
-		if !loadclient.Pause(ctx, retransmission) {
+		if !retry.Sleep(ctx, retransmission) {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // Kinds returns the supported kinds of faults. A true value means that the kind works only in a pod
@@ -42,7 +42,7 @@ func Do(ctx context.Context, kind, node string, length time.Duration) error {
 		return fillDisk(ctx, pid, length)
 	case "freeze":
 		err := unix.Kill(pid, unix.SIGSTOP)
-		loadclient.Pause(ctx, length)
+		retry.Sleep(ctx, length)
 		return errors.Join(err, resume(pid))
 	}
 	return errors.Join(starve(ctx, pid, length), resume(pid))
@@ -88,7 +88,7 @@ func kill(ctx context.Context, pid int) error {
 	ctx, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()
 	for unix.Kill(pid, 0) == nil {
-		if !loadclient.Pause(ctx, killPause) {
+		if !retry.Sleep(ctx, killPause) {
 			return fmt.Errorf("process %d survived its CPU limit", pid)
 		}
 	}
@@ -102,7 +102,7 @@ func fillDisk(ctx context.Context, pid int, length time.Duration) error {
 		return fmt.Errorf("read the limits of process %d: %w", pid, err)
 	}
 	err := unix.Prlimit(pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: 1, Max: before.Max}, nil)
-	loadclient.Pause(ctx, length)
+	retry.Sleep(ctx, length)
 	if after := unix.Prlimit(pid, unix.RLIMIT_FSIZE, &before, nil); !errors.Is(after, unix.ESRCH) {
 		err = errors.Join(err, after)
 	}
@@ -130,13 +130,13 @@ func starve(ctx context.Context, pid int, length time.Duration) error {
 		if err := unix.Kill(pid, unix.SIGSTOP); err != nil {
 			return err
 		}
-		if !loadclient.Pause(ctx, starvedSlice-starvedShare) {
+		if !retry.Sleep(ctx, starvedSlice-starvedShare) {
 			return nil
 		}
 		if err := unix.Kill(pid, unix.SIGCONT); err != nil {
 			return err
 		}
-		if !loadclient.Pause(ctx, starvedShare) {
+		if !retry.Sleep(ctx, starvedShare) {
 			return nil
 		}
 	}

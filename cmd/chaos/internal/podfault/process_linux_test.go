@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // roleVariable makes the test binary act as a node, as PID 1 of a pod, or as the fault injector.
@@ -45,7 +45,7 @@ func runRole() {
 			cancel()
 		}()
 	}
-	for loadclient.Pause(ctx, time.Millisecond) {
+	for retry.Sleep(ctx, time.Millisecond) {
 		bytes.Repeat([]byte{1}, 1<<20) // use CPU time, as a node does
 	}
 }
@@ -96,7 +96,7 @@ func TestDo(t *testing.T) {
 		done := make(chan error)
 		go func() { done <- Do(ctx, kind, name, length) }()
 		for !there() {
-			if !loadclient.Pause(t.Context(), time.Millisecond) {
+			if !retry.Sleep(t.Context(), time.Millisecond) {
 				t.Fatalf("%s did not take effect", kind)
 			}
 		}
@@ -105,7 +105,7 @@ func TestDo(t *testing.T) {
 			t.Errorf("Do(%s) = %v, with a limit of %d", kind, err, limit())
 		}
 		for stopped() { // SIGCONT is asynchronous
-			if !loadclient.Pause(t.Context(), time.Millisecond) {
+			if !retry.Sleep(t.Context(), time.Millisecond) {
 				t.Fatalf("%s stays", kind)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
-	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
 // API paths of resources, with %s for the namespace.
@@ -95,7 +95,7 @@ func (c *Cluster) call(ctx context.Context, method, kind, name string, body, int
 	defer cancel()
 	for {
 		err := c.api.Call(trying, method, path, body, into)
-		if err == nil || !kube.IsTransient(err) || !loadclient.Pause(trying, pollInterval) {
+		if err == nil || !kube.IsTransient(err) || !retry.Sleep(trying, pollInterval) {
 			return err
 		}
 	}
@@ -117,7 +117,7 @@ func await(ctx context.Context, what string, done func() (bool, error)) error {
 		if ok || err != nil {
 			return err
 		}
-		if !loadclient.Pause(ctx, pollInterval) {
+		if !retry.Sleep(ctx, pollInterval) {
 			return fmt.Errorf("wait until %s: %w", what, context.Cause(ctx))
 		}
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // A middleware can respond itself or pass a WebSocket on to an object.
-func TestMiddleware(t *testing.T) {
+func TestRoute(t *testing.T) {
 	s := &fakeDispatcher{}
 	passes := func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Set("Upgrade", "websocket")
@@ -46,7 +46,7 @@ func TestMiddleware(t *testing.T) {
 		}
 		return http.HandlerFunc(handler)
 	}
-	x := newTestServer(t, s, loopback, ServerConfig{Middleware: front}, gateway.Config{}, MetricHooks{})
+	x := newTestServer(t, s, loopback, ServerConfig{Route: front}, gateway.Config{}, MetricHooks{})
 	if resp, body := x.do(t, "POST", "/worker/a%2Fb//c?d", strings.NewReader("text")); body != "/worker/a%2Fb//c?d text" {
 		t.Errorf("the middleware responds with %d %q", resp.StatusCode, body)
 	}
@@ -77,7 +77,7 @@ func TestMiddleware(t *testing.T) {
 }
 
 // A middleware is responsible for its own origin checks.
-func TestMiddlewareReceivesCrossOriginRequests(t *testing.T) {
+func TestRouteReceivesCrossOriginRequests(t *testing.T) {
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
 		w.WriteHeader(http.StatusAccepted)
@@ -88,7 +88,7 @@ func TestMiddlewareReceivesCrossOriginRequests(t *testing.T) {
 		}
 		return handler
 	}
-	cfg := ServerConfig{Middleware: front, Origins: []string{"https://trusted.example"}}
+	cfg := ServerConfig{Route: front, Origins: []string{"https://trusted.example"}}
 	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, MetricHooks{})
 	const crossSite = "Sec-Fetch-Site: cross-site\nOrigin: https://page.example\nAccess-Control-Request-Method: POST\n"
 	for _, method := range []string{"OPTIONS", "POST", "GET"} {
@@ -103,9 +103,9 @@ func TestMiddlewareReceivesCrossOriginRequests(t *testing.T) {
 	}
 }
 
-func TestMiddlewareGetsNoRetryOfUnknownOutcome(t *testing.T) {
+func TestRouteGetsNoRetryOfUnknownOutcome(t *testing.T) {
 	accept := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) })
-	cfg := ServerConfig{Middleware: func(*http.Request) http.Handler { return accept }}
+	cfg := ServerConfig{Route: func(*http.Request) http.Handler { return accept }}
 	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, MetricHooks{})
 	for key, want := range map[string]int{"k": 202, "not, a key": 202, "k;t=1": 202, "k;retry": 409, "k;t=1;retry": 409} {
 		resp, _ := x.browse(t, browserRequest{method: "POST", header: "Idempotency-Key: " + key + "\n"}, "/")

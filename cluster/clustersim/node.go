@@ -1,4 +1,4 @@
-package clustertest
+package clustersim
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -42,7 +43,7 @@ func (n *Node) detach() *nodeProcess {
 	return n.proc
 }
 
-// Internals exposes a node's components to Holdfast's own tests. It is not a stable API.
+// Internals exposes a node's components.
 type Internals struct {
 	Cluster *cluster.Node
 	Host    *host.Host
@@ -82,18 +83,19 @@ func (n *Node) StartAsync() {
 		Platform: holdfast.Platform{
 			HTTPListener: proc.host.Listen(n.name + ":80"), AdminListener: proc.host.Listen(n.name + ":81"),
 			PeerListener: proc.host.Listen(n.name + ":7000"),
-			Dial:         proc.host.DialPeer, Gossip: proc.host.Gossip(), FS: n.Disk, Control: n.control,
-			Clock: func() time.Duration { return time.Since(c.started) },
+			Dial:         proc.host.DialPeer,
+			Clock:        func() time.Duration { return time.Since(c.started) },
 		},
 	}
+	*node.ExtrasOf(&config.Internal) = node.Extras{Gossip: proc.host.Gossip(), FS: n.Disk, Control: n.control}
 	for _, host := range n.join {
 		config.Cluster.Join = append(config.Cluster.Join, c.Network.GossipAddress(host))
 	}
 	c.configure(n.name, &config)
 	parts := &Internals{}
-	hooks := &config.Platform.Hooks
-	change := hooks.Cluster
-	hooks.Cluster = func(conf *cluster.Config) {
+	extras := node.ExtrasOf(&config.Internal)
+	change := extras.Cluster
+	extras.Cluster = func(conf *cluster.Config) {
 		conf.Bootstrap.HeartbeatTimeout = c.Heartbeat
 		if change != nil {
 			change(conf)
@@ -101,7 +103,7 @@ func (n *Node) StartAsync() {
 	}
 	disk := n.Disk
 	disk.setOpening(true)
-	hooks.Opened = func(c *cluster.Node, h *host.Host, s *store.Store) {
+	extras.Opened = func(c *cluster.Node, h *host.Host, s *store.Store) {
 		*parts = Internals{c, h, s}
 		disk.setOpening(false)
 	}

@@ -1,4 +1,4 @@
-package clustertest
+package clustersim
 
 import (
 	"bytes"
@@ -76,7 +76,7 @@ func (c *controlStore) StoreLogs(logs []*raft.Log) error {
 	defer c.mu.Unlock()
 	for _, l := range logs {
 		if c.last != 0 && l.Index != c.last+1 {
-			return fmt.Errorf("clustertest: control entry %d after %d", l.Index, c.last)
+			return fmt.Errorf("clustersim: control entry %d after %d", l.Index, c.last)
 		}
 		own := *l
 		c.logs[l.Index], c.last = &own, l.Index
@@ -171,7 +171,7 @@ func (c *controlStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error
 			return &meta, io.NopCloser(bytes.NewReader(s.content.Bytes())), nil
 		}
 	}
-	return nil, nil, fmt.Errorf("clustertest: no control snapshot %s", id)
+	return nil, nil, fmt.Errorf("clustersim: no control snapshot %s", id)
 }
 
 func (s *controlSnapshotSink) Write(p []byte) (int, error) { return s.content.Write(p) }

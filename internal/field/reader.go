@@ -1,35 +1,41 @@
-package record
+package field
 
 import (
 	"encoding/binary"
-	"errors"
+	"math"
 )
 
-// ErrCorrupt reports stored data that is invalid in every supported format.
-var ErrCorrupt = errors.New("actor: corrupt state")
+// NoLimit is the limit of a field that only the input limits.
+const NoLimit = math.MaxInt
 
-// FieldReader decodes fields from a byte slice. Errors are sticky: after a missing or non-canonical
+// Reader decodes fields from a byte slice. Errors are sticky: after a missing or non-canonical
 // field all reads return zero values, so a decoder checks Done once at the end. Returned slices
 // alias the input.
-type FieldReader struct {
+type Reader struct {
 	data []byte
 	bad  bool
 }
 
 // NewReader returns a reader of data.
-func NewReader(data []byte) FieldReader { return FieldReader{data: data} }
+func NewReader(data []byte) Reader { return Reader{data: data} }
 
 // Done reports whether all input was consumed without error.
-func (r *FieldReader) Done() bool { return !r.bad && len(r.data) == 0 }
+func (r *Reader) Done() bool { return !r.bad && len(r.data) == 0 }
+
+// Failed reports whether the input was malformed.
+func (r *Reader) Failed() bool { return r.bad }
+
+// Len returns the number of unread bytes.
+func (r *Reader) Len() int { return len(r.data) }
 
 // Fail marks the input as malformed.
-func (r *FieldReader) Fail() {
+func (r *Reader) Fail() {
 	r.bad = true
 	r.data = nil
 }
 
 // Byte reads one byte.
-func (r *FieldReader) Byte() byte {
+func (r *Reader) Byte() byte {
 	if len(r.data) == 0 {
 		r.Fail()
 		return 0
@@ -40,8 +46,8 @@ func (r *FieldReader) Byte() byte {
 }
 
 // Fixed reads n bytes. It returns nil on failure.
-func (r *FieldReader) Fixed(n int) []byte {
-	if n > len(r.data) {
+func (r *Reader) Fixed(n int) []byte {
+	if n < 0 || n > len(r.data) {
 		r.Fail()
 		return nil
 	}
@@ -50,8 +56,8 @@ func (r *FieldReader) Fixed(n int) []byte {
 	return b
 }
 
-// uint64 reads 8 bytes, big endian.
-func (r *FieldReader) uint64() uint64 {
+// Uint64 reads 8 bytes, big endian.
+func (r *Reader) Uint64() uint64 {
 	if b := r.Fixed(8); b != nil {
 		return binary.BigEndian.Uint64(b)
 	}
@@ -59,7 +65,7 @@ func (r *FieldReader) uint64() uint64 {
 }
 
 // Uvarint reads an unsigned varint and rejects non-minimal encodings.
-func (r *FieldReader) Uvarint() uint64 {
+func (r *Reader) Uvarint() uint64 {
 	v, n := binary.Uvarint(r.data)
 	if n <= 0 || (n > 1 && r.data[n-1] == 0) {
 		r.Fail()
@@ -70,13 +76,13 @@ func (r *FieldReader) Uvarint() uint64 {
 }
 
 // Varint reads a zigzag varint.
-func (r *FieldReader) Varint() int64 {
+func (r *Reader) Varint() int64 {
 	u := r.Uvarint()
 	return int64(u>>1) ^ -int64(u&1)
 }
 
 // Bytes reads a length-prefixed slice of at most limit bytes.
-func (r *FieldReader) Bytes(limit int) []byte {
+func (r *Reader) Bytes(limit int) []byte {
 	n := r.Uvarint()
 	if n > uint64(limit) {
 		r.Fail()
@@ -86,7 +92,7 @@ func (r *FieldReader) Bytes(limit int) []byte {
 }
 
 // Rest reads the remaining input, and fails if it exceeds limit bytes.
-func (r *FieldReader) Rest(limit int) []byte {
+func (r *Reader) Rest(limit int) []byte {
 	if len(r.data) > limit {
 		r.Fail()
 		return nil
@@ -95,10 +101,10 @@ func (r *FieldReader) Rest(limit int) []byte {
 }
 
 // Text is like Bytes but returns a string.
-func (r *FieldReader) Text(limit int) string { return string(r.Bytes(limit)) }
+func (r *Reader) Text(limit int) string { return string(r.Bytes(limit)) }
 
 // Optional is the inverse of AppendOptional, for at most limit bytes.
-func (r *FieldReader) Optional(limit int) []byte {
+func (r *Reader) Optional(limit int) []byte {
 	n := r.Uvarint()
 	if n == 0 {
 		return nil
@@ -112,13 +118,18 @@ func (r *FieldReader) Optional(limit int) []byte {
 
 // Count reads the length of a list whose elements take at least size bytes each. It fails if that many
 // elements cannot fit in the remaining input, so a forged length cannot cause a huge allocation.
-func (r *FieldReader) Count(size int) int {
+func (r *Reader) Count(size int) int {
 	n := r.Uvarint()
 	if n > uint64(len(r.data)/size) {
 		r.Fail()
 		return 0
 	}
 	return int(n)
+}
+
+// AppendBytes appends a length-prefixed slice to dst.
+func AppendBytes(dst, b []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
 // AppendText appends a length-prefixed string to dst.

@@ -1,4 +1,4 @@
-package clustertest
+package clustersim
 
 import (
 	"math/rand/v2"

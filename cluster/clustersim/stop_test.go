@@ -1,4 +1,4 @@
-package clustertest
+package clustersim
 
 import (
 	"sync/atomic"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 )
 
 // fullControlStore is a control group store whose disk can fill up.
@@ -36,7 +37,7 @@ func TestNodeStopsWhileControlGroupCannotCommit(t *testing.T) {
 			config.Classes = map[string]actor.Class{}
 			config.Cluster.GracePeriod = time.Second
 			if node == "b" {
-				config.Platform.Control = fullControlStore{c.Node(node).control, &full}
+				internalnode.ExtrasOf(&config.Internal).Control = fullControlStore{c.Node(node).control, &full}
 			}
 		})
 		defer c.Close()

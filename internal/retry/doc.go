@@ -1,0 +1,2 @@
+// Package retry provides the pauses between attempts.
+package retry
