@@ -22,7 +22,7 @@ const (
 	// backgroundGrace is how long a drain waits for work that a handler or tick has started, counted from
 	// that start. It is short, because new events wait meanwhile.
 	backgroundGrace = 400 * time.Millisecond
-	// endingTime is how long interrupted handlers get to return.
+	// endingTime is the last part of a shutdown, in which interrupted handlers can return.
 	endingTime = 250 * time.Millisecond
 )
 
@@ -83,11 +83,11 @@ func (d *drain) force(ctx context.Context) {
 	}
 }
 
-// reserveForEnding returns a context that ends early enough for runBeforeDeactivate and the end of the
-// activations to follow within ctx.
-func (d *drain) reserveForEnding(ctx context.Context) (context.Context, context.CancelFunc) {
+// reserveForBeforeDeactivate returns a context that ends early enough for runBeforeDeactivate to follow
+// within ctx.
+func (d *drain) reserveForBeforeDeactivate(ctx context.Context) (context.Context, context.CancelFunc) {
 	if !slices.ContainsFunc(d.scope(), (*activation).hasBeforeDeactivate) {
-		return reserveTime(ctx, endingTime)
+		return context.WithCancel(ctx)
 	}
 	return reserveTime(ctx, actor.DeactivateTimeout)
 }

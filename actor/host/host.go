@@ -205,10 +205,12 @@ func (h *Host) Close(ctx context.Context) error {
 	for _, handover := range h.shards.drains.setShutdown(d) {
 		handover.release()
 	}
-	draining, cancel := d.reserveForEnding(ctx)
+	running, cancel := reserveTime(ctx, endingTime)
+	defer cancel()
+	draining, cancel := d.reserveForBeforeDeactivate(running)
 	defer cancel()
 	d.force(draining)
-	d.runBeforeDeactivate(ctx)
+	d.runBeforeDeactivate(running)
 	h.work.end()
 	for _, act := range h.activations.close() {
 		act.end(actor.ErrClosing, nil)

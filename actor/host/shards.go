@@ -68,7 +68,7 @@ func (s *ShardOwnership) Leave(ctx context.Context, shard uint32) {
 	s.Stay(shard)
 	d := &drain{host: s.host, reason: actor.ReasonMove, scope: func() []*activation { return s.activations.ofShard(shard) }}
 	s.drains.swap(shard, d)
-	draining, cancel := d.reserveForEnding(ctx)
+	draining, cancel := d.reserveForBeforeDeactivate(ctx)
 	defer cancel()
 	trying, cancel := reserveTime(draining, slowHandler) // the whole shard waits during the last attempt
 	defer cancel()
