@@ -53,7 +53,7 @@ type clientRequest struct {
 
 func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *clientRequest {
 	c := &clientRequest{server: s, request: r, StatusWriter: httpio.StatusWriter{ResponseWriter: w}, arrived: s.cfg.Tracer.Now()}
-	c.Hook = c
+	c.Editor = c
 	if r.Body != nil && r.Body != http.NoBody {
 		c.Body = s.body(w, r)
 	}
@@ -71,7 +71,7 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpio.TimeoutBod
 	return httpio.NewBody(http.MaxBytesReader(w, r.Body, s.cfg.BodyBytes), rc, s.cfg.BodyStall, r.Trailer)
 }
 
-// FinishHeaders implements httpio.HeaderHook.
+// FinishHeaders implements httpio.HeaderEditor.
 func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
 	if !c.routed {
 		c.server.policy.setHeaders(h, c.request)

@@ -13,15 +13,15 @@ var errUpgraded = errors.New("transport: connection was upgraded to a WebSocket"
 type StatusWriter struct {
 	http.ResponseWriter
 
-	Body *TimeoutBody // the request body, or nil
-	Hook HeaderHook   // optional
+	Body   *TimeoutBody // the request body, or nil
+	Editor HeaderEditor // optional
 
 	Status   int  // 0 until the final headers are written
 	Upgraded bool // WriteHeader(101) was called
 }
 
-// HeaderHook edits the headers of a response just before they are written.
-type HeaderHook interface {
+// HeaderEditor edits the headers of a response just before they are written.
+type HeaderEditor interface {
 	// FinishHeaders reports whether to close the connection after the response.
 	FinishHeaders(h http.Header) (last bool)
 }
@@ -49,7 +49,7 @@ func (r *StatusWriter) finishHeaders(status int) {
 		// objects share.
 		h.Set("Content-Type", "text/plain; charset=utf-8")
 	}
-	last := r.Hook != nil && r.Hook.FinishHeaders(h)
+	last := r.Editor != nil && r.Editor.FinishHeaders(h)
 	// An unread body would be mistaken for the next request.
 	if last || r.Body != nil && !r.Body.complete() {
 		h.Set("Connection", "close")
