@@ -42,7 +42,7 @@ func TestFormatValue(t *testing.T) {
 		"010903ac203dd800de":             `"€😀"`,
 		"010e058131c18133c200":           `{"$type":"Array","length":5,"properties":{"1":1,"3":2}}`,
 		"010f00b04cb01ff77142":           `{"$type":"Date","value":"2009-02-13T23:31:30.123Z"}`,
-		"0110808176":                     `{"$type":"RegExp","source":"","flags":"v"}`,
+		"0110808176":                     `{"$type":"RegExp","source":"(?:)","flags":"v"}`,
 		"011101c2c2":                     `{"$type":"Map","entries":[[2,2]]}`,
 		"01140402041306010002000300":     `{"$type":"Uint16Array","byteOffset":2,"byteLength":4,"buffer":{"$type":"ArrayBuffer","hex":"010002000300"}}`,
 		"011505817400150281720000":       `{"$type":"TypeError","message":"t","cause":{"$type":"RangeError","message":"r"}}`,
