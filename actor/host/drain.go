@@ -272,7 +272,7 @@ func (d *drain) admits(ev *event) bool {
 	admitted := false
 	switch {
 	case ev.followUp: // it continues a call, but the Worker that makes it knows no chain
-		admitted = gate.open.any(func(other *event) bool { return other.isHandler() && !other.followUp })
+		admitted = time.Since(d.began) < backgroundGrace || gate.open.any(func(other *event) bool { return other.isHandler() && !other.followUp })
 	case ev.kind == events.Request:
 		admitted = ev.chain <= d.began.UnixNano() && !gate.mailbox.holdsEarlierCall(ev)
 	case d.reason == actor.ReasonShutdown: // otherwise the next activation gets the event

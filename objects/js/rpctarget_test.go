@@ -4,10 +4,13 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
 // cmd/javascript/testdata/cases has the behavior that is shared with workerd.
@@ -29,6 +32,22 @@ func TestStubEndsWithItsActivation(t *testing.T) {
 		n.expect("b", "/take", "") // the new activation has a target too
 		n.expect("a", "/use", "The RPC stub is disconnected")
 		n.expect("other", "/dump", "n=1")
+	})
+}
+
+// A deployment between the two steps of a pipelined call lets the second run.
+func TestDrainWaitsForNewTarget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		classes := load(t, Config{}, `import { DurableObject } from "cloudflare:workers";
+			export class Other extends DurableObject { make() { return () => "called" } }
+			`+classWithFetch(`const f = await this.env.OTHER.getByName("x").make(); await scheduler.wait(20); return new Response(await f())`),
+			"Thing", "Other").Classes()
+		node := actortest.NewNode(t, classes)
+		var calls sync.WaitGroup
+		calls.Go(func() { expectResponse(t, node.Object("Thing", "a"), "/", "called") })
+		time.Sleep(10 * time.Millisecond)
+		node.Object("Other", "x").Reload(classes["Other"])
+		calls.Wait()
 	})
 }
 

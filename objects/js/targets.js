@@ -14,7 +14,7 @@ function targetClasses(host) {
 	const pollTimeout = 20_000; // a poll is answered after this time, even if there is no call
 	const workerTimeout = 30_000; // a Worker that does not poll again within this time is gone
 	const retryDelay = 100; // between a Worker's attempts to reach an overloaded object
-	const reloadGrace = 1000; // how long after the use of a target a deployment waits for the next call
+	const reloadGrace = 90; // how long after the use of a target a drain waits for the next call
 
 	// The first argument of a Go stub's invoke function; keep in sync with rpctarget.go.
 	const callMethod = 0;
