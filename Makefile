@@ -69,7 +69,7 @@ test: ## run the fast tests (needs only Go)
 	CGO_ENABLED=0 $(TEST) -short ./...
 
 .PHONY: test-all
-test-all: npm-packages nginx ## run the full suite, including real processes and injected bugs (needs npm; installs nginx)
+test-all: npm-packages nginx jq ## run the full suite, including real processes and injected bugs (needs npm; installs nginx and jq)
 	$(FULL) -timeout=20m ./...
 
 # -cpu=1 avoids an intermittent crash in Go 1.26: two threads that run timers of one synctest
@@ -145,6 +145,10 @@ npm-packages: ## install the pinned npm packages that the JavaScript tests impor
 gcc:
 	.ci/need gcc
 
+.PHONY: jq
+jq:
+	.ci/need jq
+
 .PHONY: nginx
 nginx: ## install nginx for the reverse proxy test, if it is missing
 	.ci/need nginx
@@ -165,6 +169,10 @@ endif
 .PHONY: library-calls
 library-calls: ## make 500,000 calls on one object with each client library, over two simulated days (needs Node.js)
 	$(FULL) -count=1 -timeout=120m -run=TestLibraryCallsScale ./internal/node -library-calls=500000 -library-pause=15m -v
+
+.PHONY: many-senders
+many-senders: ## deliver durable calls from 100,000 senders to one receiver, and from that to 10,000 others
+	$(FULL) -count=1 -run=TestManySendersAndReceivers ./actor/host -senders=100000 -v
 
 .PHONY: sim-backup
 sim-backup: ## simulate faults of the backup location and the clocks: SEEDS runs from SEED, then injected bugs

@@ -7,7 +7,8 @@
 // A [Class] has a constructor that receives the object's [State] and returns an [http.Handler]. The
 // object may also implement [AlarmHandler], [SocketMessageHandler], [SocketCloseHandler],
 // [SocketErrorHandler], [BeforeDeactivateHandler] and [AfterDeactivateHandler]. [ClassOf] builds a class
-// with typed methods, which other objects call with [Invoke] and clients with POST and JSON.
+// with typed methods, which other objects call with [Invoke] and clients with POST and JSON. A
+// [DurableCall] runs such a method later, or in another object, whichever nodes fail.
 //
 // Methods of storage, sockets and stubs take the context of the running handler, which in ServeHTTP
 // is r.Context(). That context ends with the activation, not when the client disconnects.

@@ -43,13 +43,14 @@ const (
 	EncodingStructured Encoding = 2 // the structured clone format of JavaScript classes
 )
 
-// Storage is an object's private, replicated storage: keys and one alarm. The object sees its writes
+// Storage is an object's private, replicated storage: keys and alarms. The object sees its writes
 // immediately. All writes between two yield points commit together or not at all. Methods return
 // [ErrNotInHandler] unless ctx belongs to the running handler.
 type Storage interface {
 	KV
 
-	// DeleteAll removes all keys, the SQL database and the alarm. It fails in a transaction.
+	// DeleteAll removes all keys, the SQL database and all alarms. Durable calls are still delivered. It
+	// fails in a transaction.
 	DeleteAll(ctx context.Context) error
 
 	// Alarm returns when the alarm fires next. While the alarm handler runs, the alarm counts as unset
@@ -61,10 +62,19 @@ type Storage interface {
 	// DeleteAlarm removes the alarm. A running handler continues, but is not retried.
 	DeleteAlarm(ctx context.Context) error
 
+	// Schedule sets a named alarm, which is a durable call to the object itself that never runs before the
+	// given time. It replaces the alarm with that name; if that alarm is running, it is not retried. A name has
+	// the limits of a key. An object's alarms start in the order of their times, and have no identity.
+	Schedule(ctx context.Context, name string, at time.Time, call DurableCall) error
+	// Unschedule removes a named alarm and reports whether it existed. A running method continues.
+	Unschedule(ctx context.Context, name string) (existed bool, err error)
+	// Schedules returns the named alarms whose names the options select, except for those that are running.
+	Schedules(ctx context.Context, opt ListOptions) ([]NamedAlarm, error)
+
 	// Transaction runs f in a transaction, which is rolled back if f fails or panics.
 	Transaction(ctx context.Context, f func(ctx context.Context, tx Transaction) error) error
-	// Begin starts a transaction that covers keys, SQL and the alarm, but not sockets. Until it ends,
-	// yield points and calls return ErrInTransaction. A handler that returns with an open transaction
+	// Begin starts a transaction that covers keys, SQL, alarms and durable calls, but not sockets. Until it
+	// ends, yield points and other calls return ErrInTransaction. A handler that returns with an open transaction
 	// fails as if it had panicked. Transactions may be nested.
 	Begin(ctx context.Context) (Transaction, error)
 

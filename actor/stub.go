@@ -22,6 +22,11 @@ type Stub interface {
 	// delayed until the handler yields or returns and those writes commit. The URL's host is ignored.
 	// A body of known length up to 1 MiB is read at once; any other is streamed by another goroutine.
 	Start(ctx context.Context, r *http.Request) (Call, error)
+	// Send stores a one-way call, which commits or rolls back with the handler's other writes. It does not
+	// yield. The durable calls from one object to another run one at a time, in the order in which they were
+	// sent, whichever stubs were used. They carry the identity and the trace of ctx. A call that is being
+	// retried delays only the later calls between the same two objects.
+	Send(ctx context.Context, call DurableCall) error
 	// Dial opens a WebSocket to the object. Unless the response has status 101, the socket is nil.
 	Dial(ctx context.Context, r *http.Request) (ClientSocket, *http.Response, error)
 	// StartDial is like Dial, but does not wait for the response. The socket becomes usable if the

@@ -32,6 +32,7 @@ func injectBug(cfg *holdfast.Config, s IOStreams) error {
 		"early-response": actorfault.EarlyResponse,
 		"early-alarm":    actorfault.EarlyAlarm, "no-replay": actorfault.NoReplay, "no-filter": actorfault.NoDeduplication,
 		"forget-sequence": actorfault.ForgetSequence, "renumber-replay": actorfault.RenumberReplay,
+		"late-receipt": actorfault.LateReceipt, "late-send": actorfault.LateSend,
 	}
 	ofCluster := map[string]clusterfault.Fault{
 		"no-fence": clusterfault.NoFence, "own-before-open": clusterfault.OwnBeforeOpen, "vote-empty": clusterfault.VoteEmpty,

@@ -146,7 +146,7 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newCheckCommand(s), newVerifyCommand(s))
 	addGroup(root, "Cluster changes",
 		newDrainCommand(s), newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s), newRecoverCommand(s))
-	addGroup(root, "Objects", newObjectsCommand(s), newTopCommand(s), newClassesCommand(s), newSQLCommand(s))
+	addGroup(root, "Objects", newObjectsCommand(s), newCallsCommand(s), newTopCommand(s), newClassesCommand(s), newSQLCommand(s))
 	addGroup(root, "Backups", newBackupCommand(s), newRestoreCommand(s))
 	addGroup(root, "Credentials",
 		newTokenCommand(s), newAPIKeyCommand(s), newRevokeCommand(s), newRulesCommand(s), newAdminTokenCommand(s), newMakeSecretCommand(s))

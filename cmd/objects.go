@@ -19,6 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
@@ -41,7 +42,8 @@ CLASS is a name from 'holdfast classes', such as Counter or arena/Room.`,
 		RunE:       func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
-		newListObjectsCommand(s), newShowObjectCommand(s), newGetKeysCommand(s), newExportObjectCommand(s), newImportObjectCommand(s),
+		newListObjectsCommand(s), newShowObjectCommand(s), newGetKeysCommand(s), newDumpCommand(s),
+		newExportObjectCommand(s), newImportObjectCommand(s),
 		newDeleteObjectCommand(s), newEvictObjectCommand(s), newUnquarantineCommand(s), newClearKeysCommand(s),
 	)
 	return cmd
@@ -120,7 +122,9 @@ type pageFlags struct {
 
 func addPageFlags(cmd *cobra.Command, items, names string) *pageFlags {
 	f := new(pageFlags)
-	cmd.Flags().StringVar(&f.prefix, "prefix", "", "list only "+names+" that start with this text")
+	if names != "" {
+		cmd.Flags().StringVar(&f.prefix, "prefix", "", "list only "+names+" that start with this text")
+	}
 	cmd.Flags().IntVar(&f.limit, "limit", inspect.DefaultPageSize, fmt.Sprintf("%s per page, at most %d", items, inspect.MaxPageSize))
 	cmd.Flags().StringVar(&f.cursor, "cursor", "", "continue after the page that printed this cursor")
 	cmd.Flags().BoolVar(&f.all, "all", false, "print all pages; with -o json, one document for each")
@@ -249,6 +253,8 @@ func (r *objectReport) table() (t texttable.Table) {
 		alarm = fmt.Sprintf("%s, %d retries", formatTime(r.Alarm.Due), r.Alarm.Retries)
 	}
 	t.Add("alarm", alarm)
+	t.Add("named alarms", r.NamedAlarms)
+	t.Add("durable calls", r.Calls)
 	t.Add("sockets", r.Sockets)
 	t.Add("idempotency keys", r.IdempotencyKeys)
 	for _, e := range r.Errors {
@@ -310,10 +316,10 @@ func valueText(value json.RawMessage, indent bool) string {
 func newExportObjectCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export CLASS NAME FILE",
-		Short: "Export an object's keys, database and alarm to a file",
-		Long: `Write a consistent snapshot of an object's keys, SQL database and alarm to a new file. The object
+		Short: "Export an object's keys, database and alarms to a file",
+		Long: `Write a consistent snapshot of an object's keys, SQL database and alarms to a new file. The object
 keeps running. The file has the format of backups, is not encrypted, and is for 'objects import'. For
-formats that other programs read, use 'objects get --all -o json' and 'sql export'.`,
+formats that other programs read, use 'objects dump' and 'sql export'.`,
 		Example: `  holdfast objects export arena/Player ann ann.holdfast`,
 	}
 	private := cmd.Flags().Bool("include-private", false, "allow exporting private tables; the node logs this")
@@ -336,7 +342,8 @@ func checkObjectFile(name string) error {
 		return err
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	_, err = store.ReadObject(bufio.NewReader(file), func(uint32, []byte) error { return nil }, func(string, []byte) error { return nil })
+	_, err = store.ReadObject(bufio.NewReader(file), func(uint32, []byte) error { return nil }, func(string, []byte) error { return nil },
+		func(record.Job) error { return nil })
 	if err != nil {
 		return fmt.Errorf("%s is not a valid export of an object: %w", name, err)
 	}
@@ -377,7 +384,7 @@ func newImportObjectCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import CLASS NAME FILE",
 		Short: "Import a file from 'objects export'",
-		Long: `Atomically replace an object's keys, SQL database and alarm with those in a file from 'objects
+		Long: `Atomically replace an object's keys, SQL database and alarms with those in a file from 'objects
 export'. The file must be of the same object, or of the object with the same class and name in another
 cluster. The object restarts and keeps its idempotency keys. Its WebSockets are closed.`,
 		Example: `  holdfast objects import arena/Player ann ann.holdfast`,
@@ -405,8 +412,9 @@ func newDeleteObjectCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete CLASS NAME",
 		Short: "Delete all data of an object",
-		Long: `Atomically delete an object's keys, SQL database, alarm and stored responses, and close its
+		Long: `Atomically delete an object's keys, SQL database, alarms and stored responses, and close its
 WebSockets. Running handlers first get 10 s to finish. The next request creates a new, empty object.
+Durable calls that it has sent are still delivered; see 'holdfast calls'.
 
 Backups keep the data until they expire; see docs/operations/inspecting.md.`,
 		Example: `  holdfast objects delete arena/Player ann`,

@@ -116,6 +116,9 @@ time is restored. If JavaScript projects have secrets, give the new cluster's ke
 		if bar.clear(); err != nil {
 			return notRestored(err)
 		}
+		if warning := point.Warning(); warning != "" {
+			cmd.PrintErrf("Warning: %s.\n", warning)
+		}
 		return output.To(s.Stdout).Printf(point, "Restored backup %s into %s, with %d shards and %s.\n",
 			point.Backup.ID, *dir, *shards, point.Describe())
 	}

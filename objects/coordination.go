@@ -30,12 +30,11 @@ const (
 // The fencing token grows with every new lock. A resource that rejects tokens below the highest it
 // has seen is safe from an owner whose lock has expired.
 //
-// Storage: "lock/<key>" holds a lock, which also has an entry in the deadline index. "number" holds
+// Storage: "lock/<key>" holds a lock, which also has an alarm named after the key. "number" holds
 // the last sequence number. See queueItem for the keys of queues.
 type coordinationService struct {
-	storage   actor.Storage
-	deadlines deadlineIndex
-	lastSeq   int64 // sequence number of the newest lock or item
+	storage actor.Storage
+	lastSeq int64 // sequence number of the newest lock or item
 }
 
 type lock struct {
@@ -54,18 +53,16 @@ func (l lock) ownedBy(owner string) bool {
 	return is == owner
 }
 
-func (l lock) deadline() deadline { return deadline{l.ExpiresAt, l.Key} }
-
 var (
 	errLockRequest = &clientError{http.StatusBadRequest, "Key and ownerId required"}
 	errNoLock      = &clientError{http.StatusNotFound, "Lock not found"}
 	errNotOwner    = &clientError{http.StatusForbidden, "Not lock owner"}
 )
 
-func newCoordinationService(ctx context.Context, state actor.State) (http.Handler, error) {
+func newCoordinationService(ctx context.Context, state actor.State) (*coordinationService, error) {
 	storage := state.Storage()
 	number, _, err := actor.Get[int64](ctx, storage, "number")
-	return &coordinationService{storage, deadlineIndex{storage}, number}, err
+	return &coordinationService{storage, number}, err
 }
 
 // ServeHTTP implements http.Handler.
@@ -136,35 +133,25 @@ func (c *coordinationService) acquire(r *http.Request) (any, error) {
 		return acquireResponse{HeldBy: old.OwnerID, ExpiresAt: old.ExpiresAt}, nil
 	}
 	response := acquireResponse{Acquired: true, LockID: l.LockID, ExpiresAt: l.ExpiresAt, Extended: l.LockID == old.LockID}
-	l, err = c.storeLock(ctx, l, old)
+	l, err = c.storeLock(ctx, l)
 	if string(in.get("fencing")) == "true" {
 		response.Token = l.Number
 	}
 	return response, err
 }
 
-// storeLock stores l and returns it with its fencing token set. old is the lock that l replaces, or
-// the zero value if there is none.
-func (c *coordinationService) storeLock(ctx context.Context, l, old lock) (kept lock, err error) {
-	// The deadline has the longest key. Writing it first means that nothing has been written if the
-	// client's key turns out to be too long.
-	if err := c.deadlines.add(ctx, l.deadline()); err != nil {
+// storeLock stores l and returns it with its fencing token set.
+func (c *coordinationService) storeLock(ctx context.Context, l lock) (kept lock, err error) {
+	// The alarm comes first, so that nothing has been written if the object has too many.
+	if err := expire.Schedule(ctx, c.storage, l.Key, time.UnixMilli(l.ExpiresAt), l.Key); err != nil {
 		return l, limitAs(err, errLockRequest)
-	}
-	if old.LockID != "" && old.ExpiresAt != l.ExpiresAt {
-		if err := c.deadlines.remove(ctx, old.deadline()); err != nil {
-			return l, err
-		}
 	}
 	if l.Number == 0 {
 		if l.Number, err = c.nextSeq(ctx); err != nil {
 			return l, err
 		}
 	}
-	if err := actor.Put(ctx, c.storage, "lock/"+l.Key, l); err != nil {
-		return l, err
-	}
-	return l, c.deadlines.arm(ctx)
+	return l, actor.Put(ctx, c.storage, "lock/"+l.Key, l)
 }
 
 func (c *coordinationService) release(r *http.Request, escapedKey string) (any, error) {
@@ -187,19 +174,20 @@ func (c *coordinationService) release(r *http.Request, escapedKey string) (any, 
 	if owner, ok := withUser(ctx, in, "ownerId").text("ownerId"); !ok || !l.ownedBy(owner) {
 		return nil, errNotOwner
 	}
-	if err := c.deleteLock(ctx, l.deadline()); err != nil {
+	if _, err := c.deleteLock(ctx, key); err != nil {
 		return nil, err
 	}
 	return struct {
 		Released bool `json:"released"`
-	}{true}, c.deadlines.arm(ctx)
+	}{true}, nil
 }
 
-func (c *coordinationService) deleteLock(ctx context.Context, d deadline) error {
-	if _, err := c.storage.Delete(ctx, "lock/"+d.name); err != nil {
-		return err
+func (c *coordinationService) deleteLock(ctx context.Context, key string) (struct{}, error) {
+	_, err := c.storage.Delete(ctx, "lock/"+key)
+	if err == nil {
+		_, err = c.storage.Unschedule(ctx, key)
 	}
-	return c.deadlines.remove(ctx, d)
+	return struct{}{}, err
 }
 
 type lockEntry struct {
@@ -228,23 +216,6 @@ func (c *coordinationService) list(ctx context.Context) (any, error) {
 	return struct {
 		Locks []lockEntry `json:"locks"`
 	}{entries}, nil
-}
-
-// Alarm deletes expired locks.
-func (c *coordinationService) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
-	due, err := c.deadlines.first(ctx, maxDeadlinesPerRun)
-	if err != nil {
-		return err
-	}
-	for _, d := range due {
-		if d.at > now() {
-			break
-		}
-		if err := c.deleteLock(ctx, d); err != nil {
-			return err
-		}
-	}
-	return c.deadlines.arm(ctx)
 }
 
 // Each queue uses two key ranges. Its name is percent-encoded, so ranges cannot overlap.

@@ -94,7 +94,7 @@ func encode(value any) []byte {
 // limitAs replaces err with the given rejection if err reports an exceeded storage or socket limit.
 // The storage quota has a rejection of its own.
 func limitAs(err error, rejection *clientError) error {
-	if errors.Is(err, actor.ErrObjectFull) {
+	if errors.Is(err, actor.ErrObjectFull) || errors.Is(err, actor.ErrTooManyAlarms) {
 		return errFull
 	}
 	for _, limit := range []error{

@@ -29,7 +29,7 @@ func newWriteRecorder(t *testing.T) *writeRecorder {
 	t.Helper()
 	l := &writeRecorder{
 		node:   hosttest.New(t, host.Config{Classes: objects.Classes()}),
-		random: regexp.MustCompile(`/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|/\d{15}\b`),
+		random: regexp.MustCompile(`/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`),
 	}
 	l.node.Committer.SetOutcome(func(c *hosttest.PendingCommit) hosttest.CommitOutcome {
 		l.mu.Lock()
@@ -40,6 +40,13 @@ func newWriteRecorder(t *testing.T) *writeRecorder {
 				sign = "-"
 			}
 			l.writes = append(l.writes, sign+l.random.ReplaceAllString(w.Key, "/*"))
+		}
+		for _, job := range c.Batch.Jobs {
+			sign := "+"
+			if job.Value == nil {
+				sign = "-"
+			}
+			l.writes = append(l.writes, sign+l.random.ReplaceAllString("alarm/"+string(job.Key[1:]), "/*"))
 		}
 		switch c.Batch.Alarm.Op {
 		case record.AlarmSet:
@@ -70,10 +77,10 @@ func TestKeysWrittenPerRequest(t *testing.T) {
 		{"Counter", "GET", "/get", "", ""},
 		{"Counter", "POST", "/increment", "", "+value"},
 		{"UserSession", "POST", "/session", `{`, ""},
-		{"UserSession", "POST", "/session", `{"userId":"u"}`, "+active/* +alarm +due/*/* +session/*"},
-		{"UserSession", "POST", "/session", `{"userId":"u"}`, "+active/* +due/*/* +session/*"},
+		{"UserSession", "POST", "/session", `{"userId":"u"}`, "+active/* +alarm/* +session/*"},
+		{"UserSession", "POST", "/session", `{"userId":"u"}`, "+active/* +alarm/* +session/*"},
 		{"UserSession", "GET", "/session/$id", "", "+active/*"},
-		{"UserSession", "DELETE", "/session/$id", "", "-active/* -due/*/* -session/*"},
+		{"UserSession", "DELETE", "/session/$id", "", "-active/* -alarm/* -session/*"},
 		{"ChatRoom", "GET", "/messages", "", ""},
 		{"ChatRoom", "POST", "/messages", `{"username":"a"}`, ""},
 		{"ChatRoom", "POST", "/messages", `{"username":"a","text":"b"}`, "+alarm +message/" + number},
@@ -84,11 +91,11 @@ func TestKeysWrittenPerRequest(t *testing.T) {
 		{"GameSession", "GET", "/state", "", ""},
 		{"GameSession", "POST", "/reset", "", "+gameState"},
 		{"CoordinationService", "POST", "/lock", `{"key":"k","ownerId":"o","ttl":0}`, ""},
-		{"CoordinationService", "POST", "/lock", `{"key":"k","ownerId":"o","ttl":5}`, "+alarm +due/*/k +lock/k +number"},
+		{"CoordinationService", "POST", "/lock", `{"key":"k","ownerId":"o","ttl":5}`, "+alarm/k +lock/k +number"},
 		{"CoordinationService", "POST", "/lock", `{"key":"k","ownerId":"p"}`, ""},
-		{"CoordinationService", "POST", "/lock", `{"key":"k","ownerId":"o","ttl":9}`, "+alarm +due/*/k +lock/k -due/*/k"},
+		{"CoordinationService", "POST", "/lock", `{"key":"k","ownerId":"o","ttl":9}`, "+alarm/k +lock/k"},
 		{"CoordinationService", "DELETE", "/lock/k", `{"ownerId":"p"}`, ""},
-		{"CoordinationService", "DELETE", "/lock/k", `{"ownerId":"o"}`, "-alarm -due/*/k -lock/k"},
+		{"CoordinationService", "DELETE", "/lock/k", `{"ownerId":"o"}`, "-alarm/k -lock/k"},
 		{
 			"CoordinationService", "POST", "/queue", `{"queueName":"q/r","item":1}`,
 			"+count/q%2Fr/7fffffffffffffff +item/q%2Fr/7fffffffffffffff/" + next + " +number",
@@ -141,14 +148,26 @@ func TestAlarmClearedAfterExpiry(t *testing.T) {
 		for _, test := range tests {
 			target := l.node.Target(test.class, "ends")
 			l.node.MustCall(target, "POST", test.path, test.body)
-			record, ok, err := l.node.Store().Alarm(target.ID)
-			if want := time.Now().Add(test.ttl).UnixMilli(); err != nil || !ok || record.Due != want {
-				t.Errorf("%s: Alarm() = %+v, %v, %v, want one at %d", test.class, record, ok, err, want)
+			alarms := func() (due []int64) {
+				if alarm, ok, _ := l.node.Store().Alarm(target.ID); ok {
+					due = append(due, alarm.Due)
+				}
+				err := l.node.Host.Calls().Visit(target.ID, "", func(c record.StoredCall) bool {
+					due = append(due, c.Next)
+					return true
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				return due
+			}
+			if got, want := alarms(), time.Now().Add(test.ttl).UnixMilli(); !slices.Equal(got, []int64{want}) {
+				t.Errorf("%s: alarms at %d, want one at %d", test.class, got, want)
 			}
 			time.Sleep(test.ttl + time.Millisecond)
 			synctest.Wait()
-			if record, ok, err := l.node.Store().Alarm(target.ID); err != nil || ok {
-				t.Errorf("%s: Alarm() after all has expired = %+v, %v, %v, want none", test.class, record, ok, err)
+			if got := alarms(); len(got) > 0 {
+				t.Errorf("%s: alarms at %d after all has expired, want none", test.class, got)
 			}
 			if empty, err := l.node.Store().Empty(target.ID); err != nil || empty == test.rest {
 				t.Errorf("%s: Empty() after all has expired = %v, %v, want %v", test.class, empty, err, !test.rest)
@@ -157,7 +176,6 @@ func TestAlarmClearedAfterExpiry(t *testing.T) {
 	})
 }
 
-// The alarm fires again if more entries expire than one run handles.
 func TestManyExpireAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newWriteRecorder(t)

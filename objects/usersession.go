@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -18,13 +19,15 @@ const sessionTTL = int64(24 * time.Hour / time.Millisecond)
 //	GET    /session/{id}  the session
 //	DELETE /session/{id}  {"deleted":true}
 //
-// Storage: "session/<id>" holds the session as created, and "active/<id>" its last activity.
-// Reading a session updates only "active/<id>". When the old deadline arrives, the alarm handler
-// sees the newer activity and moves the deadline.
+// Storage: "session/<id>" holds the session as created, and "active/<id>" its last activity. Each
+// session has an alarm named after it. Reading a session updates only "active/<id>". When the alarm
+// fires, expire sees the newer activity and sets it again.
 type userSession struct {
-	storage   actor.Storage
-	deadlines deadlineIndex
+	storage actor.Storage
 }
+
+// expire is the method of the named alarms that delete a session or a lock. Its argument is the alarm's name.
+const expire actor.MethodRef[string, struct{}] = "expire"
 
 type session struct {
 	ID           string  `json:"id"`
@@ -34,15 +37,10 @@ type session struct {
 	LastActivity int64   `json:"lastActivity"`
 }
 
-type sessionActivity struct {
-	Last int64 `json:"last"`
-	Due  int64 `json:"due"` // the time under which the session is listed in the deadline index
-}
-
 var errNoSession = &clientError{http.StatusNotFound, "Session not found"}
 
-func newUserSession(_ context.Context, state actor.State) (http.Handler, error) {
-	return &userSession{state.Storage(), deadlineIndex{state.Storage()}}, nil
+func newUserSession(_ context.Context, state actor.State) (*userSession, error) {
+	return &userSession{state.Storage()}, nil
 }
 
 // ServeHTTP implements http.Handler.
@@ -77,110 +75,75 @@ func (u *userSession) create(r *http.Request) (any, error) {
 	if err := actor.Put(ctx, u.storage, "session/"+s.ID, s); err != nil {
 		return nil, limitAs(err, errInvalid)
 	}
-	if err := u.touch(ctx, s.ID, sessionActivity{s.LastActivity, s.LastActivity + sessionTTL}); err != nil {
-		return nil, err
+	if err := u.expireAfter(ctx, s.ID, s.LastActivity); err != nil {
+		_, deleteErr := u.storage.Delete(ctx, "session/"+s.ID)
+		return nil, cmp.Or(deleteErr, limitAs(err, errInvalid))
 	}
-	if err := u.deadlines.add(ctx, deadline{s.LastActivity + sessionTTL, s.ID}); err != nil {
-		return nil, err
-	}
-	return s, u.deadlines.arm(ctx)
+	return s, actor.Put(ctx, u.storage, "active/"+s.ID, s.LastActivity)
 }
 
-func (u *userSession) touch(ctx context.Context, id string, a sessionActivity) error {
-	return actor.Put(ctx, u.storage, "active/"+id, a)
+func (u *userSession) expireAfter(ctx context.Context, id string, lastActivity int64) error {
+	return expire.Schedule(ctx, u.storage, id, time.UnixMilli(lastActivity+sessionTTL), id)
 }
 
 func (u *userSession) read(ctx context.Context, id string) (any, error) {
-	a, err := u.find(ctx, id)
+	s, err := u.find(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	s, _, err := actor.Get[session](ctx, u.storage, "session/"+id)
-	if err != nil {
-		return nil, err
-	}
-	a.Last = now()
-	s.LastActivity = a.Last
-	return s, u.touch(ctx, id, a)
+	s.LastActivity = now()
+	return s, actor.Put(ctx, u.storage, "active/"+id, s.LastActivity)
 }
 
 func (u *userSession) delete(ctx context.Context, id string) (any, error) {
-	a, err := u.find(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	if err := u.remove(ctx, deadline{a.Due, id}); err != nil {
+	if _, err := u.find(ctx, id); err != nil {
 		return nil, err
 	}
 	return struct {
 		Deleted bool `json:"deleted"`
-	}{true}, u.deadlines.arm(ctx)
+	}{true}, u.remove(ctx, id)
 }
 
-// find returns the last activity of a session that has not expired. An authenticated client finds
-// only its own sessions.
-func (u *userSession) find(ctx context.Context, sessionID string) (sessionActivity, error) {
-	a, ok, err := actor.Get[sessionActivity](ctx, u.storage, "active/"+sessionID)
+// find returns a session that has not expired. An authenticated client finds only its own sessions.
+func (u *userSession) find(ctx context.Context, sessionID string) (session, error) {
+	last, ok, err := actor.Get[int64](ctx, u.storage, "active/"+sessionID)
 	if err != nil {
-		return a, limitAs(err, errNoSession)
+		return session{}, limitAs(err, errNoSession)
 	}
-	if !ok || now() >= a.Last+sessionTTL {
-		return a, errNoSession
-	}
-	id := actor.IdentityOf(ctx)
-	if id.Anonymous() {
-		return a, nil
+	if !ok || now() >= last+sessionTTL {
+		return session{}, errNoSession
 	}
 	s, _, err := actor.Get[session](ctx, u.storage, "session/"+sessionID)
-	if user, _ := textOf(s.UserID); err == nil && user != id.Subject {
+	id := actor.IdentityOf(ctx)
+	if user, _ := textOf(s.UserID); err == nil && !id.Anonymous() && user != id.Subject {
 		err = errNoSession
 	}
-	return a, err
+	return s, err
 }
 
-func (u *userSession) remove(ctx context.Context, due deadline) error {
-	if _, err := u.storage.DeleteMany(ctx, []string{"session/" + due.name, "active/" + due.name}); err != nil {
+func (u *userSession) remove(ctx context.Context, id string) error {
+	if _, err := u.storage.DeleteMany(ctx, []string{"session/" + id, "active/" + id}); err != nil {
 		return err
 	}
-	return u.deadlines.remove(ctx, due)
+	_, err := u.storage.Unschedule(ctx, id)
+	return err
 }
 
-// Alarm deletes expired sessions.
-func (u *userSession) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
-	due, err := u.deadlines.first(ctx, maxDeadlinesPerRun)
-	if err != nil {
-		return err
+// expire deletes a session, unless it was used after its alarm was set.
+func (u *userSession) expire(ctx context.Context, id string) (struct{}, error) {
+	last, _, err := actor.Get[int64](ctx, u.storage, "active/"+id)
+	switch {
+	case err != nil:
+	case now() < last+sessionTTL:
+		err = u.expireAfter(ctx, id, last)
+	default:
+		err = u.remove(ctx, id)
 	}
-	for _, d := range due {
-		if d.at > now() {
-			break
-		}
-		if err := u.expire(ctx, d); err != nil {
-			return err
-		}
-	}
-	return u.deadlines.arm(ctx)
+	return struct{}{}, err
 }
 
-// expire deletes a session whose deadline has passed, or moves the deadline if the session was used
-// in the meantime.
-func (u *userSession) expire(ctx context.Context, due deadline) error {
-	a, _, err := actor.Get[sessionActivity](ctx, u.storage, "active/"+due.name)
-	if err != nil {
-		return err
-	}
-	a.Due = a.Last + sessionTTL
-	if a.Due <= due.at {
-		return u.remove(ctx, due)
-	}
-	if err := u.deadlines.remove(ctx, due); err != nil {
-		return err
-	}
-	if err := u.deadlines.add(ctx, deadline{a.Due, due.name}); err != nil {
-		return err
-	}
-	return u.touch(ctx, due.name, a)
-}
+// now returns the time in Unix milliseconds.
+func now() int64 { return time.Now().UnixMilli() }
 
 // pathParam returns the path segment that follows prefix.
 func pathParam(path, prefix string) (string, bool) {

@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -42,9 +43,9 @@ func (n *Node) Object(class, name string) *Object {
 	return &Object{node: n, class: class, target: n.host.Target(class, name)}
 }
 
-// Object is a durable object under test. To fire its alarm or timers, run the test in a
-// [testing/synctest] bubble and sleep until they are due. The methods that simulate a failure or a
-// restart affect all objects of its node.
+// Object is a durable object under test. To fire its alarms or timers, or to wait for its durable
+// calls, run the test in a [testing/synctest] bubble and sleep until they are due. The methods that
+// simulate a failure or a restart affect all objects of its node.
 type Object struct {
 	node     *Node
 	class    string
@@ -206,4 +207,45 @@ func (o *Object) Alarm() (at time.Time, ok bool) {
 		o.node.tb.Fatal(err)
 	}
 	return time.UnixMilli(record.Due), ok
+}
+
+// Schedules returns the object's committed named alarms, in the order of their names.
+func (o *Object) Schedules() (alarms []actor.NamedAlarm) {
+	o.node.tb.Helper()
+	for _, c := range o.stored(record.JobAlarm) {
+		alarms = append(alarms, actor.NamedAlarm{DurableCall: c.DurableCall, Name: c.Alarm, Time: time.UnixMilli(c.Time)})
+	}
+	return alarms
+}
+
+// Pending returns the durable calls that the object has sent and that have no outcome yet.
+func (o *Object) Pending() (calls []actor.DurableCall) {
+	o.node.tb.Helper()
+	for _, c := range o.stored(record.JobCall) {
+		calls = append(calls, c.DurableCall)
+	}
+	return calls
+}
+
+// DeadLetters returns the object's failed durable calls and named alarms that no failure method has handled.
+func (o *Object) DeadLetters() (failures []actor.Failure[json.RawMessage]) {
+	o.node.tb.Helper()
+	for _, c := range o.stored(record.JobDead) {
+		failures = append(failures, c.Report())
+	}
+	return failures
+}
+
+func (o *Object) stored(kind record.JobKind) (calls []record.StoredCall) {
+	o.node.tb.Helper()
+	err := o.node.host.Host.Calls().Visit(o.target.ID, "", func(c record.StoredCall) bool {
+		if c.Job.Key.Kind() == kind {
+			calls = append(calls, c)
+		}
+		return true
+	})
+	if err != nil {
+		o.node.tb.Fatal(err)
+	}
+	return calls
 }

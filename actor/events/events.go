@@ -21,16 +21,20 @@ const (
 	ClearQuarantine // an operator clears the object's quarantine
 	Import          // starts an object so that it is migrated before an import
 	Deactivate      // BeforeDeactivate
+	Call            // a durable call, or the failure method of one
+	NamedAlarm
 )
 
 // String returns the metric label value.
 func (k Kind) String() string {
-	return [...]string{"start", "request", "message", "close", "alarm", "task", "clear_quarantine", "import", "deactivate"}[k]
+	return [...]string{
+		"start", "request", "message", "close", "alarm", "task", "clear_quarantine", "import", "deactivate", "durable_call", "named_alarm",
+	}[k]
 }
 
 // Kinds returns all event kinds.
 func Kinds() []Kind {
-	return []Kind{Start, Request, Message, Close, Alarm, Task, ClearQuarantine, Import, Deactivate}
+	return []Kind{Start, Request, Message, Close, Alarm, Task, ClearQuarantine, Import, Deactivate, Call, NamedAlarm}
 }
 
 // AlarmOutcome is the result of running an alarm handler.
@@ -48,6 +52,23 @@ func (e AlarmOutcome) String() string { return [...]string{"done", "failed", "dr
 
 // AlarmOutcomes returns all alarm outcomes.
 func AlarmOutcomes() []AlarmOutcome { return []AlarmOutcome{AlarmDone, AlarmFailed, AlarmDropped} }
+
+// CallOutcome is the result of an attempt of a durable call, a named alarm or a failure method.
+type CallOutcome string
+
+// The values are metric labels.
+const (
+	CallDone    CallOutcome = "done"
+	CallRetried CallOutcome = "retried"
+	CallFailed  CallOutcome = "failed"      // it is not retried
+	CallDead    CallOutcome = "dead_letter" // it has failed, and no failure method has handled that
+)
+
+// String returns the label.
+func (o CallOutcome) String() string { return string(o) }
+
+// CallOutcomes returns all outcomes.
+func CallOutcomes() []CallOutcome { return []CallOutcome{CallDone, CallRetried, CallFailed, CallDead} }
 
 // IdempotencyOutcome is the result of looking up a request's idempotency key.
 type IdempotencyOutcome uint8
@@ -92,6 +113,7 @@ type Hooks struct {
 	// the runtime could not complete an alarm and will retry it.
 	AlarmRun      func(late time.Duration, retry bool, end AlarmOutcome)
 	AlarmDeferred func()
+	Call          func(outcome CallOutcome)
 	GateTimeout   func(class string)
 	Frames        func(kind record.FrameKind)          // a frame was handed to a gateway
 	Broadcast     func(class string)                   // an object broadcast a message
@@ -124,6 +146,7 @@ func (h Hooks) WithDefaults() Hooks {
 		BatchDone:        func(int, time.Duration, error) {},
 		AlarmRun:         func(time.Duration, bool, AlarmOutcome) {},
 		AlarmDeferred:    func() {},
+		Call:             func(CallOutcome) {},
 		GateTimeout:      func(string) {},
 		Frames:           func(record.FrameKind) {},
 		Broadcast:        func(string) {},
@@ -162,4 +185,7 @@ type Stats struct {
 	Damaged        int   // objects in this node's replicas that wait for a repair
 	AlarmRuns      int   // alarm handlers in progress
 	AlarmsDeferred int   // alarms that the runtime could not run and will retry
+
+	// OldestCall and OldestDeadLetter are ages, or 0 if there is none. Only Host.StoredStats sets them.
+	OldestCall, OldestDeadLetter time.Duration
 }

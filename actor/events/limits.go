@@ -11,6 +11,8 @@ const (
 	LimitQueryResultBytes Limit = "query_result_bytes"
 	LimitSockets          Limit = "sockets"
 	LimitPending          Limit = "pending_operations"
+	LimitCalls            Limit = "durable_calls"
+	LimitAlarms           Limit = "named_alarms"
 	LimitOutboundRequests Limit = "outbound_requests"
 	LimitOutboundSockets  Limit = "outbound_sockets"
 )
@@ -19,7 +21,7 @@ const (
 func Limits() []Limit {
 	return []Limit{
 		LimitValueBytes, LimitListBytes, LimitDatabaseBytes, LimitQueryResultBytes, LimitSockets, LimitPending,
-		LimitOutboundRequests, LimitOutboundSockets,
+		LimitCalls, LimitAlarms, LimitOutboundRequests, LimitOutboundSockets,
 	}
 }
 

@@ -6,7 +6,7 @@ package fault
 const Enabled = true
 
 // Set is a set of injected bugs.
-type Set struct{ bits uint32 }
+type Set struct{ bits uint64 }
 
 // Of returns the set of the given bugs.
 func Of(all ...Fault) (s Set) {

@@ -60,3 +60,11 @@ const (
 	// RenumberReplay replays frames under new numbers, so the client cannot recognize duplicates.
 	RenumberReplay
 )
+
+// Bugs injected into durable calls.
+const (
+	// LateReceipt commits the receipt of a call apart from the writes of its method, and after them.
+	LateReceipt Fault = iota + 32
+	// LateSend commits a call apart from the sender's writes, and after them.
+	LateSend
+)

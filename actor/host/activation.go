@@ -73,6 +73,11 @@ func (act *activation) name() string {
 	return act.target.Name
 }
 
+// address returns the target with the name that is now known.
+func (act *activation) address() record.Target {
+	return record.Target{Class: act.target.Class, ID: act.target.ID, Name: act.name()}
+}
+
 func (act *activation) learnName(name string) {
 	if name != "" && act.name() == "" {
 		learned := name // only this copy escapes to the heap

@@ -35,12 +35,9 @@ func (s *Storage) Alarm(ctx context.Context) (at time.Time, ok bool, err error) 
 
 // SetAlarm implements actor.Storage.
 func (s *Storage) SetAlarm(ctx context.Context, at time.Time) error {
-	due := at.UnixMilli()
-	if at.After(time.UnixMilli(due)) {
-		due++ // round up, so that the alarm never fires early
-	}
-	if due <= 0 {
-		return actor.ErrAlarmTime
+	due, err := alarmDue(at)
+	if err != nil {
+		return err
 	}
 	act := s.act
 	act.mu.Lock()
@@ -53,6 +50,18 @@ func (s *Storage) SetAlarm(ctx context.Context, at time.Time) error {
 	}
 	act.writes.ChangeAlarm(record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: due, Scheduled: due}})
 	return nil
+}
+
+// alarmDue returns a time in Unix milliseconds. It rounds up, so that an alarm never fires early.
+func alarmDue(at time.Time) (int64, error) {
+	due := at.UnixMilli()
+	if at.After(time.UnixMilli(due)) {
+		due++
+	}
+	if due <= 0 {
+		return 0, actor.ErrAlarmTime
+	}
+	return due, nil
 }
 
 // DeleteAlarm implements actor.Storage.
@@ -190,7 +199,7 @@ func earlyBy(broken fault.Set) time.Duration {
 func (c *alarmScheduler) fireDue(now time.Time) (wait time.Duration, ok bool) {
 	ms := now.UnixMilli()
 	limit := c.expireBackoffs(now) + maxAlarmRuns
-	for _, shard := range c.timer.TakeDue(ms) {
+	for shard := range c.timer.TakeDue(ms) {
 		c.fire(shard, ms, limit)
 	}
 	first := c.timer.Earliest()

@@ -9,7 +9,10 @@ import (
 )
 
 // testClock is trusted unless it is ahead.
-type testClock struct{ aheadSince atomic.Pointer[time.Time] }
+type testClock struct {
+	aheadSince atomic.Pointer[time.Time]
+	offset     atomic.Int64 // of Earliest from the time
+}
 
 func (c *testClock) Trusted() bool { return c.aheadSince.Load() == nil }
 
@@ -18,6 +21,10 @@ func (c *testClock) AheadSince() (since time.Time) {
 		return *p
 	}
 	return since
+}
+
+func (c *testClock) Earliest() time.Time {
+	return time.Now().Round(0).Add(time.Duration(c.offset.Load()))
 }
 
 func TestOverdueAlarmsWaitForTheClock(t *testing.T) {

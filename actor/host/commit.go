@@ -101,6 +101,9 @@ func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 	ev.attributeWritesLocked()
 	for _, inv := range ev.effects.writers {
 		inv.addBatch(w.Current())
+		if w.ChangesObject() {
+			inv.attempt.Record(record.ProgressWritten)
+		}
 		act.markAppliedLocked(inv)
 		ev.acknowledgeLocked(inv)
 	}
@@ -110,8 +113,7 @@ func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 		act.host.events.OutboxOverrun(act.class.Name, len(sockets))
 		act.disconnectLocked(actor.CloseInfo{Code: closeTryLater, Reason: "the gateway is too far behind"}, sockets...)
 	}
-	object := record.Target{Class: act.target.Class, ID: act.target.ID, Name: act.name()}
-	return w.Seal(object, act.class.Version, act.host.keys.ttl)
+	return w.Seal(act.address(), act.class.Version, act.host.keys.ttl)
 }
 
 // committed handles the outcome of a batch. Outcomes arrive in batch order.

@@ -31,6 +31,9 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 	if h.work.isClosing() {
 		return h.reject(actor.ErrClosing)
 	}
+	if requestmeta.IsDelivery(r) {
+		return h.calls.Serve(w, r, target)
+	}
 	position, fromStub := callorder.PositionOf(r.Context())
 	chain := time.Now().UnixNano()
 	if position.Chain != 0 {

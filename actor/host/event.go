@@ -63,11 +63,15 @@ func (ev *event) isFirst() bool { return ev.kind != events.Task }
 // inTransaction reports whether a transaction or migration forbids sealing the batch.
 func (e *eventBatchState) inTransaction() bool { return e.transaction != nil || e.migrates }
 
+// responseReserve returns the room that a batch needs for the result of the event's invocation.
 func (ev *event) responseReserve() int {
-	if ev.key == nil {
-		return 0
+	switch {
+	case ev.key != nil:
+		return idempotency.MaxChangeBytes
+	case ev.attempt != nil:
+		return 2 * actor.MaxCallBytes // a failed alarm is stored again, with its argument and the reason
 	}
-	return idempotency.MaxChangeBytes
+	return 0
 }
 
 type eventKey struct{}
@@ -117,9 +121,9 @@ func eventOf(ctx context.Context) *event {
 }
 
 // countsAgainstMailbox reports whether the mailbox limit applies to k. Other kinds need no limit:
-// there is at most one close event per socket, and one each of the other kinds.
+// there is at most one close event per socket, a few named alarms, and one each of the other kinds.
 func countsAgainstMailbox(k events.Kind) bool {
-	return k == events.Request || k == events.Message || k == events.Task
+	return k == events.Request || k == events.Message || k == events.Task || k == events.Call
 }
 
 // run executes an event that holds the input gate, and returns the next event to run, if any.

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/durable"
 	"github.com/holdfast-dev/holdfast/actor/internal/errorlog"
 	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/internal/quarantine"
@@ -81,6 +82,7 @@ type Host struct {
 	sockets     *GatewayAPI
 	alarms      *alarmScheduler
 	keys        *idempotencySweeper
+	calls       *durable.Service
 	quarantines *quarantine.Tracker
 	runners     *runnerPool
 	conns       *sqlConnCache
@@ -154,6 +156,10 @@ func New(cfg Config) (*Host, error) {
 		store: cfg.Store, shardOf: cfg.ShardOf, log: cfg.Log, timer: alarms, clock: cfg.Clock, fault: cfg.fault,
 		deliver: h.deliverStored, deferred: h.events.AlarmDeferred,
 	}
+	h.calls = durable.New(durable.Config{
+		Store: cfg.Store, Committer: cfg.Committer, Router: h.network, Post: h.postAttempt, Now: cfg.Clock.Earliest,
+		Budget: h.budget, Events: h.events, Log: cfg.Log, Fault: cfg.fault,
+	})
 	h.sockets = &GatewayAPI{
 		host: h, gateways: h.gateways, undelivered: new(undeliveredCloses), objects: newObjectGateway(h, record.ObjectGateway(cfg.Start)),
 	}
@@ -201,6 +207,7 @@ func (h *Host) Close(ctx context.Context) error {
 	}
 	h.alarms.timer.Close()
 	h.keys.timer.Close()
+	h.calls.Close()
 	d := &drain{host: h, reason: actor.ReasonShutdown, scope: h.activations.all}
 	for _, handover := range h.shards.drains.setShutdown(d) {
 		handover.release()
@@ -234,6 +241,13 @@ func (h *Host) Stats() events.Stats {
 	s.AlarmRuns, s.AlarmsDeferred = h.alarms.count()
 	s.Activations, s.Hibernated = h.activations.count()
 	return s
+}
+
+// StoredStats is like Stats, but also reads the gauges that are in the state store.
+func (h *Host) StoredStats() (s events.Stats, err error) {
+	s = h.Stats()
+	s.OldestCall, s.OldestDeadLetter, err = h.calls.Ages()
+	return s, err
 }
 
 // CheckLiveness detects deadlocks: it acquires the activation table's lock, and then waits for the

@@ -49,7 +49,7 @@ func (k *idempotencySweeper) sweep(now time.Time) (wait time.Duration, ok bool) 
 	}
 	if k.ready(now) {
 		due, caughtUp := k.timer.TakeDue(now.UnixMilli()), true
-		for _, shard := range due {
+		for shard := range due {
 			caughtUp = k.sweepShard(shard, now.UnixMilli()) && caughtUp
 		}
 		if len(due) > 0 && caughtUp {
@@ -98,7 +98,7 @@ func (k *idempotencySweeper) sweepShard(shard uint32, ms int64) (caughtUp bool) 
 	batches := make(map[actor.ID]*record.Batch)
 	for _, key := range expired {
 		if batches[key.Object] == nil {
-			batches[key.Object] = &record.Batch{Object: key.Object}
+			batches[key.Object] = &record.Batch{Object: key.Object, Cleanup: true}
 		}
 		b := batches[key.Object]
 		b.Idempotency = append(b.Idempotency, record.IdempotencyChange{Op: record.IdempotencyExpired, Key: key.Key, Expires: key.Expires})
@@ -193,6 +193,7 @@ func (h *Host) ClearIdempotencyKeys(ctx context.Context, target record.Target) e
 		defer act.mu.Unlock()
 		return slices.DeleteFunc(records, func(c record.IdempotencyChange) bool { return act.writes.Requests.Find(c.Key) != nil })
 	}, func(b *record.Batch) error {
+		b.Cleanup = true
 		outcome := make(chan error, 1)
 		h.committer.write(ownership, b, func(err error) { outcome <- err })
 		select {

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/durable"
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -24,6 +25,8 @@ type invocation struct {
 	trigger    events.Kind      // the kind of the first event
 	fromObject bool             // it is a request from an object
 	key        *idempotency.Key // nil unless it is a request with an idempotency key
+
+	attempt *durable.Attempt // nil unless it is a durable call or a named alarm
 
 	// chain is when the call chain of a request began, in Unix nanoseconds; see event.chainOfCallLocked. For a
 	// client's request, that is its arrival.
@@ -154,7 +157,8 @@ func (ev *event) attributeWritesLocked() {
 }
 
 func (ev *event) addWriter(inv *invocation) {
-	if !inv.applied && !slices.Contains(ev.effects.writers, inv) {
+	// For a durable call, a write also matters if it follows an outgoing call.
+	if (!inv.applied || inv.attempt != nil) && !slices.Contains(ev.effects.writers, inv) {
 		ev.effects.writers = append(ev.effects.writers, inv)
 	}
 }
@@ -173,6 +177,7 @@ func (ev *event) forgetWritersLocked(n int) {
 // or idempotency key to the current batch, so that the output gate holds the call until that is durable.
 func (ev *event) beginSideEffectLocked() {
 	ev.recordKeysLocked()
+	ev.recordProgressLocked(record.ProgressStarted)
 	for _, inv := range ev.attributionLocked() {
 		ev.addWriter(inv)
 		ev.act.markAppliedLocked(inv)
@@ -227,14 +232,17 @@ func (s InvocationScope) Enter(ctx context.Context) {
 
 // Complete reports that the scope's handler has finished during the current event. Other code in
 // that event may have written on the handler's behalf. If the event writes anything, its batch
-// therefore also marks the scope's message as handled.
-func (s InvocationScope) Complete(ctx context.Context) {
+// therefore also marks the scope's message as handled. If the handler has succeeded, the batch
+// completes its durable call.
+func (s InvocationScope) Complete(ctx context.Context, succeeded bool) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
 	if ev, err := s.act.holderLocked(ctx); err == nil {
 		ev.attributeWritesLocked()
 		ev.addWriter(s.inv)
-		s.inv.completed = true
+		if s.inv.completed = true; succeeded {
+			s.inv.attempt.Record(record.ProgressDone)
+		}
 	}
 }
 

@@ -24,11 +24,11 @@ const (
 // been deleted since.
 var errDeleted = fmt.Errorf("%w: the object was deleted", errLocked)
 
-// DeleteObject atomically deletes an object's keys, SQL database, alarm, sockets, retained frames and
+// DeleteObject atomically deletes an object's keys, SQL database, alarms, sockets, retained frames and
 // quarantine state, and closes the sockets. Running handlers first get 10 s to finish. A request that
 // is still queued runs afterwards, on a new and empty object.
 //
-// The object's idempotency keys stay until they expire, so that a retry does not repeat a request,
+// The durable calls that the object has sent are still delivered. Its idempotency keys stay until they expire, so that a retry does not repeat a request,
 // but their stored responses are deleted. DeleteObject returns [store.ErrNoObject] if there was
 // nothing to delete. If the outcome is unknown, the object is either unchanged or deleted, and
 // repeating the call deletes any remaining responses.
@@ -116,7 +116,7 @@ func (f *frameFloor) raise(to uint64) {
 
 // needsRecord reports whether the event is meaningless for an object that has no record.
 func (ev *event) needsRecord() bool {
-	return ev.kind == events.Message || ev.kind == events.Close || ev.kind == events.Alarm
+	return ev.kind == events.Message || ev.kind == events.Close || ev.kind == events.Alarm || ev.kind == events.NamedAlarm
 }
 
 // unwanted reports whether the object has no record and no queued event that could create it. After a

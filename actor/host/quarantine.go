@@ -201,11 +201,11 @@ func (act *activation) awaitQuarantineState() error {
 	}
 }
 
-// countFailure counts a panic or timeout toward a strike. Alarms are exempt because they have their
-// own backoff.
+// countFailure counts a panic or timeout toward a strike. Alarms and durable calls are exempt because
+// they have their own backoff.
 func (ev *event) countFailure() {
 	act, now := ev.act, time.Now()
-	strike := ev.trigger != events.Alarm && act.host.quarantines.RecordFailure(act.target.ID, now)
+	strike := ev.trigger != events.Alarm && ev.attempt == nil && act.host.quarantines.RecordFailure(act.target.ID, now)
 	if !strike && !act.host.fault.Has(fault.EarlyStrike) {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // ShardOwnership receives ownership changes and handover requests from the cluster.
@@ -37,6 +38,7 @@ func (s *ShardOwnership) SetOwnership(shard uint32, ownership uint64) {
 	s.Stay(shard)
 	s.alarms.SetOwned(shard, ownership != 0)
 	s.keys.SetOwned(shard, ownership != 0)
+	s.host.calls.SetOwned(shard, ownership != 0)
 	of := func(object actor.ID) bool { return s.shardOf(object) == shard }
 	if ownership == 0 {
 		s.undelivered.forget(of)
@@ -48,6 +50,11 @@ func (s *ShardOwnership) SetOwnership(shard uint32, ownership uint64) {
 // AlarmSet tells the scheduler that the state store has a new alarm in the shard. due is the
 // alarm's time in Unix milliseconds. AlarmSet does not block.
 func (s *ShardOwnership) AlarmSet(shard uint32, due int64) { s.alarms.Schedule(shard, due) }
+
+// JobSet is like AlarmSet for a job.
+func (s *ShardOwnership) JobSet(shard uint32, kind record.JobKind, due int64) {
+	s.host.calls.JobSet(shard, kind, due)
+}
 
 // ClearCrashMarks removes the crash marks of running handlers just before a planned handover, so that the
 // next owner counts no strikes. Stuck handlers keep their marks. It need not wait for the

@@ -396,6 +396,7 @@ func (act *activation) releaseGatewayLocked(gateway uint64) {
 // sendFrameLocked queues a frame for a gateway at the output gate, and retains it if required.
 func (act *activation) sendFrameLocked(ev *event, gateway uint64, frame record.Frame) {
 	ev.recordKeysLocked()
+	ev.recordProgressLocked(record.ProgressWritten)
 	if act.retainsFramesLocked() && act.host.gateways.NeedsRetention(gateway, len(act.sockets.bySession) > 0) {
 		act.writes.RetainFrame(gateway, &frame)
 	}

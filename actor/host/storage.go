@@ -302,24 +302,31 @@ func prefixEnd(prefix string) (end string, ok bool) {
 	return "", false
 }
 
-// listTagged merges buffered writes with stored entries. A buffered write wins if both have a key.
 func (s *Storage) listTagged(ctx context.Context, opt actor.ListOptions) ([]actor.Entry, error) {
 	r, err := keyRange(opt)
 	if err != nil {
 		return nil, err
 	}
+	return s.list(ctx, opt, func() ([]record.Write, bool) { return s.act.writes.WritesIn(r) },
+		func(visit func(string, []byte) bool) error { return s.act.host.store.List(s.act.target.ID, r, visit) })
+}
+
+// list merges buffered writes with stored entries. A buffered write wins if both have a key. buffered is
+// called with the lock held, and reports whether the stored entries are hidden.
+func (s *Storage) list(ctx context.Context, opt actor.ListOptions, buffered func() ([]record.Write, bool),
+	stored func(visit func(key string, value []byte) bool) error,
+) ([]actor.Entry, error) {
 	act := s.act
 	act.mu.Lock()
-	_, err = act.holderLocked(ctx)
-	if err != nil {
+	if _, err := act.holderLocked(ctx); err != nil {
 		act.mu.Unlock()
 		return nil, err
 	}
-	writes, hidden := act.writes.WritesIn(r)
+	writes, hidden := buffered()
 	act.mu.Unlock()
 	m := listMerger{writes: writes, reverse: opt.Reverse, limit: opt.Limit}
-	if !hidden && (!r.HasTo || r.From < r.To) {
-		if err := act.host.store.List(act.target.ID, r, m.stored); err != nil {
+	if !hidden {
+		if err := stored(m.stored); err != nil {
 			return nil, act.storageFailed(err)
 		}
 	}

@@ -43,7 +43,9 @@ func (ev *event) beginTrace() *invocationTrace {
 		span = tracer.Event(tracing.SocketMessage, class, object, posted)
 	case events.Close:
 		span = tracer.Event(tracing.SocketClose, class, object, posted)
-	case events.Alarm:
+	case events.Call:
+		span = ev.parentSpan.DurableCall(class, object, posted)
+	case events.Alarm, events.NamedAlarm:
 		span = tracer.Event(tracing.Alarm, class, object, posted)
 	default:
 	}

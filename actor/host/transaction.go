@@ -292,3 +292,27 @@ func (t *Transaction) ListEncoded(ctx context.Context, encoding actor.Encoding, 
 	}
 	return t.Storage.ListEncoded(ctx, encoding, opt)
 }
+
+// Schedule implements actor.Transaction.
+func (t *Transaction) Schedule(ctx context.Context, name string, at time.Time, call actor.DurableCall) error {
+	if err := t.usable(); err != nil {
+		return err
+	}
+	return t.Storage.Schedule(ctx, name, at, call)
+}
+
+// Unschedule implements actor.Transaction.
+func (t *Transaction) Unschedule(ctx context.Context, name string) (bool, error) {
+	if err := t.usable(); err != nil {
+		return false, err
+	}
+	return t.Storage.Unschedule(ctx, name)
+}
+
+// Schedules implements actor.Transaction.
+func (t *Transaction) Schedules(ctx context.Context, opt actor.ListOptions) ([]actor.NamedAlarm, error) {
+	if err := t.usable(); err != nil {
+		return nil, err
+	}
+	return t.Storage.Schedules(ctx, opt)
+}

@@ -62,6 +62,7 @@ func (n *Node) start() {
 	store, err := store.Open(store.Config{
 		Dir: "state", FS: n.fs, ShardOf: ShardOf, Log: slog.New(slog.DiscardHandler),
 		AlarmSet: func(shard uint32, due int64) { h.Shards().AlarmSet(shard, due) },
+		JobSet:   func(shard uint32, kind record.JobKind, due int64) { h.Shards().JobSet(shard, kind, due) },
 	})
 	if err != nil {
 		n.tb.Fatal(err)

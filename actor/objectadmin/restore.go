@@ -27,10 +27,10 @@ var (
 	ErrOtherObject = errors.New("actor: the data belongs to another object")
 )
 
-// Restore atomically replaces an object's keys, SQL database, alarm and class version with the
+// Restore atomically replaces an object's keys, SQL database, alarms and class version with the
 // content of an object stream (see [store.Store.ExportObject]), and repairs the object if it is
 // damaged. Its sockets are closed and their sessions end, because their clients have seen the replaced
-// data. Its idempotency records are kept. If Restore fails, the object is unchanged. If the
+// data. Its idempotency records and durable calls are kept. If Restore fails, the object is unchanged. If the
 // outcome is unknown, the object has either all old or all new data. The stream must be of the same
 // object, or of the object with the same class and name in another cluster.
 //
@@ -114,7 +114,8 @@ func (r *objectRestore) check(replace bool) (err error) {
 	_, hasData, alarmErr := r.store.Alarm(r.target.ID)
 	page, pageErr := r.store.Page(r.target.ID, r.stored.Bank.Page(1))
 	keyErr := r.store.List(r.target.ID, store.Range{}, func(string, []byte) bool { hasData = true; return false })
-	if err := errors.Join(alarmErr, pageErr, keyErr); err != nil || !hasData && page == nil {
+	jobs, jobsErr := r.store.JobTotals(r.target.ID)
+	if err := errors.Join(alarmErr, pageErr, keyErr, jobsErr); err != nil || !hasData && page == nil && jobs.Alarms.Count == 0 {
 		return err
 	}
 	return ErrHasData
@@ -150,6 +151,10 @@ func (r *objectRestore) stage(ctx context.Context, content io.Reader) (store.Exp
 			}
 		}
 		return r.write(ctx, record.Write{Key: key, Value: bytes.Clone(value)})
+	}, func(alarm record.Job) error {
+		alarm.Key, alarm.Value = record.JobStaged.Key(string(alarm.Key[1:])), bytes.Clone(alarm.Value)
+		r.batch.Jobs = append(r.batch.Jobs, record.JobChange{Job: alarm})
+		return r.grow(ctx, alarm.Size())
 	})
 	if err == nil {
 		err = deleteWhile(func(string) bool { return true })

@@ -13,7 +13,7 @@ type Batch struct {
 	Name    string // empty if the object is unnamed or its name is unknown
 	Version *int   // new class version of the stored data; nil if unchanged
 
-	Wipe   bool         // delete all keys, all pages and the alarm before applying the other changes
+	Wipe   bool         // delete all keys, pages and alarms before applying the other changes
 	Writes []Write      // sorted bytewise by key, without duplicates
 	Pages  []PageChange // sorted by number, without duplicates
 
@@ -25,10 +25,14 @@ type Batch struct {
 	Outbox        OutboxChange
 	DeleteIfEmpty bool // delete the object's record if it has no key, page, alarm, socket or auto-reply
 
+	Jobs        []JobChange // applied in order
 	Idempotency []IdempotencyChange
 	Quarantine  *QuarantineState // replaces the stored state; the zero state deletes it
 
 	Admin AdminOp
+	// Cleanup marks a batch that does not come from an activation, and changes only jobs or idempotency
+	// records. It depends on no earlier batch, so it is applied even if its object is damaged.
+	Cleanup bool
 }
 
 // AdminOp marks a batch as an administrative write. Such a batch is applied even if its object is

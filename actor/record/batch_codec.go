@@ -54,8 +54,12 @@ const (
 	// bytes) and a length-prefixed patch follow.
 	sectionPages batchSectionID = 30
 	sectionAdmin batchSectionID = 32 // op (1 byte)
+	// Each entry holds the key, an optional value, the due time if there is a value, and the key of the
+	// condition, followed by its sum unless that key is empty.
+	sectionJobs    batchSectionID = 34
+	sectionCleanup batchSectionID = 36 // no content
 
-	sectionLast = sectionAdmin
+	sectionLast = sectionCleanup
 	// sectionOptional is the bit that marks a section as skippable.
 	sectionOptional batchSectionID = 1
 )
@@ -117,6 +121,10 @@ func (b *Batch) has(s batchSectionID) bool {
 		return len(b.Pages) > 0
 	case sectionAdmin:
 		return b.Admin != AdminNone
+	case sectionJobs:
+		return len(b.Jobs) > 0
+	case sectionCleanup:
+		return b.Cleanup
 	default:
 		return false
 	}
@@ -156,6 +164,8 @@ func (b *Batch) appendSection(dst []byte, s batchSectionID) []byte {
 		return appendPages(dst, b.Pages)
 	case sectionAdmin:
 		return append(dst, byte(b.Admin))
+	case sectionJobs:
+		return appendJobChanges(dst, b.Jobs)
 	default: // sections without content
 		return dst
 	}
@@ -258,6 +268,10 @@ func (b *Batch) decodeSection(r *field.Reader, s batchSectionID) {
 		b.Version = &version
 	case sectionPages:
 		b.decodePages(r)
+	case sectionJobs:
+		b.decodeJobChanges(r)
+	case sectionCleanup:
+		b.Cleanup = true
 	case sectionAdmin:
 		if b.Admin = AdminOp(r.Byte()); b.Admin > AdminNextStep {
 			r.Fail()

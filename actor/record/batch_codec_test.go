@@ -59,7 +59,7 @@ func TestBatchRoundTrip(t *testing.T) {
 		full, deletesAlarm, posts, nobodyAhead,
 		{Outbox: OutboxChange{Delivered: []uint64{7}}},
 		{Quarantine: &QuarantineState{}},
-		suspected, idempotencyBatch(),
+		suspected, idempotencyBatch(), jobsBatch(),
 		{},
 		{Object: actor.ID{1}, Class: "Counter", Writes: []Write{{Key: "count", Value: []byte("\x012")}}},
 	} {
@@ -271,6 +271,7 @@ func withoutSkipped(data []byte) []byte {
 }
 
 func FuzzDecodeBatch(f *testing.F) {
+	f.Add(jobsBatch().Append(nil))
 	f.Add(fullBatch().Append(nil))
 	f.Add([]byte(sectionsOf("\x03", "trace", "\x04", "", "\x14", "\x01\x00\x00\x00\x00\x00\x00\x00\x07\x01")))
 	f.Add((&Batch{}).Append(nil))
@@ -314,4 +315,9 @@ func BenchmarkDecodeBatch(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+func jobsBatch() *Batch {
+	call := Job{Key: JobCall.PeerKey(actor.ID{1}, 300), Due: 7, Value: []byte{1}}
+	return &Batch{Cleanup: true, Jobs: []JobChange{{Job: call}, {Job: Job{Key: JobAlarm.Key("a")}, If: call.Unchanged()}}}
 }

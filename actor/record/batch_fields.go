@@ -36,6 +36,9 @@ func (b *Batch) sizeHint() int {
 	for i := range b.Sockets {
 		n += SocketChangeBytes(&b.Sockets[i])
 	}
+	for i := range b.Jobs {
+		n += b.Jobs[i].Size()
+	}
 	for i := range b.Idempotency {
 		n += idempotencyChangeBytes(&b.Idempotency[i])
 	}

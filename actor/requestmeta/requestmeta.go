@@ -133,6 +133,12 @@ func CleanCallHeader(ctx, request context.Context, h http.Header) {
 	}
 }
 
+// HeaderDelivery marks a request that carries durable calls. The host answers it, and no class sees it.
+const HeaderDelivery = "Holdfast-Delivery"
+
+// IsDelivery reports whether r has HeaderDelivery.
+func IsDelivery(r *http.Request) bool { return r.Header[HeaderDelivery] != nil }
+
 // HeaderProblem holds the code of an error response that comes from the runtime, not from a class.
 const HeaderProblem = "Holdfast-Problem"
 

@@ -18,6 +18,8 @@ type queryExecution struct {
 	args    []any // for the last statement
 	discard bool  // do not collect rows
 	maxRows int   // 0 means unlimited
+	// afterRow, if set, is called after a row has been added to rows.
+	afterRow func(s *sqlite3.Stmt) error
 
 	conn   *connection
 	watch  watchdog
@@ -28,7 +30,7 @@ type queryExecution struct {
 func (c *queryExecution) run(conn *connection, watch watchdog) error {
 	c.conn, c.watch = conn, watch
 	c.watch.conn = conn
-	defer c.watch.job.End()
+	defer func() { c.watch.job.End() }() // afterRow may replace the job
 	conn.file.begin(watch.Context)
 	conn.authorizer.reason = nil
 	defer conn.db.SetInterrupt(conn.db.SetInterrupt(&c.watch))
@@ -130,7 +132,9 @@ func (c *queryExecution) keepRow(s *sqlite3.Stmt) error {
 	if c.watch.rowBytes += rowBytes(row); c.watch.rowBytes > MaxResultBytes {
 		return ErrResultTooLarge
 	}
-	c.rows = append(c.rows, row)
+	if c.rows = append(c.rows, row); c.afterRow != nil {
+		return c.afterRow(s)
+	}
 	return nil
 }
 

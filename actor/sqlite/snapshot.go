@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxCheckTime = time.Hour       // timeout of Check
+	maxCheckTime = time.Hour       // timeout of Check, and of each table in EachRow
 	maxCountTime = 5 * time.Second // total time that Tables spends counting rows
 )
 
@@ -113,7 +113,7 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 		t := Table{Name: fmt.Sprint(row[0]), Type: fmt.Sprint(row[1]), SQL: fmt.Sprint(row[2])}
 		if t.Private = s.private(t.Name); t.Type == "table" && !t.Private && !conn.broken {
 			// SQLite can interrupt count(1), but not count(*).
-			count := &queryExecution{query: `SELECT count(1) FROM "` + strings.ReplaceAll(t.Name, `"`, `""`) + `"`}
+			count := &queryExecution{query: `SELECT count(1) FROM ` + quoteName(t.Name)}
 			if count.run(conn, newWatchdog(ctx, s.Begin(), time.Until(until))) == nil {
 				rows, _ := count.rows[0][0].(int64)
 				t.Rows = &rows
@@ -122,6 +122,66 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 		tables[i] = t
 	}
 	return tables, nil
+}
+
+func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+// EachRow visits the rows of all tables that are not private, in bounded memory. It skips views, and the
+// tables in which SQLite keeps its own data. No job is open while visit runs, so it may block.
+func (s Snapshot) EachRow(ctx context.Context, visit func(table string, columns []string, row []any) error) error {
+	if size, err := s.Size(); size == 0 {
+		return err
+	}
+	conn, err := s.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.close()
+	tables := &queryExecution{query: `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'
+		AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow') ORDER BY name`}
+	if err := tables.run(conn, newWatchdog(ctx, s.Begin(), MaxStatementTime)); err != nil {
+		return err
+	}
+	for _, row := range tables.rows {
+		if table := fmt.Sprint(row[0]); !s.private(table) {
+			if err := s.scan(ctx, conn, table, visit); err != nil {
+				return fmt.Errorf("table %s: %w", table, err)
+			}
+		}
+	}
+	return nil
+}
+
+// scanBytes is how much of a table EachRow reads at a time.
+const scanBytes = 256 << 10
+
+func (s Snapshot) scan(ctx context.Context, conn *connection, table string, visit func(string, []string, []any) error) error {
+	var columns []string
+	c := &queryExecution{query: `SELECT * FROM ` + quoteName(table)}
+	flush := func() error {
+		for _, row := range c.rows {
+			if err := visit(table, columns, row); err != nil {
+				return err
+			}
+		}
+		c.rows, c.watch.rowBytes = nil, 0
+		return nil
+	}
+	c.afterRow = func(statement *sqlite3.Stmt) error {
+		for len(columns) < statement.ColumnCount() {
+			columns = append(columns, statement.ColumnName(len(columns)))
+		}
+		if c.watch.rowBytes < scanBytes {
+			return nil
+		}
+		c.watch.job.End()
+		defer func() { c.watch.job = s.Begin() }()
+		return flush()
+	}
+	if err := c.run(conn, newWatchdog(ctx, s.Begin(), maxCheckTime)); err != nil {
+		return err
+	}
+	return flush()
 }
 
 // Check runs PRAGMA integrity_check on all tables and returns the first problem.

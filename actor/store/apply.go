@@ -40,6 +40,11 @@ func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byt
 			}
 		}
 	}
+	for kind, due := range a.dueJobs {
+		if s.jobSet != nil {
+			s.jobSet(shard, kind, due)
+		}
+	}
 	return nil
 }
 
@@ -57,7 +62,7 @@ func (s *Store) applier(shard uint32) (*applier, error) {
 	if err != nil {
 		return nil, err
 	}
-	a = &applier{store: s, shard: shard, index: index, edits: make(map[actor.ID]*objectEdit)}
+	a = &applier{store: s, shard: shard, index: index, edits: make(map[actor.ID]*objectEdit), dueJobs: make(dueJobs)}
 	s.mu.Lock()
 	s.appliers[shard] = a
 	s.mu.Unlock()
@@ -89,6 +94,8 @@ type applier struct {
 	batch record.Batch             // scratch
 	key   []byte                   // scratch
 	value []byte                   // scratch
+
+	dueJobs dueJobs
 
 	damaged      map[actor.ID]DamageMark // cache of the shard's damage marks; nil until loaded
 	damagedCount atomic.Int64            // see Store.DamagedCount; read by any goroutine
@@ -135,6 +142,7 @@ func (a *applier) begin(batches [][]byte) {
 		a.edits, a.list = make(map[actor.ID]*objectEdit), nil
 	}
 	clear(a.edits)
+	clear(a.dueJobs)
 	if slices.ContainsFunc(batches, record.ScansObject) {
 		a.out = a.store.db.NewIndexedBatch()
 	} else {
@@ -170,8 +178,9 @@ func (a *applier) execute(data []byte) error {
 		return fmt.Errorf("object %s is in shard %d", b.Object, shard)
 	}
 	e := a.edit(b.Object)
-	if _, damaged := a.damaged[e.id]; damaged && b.Admin == record.AdminNone {
-		return a.skipDamaged(e, b)
+	if _, damaged := a.damaged[e.id]; damaged && b.Admin == record.AdminNone && !b.Cleanup {
+		a.store.skips.add(e.id)
+		return nil
 	}
 	pages, err := e.patchPages(a, b)
 	if errors.Is(err, errBadPatch) {
@@ -215,6 +224,9 @@ func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) err
 		return err
 	}
 	if err := e.changeIdempotency(a, b.Idempotency); err != nil {
+		return err
+	}
+	if err := e.changeJobs(a, b.Jobs); err != nil {
 		return err
 	}
 	if err := a.changeQuarantine(e.id, b.Quarantine); err != nil {

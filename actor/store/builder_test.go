@@ -98,7 +98,7 @@ func describeObject(tb testing.TB, s *Store, id actor.ID) string {
 			_, err := fmt.Fprintf(&text, "%d:%s ", number, page)
 			return err
 		},
-		func(key string, value []byte) error { _, err := fmt.Fprintf(&text, "%s=%s ", key, value); return err })
+		func(key string, value []byte) error { _, err := fmt.Fprintf(&text, "%s=%s ", key, value); return err }, nil)
 	if err != nil || o.ID != id {
 		tb.Fatalf("ReadObject = %+v, %v", o, err)
 	}
@@ -165,6 +165,9 @@ func FuzzReadObject(f *testing.F) {
 			return nil
 		}, func(key string, value []byte) error {
 			staged.Writes = append(staged.Writes, record.Write{Key: key, Value: bytes.Clone(value)})
+			return nil
+		}, func(alarm record.Job) error {
+			staged.Jobs = append(staged.Jobs, record.JobChange{Job: alarm})
 			return nil
 		})
 		staged.Append(nil) // panics if the batch could not be committed

@@ -2,7 +2,6 @@ package store
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -129,18 +128,6 @@ func (a *applier) markDamaged(e *objectEdit, cause error) error {
 		"class", mark.Class, record.LogKeyName, mark.Name, "object", e.id.String(), "shard", a.shard, "error", cause)
 	a.value = appendDamageMark(a.value[:0], mark)
 	return a.out.Set(a.objectKey(kindDamage, e.id), a.value, nil)
-}
-
-// skipDamaged skips a batch of a damaged object, unless the batch only expires idempotency keys.
-func (a *applier) skipDamaged(e *objectEdit, b *record.Batch) error {
-	isWrite := func(c record.IdempotencyChange) bool { return c.Op != record.IdempotencyExpired }
-	if len(b.Idempotency) > 0 && !slices.ContainsFunc(b.Idempotency, isWrite) {
-		if only := (record.Batch{Object: b.Object, Idempotency: b.Idempotency}); len(only.Append(nil)) == len(b.Append(nil)) {
-			return e.changeIdempotency(a, b.Idempotency)
-		}
-	}
-	a.store.skips.add(e.id)
-	return nil
 }
 
 func (a *applier) clearDamage(id actor.ID) error {

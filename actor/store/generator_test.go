@@ -127,12 +127,29 @@ func (m *batchGenerator) batch() *record.Batch {
 	for m.chance(25) {
 		b.Idempotency = append(b.Idempotency, m.idempotency())
 	}
+	for m.chance(30) {
+		c := record.JobChange{Job: m.job()}
+		if m.chance(40) {
+			c.If = m.job().Unchanged()
+		}
+		b.Jobs = append(b.Jobs, c)
+	}
 	if m.chance(10) {
 		b.Quarantine = pick(m, []*record.QuarantineState{
 			{}, {Class: "Counter", Marked: 7, Since: -1}, {Strikes: 2, LastStrike: 5, Quarantines: 1, Until: 9},
 		})
 	}
 	return b
+}
+
+func (m *batchGenerator) job() record.Job {
+	j := record.Job{Key: pick(m, []record.JobKey{
+		record.JobAlarm.Key("a"), record.JobAlarm.Key("\xff"), record.JobCall.PeerKey(actor.ID{1}, 5), record.JobReceipt.PeerKey(actor.ID{1}, 5),
+	})}
+	if m.chance(50) {
+		j.Due, j.Value = pick(m, []int64{1, 300}), []byte{1}
+	}
+	return j
 }
 
 func (m *batchGenerator) alarm() record.AlarmChange {

@@ -20,12 +20,15 @@ import (
 //	'i' object (32)                               idempotency totals
 //	'i' object (32) key                           idempotency record
 //	'k' object (32) key                           value
+//	'm' object (32) job key                       job
+//	'n' object (32)                               job totals
 //	'o' object (32)                               object record
 //	'p'                                           log position
 //	'q' object (32)                               gateway positions in the outbox
 //	'q' object (32) number (8)                    outbox part
 //	's' object (32) socket (16) part (1)          socket
 //	't' object (32) key                           staged write
+//	'u' job kind (1) due (8) object (32) rest     jobs by kind and due time
 //	'x' object (32)                               quarantine state
 //	'z' object (32)                               damage mark
 const (
@@ -35,6 +38,9 @@ const (
 	kindExpiry      byte = 'e'
 	kindIdempotency byte = 'i'
 	kindKey         byte = 'k'
+	kindJob         byte = 'm'
+	kindJobTotals   byte = 'n'
+	kindJobDue      byte = 'u'
 	kindObject      byte = 'o'
 	kindPosition    byte = 'p'
 	kindOutbox      byte = 'q'

@@ -37,6 +37,52 @@ type modelObject struct {
 	Outbox      map[uint64]string
 	quarantine  record.QuarantineState
 	idempotency map[string]IdempotencyRecord
+	jobs        map[record.JobKey]record.Job
+}
+
+// jobUsage returns the totals of the object's jobs, without LastCall.
+func (o *modelObject) jobUsage() (totals record.JobTotals) {
+	for _, j := range o.jobs {
+		totals.Add(j, 1)
+	}
+	totals.LastCall = 0
+	return totals
+}
+
+func (o *modelObject) empty() bool {
+	return len(o.keys)+len(o.pages) == 0 && o.alarm == nil && len(o.sockets) == 0 && o.jobUsage().Alarms.Count == 0
+}
+
+func (o *modelObject) changeJob(c record.JobChange) {
+	stored := o.jobs[c.If.Key]
+	if stored.Key = c.If.Key; c.If.Key != "" && stored.Unchanged() != c.If {
+		return
+	}
+	if o.jobs[c.Key] = c.Job; c.Value == nil {
+		delete(o.jobs, c.Key)
+	}
+}
+
+func checkJobs(s *Store, id actor.ID, o *modelObject) error {
+	jobs := make(map[record.JobKey]record.Job)
+	if err := s.Jobs(id, Range{}, func(j record.Job) bool { jobs[j.Key] = j; return true }); err != nil || !reflect.DeepEqual(jobs, o.jobs) {
+		return fmt.Errorf("Jobs = %v, %w, want %v", jobs, err, o.jobs)
+	}
+	for _, j := range jobs {
+		indexed := false
+		err := s.DueJobs(testShardOf(id), j.Key.Kind(), j.Due, func(due DueJob) bool {
+			indexed = due == DueJob{id, j.Key, j.Due}
+			return !indexed
+		})
+		if !indexed {
+			return fmt.Errorf("DueJobs lacks %v: %w", j, err)
+		}
+	}
+	totals, err := s.JobTotals(id)
+	if totals.LastCall = 0; err != nil || totals != o.jobUsage() {
+		return fmt.Errorf("JobTotals = %v, %w, want %v", totals, err, o.jobUsage())
+	}
+	return nil
 }
 
 func newStoreModel() *storeModel {
@@ -55,7 +101,7 @@ func (m *storeModel) object(id actor.ID) *modelObject {
 	if o == nil {
 		o = &modelObject{
 			keys: make(map[string]string), pages: make(map[uint32]string), Outbox: make(map[uint64]string),
-			idempotency: make(map[string]IdempotencyRecord),
+			idempotency: make(map[string]IdempotencyRecord), jobs: make(map[record.JobKey]record.Job),
 		}
 		m.objects[id] = o
 	}
@@ -69,6 +115,10 @@ func (m *storeModel) batch(b *record.Batch) {
 		clear(o.keys)
 		clear(o.pages)
 		o.alarm = nil
+		maps.DeleteFunc(o.jobs, func(key record.JobKey, _ record.Job) bool { return key.Kind() == record.JobAlarm })
+	}
+	for _, c := range b.Jobs {
+		o.changeJob(c)
 	}
 	for _, c := range b.Pages {
 		delete(o.pages, c.Number)
@@ -104,7 +154,7 @@ func (m *storeModel) batch(b *record.Batch) {
 	if b.Quarantine != nil {
 		o.quarantine = *b.Quarantine
 	}
-	if b.DeleteIfEmpty && len(o.keys)+len(o.pages) == 0 && o.alarm == nil && len(o.sockets) == 0 && (o.record == nil || o.record.Auto == nil) {
+	if b.DeleteIfEmpty && o.empty() && (o.record == nil || o.record.Auto == nil) {
 		o.record = nil
 		clear(o.Outbox)
 	}
@@ -200,6 +250,9 @@ func (m *storeModel) records() int {
 		if o.quarantine != (record.QuarantineState{}) {
 			n++
 		}
+		if n += 2 * len(o.jobs); o.jobUsage() != (record.JobTotals{}) {
+			n++
+		}
 		if len(o.idempotency) > 0 {
 			n += 2*len(o.idempotency) + 1
 			clients := make(map[record.ClientID]bool)
@@ -291,7 +344,7 @@ func checkObject(s *Store, id actor.ID, o *modelObject) error {
 	if !maps.Equal(outbox, o.Outbox) {
 		return fmt.Errorf("outbox = %v, want %v", outbox, o.Outbox)
 	}
-	if err := checkIdempotency(s, id, o); err != nil {
+	if err := cmp.Or(checkIdempotency(s, id, o), checkJobs(s, id, o)); err != nil {
 		return err
 	}
 	quarantine, err := s.QuarantineState(id)
@@ -301,7 +354,7 @@ func checkObject(s *Store, id actor.ID, o *modelObject) error {
 	if quarantine != o.quarantine {
 		return fmt.Errorf("QuarantineState = %+v, want %+v", quarantine, o.quarantine)
 	}
-	wantEmpty := len(o.keys)+len(o.pages) == 0 && o.alarm == nil && len(o.sockets) == 0
+	wantEmpty := o.empty()
 	empty, err := s.Empty(id)
 	if err != nil {
 		return err

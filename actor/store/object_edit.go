@@ -28,6 +28,7 @@ type objectEdit struct {
 	pages       pagesEdit
 	sockets     map[actor.SocketID]*socketEdit
 	idempotency idempotencyEdits
+	jobs        jobsEdit
 }
 
 func (e *objectEdit) load(a *applier) error {
@@ -103,6 +104,9 @@ func (e *objectEdit) applyAdmin(a *applier, op record.AdminOp) (err error) {
 	if r.Staged = op == record.AdminStage; r.Staged {
 		return nil
 	}
+	if err := e.unstageAlarms(a, op != record.AdminDiscard); err != nil {
+		return err
+	}
 	if op == record.AdminDiscard {
 		err = a.discardStaged(e.id)
 	} else {
@@ -117,14 +121,14 @@ func (e *objectEdit) applyAdmin(a *applier, op record.AdminOp) (err error) {
 	return e.deleteBank(a, r.Bank.Other())
 }
 
-// wipe deletes all keys, all pages and the alarm.
+// wipe deletes all keys, pages and alarms.
 func (e *objectEdit) wipe(a *applier) error {
 	if err := e.alarm.load(a, e.id); err != nil {
 		return err
 	}
 	e.alarm.drop()
 	e.pages = pagesEdit{wiped: [2]bool{true, true}}
-	return errors.Join(e.wipeKind(a, kindKey), e.wipeKind(a, kindPage), e.wipeKind(a, kindChecksum))
+	return errors.Join(e.wipeKind(a, kindKey), e.wipeKind(a, kindPage), e.wipeKind(a, kindChecksum), e.wipeAlarms(a))
 }
 
 // wipeKind deletes the object's keys of one kind. It prefers point deletes, because range
@@ -152,10 +156,10 @@ func (e *objectEdit) wipeKind(a *applier, kind byte) error {
 }
 
 func (e *objectEdit) deleteIfEmpty(a *applier) error {
-	if err := e.alarm.load(a, e.id); err != nil {
+	if err := errors.Join(e.alarm.load(a, e.id), e.loadJobTotals(a)); err != nil {
 		return err
 	}
-	if e.alarm.exists || e.record.open > 0 || e.record.Auto != nil {
+	if e.alarm.exists || e.jobs.totals.Alarms.Count > 0 || e.record.open > 0 || e.record.Auto != nil {
 		return nil
 	}
 	if err := e.flushPages(a); err != nil {
@@ -202,6 +206,9 @@ func (e *objectEdit) flush(a *applier) error {
 		return err
 	}
 	if err := e.alarm.flush(a, e.id); err != nil {
+		return err
+	}
+	if err := e.flushJobs(a); err != nil {
 		return err
 	}
 	if err := e.flushName(a); err != nil {

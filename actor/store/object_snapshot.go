@@ -92,6 +92,8 @@ type ObjectSummary struct {
 	KeyBytes        int64 // keys and values, as they count against the storage quota
 	Sockets         int
 	IdempotencyKeys int
+	NamedAlarms     int
+	Calls           int           // durable calls that await delivery or their failure method
 	Alarm           *record.Alarm // nil if there is none
 	Quarantine      record.QuarantineState
 	Damaged         bool
@@ -106,12 +108,15 @@ func (p *ObjectSnapshot) Summarize() (ObjectSummary, error) {
 	_, totalsErr := getDecoded(p.at, p.key(kindIdempotency), decodeTotals, &totals)
 	_, quarantineErr := getDecoded(p.at, p.key(kindQuarantine), decodeQuarantine, &sum.Quarantine)
 	_, damaged, damageErr := getCopy(p.at, p.key(kindDamage))
-	if err := errors.Join(alarmErr, totalsErr, quarantineErr, damageErr); err != nil {
+	var jobs record.JobTotals
+	_, jobsErr := getDecoded(p.at, p.key(kindJobTotals), decodeJobTotals, &jobs)
+	if err := errors.Join(alarmErr, totalsErr, jobsErr, quarantineErr, damageErr); err != nil {
 		return sum, p.store.wrapError("read", err)
 	}
 	if hasAlarm {
 		sum.Alarm = &alarm
 	}
+	sum.NamedAlarms, sum.Calls = int(jobs.Alarms.Count), int(jobs.Calls.Count)
 	sum.IdempotencyKeys, sum.Damaged = int(totals.Keys), damaged
 	err := p.Keys("", "", func(key string, value []byte) bool {
 		sum.Keys++
@@ -128,7 +133,7 @@ func (p *ObjectSnapshot) Close() error {
 }
 
 // dataKinds lists the kinds of keys that make an object non-empty, the most common first.
-const dataKinds = string(kindKey) + string(kindPage) + string(kindAlarm) + string(kindSocket)
+const dataKinds = string(kindKey) + string(kindPage) + string(kindAlarm) + string(kindSocket) + string(kindJob)
 
 // dataProbe checks whether objects have data. It keeps an iterator for each kind of key, which
 // makes a series of checks cheap.
@@ -141,6 +146,9 @@ type dataProbe struct {
 func (p *dataProbe) has(shard uint32, id actor.ID) (_ bool, err error) {
 	for i, kind := range []byte(dataKinds) {
 		p.first = appendObjectKey(p.first[:0], shard, kind, id)
+		if kind == kindJob { // of all jobs, only alarms are data
+			p.first = append(p.first, byte(record.JobAlarm))
+		}
 		if p.iterators[i] != nil {
 			p.iterators[i].SetBounds(p.first, prefixEnd(p.first))
 		} else if p.iterators[i], err = p.from.NewIter(&pebble.IterOptions{LowerBound: p.first, UpperBound: prefixEnd(p.first)}); err != nil {

@@ -13,8 +13,8 @@ import (
 )
 
 // An object stream is a snapshot stream with the storage of one object: its alarm, its active pages
-// renumbered to bank 0, its keys, and a record with its class, name and class version. It has no
-// sockets and no idempotency records.
+// renumbered to bank 0, its keys, its named alarms, and a record with its class, name and class
+// version. It has no sockets, idempotency records or durable calls.
 
 // ErrNoObject means that an object has no stored data.
 var ErrNoObject = errors.New("actor: the object has no stored data")
@@ -43,6 +43,9 @@ func (p *ObjectSnapshot) Export(out io.Writer) error {
 	}
 	if err == nil {
 		err = p.exportKeys(w)
+	}
+	if err == nil {
+		err = exportKind(p.at, append(p.key(kindJob), byte(record.JobAlarm)), stored.Bank, w)
 	}
 	if err != nil {
 		return p.store.wrapError("export an object", err)
@@ -95,9 +98,10 @@ type ExportedObject struct {
 	Alarm  *record.Alarm // nil if there is none
 }
 
-// ReadObject reads an object stream. It visits all pages and then all keys, each in ascending order.
-// The slices are valid only during the call. After an error, the caller must discard what it has seen.
+// ReadObject reads an object stream. It visits the pages, the keys and the named alarms, each in ascending
+// order. The slices are valid only during the call. After an error, the caller must discard what it has seen.
 func ReadObject(content io.Reader, page func(number uint32, data []byte) error, key func(key string, value []byte) error,
+	alarm func(record.Job) error,
 ) (o ExportedObject, err error) {
 	first := true
 	summary, err := readSnapshot(content, func(id actor.ID, stored, value []byte) error {
@@ -107,9 +111,15 @@ func ReadObject(content io.Reader, page func(number uint32, data []byte) error, 
 		o.ID, first = id, false
 		switch rest := stored[objectKeyBytes:]; stored[shardKeyBytes] {
 		case kindAlarm:
-			alarm, err := decodeAlarm(value)
-			o.Alarm = &alarm
+			single, err := decodeAlarm(value)
+			o.Alarm = &single
 			return err
+		case kindJob:
+			if job, err := decodeJob(record.JobKey(rest), value); err == nil && job.Key.Kind() == record.JobAlarm {
+				if _, err = record.DecodeCall(job.Value); err == nil {
+					return alarm(job)
+				}
+			}
 		case kindPage:
 			if number := binary.BigEndian.Uint32(rest); record.BankOf(number) == 0 && len(value) > 0 && len(value) <= record.MaxPageBytes {
 				return page(number, value)

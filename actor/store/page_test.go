@@ -149,7 +149,7 @@ func TestIdempotencyKeysOfDamagedObjectExpire(t *testing.T) {
 	for i, b := range []record.Batch{
 		{Idempotency: []record.IdempotencyChange{{Op: record.IdempotencyStarted, Key: "k", Expires: 1}}},
 		{Pages: []record.PageChange{record.ChangePage(1, filledPage(1), filledPage(2))}},
-		{Idempotency: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "k", Expires: 1}}},
+		{Idempotency: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "k", Expires: 1}}, Cleanup: true},
 	} {
 		applyAll(t, s, [][]byte{b.Append(nil)}, uint64(i+1))
 	}

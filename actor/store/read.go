@@ -23,6 +23,18 @@ type Range struct {
 	Reverse bool // descending order
 }
 
+// within returns the bounds of the range among the keys that have a prefix.
+func (r Range) within(prefix []byte) pebble.IterOptions {
+	span := pebble.IterOptions{LowerBound: slices.Concat(prefix, []byte(r.From)), UpperBound: prefixEnd(prefix)}
+	if r.HasTo {
+		span.UpperBound = slices.Concat(prefix, []byte(r.To))
+	}
+	return span
+}
+
+// Contains reports whether the key is in the range.
+func (r Range) Contains(key string) bool { return key >= r.From && (!r.HasTo || key < r.To) }
+
 // Object returns an object's record and whether it exists.
 func (s *Store) Object(id actor.ID) (ObjectRecord, bool, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindObject, id))
@@ -80,13 +92,7 @@ func (s *Store) List(id actor.ID, r Range, visit func(key string, value []byte) 
 		return nil
 	}
 	prefix := appendObjectKey(nil, s.shardOf(id), kindKey, id)
-	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), r.From...)}
-	if r.HasTo {
-		span.UpperBound = append(slices.Clone(prefix), r.To...)
-	} else {
-		span.UpperBound = prefixEnd(prefix)
-	}
-	return s.scan(span, r.Reverse, func(key, value []byte) (bool, error) {
+	return s.scan(r.within(prefix), r.Reverse, func(key, value []byte) (bool, error) {
 		return visit(string(key[len(prefix):]), slices.Clone(value)), nil
 	})
 }

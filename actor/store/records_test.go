@@ -51,6 +51,14 @@ func recordCodecs() map[string]func(data []byte) ([]byte, error) {
 			k, err := decodeIdempotencyRecord(data)
 			return appendIdempotencyRecord(nil, &k), err
 		},
+		"job": func(data []byte) ([]byte, error) {
+			j, err := decodeJob(record.JobAlarm.Key("a"), data)
+			return appendJob(nil, j), err
+		},
+		"job totals": func(data []byte) ([]byte, error) {
+			t, err := decodeJobTotals(data)
+			return appendJobTotals(nil, t), err
+		},
 		"idempotency key totals": func(data []byte) ([]byte, error) {
 			t, err := decodeTotals(data)
 			return appendTotals(nil, t), err

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 const restoreBatchBytes = 1 << 20
@@ -150,7 +151,7 @@ func objectOfKey(key []byte) (actor.ID, error) {
 	kind := key[shardKeyBytes]
 	wrong := true
 	switch kind {
-	case kindObject, kindAlarm, kindQuarantine, kindDamage:
+	case kindObject, kindAlarm, kindJobTotals, kindQuarantine, kindDamage:
 		wrong = len(key) != objectKeyBytes
 	case kindKey, kindIdempotency, kindStaged:
 		wrong = len(key) < objectKeyBytes
@@ -162,6 +163,12 @@ func objectOfKey(key []byte) (actor.ID, error) {
 		wrong = len(key) != pageKeyBytes
 	case kindSocket:
 		wrong = len(key) != socketKeyBytes
+	case kindJob:
+		wrong = len(key) < objectKeyBytes || !record.JobKey(key[objectKeyBytes:]).Valid()
+	case kindJobDue:
+		if job, ok := splitJobDueKey(key); ok {
+			return job.Object, nil
+		}
 	case kindExpiry:
 		if k, ok := splitExpiryKey(key); ok {
 			return k.Object, nil

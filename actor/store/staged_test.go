@@ -73,7 +73,7 @@ func (s *swapTest) check() (swapping bool) {
 				return fmt.Errorf("key %q has a wrong value", key)
 			}
 			return nil
-		})
+		}, nil)
 	}
 	if err != nil || !slices.Equal(exported, keys) {
 		s.t.Errorf("after entry %d, the export has %q, %v, want %q", s.index, exported, err, keys)

@@ -39,6 +39,8 @@ type Config struct {
 	// AlarmSet, if not nil, is called from Apply after the commit, once for each
 	// object whose alarm a batch set. It must not block.
 	AlarmSet func(shard uint32, due int64)
+	// JobSet is like AlarmSet for jobs. It gets the earliest due time of each kind that Apply has stored.
+	JobSet func(shard uint32, kind record.JobKind, due int64)
 
 	// Fatal is called when a write or sync fails. It must not return. The default panics.
 	Fatal func(msg string)
@@ -56,6 +58,7 @@ type Store struct {
 	lock     *pebble.Lock
 	shardOf  func(actor.ID) uint32
 	alarmSet func(shard uint32, due int64)
+	jobSet   func(shard uint32, kind record.JobKind, due int64)
 	log      *slog.Logger
 
 	skips skippedBatches
@@ -97,6 +100,7 @@ func Open(cfg Config) (*Store, error) {
 		lock:     lock,
 		shardOf:  cfg.ShardOf,
 		alarmSet: cfg.AlarmSet,
+		jobSet:   cfg.JobSet,
 		log:      cfg.Log,
 		skips:    skippedBatches{last: make(map[actor.ID]uint64)},
 		appliers: make(map[uint32]*applier),

@@ -129,6 +129,14 @@ func (t *Tracer) Event(event Event, class string, object actor.ID, posted time.T
 	return s
 }
 
+// DurableCall is like [Span.ObjectRequest] for an attempt of a durable call, or of its failure method.
+func (s *Span) DurableCall(class string, object actor.ID, posted time.Time) *Span {
+	if !s.Sampled() {
+		return s
+	}
+	return s.child("durable call "+class, trace.SpanKindConsumer, posted, objectAttributes(class, object)...)
+}
+
 // ObjectRequest is like [Tracer.Event] for a request, which continues the trace of its caller s.
 func (s *Span) ObjectRequest(class string, object actor.ID, posted time.Time) *Span {
 	if !s.Sampled() {

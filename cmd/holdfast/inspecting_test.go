@@ -15,15 +15,7 @@ func TestInspectingGuide(t *testing.T) {
 	t.Parallel()
 	const page = "../../docs/operations/inspecting.md"
 	g := newGuideShell(t, `\d{8}T\d{6}Z-\w+|\d{4}-\d\d-\d\dT[\d:]+Z|(\d+ +)?[0-9a-f]{64}|shard \d+|\d+\.\d|(not )?in memory`)
-	project := filepath.Join(g.dir, "game")
-	if err := os.Mkdir(project, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	for file, language := range map[string]string{"wrangler.toml": "toml", "index.js": "js"} {
-		if err := os.WriteFile(filepath.Join(project, file), []byte(doctest.Blocks(t, page, language)[0]), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	writeGuideProject(t, page, filepath.Join(g.dir, "game"))
 	for _, step := range guideSteps(t, page) {
 		switch {
 		case strings.HasPrefix(step, "holdfast top"): // on a slow machine, the guide's own requests may be too long ago
@@ -47,4 +39,31 @@ func TestInspectingGuide(t *testing.T) {
 		t.Error("buying a castle has succeeded, want an exception")
 	}
 	g.run("holdfast objects show game/Player bob | grep -o 'RangeError: not enough gold'\nRangeError: not enough gold")
+}
+
+// writeGuideProject creates the Wrangler project that a page shows.
+func writeGuideProject(t *testing.T, page, project string) {
+	t.Helper()
+	if err := os.Mkdir(project, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for file, language := range map[string]string{"wrangler.toml": "toml", "index.js": "js"} {
+		if err := os.WriteFile(filepath.Join(project, file), []byte(doctest.Blocks(t, page, language)[0]), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestDurableCallsGuide(t *testing.T) {
+	t.Parallel()
+	const page = "../../docs/guides/durable-calls.md"
+	g := newGuideShell(t, `[0-9a-f]{64}`)
+	writeGuideProject(t, page, filepath.Join(g.dir, "bank"))
+	for _, step := range guideSteps(t, page) {
+		if strings.Contains(step, "objects dump") {
+			await(t, step, func() error { return g.try(step) })
+		} else {
+			g.run(step)
+		}
+	}
 }

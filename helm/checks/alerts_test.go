@@ -159,7 +159,9 @@ func alertCases() map[string]alertCase {
 			lines(requests("0+5400x90", "0x90"), series("holdfast_request_errors_total", nodeA+`,reason="rate_limited"`, "0+600x90")),
 			lines(requests("0+5400x90", "0x90"), series("holdfast_request_errors_total", nodeA+`,reason="forbidden"`, "0+600x90")), 0.1,
 		},
-		"HoldfastAlarmSlotsFull": gauge("holdfast_alarms_running", "256x90", "255x90", 256),
+		"HoldfastAlarmSlotsFull":   gauge("holdfast_alarms_running", "256x90", "255x90", 256),
+		"HoldfastDurableCallsLate": gauge("holdfast_durable_call_age_seconds", "601x90", "600x90", 601),
+		"HoldfastDeadLetters":      gauge("holdfast_dead_letter_age_seconds", "5x90", "0x90", 5),
 		"HoldfastMetadataFilling": {
 			series("holdfast_metadata_used_ratio", nodeA+`,limit="bytes"`, "0.9x90"),
 			series("holdfast_metadata_used_ratio", nodeA+`,limit="bytes"`, "0.5x90"), 0.9,

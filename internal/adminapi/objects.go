@@ -33,6 +33,8 @@ func (a *API) objectHandlers() map[string]admin.Operation {
 	cursor := admin.Parameter{Name: "cursor", Description: "the next field of the previous page"}
 	replace := admin.Parameter{Name: "replace", Description: "true to overwrite existing data"}
 	private := admin.Parameter{Name: "include-private", Description: "true to allow the export of private tables"}
+	state := admin.Parameter{Name: "state", Description: "pending, scheduled, failed or dead"}
+	call := admin.Parameter{Name: "call", Description: "the ID of one call"}
 	handlers := map[string]admin.Operation{
 		"GET /object": {Role: read, Summary: "Show an object", Do: a.atOwner(inspect.OpShow), Response: inspect.ObjectStatus{}},
 		"GET /object/location": admin.JSON(read, "Show an object's shard and owner", a.handleLocation,
@@ -63,6 +65,18 @@ func (a *API) objectHandlers() map[string]admin.Operation {
 			func(r *http.Request) (admin.ObjectRef, error) {
 				return a.ClearIdempotencyKeys(r.Context(), a.object(r))
 			}),
+		"GET /object/calls": {
+			Role: data, Summary: "List an object's durable calls and named alarms", Do: a.atOwner(inspect.OpCalls),
+			Query: []admin.Parameter{state, call, limit, cursor}, Response: inspect.CallList{},
+		},
+		"POST /object/calls/retry": {
+			Role: operate, Summary: "Retry an object's calls", Do: a.atOwner(inspect.OpRetryCalls),
+			Query: []admin.Parameter{state, call}, Response: inspect.CallChange{},
+		},
+		"POST /object/calls/discard": {
+			Role: operate | data, Summary: "Discard an object's calls", Do: a.atOwner(inspect.OpDiscardCalls),
+			Query: []admin.Parameter{state, call}, Response: inspect.CallChange{},
+		},
 		"POST /object/import": {
 			Role: data, Summary: "Replace an object's storage", Do: a.atOwner(inspect.OpImport),
 			Query: []admin.Parameter{replace}, Consumes: binaryType, Response: inspect.ImportResult{},
@@ -93,6 +107,14 @@ func (a *API) objectHandlers() map[string]admin.Operation {
 	handlers["GET /objects"] = admin.JSON(read, "List the objects of a class", func(r *http.Request) (inspect.ObjectList, error) {
 		return a.Inspector.List(r, r.URL.Query().Get("class"))
 	}, class, admin.Parameter{Name: "prefix", Description: "a prefix of the names"}, limit, cursor)
+	handlers["POST /objects/dump"] = admin.Operation{
+		Role: data, Summary: "Stream the keys and SQL rows of all objects of a class",
+		Do:    func(r *http.Request) (any, error) { return a.Inspector.Dump(r.URL.Query().Get("class")), nil },
+		Query: []admin.Parameter{class, private, cursor}, Produces: "application/jsonl", Response: inspect.DumpLine{},
+	}
+	handlers["GET /calls"] = admin.JSON(data, "List the oldest durable calls or dead letters", func(r *http.Request) (inspect.CallList, error) {
+		return a.Inspector.OldestCalls(r)
+	}, state, limit)
 	handlers["GET /top"] = admin.JSON(read, "List the busiest objects", func(r *http.Request) (inspect.TopList, error) {
 		return a.Inspector.Top(r)
 	}, limit)

@@ -123,6 +123,9 @@ func (m *Monitor) Trusted() bool { return m.State().Trusted }
 // AheadSince returns State.AheadSince.
 func (m *Monitor) AheadSince() time.Time { return m.State().AheadSince }
 
+// Earliest returns Reading.Earliest.
+func (m *Monitor) Earliest() time.Time { return m.Read().Earliest }
+
 // Report returns the node's report to a peer.
 func (m *Monitor) Report() Report {
 	m.mu.Lock()

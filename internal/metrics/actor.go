@@ -90,6 +90,10 @@ func (m *Registry) addAlarms(e *events.Hooks) {
 		late.Observe(after.Seconds())
 	}
 	e.AlarmDeferred = deferred.Inc
+
+	calls := m.counters("durable_calls_total", "Results of durable calls, named alarms and failure methods, by outcome.",
+		"outcome", labelValues(events.CallOutcomes()))
+	e.Call = func(outcome events.CallOutcome) { calls.of(outcome.String()).Inc() }
 }
 
 func (m *Registry) addFrames(e *events.Hooks) {

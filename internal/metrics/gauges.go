@@ -177,6 +177,10 @@ func (c *nodeCollector) addRuntime() {
 	c.gauge("alarms_running", "Alarm handlers running. The limit is 256.", func(p *NodeSample) float64 { return float64(p.Host.AlarmRuns) })
 	c.gauge("alarms_in_backoff", "Objects waiting to retry an alarm that the runtime rejected or interrupted.",
 		func(p *NodeSample) float64 { return float64(p.Host.AlarmsDeferred) })
+	c.gauge("durable_call_age_seconds", "Age of the oldest durable call that objects on this node have sent and that is not delivered, or 0.",
+		func(p *NodeSample) float64 { return p.Host.OldestCall.Seconds() })
+	c.gauge("dead_letter_age_seconds", "Age of the oldest dead letter of the objects on this node, or 0.",
+		func(p *NodeSample) float64 { return p.Host.OldestDeadLetter.Seconds() })
 	c.gauge("connections_limit", "Maximum number of client connections.",
 		func(p *NodeSample) float64 { return float64(p.MaxConnections) })
 	c.gauge("requests_in_flight_limit", "Maximum number of client requests in flight.",

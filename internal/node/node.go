@@ -165,9 +165,10 @@ func (n *Node) sample(cfg *Config) *metrics.NodeSample {
 	s := &metrics.NodeSample{
 		MaxActivations: cfg.Host.MaxActivations, MaxConnections: cfg.resources.connections, MaxRequests: cfg.resources.requests,
 		Cluster: n.cluster.Status(), Disk: n.cluster.Disk(), LogBytes: n.cluster.LogDiskBytes(),
-		Standalone: n.peers == nil, Draining: n.cluster.Draining(), Host: n.host.Stats(), Relay: n.relay.Stats(),
+		Standalone: n.peers == nil, Draining: n.cluster.Draining(), Relay: n.relay.Stats(),
 	}
 	s.Metadata, _ = n.cluster.Metadata()
-	s.Store, _ = n.store.Metrics() // fails only once the store is closed
+	s.Store, _ = n.store.Metrics()   // fails only once the store is closed
+	s.Host, _ = n.host.StoredStats() // the delivery of calls logs the same error
 	return s
 }

@@ -56,6 +56,9 @@ func (c *Config) seed() cluster.SeedFunc {
 			return seed, fmt.Errorf("restore: %w", err)
 		}
 		c.Log.Info("restoring a backup", "from", from.String(), "id", point.Backup.ID, "with", point.Describe(), "shards", shards)
+		if warning := point.Warning(); warning != "" {
+			c.Log.Warn(warning)
+		}
 		logged := time.Now()
 		state := store.Config{
 			Dir: stateDir, FS: c.Extras.FS, Files: c.resources.stateFiles, Log: c.Log,

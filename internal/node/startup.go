@@ -208,6 +208,7 @@ func (n *nodeBuilder) openStore() (err error) {
 		Files:    cfg.resources.stateFiles,
 		ShardOf:  n.shardOf,
 		AlarmSet: func(shard uint32, due int64) { n.host.Shards().AlarmSet(shard, due) },
+		JobSet:   func(shard uint32, kind record.JobKind, due int64) { n.host.Shards().JobSet(shard, kind, due) },
 		Log:      n.log,
 		Fatal:    func(message string) { cfg.fatal(errors.New(message)) },
 	})

@@ -29,6 +29,10 @@ type thrownError struct {
 	// These are sent to a calling stub; see remoteError.
 	custom     bool
 	properties []errorProperty
+
+	// These matter to a durable call.
+	refuses bool // the property retryable is false
+	code    string
 }
 
 // Error returns name and message, as JavaScript would.
@@ -47,6 +51,9 @@ func thrown(value engine.Value) *thrownError {
 	t := thrownWith(value, maxCauses)
 	if value.IsObject() {
 		t.custom, t.properties = hasCustomName(value, t.Name), propertiesOf(value)
+		if t.refuses = textOf(value, "retryable") == "false"; t.refuses {
+			t.code = textOf(value, "code")
+		}
 	}
 	return t
 }

@@ -65,8 +65,8 @@ func (o *object) try(ctx context.Context, f func() error) error {
 		}
 		err = errors.Join(err, o.sends.flush(o))
 		o.emit()
-		for _, invocation := range o.vm.turn.completed {
-			invocation.Complete(ctx)
+		for _, handler := range o.vm.turn.completed {
+			handler.scope.Complete(ctx, handler.succeeded)
 		}
 		return err
 	})
@@ -156,7 +156,7 @@ func (o *object) handle(ctx context.Context, event string, start func(handlerDon
 				streams, err = consume(value)
 			}
 			if t := o.vm.turn; !streams && t.turnOwner == turnOwner(o) { // a hung handler can be detected in another object's turn
-				t.completed = append(t.completed, own)
+				t.completed = append(t.completed, completedHandler{own, err == nil})
 			}
 			c.settle(err)
 		})
@@ -251,6 +251,7 @@ var _ interface {
 	actor.SocketMessageHandler
 	actor.SocketCloseHandler
 	actor.SocketErrorHandler
+	host.MethodRunner
 } = (*object)(nil)
 
 func milliseconds(t time.Time) engine.Value { return engine.Number(float64(t.UnixMilli())) }

@@ -49,15 +49,17 @@ export default function (host) {
 		return String(key);
 	}
 
-	function list(object, options) {
+	function listArguments(options) {
 		const { start, startAfter, end, prefix, reverse, limit } = options ?? {};
 		if (start !== undefined && startAfter !== undefined) {
 			throw new TypeError("list() cannot be called with both start and startAfter values.");
 		}
 		if (limit !== undefined && !(limit > 0)) throw new TypeError("List limit must be positive.");
 		const text = (value) => (value === undefined || value === null ? undefined : String(value));
-		return toMap(host.list(object, text(start), text(startAfter), text(end), text(prefix), !!reverse, Math.trunc(limit ?? 0)));
+		return [text(start), text(startAfter), text(end), text(prefix), !!reverse, Math.trunc(limit ?? 0)];
 	}
+
+	const list = (object, options) => toMap(host.list(object, ...listArguments(options)));
 
 	function put(object, key, value) {
 		if (value === undefined) throw new TypeError("put() called with undefined value.");
@@ -377,7 +379,7 @@ export default function (host) {
 
 	const rpc = targetClasses(host);
 	const stubs = stubClasses(host, rpc);
-	const state = stateClasses(host, { settle, section, exclusively, DurableObjectStorage, DurableObjectId: stubs.DurableObjectId }, rpc);
+	const state = stateClasses(host, { settle, section, exclusively, listArguments, DurableObjectStorage }, stubs, rpc);
 	for (const type of [
 		stubs.DurableObjectId, stubs.DurableObjectNamespace, stubs.DurableObjectStub, state.DurableObjectState, DurableObjectStorage,
 		DurableObjectTransaction,

@@ -172,13 +172,7 @@ func (o *object) serveTyped(w http.ResponseWriter, r *http.Request, method strin
 	var reply string
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRPC))
 	if err == nil {
-		args := func() (engine.Value, error) {
-			if err := o.checkMethod(method); err != nil {
-				return engine.Undefined(), err
-			}
-			return o.vm.parseJSON("[" + string(body) + "]")
-		}
-		err = o.callMethod(r.Context(), method, args, func(value engine.Value) (streams bool, err error) {
+		err = o.callMethod(r.Context(), method, o.jsonArguments(method, body), func(value engine.Value) (streams bool, err error) {
 			reply, err = o.vm.toJSON(value)
 			return false, err
 		})
@@ -196,6 +190,16 @@ func (o *object) serveTyped(w http.ResponseWriter, r *http.Request, method strin
 	// An exception is how a JavaScript method refuses a call, so it is not marked as a problem.
 	failure := o.class.script.report(from, method, err)
 	writeError(w, from, &actor.Error{Status: http.StatusInternalServerError, Code: codeException, Message: failure.Message, ID: failure.ID})
+}
+
+// jsonArguments returns the args function of callMethod for a method with one JSON argument.
+func (o *object) jsonArguments(method string, argument []byte) func() (engine.Value, error) {
+	return func() (engine.Value, error) {
+		if err := o.checkMethod(method); err != nil {
+			return engine.Undefined(), err
+		}
+		return o.vm.parseJSON("[" + string(argument) + "]")
+	}
 }
 
 // unknownMethodError is the reason why an object has no callable method of some name.

@@ -1,5 +1,5 @@
 // The ctx objects, the base classes for programs, and the entry points that Go calls.
-function stateClasses(host, { settle, section, exclusively, DurableObjectStorage, DurableObjectId }, { withArguments }) {
+function stateClasses(host, { settle, section, exclusively, listArguments, DurableObjectStorage }, { DurableObjectId, handleOf }, { withArguments }) {
 	const { Promise, WebSocketRequestResponsePair } = globalThis;
 	const { resolve } = Promise;
 	const { isArray } = Array;
@@ -37,6 +37,26 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 
 		waitUntil(promise) {
 			keep(this.#object, promise);
+		}
+
+		send(stub, method, argument, options) {
+			host.send(this.#object, handleOf(stub), ...durableCall("send", method, argument, options));
+		}
+
+		schedule(name, time, method, argument, options) {
+			const at = Math.ceil(time instanceof Date ? time.getTime() : time);
+			if (typeof name !== "string") throw new TypeError("schedule() requires a name.");
+			if (!(at > 0 && at <= 8.64e15)) throw new TypeError("schedule() requires a Date, or milliseconds since 1970.");
+			host.schedule(this.#object, name, at, ...durableCall("schedule", method, argument, options));
+		}
+
+		unschedule(name) {
+			return host.unschedule(this.#object, `${name}`);
+		}
+
+		schedules(options) {
+			return host.schedules(this.#object, ...listArguments(options))
+				.map(([name, time, method, argument]) => ({ name, time, method, argument: parse(argument) }));
 		}
 
 		blockConcurrencyWhile(callback) {
@@ -175,11 +195,22 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		host.hold(turnOwner, resolve.call(Promise, promise));
 	}
 
+	// durableCall checks and converts the arguments that send and schedule share.
+	function durableCall(caller, method, argument, options) {
+		const { onFailure = "", retryFor, ...unknown } = options ?? {};
+		for (const name in unknown) throw new TypeError(`${caller}() has no option "${name}": use onFailure or retryFor.`);
+		if (typeof method !== "string" || typeof onFailure !== "string") throw new TypeError(`${caller}() takes methods by name.`);
+		if (retryFor !== undefined && !(retryFor >= 1 && retryFor <= 9e12)) throw new TypeError("retryFor must be a positive number of milliseconds.");
+		return [method, toJSON(argument), onFailure, Math.ceil(retryFor ?? 0)];
+	}
+
+	const toJSON = (value) => stringify(value ?? null, fitsJSON);
+
 	// fitsJSON is a replacer that rejects values that JSON would drop or turn into an empty object.
 	function fitsJSON(key, value) {
 		const type = typeof value === "function" ? "function" : value?.[Symbol.toStringTag];
 		if (type === undefined) return value;
-		throw new TypeError(`Values between JavaScript and Go are JSON, which has no ${type}: convert ${key ? `"${key}"` : "it"} first.`);
+		throw new TypeError(`This value is sent as JSON, which has no ${type}: convert ${key ? `"${key}"` : "it"} first.`);
 	}
 
 	// memberOf returns the method that a stub calls, or the property that it reads. Only prototype
@@ -206,7 +237,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		files: () => new Fetcher(),
 		exports: own,
 		context: new ExecutionContext(),
-		toJSON: (value) => stringify(value ?? null, fitsJSON),
+		toJSON,
 		parseJSON: (text, frozen) => (frozen ? parse(text, (_, value) => freeze(value)) : parse(text)),
 		construct: (Class, object, hex, name, classNumber, env) =>
 			new Class(new DurableObjectState(object, new DurableObjectId(classNumber, name, hex)), env),

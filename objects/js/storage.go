@@ -137,19 +137,25 @@ func (o *object) handlesAlarms() bool {
 	return handler.Type() == engine.TypeFunction
 }
 
-func list(o *object, args arguments) (engine.Value, error) {
+// listOptionsOf converts the result of listArguments in prelude.js. It reports whether the range is empty.
+func listOptionsOf(args arguments) (options actor.ListOptions, empty bool) {
 	text := func(i int) string {
 		if args.at(i).IsUndefined() {
 			return ""
 		}
 		return args.at(i).Text()
 	}
-	if !args.at(2).IsUndefined() && text(2) == "" {
-		return o.vm.js.Array(), nil // no key sorts before the empty string
-	}
-	entries, err := o.state.Storage().ListEncoded(o.vm.turn.ctx, actor.EncodingStructured, actor.ListOptions{
+	return actor.ListOptions{
 		Start: text(0), StartAfter: text(1), End: text(2), Prefix: text(3), Reverse: args.at(4).Truthy(), Limit: int(args.at(5).Int()),
-	})
+	}, !args.at(2).IsUndefined() && text(2) == "" // no key sorts before the empty string
+}
+
+func list(o *object, args arguments) (engine.Value, error) {
+	options, empty := listOptionsOf(args)
+	if empty {
+		return o.vm.js.Array(), nil
+	}
+	entries, err := o.state.Storage().ListEncoded(o.vm.turn.ctx, actor.EncodingStructured, options)
 	if err != nil {
 		return engine.Undefined(), err
 	}

@@ -4,7 +4,7 @@ function stubClasses(host, { pipelined }) {
 	const { Promise } = globalThis;
 	const { reject, prototype: { then } } = Promise;
 
-	let stubOf;
+	let stubOf, handleOf;
 
 	class DurableObjectId {
 		#class;
@@ -67,8 +67,12 @@ function stubClasses(host, { pipelined }) {
 			return call(this.#invoke, undefined, input, init);
 		}
 
-		// Any other property of a stub is an RPC method.
 		static {
+			handleOf = (stub) => {
+				if (typeof stub !== "object" || stub === null || !(#invoke in stub)) throw new TypeError("send() requires the stub of a Durable Object.");
+				return stub.#invoke;
+			};
+			// Any other property of a stub is an RPC method.
 			Object.setPrototypeOf(this.prototype, new Proxy({ __proto__: null }, {
 				__proto__: null,
 				get(_, name, stub) {
@@ -132,7 +136,7 @@ function stubClasses(host, { pipelined }) {
 	}
 
 	return {
-		DurableObjectId, DurableObjectNamespace, DurableObjectStub, ServiceStub,
+		DurableObjectId, DurableObjectNamespace, DurableObjectStub, ServiceStub, handleOf,
 		namespace: (classNumber) => new DurableObjectNamespace(classNumber),
 		stub: new DurableObjectStub(),
 	};

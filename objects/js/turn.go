@@ -53,7 +53,7 @@ type turn struct {
 	unhandled []engine.Value // reasons of unhandled rejections
 
 	failedWrites []failedWrite
-	completed    []host.InvocationScope // invocations whose handlers have finished
+	completed    []completedHandler
 }
 
 // streamChunk is stream output that waits for the end of the turn.
@@ -233,4 +233,10 @@ func (t *turn) mayLog() bool {
 		t.log().Warn("console output limit reached; dropping entries until the next event", "entries", maxLines)
 	}
 	return t.usage.lines <= maxLines
+}
+
+// completedHandler is an invocation whose handler has finished during a turn.
+type completedHandler struct {
+	scope     host.InvocationScope
+	succeeded bool
 }

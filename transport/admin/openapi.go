@@ -161,6 +161,10 @@ func (s schemas) addFields(t reflect.Type, properties jsonObject, required map[s
 			embedded = append(embedded, field.Type)
 			continue
 		}
+		if field.Anonymous && name == "" && field.Type.Kind() == reflect.Pointer {
+			s.addFields(field.Type.Elem(), properties, make(map[string]bool)) // a nil pointer omits its fields
+			continue
+		}
 		name = cmp.Or(name, field.Name)
 		if !field.IsExported() || name == "-" || properties[name] != nil {
 			continue

@@ -124,7 +124,7 @@ func (in *inboundRequest) dispatch() (err error) {
 	if err != nil {
 		return err
 	}
-	if cfg.Admission != nil && !in.ordered {
+	if cfg.Admission != nil && !in.ordered && !requestmeta.IsDelivery(request) {
 		span := tracing.SpanOf(request.Context())
 		arrived := span.Now()
 		slot, err := cfg.Admission.Acquire(in.request.Context(), in.client)

@@ -28,6 +28,8 @@ const (
 	topPath    = "/objects/top"
 	existsPath = "/objects/exists"
 	knownPath  = "/objects/known"
+	callsPath  = "/objects/calls"
+	dumpPath   = "/objects/dump"
 )
 
 // queryTimeout limits the queries that respond without the nodes that are slow.
@@ -69,6 +71,15 @@ func (s *Service) shardOf(object actor.ID) int {
 func inShard(shard uint32) (object actor.ID) {
 	binary.BigEndian.PutUint64(object[:], uint64(shard))
 	return object
+}
+
+// allShards returns an ID in each shard.
+func (s *Service) allShards() []actor.ID {
+	shards := make([]actor.ID, s.cfg.Members.Shards)
+	for i := range shards {
+		shards[i] = inShard(uint32(i))
+	}
+	return shards
 }
 
 // Missing reports whether an object's owner confirms that the object does not exist. It returns

@@ -50,7 +50,7 @@ type ListedObject struct {
 func (s *Service) List(r *http.Request, class string) (ObjectList, error) {
 	ids, ok := s.cfg.Host.IDs(class)
 	if !ok {
-		return ObjectList{}, errorResponse(http.StatusNotFound, "unknown_class", "There is no class %q. See 'holdfast classes'.", class)
+		return ObjectList{}, unknownClass(class)
 	}
 	limit, after, err := pageOf(r)
 	if err != nil {
@@ -76,6 +76,10 @@ func (s *Service) List(r *http.Request, class string) (ObjectList, error) {
 		list.Objects = append(list.Objects, ListedObject{admin.ObjectRef{Class: class, Name: o.Name, ID: o.ID.String()}, s.shardOf(o.ID)})
 	}
 	return list, nil
+}
+
+func unknownClass(class string) error {
+	return errorResponse(http.StatusNotFound, "unknown_class", "There is no class %q. See 'holdfast classes'.", class)
 }
 
 // findObjects returns at least q.Limit objects with data, or all that match.
@@ -106,12 +110,8 @@ type listedName struct {
 
 // names runs a query on the name indexes of all shards.
 func (s *Service) names(ctx context.Context, q store.ObjectQuery) (all []store.ListedObject, _ error) {
-	shards := make([]actor.ID, s.cfg.Members.Shards)
-	for i := range shards {
-		shards[i] = inShard(uint32(i))
-	}
 	parameters := url.Values{"class": {q.Class}, "prefix": {q.Prefix}, "after": {q.After}, "limit": {strconv.Itoa(q.Limit)}}
-	names, err := askOwners(ctx, s, namesPath, s.namesLocal, shards, parameters)
+	names, err := askOwners(ctx, s, namesPath, s.namesLocal, s.allShards(), parameters)
 	for _, n := range names {
 		o := store.ListedObject{Name: n.Name}
 		copy(o.ID[:], n.ID)

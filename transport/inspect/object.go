@@ -91,6 +91,8 @@ type ObjectStatus struct {
 	Sockets          int       `json:"sockets"`
 	IdempotencyKeys  int       `json:"idempotency_keys"`
 	Alarm            *Alarm    `json:"alarm"`
+	NamedAlarms      int       `json:"named_alarms"`
+	Calls            int       `json:"calls"` // durable calls that are pending or await their failure method
 	Strikes          int       `json:"strikes"`
 	QuarantinedUntil time.Time `json:"quarantined_until,omitzero"`
 	Damaged          bool      `json:"damaged"`
@@ -111,13 +113,13 @@ func (s *Service) show(w http.ResponseWriter, _ *http.Request, v view) error {
 		ObjectLocation: admin.ObjectLocation{ObjectRef: v.ref(), Shard: s.shardOf(v.id), Owner: s.cfg.Members.Node},
 		Stored:         v.Stored, Active: v.Active, Version: v.Record().Version, Keys: summary.Keys, KeyBytes: summary.KeyBytes,
 		Sockets: summary.Sockets + v.TransientSockets, IdempotencyKeys: summary.IdempotencyKeys,
-		Strikes: int(summary.Quarantine.Strikes), Damaged: summary.Damaged,
+		Strikes: int(summary.Quarantine.Strikes), Damaged: summary.Damaged, NamedAlarms: summary.NamedAlarms, Calls: summary.Calls,
 	}
 	if status.SQLBytes, err = s.database(v).Size(); err != nil {
 		status.Damaged = true // the rest of the status is most needed in this case
 	}
 	if alarm := summary.Alarm; alarm != nil {
-		status.Alarm = &Alarm{Due: time.UnixMilli(min(alarm.Due, maxJSONMillis)).UTC(), Retries: int(alarm.Retries)}
+		status.Alarm = &Alarm{Due: jsonTime(alarm.Due), Retries: int(alarm.Retries)}
 	}
 	if _, quarantined := summary.Quarantine.Remaining(time.Now()); quarantined {
 		status.QuarantinedUntil = time.UnixMilli(summary.Quarantine.Until).UTC()

@@ -50,6 +50,10 @@ const (
 	OpSQLQuery  Operation = "/sql/query"
 	OpSQLExport Operation = "/sql/export"
 	OpSQLImport Operation = "/sql/import"
+
+	OpCalls        Operation = "/object/calls"
+	OpRetryCalls   Operation = "/object/retry-calls"
+	OpDiscardCalls Operation = "/object/discard-calls"
 )
 
 // Config configures a Service.
@@ -88,6 +92,10 @@ func New(cfg Config) *Service {
 	}, cfg.Log)
 	cfg.Peers.Handle("POST /sql/{operation}", forwarded)
 	cfg.Peers.Handle("/object/{operation}", forwarded)
+	cfg.Peers.Handle("GET "+dumpPath, admin.Handler(func(*http.Request) (any, error) {
+		return s.limit(s.heavy, func(w http.ResponseWriter, r *http.Request) error { return s.writePage(r.Context(), w, r.URL.Query()) }), nil
+	}, cfg.Log))
+	handleQuery(s, callsPath, s.oldestLocal)
 	handleQuery(s, namesPath, s.namesLocal)
 	handleQuery(s, dataPath, s.dataLocal)
 	handleQuery(s, topPath, s.topLocal)
@@ -128,6 +136,10 @@ func (s *Service) local(target record.Target, operation Operation) admin.Streami
 		return read(s.heavy, exportObject)
 	case OpImport:
 		return write(s.heavy, s.importObject)
+	case OpCalls:
+		return read(s.light, s.listCalls)
+	case OpRetryCalls, OpDiscardCalls:
+		return s.limit(s.light, s.changeCalls(target, operation == OpDiscardCalls))
 	case OpSQLTables:
 		return read(s.heavy, s.onDatabase(tables))
 	case OpSQLQuery:
@@ -162,6 +174,8 @@ func (s *Service) Object(target record.Target, operation Operation) admin.Stream
 		switch {
 		case err != nil && operation == OpDelete:
 			return deletionUnknown(err)
+		case err != nil && (operation == OpRetryCalls || operation == OpDiscardCalls):
+			return callsUnknown(err)
 		case err != nil && (operation == OpImport || operation == OpSQLImport):
 			return errorResponse(http.StatusServiceUnavailable, "outcome_unknown",
 				"The import was interrupted: %v. The object has either its old data or all of the new data; check before you retry.", err)

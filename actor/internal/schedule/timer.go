@@ -87,6 +87,14 @@ func (t *ShardTimer) Owned() []uint32 {
 	return slices.Sorted(maps.Keys(t.next))
 }
 
+// Owns reports whether the shard is owned.
+func (t *ShardTimer) Owns(shard uint32) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, owned := t.next[shard]
+	return owned
+}
+
 // Schedule sets an owned shard's due time, unless the shard is already due earlier. It does not block.
 func (t *ShardTimer) Schedule(shard uint32, due int64) {
 	t.mu.Lock()
@@ -104,17 +112,20 @@ func (t *ShardTimer) Schedule(shard uint32, due int64) {
 // ScheduleNow makes an owned shard due immediately.
 func (t *ShardTimer) ScheduleNow(shard uint32) { t.Schedule(shard, 1) }
 
-// TakeDue returns the shards that are due at ms, and clears their due times.
-func (t *ShardTimer) TakeDue(ms int64) (shards []uint32) {
+// TakeDue returns the shards that are due at ms with their due times, and clears those.
+func (t *ShardTimer) TakeDue(ms int64) (due map[uint32]int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for shard, next := range t.next {
-		if next != 0 && next <= ms {
-			shards = append(shards, shard)
-			t.next[shard] = 0
+		if next == 0 || next > ms {
+			continue
 		}
+		if due == nil {
+			due = make(map[uint32]int64)
+		}
+		due[shard], t.next[shard] = next, 0
 	}
-	return shards
+	return due
 }
 
 // Earliest returns the earliest due time, or 0 if there is none.

@@ -21,6 +21,7 @@ type Buffer struct {
 	reply    *actor.AutoReply
 	Requests IdempotentRequests
 	Frames   RetainedFrames
+	jobs     *Jobs  // nil until first use
 	Usage    *Usage // including uncommitted writes; nil unless the object has a storage quota
 
 	socketChanges uint32 // counts the calls of modifySockets; may wrap around
@@ -61,17 +62,19 @@ func (w *Buffer) Load(object store.ObjectRecord, empty bool, parts []*outbox.Bat
 
 // Size returns an upper bound on the encoded size of the open batch.
 func (w *Buffer) Size() int {
-	return batchOverhead + w.bytes + w.changes.bytes + w.Frames.bytes + w.Requests.size()
+	return batchOverhead + w.bytes + w.changes.bytes + w.Frames.bytes + w.Requests.size() + w.jobs.size()
 }
 
 // Unsealed reports whether the open batch is non-empty.
-func (w *Buffer) Unsealed() bool { return len(w.Requests.changed) > 0 || w.ChangesObject() }
+func (w *Buffer) Unsealed() bool {
+	return len(w.Requests.changed) > 0 || w.jobs.size() > 0 || w.ChangesObject()
+}
 
-// ChangesObject reports whether the open batch contains anything besides idempotency records.
+// ChangesObject reports whether the open batch contains anything besides idempotency records and notes.
 func (w *Buffer) ChangesObject() bool {
 	c := &w.changes
 	return w.bytes > 0 || w.wipe || c.alarm.Op != record.AlarmKeep || len(c.sockets) > 0 || c.auto != nil || c.migrated ||
-		len(w.Frames.current) > 0
+		len(w.Frames.current) > 0 || w.jobs.hasWrites()
 }
 
 // Dependency returns the batch that a new output must wait for. If the open batch has changes, it
@@ -133,9 +136,10 @@ func (w *Buffer) Remove(keys []string) {
 	}
 }
 
-// RemoveAll deletes all keys, all pages and the alarm.
+// RemoveAll deletes all keys, pages and alarms.
 func (w *Buffer) RemoveAll() {
 	w.deleteAll()
+	w.jobs.wipeAlarms()
 	if w.Usage != nil {
 		*w.Usage = Usage{}
 	}
@@ -147,17 +151,18 @@ func (w *Buffer) RemoveAll() {
 type Savepoint struct {
 	keys    int32
 	sockets uint32
+	jobs    int
 	alarm   Alarm
 	change  record.AlarmChange
 	touched bool
 	usage   Usage
 }
 
-// BeginTransaction starts a transaction that covers keys, pages and the alarm.
+// BeginTransaction starts a transaction that covers keys, pages, jobs and the alarm.
 func (w *Buffer) BeginTransaction() Savepoint {
 	s := Savepoint{
 		keys: w.begin(), alarm: w.Alarm, change: w.changes.alarm, touched: w.Alarm.run != nil && w.Alarm.run.Touched,
-		sockets: w.socketChanges,
+		sockets: w.socketChanges, jobs: w.jobs.savepoint(),
 	}
 	if w.Usage != nil {
 		s.usage = *w.Usage
@@ -169,6 +174,7 @@ func (w *Buffer) BeginTransaction() Savepoint {
 // that has undone every change since the savepoint; changes to sockets are never undone.
 func (w *Buffer) EndTransaction(s Savepoint, keep bool) (undone bool) {
 	w.end(s.keys, keep)
+	w.jobs.endTransaction(s.jobs, keep)
 	if keep {
 		return false
 	}
@@ -226,6 +232,7 @@ func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration) *
 	if w.ChangesObject() { // idempotency records alone do not create an object record
 		w.stored.addMetadata(b, object.Class, object.Name, version)
 	}
+	b.Jobs = w.jobs.seal(w.batch)
 	w.seal(b)
 	w.Reset()
 	return b
@@ -243,6 +250,7 @@ func (w *Buffer) Reset() {
 func (w *Buffer) Confirm(number uint64) {
 	w.commit(number)
 	w.Requests.commit(number)
+	w.jobs.commit(number)
 }
 
 // FinalBatch returns the cleanup batch to commit on deactivation, or nil. If the object may be empty, the

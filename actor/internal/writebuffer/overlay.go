@@ -208,7 +208,7 @@ func (o *overlay) commit(number uint64) {
 // not committed yet, and the caller must ignore the stored keys.
 func (o *overlay) WritesIn(r store.Range) (writes []record.Write, hidden bool) {
 	for key, d := range o.dirty {
-		if key >= r.From && (!r.HasTo || key < r.To) && !isPage(key) {
+		if r.Contains(key) && !isPage(key) {
 			writes = append(writes, record.Write{Key: key, Value: d.value, Delete: d.value == nil})
 		}
 	}

@@ -198,6 +198,25 @@ test("objects are searched by prefix, paged and evicted", async () => {
   await shows(alice, "#object .facts", "On disk", () => button(alice, "Refresh").click())
 })
 
+test("a dead letter is retried and discarded", async () => {
+  await until("ada has sent a gift", async () => (await fetch(`${cluster.nodes[0].url}/objects/Cart/ada/gift`, { method: "POST", body: markup })).ok)
+  await visit(alice, "Calls")
+  const dead = alice.locator("#dead")
+  const reloadUntil = (text) => until(`the dead letters show ${text}`, async () => {
+    await button(alice, "Reload dead letters").click()
+    await dead.getByText(text).first().waitFor({ timeout: 1000 })
+    return true
+  })
+  for (const [action, outcome] of [["Retry", "retried"], ["Discard", "discarded"]]) {
+    await reloadUntil("no gifts")
+    await review(alice, "calls")
+    await dead.getByRole("button", { name: action }).first().click()
+    await alice.getByRole("dialog").getByRole("button", { name: action }).click()
+    await shows(alice, "#dead [role=status]", `The call was ${outcome}.`)
+  }
+  await reloadUntil("No call awaits an operator.")
+})
+
 test("deployments and the live logs of all nodes are shown", async () => {
   await alice.getByLabel("Theme").selectOption("dark")
   await visit(alice, "Deployments")

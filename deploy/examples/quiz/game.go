@@ -19,6 +19,7 @@ type Game struct {
 	Number    int       // current question, from 1; 0 before the first
 	Next      time.Time // when the current question closes
 	Players   []Player  // in join order
+	Recorded  bool      // the scores were sent to the leaderboard
 	Over      bool
 }
 

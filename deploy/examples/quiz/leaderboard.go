@@ -15,8 +15,8 @@ const boardSize = 100
 // index ranks those results. The earlier result wins a tie.
 const schema = `
 	CREATE TABLE IF NOT EXISTS history (
-		id INTEGER PRIMARY KEY, player TEXT NOT NULL, room TEXT NOT NULL, points INTEGER NOT NULL, at TEXT NOT NULL,
-		UNIQUE (player, room));
+		id INTEGER PRIMARY KEY, player TEXT NOT NULL, room TEXT NOT NULL, points INTEGER NOT NULL, at TEXT NOT NULL);
+	CREATE INDEX IF NOT EXISTS by_player ON history (player);
 	CREATE TABLE IF NOT EXISTS best (player TEXT PRIMARY KEY, points INTEGER NOT NULL, result INTEGER NOT NULL) WITHOUT ROWID;
 	CREATE INDEX IF NOT EXISTS ranking ON best (points DESC, result);
 	CREATE TRIGGER IF NOT EXISTS improve AFTER INSERT ON history BEGIN
@@ -28,28 +28,32 @@ const schema = `
 //
 //	POST /top            [{"player":"ada","points":5},…]
 //	POST /history "ada"  [{"player":"ada","points":5,"at":"2026-12-18T20:15:00Z"},…]
-type Leaderboard struct{ db *sqlite.DB }
+type Leaderboard struct {
+	state actor.State
+	db    *sqlite.DB
+}
 
 // Result is a player's score in one quiz.
 type Result struct {
 	Player string    `json:"player"`
 	Points int       `json:"points"`
-	Room   string    `json:"room,omitzero"` // room ID; input to Record
-	At     time.Time `json:"at,omitzero"`   // set by History
+	At     time.Time `json:"at,omitzero"` // set by History
 }
 
 // NewLeaderboard activates a leaderboard and creates its tables if needed.
 func NewLeaderboard(ctx context.Context, state actor.State) (*Leaderboard, error) {
-	l := &Leaderboard{sqlite.Open(state)}
+	l := &Leaderboard{state, sqlite.Open(state)}
 	_, err := l.db.Exec(ctx, schema)
 	return l, err
 }
 
-// The methods that rooms call.
-const (
-	recordResult actor.MethodRef[Result, struct{}]   = "record"
-	topResults   actor.MethodRef[struct{}, []Result] = "top"
-)
+// Scores is the outcome of one quiz.
+type Scores struct {
+	Room    string   `json:"room"` // its ID
+	Results []Result `json:"results"`
+}
+
+const recordScores actor.MethodRef[Scores, struct{}] = "record"
 
 // Top returns the best result of each player, the best first.
 func (l *Leaderboard) Top(ctx context.Context, _ struct{}) ([]Result, error) {
@@ -62,11 +66,19 @@ func (l *Leaderboard) History(ctx context.Context, player string) ([]Result, err
 		`SELECT player, points, at FROM history WHERE player = ? ORDER BY id DESC LIMIT ?`, player, boardSize))
 }
 
-// Record stores a result. It is idempotent, because a player has at most one result per room.
-func (l *Leaderboard) Record(ctx context.Context, in Result) (struct{}, error) {
-	_, err := l.db.Exec(ctx, `INSERT INTO history (player, room, points, at) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`,
-		in.Player, in.Room, in.Points, time.Now())
-	return struct{}{}, err
+// Record stores the results of a quiz, and sends the new ranking to its room.
+func (l *Leaderboard) Record(ctx context.Context, in Scores) (none struct{}, err error) {
+	for _, r := range in.Results {
+		_, err := l.db.Exec(ctx, `INSERT INTO history (player, room, points, at) VALUES (?, ?, ?, ?)`, r.Player, in.Room, r.Points, time.Now())
+		if err != nil {
+			return none, err
+		}
+	}
+	top, err := l.Top(ctx, none)
+	if err != nil {
+		return none, err
+	}
+	return none, finishQuiz.Send(ctx, l.state.ObjectByID("Room", in.Room), top)
 }
 
 func collect(rows iter.Seq2[Result, error]) (results []Result, err error) {

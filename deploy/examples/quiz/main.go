@@ -17,10 +17,10 @@ func classes() map[string]actor.Class {
 	lobby.Example = &actor.Example{Description: "Where players meet. Open it in a browser to play.", Method: http.MethodGet, Path: "main/"}
 	return map[string]actor.Class{
 		"Lobby": lobby,
-		"Room":  actor.ClassOf(NewRoom),
+		"Room":  actor.ClassOf(NewRoom, actor.Method(finishQuiz, (*Room).Finish).Internal()),
 		"Leaderboard": actor.ClassOf(NewLeaderboard,
-			actor.Method(recordResult, (*Leaderboard).Record).Internal(), // clients must not submit scores
-			actor.Method(topResults, (*Leaderboard).Top),
+			actor.Method(recordScores, (*Leaderboard).Record).Internal(), // clients must not submit scores
+			actor.Method("top", (*Leaderboard).Top),
 			actor.Method("history", (*Leaderboard).History)),
 	}
 }

@@ -135,14 +135,12 @@ func TestLobby(t *testing.T) {
 
 func TestLeaderboard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		board := actortest.NewObject(t, classes()["Leaderboard"], nil)
+		node := actortest.NewNode(t, classes())
+		board, room := node.Object("Leaderboard", "today"), `{"room":"`+node.Object("Room", "1").ID().String()+`",`
 		const at = `"at":"2000-01-01T00:00:00Z"` // the start time in synctest
 		for _, c := range []struct{ path, body, want string }{
-			{"/record", `{"player":"ada","points":2,"room":"1"}`, `{}`},
-			{"/record", `{"player":"bob","points":4,"room":"1"}`, `{}`},
-			{"/record", `{"player":"ada","points":4,"room":"2"}`, `{}`}, // loses the tie
-			{"/record", `{"player":"ada","points":4,"room":"2"}`, `{}`}, // repeated
-			{"/record", `{"player":"bob","points":1,"room":"2"}`, `{}`},
+			{"/record", room + `"results":[{"player":"bob","points":4},{"player":"ada","points":2}]}`, `{}`},
+			{"/record", room + `"results":[{"player":"ada","points":4},{"player":"bob","points":1}]}`, `{}`}, // ada loses the tie
 			{"/top", ``, `[{"player":"bob","points":4},{"player":"ada","points":4}]`},
 			{"/history", `"ada"`, `[{"player":"ada","points":4,` + at + `},{"player":"ada","points":2,` + at + `}]`},
 		} {

@@ -11,10 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-const (
-	resultTTL  = time.Hour        // how long a finished game is kept
-	retryAfter = 10 * time.Second // if the leaderboard cannot be reached
-)
+const resultTTL = time.Hour // how long a finished game is kept
 
 // Room runs one quiz over WebSockets, timed by its alarm. Players receive a [View] after every
 // change and send answers such as {"number":1,"choice":0}.
@@ -120,39 +117,39 @@ func (r *Room) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 		return err
 	case game.Over:
 		return r.state.Storage().DeleteAll(ctx)
+	case game.Recorded:
+		return nil
 	case game.Number == len(game.Questions):
-		return r.finish(ctx, game.Players)
+		return r.record(ctx, game)
 	}
 	game.ask()
 	return r.publish(ctx, game)
 }
 
-// finish records the scores on today's leaderboard and ends the quiz.
-func (r *Room) finish(ctx context.Context, players []Player) error {
-	// Schedule a retry first, because automatic alarm retries stop after six attempts.
-	if err := r.state.Storage().SetAlarm(ctx, time.Now().Add(retryAfter)); err != nil {
+// record sends the scores to today's leaderboard, which answers by calling Finish. Both calls are durable.
+func (r *Room) record(ctx context.Context, game Game) error {
+	scores := Scores{Room: r.state.ID().String()}
+	for _, p := range byPoints(game.Players) {
+		scores.Results = append(scores.Results, Result{Player: p.Name, Points: p.Points})
+	}
+	if err := recordScores.Send(ctx, r.state.Object("Leaderboard", time.Now().UTC().Format(time.DateOnly)), scores); err != nil {
 		return err
 	}
-	board := r.state.Object("Leaderboard", time.Now().UTC().Format(time.DateOnly))
-	for _, p := range byPoints(players) {
-		result := Result{Player: p.Name, Points: p.Points, Room: r.state.ID().String()}
-		if _, err := recordResult.Call(ctx, board, result); err != nil {
-			return err
-		}
-	}
-	// Each result can change the ranks of the others, so all ranks come from one later reading.
-	top, err := topResults.Call(ctx, board, struct{}{})
-	if err != nil {
-		return err
-	}
-	// Reload the game, because other events may have run during the calls.
+	game.Recorded = true
+	return actor.Put(ctx, r.state.Storage(), "game", game)
+}
+
+const finishQuiz actor.MethodRef[[]Result, struct{}] = "finish"
+
+// Finish ends the quiz, with the players' ranks among the top results.
+func (r *Room) Finish(ctx context.Context, top []Result) (none struct{}, err error) {
 	game, err := r.load(ctx)
 	if err != nil {
-		return err
+		return none, err
 	}
 	for i, p := range game.Players {
 		game.Players[i].Rank = 1 + slices.Index(top, Result{Player: p.Name, Points: p.Points})
 	}
 	game.Over, game.Next = true, time.Now().Add(resultTTL)
-	return r.publish(ctx, game)
+	return none, r.publish(ctx, game)
 }

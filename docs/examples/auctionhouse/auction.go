@@ -5,7 +5,6 @@ package auctionhouse
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -35,7 +34,7 @@ func Classes(appraiser string) map[string]actor.Class {
 	}
 	return map[string]actor.Class{
 		"Auction": actor.ClassOf(newAuction, actor.Method("open", (*Auction).Open), actor.Method("bid", (*Auction).Bid),
-			actor.Method("bids", (*Auction).Bids), actor.Method("appraise", (*Auction).Appraise)),
+			actor.Method("bids", (*Auction).Bids), actor.Method("appraise", (*Auction).Appraise), actor.FailureMethod(unpaid, (*Auction).Unpaid)),
 		"Wallet": actor.ClassOf(NewWallet, actor.Method("deposit", (*Wallet).Deposit), actor.Method(pay, (*Wallet).Pay).Internal()),
 	}
 }
@@ -87,22 +86,24 @@ func (a *Auction) Open(ctx context.Context, until time.Time) (time.Time, error) 
 
 // Alarm closes the auction and charges the winner.
 func (a *Auction) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
-	if err := actor.Put(ctx, a.state.Storage(), "closed", true); err != nil {
-		return err
-	}
-	a.closed = true // set before the call, during which other bids may arrive
-	if a.best.Bidder == "" {
+	if a.closed { // Open was called again
 		return nil
 	}
-	_, err := pay.Call(ctx, a.state.Object("Wallet", a.best.Bidder), []Bill{{ID: a.state.Name(), Amount: a.best.Amount}})
-	if declined, ok := errors.AsType[*actor.Error](err); ok && declined.Code == "insufficient_funds" {
-		return actor.Put(ctx, a.state.Storage(), "unpaid", true)
+	if a.best.Bidder != "" {
+		bills := []Bill{{ID: a.state.Name(), Amount: a.best.Amount}}
+		if err := pay.OnFailure(unpaid).Send(ctx, a.state.Object("Wallet", a.best.Bidder), bills); err != nil {
+			return err
+		}
 	}
-	if err != nil {
-		// Rejected or unknown outcome. Retrying is safe, because Pay is idempotent.
-		return a.state.Storage().SetAlarm(ctx, time.Now().Add(time.Minute))
-	}
-	return actor.Put(ctx, a.state.Storage(), "paid", true)
+	a.closed = true
+	return actor.Put(ctx, a.state.Storage(), "closed", true)
+}
+
+const unpaid actor.FailureRef[[]Bill] = "unpaid"
+
+// Unpaid records that the winner has not paid.
+func (a *Auction) Unpaid(ctx context.Context, _ actor.Failure[[]Bill]) error {
+	return actor.Put(ctx, a.state.Storage(), "unpaid", true)
 }
 
 // Appraise gets a price from an external service and uses it as the opening bid.

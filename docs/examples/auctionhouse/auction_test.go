@@ -43,7 +43,6 @@ func TestWalletPaysAllOrNothing(t *testing.T) {
 		want  int
 	}{
 		{`[{"id":"vase","amount":4}]`, http.StatusOK},
-		{`[{"id":"vase","amount":4}]`, http.StatusOK}, // already paid
 		{`[{"id":"lamp","amount":5},{"id":"sofa","amount":5}]`, http.StatusPaymentRequired},
 	} {
 		if status, response, err := wallet.CallAsObject("POST", "/pay", call.bills); status != call.want || err != nil {

@@ -32,20 +32,13 @@ func (w *Wallet) Deposit(ctx context.Context, amount int) (int, error) {
 
 const pay actor.MethodRef[[]Bill, int] = "pay"
 
-// Pay pays all bills or none. It skips bills that are already paid, so it is safe to retry.
+// Pay pays all bills or none.
 func (w *Wallet) Pay(ctx context.Context, bills []Bill) (balance int, err error) {
 	err = w.storage.Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
 		if balance, _, err = actor.Get[int](ctx, tx, "balance"); err != nil {
 			return err
 		}
 		for _, bill := range bills {
-			_, paid, err := actor.Get[int](ctx, tx, "paid/"+bill.ID)
-			if err != nil {
-				return err
-			}
-			if paid {
-				continue
-			}
 			if balance -= bill.Amount; balance < 0 {
 				// The error rolls back the earlier bills.
 				return &actor.Error{Status: http.StatusPaymentRequired, Code: "insufficient_funds", Message: "The balance is too low."}

@@ -39,13 +39,10 @@ func (p *Partition) Like(ctx context.Context, _ struct{}) (int, error) {
 	return p.count, nil
 }
 
-// Alarm reports to the song. It sends the total rather than a delta, so duplicates are harmless.
+// Alarm reports the count to the song.
 func (p *Partition) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	name, partition, _ := strings.Cut(p.state.Name(), ".")
-	if _, err := report.Call(ctx, p.state.Object("Song", name), Count{partition, p.count}); err != nil {
-		return p.state.Storage().SetAlarm(ctx, time.Now().Add(time.Second)) // retry
-	}
-	return nil
+	return report.Send(ctx, p.state.Object("Song", name), Count{partition, p.count})
 }
 
 // Song sums the counts of its partitions, with a delay of about a second.
@@ -64,12 +61,8 @@ func NewSong(_ context.Context, state actor.State) (*Song, error) {
 
 const report actor.MethodRef[Count, int] = "report"
 
-// Report stores a partition's total and ignores stale reports.
+// Report stores a partition's total.
 func (s *Song) Report(ctx context.Context, c Count) (int, error) {
-	known, _, err := actor.Get[int](ctx, s.storage, "partition/"+c.Partition)
-	if err != nil || c.Likes <= known {
-		return known, err
-	}
 	return c.Likes, actor.Put(ctx, s.storage, "partition/"+c.Partition, c.Likes)
 }
 

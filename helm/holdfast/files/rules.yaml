@@ -465,6 +465,24 @@ groups:
           summary: Node {{ $labels.instance }} runs as many alarms as it can.
           description: The alarms of all its other objects have been waiting for a free slot for 5 minutes.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastalarmslotsfull
+      - alert: HoldfastDurableCallsLate
+        expr: holdfast_durable_call_age_seconds > 600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A durable call on {{ $labels.instance }} has been waiting for {{ $value | humanizeDuration }}.
+          description: Its receiver keeps failing or cannot keep up. Later calls between the same two objects wait for it.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastdurablecallslate
+      - alert: HoldfastDeadLetters
+        expr: holdfast_dead_letter_age_seconds > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A durable call on {{ $labels.instance }} failed {{ $value | humanizeDuration }} ago.
+          description: No failure method has handled it. It is kept until an operator retries or discards it.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastdeadletters
       - alert: HoldfastMetadataFilling
         expr: max by (namespace, job, limit) (holdfast_metadata_used_ratio) > 0.8
         for: 5m

@@ -29,6 +29,9 @@ type Point struct {
 	Misdated bool `json:"misdated,omitempty"`
 	// Lagging lists the shards whose logs end more than a minute before that of another shard.
 	Lagging []int `json:"lagging,omitempty"`
+	// Consistent reports that all shards are restored as of one moment, Complete. Otherwise a durable call
+	// between two of them can be lost or take effect twice.
+	Consistent bool `json:"consistent"`
 
 	selection Selection
 	positions map[string]Position // nil if the log is not replayed
@@ -44,6 +47,15 @@ func (p *Point) Describe() string {
 		return "all writes before " + complete + ", but later ones only in part: " + p.DescribeLagging()
 	}
 	return "all writes before " + complete
+}
+
+// Warning says what a restore of p cannot promise, or returns "".
+func (p *Point) Warning() string {
+	if p.Consistent || len(p.Backup.manifest.Shards) == 1 {
+		return ""
+	}
+	return "the shards are restored as of different moments, so a durable call between two objects can be lost or take effect twice; " +
+		"to avoid that, restore to a point in time of a continuous backup"
 }
 
 // DescribeLagging names the lagging shards, or returns "".
@@ -129,6 +141,8 @@ func (c *Catalog) point(b Backup, s Selection, now time.Time) *Point {
 		c.extend(p)
 	}
 	p.Misdated = p.Misdated || p.Complete.Sub(now) > MaxSkew
+	p.Consistent = !s.At.IsZero() || p.positions != nil && s.Object == nil && !p.Misdated && len(p.Lagging) == 0 &&
+		!p.Complete.Before(b.Finished) && !p.Complete.After(c.until(b.manifest, nil))
 	return p
 }
 

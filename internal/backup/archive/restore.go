@@ -134,8 +134,8 @@ func (a *Archive) newReading(ctx context.Context, p *Point, progress func(Progre
 	if err := r.findSeeds(ctx, p); err != nil || p.positions == nil {
 		return r, err
 	}
-	if !p.selection.At.IsZero() {
-		r.until = p.selection.At.UnixNano()
+	if p.Consistent {
+		r.until = p.Complete.UnixNano()
 	}
 	return r, r.eachShard(ctx, func(ctx context.Context, shard int) (err error) {
 		if generation := m.Shards[shard].Generation; generation != "" {

@@ -5,11 +5,16 @@ import { DurableObject } from "cloudflare:workers"
 export class Cart extends DurableObject {
   async fetch(request) {
     const item = await request.text()
+    if (request.url.endsWith("/gift")) return new Response(this.ctx.send(this.env.CART.getByName("grace"), "gift", item))
     const { storage } = this.ctx
     storage.sql.exec("CREATE TABLE IF NOT EXISTS items (name TEXT PRIMARY KEY, serial INTEGER)")
     storage.sql.exec("INSERT OR IGNORE INTO items VALUES (?, 9007199254740993)", item)
     await storage.put({ [item]: { item, quantity: 2 }, manual: `${"long ".repeat(1000)}end of manual` })
     console.log("added", item)
     return new Response("added")
+  }
+
+  gift(item) {
+    throw Object.assign(new Error(`no gifts, such as ${item}`), { retryable: false })
   }
 }

@@ -1,9 +1,10 @@
 // Shows one object: its metadata, keys, tables and recent errors.
 
 import { call, latestOnly } from "./api.js"
+import { callsCard } from "./calls.js"
 import { h, render } from "./dom.js"
 import { bytes, count, dateTime, plural, time } from "./format.js"
-import { card, confirm, empty, failure, literal, needsRole, numeric, objectName, pill, table } from "./widgets.js"
+import { card, changeFailure, confirm, empty, failure, literal, needsRole, numeric, objectName, pill, table } from "./widgets.js"
 
 /** Longer values are cut off, because they would make the page unresponsive. */
 const shownCharacters = 200_000
@@ -104,13 +105,6 @@ function errorsCard(object, signal) {
   return card("errors", "Recent errors", null, results)
 }
 
-/** Reports a failed change. Only a status below 500 proves that nothing was changed. */
-function changeFailure(error, participle) {
-  const rejected = (error.status >= 400 && error.status < 500) || ["audit_failed", "starting"].includes(error.code)
-  const outcome = rejected ? `The object was not ${participle}.` : `The object may or may not have been ${participle}. Refresh to find out.`
-  return failure({ id: error.id, message: `${outcome} ${error.message}` })
-}
-
 /** object holds the query parameters that identify the object. onDelete is called after its deletion. */
 export function inspector({ object, operator, onDelete, signal }) {
   const can = (...roles) => roles.every((role) => operator.roles.includes(role))
@@ -133,7 +127,7 @@ export function inspector({ object, operator, onDelete, signal }) {
     const info = await call("GET", "/object", { query: object, signal: summarySignal })
     const parts = AbortSignal.any([signal, reading.signal])
     render(loaded, `Read at ${time(Date.now())}`)
-    if (can("data")) contents.append(...[info.sql_bytes > 0 && sqlCard, keysCard, errorsCard].filter(Boolean).map((part) => part(object, parts)))
+    if (can("data")) contents.append(...[info.sql_bytes > 0 && sqlCard, keysCard, callsCard, errorsCard].filter(Boolean).map((part) => part(object, parts, operator)))
     else contents.append(h("div.card", {}, needsRole("data", "Reading keys, tables and errors")))
     return facts(info)
   })
@@ -149,7 +143,7 @@ export function inspector({ object, operator, onDelete, signal }) {
       try {
         await call(method, path, { query: object })
       } catch (error) {
-        return render(outcome, changeFailure(error, participle))
+        return render(outcome, changeFailure(error, "object", participle))
       }
       render(outcome, h("p.notice.good", {}, `The object was ${participle}.`))
       then()
@@ -164,7 +158,7 @@ export function inspector({ object, operator, onDelete, signal }) {
     }),
     action({
       label: "Delete", participle: "deleted", roles: ["operate", "data"], method: "DELETE", path: "/object",
-      effect: "Its keys, database and alarm are erased, and its sockets are closed. This cannot be undone. Backups keep the data until they expire.",
+      effect: "Its keys, database and alarms are erased, and its sockets are closed. This cannot be undone. Backups keep the data until they expire.",
       then() {
         clear()
         loadSummary(() => [])

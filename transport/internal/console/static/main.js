@@ -1,6 +1,7 @@
 // Signs the operator in, switches between the pages, and shows whether the data is current.
 
 import { hasToken, signIn, signOut } from "./api.js"
+import { callsPage } from "./calls.js"
 import { Cluster, condition } from "./cluster.js"
 import { deploymentsPage } from "./deployments.js"
 import { $, h, render } from "./dom.js"
@@ -14,6 +15,7 @@ import { failure, pill } from "./widgets.js"
 const pages = new Map([
   ["#/", ["Overview", overviewPage]],
   ["#/objects", ["Objects", objectsPage]],
+  ["#/calls", ["Calls", callsPage]],
   ["#/logs", ["Logs", logsPage]],
   ["#/deployments", ["Deployments", deploymentsPage]],
 ])

@@ -13,6 +13,13 @@ export const card = (id, title, aside, ...body) =>
 export const failure = (error) =>
   h("p.notice.bad", { role: "alert" }, error.message, error.id ? [" ", h("code", {}, `Error ID ${error.id}`)] : null)
 
+/** Reports a failed change. Only a status below 500 proves that nothing was changed. */
+export function changeFailure(error, noun, participle) {
+  const rejected = (error.status >= 400 && error.status < 500) || ["audit_failed", "starting"].includes(error.code)
+  const outcome = rejected ? `The ${noun} was not ${participle}.` : `The ${noun} may or may not have been ${participle}. Refresh to find out.`
+  return failure({ id: error.id, message: `${outcome} ${error.message}` })
+}
+
 export const needsRole = (role, what) => empty(`${what} needs a token with the role `, h("code", {}, role), ".")
 
 /** Marks the title of a column that holds numbers. */
