@@ -47,6 +47,8 @@ func injectedBugs() []injectedBug {
 		{"no-filter", "duplicate frames are not filtered", "awaits", times(3, "kill owner 1s"), 5, slowSockets},
 		{"no-replay", "a resumed session gets no missed frames", "chat", times(3, "kill any 1s"), 5, nil},
 		{"renumber-replay", "a client cannot recognize replayed frames", "chat", times(3, "kill any 1s"), 5, nil},
+		{"late-receipt", "a receipt commits apart from the method's writes", "wallets", times(3, "kill any 1s"), 5, manyPayments},
+		{"late-send", "a call commits apart from the sender's writes", "wallets", times(3, "kill any 1s"), 5, manyPayments},
 		{"early-alarm", "alarms fire up to a second early", "alarms", []string{"delay any 1s"}, 2, nil},
 	}
 }
@@ -62,6 +64,9 @@ func hangEachDisk() []string {
 func manyReaders(o *options) {
 	o.clients, o.every, o.cluster.shards = 24, 200*time.Millisecond, 2
 }
+
+// manyPayments makes it likely that a kill finds a durable call between two of its commits.
+func manyPayments(o *options) { o.clients, o.every = 32, 20*time.Millisecond }
 
 // slowSockets makes clients pause for longer than a failover takes. A pausing client confirms no
 // frames, so the new owner replays frames that the gateway has already delivered.

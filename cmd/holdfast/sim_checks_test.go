@@ -73,7 +73,7 @@ func (s *simulation) awaitOwners() error {
 }
 
 // finalReads reads every object through every node and records the reads in the history. It also
-// checks idempotency keys, rooms and alarms.
+// checks idempotency keys, rooms, wallets and alarms.
 func (s *simulation) finalReads(l *simLoad) error {
 	time.Sleep(2 * alarmAfter)
 	c := l.client(1000, workload{timeout: simTimeout})
@@ -89,7 +89,7 @@ func (s *simulation) finalReads(l *simLoad) error {
 			}
 		}
 	}
-	errs = append(errs, c.resolveUnknown(s.Up()[0]), l.checkReplays(c, s.Random), l.checkTwoSteps(c), l.checkRooms(c))
+	errs = append(errs, c.resolveUnknown(s.Up()[0]), l.checkReplays(c, s.Random), l.checkTwoSteps(c), l.checkRooms(c), l.checkWallets(c))
 	l.closeSockets()
 	for object, due := range l.alarms {
 		errs = append(errs, s.Eventually("alarm of "+object, 10*time.Second, func() error {

@@ -93,6 +93,8 @@ func bugCases() []bugCase {
 		{"unconfirmed frames count as delivered", actorBug(actorfault.AckUnconfirmed), "gateway crash during chat", 1},
 		{"a started request runs again", actorBug(actorfault.Rerun), "owner crash between writes", 1},
 		{"response recorded before the writes", actorBug(actorfault.EarlyResponse), "owner crash between writes", 5},
+		{"a receipt apart from the method's writes", actorBug(actorfault.LateReceipt), "crash during payments", 1},
+		{"a call apart from the sender's writes", actorBug(actorfault.LateSend), "crash during payments", 1},
 		{"no election trigger", clusterBug(clusterfault.NoElectionTrigger), "fast failover", 1},
 		{"a stalled node keeps sending heartbeats", clusterBug(clusterfault.IgnoreStall), "owner disk hang", 1},
 		{"log deleted before the state is installed", clusterBug(clusterfault.LogBeforeState), "power loss during snapshot install", 4},

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/clustersim"
+	"github.com/holdfast-dev/holdfast/internal/wallets"
 )
 
 // Size of a simulation's load.
@@ -41,6 +42,7 @@ type simLoad struct {
 	conns     []*chatConn      // including closed ones
 	sessions  []*sessionClient
 	completed []keyedExchange
+	wallets   map[string]bool             // the IDs of those that were asked to pay
 	twoSteps  map[string][]twoStepOutcome // by object
 	errs      []error                     // unexpected responses
 	strict    bool                        // treat every failure as unexpected
@@ -53,7 +55,7 @@ type workload struct {
 	step    func(c *simClient)
 }
 
-// startDefaultLoad starts a mix of HTTP and chat clients.
+// startDefaultLoad starts a mix of HTTP, chat and paying clients.
 func (s *simulation) startDefaultLoad(gateways ...string) *simLoad {
 	var usual []workload
 	for range simClients {
@@ -62,13 +64,15 @@ func (s *simulation) startDefaultLoad(gateways ...string) *simLoad {
 	for i := range simChatClients {
 		usual = append(usual, chatWorkload(fmt.Sprint("Room/", i%simRooms), simThink, simMessagesPerConn))
 	}
-	return s.startLoad(gateways, usual...)
+	return s.startLoad(gateways, append(usual, workload{2 * simThink, simTimeout, (*simClient).pay})...)
 }
 
 // startLoad starts one client per workload.
 func (s *simulation) startLoad(gateways []string, workloads ...workload) *simLoad {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &simLoad{sim: s, ctx: ctx, cancel: cancel, stopped: make(chan struct{}), gateways: gateways, alarms: make(map[string]int64)}
+	l.wallets = make(map[string]bool)
+	s.walletIDs, _ = s.Node(s.Up()[0]).Internals().Host.IDs(wallets.ClassName)
 	for id, h := range workloads {
 		c := l.client(id, h)
 		l.running.Go(func() { c.run() })

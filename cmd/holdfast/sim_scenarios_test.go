@@ -36,6 +36,7 @@ func scenarios() []scenario {
 		{"gateway crash during chat", (*simDriver).chatGatewayCrash, nil},
 		{"owner and gateway crash", (*simDriver).ownerAndGatewayCrash, nil},
 		{"owner crash between writes", (*simDriver).crashBetweenWrites, nil},
+		{"crash during payments", (*simDriver).crashDuringPayments, nil},
 		{"fast failover", (*simDriver).fastFailover, nil},
 		{"owner disk hang", (*simDriver).ownerDiskHang, nil},
 		{"power loss during snapshot install", (*simDriver).snapshotPowerLoss, []clusterfault.Fault{clusterfault.ShortLog}},

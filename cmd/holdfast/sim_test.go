@@ -16,10 +16,12 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	clusterfault "github.com/holdfast-dev/holdfast/cluster/fault"
 	internalnode "github.com/holdfast-dev/holdfast/internal/node"
+	"github.com/holdfast-dev/holdfast/internal/wallets"
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
@@ -36,7 +38,8 @@ type simulation struct {
 	bugs        injectedBugs
 	trace       *simLog
 
-	coverage *coverage
+	coverage  *coverage
+	walletIDs record.IDSource // set by startLoad
 
 	roomClass atomic.Pointer[string] // new name of class Room, if renamed
 
@@ -85,6 +88,7 @@ func (s *simulation) configure(node string, c *holdfast.Config) {
 	c.Classes["Room"] = actor.Class{New: newRoom}
 	c.Classes["Notes"] = actor.Class{New: newNotes}
 	c.Classes["TwoStep"] = actor.Class{New: newTwoStepObject}
+	c.Classes[wallets.ClassName] = wallets.Class()
 	c.Classes["Caller"] = actor.Class{New: newCaller}
 	if s.classes != nil {
 		s.classes(node, c.Classes)

@@ -15,7 +15,7 @@ const (
 	ruleDiscarded rule = "discarded write" // a failed batch or transaction stores nothing
 	ruleDurable   rule = "output gate"     // every write that precedes an output is stored
 	ruleOnce      rule = "at most once"    // at most one run of a request or message has effects
-	ruleDelivered rule = "delivery"        // no message or alarm is dropped; messages keep their order
+	ruleDelivered rule = "delivery"        // no message or alarm is dropped; messages and durable calls keep their order
 	ruleFrames    rule = "retained frames" // frames that follow a write or call arrive once, in order
 	ruleSection   rule = "critical section"
 	ruleResponse  rule = "response"   // a response agrees with what happened
@@ -85,7 +85,7 @@ type checker struct {
 func newChecker(p program, f fault, h history) *checker {
 	c := &checker{
 		program: p, fault: f, history: h, interrupted: f.interrupts() || p.resets(),
-		outputs: slices.Concat(h.Frames, h.Calls), runs: map[int][]runID{},
+		outputs: slices.Concat(h.Frames, h.Calls, h.Posts), runs: map[int][]runID{},
 		writes: map[tag]int{}, calls: map[tag]int{}, chunks: map[tag]int{}, frames: map[tag]int{}, repeats: map[tag]int{},
 	}
 	count := func(counts map[tag]int, t tag) {
@@ -96,6 +96,9 @@ func newChecker(p program, f fault, h history) *checker {
 	}
 	for _, t := range h.Writes {
 		count(c.writes, t)
+	}
+	for _, o := range h.Posts {
+		count(c.writes, o.Tag)
 	}
 	for _, o := range h.Calls {
 		count(c.calls, o.Tag)
@@ -136,6 +139,7 @@ func check(p program, f fault, h history) []violation {
 	}
 	c.checkOutputs()
 	c.checkMessageOrder()
+	c.checkPostOrder()
 	c.checkCounter()
 	return c.violations
 }
@@ -205,7 +209,11 @@ func (c *checker) checkFrames(run runID, steps []plannedStep) {
 
 func (c *checker) checkOnce(id int, h handler) {
 	mayRepeat := h.On == onAlarm && (c.interrupted || h.fails())
-	if runs := c.effective(id); len(runs) > 1 && !mayRepeat {
+	runs := c.effective(id)
+	if h.On.durable() { // calls may be repeated
+		runs = slices.DeleteFunc(runs, func(run runID) bool { return c.lastBatch(run, c.program.Target.plan(h, false)) < 0 })
+	}
+	if len(runs) > 1 && !mayRepeat {
 		c.fail(ruleOnce, "handler %d (%s) took effect %d times", id, h.On, len(runs))
 	}
 	for t, n := range c.calls {
@@ -223,7 +231,7 @@ func (c *checker) stored(id, index int) bool {
 // checkDelivery checks the delivery guarantees that hold under every fault. An alarm is retried
 // until it finishes. A message is redelivered until its handler writes to storage or calls another
 // object. If the handler writes first, that write must be stored. If it calls first, the call may
-// be lost.
+// be lost. A durable call or named alarm is retried until it writes or sends a frame.
 func (c *checker) checkDelivery(id int, h handler) {
 	if h.On == onAlarm && c.history.Responses[id][0].Status == http.StatusOK {
 		for i, s := range h.Steps {
@@ -232,13 +240,13 @@ func (c *checker) checkDelivery(id int, h handler) {
 			}
 		}
 	}
-	if h.On != onMessage {
+	if h.On != onMessage && (!h.On.durable() || h.fails() || c.history.Responses[id][0].Status != http.StatusOK) {
 		return
 	}
 	called, shared := false, false
 	steps := c.program.Target.plan(h, false)
 	for i, s := range steps {
-		called, shared = called || s.calls(), shared || s.is(stepShared, stepGlobal)
+		called, shared = called || !h.On.durable() && s.calls() || h.On.durable() && s.frames() > 0, shared || s.is(stepShared, stepGlobal)
 		// If another handler's transaction is waiting to start, an abort discards even a completed
 		// transaction.
 		last := steps[len(steps)-1]
@@ -247,7 +255,7 @@ func (c *checker) checkDelivery(id int, h handler) {
 		}
 		if s.writes() > 0 {
 			if !c.stored(id, i) {
-				c.fail(ruleDelivered, "handler %d: the message was dropped before its first write, step %d (%s)", id, i, s.step)
+				c.fail(ruleDelivered, "handler %d: the %s was dropped before its first write, step %d (%s)", id, h.On, i, s.step)
 			}
 			return
 		}
@@ -270,7 +278,7 @@ func (c *checker) checkResponses(id int, h handler) {
 	if h.On != onMessage && !accepted && len(c.effective(id)) > 0 {
 		c.fail(ruleResponse, "handler %d took effect, but its request was rejected: %v", id, responses[0])
 	}
-	if h.On == onAlarm {
+	if h.On == onAlarm || h.On.durable() {
 		return
 	}
 	var first string
@@ -333,6 +341,16 @@ func (c *checker) checkMessageOrder() {
 	}
 }
 
+func (c *checker) checkPostOrder() {
+	for i, o := range c.history.Posts {
+		for _, later := range c.history.Posts[i+1:] {
+			if slices.Contains(o.After, later.Tag) {
+				c.fail(ruleDelivered, "handler %d: the durable call of step %d overtook an earlier one", o.Tag.handler, o.Tag.step)
+			}
+		}
+	}
+}
+
 func (c *checker) checkCounter() {
 	want := 0
 	for t := range c.writes {
@@ -352,6 +370,7 @@ func TestCheckFindsViolations(t *testing.T) {
 		{On: onMessage, Steps: []step{stepTimer, stepPut}},
 		{On: onRequest, Steps: []step{stepPut}},
 		{On: onAlarm, Steps: []step{stepPut}},
+		{On: onCall, Steps: []step{stepPost, stepPost}},
 	}}
 	at := func(handler, step int) tag {
 		return tag{runID{handler: handler, activation: "a", sequence: handler}, step}
@@ -379,17 +398,22 @@ func TestCheckFindsViolations(t *testing.T) {
 		{"alarm dropped", faultKill, lose(at(3, 0)), ruleDelivered},
 		{"frame lost", faultKill, func(h *history) { h.Frames = nil }, ruleFrames},
 		{"frame repeated", faultKill, func(h *history) { h.Frames = append(h.Frames, h.Frames...) }, ruleFrames},
+		{"durable call lost", faultKill, func(h *history) { h.Posts = h.Posts[:1] }, ruleAtomic},
+		{"durable call dropped", faultKill, func(h *history) { h.Posts = nil }, ruleDelivered},
+		{"durable calls reordered", faultKill, func(h *history) { slices.Reverse(h.Posts) }, ruleDelivered},
 		{"lost update", faultKill, func(h *history) { h.Counter = 0 }, ruleSection},
 		{"rejected but applied", faultKill, func(h *history) { h.Responses[2][0].Status = http.StatusServiceUnavailable }, ruleResponse},
 	} {
 		h := history{
 			storedState: storedState{
 				Writes: []tag{at(0, 0), at(0, 1), at(0, 4), at(1, 1), at(2, 0), at(3, 0)}, Calls: []output{{Tag: at(0, 5)}}, Counter: 1,
+				Posts: []output{{Tag: at(4, 0)}, {Tag: at(4, 1), After: []tag{at(4, 0)}}},
 			},
 			Frames: []output{{Tag: at(0, 2)}},
 			Responses: map[int][]response{
 				2: {{http.StatusOK, string(marshal(output{Tag: at(2, 1), After: []tag{at(2, 0)}}))}},
 				3: {{Status: http.StatusOK}},
+				4: {{Status: http.StatusOK}},
 			},
 		}
 		test.damage(&h)

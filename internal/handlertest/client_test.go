@@ -53,7 +53,7 @@ func (r response) retryable() bool {
 
 // A history holds all observations from running one program.
 type history struct {
-	storedState // the object's final storage, except that Calls comes from the peer object
+	storedState // the object's final storage, except that Calls and Posts come from the peer object
 
 	Responses map[int][]response // by handler
 	Frames    []output
@@ -206,10 +206,14 @@ func (c *client) trigger(ctx context.Context) {
 	for id, h := range c.program.Handlers {
 		time.Sleep(millis(h.Delay))
 		j := job{ID: id, Steps: h.Steps, FailsAt: slices.IndexFunc(h.Steps, step.fails), Peer: c.name + "-peer", RPC: c.program.RPC}
-		j.Via = c.program.Via
+		j.Via, j.Durable = c.program.Via, c.program.Durable
 		path := "/execute"
 		if h.On == onAlarm {
 			path = "/schedule"
+		} else if h.On.durable() {
+			if path = "/" + string(h.On); h.fails() {
+				j.RetryFor = 1000
+			}
 		} else if c.program.Target == targetWorker && j.RPC {
 			path = "/rpc"
 		}
@@ -269,6 +273,7 @@ func (c *client) flush(id int) {
 // settle waits until all handlers, alarms and calls have finished.
 func (c *client) settle(ctx context.Context) {
 	c.flush(-1)
+	c.flushCalls(ctx, -3)
 	var r response
 	if !poll(func() bool {
 		r = do(ctx, c.http, http.MethodGet, c.base+c.name+"/busy", "", nil)
@@ -277,6 +282,25 @@ func (c *client) settle(ctx context.Context) {
 		c.fail(ruleProgress, "handlers or alarms never finished: %v", r)
 	}
 	c.flush(-2)
+	c.flushCalls(ctx, -4)
+}
+
+// flushCalls is like flush for durable calls. The marker follows those to the object, and then those to its peer.
+func (c *client) flushCalls(ctx context.Context, id int) {
+	if !c.program.Durable {
+		return
+	}
+	marker := marshal(job{ID: id, Steps: []step{stepPost}, Peer: c.name + "-peer"})
+	sent := poll(func() bool {
+		return do(ctx, c.http, http.MethodPost, c.base+c.name+"/call", "", marker).Status == http.StatusOK
+	})
+	if !sent || !poll(func() bool {
+		r := do(ctx, c.http, http.MethodGet, c.base+c.name+"-peer/state", "", nil)
+		return r.Status == http.StatusOK &&
+			slices.ContainsFunc(decode[storedState]([]byte(r.Body)).Posts, func(o output) bool { return o.Tag.handler == id })
+	}) {
+		c.fail(ruleProgress, "a durable call sent after the program never arrived")
+	}
 }
 
 // finish reads the storage of the object and its peer, disconnects, and returns the history.
@@ -289,7 +313,8 @@ func (c *client) finish(ctx context.Context) history {
 		return state
 	}
 	state := read(c.name, "")
-	state.Calls = read(c.name+"-peer", c.program.Via).Calls
+	peer := read(c.name+"-peer", c.program.Via)
+	state.Calls, state.Posts = peer.Calls, peer.Posts
 	c.disconnect()
 	c.history.storedState = state
 	return c.history

@@ -149,7 +149,7 @@ func (c *testCluster) start() {
 			config.Log = slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("at", node)
 		}
 		config.Limits.IdleTimeout = idleTimeout
-		config.Classes = map[string]actor.Class{targetGo.class(): {New: newInterpreter}, "Large": {New: newLargeDatabase}}
+		config.Classes = map[string]actor.Class{targetGo.class(): interpreterClass(), "Large": {New: newLargeDatabase}}
 		options := deployments.ScriptHostOptions{FetchDial: c.Dial, ReloadTimeout: deployments.DefaultReloadTimeout}
 		controller, err := deployments.NewController(config, options, nil)
 		c.check(err)

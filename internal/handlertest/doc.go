@@ -4,8 +4,8 @@
 // # Programs
 //
 // A program is up to five overlapping handlers on one object. Each handler is triggered by a
-// request, a request with an idempotency key, a WebSocket message or an alarm, and is a list of
-// steps: writes, transactions, outputs, calls, waits and failures. Programs are data. One Go class
+// request, a request with an idempotency key, a WebSocket message, an alarm or a durable call, and is a
+// list of steps: writes, transactions, outputs, calls, waits and failures. Programs are data. One Go class
 // and one JavaScript class interpret them. The JavaScript class runs with and without a Worker, and
 // its calls go to another object, to KV, D1 or a service, or to a server outside the cluster. Calls
 // to a service or server may be WebSocket messages. The Worker may relay the client's socket.

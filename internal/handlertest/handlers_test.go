@@ -39,7 +39,7 @@ func selectedPrograms() []program {
 		if *programFlag != "" {
 			programs[i] = decode[program]([]byte(*programFlag))
 		} else {
-			programs[i] = generate(*seedFlag + uint64(i))
+			programs[i] = generate(*seedFlag+uint64(i), *workerdFlag == "")
 		}
 	}
 	return programs

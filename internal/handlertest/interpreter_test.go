@@ -26,7 +26,10 @@ type job struct {
 	Peer    string `json:"peer"`    // the name of the object that records calls
 	RPC     bool   `json:"rpc"`
 
-	Via binding `json:"via,omitempty"`
+	Via     binding `json:"via,omitempty"`
+	Durable bool    `json:"durable,omitempty"` // transactions that roll back also send and schedule
+	// RetryFor is the time limit of a job that is a durable call or named alarm, in milliseconds.
+	RetryFor int `json:"retryFor,omitempty"`
 }
 
 // A runID identifies one execution of a handler.
@@ -68,6 +71,7 @@ type output struct {
 type storedState struct {
 	Writes  []tag    `json:"writes"`  // one for each key "write/TAG/PART" and each row
 	Calls   []output `json:"calls"`   // the values of the keys "call/RANDOM"
+	Posts   []output `json:"posts"`   // the durable calls that have arrived, in order
 	Counter int      `json:"counter"` // incremented by stepSection
 }
 
@@ -82,6 +86,8 @@ var (
 //	GET  /socket    a WebSocket; each message is a job
 //	POST /execute   runs a job
 //	POST /schedule  stores a job under "due/NAME" and sets the alarm, which runs and deletes it
+//	POST /call      runs a job as a durable call
+//	POST /named     runs a job as a named alarm
 //	POST /record    stores the output in the body
 //	GET  /busy      the number of unfinished jobs and calls
 //	GET  /state     the storedState
@@ -98,7 +104,26 @@ type interpreter struct {
 	sharedUntil time.Time
 }
 
-func newInterpreter(_ context.Context, state actor.State) (http.Handler, error) {
+const (
+	runJob     actor.MethodRef[job, struct{}]    = "runJob"
+	storePost  actor.MethodRef[output, struct{}] = "storePost"
+	storeWrite actor.MethodRef[tag, struct{}]    = "storeWrite"
+)
+
+func interpreterClass() actor.Class {
+	return actor.ClassOf(newInterpreter,
+		actor.Method(runJob, func(in *interpreter, ctx context.Context, j job) (none struct{}, err error) {
+			return none, in.execute(ctx, j, false, nil)
+		}),
+		actor.Method(storePost, func(in *interpreter, ctx context.Context, o output) (none struct{}, err error) {
+			return none, in.storage.Put(ctx, fmt.Sprintf("post/%04d", len(in.list(ctx, "post/"))), marshal(o))
+		}),
+		actor.Method(storeWrite, func(in *interpreter, ctx context.Context, t tag) (none struct{}, err error) {
+			return none, in.storage.Put(ctx, fmt.Sprintf("write/%v/%s", t, rand.Text()), nil)
+		}))
+}
+
+func newInterpreter(_ context.Context, state actor.State) (*interpreter, error) {
 	return &interpreter{state: state, storage: state.Storage(), db: sqlite.Open(state), activation: rand.Text()[:8]}, nil
 }
 
@@ -130,10 +155,16 @@ func (in *interpreter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/schedule":
 		j := decode[job](must(io.ReadAll(r.Body)))
 		in.schedule(ctx, fmt.Sprint(j.ID), j)
+	case "/call":
+		j := decode[job](must(io.ReadAll(r.Body)))
+		mustSucceed(runJob.RetryFor(millis(j.RetryFor)).Send(ctx, in.state.ObjectByID(in.state.Class(), in.state.ID().String()), j))
+	case "/named":
+		j := decode[job](must(io.ReadAll(r.Body)))
+		mustSucceed(runJob.RetryFor(millis(j.RetryFor)).Schedule(ctx, in.storage, fmt.Sprint(j.ID), time.Now().Add(millis(10)), j))
 	case "/record":
 		mustSucceed(in.storage.Put(ctx, "call/"+rand.Text(), must(io.ReadAll(r.Body))))
 	case "/busy":
-		fmt.Fprint(w, in.busy+len(in.list(ctx, "due/")))
+		fmt.Fprint(w, in.busy+len(in.list(ctx, "due/"))+len(must(in.storage.Schedules(ctx, actor.ListOptions{}))))
 	case "/state":
 		must(w.Write(marshal(in.stored(ctx))))
 	}
@@ -208,7 +239,11 @@ func (in *interpreter) step(ctx context.Context, j job, t tag, w http.ResponseWr
 	case stepSQL:
 		in.insert(ctx, t, nil)
 	case stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx, stepRollback, stepTimerRollback, stepAbandon:
-		in.transaction(ctx, t, s.rollsBack())
+		in.transaction(ctx, j, t, s.rollsBack())
+	case stepPost:
+		in.post(ctx, j, t)
+	case stepSchedule:
+		in.scheduleWrite(ctx, t)
 	case stepAlarm:
 		put(ctx, in.storage, t, 1, 1)
 		in.schedule(ctx, t.String(), job{})
@@ -261,10 +296,22 @@ func (in *interpreter) insert(ctx context.Context, t tag, parent any) {
 		INSERT INTO writes VALUES (?, ?)`, t.String(), parent))
 }
 
-func (in *interpreter) transaction(ctx context.Context, t tag, rollback bool) {
+func (in *interpreter) post(ctx context.Context, j job, t tag) {
+	mustSucceed(storePost.Send(ctx, in.state.Object(in.state.Class(), j.Peer), output{Tag: t, After: in.effects}))
+}
+
+func (in *interpreter) scheduleWrite(ctx context.Context, t tag) {
+	mustSucceed(storeWrite.Schedule(ctx, in.storage, t.String(), time.Now().Add(millis(10)), t))
+}
+
+func (in *interpreter) transaction(ctx context.Context, j job, t tag, rollback bool) {
 	err := in.storage.Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
 		put(ctx, tx, t, 1, 1)
 		in.insert(ctx, t, nil)
+		if rollback && j.Durable {
+			in.post(ctx, j, t)
+			in.scheduleWrite(ctx, t)
+		}
 		if rollback {
 			return errRollback
 		}
@@ -360,6 +407,9 @@ func (in *interpreter) stored(ctx context.Context) storedState {
 	}
 	for _, entry := range in.list(ctx, "call/") {
 		state.Calls = append(state.Calls, decode[output](entry.Value))
+	}
+	for _, entry := range in.list(ctx, "post/") {
+		state.Posts = append(state.Posts, decode[output](entry.Value))
 	}
 	return state
 }

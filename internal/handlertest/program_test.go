@@ -23,6 +23,9 @@ const (
 	stepAlarm    step = "alarm"     // put, and set the alarm
 	stepSection  step = "section"   // read, wait and increment in blockConcurrencyWhile
 
+	stepPost     step = "post"     // send a durable call, whose receiver stores the write
+	stepSchedule step = "schedule" // set a named alarm, whose method stores the write
+
 	stepTimerRollback step = "timer-rollback" // like stepRollback, in a transaction() that awaits a 5 ms timer
 	stepAbandon       step = "abandon"        // write and call in a transaction() that never ends; neither takes effect
 
@@ -62,7 +65,7 @@ func (s step) is(steps ...step) bool { return slices.Contains(steps, s) }
 // writes returns the number of keys and rows that the step leaves in storage.
 func (s step) writes() int {
 	switch {
-	case s.is(stepPut, stepAwaitPut, stepSQL, stepAlarm, stepSection):
+	case s.is(stepPut, stepAwaitPut, stepSQL, stepAlarm, stepSection, stepPost, stepSchedule):
 		return 1
 	case s.is(stepTx, stepAwaitTx, stepAsyncTx, stepTimerTx):
 		return 2
@@ -103,7 +106,12 @@ const (
 	onKeyed   trigger = "keyed" // a request with an idempotency key, sent several times
 	onMessage trigger = "message"
 	onAlarm   trigger = "alarm" // retries skip the failing step
+	onCall    trigger = "call"  // a durable call
+	onNamed   trigger = "named" // a named alarm
 )
+
+// durable reports whether the handler is retried until it has written.
+func (t trigger) durable() bool { return t == onCall || t == onNamed }
 
 // A target selects the interpreter class, and whether requests reach it through a Worker.
 type target string
@@ -154,6 +162,7 @@ type program struct {
 	Local    bool      `json:"local,omitempty"`   // the client connects directly to the owner, unless the fault stops the owner
 	Relay    bool      `json:"relay,omitempty"`   // the Worker serves the client's socket, and relays it to the object
 	FaultAt  int       `json:"faultAt,omitempty"` // milliseconds from the program's start to the fault
+	Durable  bool      `json:"durable,omitempty"` // it may use durable calls and named alarms, also in transactions that roll back
 	Command  command   `json:"command,omitempty"`
 	Handlers []handler `json:"handlers"`
 }
@@ -174,8 +183,9 @@ func marshal(value any) []byte {
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// generate returns the program for a seed. Steps that cost much CPU time are rare.
-func generate(seed uint64) program {
+// generate returns the program for a seed. Steps that cost much CPU time are rare. durable allows durable
+// calls and named alarms, which workerd lacks.
+func generate(seed uint64, durable bool) program {
 	r := rand.New(rand.NewPCG(seed, 0))
 	p := program{
 		Target:  pick(r, targetGo, targetJS, targetWorker),
@@ -199,7 +209,25 @@ func generate(seed uint64) program {
 		p.Via = pick(r, bindingKV, bindingD1, bindingService, bindingFetch, bindingSocket, bindingSocket, bindingServiceSocket)
 	}
 	p.Relay = p.Target == targetWorker && r.IntN(3) == 0
+	if p.Durable = durable && r.IntN(2) == 0; p.Durable {
+		for i := range p.Handlers {
+			p.Handlers[i].makeDurable(r)
+		}
+	}
 	return p
+}
+
+// makeDurable replaces some writes and triggers with durable calls and named alarms.
+func (h *handler) makeDurable(r *rand.Rand) {
+	if h.On != onRequest {
+		h.On = pick(r, h.On, h.On, onCall, onNamed)
+	}
+	h.Steps = slices.Clone(h.Steps)
+	for i, s := range h.Steps {
+		if s.is(stepPut, stepSQL) {
+			h.Steps[i] = pick(r, s, stepPost, stepPost, stepSchedule)
+		}
+	}
 }
 
 func generateHandler(r *rand.Rand) handler {

@@ -60,13 +60,21 @@ export class Interpreter extends DurableObject {
         const job = await request.json();
         return new Response(this.schedule(job.id, job));
       }
+      case "/call": {
+        const job = await request.json();
+        return new Response(this.ctx.send(this.env.Interpreter.get(this.ctx.id), "runJob", job, { retryFor: job.retryFor }));
+      }
+      case "/named": {
+        const job = await request.json();
+        return new Response(this.ctx.schedule(`${job.id}`, Date.now() + 10, "runJob", job, { retryFor: job.retryFor }));
+      }
       case "/record":
         return new Response(this.record(await request.text()));
       case "/connect":
         await this.openOutbound(await request.json());
         return new Response();
       case "/busy": {
-        const busy = this.busy + this.list("due/").length;
+        const busy = this.busy + this.list("due/").length + (this.ctx.schedules?.().length ?? 0);
         if (busy === 0) for (const socket of this.outbound) socket.close(); // they keep the object in memory
         return Response.json(busy);
       }
@@ -86,6 +94,18 @@ export class Interpreter extends DurableObject {
       await this.execute(job, { retry: retryCount > 0 });
       this.storage.kv.delete(key);
     }
+  }
+
+  async runJob(job) {
+    await this.execute(job);
+  }
+
+  storePost(output) {
+    this.storage.put(`post/${String(this.list("post/").length).padStart(4, "0")}`, output);
+  }
+
+  storeWrite(tag) {
+    this.storage.put(`write/${tag}/${crypto.randomUUID()}`, 1);
   }
 
   async respond(job) {
@@ -122,7 +142,16 @@ export class Interpreter extends DurableObject {
     const { storage, ctx } = this;
     const key = (part = 0) => `write/${tag}/${part}`;
     const done = () => void this.effects.push(tag);
+    const post = () => ctx.send(this.env.Interpreter.getByName(job.peer), "storePost", { tag, after: this.effects });
+    const schedule = () => ctx.schedule(tag, Date.now() + 10, "storeWrite", tag);
+    const doomed = () => job.durable && [post(), schedule()];
     switch (step) {
+      case "post":
+        post();
+        return done();
+      case "schedule":
+        schedule();
+        return done();
       case "put":
         storage.put(key(), 1);
         return done();
@@ -162,6 +191,7 @@ export class Interpreter extends DurableObject {
           storage.transactionSync(() => {
             storage.kv.put(key(), 1);
             this.insert(tag);
+            doomed();
             throw rollback;
           });
         } catch (error) {
@@ -173,6 +203,7 @@ export class Interpreter extends DurableObject {
           await tx.put(key(), 1);
           await sleep(5);
           this.insert(tag);
+          doomed();
           throw rollback;
         }).catch((error) => {
           if (error !== rollback) throw error;
@@ -180,6 +211,7 @@ export class Interpreter extends DurableObject {
       case "abandon":
         return storage.transaction(() => {
           storage.kv.put(key(), 1);
+          doomed();
           this.transmit(job, tag).catch(() => {});
           return new Promise(() => {});
         }).catch(() => {});
@@ -344,6 +376,7 @@ export class Interpreter extends DurableObject {
     return {
       writes: [...this.list("write/").map(([key]) => key.split("/")[1]), ...rows.map((row) => row.tag)],
       calls: this.list("call/").map(([, output]) => JSON.parse(output)),
+      posts: this.list("post/").map(([, output]) => output),
       counter: kv.get("counter") ?? 0,
     };
   }

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/cmd/internal/history"
+	"github.com/holdfast-dev/holdfast/internal/wallets"
 )
 
 // Workloads returns all built-in workloads.
@@ -21,6 +22,7 @@ func Workloads() []workload.Workload {
 		eventWorkload{logs},
 		registerWorkload{},
 		bankTransferWorkload{},
+		walletWorkload{},
 		interruptedHandlerWorkload{},
 		delayedWriteWorkload{},
 		lockWorkload{},
@@ -45,6 +47,8 @@ func Classes() map[string]actor.Class {
 		classAlarms: {New: newMultiAlarmObject},
 		classSteps:  {New: newTwoStepObject},
 		classAwaits: {New: newDelayedCounterObject},
+
+		wallets.ClassName: wallets.Class(),
 	}
 }
 

@@ -1,6 +1,8 @@
 // JavaScript versions of the classes that the chaos workloads use.
 import { DurableObject } from "cloudflare:workers";
 
+export { ChaosWallet } from "./wallet.js";
+
 const notFound = () => new Response("not found", { status: 404 });
 
 export class Counter extends DurableObject {
