@@ -293,6 +293,14 @@ deploys: ## deploy under load and check that none of SOCKETS WebSockets closes
 attacks: ## run denial-of-service attacks against a cluster under load, each for ATTACK
 	$(FULL) -count=1 -timeout=60m -run=TestAttacks ./cmd/holdfast -attacks=$(ATTACK) -v
 
+.PHONY: hogs
+hogs: ## check that no shard loses its leader while all JavaScript VMs spin
+	$(FULL) -count=1 -run=TestHogs ./cmd/holdfast-bench -hogs=192 -v
+
+.PHONY: sql-large
+sql-large: ## crash, export, import and check a database over 1 GiB (needs 10 GB of disk)
+	$(FULL) -count=1 -timeout=30m -run=TestLargeDatabase ./cmd/holdfast-bench -database-mib=1040 -v
+
 ##@ Conformance
 
 .PHONY: suite-js
@@ -328,59 +336,15 @@ sql-logic: ## run sqllogictest scripts from the directory LOGIC
 
 ##@ Benchmarks
 
+BENCH ?= writes chat fanout rooms restart js sql memory
+
 .PHONY: bench
-bench: ## measure throughput, latency, fan-out and memory on one node
-	$(GO) run ./cmd/holdfast-bench
-
-.PHONY: bench-cluster
-bench-cluster: ## measure three nodes against their targets (needs etcd; ARGS='-rows etcd,overload')
-	$(GO) run ./cmd/holdfast-bench cluster $(ARGS)
-
-.PHONY: bench-auth
-bench-auth: ## compare the throughput with and without JWT authentication
-	$(GO) run ./cmd/holdfast-bench auth -rounds 15 -slice 1s
+bench: ## run the benchmarks BENCH with the flags ARGS (ARGS=-h lists both; needs Linux)
+	$(GO) run ./cmd/holdfast-bench $(ARGS) $(BENCH)
 
 .PHONY: bench-list
 bench-list: ## compare the cost of a page of the object list with 1 million objects and with 1,000
 	$(FULL) -count=1 -run=TestListCost ./internal/node -list-objects=1000000 -v
-
-.PHONY: bench-tracing
-bench-tracing: ## compare the throughput with and without tracing at 1% and an open console
-	$(GO) run ./cmd/holdfast-bench tracing -rounds 20 -slice 1s
-
-.PHONY: bench-idle
-bench-idle: ## measure the CPU and memory of an idle cluster
-	$(GO) run ./cmd/holdfast-bench idle
-
-.PHONY: bench-js
-bench-js: ## compare JavaScript classes with Go and workerd (WORKERD=path)
-	$(GO) run ./cmd/holdfast-bench js -workerd "$(or $(WORKERD),workerd)"
-
-.PHONY: bench-rooms
-bench-rooms: ## compare 20 Hz game rooms with Colyseus, and time a rolling restart (needs npm; ARGS='-rows go')
-	cd cmd/holdfast-bench/colyseus && npm ci --no-audit --no-fund
-	$(GO) run ./cmd/holdfast-bench rooms $(ARGS)
-
-.PHONY: bench-sql
-bench-sql: ## compare SQL with key-value storage, plain SQLite and workerd (WORKERD=path)
-	$(GO) run ./cmd/holdfast-bench sql -workerd "$(or $(WORKERD),workerd)"
-
-.PHONY: bench-backup
-bench-backup: ## compare backup and restore with tar and zstd, and measure continuous backup (needs zstd)
-	$(GO) run ./cmd/holdfast-bench backup -rounds 3
-	$(GO) run ./cmd/holdfast-bench backup-continuous -slice 5s
-
-.PHONY: sql-many
-sql-many: ## measure memory, latency and restart time with 100,000 databases
-	$(GO) run ./cmd/holdfast-bench sql-many
-
-.PHONY: sql-large
-sql-large: ## crash, export, import and check a database over 1 GiB (needs 10 GB of disk)
-	$(GO) run ./cmd/holdfast-bench sql-large
-
-.PHONY: hogs
-hogs: ## measure Go latency and shard stability while all JavaScript VMs spin
-	$(GO) run ./cmd/holdfast-bench hogs
 
 ##@ Kubernetes
 

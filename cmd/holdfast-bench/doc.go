@@ -1,21 +1,16 @@
-// Command holdfast-bench benchmarks Holdfast processes over the network.
+// Command holdfast-bench measures Holdfast processes over the network. It needs Linux.
 //
-//	holdfast-bench            one node against minimal baseline servers
-//	holdfast-bench cluster    three nodes against their targets: etcd, overload, sockets and alarms
-//	holdfast-bench auth       throughput with JSON Web Tokens against no authentication
-//	holdfast-bench tracing    throughput with 1% of requests traced and an open console against neither
-//	holdfast-bench idle       CPU and memory of an idle cluster
-//	holdfast-bench sql        SQL storage against key-value storage, plain SQLite and workerd
-//	holdfast-bench sql-many   three nodes with 100,000 databases
-//	holdfast-bench sql-large  one database of more than 1 GiB
-//	holdfast-bench js         JavaScript classes against Go classes and workerd
-//	holdfast-bench hogs       latency of a Go class while JavaScript objects loop forever
-//	holdfast-bench rooms      20 Hz game rooms against Colyseus, during a rolling restart, and beside heavy writers
+//	holdfast-bench [flags] BENCHMARK...
 //
-// The default benchmark has three baselines: an empty net/http handler for throughput, one fdatasync
-// for latency, and a plain loop of socket writes for broadcasts. It also reports the memory per
-// object and per socket.
+// Run it without arguments for the list of benchmarks. The results are in
+// docs/reference/benchmarks.md.
 //
-// The compared systems run in alternation, so noise affects them equally. The ratios are therefore
-// more reliable than the absolute numbers.
+// Clients send at a fixed rate, and the result is the servers' CPU time per operation. With -saturate
+// they send as fast as they can, and the result is the throughput. The trials of a benchmark run in
+// alternation, so that noise affects them equally. So do several builds, for a paired comparison:
+//
+//	holdfast-bench -node before,after writes
+//
+// A benchmark is a function that starts servers and adds trials to a session. A trial is a load on some
+// servers, and optionally something that happens meanwhile. To measure a new protocol, implement client.
 package main

@@ -1,56 +1,49 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 )
 
-// options holds the command-line flags. See the run function for their help texts.
+// options holds the command-line flags. See run for their help texts.
 type options struct {
-	holdfast string
-	program  string // package to build; the default is cmd/holdfast
+	nodes    []string
 	dir      string
-	keep     string
 	rounds   int
 	slice    time.Duration
-	clients  int
-
-	sockets int
-	objects int
-
-	shards    int
-	etcd      string
-	etcdTool  string
-	etcdConns int
-	cluster   clusterOptions
-
-	workerd string
-
-	colyseus string // directory of the Colyseus server
-	roomRows string
-	rooms    int
-
-	idle  time.Duration
-	quiet time.Duration // a cluster counts as settled after this long without changes
+	scale    float64
+	saturate bool
+	workerd  string
 }
 
-// quietPeriod is longer than any pause between two rebalancing steps of a new cluster.
-const quietPeriod = 5 * time.Second
+type benchmark struct {
+	name, about string
+	setUp       func(ctx context.Context, s *session) error
+}
 
-// A benchmark adds its results to the table. It keeps its files under dir.
-type benchmark func(ctx context.Context, o options, dir string, t *resultTable) error
+func benchmarks() []benchmark {
+	return []benchmark{
+		{"writes", "durable increments on one node and on three", setUpWrites},
+		{"chat", "stored chat messages in small rooms on three nodes", setUpChat},
+		{"fanout", "broadcasts to one large room", setUpFanOut},
+		{"rooms", "20 Hz game rooms, and the latency of writes beside them", setUpRooms},
+		{"restart", "the time between two ticks of a game room during a rolling restart", setUpRestart},
+		{"js", "JavaScript classes against Go classes and workerd", setUpJS},
+		{"sql", "SQL against key-value storage and workerd", setUpSQL},
+		{"memory", "resident memory per object, database and socket", measureMemory},
+	}
+}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
@@ -63,118 +56,84 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, args []string, out io.Writer) error {
-	name := ""
-	if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
-		name, args = args[0], args[1:]
-	}
+func run(ctx context.Context, args []string, out io.Writer) (err error) {
 	var o options
-	flags := flag.NewFlagSet("holdfast-bench", flag.ContinueOnError)
-	flags.StringVar(&o.holdfast, "holdfast", "", "the binary to measure; built from this module if empty")
+	all, flags := benchmarks(), flag.NewFlagSet("holdfast-bench", flag.ContinueOnError)
+	nodes := flags.String("node", "", "comma-separated builds of ./cmd/holdfast-bench/node to compare; built from this module if empty")
 	flags.StringVar(&o.dir, "dir", ".", "directory for data, on the disk to measure")
-	flags.DurationVar(&o.slice, "slice", 2*time.Second, "time per system and round")
-	rounds := 3
-	if name != "cluster" {
-		rounds = 5
-		flags.IntVar(&o.clients, "clients", 64, "connections in the throughput benchmark")
-	}
-	flags.IntVar(&o.rounds, "rounds", rounds, "rounds per comparison; the median is reported")
-	o.quiet = quietPeriod
-	var benchmarks []benchmark
-	switch name {
-	case roleEmpty:
-		return serveUntil(ctx, out, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	case roleFanOut:
-		return serveUntil(ctx, out, &baselineRoom{})
-	case roleRooms:
-		return serveBareRooms(ctx, out)
-	case "":
-		flags.IntVar(&o.sockets, "sockets", 2000, "sockets in the broadcast and memory benchmarks")
-		flags.IntVar(&o.objects, "objects", 20_000, "objects in the memory benchmark")
-		benchmarks = []benchmark{measureThroughput, measureLatency, measureFanOut, measureMemory}
-	case "cluster":
-		o.cluster.register(flags)
-		flags.IntVar(&o.shards, "shards", 0, "number of shards; 0 selects the nodes' default")
-		flags.IntVar(&o.sockets, "sockets", 10_000, "sockets of the row room")
-		flags.DurationVar(&o.idle, "idle", 10*time.Second, "how long the row idle counts CPU time")
-		flags.DurationVar(&o.quiet, "settle", quietPeriod, "how long a new cluster must be unchanged before it is measured")
-		flags.StringVar(&o.etcd, "etcd", "etcd", "path of the etcd server")
-		flags.StringVar(&o.etcdTool, "etcd-tool", "", "etcd's load generator; built as "+etcdTool+" if empty")
-		flags.IntVar(&o.etcdConns, "etcd-conns", 16, "gRPC connections that etcd's clients share")
-		benchmarks = []benchmark{func(ctx context.Context, o options, dir string, _ *resultTable) error {
-			return measureCluster(ctx, o, dir, out)
-		}}
-	case "auth":
-		benchmarks = []benchmark{measureAuth}
-	case "tracing":
-		benchmarks = []benchmark{measureTracing}
-	case "idle":
-		flags.DurationVar(&o.idle, "idle", 30*time.Second, "how long to count CPU time")
-		benchmarks = []benchmark{measureIdle}
-	case "sql":
-		flags.StringVar(&o.workerd, "workerd", "workerd", "path of workerd, Cloudflare's runtime")
-		o.program, benchmarks = sqlNode, []benchmark{measureSQL, measureIdleSQL, measureClusterSQL}
-	case "sql-many":
-		flags.IntVar(&o.objects, "objects", 100_000, "objects with a database")
-		o.program, benchmarks = sqlNode, []benchmark{measureManyDatabases}
-	case "sql-large":
-		o.program, benchmarks = sqlNode, []benchmark{measureLargeDatabase}
-	case "backup":
-		flags.IntVar(&o.objects, "objects", 1_000_000, "objects to back up")
-		flags.StringVar(&o.keep, "keep", "", "directory in which the filled data directories are kept for later runs")
-		o.program, benchmarks = sqlNode, []benchmark{measureBackupOfObjects, measureBackupOfDatabase}
-	case "backup-continuous":
-		o.program, benchmarks = sqlNode, []benchmark{measureContinuousBackup}
-	case "js":
-		flags.StringVar(&o.workerd, "workerd", "workerd", "path of workerd, Cloudflare's runtime")
-		flags.IntVar(&o.sockets, "sockets", 500, "sockets in the broadcast benchmark")
-		flags.IntVar(&o.objects, "objects", 5000, "objects in the memory benchmark")
-		benchmarks = []benchmark{withServers(measureJSMemory, "GOGC=20"), withServers(measureJSSpeed), measureHogs}
-	case "rooms":
-		flags.StringVar(&o.colyseus, "colyseus", "cmd/holdfast-bench/colyseus", "directory of the Colyseus server, after `npm ci`")
-		flags.StringVar(&o.roomRows, "rows", "colyseus,go,bare,js,restart,writers", "measurements to run")
-		flags.IntVar(&o.rooms, "rooms", 0, "run only this number of rooms, instead of searching for the highest")
-		flags.IntVar(&o.shards, "shards", 0, "number of shards on three nodes; 0 selects the nodes' default")
-		flags.StringVar(&o.cluster.profiles, "profiles", "", "directory for CPU profiles; profiling lowers the figures")
-		o.program, o.quiet, benchmarks = gameNode, time.Second, []benchmark{measureRooms, measureRestart, measureWriters}
-	case "hogs":
-		benchmarks = []benchmark{measureHogs}
-	default:
-		return fmt.Errorf("unknown benchmark %q: use cluster, auth, tracing, idle, sql, sql-many, sql-large, backup, backup-continuous, "+
-			"js, hogs or rooms, or omit the name", name)
+	flags.IntVar(&o.rounds, "rounds", 5, "rounds per trial; the median is reported")
+	flags.DurationVar(&o.slice, "slice", 2*time.Second, "measured time per trial and round")
+	flags.Float64Var(&o.scale, "scale", 1, "factor for the number of clients, and so for the load")
+	flags.BoolVar(&o.saturate, "saturate", false, "make each client send its next request as soon as it has a response")
+	flags.StringVar(&o.workerd, "workerd", "", "path of workerd, Cloudflare's runtime (npm install workerd); left out if empty")
+	flags.Usage = func() {
+		fmt.Fprint(os.Stderr, "Usage: holdfast-bench [flags] BENCHMARK...\n\n")
+		for _, b := range all {
+			fmt.Fprintf(os.Stderr, "  %-8s %s\n", b.name, b.about)
+		}
+		fmt.Fprintln(os.Stderr)
+		flags.PrintDefaults()
 	}
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	return measure(ctx, o, benchmarks, out)
-}
+	if flags.NArg() == 0 {
+		flags.Usage()
+		return flag.ErrHelp
+	}
+	if o.rounds < 1 || o.slice <= 0 || o.scale <= 0 {
+		return errors.New("-rounds, -slice and -scale must be positive")
+	}
+	var chosen []benchmark
+	for _, name := range flags.Args() {
+		i := slices.IndexFunc(all, func(b benchmark) bool { return b.name == name })
+		if i < 0 {
+			return fmt.Errorf("unknown benchmark %q; run holdfast-bench without arguments for the list", name)
+		}
+		chosen = append(chosen, all[i])
+	}
 
-func measure(ctx context.Context, o options, benchmarks []benchmark, out io.Writer) (err error) {
-	dir, err := os.MkdirTemp(o.dir, "holdfast-bench-")
-	if err != nil {
+	if o.dir, err = os.MkdirTemp(o.dir, "holdfast-bench-"); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if dir, err = filepath.Abs(dir); err != nil {
+	defer func() { err = errors.Join(err, os.RemoveAll(o.dir)) }()
+	if o.dir, err = filepath.Abs(o.dir); err != nil {
 		return err
 	}
-	if o.holdfast == "" {
-		if o.holdfast, err = buildHoldfast(ctx, dir, cmp.Or(o.program, "cmd/holdfast")); err != nil {
+	if *nodes == "" {
+		if *nodes, err = buildNode(ctx, o.dir); err != nil {
 			return err
 		}
 	}
-	t := resultTable{other: "bare"}
-	for _, p := range benchmarks {
-		if err = p(ctx, o, dir, &t); err != nil {
-			break // still print the earlier results
+	o.nodes = strings.Split(*nodes, ",")
+	for _, b := range chosen {
+		if err := b.run(ctx, o, out); err != nil {
+			return fmt.Errorf("%s: %w", b.name, err)
 		}
 	}
-	return errors.Join(err, t.write(out))
+	return nil
 }
 
-func buildHoldfast(ctx context.Context, dir, program string) (string, error) {
-	binary := filepath.Join(dir, "holdfast")
-	build := exec.CommandContext(ctx, "go", "build", "-o", binary, "github.com/holdfast-dev/holdfast/"+program)
+// run sets up the benchmark for each build, and prints the results.
+func (b benchmark) run(ctx context.Context, o options, out io.Writer) (err error) {
+	var sessions []*session
+	for _, node := range o.nodes {
+		s := &session{options: o, node: node}
+		defer func() { err = errors.Join(err, s.close()) }()
+		if err := b.setUp(ctx, s); err != nil {
+			return err
+		}
+		sessions = append(sessions, s)
+	}
+	if err := alternate(ctx, o, sessions); err != nil {
+		return err
+	}
+	return report(out, b, sessions)
+}
+
+func buildNode(ctx context.Context, dir string) (string, error) {
+	binary := filepath.Join(dir, "node")
+	build := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", binary, "github.com/holdfast-dev/holdfast/cmd/holdfast-bench/node")
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, output)
 	}

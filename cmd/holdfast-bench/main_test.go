@@ -1,109 +1,167 @@
 package main
 
 import (
-	"bytes"
 	"context"
+	"flag"
+	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
-	"os/signal"
+	"path/filepath"
+	"runtime"
 	"strings"
-	"syscall"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// The benchmark starts its own executable as a baseline server, so the test binary must act as one.
+var (
+	hogs        = flag.Int("hogs", 0, "how many JavaScript objects TestHogs runs")
+	databaseMiB = flag.Int("database-mib", 0, "the size of TestLargeDatabase's database")
+)
+
+var (
+	testDir  string
+	testNode = sync.OnceValues(func() (string, error) { return buildNode(context.Background(), testDir) })
+)
+
 func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && (os.Args[1] == roleEmpty || os.Args[1] == roleFanOut || os.Args[1] == roleRooms) {
-		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-		defer stop()
-		if err := run(ctx, os.Args[1:], os.Stdout); err != nil {
-			os.Exit(1)
-		}
-		return
+	var err error
+	if testDir, err = os.MkdirTemp("", "holdfast-bench-test-"); err != nil {
+		panic(err)
 	}
-	os.Exit(m.Run())
+	defer os.RemoveAll(testDir)
+	m.Run()
 }
 
-// A very short run completes and fills the table.
-func TestMeasure(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
+func newSession(t *testing.T, scale float64) *session {
+	t.Helper()
+	if testing.Short() || runtime.GOOS != "linux" {
+		t.Skip("starts processes, and needs Linux")
 	}
-	var out bytes.Buffer
-	err := run(t.Context(), []string{
-		"-dir", t.TempDir(), "-rounds", "1", "-slice", "20ms", "-clients", "4", "-sockets", "10", "-objects", "50",
-	}, &out)
+	node, err := testNode()
+	must(t, err)
+	s := &session{options: options{dir: t.TempDir(), slice: 100 * time.Millisecond, scale: scale}, node: node}
+	t.Cleanup(func() { s.close() })
+	return s
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{
-		"1000 objects", "1 object", "fdatasync", "10 sockets",
-		"bytes per active idle object", "bytes per evicted object", "bytes per idle socket",
-	} {
+}
+
+// sum adds up a metric of all nodes.
+func sum(t *testing.T, nodes processCluster, name string) (total int) {
+	t.Helper()
+	for _, node := range nodes {
+		metrics, err := node.scrape(t.Context())
+		must(t, err)
+		total += int(metrics[name])
+	}
+	return total
+}
+
+// Every client completes its operations without an error.
+func TestBenchmarks(t *testing.T) {
+	s := newSession(t, 1)
+	args := []string{"-node", s.node, "-dir", s.dir, "-rounds=1", "-slice=50ms", "-scale=0.005"}
+	for _, b := range benchmarks() {
+		if b.name != "restart" { // it has a test of its own
+			args = append(args, b.name)
+		}
+	}
+	var out strings.Builder
+	must(t, run(t.Context(), args, &out))
+	for _, want := range []string{"three nodes, one client", "increments beside them", "select, JavaScript", "idle socket"} {
 		if !strings.Contains(out.String(), want) {
-			t.Errorf("the table lacks %q:\n%s", want, &out)
+			t.Errorf("the results lack %q:\n%s", want, &out)
 		}
 	}
 }
 
-// An httpLoad counts successful responses. It fails on any other status, except for a limited number
-// of 503 and 504 responses.
-func TestLoad(t *testing.T) {
-	responded := 0
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/bad" {
-			http.Error(w, "no", http.StatusServiceUnavailable)
+func TestRollingRestartRewindsNoTick(t *testing.T) {
+	// A starved node can lose an election. That is a failover, which may rewind, so the run is repeated.
+	for attempt := 1; ; attempt++ {
+		s := newSession(t, 0.12)
+		must(t, setUpRestart(t.Context(), s))
+		must(t, s.trials[0].run(t.Context(), s.options))
+		ticks := s.trials[0].rounds[0].samples[0]
+		if ticks.failed == 0 && len(ticks.latencies) > 0 {
 			return
 		}
-		responded++
-		w.Write([]byte(strings.Repeat("x", responded)))
-	}))
-	defer server.Close()
-	address := server.Listener.Addr().String()
-
-	good := httpLoad{addresses: []string{address}, clients: 1, path: func(int, int) string { return "/good" }}
-	result, err := good.run(t.Context(), 20*time.Millisecond)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(result.latencies) == 0 || len(result.latencies) != responded || result.rate <= 0 {
-		t.Errorf("%d latencies at %v/s, want %d", len(result.latencies), result.rate, responded)
-	}
-	bad := httpLoad{addresses: []string{address}, clients: 1, path: func(int, int) string { return "/bad" }}
-	if _, err := bad.run(t.Context(), time.Minute); err == nil || !strings.Contains(err.Error(), "503") {
-		t.Errorf("load that is rejected = %v, want an error with the status", err)
-	}
-	bad.unavailable = 3
-	if _, err := bad.run(t.Context(), time.Minute); err == nil {
-		t.Error("the load succeeded with more 503 responses than it tolerates")
-	}
-	bad.unavailable = 1 << 30
-	if result, err := bad.run(t.Context(), 20*time.Millisecond); err != nil || result.unavailable == 0 || len(result.latencies) != 0 {
-		t.Errorf("load that may be rejected: %d rejected, %d done, %v", result.unavailable, len(result.latencies), err)
+		failovers := sum(t, s.servers, metricEnded) - sum(t, s.servers, metricHandedOver)
+		for _, node := range s.servers {
+			failovers += node.failovers
+		}
+		if failovers == 0 || attempt == 3 {
+			t.Fatalf("%d ticks advanced and %d were rewound, with %d failovers", len(ticks.latencies), ticks.failed, failovers)
+		}
+		must(t, s.close())
 	}
 }
 
-func TestMedian(t *testing.T) {
-	for _, test := range []struct {
-		values []float64
-		want   float64
-	}{{nil, 0}, {[]float64{3}, 3}, {[]float64{9, 1, 5}, 5}} {
-		if got := median(test.values); got != test.want {
-			t.Errorf("median(%v) = %v, want %v", test.values, got, test.want)
-		}
+// No shard loses its leader while JavaScript objects loop forever on every node.
+func TestHogs(t *testing.T) {
+	if *hogs == 0 {
+		t.Skip("needs an idle machine; run make hogs")
 	}
+	s := newSession(t, 1)
+	bundle, err := s.bundle(t.Context(), "")
+	must(t, err)
+	nodes, err := s.startCluster(t.Context(), "--script", bundle)
+	must(t, err)
+	const lost = "holdfast_leaderships_lost_total"
+	s.slice = 4 * time.Second
+	increments := s.add(nodes, requests("increments", nodes, 8, 0, incrementPath, manyObjects))
+	must(t, increments.run(t.Context(), s.options))
+	before := sum(t, nodes, lost)
+
+	looping, stop := context.WithCancel(t.Context())
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	defer stop()
+	for i := range *hogs {
+		calls.Go(func() {
+			loadclient.Fetch(looping, http.MethodPost, fmt.Sprintf("http://%s/Hog/%d", nodes.address(i), i), "", 0)
+		})
+	}
+	must(t, increments.run(t.Context(), s.options))
+	if after := sum(t, nodes, lost); after != before {
+		t.Errorf("%d leaderships were lost", after-before)
+	}
+	p99 := func(round int) time.Duration { return quantile(increments.rounds[round].samples[0].latencies, 0.99) }
+	t.Logf("the p99 latency of a Go class is %v alone, and %v beside the loops", p99(0), p99(1))
 }
 
-func TestMedianInterval(t *testing.T) {
-	for n, want := range map[int][2]float64{0: {}, 5: {}, 6: {1, 6}, 20: {6, 15}, 30: {10, 21}} {
-		var values []float64
-		for i := range n {
-			values = append(values, float64(n-i))
-		}
-		if low, high, ok := medianInterval(values); [2]float64{low, high} != want || ok != (n > 5) {
-			t.Errorf("medianInterval of 1 to %d = %v, %v, %t, want %v", n, low, high, ok, want)
-		}
+// A database survives a crash, an export and an import. SQLite's lock-byte page is at 1,024 MiB.
+func TestLargeDatabase(t *testing.T) {
+	if *databaseMiB == 0 {
+		t.Skip("needs much disk space; run make sql-large")
 	}
+	s := newSession(t, 1)
+	node, err := s.startNode(t.Context(), nil)
+	must(t, err)
+	call := func(method string) { must(t, callEach(t.Context(), node, goRowStore+method, 0, 1)) }
+	sql := func(args ...string) {
+		must(t, s.command(t.Context(), append([]string{"sql", "--admin", node[0].adminAddr}, args...)...))
+	}
+	call("create")
+	for range *databaseMiB / 4 {
+		call("grow")
+	}
+	must(t, node.kill())
+	must(t, node[0].restart(t.Context()))
+	call("select")
+	file := filepath.Join(s.dir, "large.sqlite")
+	sql("export", "GoRowStore", "0", file)
+	if info, err := os.Stat(file); err != nil || info.Size() < int64(*databaseMiB)<<20 {
+		t.Fatalf("the export is %v, %v, want at least %d MiB", info, err, *databaseMiB)
+	}
+	sql("import", "GoRowStore", "0", file, "--replace")
+	call("insert")
+	sql("check")
 }

@@ -2,139 +2,92 @@ package main
 
 import (
 	"context"
-	"errors"
+	"crypto/rand"
+	"encoding/json"
 	"fmt"
-	"math"
-	"slices"
-	"strconv"
-	"strings"
-	"sync/atomic"
 	"time"
 
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
-// restartResult describes a rolling restart as the players saw it.
-type restartResult struct {
-	pauses    []time.Duration // for each player and restart, the longest time between two ticks
-	rewinds   int             // ticks whose number was not above that of the player's previous tick
-	failovers int             // ownerships that ended without a handover
+// setUpRestart restarts each of three nodes in turn while rooms play. The players of each room are
+// spread over all nodes, so each restart moves rooms and also closes sockets.
+func setUpRestart(ctx context.Context, s *session) error {
+	nodes, err := s.startCluster(ctx)
+	if err != nil {
+		return err
+	}
+	connect := func(ctx context.Context, i int) (client, error) {
+		p := &spectator{nodes: nodes, node: i, path: playerPath("GoRoom", i) + "&" + actor.SessionParameter + "=" + rand.Text()}
+		return p, p.do(ctx, 0)
+	}
+	s.add(nodes, load{name: "ticks; a rewound one fails", clients: s.scaled(50) * playersPerRoom, connect: connect}).during = nodes.rollingRestart
+	return nil
 }
 
-func measureRestart(ctx context.Context, o options, dir string, t *resultTable) error {
-	if !slices.Contains(strings.Split(o.roomRows, ","), "restart") {
-		return nil
-	}
-	r, err := rollingRestart(ctx, o, dir, clusterRooms)
-	if err != nil {
-		return fmt.Errorf("rolling restart: %w", err)
-	}
-	for _, row := range [][3]string{
-		{"rewound ticks", strconv.Itoa(r.rewinds), "0"},
-		{"unplanned failovers", strconv.Itoa(r.failovers), "0"},
-		{"longest time between two ticks, p50", duration(median(r.pauses)), "-"},
-		{"longest time between two ticks, p99", duration(quantile(r.pauses, 0.99)), "< 200 ms"},
-	} {
-		t.add(resultRow{name: "rolling restart: " + row[0], holdfast: row[1], other: "-", ratio: "-", goal: row[2]})
+func (n processCluster) rollingRestart(ctx context.Context) error {
+	for _, node := range n {
+		if err := node.restart(ctx); err != nil {
+			return err
+		}
+		if err := n.waitSettled(ctx); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// rollingRestart restarts each of three nodes in turn while rooms play. The players of each room are
-// spread over all nodes, so each restart moves rooms and also closes sockets.
-func rollingRestart(ctx context.Context, o options, dir string, rooms int) (result restartResult, err error) {
-	nodes, err := startNodes(ctx, o, dir, o.shards)
-	if err != nil {
-		return result, err
-	}
-	defer func() { err = errors.Join(err, nodes.stop()) }()
-	var addresses atomic.Pointer[[]string]
-	addresses.Store(new(nodes.addresses()))
-	all, stop := startPlayers(ctx, rooms, func() []string { return *addresses.Load() })
-	defer stop()
-	if _, err := awaitTicks(ctx, all); err != nil {
-		return result, err
-	}
-	for i, node := range nodes {
-		failovers, err := stopAndCountFailovers(ctx, node)
-		if err != nil {
-			return result, err
-		}
-		result.failovers += failovers
-		if node, err = start(ctx, nil, node.cmd.Path, node.cmd.Args[1:]...); err != nil {
-			return result, err
-		}
-		nodes[i] = node
-		addresses.Store(new(nodes.addresses()))
-		if err := nodes.waitBalanced(ctx); err != nil {
-			return result, err
-		}
-		pauses, err := awaitTicks(ctx, all)
-		if err != nil {
-			return result, err
-		}
-		result.pauses = append(result.pauses, pauses...)
-	}
-	for _, node := range nodes {
-		failovers, err := countFailovers(ctx, node)
-		if err != nil {
-			return result, err
-		}
-		result.failovers += failovers
-	}
-	result.rewinds = countRewinds(all)
-	return result, nil
+// spectator receives one tick per operation and sends nothing, so only the runtime can restart its room's
+// loop. When its socket closes, it resumes its session on the next node.
+type spectator struct {
+	nodes  processCluster
+	node   int
+	path   string
+	socket *websocket.Conn // nil while disconnected
+	tick   int
 }
 
-// waitBalanced waits until every shard has an owner, and every node owns at least half of its share.
-func (n processCluster) waitBalanced(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, formTimeout)
+func (p *spectator) do(ctx context.Context, _ int) error {
+	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
-	for {
-		shards, err := n[:1].sum(ctx, metricShards)
-		if err != nil {
-			return err
-		}
-		owned, err := n.metric(ctx, metricOwned)
-		if err != nil {
-			return err
-		}
-		total := 0.0
-		for _, count := range owned {
-			total += count
-		}
-		if total == shards && slices.Min(owned) >= math.Floor(shards/members/2) {
-			return nil
-		}
-		if !retry.Sleep(ctx, scrapePause) {
-			return fmt.Errorf("the nodes own %v of %v shards: %w", owned, shards, context.Cause(ctx))
+	data, err := p.receive(ctx)
+	for ; err != nil; data, err = p.receive(ctx) {
+		p.close()
+		p.socket, p.node = nil, p.node+1
+		if !retry.Sleep(ctx, 10*time.Millisecond) {
+			return fmt.Errorf("%s receives no ticks: %w", p.path, err)
 		}
 	}
+	var world struct {
+		Tick int `json:"tick"`
+	}
+	if err := json.Unmarshal(data, &world); err != nil {
+		return err
+	}
+	previous := p.tick
+	if p.tick = world.Tick; p.tick <= previous {
+		return errFailed
+	}
+	return nil
 }
 
-// stopAndCountFailovers stops a node gracefully, and returns its last count of failovers.
-func stopAndCountFailovers(ctx context.Context, node *process) (failovers int, err error) {
-	stopped := make(chan error, 1)
-	go func() { stopped <- node.stop() }()
-	for {
-		if count, err := countFailovers(ctx, node); err == nil { // fails once the admin listener has closed
-			failovers = count
-		}
-		select {
-		case err := <-stopped:
-			return failovers, err
-		case <-time.After(scrapePause):
+func (p *spectator) receive(ctx context.Context) (data []byte, err error) {
+	if p.socket == nil {
+		if p.socket, err = dialSocket(ctx, p.nodes.address(p.node), p.path); err != nil {
+			return nil, err
 		}
 	}
+	deadline, _ := ctx.Deadline()
+	_ = p.socket.SetReadDeadline(deadline) // a failure shows up in the read
+	_, data, err = p.socket.ReadMessage()
+	return data, err
 }
 
-func countFailovers(ctx context.Context, node *process) (failovers int, err error) {
-	text, err := node.get(ctx, "/metrics")
-	for line := range strings.Lines(string(text)) {
-		if rest, ok := strings.CutPrefix(line, "holdfast_ownerships_ended_total{"); ok && !strings.Contains(rest, "handed_over") {
-			count, _ := strconv.Atoi(strings.TrimSpace(rest[strings.LastIndexByte(rest, ' '):]))
-			failovers += count
-		}
+func (p *spectator) close() {
+	if p.socket != nil {
+		_ = p.socket.Close()
 	}
-	return failovers, err
 }

@@ -1,10 +1,10 @@
-// JavaScript versions of the built-in Counter and ChatRoom, with only what the benchmarks use.
+// JavaScript versions of Counter, ChatRoom and the RowStore of ../node, with only what the benchmarks use.
 import { DurableObject } from "cloudflare:workers";
 
 export class Counter extends DurableObject {
-  async fetch(request) {
+  async fetch() {
     this.value ??= await this.ctx.storage.get("value") ?? 0;
-    if (request.method === "POST") await this.ctx.storage.put("value", ++this.value);
+    await this.ctx.storage.put("value", ++this.value);
     return Response.json({ value: this.value });
   }
 }
@@ -21,6 +21,18 @@ export class ChatRoom extends DurableObject {
     const message = JSON.stringify({ ...JSON.parse(text), id: crypto.randomUUID(), timestamp: Date.now() });
     await this.ctx.storage.put({ number, [`message-${number}`]: message });
     for (const socket of this.ctx.getWebSockets()) socket.send(message);
+  }
+}
+
+const text = "0123456789".repeat(10);
+
+export class RowStore extends DurableObject {
+  fetch({ url }) {
+    const { sql } = this.ctx.storage;
+    if (url.endsWith("/select")) return new Response(sql.exec("SELECT text FROM rows WHERE id = 1").one().text);
+    if (url.endsWith("/insert")) sql.exec("INSERT INTO rows (text) VALUES (?)", text);
+    else sql.exec("CREATE TABLE IF NOT EXISTS rows (id INTEGER PRIMARY KEY, text TEXT); REPLACE INTO rows VALUES (1, ?)", text);
+    return new Response("");
   }
 }
 

@@ -1,4 +1,4 @@
-// Package gameloop is the example of docs/guides/game-loop.md. `make bench-rooms` measures it.
+// Package gameloop is the example of docs/guides/game-loop.md. `make bench BENCH=rooms` measures it.
 package gameloop
 
 import (
