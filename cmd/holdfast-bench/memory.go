@@ -15,7 +15,7 @@ func measureMemory(ctx context.Context, s *session) error {
 		name, path, goPath string
 		count              int
 	}{
-		{"idle object", "/Counter/%d/increment", incrementPath, 10_000},
+		{"idle object", "/Counter/%d/increment", incrementPath, 3000},        // workerd keeps three files open for each
 		{"open database", "/RowStore/%d/create", goRowStore + "create", 400}, // so few that a node keeps all open
 	} {
 		node, err := s.startNode(ctx, environment, "--idle-timeout=1h")
