@@ -603,7 +603,8 @@ func (c Config) nodeConfig() *node.Config {
 	}
 	n.HTTP.BodyBytes = l.BodyBytes
 	n.HTTP.Rates = transport.RateLimits{
-		Identity: transport.ClientLimits(l.Rates.Identity), Anonymous: transport.ClientLimits(l.Rates.Anonymous), AuthFailures: l.Rates.AuthFailures,
+		Identity: transport.ClientLimits(l.Rates.Identity), Anonymous: transport.ClientLimits(l.Rates.Anonymous),
+		AuthFailures: l.Rates.AuthFailures,
 	}
 	if k := c.Cluster; k != nil {
 		n.Cluster.Network = &cluster.Network{
@@ -612,7 +613,8 @@ func (c Config) nodeConfig() *node.Config {
 		}
 		n.Peers = &node.PeerConfig{
 			Listener: node.Listener{Addr: k.PeerAddr, Open: p.PeerListener}, Dial: p.Dial,
-			ClusterKey: k.Key.credentials(), Certificates: k.Certificates.credentials(), AdvertiseHost: k.AdvertiseHost, AdvertiseURL: k.AdvertiseURL,
+			ClusterKey: k.Key.credentials(), Certificates: k.Certificates.credentials(),
+			AdvertiseHost: k.AdvertiseHost, AdvertiseURL: k.AdvertiseURL,
 		}
 	}
 	if r := c.Restore; r != nil {

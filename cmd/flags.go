@@ -155,7 +155,8 @@ func (c *serveConfig) loadKeys(cluster *holdfast.ClusterConfig) (err error) {
 		}
 	}
 	if c.peerCert != "" {
-		if cluster.Certificates, err = holdfast.LoadCertificates(holdfast.TLSFiles{Cert: c.peerCert, Key: c.peerKey}, c.peerCA, c.peerHost); err != nil {
+		files := holdfast.TLSFiles{Cert: c.peerCert, Key: c.peerKey}
+		if cluster.Certificates, err = holdfast.LoadCertificates(files, c.peerCA, c.peerHost); err != nil {
 			return fmt.Errorf("--peer-cert, --peer-key, --peer-ca, --peer-host: %w", err)
 		}
 	}

@@ -248,7 +248,7 @@ func (s InvocationScope) Complete(ctx context.Context, succeeded bool) {
 
 // WithCallChain returns a context whose calls through holdfast.Object continue the call chain of the running
 // event. It returns base unless the event of ctx holds the gate.
-func (s *State) WithCallChain(base, ctx context.Context) context.Context { //nolint:revive // both are contexts
+func (s *State) WithCallChain(base, ctx context.Context) context.Context {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
 	ev, err := s.act.holderLocked(ctx)

@@ -95,7 +95,8 @@ func (t *writeThrottle) mayRun(ev *event) bool {
 	if ev.progress.state == eventQueued {
 		size = ev.size
 	}
-	if _, draining := act.gate.mailbox.draining.holding(); !draining && act.gate.mailbox.sections == nil { // a drain or critical section has a deadline
+	// A drain or critical section has a deadline.
+	if _, draining := act.gate.mailbox.draining.holding(); !draining && act.gate.mailbox.sections == nil {
 		size = max(size, act.load.expected)
 	}
 	if size >= largeBytes {

@@ -65,7 +65,8 @@ const tracedBackground = 30 * time.Second
 // and chains of timers can outlive their handler by days, so they then belong to no trace.
 func (inv *invocation) traceIn(ev *event) *invocationTrace {
 	t := inv.trace.Load()
-	if t == nil || t.returned.Load() && !ev.isHandler() && (ev.progress.ofTick || ev.act.host.runners.now()-ev.progress.since > tracedBackground) {
+	if t == nil || t.returned.Load() && !ev.isHandler() &&
+		(ev.progress.ofTick || ev.act.host.runners.now()-ev.progress.since > tracedBackground) {
 		return nil
 	}
 	return t

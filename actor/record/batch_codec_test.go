@@ -259,7 +259,7 @@ func TestDecodeBatchAllocatesInProportion(t *testing.T) {
 func withoutSkipped(data []byte) []byte {
 	const count = 1 + len(actor.ID{})
 	known := bytes.Clone(data[:count+1])
-	for r := (field.NewReader(data[count+1:])); r.Len() > 0; {
+	for r := field.NewReader(data[count+1:]); r.Len() > 0; {
 		before := data[len(data)-r.Len():]
 		if s, _ := nextSection(&r); s&sectionOptional != 0 {
 			known[count]--

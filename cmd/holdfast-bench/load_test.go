@@ -50,10 +50,10 @@ func TestLoad(t *testing.T) {
 
 // The ratio compares within each round, so a disturbance that affects both builds cancels out.
 func TestSummarize(t *testing.T) {
-	withCPU := func(cpu ...time.Duration) *trial {
+	withCPU := func(milliseconds ...int) *trial {
 		var t trial
-		for _, c := range cpu {
-			t.rounds = append(t.rounds, round{time.Second, c * time.Millisecond, []sample{{[]time.Duration{1, 2}, 1}}})
+		for _, c := range milliseconds {
+			t.rounds = append(t.rounds, round{time.Second, time.Duration(c) * time.Millisecond, []sample{{[]time.Duration{1, 2}, 1}}})
 		}
 		return &t
 	}

@@ -24,7 +24,8 @@ func setUpRestart(ctx context.Context, s *session) error {
 		p := &spectator{nodes: nodes, node: i, path: playerPath("GoRoom", i) + "&" + actor.SessionParameter + "=" + rand.Text()}
 		return p, p.do(ctx, 0)
 	}
-	s.add(nodes, load{name: "ticks; a rewound one fails", clients: s.scaled(50) * playersPerRoom, connect: connect}).during = nodes.rollingRestart
+	ticks := load{name: "ticks; a rewound one fails", clients: s.scaled(50) * playersPerRoom, connect: connect}
+	s.add(nodes, ticks).during = nodes.rollingRestart
 	return nil
 }
 

@@ -124,7 +124,8 @@ func (e *Endpoint) call(ctx context.Context, request Request, into any) (err err
 			return err
 		}
 	}
-	r, err := http.NewRequestWithContext(ctx, request.Method, "http://"+net.JoinHostPort(request.Node, "0")+request.Path, bytes.NewReader(body))
+	target := "http://" + net.JoinHostPort(request.Node, "0") + request.Path
+	r, err := http.NewRequestWithContext(ctx, request.Method, target, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

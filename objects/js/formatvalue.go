@@ -18,10 +18,10 @@ const formatTimeout = 10 * time.Second
 // A value that JSON lacks becomes an object with the property "$type", such as {"$type":"Set","values":[1]}. An
 // object that occurs twice is repeated, unless it contains itself. FormatValue returns nil if the value is invalid
 // or exceeds a limit; tooLarge reports that the limit is its size. No code of a script runs.
-func (r *Runtime) FormatValue(stored []byte, limit, depth int) (value json.RawMessage, tooLarge bool) {
+func (rt *Runtime) FormatValue(stored []byte, limit, depth int) (value json.RawMessage, tooLarge bool) {
 	deadline := time.Now().Add(formatTimeout)
 	vm, err := engine.New(engine.Config{
-		MemoryLimit: r.cfg.MemoryBytes, Scheduler: r.scheduler, Interrupt: func() bool { return time.Now().After(deadline) },
+		MemoryLimit: rt.cfg.MemoryBytes, Scheduler: rt.scheduler, Interrupt: func() bool { return time.Now().After(deadline) },
 	})
 	if err != nil {
 		return nil, false

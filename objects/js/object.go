@@ -243,7 +243,9 @@ type savingObject struct{ *object }
 
 // BeforeDeactivate implements actor.BeforeDeactivateHandler.
 func (o savingObject) BeforeDeactivate(ctx context.Context, reason actor.DeactivationReason) error {
-	return o.deliver(ctx, beforeDeactivateMethod, func() ([]engine.Value, error) { return []engine.Value{o.vm.js.String(string(reason))}, nil })
+	return o.deliver(ctx, beforeDeactivateMethod, func() ([]engine.Value, error) {
+		return []engine.Value{o.vm.js.String(string(reason))}, nil
+	})
 }
 
 var _ interface {

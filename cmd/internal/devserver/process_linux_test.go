@@ -16,7 +16,8 @@ func TestCloseWaitsForGracefulShutdown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster := &localCluster{out: io.Discard, running: make([]*localnode.Process, 2), started: true, newCommand: func(int) *exec.Cmd { return node }}
+	cluster := &localCluster{out: io.Discard, running: make([]*localnode.Process, 2), started: true}
+	cluster.newCommand = func(int) *exec.Cmd { return node }
 	if err := cluster.toggle(1); err != nil {
 		t.Fatal(err)
 	}
