@@ -2,10 +2,13 @@ package raftlib
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // NewLogger returns a Raft logger that writes to log. Info and warning messages become debug
@@ -22,7 +25,7 @@ type slogSink struct{ log *slog.Logger }
 // Accept implements hclog.SinkAdapter. Keys become snake case.
 func (r *slogSink) Accept(_ string, level hclog.Level, text string, args ...any) {
 	to := slog.LevelDebug
-	if level >= hclog.Error && !isPeerError(text) {
+	if level >= hclog.Error && !isPeerError(text) && !needsSnapshot(text, args) {
 		to = slog.LevelError
 	}
 	if !r.log.Enabled(context.Background(), to) {
@@ -49,4 +52,12 @@ func isPeerError(text string) bool {
 	default:
 		return false
 	}
+}
+
+// needsSnapshot reports whether the message only says that a follower needs a snapshot, as every new replica does.
+func needsSnapshot(text string, args []any) bool {
+	return text == "failed to get log" && slices.ContainsFunc(args, func(arg any) bool {
+		err, _ := arg.(error)
+		return errors.Is(err, raft.ErrLogNotFound)
+	})
 }
