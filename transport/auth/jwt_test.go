@@ -270,3 +270,11 @@ func FuzzJWKS(f *testing.F) {
 		}
 	})
 }
+
+func TestJWKSIgnoresCertificates(t *testing.T) {
+	const key = `"kty":"OKP","crv":"Ed25519","x":"AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE"`
+	set, err := parseJWKS(`{"keys":[{` + key + `,"x5t":"a=","x5c":["-----BEGIN"]},{"kty":"RSA","kid":"bad"}]}`)
+	if err != nil || len(set.public) != 1 || len(set.invalid) != 1 {
+		t.Errorf("parseJWKS = %+v, %v, want one usable key and one invalid", set, err)
+	}
+}

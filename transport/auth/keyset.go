@@ -8,16 +8,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/go-jose/go-jose/v4"
 )
 
 // keySet holds the keys that verify signatures: one shared secret, or public keys. It is immutable.
 type keySet struct {
-	secret []byte
-	public []publicKey
+	secret  []byte
+	public  []publicKey
+	invalid []error // why keys of a JWKS could not be decoded
 }
 
 type publicKey struct {
@@ -54,8 +57,9 @@ func parseJWKS(text string) (*keySet, error) {
 	}
 	set := &keySet{}
 	for _, encoded := range document.Keys {
-		var k jose.JSONWebKey
-		if k.UnmarshalJSON(encoded) != nil {
+		k, err := decodeJWK(encoded)
+		if err != nil {
+			set.invalid = append(set.invalid, err)
 			continue
 		}
 		key := k.Public().Key
@@ -70,10 +74,29 @@ func parseJWKS(text string) (*keySet, error) {
 	return set, nil
 }
 
-// jwksParser returns parseJWKS with an error in the log for a set that verifies no token.
+// decodeJWK ignores a key's certificates and their thumbprints. They are not needed, and some issuers get them wrong.
+func decodeJWK(encoded []byte) (k jose.JSONWebKey, err error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(encoded, &fields); err != nil {
+		return k, err
+	}
+	maps.DeleteFunc(fields, func(name string, _ json.RawMessage) bool { return strings.HasPrefix(name, "x5") })
+	if encoded, err = json.Marshal(fields); err == nil {
+		err = k.UnmarshalJSON(encoded)
+	}
+	if err != nil {
+		return k, fmt.Errorf("key %.100s: %w", fields["kid"], err)
+	}
+	return k, nil
+}
+
+// jwksParser returns parseJWKS with a warning in the log for invalid keys, and an error for a set that verifies no token.
 func jwksParser(log *slog.Logger) func(text string) (*keySet, error) {
 	return func(text string) (*keySet, error) {
 		set, err := parseJWKS(text)
+		if err == nil && len(set.invalid) > 0 {
+			log.Warn("skipped keys of the JWKS that cannot be decoded", "count", len(set.invalid), "first", set.invalid[0])
+		}
 		if err == nil && len(set.public) == 0 {
 			log.Error("the JWKS has no usable signing key; rejecting all tokens",
 				"want", "RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519")
