@@ -22,6 +22,10 @@ const (
 	// backgroundGrace is how long a drain waits for work that a handler or tick has started, counted from
 	// that start. It is short, because new events wait meanwhile.
 	backgroundGrace = 400 * time.Millisecond
+	// lastAttempt is how long a handover may hold back the events of a whole shard, to let slow handlers finish. It
+	// does not wait for those that have run for endlessHandler, such as streams.
+	lastAttempt    = 2 * time.Second
+	endlessHandler = 10 * time.Second
 	// endingTime is the last part of a shutdown, in which interrupted handlers can return.
 	endingTime = 250 * time.Millisecond
 )
@@ -74,10 +78,9 @@ func (d *drain) try(ctx context.Context) (stopped bool) {
 // force makes the last attempt. It stops when ctx ends, even if that interrupts handlers.
 func (d *drain) force(ctx context.Context) {
 	d.setStage(drainDraining)
-	if d.stopWhenIdle(ctx) {
-		return
+	if !d.stopWhenIdle(ctx) {
+		d.setStage(drainStopped)
 	}
-	d.setStage(drainStopped)
 	if !errors.Is(ctx.Err(), context.Canceled) {
 		d.warnUnfinished()
 	}
@@ -119,7 +122,7 @@ func (d *drain) stopWhenIdle(ctx context.Context) bool {
 		d.mu.Lock()
 		admitted := d.admitted
 		d.mu.Unlock()
-		if !d.await(ctx, (*activation).hasWorkLocked) {
+		if !d.await(ctx, d.hasWorkLocked) {
 			return false
 		}
 		// A call may have reached an activation that await had already seen idle.
@@ -384,12 +387,15 @@ func (g *inputGate) hasHandler() bool {
 }
 
 // hasWorkLocked is the drainCondition of an activation that cannot stop yet.
-func (act *activation) hasWorkLocked() (busy bool, atMost time.Duration) {
-	g := &act.gate
+func (d *drain) hasWorkLocked(act *activation) (busy bool, atMost time.Duration) {
+	g, now := &act.gate, act.host.runners.now()
+	finite := func(ev *event) bool { return ev.isHandler() && now-ev.progress.since < endlessHandler }
+	if d.reason == actor.ReasonMove && g.open.any((*event).isHandler) && !g.open.any(finite) && !slices.ContainsFunc(g.mailbox.waiting.all(), finite) {
+		return !act.outputs.idle(), 0
+	}
 	if g.holder != nil || g.mailbox.waiting.len() > 0 || g.hasHandler() || !act.outputs.idle() {
 		return true, 0
 	}
-	now := act.host.runners.now()
 	for ev := range g.open.all() {
 		atMost = max(atMost, ev.graceLeft(now))
 	}

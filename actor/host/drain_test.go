@@ -71,6 +71,26 @@ func TestDrain(t *testing.T) {
 	}
 }
 
+// Overlapping slow handlers and a stream leave no moment to stop. The last attempt interrupts only the stream.
+func TestLastAttemptOfAHandover(t *testing.T) {
+	inBubble(t, gameOptions{}.class(), func(b *testNode) {
+		b.StartCall(b.thing, "GET", "/yield?30s", "")
+		sleep(10 * time.Second)
+		var clients sync.WaitGroup
+		for at := time.Duration(0); at < 5*time.Second; at += 400 * time.Millisecond {
+			clients.Go(func() { sleep(at); b.get("/yield?1500ms") })
+		}
+		ctx, cancel := context.WithTimeout(b.t.Context(), 9*time.Second) // 2 s of it are for BeforeDeactivate
+		defer cancel()
+		began := time.Now()
+		b.leave(ctx)
+		want(t, "the time of the stop", time.Since(began), 6300*time.Millisecond)
+		b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
+		clients.Wait()
+		sleep(20 * time.Second)
+	})
+}
+
 // The handlers of two draining objects call each other's object. Even a last attempt interrupts none.
 func TestDrainsDoNotWaitForEachOther(t *testing.T) {
 	for _, offset := range []time.Duration{0, 30 * time.Millisecond, 120 * time.Millisecond} {

@@ -77,7 +77,7 @@ func (s *ShardOwnership) Leave(ctx context.Context, shard uint32) {
 	s.drains.swap(shard, d)
 	draining, cancel := d.reserveForBeforeDeactivate(ctx)
 	defer cancel()
-	trying, cancel := reserveTime(draining, slowHandler) // the whole shard waits during the last attempt
+	trying, cancel := reserveTime(draining, lastAttempt)
 	defer cancel()
 	if !d.try(trying) {
 		d.force(draining)
