@@ -78,11 +78,12 @@ func TestStatusNamesNodeWithoutBackup(t *testing.T) {
 		t.Errorf("verify of a current backup exits with %d: %s", code, errs)
 	}
 	c.nodes[2].stop(t, syscall.SIGTERM)
-	c.args[2] = append(c.args[2], "--backup-to=")
+	c.args[2] = append(c.args[2], "--backup-to=", "--builtin-classes=Counter")
 	c.start(t, 2)
 	await(t, "the problem", func() error {
 		const want = `node node-3: the setting "backup-to" differs from that of node-1, node-2`
-		if _, out, _ := command(t, nil, "status", "--admin", c.nodes[0].adminURL); !strings.Contains(out, want) {
+		if _, out, _ := command(t, nil, "status", "--admin", c.nodes[0].adminURL); !strings.Contains(out, want) ||
+			!strings.Contains(out, `"builtin-classes" differs`) {
 			return errors.New(out)
 		}
 		if code, out, errs := command(t, nil, "backup", "verify", location, "--max-age", "5s"); code != 1 || !strings.Contains(errs, "older than 5s") {

@@ -53,6 +53,7 @@ func (e *demoExtension) Configure(config *holdfast.Config) (cmd.RunningExtension
 		return nil, err
 	}
 	config.Classes = selected
+	config.SharedSettings = map[string]string{"builtin-classes": fmt.Sprint(slices.Sorted(maps.Keys(selected)))}
 	if !enabled {
 		return e.Extension.Configure(config)
 	}

@@ -3,6 +3,7 @@ package javascript
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"slices"
@@ -72,9 +73,11 @@ func (e *extension) Configure(config *holdfast.Config) (cmd.RunningExtension, er
 		return nil, err
 	}
 	options := deployments.ScriptHostOptions{FetchAllow: allow, ReloadTimeout: e.reloadTimeout}
-	config.SharedSettings = map[string]string{
+	settings := map[string]string{
 		"script": fmt.Sprint(e.bundleFile != ""), "js-fetch-allow": fmt.Sprint(slices.Sorted(slices.Values(e.fetchAllow))),
 	}
+	maps.Copy(settings, config.SharedSettings)
+	config.SharedSettings = settings
 	if e.bundleFile != "" {
 		return attachment(deployments.NewFileWatcher(config, options, e.bundleFile))
 	}
