@@ -35,6 +35,7 @@ type benchmark struct {
 func benchmarks() []benchmark {
 	return []benchmark{
 		{"writes", "durable increments on one node and on three", setUpWrites},
+		{"transfers", "durable calls between objects against increments, on three nodes", setUpTransfers},
 		{"chat", "stored chat messages in small rooms on three nodes", setUpChat},
 		{"fanout", "broadcasts to one large room", setUpFanOut},
 		{"rooms", "20 Hz game rooms, and the latency of writes beside them", setUpRooms},

@@ -1,4 +1,4 @@
-// Command node is the program that holdfast-bench measures. It adds a class that uses SQL, and the room
+// Command node is the program that holdfast-bench measures. It adds classes that use SQL and durable calls, and the room
 // of the game loop guide, to the built-in classes and JavaScript.
 package main
 
@@ -19,6 +19,7 @@ import (
 func main() {
 	classes := objects.Classes()
 	classes["GoRoom"], classes["GoRowStore"] = gameloop.Class(), actor.Class{New: newRowStore}
+	classes["GoAccount"] = accountClass()
 	cmd.Main(cmd.Program{Name: "node", Classes: classes, Extend: javascript.Extend})
 }
 
