@@ -70,7 +70,7 @@ type Failure[In any] struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
 	// Unknown reports that the method may have had an effect. If it is false, the method has neither
-	// written nor made a call, and never will.
+	// written nor made a call, and work that it has left running cannot write.
 	Unknown bool `json:"unknown"`
 }
 

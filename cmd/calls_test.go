@@ -44,13 +44,16 @@ func TestCallCommands(t *testing.T) {
 	for i := range senders {
 		n.put(fmt.Sprint(i), "bob")
 	}
-	for n.want(0, "", "calls list --state pending") != "OBJECT CALL STATE TO METHOD TIME ATTEMPTS ERROR" { //nolint:revive // each command waits for the node
+	delivered := func() {
+		for strings.Contains(n.want(0, "", "calls list --state pending"), "pending") { //nolint:revive // each command waits for the node
+		}
 	}
+	delivered()
 	list := n.want(0, `ann \S+ scheduled alarm birthday gift .* ann \S+ dead arena/Player bob gift .* closed: Not \\u001b\[2Jtoday\.$`,
 		"calls list P ann --limit 1 --all")
 	id := regexp.MustCompile(`(\S+) dead`).FindStringSubmatch(list)[1]
 	n.want(0, `"argument": 5`, "calls list P ann -o json --call "+id)
-	n.want(0, `named alarms 1 durable calls 0`, "objects show P ann")
+	n.want(0, `named alarms 1 pending calls 0`, "objects show P ann")
 	n.want(exitFailure, "nothing was changed", "calls discard P ann --call "+id)
 	n.want(exitUsage, "--call or --state", "calls discard P ann")
 	n.want(exitUsage, "name an object", "calls discard --state pending")
@@ -63,6 +66,15 @@ func TestCallCommands(t *testing.T) {
 		<-received
 	}
 	n.want(0, "ERROR$", "calls list --state dead")
+
+	open.Store(false)
+	n.put("ann", "bob")
+	delivered()
+	if err := n.SetClasses(nil); err != nil { // the calls of a deleted class can still be discarded
+		t.Fatal(err)
+	}
+	n.want(0, "ann .* dead", "calls list P ann")
+	n.want(0, "Discarded calls: 1", "calls discard -y --state dead")
 }
 
 func TestDump(t *testing.T) {

@@ -254,7 +254,7 @@ func (r *objectReport) table() (t texttable.Table) {
 	}
 	t.Add("alarm", alarm)
 	t.Add("named alarms", r.NamedAlarms)
-	t.Add("durable calls", r.Calls)
+	t.Add("pending calls", r.Calls)
 	t.Add("sockets", r.Sockets)
 	t.Add("idempotency keys", r.IdempotencyKeys)
 	for _, e := range r.Errors {

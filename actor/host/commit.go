@@ -49,6 +49,7 @@ func (act *activation) seal(ev *event) {
 		return
 	}
 	ev.enforceDeferredLocked()
+	ev.enforceVoidLocked()
 	if act.lifecycle.ended() {
 		act.mu.Unlock()
 		return

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -226,13 +227,28 @@ func runAttempt(ctx context.Context, ev *event) {
 		a.Record(record.ProgressWritten)
 	}
 	needsCommit := a.End(err)
-	if err != nil && a.Retried() && !errors.Is(err, ErrReported) {
+	if err != nil && a.Retried() && !errors.Is(err, ErrReported) && act.host.calls.MayLog() {
 		act.log().WarnContext(ev.traceContext(), "a durable call or named alarm failed, and will be retried", "method", a.Method, "error", err)
 	}
 	if needsCommit {
 		act.emitLocked(gatedOutput{ev: ev, send: a.Finish})
 	} else {
 		a.Finish(nil)
+	}
+}
+
+// enforceVoidLocked ends the activation if the event continues a void attempt and has written. Ticks are exempt,
+// because they belong to the object. It may release the lock temporarily.
+func (ev *event) enforceVoidLocked() {
+	act := ev.act
+	if !ev.attempt.Void() || ev.progress.ofTick || act.lifecycle.ended() || !act.writes.ChangesObject() {
+		return
+	}
+	if ev.attributeWritesLocked(); slices.Contains(ev.effects.writers, ev.invocation) && len(ev.effects.writers) == 1 {
+		const advice = " has failed, and work that it left running has written; await that work before the method fails"
+		act.endAndUnlock(act.fault("write after a failed durable call", "the method "+ev.attempt.Method+advice, ""),
+			failureBlame{culprits: ev.attributionLocked()})
+		act.mu.Lock()
 	}
 }
 

@@ -308,6 +308,17 @@ func TestDurableCallOutcomes(t *testing.T) {
 			_ = errors.Join(appendNote(ctx, s, "x"), s.Storage().Sync(ctx))
 			panic("test")
 		}, 1, "x", "interrupted true"},
+		"refused before a timer writes": {func(ctx context.Context, s actor.State, _ int) error {
+			_, err := s.AfterFunc(ctx, time.Second, func(ctx context.Context) error { return appendNote(ctx, s, "x") })
+			return errors.Join(err, errRefusal)
+		}, 1, "", "no false"},
+		"retried before a timer writes": {func(ctx context.Context, s actor.State, run int) error {
+			write := func(ctx context.Context) error { return appendNote(ctx, s, "x") }
+			if _, err := s.AfterFunc(ctx, time.Millisecond, write); err != nil || run < 3 {
+				return errors.Join(err, errFails)
+			}
+			return nil
+		}, 3, "x", ""},
 		"expired": {func(context.Context, actor.State, int) error { return errFails }, -1, "", "expired false"},
 		"expired after a call": {func(ctx context.Context, s actor.State, _ int) error {
 			outside(ctx, s)
@@ -403,6 +414,44 @@ func TestSlowReceiversDelayNoOthers(t *testing.T) {
 		n.wantNotes("b", "fast")
 		advance(2 * time.Minute)
 		n.wantCalls("a", "")
+	})
+}
+
+func TestSlowMethodsDelayNoOtherSender(t *testing.T) {
+	withNotary(t, host.Config{}, func(n *notary) {
+		n.handle(func(ctx context.Context, s actor.State, text string) error {
+			if text == "slow" {
+				return s.Yield(ctx, func() { sleep(time.Minute) })
+			}
+			return appendNote(ctx, s, text)
+		})
+		for i := range 64 {
+			n.in(strconv.Itoa(i), func(ctx context.Context, s actor.State) { n.must(note.Send(ctx, s.Object("Thing", "b"), "slow")) })
+		}
+		advance(3 * time.Second)
+		n.send("b", "fast")
+		n.wantNotes("b", "fast")
+		advance(time.Minute)
+	})
+}
+
+// Dead letters of different activations are retried in the order in which they were sent, and do not flood the log.
+func TestRetriedDeadLettersKeepTheirOrder(t *testing.T) {
+	withNotary(t, host.Config{}, func(n *notary) {
+		n.handle(func(context.Context, actor.State, string) error { return errRefusal })
+		var sent []string
+		for i := range 100 {
+			sent = append(sent, strconv.Itoa(i))
+			n.in("a", func(ctx context.Context, s actor.State) { n.must(note.Send(ctx, s.Object("Thing", "b"), sent[i])) })
+			n.failover()
+			advance(time.Millisecond)
+		}
+		if lines := strings.Count(n.Log.String(), "dead letter"); lines == 0 || lines > 25 {
+			t.Errorf("%d warnings about 100 dead letters, want a few", lines)
+		}
+		n.onNote.Store(nil)
+		n.change(false)
+		n.wantNotes("b", strings.Join(sent, " "))
 	})
 }
 

@@ -27,8 +27,8 @@ type JobKind byte
 const (
 	JobAlarm   JobKind = 'a' // a Call to the object itself; the alarm's name follows in the key
 	JobCall    JobKind = 'c' // a Call that awaits delivery; the receiver and the number follow
-	JobDead    JobKind = 'd' // a Call that has failed and awaits an operator; the CallID follows
-	JobFailure JobKind = 'f' // a Call that has failed and awaits its failure method or a retry; the CallID follows
+	JobDead    JobKind = 'd' // a Call that has failed and awaits an operator; its time and ID follow
+	JobFailure JobKind = 'f' // a Call that has failed and awaits its failure method or a retry; its time and ID follow
 	JobRetry   JobKind = 'q' // the Retry of the calls to one receiver, which follows
 	JobReceipt JobKind = 'r' // a Receipt; the sender and the stream follow
 	JobStaged  JobKind = 's' // becomes a JobAlarm with AdminSwap, and is never due
@@ -55,7 +55,7 @@ func (k JobKey) Valid() bool {
 	case JobCall, JobReceipt:
 		return len(k) == peer+8
 	case JobDead, JobFailure:
-		return len(k) == 1+16
+		return len(k) == 1+3*8
 	case JobRetry:
 		return len(k) == peer
 	}
@@ -70,9 +70,9 @@ func (k JobKind) PeerKey(peer actor.ID, numbers ...uint64) JobKey {
 	return appendNumbers(append([]byte{byte(k)}, peer[:]...), numbers)
 }
 
-// CallKey returns the key of a JobDead or JobFailure.
-func (k JobKind) CallKey(id CallID) JobKey {
-	return appendNumbers([]byte{byte(k)}, []uint64{id.Stream, id.Number})
+// CallKey returns the key of a JobDead or JobFailure. Keys sort in the order in which the calls were sent.
+func (k JobKind) CallKey(c *Call) JobKey {
+	return appendNumbers([]byte{byte(k)}, []uint64{uint64(c.Time), c.ID.Number, c.ID.Stream})
 }
 
 func appendNumbers(key []byte, numbers []uint64) JobKey {

@@ -66,15 +66,15 @@ func (a *API) objectHandlers() map[string]admin.Operation {
 				return a.ClearIdempotencyKeys(r.Context(), a.object(r))
 			}),
 		"GET /object/calls": {
-			Role: data, Summary: "List an object's durable calls and named alarms", Do: a.atOwner(inspect.OpCalls),
+			Role: data, Summary: "List an object's durable calls and named alarms", Do: a.atSender(inspect.OpCalls),
 			Query: []admin.Parameter{state, call, limit, cursor}, Response: inspect.CallList{},
 		},
 		"POST /object/calls/retry": {
-			Role: operate, Summary: "Retry an object's calls", Do: a.atOwner(inspect.OpRetryCalls),
+			Role: operate, Summary: "Retry an object's calls", Do: a.atSender(inspect.OpRetryCalls),
 			Query: []admin.Parameter{state, call}, Response: inspect.CallChange{},
 		},
 		"POST /object/calls/discard": {
-			Role: operate | data, Summary: "Discard an object's calls", Do: a.atOwner(inspect.OpDiscardCalls),
+			Role: operate | data, Summary: "Discard an object's calls", Do: a.atSender(inspect.OpDiscardCalls),
 			Query: []admin.Parameter{state, call}, Response: inspect.CallChange{},
 		},
 		"POST /object/import": {
@@ -220,6 +220,26 @@ func (a *API) atOwner(operation inspect.Operation) admin.OperationFunc {
 			return nil, invalidObject(o)
 		}
 		return a.Inspector.Object(o.Target, operation), nil
+	}
+}
+
+// atSender is like atOwner, but also accepts a class that was deleted, whose objects may still have calls.
+func (a *API) atSender(operation inspect.Operation) admin.OperationFunc {
+	return func(r *http.Request) (any, error) {
+		query := r.URL.Query()
+		if _, served := a.Host.IDs(query.Get("class")); served {
+			return a.atOwner(operation)(r)
+		}
+		o, ids := a.object(r), a.Host.IDsFrom(query.Get("class"))
+		target := record.Target{Class: ids.IDName(), Name: query.Get("name")}
+		id, err := ids.Named(target.Name)
+		if query.Has("id") {
+			id, err = ids.Parse(query.Get("id"))
+		}
+		if target.ID = id; err != nil {
+			return nil, invalidObject(o)
+		}
+		return a.Inspector.Object(target, operation), nil
 	}
 }
 

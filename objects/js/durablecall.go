@@ -65,7 +65,8 @@ func (o *object) checkOwnMethods(names ...string) error {
 
 func durableCallError(err error) error {
 	switch {
-	case errors.Is(err, actor.ErrCallTooLarge), errors.Is(err, actor.ErrTooManyCalls), errors.Is(err, actor.ErrTooManyAlarms):
+	case errors.Is(err, actor.ErrCallTooLarge), errors.Is(err, actor.ErrTooManyCalls), errors.Is(err, actor.ErrTooManyAlarms),
+		errors.Is(err, actor.ErrBatchTooLarge):
 		return engine.RangeError("%v", err)
 	case errors.Is(err, actor.ErrCall):
 		return engine.TypeError("%v", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +20,7 @@ const notarySource = `import { DurableObject } from "cloudflare:workers";
 		note(text) { this.ctx.storage.kv.put("notes", [...this.ctx.storage.kv.get("notes") ?? [], text]) }
 		refuse() { throw Object.assign(new Error("no"), { code: "declined", retryable: false }) }
 		async flaky(text) { await scheduler.wait(1); if (++attempts < 3) throw new Error("later"); this.note(text) }
+		race() { return Promise.all([scheduler.wait(100).then(() => this.note("late")), scheduler.wait(1).then(this.refuse)]) }
 		spoil(text) { this.note(text); throw new Error("spoiled") }
 		failed({ method, argument, receiver, alarm, code, unknown }) { this.note([method, argument, receiver ?? alarm, code, unknown].join()) }
 		async fetch(request) {
@@ -31,6 +33,11 @@ const notarySource = `import { DurableObject } from "cloudflare:workers";
 				ctx.send(b, "missing", 1, { onFailure, retryFor: 5000 });
 				ctx.send(b, "refuse");
 				return new Response();
+			case "/race":
+				return new Response(ctx.send(b, "race", 1, { onFailure }));
+			case "/fill":
+				this.note("intact");
+				return new Response(attempt(() => { for (;;) ctx.send(b, "missing", "x".repeat(130000), { retryFor: 1 }) }));
 			case "/go":
 				ctx.send(env.GO.getByName("x"), "echo", { text: "from Go" });
 				ctx.send(env.GO.getByName("x"), "echo", 1, { onFailure });
@@ -42,6 +49,7 @@ const notarySource = `import { DurableObject } from "cloudflare:workers";
 			case "/mistakes":
 				return Response.json([
 					() => ctx.send({}, "note"), () => ctx.send(b, this.note), () => ctx.send(b, "note", new Map()),
+					() => ctx.send(b, "note", [NaN]), () => ctx.send(b, "note", new Error()),
 					() => ctx.send(b, "note", 1, { onFailure: "faild" }), () => ctx.send(b, "note", 1, { onfailure: "failed" }),
 					() => ctx.schedule("a", NaN, "note"), () => ctx.schedule("a", 1, "noet"), () => ctx.send(b, "note", "x".repeat(1 << 17)),
 				].map(attempt));
@@ -101,9 +109,30 @@ func TestNamedAlarms(t *testing.T) {
 func TestDurableCallMistakes(t *testing.T) {
 	withNotaries(t, func(t *testing.T, a, _ *actortest.Object) {
 		t.Helper()
-		expectResponse(t, a, "/mistakes", `["TypeError","TypeError","TypeError","TypeError","TypeError","TypeError","TypeError","RangeError"]`)
+		expectResponse(t, a, "/mistakes", "["+strings.Repeat(`"TypeError",`, 9)+`"RangeError"]`)
 		if calls := a.Pending(); len(calls) > 0 {
 			t.Errorf("Pending() = %v, want none", calls)
 		}
+	})
+}
+
+func TestRefusedCallCannotWriteLater(t *testing.T) {
+	withNotaries(t, func(t *testing.T, a, b *actortest.Object) {
+		t.Helper()
+		expectResponse(t, a, "/race", "")
+		time.Sleep(time.Second)
+		expectResponse(t, a, "/", `["race,1,b,declined,false"]`)
+		expectResponse(t, b, "/", `[]`)
+	})
+}
+
+func TestSendBeyondTheBatchLimitKeepsEarlierWrites(t *testing.T) {
+	if testing.Short() {
+		t.Skip("sends 16 MiB")
+	}
+	withNotaries(t, func(t *testing.T, a, _ *actortest.Object) {
+		t.Helper()
+		expectResponse(t, a, "/fill", "RangeError")
+		expectResponse(t, a, "/", `["intact"]`)
 	})
 }

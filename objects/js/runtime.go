@@ -51,6 +51,7 @@ type Runtime struct {
 	scheduler *engine.Scheduler // keeps long turns off one processor, so that scripts cannot starve the node
 	began     time.Time
 	heaps     heapBudget
+	formatter formatter
 
 	queuedSocketBytes   atomic.Int64 // see sendQueue
 	arrivingSocketBytes atomic.Int64 // see clientConn.read
@@ -104,6 +105,7 @@ func (rt *Runtime) AwaitWorkers(ctx context.Context) {
 
 // Close closes all scripts. The node must have stopped.
 func (rt *Runtime) Close() {
+	rt.formatter.close()
 	rt.mu.Lock()
 	scripts := rt.scripts
 	rt.scripts = nil

@@ -206,9 +206,12 @@ function stateClasses(host, { settle, section, exclusively, listArguments, Durab
 
 	const toJSON = (value) => stringify(value ?? null, fitsJSON);
 
-	// fitsJSON is a replacer that rejects values that JSON would drop or turn into an empty object.
+	// fitsJSON is a replacer that rejects values that JSON would drop, or turn into null or an empty object.
 	function fitsJSON(key, value) {
-		const type = typeof value === "function" ? "function" : value?.[Symbol.toStringTag];
+		let type = typeof value === "function" ? "function" : value?.[Symbol.toStringTag];
+		if (value instanceof Error) type = "Error";
+		else if (value instanceof RegExp) type = "RegExp";
+		else if (typeof value === "number" && value - value !== 0) type = `${value}`;
 		if (type === undefined) return value;
 		throw new TypeError(`This value is sent as JSON, which has no ${type}: convert ${key ? `"${key}"` : "it"} first.`);
 	}

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -107,7 +108,8 @@ func callFilter(query url.Values) (func(record.StoredCall) bool, error) {
 	}, nil
 }
 
-func (s *Service) listCalls(w http.ResponseWriter, r *http.Request, v view) error {
+// listCalls needs no class, because calls outlive the class of their sender.
+func (s *Service) listCalls(w http.ResponseWriter, r *http.Request, target record.Target) error {
 	limit, after, err := pageOf(r)
 	if err != nil {
 		return err
@@ -120,16 +122,15 @@ func (s *Service) listCalls(w http.ResponseWriter, r *http.Request, v view) erro
 	if r.URL.Query().Get("call") != "" {
 		argumentBytes = actor.MaxCallBytes
 	}
-	err = s.cfg.Host.ReadCommitted(r.Context(), []actor.ID{v.id}, func() error {
-		return s.cfg.Host.Calls().Visit(v.id, record.JobKey(after), func(c record.StoredCall) bool {
+	err = s.cfg.Host.ReadCommitted(r.Context(), []actor.ID{target.ID}, func() error {
+		return s.cfg.Host.Calls().Visit(target.ID, record.JobKey(after), func(c record.StoredCall) bool {
 			switch {
 			case !match(c):
 			case len(list.Calls) == limit:
 				list.Next = encodeCursor(after)
 			default:
-				call := s.describeCall(c, argumentBytes)
-				call.Object = v.ref()
-				list.Calls, after = append(list.Calls, call), string(c.Job.Key)
+				c.From.Class, c.From.Name = target.Class, cmp.Or(c.From.Name, target.Name) // an alarm omits them
+				list.Calls, after = append(list.Calls, s.describeCall(c, argumentBytes)), string(c.Job.Key)
 			}
 			return list.Next == ""
 		})

@@ -12,6 +12,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -257,9 +258,26 @@ func (p *pageWriter) line(l DumpLine) error {
 	if err != nil {
 		return err
 	}
+	data = replaceLoneSurrogates(data)
 	p.bytes += len(data)
 	_, p.err = p.Write(append(data, '\n'))
 	return p.err
+}
+
+// jsonEscape matches a surrogate pair, a lone surrogate, or the start of any other escape.
+var jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\ud[89a-f]..|\\.`)
+
+// replaceLoneSurrogates replaces them with U+FFFD, because tools such as jq reject the whole input otherwise.
+func replaceLoneSurrogates(line []byte) []byte {
+	if !bytes.Contains(line, []byte(`\ud`)) && !bytes.Contains(line, []byte(`\uD`)) {
+		return line
+	}
+	return jsonEscape.ReplaceAllFunc(line, func(escape []byte) []byte {
+		if len(escape) == len(`\ufffd`) {
+			return []byte(`\ufffd`)
+		}
+		return escape
+	})
 }
 
 func (s *Service) writeObject(ctx context.Context, out *pageWriter, v view, private bool) error {

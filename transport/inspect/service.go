@@ -137,7 +137,7 @@ func (s *Service) local(target record.Target, operation Operation) admin.Streami
 	case OpImport:
 		return write(s.heavy, s.importObject)
 	case OpCalls:
-		return read(s.light, s.listCalls)
+		return s.limit(s.light, func(w http.ResponseWriter, r *http.Request) error { return s.listCalls(w, r, target) })
 	case OpRetryCalls, OpDiscardCalls:
 		return s.limit(s.light, s.changeCalls(target, operation == OpDiscardCalls))
 	case OpSQLTables:

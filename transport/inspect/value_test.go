@@ -52,3 +52,10 @@ func FuzzNewEntry(f *testing.F) {
 		}
 	})
 }
+
+func TestReplaceLoneSurrogates(t *testing.T) {
+	const line, want = `"\ud83d\ude00 \ud83d \uDE00 \\ud83d \ud700"`, `"\ud83d\ude00 \ufffd \ufffd \\ud83d \ud700"`
+	if got := replaceLoneSurrogates([]byte(line)); string(got) != want {
+		t.Errorf("replaceLoneSurrogates(%s) = %s, want %s", line, got, want)
+	}
+}

@@ -26,6 +26,7 @@ type Attempt struct {
 
 	// Guarded by the activation's lock until Finish.
 	running  bool
+	void     bool // the method has ended without success and without a write
 	progress record.Progress
 	failure  record.Failure // set if progress is ProgressFailed
 	err      error          // why the attempt must be repeated
@@ -67,6 +68,7 @@ func (a *Attempt) Record(progress record.Progress) {
 // whether Finish must wait at the output gate.
 func (a *Attempt) End(err error) (needsCommit bool) {
 	refusal, refused := errors.AsType[*actor.Error](err)
+	a.void = a.running && err != nil && a.progress < record.ProgressWritten
 	switch {
 	case !a.running || a.progress == record.ProgressDone:
 	case err == nil:
@@ -83,6 +85,10 @@ func (a *Attempt) End(err error) (needsCommit bool) {
 	a.running = false
 	return a.ledger.close(a)
 }
+
+// Void reports whether the method has failed without a write. It is then retried, or its sender is told that
+// it has not written, so work that it has left running must not write either. Void accepts a nil receiver.
+func (a *Attempt) Void() bool { return a != nil && a.void }
 
 // Retried reports, after End, whether the attempt will be repeated.
 func (a *Attempt) Retried() bool { return a.err != nil }

@@ -85,7 +85,7 @@ func (s *Service) receive(ctx context.Context, to record.Target, ownership uint6
 		return in.cancel(ctx, ownership)
 	}
 	if reply, err = in.run(ctx); err != nil && !leaving(err) {
-		return record.DeliveryReply{Error: clip(err.Error())}, nil
+		return record.DeliveryReply{Error: reasonOf(err)}, nil
 	}
 	return reply, err
 }

@@ -16,8 +16,9 @@ import (
 
 // Limits on the local jobs of one node that run at a time.
 const (
-	maxLocalJobs  = 512
-	maxObjectJobs = 32
+	maxLocalJobs   = 512
+	maxObjectJobs  = 32
+	maxObjectTotal = 256 // including slow ones
 )
 
 // alarmTime returns the time by which local jobs are due. An alarm is early neither by this node's clock
@@ -36,7 +37,7 @@ func (s *Service) localPolicy() policy {
 		kinds: map[record.JobKind]time.Duration{record.JobAlarm: noLimit, record.JobFailure: 2 * maxDelay},
 		limit: maxLocalJobs,
 		classify: func(job store.DueJob) (record.JobKey, []laneID) {
-			return job.Key, []laneID{{job.Object, maxObjectJobs}}
+			return job.Key, []laneID{{job.Object, maxObjectTotal}, {job.Object, maxObjectJobs}}
 		},
 		start: func(t *task) func(context.Context) (bool, error) {
 			l := &localJob{service: s, task: t, began: time.Now()}
@@ -124,7 +125,7 @@ func (l *localJob) await(ctx context.Context) error {
 		return err
 	}
 	next := record.Job{Key: job.Key}
-	next.Due = s.postpone(&c.Retry, l.described(c, record.Target{ID: object}), failure.Error(), time.Since(l.began), retryLeft(c))
+	next.Due = s.postpone(&c.Retry, l.described(c, record.Target{ID: object}), reasonOf(failure), time.Since(l.began), retryLeft(c))
 	next.Value = c.Append(nil)
 	return s.commit(ctx, object, l.ownership, record.JobChange{Job: next, If: job.Unchanged()})
 }

@@ -136,7 +136,7 @@ func (s *Service) changesFor(object actor.ID, c record.StoredCall, discard bool)
 	case kind == record.JobDead:
 		again := c.Call
 		again.Failure, again.Retry, again.Progress = record.Failure{}, record.Retry{}, record.ProgressNone
-		change(record.Job{Key: record.JobFailure.CallKey(c.ID), Due: now, Value: again.Append(nil)}, job)
+		change(record.Job{Key: record.JobFailure.CallKey(&again), Due: now, Value: again.Append(nil)}, job)
 		change(record.Job{Key: job.Key}, job)
 	case kind != record.JobCall && c.Retry.Attempts > 0:
 		change(record.Job{Key: job.Key, Due: now, Value: job.Value}, job)

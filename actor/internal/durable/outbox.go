@@ -16,6 +16,7 @@ import (
 const (
 	maxDeliveries         = 512
 	maxReceiverDeliveries = 32   // to one object, whose mailbox they share with its clients
+	maxReceiverTotal      = 256  // the same, including slow ones
 	maxRetries            = 2048 // including slow ones, so that failing receivers leave room for others
 	maxDeliveryCalls      = 64
 	maxDeliveryBytes      = 64 << 10 // a delivery takes no further call above this size
@@ -46,11 +47,11 @@ func (s *Service) callPolicy() policy {
 		kinds: map[record.JobKind]time.Duration{record.JobCall: 0, record.JobRetry: 2 * maxDelay},
 		limit: maxDeliveries,
 		classify: func(job store.DueJob) (record.JobKey, []laneID) {
-			lanes := []laneID{{job.Key.Peer(), maxReceiverDeliveries}}
+			lanes := []laneID{{job.Key.Peer(), maxReceiverTotal}}
 			if job.Key.Kind() == record.JobRetry {
 				lanes = append(lanes, laneID{limit: maxRetries})
 			}
-			return record.JobCall.PeerKey(job.Key.Peer()), lanes
+			return record.JobCall.PeerKey(job.Key.Peer()), append(lanes, laneID{job.Key.Peer(), maxReceiverDeliveries})
 		},
 		start: func(t *task) func(context.Context) (bool, error) {
 			return (&outbox{service: s, task: t}).deliver
@@ -154,7 +155,7 @@ func (o *outbox) send(ctx context.Context) (record.DeliveryReply, error) {
 	case err != nil && expired:
 		reply.Failure = record.Failure{Code: actor.FailureExpired, Unknown: true}
 	case err != nil:
-		reply.Error = err.Error()
+		reply.Error = reasonOf(err)
 	}
 	if reply.Failure.Code == actor.FailureExpired && reply.Failure.Message == "" {
 		reply.Failure.Message = o.retry.Error

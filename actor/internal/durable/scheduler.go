@@ -23,7 +23,8 @@ type policy struct {
 	kinds map[record.JobKind]time.Duration
 	// limit is the number of tasks that run at once, not counting slow ones.
 	limit int
-	// classify returns the key of the task that handles a job, and the limits that apply besides limit.
+	// classify returns the key of the task that handles a job, and the limits that apply besides limit. The last
+	// of them does not count slow tasks either.
 	classify func(job store.DueJob) (key record.JobKey, lanes []laneID)
 	// start begins a task without blocking, and returns the rest of it. Tasks start in the order of
 	// their jobs' due times, as far as their lanes allow. The task runs again if the rest returns more.
@@ -67,7 +68,7 @@ type lane struct {
 const (
 	// maxWaiting limits the tasks that a scan adds to a lane's queue. The others stay in the store.
 	maxWaiting = 1024
-	// A task that takes longer than slowTask frees its place in the scheduler's own lane, so that objects with
+	// A task that takes longer than slowTask frees its place in its last two lanes, so that
 	// slow handlers delay no others. Such tasks may hold slowBytes in total, and each counts as at least taskBytes.
 	slowTask  = time.Second
 	slowBytes = 64 << 20
@@ -283,7 +284,7 @@ func (t *task) waitForClass(bytes int) (done func()) {
 		admitted := c.slow.TryAcquire(weight)
 		if admitted {
 			c.mu.Lock()
-			c.releaseLocked(t, len(t.lanes)-1)
+			c.releaseLocked(t, max(0, len(t.lanes)-2))
 			c.mu.Unlock()
 		}
 		slow <- admitted

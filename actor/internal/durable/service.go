@@ -52,12 +52,12 @@ type Service struct {
 	calls, local, cleanup *scheduler
 
 	deliveries deliverySet
-	logRetries rate.Sometimes
+	logs       *rate.Limiter
 }
 
 // New starts a service that owns no shard.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, logRetries: rate.Sometimes{First: 10, Interval: 10 * time.Second}}
+	s := &Service{cfg: cfg, logs: rate.NewLimiter(1, 20)}
 	s.stopping, s.stop = context.WithCancelCause(context.Background())
 	s.calls = s.newScheduler(cfg.Now, s.callPolicy())
 	s.local = s.newScheduler(s.alarmTime, s.localPolicy())
@@ -143,10 +143,8 @@ func (s *Service) postpone(q *record.Retry, c *record.Call, reason string, took,
 	}
 	*q = record.Retry{Attempts: q.Attempts + 1, Waited: q.Waited + took + delay, Error: clip(reason)}
 	s.cfg.Events.Call(events.CallRetried)
-	if q.Attempts == warnAttempts {
-		s.logRetries.Do(func() {
-			s.cfg.Log.Warn("a durable call keeps failing, and is retried", append(logAttrs(c), "error", q.Error)...)
-		})
+	if q.Attempts == warnAttempts && s.MayLog() {
+		s.cfg.Log.Warn("a durable call keeps failing, and is retried", append(logAttrs(c), "error", q.Error)...)
 	}
 	return s.cfg.Now().Add(delay).UnixMilli()
 }
@@ -165,14 +163,27 @@ func (s *Service) failedJob(c record.Call, failure record.Failure) record.Job {
 	if c.OnFailure == "" {
 		return s.deadLetter(&c)
 	}
-	return record.Job{Key: record.JobFailure.CallKey(c.ID), Due: s.alarmTime().UnixMilli(), Value: c.Append(nil)}
+	return record.Job{Key: record.JobFailure.CallKey(&c), Due: s.alarmTime().UnixMilli(), Value: c.Append(nil)}
 }
 
 func (s *Service) deadLetter(c *record.Call) record.Job {
 	s.cfg.Events.Call(events.CallDead)
-	s.cfg.Log.Warn("a durable call has failed and is kept as a dead letter; see `holdfast calls`",
-		append(logAttrs(c), "code", c.Failure.Code, "error", c.Failure.Message, "unknown", c.Failure.Unknown)...)
-	return record.Job{Key: record.JobDead.CallKey(c.ID), Due: s.cfg.Now().UnixMilli(), Value: c.Append(nil)}
+	if s.MayLog() {
+		s.cfg.Log.Warn("a durable call has failed and is kept as a dead letter; see `holdfast calls`",
+			append(logAttrs(c), "code", c.Failure.Code, "error", c.Failure.Message, "unknown", c.Failure.Unknown)...)
+	}
+	return record.Job{Key: record.JobDead.CallKey(c), Due: s.cfg.Now().UnixMilli(), Value: c.Append(nil)}
+}
+
+// MayLog limits the warnings about failing calls to one per second, after a short burst.
+func (s *Service) MayLog() bool { return s.logs.Allow() }
+
+// reasonOf returns the stored text of an error.
+func reasonOf(err error) string {
+	if errors.Is(err, actor.ErrClassMissing) {
+		return "the object's node does not have its class"
+	}
+	return clip(err.Error())
 }
 
 func logAttrs(c *record.Call) []any {
