@@ -39,7 +39,7 @@ func lastView(t *testing.T, player *actortest.Socket) (v View) {
 // synctest uses virtual time, so a whole quiz takes milliseconds.
 func TestQuiz(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		room := actortest.NewObject(t, classes()["Room"], classes())
+		room := actortest.NewNode(t, classes()).Object("Room", "a")
 		ada, bob := room.Dial("/?player=ada&seat=1"), room.Dial("/?player=bob&seat=2")
 		say := func(player *actortest.Socket, number, choice int) {
 			t.Helper()
@@ -83,7 +83,7 @@ func TestQuiz(t *testing.T) {
 // The winner is listed first even if it joined last, and different scores have different ranks.
 func TestFinalStandings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		room := actortest.NewObject(t, classes()["Room"], classes())
+		room := actortest.NewNode(t, classes()).Object("Room", "a")
 		// The third player has the same name as the second, and a name has one place on the leaderboard.
 		players := []*actortest.Socket{
 			room.Dial("/?player=ada&seat=1"), room.Dial("/?player=bob&seat=2"), room.Dial("/?player=bob&seat=3"),
