@@ -50,7 +50,8 @@ A dead letter whose outcome is unknown may have had an effect, which a retry rep
 Without an object, discard all dead letters of the cluster.`,
 		Example: `  holdfast calls discard Wallet ann --call 5f1c09a2b7e3d846-3`,
 	}
-	cmd.AddCommand(newListCallsCommand(s), changeCallsCommand(s, retry, "Retry", "Retried"), changeCallsCommand(s, discard, "Discard", "Discarded"))
+	cmd.AddCommand(newListCallsCommand(s),
+		changeCallsCommand(s, retry, "Retry", "Retried"), changeCallsCommand(s, discard, "Discard", "Discarded"))
 	return cmd
 }
 

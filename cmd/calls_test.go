@@ -45,7 +45,8 @@ func TestCallCommands(t *testing.T) {
 		n.put(fmt.Sprint(i), "bob")
 	}
 	delivered := func() {
-		for strings.Contains(n.want(0, "", "calls list --state pending"), "pending") { //nolint:revive // each command waits for the node
+		for pending := true; pending; {
+			pending = strings.Contains(n.want(0, "", "calls list --state pending"), "pending")
 		}
 	}
 	delivered()

@@ -49,10 +49,11 @@ The dump continues after a failover, and prints no object twice or in part.`,
 			}
 			refusal, refused := errors.AsType[*adminclient.ResponseError](err)
 			_, unwritable := errors.AsType[*os.PathError](err)
+			temporary := !unwritable && (!refused || refusal.Status >= http.StatusTooManyRequests)
 			switch {
 			case err == nil:
 				return nil
-			case !unwritable && (!refused || refusal.Status >= http.StatusTooManyRequests) && time.Now().Before(deadline) && retry.Sleep(ctx, time.Second):
+			case temporary && time.Now().Before(deadline) && retry.Sleep(ctx, time.Second):
 			case query.Get("cursor") == "":
 				return err
 			default:

@@ -59,7 +59,8 @@ const objectClass = "Object"
 const callerStart = 1 << 40
 
 // NewObject starts a node with one object of the given class. The node stops when the test ends.
-// The map others holds any further classes that the object calls, and may be nil.
+// The map others holds any further classes that the object calls, and may be nil. The object's
+// class is named "Object", so use [NewNode] if other objects call it back.
 func NewObject(tb testing.TB, class actor.Class, others map[string]actor.Class) *Object {
 	tb.Helper()
 	classes := map[string]actor.Class{}

@@ -390,7 +390,8 @@ func (g *inputGate) hasHandler() bool {
 func (d *drain) hasWorkLocked(act *activation) (busy bool, atMost time.Duration) {
 	g, now := &act.gate, act.host.runners.now()
 	finite := func(ev *event) bool { return ev.isHandler() && now-ev.progress.since < endlessHandler }
-	if d.reason == actor.ReasonMove && g.open.any((*event).isHandler) && !g.open.any(finite) && !slices.ContainsFunc(g.mailbox.waiting.all(), finite) {
+	if d.reason == actor.ReasonMove && g.open.any((*event).isHandler) &&
+		!g.open.any(finite) && !slices.ContainsFunc(g.mailbox.waiting.all(), finite) {
 		return !act.outputs.idle(), 0
 	}
 	if g.holder != nil || g.mailbox.waiting.len() > 0 || g.hasHandler() || !act.outputs.idle() {

@@ -257,7 +257,9 @@ var ErrReported = errors.New("actor: the error was logged")
 
 func (act *activation) runMethod(ctx context.Context, a *durable.Attempt) error {
 	if authorizer, ok := unwrapObject(act.object).(actor.Authorizer); ok && a.Delivered {
-		access := actor.Access{Identity: a.Call.Identity, Kind: actor.AccessRequest, Method: http.MethodPost, Path: "/" + a.Method, FromObject: true}
+		access := actor.Access{
+			Identity: a.Call.Identity, Kind: actor.AccessRequest, Method: http.MethodPost, Path: "/" + a.Method, FromObject: true,
+		}
 		if err := act.authorize(ctx, authorizer, access); errors.Is(err, actor.ErrForbidden) {
 			return &actor.Error{Status: http.StatusForbidden, Code: actor.FailureForbidden, Message: "The receiver has denied the call."}
 		} else if err != nil {

@@ -470,7 +470,7 @@ func TestDurableCallCarriesIdentity(t *testing.T) {
 		advance(time.Second)
 		n.wantNotes("b", "call:ada")
 		n.wantNotes("a", "forbidden(b,call,unknown=false) alarm:")
-		_, err := n.Call(n.thing, http.MethodPost, "/noteFailed", "{}") //nolint:bodyclose // there is no response
+		_, err := n.Call(n.thing, http.MethodPost, "/noteFailed", "{}")
 		wantErr(t, "a client's call of the failure method", err, actor.ErrInternalOnly)
 	})
 }

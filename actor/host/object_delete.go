@@ -28,7 +28,8 @@ var errDeleted = fmt.Errorf("%w: the object was deleted", errLocked)
 // quarantine state, and closes the sockets. Running handlers first get 10 s to finish. A request that
 // is still queued runs afterwards, on a new and empty object.
 //
-// The durable calls that the object has sent are still delivered. Its idempotency keys stay until they expire, so that a retry does not repeat a request,
+// The durable calls that the object has sent are still delivered.
+// Its idempotency keys stay until they expire, so that a retry does not repeat a request,
 // but their stored responses are deleted. DeleteObject returns [store.ErrNoObject] if there was
 // nothing to delete. If the outcome is unknown, the object is either unchanged or deleted, and
 // repeating the call deletes any remaining responses.

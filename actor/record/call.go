@@ -152,7 +152,8 @@ func DecodeReceipt(data []byte) (Receipt, error) {
 		return Receipt{}, nil
 	}
 	r := newCallReader(data)
-	p := Receipt{Class: r.Text(MaxTextBytes), Number: r.Uvarint(), Progress: readProgress(&r), Failure: readFailure(&r), Released: readBool(&r)}
+	p := Receipt{Class: r.Text(MaxTextBytes), Number: r.Uvarint()}
+	p.Progress, p.Failure, p.Released = readProgress(&r), readFailure(&r), readBool(&r)
 	return p, finishCallRecord(&r, "receipt")
 }
 

@@ -259,10 +259,10 @@ func (e *objectEdit) flushJobs(a *applier) error {
 			return err
 		}
 	}
-	switch {
-	case jobs.totals == jobs.storedTotals:
+	switch jobs.totals {
+	case jobs.storedTotals:
 		return nil
-	case jobs.totals == record.JobTotals{}:
+	case record.JobTotals{}:
 		return a.out.Delete(a.objectKey(kindJobTotals, e.id), nil)
 	}
 	a.value = appendJobTotals(a.value[:0], jobs.totals)

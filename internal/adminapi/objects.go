@@ -112,7 +112,7 @@ func (a *API) objectHandlers() map[string]admin.Operation {
 		Do:    func(r *http.Request) (any, error) { return a.Inspector.Dump(r.URL.Query().Get("class")), nil },
 		Query: []admin.Parameter{class, private, cursor}, Produces: "application/jsonl", Response: inspect.DumpLine{},
 	}
-	handlers["GET /calls"] = admin.JSON(data, "List the oldest durable calls or dead letters", func(r *http.Request) (inspect.CallList, error) {
+	handlers["GET /calls"] = admin.JSON(data, "List the oldest calls or dead letters", func(r *http.Request) (inspect.CallList, error) {
 		return a.Inspector.OldestCalls(r)
 	}, state, limit)
 	handlers["GET /top"] = admin.JSON(read, "List the busiest objects", func(r *http.Request) (inspect.TopList, error) {

@@ -57,7 +57,7 @@ func (c *Config) seed() cluster.SeedFunc {
 		}
 		c.Log.Info("restoring a backup", "from", from.String(), "id", point.Backup.ID, "with", point.Describe(), "shards", shards)
 		if warning := point.Warning(); warning != "" {
-			c.Log.Warn(warning)
+			c.Log.Warn("the restore may be inconsistent", "reason", warning)
 		}
 		logged := time.Now()
 		state := store.Config{

@@ -159,7 +159,8 @@ func (s *Service) changeCalls(target record.Target, discard bool) admin.Streamin
 		case err != nil:
 			return callsUnknown(err)
 		case changed == 0 && query.Get("call") != "":
-			return errorResponse(http.StatusNotFound, "no_call", "The object has no such call. It may have been delivered; see 'holdfast calls list'.")
+			return errorResponse(http.StatusNotFound, "no_call",
+				"The object has no such call. It may have been delivered; see 'holdfast calls list'.")
 		}
 		return writeJSON(w, CallChange{Calls: changed})
 	}

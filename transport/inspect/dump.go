@@ -48,7 +48,7 @@ const (
 type DumpLine struct {
 	Type string `json:"type"`
 
-	*admin.ObjectRef // unless the type is LineCursor
+	*admin.ObjectRef //nolint:embeddedstructfieldcheck // lines begin with their type. It is nil for LineCursor
 	*Entry           // if the type is LineKey
 
 	Table string                     `json:"table,omitempty"`
@@ -221,7 +221,8 @@ func (s *Service) writePage(ctx context.Context, w io.Writer, query url.Values) 
 	}
 	var objects []store.ListedObject
 	err = s.cfg.Host.ReadCommitted(ctx, s.allShards()[shard:shard+1], func() (err error) {
-		objects, err = s.cfg.Store.ListObjects([]uint32{uint32(shard)}, store.ObjectQuery{Class: query.Get("class"), After: after, Limit: dumpPageObjects})
+		page := store.ObjectQuery{Class: query.Get("class"), After: after, Limit: dumpPageObjects}
+		objects, err = s.cfg.Store.ListObjects([]uint32{uint32(shard)}, page)
 		return err
 	})
 	if err != nil {
@@ -290,7 +291,8 @@ func (s *Service) writeObject(ctx context.Context, out *pageWriter, v view, priv
 	}
 	err := out.line(DumpLine{Type: LineObject, ObjectRef: &ref})
 	keysErr := v.Keys("", "", func(key string, value []byte) bool {
-		err = cmp.Or(err, ctx.Err(), out.line(DumpLine{Type: LineKey, ObjectRef: &ref, Entry: new(newEntry(key, value, record.MaxBlobBytes, v.format))}))
+		entry := newEntry(key, value, record.MaxBlobBytes, v.format)
+		err = cmp.Or(err, ctx.Err(), out.line(DumpLine{Type: LineKey, ObjectRef: &ref, Entry: &entry}))
 		return err == nil
 	})
 	if err = cmp.Or(err, keysErr); err == nil {
@@ -305,5 +307,6 @@ func (s *Service) writeObject(ctx context.Context, out *pageWriter, v view, priv
 	if err == nil || out.err != nil || ctx.Err() != nil || errors.Is(err, actor.ErrOverloaded) {
 		return err
 	}
-	return errorResponse(http.StatusUnprocessableEntity, dumpFailed, "Could not read the object %s %q: %v.", ref.Class, cmp.Or(ref.Name, ref.ID), err)
+	return errorResponse(http.StatusUnprocessableEntity, dumpFailed,
+		"Could not read the object %s %q: %v.", ref.Class, cmp.Or(ref.Name, ref.ID), err)
 }

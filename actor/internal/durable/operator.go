@@ -118,7 +118,7 @@ func (s *Service) Change(ctx context.Context, object actor.ID, discard bool, mat
 
 func (s *Service) changesFor(object actor.ID, c record.StoredCall, discard bool) (changes []record.JobChange, err error) {
 	job, now := c.Job, s.alarmTime().UnixMilli()
-	change := func(to record.Job, from record.Job) {
+	change := func(to, from record.Job) {
 		changes = append(changes, record.JobChange{Job: to, If: from.Unchanged()})
 	}
 	if job.Key.Kind() == record.JobCall { // the next call need not wait for the delay either
