@@ -24,6 +24,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/hosttest"
 	"github.com/holdfast-dev/holdfast/actor/objectadmin"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/tracing"
 )
 
 const (
@@ -392,6 +393,35 @@ func TestFailingReceiverDelaysOnlyItsPair(t *testing.T) {
 		advance(time.Minute)
 		n.wantNotes("b", "later")
 		n.wantCalls("a", "")
+	})
+}
+
+func TestDurableCallAwaitsQuarantinedReceiver(t *testing.T) {
+	withNotary(t, host.Config{}, func(n *notary) {
+		for range 10 {
+			n.in("b", func(context.Context, actor.State) { panic("test") })
+		}
+		n.send("b", "1", "2")
+		advance(29 * time.Second)
+		n.wantNotes("b", "")
+		advance(time.Minute)
+		n.wantNotes("b", "1 2")
+	})
+}
+
+func TestDurableCallContinuesTheTrace(t *testing.T) {
+	var received atomic.Value
+	class := actor.ClassOf(func(_ context.Context, s actor.State) (actor.State, error) { return s, nil },
+		actor.Method("send", func(s actor.State, ctx context.Context, _ struct{}) (int, error) {
+			return 0, note.Send(ctx, s.Object("Thing", "b"), "")
+		}),
+		actor.Method(note, func(_ actor.State, ctx context.Context, _ string) (struct{}, error) {
+			received.Store(tracing.SpanOf(ctx).TraceID())
+			return struct{}{}, nil
+		}))
+	withTracing(t, class, func(b tracedNode) {
+		_, traceID := b.beginTraced("/send")
+		want(t, "the trace of the method", received.Load(), any(traceID))
 	})
 }
 
