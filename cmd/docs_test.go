@@ -56,6 +56,7 @@ func TestCommandsInPages(t *testing.T) {
 			root := cmd.NewRootCommand(silent(), cmd.Program{Name: "holdfast", Extend: javascript.Extend})
 			own, _, _ := strings.Cut(strings.TrimSuffix(match[1], " &"), " < ") // drop shell syntax
 			own, _, _ = strings.Cut(own, " > ")
+			own, _, _ = strings.Cut(own, " | ")
 			command, args, err := root.Find(word.FindAllString(strings.ReplaceAll(own, "\\\n", ""), -1))
 			if err == nil {
 				err = command.ParseFlags(args)

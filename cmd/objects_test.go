@@ -184,7 +184,7 @@ func TestObjectCommandsObeyRoles(t *testing.T) {
 func TestHelpGroupsCommandsAndFlags(t *testing.T) {
 	_, help, _ := runCommand(t, nil, "--help")
 	for _, want := range []string{
-		`\nObjects:\n  classes .*\n  objects .*\n  sql .*\n  top .*\n\n`,
+		`\nObjects:\n  calls .*\n  classes .*\n  objects .*\n  sql .*\n  top .*\n\n`,
 		`\nOther commands:\n  completion .*\n  version .*\n\n`,
 		`\nFlags:\n  -h, --help .*\n\n`, // every other flag has a group
 		`\nBackup flags:\n +--backup-`,

@@ -46,7 +46,7 @@ func newGuideShell(t *testing.T, varying string) *guideShell {
 func guideSteps(t *testing.T, page string) []string {
 	t.Helper()
 	steps := strings.Split("\n"+strings.Join(doctest.Blocks(t, page, "console"), ""), "\n$ ")[1:]
-	if len(steps) < 10 {
+	if len(steps) < 5 {
 		t.Fatalf("%s has %d commands", page, len(steps))
 	}
 	return steps

@@ -15,10 +15,11 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-// ackBeforeCommit acknowledges a batch before committing it. Batches of a probeObject are exempt,
-// because an early acknowledgement would make that object's alarm fire repeatedly in a busy loop.
+// ackBeforeCommit acknowledges a batch before committing it. Batches of a probeObject and those with jobs
+// are exempt, because an early acknowledgement would make an alarm or a call run repeatedly in a busy loop.
 func ackBeforeCommit(c host.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
-	if _, ok := markOf(data); ok {
+	b, err := record.DecodeBatch(data)
+	if _, ok := markOf(data); ok || err != nil || len(b.Jobs) > 0 {
 		c.Commit(object, ownership, data, done)
 		return
 	}
