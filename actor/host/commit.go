@@ -102,9 +102,10 @@ func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 	ev.attributeWritesLocked()
 	for _, inv := range ev.effects.writers {
 		inv.addBatch(w.Current())
-		if w.ChangesObject() {
+		if inv.wrote && w.ChangesObject() {
 			inv.attempt.Record(record.ProgressWritten)
 		}
+		inv.wrote = false
 		act.markAppliedLocked(inv)
 		ev.acknowledgeLocked(inv)
 	}

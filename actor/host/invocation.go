@@ -44,6 +44,7 @@ type invocation struct {
 	firstBatch uint64 // the first sealed batch that may hold its writes; 0 if there is none
 	escaped    bool   // an effect may be visible outside the object, so the invocation cannot be rejected
 	applied    bool   // it has written or made an outgoing call, so it must not run again
+	wrote      bool   // it has written to the open batch, and not only made a call
 	completed  bool   // the handler has returned, although continuations may remain
 }
 
@@ -151,6 +152,7 @@ func (ev *event) attributionLocked() responsibleInvocations {
 func (ev *event) attributeWritesLocked() {
 	if ev.act.writes.TakeModified() {
 		for _, inv := range ev.attributionLocked() {
+			inv.wrote = true
 			ev.addWriter(inv)
 		}
 	}
@@ -239,6 +241,7 @@ func (s InvocationScope) Complete(ctx context.Context, succeeded bool) {
 	defer s.act.mu.Unlock()
 	if ev, err := s.act.holderLocked(ctx); err == nil {
 		ev.attributeWritesLocked()
+		s.inv.wrote = true
 		ev.addWriter(s.inv)
 		if s.inv.completed = true; succeeded {
 			s.inv.attempt.Record(record.ProgressDone)
