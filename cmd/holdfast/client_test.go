@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/objects"
@@ -19,7 +20,8 @@ type dialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 func newClient(t *testing.T, dial dialFunc) *http.Client {
 	t.Helper()
 	const connections = 256
-	transport := &http.Transport{DialContext: dial, MaxIdleConnsPerHost: connections}
+	// A node closes a spare connection that has sent no request for 10 s, which would race with its first use.
+	transport := &http.Transport{DialContext: dial, MaxIdleConnsPerHost: connections, IdleConnTimeout: 5 * time.Second}
 	t.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport}
 }
