@@ -341,7 +341,7 @@ sql-logic: ## run sqllogictest scripts from the directory LOGIC
 
 ##@ Benchmarks
 
-BENCH ?= writes chat fanout rooms restart js sql memory
+BENCH ?= writes chat fanout rooms restart resize js sql memory
 
 .PHONY: bench
 bench: ## run the benchmarks BENCH with the flags ARGS (ARGS=-h lists both; needs Linux)

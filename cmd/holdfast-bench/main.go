@@ -24,6 +24,7 @@ type options struct {
 	slice      time.Duration
 	scale      float64
 	saturate   bool
+	dataMB     int
 	workerd    string
 	centrifuge string
 }
@@ -43,6 +44,7 @@ func benchmarks() []benchmark {
 		{"channels", "stored publications to one large channel and to many small ones, against centrifuge", setUpChannels},
 		{"state", "20 Hz rooms with state sync on three nodes with TLS", setUpStateRooms},
 		{"restart", "the time between two ticks of a game room during a rolling restart", setUpRestart},
+		{"resize", "the latency of writes while a cluster with data grows from three nodes to six", measureResize},
 		{"js", "JavaScript classes against Go classes and workerd", setUpJS},
 		{"sql", "SQL against key-value storage and workerd", setUpSQL},
 		{"memory", "resident memory per object, database and socket", measureMemory},
@@ -69,6 +71,7 @@ func run(ctx context.Context, args []string, out io.Writer) (err error) {
 	flags.DurationVar(&o.slice, "slice", 2*time.Second, "measured time per trial and round")
 	flags.Float64Var(&o.scale, "scale", 1, "factor for the number of clients, and so for the load")
 	flags.BoolVar(&o.saturate, "saturate", false, "make each client send its next request as soon as it has a response")
+	flags.IntVar(&o.dataMB, "data-mb", 600, "megabytes of data for the resize benchmark, which needs four times as much disk space")
 	flags.StringVar(&o.workerd, "workerd", "", "path of workerd, Cloudflare's runtime (npm install workerd); left out if empty")
 	flags.StringVar(&o.centrifuge, "centrifuge", "", "build of ./cmd/holdfast-bench/centrifuge (make centrifuge); left out if empty")
 	flags.Usage = func() {
@@ -86,8 +89,8 @@ func run(ctx context.Context, args []string, out io.Writer) (err error) {
 		flags.Usage()
 		return flag.ErrHelp
 	}
-	if o.rounds < 1 || o.slice <= 0 || o.scale <= 0 {
-		return errors.New("-rounds, -slice and -scale must be positive")
+	if o.rounds < 1 || o.slice <= 0 || o.scale <= 0 || o.dataMB < 1 {
+		return errors.New("-rounds, -slice, -scale and -data-mb must be positive")
 	}
 	var chosen []benchmark
 	for _, name := range flags.Args() {

@@ -76,7 +76,7 @@ func TestBenchmarks(t *testing.T) {
 	}
 	var out strings.Builder
 	must(t, run(t.Context(), args, &out))
-	for _, want := range []string{"three nodes, one client", "increments beside them", "select, JavaScript", "idle socket"} {
+	for _, want := range []string{"three nodes, one client", "increments beside them", "select, JavaScript", "idle socket", "4 to 6 nodes"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the results lack %q:\n%s", want, &out)
 		}

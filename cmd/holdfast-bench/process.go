@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -23,8 +24,10 @@ const (
 
 // process is a server. Only its addresses may be used concurrently with a restart.
 type process struct {
-	httpAddr  string // HOST:PORT
-	adminAddr string // HOST:PORT, or "" if the server has no admin listener
+	httpAddr  string           // HOST:PORT
+	adminAddr string           // HOST:PORT, or "" if the server has no admin listener
+	member    localnode.Member // of a node
+	log       io.Writer        // of a node
 
 	run       *localnode.Process
 	earlier   time.Duration // CPU time before the last restart
@@ -40,7 +43,9 @@ func serverCommand(ctx context.Context, environment []string, path string, args 
 
 // start starts a node and waits until it serves clients.
 func (p *process) start(ctx context.Context, environment []string, path string, args ...string) (err error) {
-	p.run, _, err = localnode.Serve(serverCommand(ctx, environment, path, args...))
+	cmd := serverCommand(ctx, environment, path, args...)
+	cmd.Stderr = p.log
+	p.run, _, err = localnode.Serve(cmd)
 	return err
 }
 

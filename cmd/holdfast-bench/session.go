@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"os"
 	"path/filepath"
 
 	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
@@ -16,6 +17,8 @@ type session struct {
 	servers processCluster
 	trials  []*trial
 	figures []figure
+	// warnings, if set, makes nodes log warnings as well as errors, and counts both.
+	warnings *lineCounter
 }
 
 // figure is a result that does not come from a trial.
@@ -50,8 +53,11 @@ func (s *session) newMember() localnode.Member {
 
 // startMember returns a process that can be killed, even after an error.
 func (s *session) startMember(ctx context.Context, m localnode.Member, environment, flags []string) (*process, error) {
-	p := &process{httpAddr: m.HTTP, adminAddr: m.Admin}
-	return p, p.start(ctx, environment, s.node, append(flags, "--log-level", "error")...)
+	p, level := &process{httpAddr: m.HTTP, adminAddr: m.Admin, member: m, log: os.Stderr}, "error"
+	if s.warnings != nil {
+		p.log, level = s.warnings, "warn"
+	}
+	return p, p.start(ctx, environment, s.node, append(flags, "--log-level", level)...)
 }
 
 func (s *session) close() error { return s.servers.kill() }
