@@ -30,6 +30,8 @@ const (
 	localNames    byte = 'n'
 	localPosition byte = 'p'
 
+	// rebuildBatchBytes limits the batches that rebuild an index.
+	rebuildBatchBytes = 1 << 20
 	// nameSuffixBytes is the length of what follows the name in a key.
 	nameSuffixBytes = 1 + len(actor.ID{})
 )
@@ -76,12 +78,18 @@ func markIndexed(out *pebble.Batch, shard uint32, index uint64) error {
 	return out.Set(appendLocalKey(key[:0], localPosition, shard), binary.AppendUvarint(value[:0], index), nil)
 }
 
-// deleteShard deletes all data of a shard, and its name index.
-func (s *Store) deleteShard(shard uint32, durability *pebble.WriteOptions) error {
+// deleteShard durably deletes all data of a shard, and its name index.
+//
+// Pebble's Excise would be quicker, but also removes the data from open snapshots, which backups and
+// exports may be reading.
+func (s *Store) deleteShard(shard uint32) error {
 	out, span := s.db.NewBatch(), shardSpan(shard)
 	err := errors.Join(out.DeleteRange(span.LowerBound, span.UpperBound, nil), deleteNames(out, shard))
 	if err == nil {
-		err = out.Commit(durability)
+		err = out.Commit(pebble.Sync)
+	}
+	if err == nil {
+		_, err = s.db.AsyncFlush() // compactions do not see the deletion while it is in a memtable
 	}
 	return errors.Join(err, out.Close())
 }
@@ -135,7 +143,7 @@ func (s *Store) rebuildNames(shard uint32, index uint64) error {
 			return true, nil //nolint:nilerr // one corrupt record must not keep the node from starting; reading it reports the error
 		}
 		scratch = indexEntry{o.Class, o.Name}.appendKey(scratch[:0], shard, actor.ID(key[kindKeyBytes:]))
-		if err := out.Set(scratch, nil, nil); err != nil || out.Len() < restoreBatchBytes {
+		if err := out.Set(scratch, nil, nil); err != nil || out.Len() < rebuildBatchBytes {
 			return true, err
 		}
 		err = errors.Join(out.Commit(pebble.NoSync), out.Close())

@@ -1,24 +1,20 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
-
-	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-const restoreBatchBytes = 1 << 20
-
 // Restore durably replaces a shard's state with a snapshot stream. It must be called from the
 // goroutine that applies the shard.
 //
-// Restore is not atomic. A crash or error can leave partial data without a position, and the shard
-// must then be restored again or cleared. Before calling Restore, the caller must durably record
-// that a restore is in progress.
+// Restore is not atomic. A crash or error leaves the old state, the new one or an empty shard. Before
+// calling Restore, the caller must durably record that a restore is in progress.
 func (s *Store) Restore(shard uint32, content io.Reader) error {
 	if err := s.acquire(); err != nil {
 		return err
@@ -26,9 +22,9 @@ func (s *Store) Restore(shard uint32, content io.Reader) error {
 	defer s.refs.Done()
 	a, err := s.applier(shard)
 	if err == nil {
-		r := restorer{store: s, shard: shard}
+		r := restorer{store: s, shard: shard, out: tableWriter{store: s, shard: shard}}
 		a.reset()
-		if err = r.run(content); err == nil {
+		if err = errors.Join(r.run(content), r.out.close()); err == nil {
 			a.index = r.index
 			if r.hasAlarm && s.alarmSet != nil {
 				s.alarmSet(shard, r.alarm)
@@ -39,7 +35,7 @@ func (s *Store) Restore(shard uint32, content io.Reader) error {
 	return s.wrapError(fmt.Sprintf("restore shard %d", shard), err)
 }
 
-// Clear durably deletes all data of a shard.
+// Clear durably deletes all data of a shard. Its disk space is freed in the background.
 func (s *Store) Clear(shard uint32) error {
 	if err := s.acquire(); err != nil {
 		return err
@@ -48,7 +44,7 @@ func (s *Store) Clear(shard uint32) error {
 	a, err := s.applier(shard)
 	if err == nil {
 		a.reset()
-		err = s.deleteShard(shard, pebble.Sync)
+		err = s.deleteShard(shard)
 	}
 	if err != nil {
 		return s.wrapError(fmt.Sprintf("clear shard %d", shard), err)
@@ -66,9 +62,9 @@ type restorer struct {
 	store *Store
 	shard uint32
 
-	out      *pebble.Batch
+	out      tableWriter
 	key      []byte
-	position []byte // written last, so that a partial restore has no position
+	position []byte
 	index    uint64
 	alarm    int64 // earliest due time
 	hasAlarm bool
@@ -79,12 +75,6 @@ func (r *restorer) run(content io.Reader) error {
 	if err != nil {
 		return err
 	}
-	db := r.store.db
-	if err := r.store.deleteShard(r.shard, pebble.NoSync); err != nil {
-		return err
-	}
-	r.out = db.NewBatch()
-	defer func() { r.out.Close() }() //nolint:errcheck // only releases memory
 	for {
 		index, done, err := in.next(r.record)
 		if err != nil {
@@ -93,16 +83,6 @@ func (r *restorer) run(content io.Reader) error {
 		if done {
 			return r.finish(index)
 		}
-		if r.out.Len() < restoreBatchBytes {
-			continue
-		}
-		if err := r.out.Commit(pebble.NoSync); err != nil {
-			return err
-		}
-		if err := r.out.Close(); err != nil {
-			return err
-		}
-		r.out = db.NewBatch()
 	}
 }
 
@@ -118,10 +98,19 @@ func (r *restorer) finish(index uint64) error {
 		return fmt.Errorf("%w: position %d does not match final index %d", errStream, at, index)
 	}
 	r.index = index
-	if err := r.out.Set(appendKindKey(nil, r.shard, kindPosition), r.position, nil); err != nil {
+	// A range deletion keeps the tables out of the lowest level, so a new replica does without it.
+	occupied := false
+	err = r.store.scan(shardSpan(r.shard), false, func(_, _ []byte) (bool, error) {
+		occupied = true
+		return false, nil
+	})
+	if err == nil && occupied {
+		err = r.store.deleteShard(r.shard)
+	}
+	if err != nil {
 		return err
 	}
-	if err := r.out.Commit(pebble.Sync); err != nil {
+	if err := r.out.ingest(); err != nil {
 		return err
 	}
 	return r.store.rebuildNames(r.shard, index)
@@ -131,7 +120,7 @@ func (r *restorer) record(key, value []byte) error {
 	r.key = append(appendKindKey(r.key[:0], r.shard, 0)[:shardKeyBytes], key...)
 	if key[0] == kindPosition && len(key) == 1 {
 		r.position = append([]byte{}, value...)
-		return nil
+		return r.out.set(r.key, value)
 	}
 	id, err := objectOfKey(r.key)
 	if err != nil {
@@ -143,7 +132,7 @@ func (r *restorer) record(key, value []byte) error {
 	if due, _, ok := splitDueKey(r.key); ok && key[0] == kindDue && !r.hasAlarm {
 		r.alarm, r.hasAlarm = due, true // keys arrive sorted, so the first alarm is the earliest
 	}
-	return r.out.Set(r.key, value, nil)
+	return r.out.set(r.key, value)
 }
 
 // objectOfKey validates a key's kind and length and returns its object ID.

@@ -8,7 +8,10 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -309,6 +312,52 @@ func FuzzStreamReader(f *testing.F) {
 			if err != nil || done {
 				return
 			}
+		}
+	})
+}
+
+// largeShard fills shard 1 with 40 MiB that do not compress.
+func largeShard(t *testing.T) *Store {
+	t.Helper()
+	s, random := openTestStore(t, vfs.NewMem()), rand.NewChaCha8([32]byte{})
+	value := make([]byte, 64<<10)
+	for i := range 640 {
+		random.Read(value)
+		b := record.Batch{Object: actor.ID{7: 1}, Writes: []record.Write{{Key: strconv.Itoa(i), Value: value}}}
+		if err := s.Apply(1, [][]byte{b.Append(nil)}, uint64(i+1), nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+// A restore of several tables bypasses the write-ahead log. Clear frees the space without further writes,
+// but not while a snapshot needs the data.
+func TestRestoreAndClearOfLargeShard(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		stream, to := streamOf(t, largeShard(t), 1), openTestStore(t, vfs.NewMem())
+		if err := to.Restore(1, bytes.NewReader(stream)); err != nil {
+			t.Fatal(err)
+		}
+		if logged, size := to.db.Metrics().WAL.BytesIn, to.Size(1); logged > 1<<10 || size < 40<<20 || size > 41<<20 {
+			t.Errorf("the restore logged %d bytes, and Size = %d, want almost none and 40 MiB", logged, size)
+		}
+		snapshot, err := to.Snapshot(1)
+		if err := errors.Join(err, to.Clear(1)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		var again bytes.Buffer
+		_, err = snapshot.WriteTo(&again)
+		if err := errors.Join(err, snapshot.Close()); err != nil || !bytes.Equal(again.Bytes(), stream) {
+			t.Errorf("after Clear, an older snapshot has %d bytes, %v, want the %d that were restored", again.Len(), err, len(stream))
+		}
+		time.Sleep(time.Minute)
+		if size := to.db.Metrics().Total().TablesSize; size > 1<<20 {
+			t.Errorf("after Clear, tables occupy %d bytes", size)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -54,7 +55,9 @@ type Config struct {
 type Store struct {
 	// Immutable.
 	dir      string
+	fs       vfs.FS
 	db       *pebble.DB
+	tables   sstable.WriterOptions // for ingestion
 	lock     *pebble.Lock
 	shardOf  func(actor.ID) uint32
 	alarmSet func(shard uint32, due int64)
@@ -87,7 +90,8 @@ func Open(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	db, err := pebble.Open(cfg.Dir, databaseOptions(cfg, lock))
+	opts := databaseOptions(cfg, lock)
+	db, err := pebble.Open(cfg.Dir, opts)
 	if err != nil {
 		if pebble.IsCorruptionError(err) {
 			err = fmt.Errorf("%w: %w", record.ErrCorrupt, err)
@@ -96,7 +100,9 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s := &Store{
 		dir:      cfg.Dir,
+		fs:       cfg.FS,
 		db:       db,
+		tables:   opts.MakeWriterOptions(len(opts.Levels)-1, db.TableFormat()),
 		lock:     lock,
 		shardOf:  cfg.ShardOf,
 		alarmSet: cfg.AlarmSet,
@@ -105,7 +111,7 @@ func Open(cfg Config) (*Store, error) {
 		skips:    skippedBatches{last: make(map[actor.ID]uint64)},
 		appliers: make(map[uint32]*applier),
 	}
-	if err := s.repairNameIndex(); err != nil {
+	if err := errors.Join(s.removeIngestDir(), s.repairNameIndex()); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
@@ -138,6 +144,7 @@ func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)
 	}
+	opts.EnsureDefaults() // for MakeWriterOptions
 	return opts
 }
 
@@ -189,6 +196,17 @@ func (s *Store) Metrics() (Metrics, error) {
 		MemTableBytes:  m.MemTable.Size,
 		CompactionDebt: m.Compact.EstimatedDebt,
 	}, nil
+}
+
+// Size estimates the bytes that a shard occupies on disk, without recent writes. It returns 0 if it cannot tell.
+func (s *Store) Size(shard uint32) int64 {
+	if s.acquire() != nil {
+		return 0
+	}
+	defer s.refs.Done()
+	span := shardSpan(shard)
+	size, _ := s.db.EstimateDiskUsage(span.LowerBound, span.UpperBound) // whoever reads the data reports the error
+	return int64(size)
 }
 
 // acquire keeps the store open until the caller calls s.refs.Done.
