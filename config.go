@@ -166,6 +166,9 @@ type ClusterConfig struct {
 	// VerifyInterval is how often the replicas of each shard are compared by a hash of their data. A
 	// negative value disables the comparison. Default: 24 hours.
 	VerifyInterval time.Duration
+	// RebalanceRate limits the bytes per second that the node sends to rebuild or move replicas, and
+	// likewise those that it receives. It must be at least 1 MiB. Default: 32 MiB.
+	RebalanceRate int64
 }
 
 // BackupConfig configures scheduled and continuous backups; see docs/operations/backup.md.
@@ -369,6 +372,7 @@ func (c Config) WithDefaults() Config {
 		own.GossipAddr = cmp.Or(own.GossipAddr, defaultGossip)
 		own.GracePeriod = cmp.Or(own.GracePeriod, cluster.DefaultGracePeriod)
 		own.VerifyInterval = cmp.Or(own.VerifyInterval, cluster.DefaultVerifyInterval)
+		own.RebalanceRate = cmp.Or(own.RebalanceRate, cluster.DefaultRebalanceRate)
 		c.Cluster = &own
 	}
 	if c.Backup != nil {
@@ -487,6 +491,7 @@ func (c *ClusterConfig) validate() error {
 		checkBaseURL("Cluster.AdvertiseURL", c.AdvertiseURL),
 		checkRange("Cluster.BootstrapExpect", c.BootstrapExpect, 0, 255),
 		checkRange("Cluster.GracePeriod", c.GracePeriod, time.Second, 30*24*time.Hour),
+		checkRange("Cluster.RebalanceRate", c.RebalanceRate, 1<<20, 1<<40),
 	}
 	if c.VerifyInterval > 0 {
 		errs = append(errs, checkRange("Cluster.VerifyInterval", c.VerifyInterval, time.Second, 365*24*time.Hour))
@@ -609,7 +614,7 @@ func (c Config) nodeConfig() *node.Config {
 	if k := c.Cluster; k != nil {
 		n.Cluster.Network = &cluster.Network{
 			Join: k.Join, BootstrapExpect: k.BootstrapExpect, WaitForName: k.WaitForName, GossipBind: k.GossipAddr,
-			Zone: k.Zone, GracePeriod: k.GracePeriod, VerifyInterval: k.VerifyInterval,
+			Zone: k.Zone, GracePeriod: k.GracePeriod, VerifyInterval: k.VerifyInterval, RebalanceRate: k.RebalanceRate,
 		}
 		n.Peers = &node.PeerConfig{
 			Listener: node.Listener{Addr: k.PeerAddr, Open: p.PeerListener}, Dial: p.Dial,

@@ -159,6 +159,10 @@ const (
 	minGracePeriod     = time.Second
 )
 
+// DefaultRebalanceRate is the default for Network.RebalanceRate. It is also CockroachDB's, and about a
+// quarter of the throughput of the smallest cloud volumes.
+const DefaultRebalanceRate = 32 << 20
+
 const maxBootstrapExpect = 255
 
 // Network configures peer discovery and connections.
@@ -181,6 +185,9 @@ type Network struct {
 	// VerifyInterval is how often the node compares the replicas of each shard that it owns. The
 	// default is DefaultVerifyInterval. A negative value disables the comparison.
 	VerifyInterval time.Duration
+	// RebalanceRate limits the bytes per second that the node sends in snapshots, and likewise those that
+	// it receives. The default is DefaultRebalanceRate.
+	RebalanceRate int64
 
 	// PeerAddr is the advertised address of the peer listener.
 	PeerAddr string
@@ -219,6 +226,7 @@ func (n Network) withDefaults() (*Network, error) {
 	if n.VerifyInterval > 0 && n.VerifyInterval < time.Second {
 		errs = append(errs, fmt.Errorf("cluster: configuration: verify interval %v: want at least 1s", n.VerifyInterval))
 	}
+	n.RebalanceRate = cmp.Or(n.RebalanceRate, DefaultRebalanceRate)
 	errs = append(errs, gossip.Meta{Zone: n.Zone, PeerAddr: n.PeerAddr}.Validate())
 	if n.resolver == nil {
 		n.resolver = net.DefaultResolver

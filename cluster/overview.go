@@ -37,6 +37,17 @@ type Overview struct {
 	// Control is the health of the control group: ConditionOK if it has a leader, and otherwise
 	// ConditionNoOwner, ConditionNoQuorum or ConditionLost. It does not affect State.
 	Control Condition `json:"control"`
+	// Rebalance is nil if no data remains to be copied, or if the control leader did not respond.
+	Rebalance *RebalanceOverview `json:"rebalance"`
+}
+
+// RebalanceOverview estimates the progress of copying data to new replicas, in bytes on disk. It starts
+// anew when the control leader changes.
+type RebalanceOverview struct {
+	CopiedBytes int64 `json:"copied_bytes"`
+	TotalBytes  int64 `json:"total_bytes"`
+	// SecondsLeft assumes the average rate so far. It is nil until something has been copied.
+	SecondsLeft *int64 `json:"seconds_left"`
 }
 
 // Condition is the health of a shard. A cluster has the condition of its worst shard.
@@ -160,6 +171,7 @@ type overviewReport struct {
 	LeadsControl bool                     `json:"leads_control"`
 	SetAside     int                      `json:"set_aside,omitempty"`
 	Steps        []control.ShardStep      `json:"steps,omitempty"` // control leader only
+	Copy         *control.CopyProgress    `json:"copy,omitempty"`  // control leader only
 	Owned        []group.MembershipReport `json:"owned,omitempty"` // owned and leaderless shards
 	Replicas     []openReplicaReport      `json:"replicas,omitempty"`
 	Failed       []failedReplicaReport    `json:"failed,omitempty"`
@@ -198,6 +210,8 @@ func (n *Node) Overview(ctx context.Context) Overview {
 	o.Epoch, o.Control = t.Epoch.Number, ConditionOK
 	if leader, _ := n.control.Leader(); leader == "" {
 		o.Control = c.loss.controlCondition(members)
+	} else if view := views[leader]; view != nil {
+		o.Rebalance = (*RebalanceOverview)(view.Copy)
 	}
 	for i := range t.Shards {
 		shard := c.shard(placement.ShardID(i))
@@ -254,7 +268,8 @@ func (n *Node) localView(ctx context.Context) overviewReport {
 	}
 	_, v.LeadsControl = n.control.Leader()
 	if d := n.controllers.Load(); d != nil && v.LeadsControl {
-		v.Steps = d.rebalancer.Progress().Steps
+		progress := d.rebalancer.Progress()
+		v.Steps, v.Copy = progress.Steps, progress.Copy
 	}
 	for i := range n.Shards() {
 		id := placement.ShardID(i)

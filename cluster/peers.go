@@ -185,7 +185,7 @@ func (p *peerNetwork) newMux(timeout time.Duration) *raftnet.Mux {
 	return raftnet.New(raftnet.Config{
 		Node: p.cfg.dir.Name(), Directory: p.cfg.dir.ID(), Timeout: timeout, Dial: p.dial, Clock: p.cfg.clock,
 		Stalled: p.cfg.stalled, Load: p.cfg.load, Declines: p.cfg.rpc.declines, Requests: p.rpc.Accept,
-		SnapshotSent: p.cfg.events.SnapshotSent, Log: p.cfg.log, Faults: p.cfg.faults,
+		SnapshotRate: p.cfg.network.RebalanceRate, SnapshotSent: p.cfg.events.SnapshotSent, Log: p.cfg.log, Faults: p.cfg.faults,
 	})
 }
 

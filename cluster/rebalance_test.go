@@ -4,12 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -262,5 +266,53 @@ func TestReplayedGossip(t *testing.T) {
 		if took := time.Since(began); took < m.grace {
 			t.Errorf("d was replaced after %v, before the grace period of %v", took, m.grace)
 		}
+	})
+}
+
+// A new replica of a busy shard needs one snapshot, although the log is compacted several times while that
+// is sent. Until it has the snapshot it does not count as caught up, and the overview shows the progress.
+func TestPacedCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const batches, batchBytes, bytesPerSecond = 160, 128 << 10, 1 << 20
+		m := newTestCluster(t)
+		defer m.close()
+		var snapshots atomic.Int64
+		m.shards, m.snapshotEntries = 1, 16
+		m.events.SnapshotSent = func(placement.ShardID, int64, time.Duration, error) { snapshots.Add(1) }
+		a := m.run("a", Network{RebalanceRate: bytesPerSecond})
+		write := func() {
+			if err := m.put(0, strings.Repeat("x", batchBytes)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(200 * time.Millisecond)
+		}
+		for range batches {
+			write()
+		}
+		began := time.Now()
+		m.run("b", m.join())
+		var halfway *RebalanceOverview
+		for caughtUp := false; !caughtUp; write() {
+			if time.Since(began) > time.Minute {
+				t.Fatalf("the new replica has not caught up after %d snapshots", snapshots.Load())
+			}
+			if p := a.Overview(t.Context()).Rebalance; halfway == nil && p != nil && 2*p.CopiedBytes > p.TotalBytes {
+				halfway = p
+			}
+			r, err := m.reportOf(0)
+			caughtUp = err == nil && len(r.Replicas) == 2 && !slices.ContainsFunc(r.Replicas, func(r raftlib.ReplicaReport) bool { return !r.CaughtUp })
+		}
+		if took, want := time.Since(began), batches*batchBytes/bytesPerSecond*time.Second; took < want*9/10 || snapshots.Load() != 1 {
+			t.Errorf("the replica caught up after %v and %d snapshots, want at least %v and 1", took, snapshots.Load(), want)
+		}
+		if halfway == nil || halfway.TotalBytes < batches*batchBytes || *halfway.SecondsLeft < 5 || *halfway.SecondsLeft > 25 {
+			t.Errorf("halfway, the progress was %+v, want a total of over 20 MiB and 5 to 25 s left", halfway)
+		}
+		m.eventually("no progress is shown", time.Minute, func() error {
+			if p := a.Overview(t.Context()).Rebalance; p != nil {
+				return fmt.Errorf("%+v", p)
+			}
+			return nil
+		})
 	})
 }

@@ -24,6 +24,7 @@ func overviewOf(worst cluster.Condition) cluster.Overview {
 	yes, no, owned, lag := true, false, 2, uint64(7)
 	o := cluster.Overview{
 		ClusterID: "c0ffee", SeenBy: "n1", State: worst,
+		Rebalance: &cluster.RebalanceOverview{CopiedBytes: 300 << 20, TotalBytes: 2 << 30, SecondsLeft: new(int64(95))},
 		Nodes: []cluster.NodeOverview{
 			{
 				Name: "n1", Zone: "z", State: "in", Alive: true, Responded: true, Start: 3, Address: "127.0.0.1:7000", Owned: &owned,
@@ -88,7 +89,7 @@ func TestStatusTable(t *testing.T) {
 			t.Errorf("status of a cluster that is %s: exit code %d, %q, want %d", worst, code, stderr, wantCode)
 		}
 		for _, want := range []string{
-			"c0ffee", "state    " + string(worst), "1 of 3 up",
+			"c0ffee", "state      " + string(worst), "1 of 3 up", "300 MiB of 2.0 GiB copied, about 1m35s left",
 			"node n2 is being decommissioned: 3 replicas", "node n2 is unreachable", "node n3 is down", "node n1 is low on disk space",
 		} {
 			if !strings.Contains(stdout, want) {

@@ -114,7 +114,7 @@ func (c *serveConfig) validate() error {
 		notZero("idle-timeout", l.IdleTimeout), notZero("idempotency-ttl", l.IdempotencyTTL),
 		notZero("peer-addr", c.cluster.PeerAddr), notZero("gossip", c.cluster.GossipAddr), notZero("grace-period", c.cluster.GracePeriod),
 		notZero("backup-interval", c.backup.Interval), notZero("backup-retention", c.backup.Retention),
-		notZero("verify-interval", c.cluster.VerifyInterval),
+		notZero("verify-interval", c.cluster.VerifyInterval), notZero("rebalance-rate", c.cluster.RebalanceRate),
 	}
 	if c.backup.RPO < 0 {
 		errs = append(errs, fmt.Errorf("--backup-rpo is %v: want 1s to 1h, or 0 to disable continuous backup", c.backup.RPO))
@@ -282,6 +282,8 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 		"how often the replicas of each shard are compared by a hash of their data; a negative value disables the comparison")
 	flags.DurationVar(&cfg.cluster.GracePeriod, "grace-period", cfg.cluster.GracePeriod,
 		"how long a node may be down before its replicas are rebalanced to other nodes")
+	flags.Int64Var(&cfg.cluster.RebalanceRate, "rebalance-rate", cfg.cluster.RebalanceRate,
+		"bytes per second that this node may send, and may receive, to rebuild or move replicas")
 
 	flags.StringVar(&cfg.clusterKeyFile, "cluster-key-file", cfg.clusterKeyFile,
 		"file containing the shared secret (at least 32 bytes) that authenticates and encrypts peer traffic; "+
@@ -388,6 +390,7 @@ func flagsByField() map[string]string {
 		"Backup.RPO":              "backup-rpo",
 		"Restore.Location":        "restore-from",
 		"Restore.Identities":      "restore-identity-file",
+		"Cluster.RebalanceRate":   "rebalance-rate",
 		"Cluster.VerifyInterval":  "verify-interval",
 		"Cluster.Insecure":        "insecure-peers",
 

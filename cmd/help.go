@@ -43,7 +43,8 @@ func flagGroups(c *cobra.Command) []flagGroup {
 		{"Client authentication", "auth auth-*"},
 		{"Rate limit", "max-*-rate max-*sockets"},
 		{"Resource limit", "max-* idle-timeout idempotency-ttl"},
-		{"Cluster", "join bootstrap-expect wait-for-name peer-addr gossip advertise advertise-url zone verify-interval grace-period"},
+		{"Cluster", "join bootstrap-expect wait-for-name peer-addr gossip advertise advertise-url zone verify-interval grace-period " +
+			"rebalance-rate"},
 		{"Peer security", "cluster-key-file peer-* insecure-peers"},
 		{"Backup", "backup-* restore-*"},
 		{"JavaScript", "script js-* secrets-key-file"},

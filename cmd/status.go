@@ -27,17 +27,18 @@ var errDegraded = errors.New("the cluster is degraded: some shards may be unavai
 
 // clusterSummary is the JSON output of the status command.
 type clusterSummary struct {
-	ClusterID string                    `json:"cluster_id"`
-	SeenBy    placement.NodeID          `json:"seen_by"`
-	State     cluster.Condition         `json:"state"`
-	Nodes     int                       `json:"nodes"`
-	NodesUp   int                       `json:"nodes_up"` // alive and responding
-	Shards    int                       `json:"shards"`
-	ByState   map[cluster.Condition]int `json:"shards_by_state"`
-	Epoch     uint32                    `json:"epoch"`
-	Control   cluster.Condition         `json:"control"`
-	Backup    *backupSummary            `json:"backup"` // nil if no node backs up
-	Problems  []string                  `json:"problems"`
+	ClusterID string                     `json:"cluster_id"`
+	SeenBy    placement.NodeID           `json:"seen_by"`
+	State     cluster.Condition          `json:"state"`
+	Nodes     int                        `json:"nodes"`
+	NodesUp   int                        `json:"nodes_up"` // alive and responding
+	Shards    int                        `json:"shards"`
+	ByState   map[cluster.Condition]int  `json:"shards_by_state"`
+	Epoch     uint32                     `json:"epoch"`
+	Control   cluster.Condition          `json:"control"`
+	Backup    *backupSummary             `json:"backup"`    // nil if no node backs up
+	Rebalance *cluster.RebalanceOverview `json:"rebalance"` // nil if no data remains to be copied
+	Problems  []string                   `json:"problems"`
 }
 
 // backupSummary is what the backup location can restore.
@@ -99,7 +100,7 @@ cluster degraded while every shard has a quorum and an owner.`,
 func summarize(o cluster.Overview, reports activity.Report) clusterSummary {
 	s := clusterSummary{
 		ClusterID: o.ClusterID, SeenBy: o.SeenBy, State: o.State, Nodes: len(o.Nodes), Shards: len(o.Shards),
-		ByState: make(map[cluster.Condition]int), Problems: []string{}, Epoch: o.Epoch, Control: o.Control,
+		ByState: make(map[cluster.Condition]int), Problems: []string{}, Epoch: o.Epoch, Control: o.Control, Rebalance: o.Rebalance,
 	}
 	if o.Control.Degraded() {
 		s.Problems = append(s.Problems, controlProblem(o.Control))
@@ -236,6 +237,9 @@ func (s clusterSummary) write(w io.Writer) error {
 	t.Add("state", s.State)
 	t.Add("nodes", fmt.Sprintf("%d of %d up", s.NodesUp, s.Nodes))
 	t.Add("shards", fmt.Sprintf("%d: %s", s.Shards, strings.Join(states, ", ")))
+	if s.Rebalance != nil {
+		t.Add("rebalance", describeRebalance(*s.Rebalance))
+	}
 	if s.Backup != nil {
 		t.Add("backup", s.Backup.text)
 	}
@@ -247,6 +251,14 @@ func (s clusterSummary) write(w io.Writer) error {
 		t.Add("problem", problem)
 	}
 	return t.Write(w)
+}
+
+func describeRebalance(r cluster.RebalanceOverview) string {
+	text := fmt.Sprintf("%s of %s copied", formatBytes(r.CopiedBytes), formatBytes(r.TotalBytes))
+	if r.SecondsLeft == nil {
+		return text
+	}
+	return fmt.Sprintf("%s, about %v left", text, time.Duration(*r.SecondsLeft)*time.Second)
 }
 
 func newMembersCommand(s IOStreams) *cobra.Command {

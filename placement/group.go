@@ -26,6 +26,8 @@ type Group struct {
 	Leader ReplicaID
 	// Busy reports that a configuration change or leadership transfer is in progress.
 	Busy bool
+	// DeferAdds keeps Next from adding a replica, for example while other copies have priority.
+	DeferAdds bool
 }
 
 // ready reports whether r may be promoted or made leader.

@@ -135,7 +135,7 @@ func (p *stepPlanner) dropNonvoter() Step {
 // new replicas catch up in parallel.
 func (p *stepPlanner) addNonvoter() Step {
 	for _, node := range p.wanted {
-		if _, ok := p.group.replicaOn(node); !ok {
+		if _, ok := p.group.replicaOn(node); !ok && !p.group.DeferAdds {
 			return Step{Kind: StepAddNonvoter, Node: node}
 		}
 	}

@@ -305,6 +305,7 @@ func (w *groupModel) disturb() {
 	}
 	w.elect()
 	w.group.Busy = w.group.Busy && w.rand.IntN(2) == 0
+	w.group.DeferAdds = w.rand.IntN(4) == 0
 }
 
 func (w *groupModel) loseDisk(node NodeID) {
@@ -324,7 +325,7 @@ func (w *groupModel) settle() {
 		r.Healthy = !r.DiskLost
 		r.CaughtUp = !r.DiskLost
 	}
-	w.group.Busy = false
+	w.group.Busy, w.group.DeferAdds = false, false
 	w.elect()
 }
 
@@ -356,7 +357,7 @@ func (w *groupModel) advance(next func(Group, []NodeID) Step) (Step, error) {
 		asked.Replicas[i], asked.Replicas[j] = asked.Replicas[j], asked.Replicas[i]
 	})
 	s := next(asked, slices.Clone(w.wanted))
-	if other := next(Group{slices.Clone(w.group.Replicas), w.group.Leader, w.group.Busy}, w.wanted); other != s {
+	if other := next(Group{slices.Clone(w.group.Replicas), w.group.Leader, w.group.Busy, w.group.DeferAdds}, w.wanted); other != s {
 		return s, fmt.Errorf("step %s in one order of the replicas, %s in another", describe(s), describe(other))
 	}
 	before := w.group

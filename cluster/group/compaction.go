@@ -30,10 +30,14 @@ type logCompactor struct {
 	events    *Events
 	log       *slog.Logger
 	raft      *raftlib.Raft
+	followers *leaseAndFollowerView
 	short     bool // truncate aggressively; set by fault.ShortLog
 
 	due    snapshotTrigger
 	newest atomic.Uint64 // index of the latest snapshot
+	stored atomic.Int64  // the state's size as of that snapshot
+
+	kept int64 // log bytes that were not truncated because a follower lacked them; used only by compact
 }
 
 func newLogCompactor(g *Group, h *SharedResources, snapshots *snapshotStore) *logCompactor {
@@ -47,16 +51,23 @@ func newLogCompactor(g *Group, h *SharedResources, snapshots *snapshotStore) *lo
 }
 
 // begin enables snapshots once Raft has started.
-func (c *logCompactor) begin(r *raftlib.Raft) {
-	c.raft = r
+func (c *logCompactor) begin(r *raftlib.Raft, followers *leaseAndFollowerView) {
+	c.raft, c.followers = r, followers
+	c.measure()
 	c.due.armed.Store(true)
 }
+
+func (c *logCompactor) measure() { c.stored.Store(c.snapshots.fsm.sm.Size(uint32(c.snapshots.shard))) }
+
+// size estimates the bytes that a new replica must receive. It does no I/O.
+func (c *logCompactor) size() int64 { return c.stored.Load() + c.due.bytes.Load() }
 
 // compact syncs the state and truncates the log.
 func (c *logCompactor) compact() {
 	start := time.Now()
 	entries, logBytes := c.due.begin()
 	index := c.snapshots.fsm.position.Load()
+	c.measure()
 	err := c.setTrailingLogs(entries, logBytes)
 	if err == nil {
 		err = c.raft.Wait(c.raft.Snapshot())
@@ -87,6 +98,7 @@ func (c *logCompactor) install(content io.Reader) error {
 		return err
 	}
 	c.newest.Store(received.Index)
+	c.measure()
 	c.members.update(received.Configuration(), received.ConfigurationIndex)
 	c.log.Info("shard restored from snapshot", "index", received.Index, "bytes", received.Size)
 	return nil
@@ -149,8 +161,15 @@ func trailingLogs(followers bool, entries, logBytes int64) uint64 {
 
 func (c *logCompactor) setTrailingLogs(entries, logBytes int64) error {
 	n := trailingLogs(c.members.current().Followers, entries, logBytes)
-	if c.short {
+	// A follower that receives a snapshot needs the entries that are written meanwhile, or it would need
+	// another snapshot. Once they exceed the state, that other snapshot is the cheaper way.
+	switch lag := c.followers.greatestLag(); {
+	case c.short:
 		n = min(n, minTrailing)
+	case lag > n && c.kept <= c.stored.Load():
+		n, c.kept = n+lag, c.kept+logBytes
+	default:
+		c.kept = 0
 	}
 	return c.raft.SetTrailingLogs(n)
 }

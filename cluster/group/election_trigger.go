@@ -192,3 +192,30 @@ func (l *leaseAndFollowerView) replication() (r ReplicationStatus) {
 	}
 	return r
 }
+
+// greatestLag returns how many entries the slowest responding follower lacks. A follower that has
+// acknowledged none lacks all.
+func (l *leaseAndFollowerView) greatestLag() (lag uint64) {
+	last := l.raft.LastIndex()
+	for _, server := range l.raft.GetConfiguration().Configuration().Servers {
+		if healthy, matched := l.follower(server.ID); healthy {
+			lag = max(lag, last-min(matched, last))
+		}
+	}
+	return lag
+}
+
+// addTransfers adds the progress of snapshots to the reports. However short the log is, a replica has not
+// caught up while it receives a snapshot, nor a non-voter before it has the given configuration entry.
+func (l *leaseAndFollowerView) addTransfers(replicas []raftlib.ReplicaReport, configuration uint64) {
+	if l.transport == nil {
+		return
+	}
+	for i := range replicas {
+		r := &replicas[i]
+		r.Sent, r.Receiving = l.transport.SnapshotProgress(r.ID)
+		if _, matched := l.follower(r.ID); r.Receiving || !r.Voter && matched < configuration {
+			r.CaughtUp = false
+		}
+	}
+}

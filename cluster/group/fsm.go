@@ -239,7 +239,7 @@ func (f *shardFSM) restore(content io.Reader, from raftlog.SnapshotMeta) error {
 	defer f.busy.end()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	err := f.sm.Restore(uint32(f.shard), content)
+	err := f.sm.Restore(uint32(f.shard), progressReader{content, &f.busy})
 	var header []byte
 	var position uint64
 	if err == nil {
@@ -258,6 +258,19 @@ func (f *shardFSM) restore(content io.Reader, from raftlog.SnapshotMeta) error {
 	from.File, from.Size = "", 0
 	f.meta = from
 	return nil
+}
+
+// progressReader restarts a stallTimer with each read, so that a long restore does not count as stalled.
+type progressReader struct {
+	io.Reader
+
+	timer *stallTimer
+}
+
+// Read implements io.Reader.
+func (r progressReader) Read(p []byte) (int, error) {
+	r.timer.begin()
+	return r.Reader.Read(p)
 }
 
 // stop makes all further entries fail with resultStopped. Skipping an entry instead would let
@@ -350,6 +363,9 @@ type StateMachine interface {
 	// Snapshot returns a view of the state after the last Apply. It must be fast, and must not
 	// block later calls to Apply.
 	Snapshot(shard uint32) (Snapshot, error)
+
+	// Size estimates the bytes that the shard occupies on disk. It may leave out recent writes.
+	Size(shard uint32) int64
 
 	// Restore durably replaces the shard's state, position and header with a snapshot. It need not
 	// be atomic, because the caller repeats it after a crash. It must reject corrupt content.

@@ -207,7 +207,7 @@ func (g *Group) start(h *SharedResources, cfg Config) error {
 		raft: g.raft, members: g.members, health: g.health, opened: time.Now(), timeout: h.Timeout,
 		log: g.log, disabled: h.Faults.Has(fault.NoElectionTrigger),
 	}
-	g.compactor.begin(g.raft)
+	g.compactor.begin(g.raft, g.lead)
 	g.members.update(g.raft.GetConfiguration().Configuration(), g.members.current().Index)
 	if g.members.current().Peers {
 		g.health.markReady()
@@ -353,7 +353,7 @@ type Status struct {
 	// Stopped is the error that stopped the replica or kept it from opening. The replica stays
 	// stopped until an operator intervenes or the rebalancer replaces it.
 	Stopped error
-	// Stalled is set while an apply or a restore has been running for over two seconds.
+	// Stalled is set while an apply or a restore has made no progress for over two seconds.
 	Stalled bool
 }
 

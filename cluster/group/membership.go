@@ -92,6 +92,8 @@ type MembershipReport struct {
 	Busy          bool                    `json:"busy"`
 	Leader        raft.ServerID           `json:"leader"`
 	Replicas      []raftlib.ReplicaReport `json:"replicas"`
+	// Bytes estimates the size of the shard.
+	Bytes int64 `json:"bytes,omitempty"`
 }
 
 var errStaleRound = errors.New("cluster: change replicas: the request is from a stale rebalancer round")
@@ -158,6 +160,7 @@ func (g *Group) Report(ctx context.Context, at RebalanceRound) (r MembershipRepo
 	}
 	replicas := g.raft.Replicas(g.me.ServerID(), g.lead.follower)
 	index, committed := g.members.configuration(g.raft)
+	g.lead.addTransfers(replicas, index)
 	proved := make(chan error, 1)
 	g.Prove(epoch, func(err error) { proved <- err })
 	timer := time.NewTimer(reportTimeout)
@@ -174,7 +177,7 @@ func (g *Group) Report(ctx context.Context, at RebalanceRound) (r MembershipRepo
 	}
 	return MembershipReport{
 		Shard: g.shard, Ownership: epoch, Configuration: index, Busy: busy || !committed,
-		Leader: g.me.ServerID(), Replicas: replicas,
+		Leader: g.me.ServerID(), Replicas: replicas, Bytes: g.compactor.size(),
 	}, true
 }
 

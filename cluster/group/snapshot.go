@@ -74,13 +74,15 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	content, size, err := s.spool.Stage(s.shard, snapshot)
-	if err := errors.Join(err, snapshot.Close()); err != nil {
-		return nil, nil, fmt.Errorf("cluster: shard %d: write snapshot up to entry %d: %w", s.shard, snap.Index, err)
-	}
-	snap.Size = size
-	return snap.RaftMeta(), content, nil
+	return snap.RaftMeta(), outgoingSnapshot{snapshot}, nil
 }
+
+// outgoingSnapshot is content of unknown size that is generated while it is sent. Raft requires an
+// io.Reader, but only passes it to the transport, whose io.Copy calls WriteTo.
+type outgoingSnapshot struct{ Snapshot }
+
+// Read implements io.Reader.
+func (outgoingSnapshot) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
 // saveMeta records a local snapshot. The state must already be durable up to its index.
 func (s *snapshotStore) saveMeta(snap raftlog.SnapshotMeta) error {

@@ -32,6 +32,8 @@ config:
   # -- How long a node may be down before its replicas are rebuilt elsewhere. Needs more than three
   # nodes
   gracePeriod: 10m
+  # -- Bytes per second that a node may send, and may receive, to rebuild or move replicas. Defaults to 32 MiB
+  rebalanceRate: null
   # -- How long an idle object stays in memory. Its stored state is not affected
   idleTimeout: ""
   # -- How long the response to a request with an Idempotency-Key is stored

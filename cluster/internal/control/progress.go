@@ -15,6 +15,8 @@ type RebalanceProgress struct {
 	Steps []ShardStep
 	// Ownerless is the number of shards for which no node proved its ownership.
 	Ownerless int
+	// Copy is nil unless data remains to be copied.
+	Copy *CopyProgress
 	// Settled reports that no work remains.
 	Settled bool
 }
@@ -100,7 +102,11 @@ func (l *progressLogger) logProgress(m RebalanceProgress, now time.Time) {
 		l.started, l.lastLogged = now, now
 	case now.Sub(l.lastLogged) >= progressLogInterval:
 		l.lastLogged = now
-		l.log.Info("rebalance in progress", "moved", moved, "left", left)
+		attrs := []any{"moved", moved, "left", left}
+		if m.Copy != nil {
+			attrs = append(attrs, "copied_bytes", m.Copy.CopiedBytes, "total_bytes", m.Copy.TotalBytes)
+		}
+		l.log.Info("rebalance in progress", attrs...)
 	}
 }
 

@@ -326,6 +326,7 @@ func (rb *Rebalancer) stepShards(ctx context.Context) (RebalanceProgress, error)
 	steps := make([]placement.Step, len(t.Shards))
 	numbers := make(map[placement.ShardID]uint64) // shards that have a step to run; the value is the new replica's number, or 0
 	errs := make([]error, len(t.Shards))
+	reported := make([]reportedShard, 0, len(t.Shards))
 	ownerless := 0
 	for i := range t.Shards {
 		id := placement.ShardID(i)
@@ -345,13 +346,17 @@ func (rb *Rebalancer) stepShards(ctx context.Context) (RebalanceProgress, error)
 				delete(rb.state.fresh, replica.Number)
 			}
 		}
-		steps[i] = placement.Next(rb.state.roundReports.placementGroup(t, o.Report), wanted[id])
-		if o.Report.Ownership == 0 {
-			continue // only an owner can execute a step
+		g := rb.state.roundReports.placementGroup(t, o.Report)
+		steps[i] = placement.Next(g, wanted[id])
+		if o.Report.Ownership != 0 { // only an owner can execute a step
+			reported = append(reported, reportedShard{ShardReport: o, group: g, wanted: wanted[id], step: &steps[i]})
 		}
-		number, err := rb.prepareStep(t, o.Report, &steps[i])
-		if errs[i] = err; err == nil && steps[i].Kind >= placement.StepAddNonvoter {
-			numbers[id] = number
+	}
+	copied := rb.state.copies.schedule(reported, rb.state.alive, time.Now())
+	for _, s := range reported {
+		number, err := rb.prepareStep(t, s.Report, s.step)
+		if errs[s.Report.Shard] = err; err == nil && s.step.Kind >= placement.StepAddNonvoter {
+			numbers[s.Report.Shard] = number
 		}
 	}
 	if err := rb.executeSteps(ctx, steps, numbers, errs); err != nil {
@@ -359,7 +364,7 @@ func (rb *Rebalancer) stepShards(ctx context.Context) (RebalanceProgress, error)
 	}
 	rb.progressLog.logLostShards(steps)
 	progress := progressOf(steps)
-	progress.Ownerless = ownerless
+	progress.Ownerless, progress.Copy = ownerless, copied
 	return progress, errors.Join(errs...)
 }
 

@@ -19,7 +19,8 @@ type rebalancerTermState struct {
 	alive     map[string]bool      // by node: whether gossip saw it alive in this round
 	downSince map[string]time.Time
 	fresh     map[uint64]bool // numbers of new replicas that no owner has reported yet
-	placed    string          // the members for which the placement was last computed
+	copies    copyScheduler
+	placed    string // the members for which the placement was last computed
 }
 
 func newLeaderState(term uint64) rebalancerTermState {

@@ -3,6 +3,7 @@ package raftlib
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -25,7 +26,7 @@ type slogSink struct{ log *slog.Logger }
 // Accept implements hclog.SinkAdapter. Keys become snake case.
 func (r *slogSink) Accept(_ string, level hclog.Level, text string, args ...any) {
 	to := slog.LevelDebug
-	if level >= hclog.Error && !isPeerError(text) && !needsSnapshot(text, args) {
+	if level >= hclog.Error && !isPeerError(text) && !isRoutine(text, args) {
 		to = slog.LevelError
 	}
 	if !r.log.Enabled(context.Background(), to) {
@@ -47,17 +48,19 @@ func isPeerError(text string) bool {
 	switch text {
 	case "failed to heartbeat to", "failed to appendEntries to", "failed to pipeline appendEntries",
 		"failed to start pipeline replication to", "failed to make requestVote RPC", "failed to send snapshot to",
-		"peer has newer term, stopping replication":
+		"failed to install snapshot", "peer has newer term, stopping replication":
 		return true
 	default:
 		return false
 	}
 }
 
-// needsSnapshot reports whether the message only says that a follower needs a snapshot, as every new replica does.
-func needsSnapshot(text string, args []any) bool {
-	return text == "failed to get log" && slices.ContainsFunc(args, func(arg any) bool {
+// isRoutine reports whether the message only says that a follower needs a snapshot, as every new replica
+// does, or that a snapshot was interrupted, as happens when its sender stops leading.
+func isRoutine(text string, args []any) bool {
+	return slices.ContainsFunc(args, func(arg any) bool {
 		err, _ := arg.(error)
-		return errors.Is(err, raft.ErrLogNotFound)
+		return text == "failed to get log" && errors.Is(err, raft.ErrLogNotFound) ||
+			text == "failed to copy snapshot" && errors.Is(err, io.ErrUnexpectedEOF)
 	})
 }

@@ -90,6 +90,9 @@ type ReplicaReport struct {
 	Voter    bool          `json:"voter"`
 	Healthy  bool          `json:"healthy"`
 	CaughtUp bool          `json:"caught_up"`
+	// Receiving is set while a snapshot is under way to the replica. Sent counts its bytes so far.
+	Receiving bool  `json:"receiving,omitempty"`
+	Sent      int64 `json:"sent,omitempty"`
 }
 
 // caughtUpEntries is how many entries a replica may lag and still count as caught up. It exceeds

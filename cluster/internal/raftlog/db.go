@@ -240,9 +240,13 @@ func (d *DB) Replicas(shard placement.ShardID) ([]uint64, error) {
 	return numbers, nil
 }
 
-// Drop durably deletes all data of one replica.
+// Drop durably deletes all data of one replica. Its disk space is freed in the background.
 func (d *DB) Drop(shard placement.ShardID, number uint64) error {
-	return d.check(d.db.DeleteRange(keysOf(shard, number), keysOf(shard, number+1), pebble.Sync))
+	err := d.db.DeleteRange(keysOf(shard, number), keysOf(shard, number+1), pebble.Sync)
+	if err == nil {
+		_, err = d.db.AsyncFlush() // compactions do not see the deletion while it is in a memtable
+	}
+	return d.check(err)
 }
 
 func metaKey(name string) []byte { return append([]byte{'m'}, name...) }

@@ -280,6 +280,8 @@ var (
 
 // muxPair is two nodes with fake replicas.
 type muxPair struct {
+	snapshotRate int64 // of nodes created from now on
+
 	t    *testing.T
 	net  *memnet.StreamNetwork
 	a, b *Mux
@@ -299,6 +301,7 @@ func (p *muxPair) node(name string, directory byte, stalled func(wire.GroupID) b
 	m := New(Config{
 		Node: name, Directory: replica.DirectoryID{directory}, Timeout: raftlib.DefaultHeartbeatTimeout, Dial: p.net.DialFrom(name),
 		Clock: func() time.Duration { return time.Since(start) }, Stalled: stalled, Log: slog.New(slog.DiscardHandler),
+		SnapshotRate: p.snapshotRate,
 	})
 	p.net.Handle(name, m.Serve)
 	return m

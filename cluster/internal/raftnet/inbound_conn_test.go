@@ -90,7 +90,7 @@ func TestMuxProtocolErrors(t *testing.T) {
 		{"not a message", [][]byte{part(wire.FrameMessage, address, 1, 0, "\xff")}},
 		{"a snapshot", [][]byte{part(wire.FrameMessage, address, 1, 0, string(wire.AppendMessage(nil, &wire.Message{
 			Kind: wire.MessageSnapshot, Term: 9, Index: 100, LogTerm: 8,
-			Snapshot: wire.SnapshotHeader{Version: 1, Configuration: []byte("configuration"), ConfigurationIndex: 50, Size: 1 << 40},
+			Snapshot: wire.SnapshotHeader{Version: 1, Configuration: []byte("configuration"), ConfigurationIndex: 50},
 		})))}},
 	}
 	for _, tt := range tests {

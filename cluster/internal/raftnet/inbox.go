@@ -1,7 +1,6 @@
 package raftnet
 
 import (
-	"io"
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
@@ -14,11 +13,11 @@ const (
 )
 
 type inboundRequest struct {
-	message *wire.Message
-	sender  []byte // the sending replica's ID, in the format of EncodePeer
-	bytes   int    // memory that the request occupies
-	reader  io.Reader
-	reply   func(wire.Response) // must not block
+	message  *wire.Message
+	sender   []byte              // the sending replica's ID, in the format of EncodePeer
+	bytes    int                 // memory that the request occupies
+	snapshot *snapshotBody       // nil for other requests
+	reply    func(wire.Response) // must not block
 }
 
 // inbox queues the requests for one replica and processes them in order. Each inbox has its own

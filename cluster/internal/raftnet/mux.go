@@ -36,6 +36,8 @@ type Mux struct {
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 
+	sending, receiving snapshotLimiter
+
 	transports [wire.GroupCount]atomic.Pointer[Transport] // nil for groups without a local replica
 	ticking    atomic.Bool                                // a tick is scheduled
 	heard      atomic.Pointer[time.Time]                  // time of the last heartbeat frame from any peer
@@ -69,6 +71,9 @@ type Config struct {
 	Declines func() bool
 	// Requests, if set, takes over the connections of Mux.DialRequests. Close waits until it has closed them.
 	Requests func(net.Conn)
+	// SnapshotRate limits the bytes per second of all shard snapshots that the node sends, and
+	// likewise of those that it receives. 0 means no limit.
+	SnapshotRate int64
 	// SnapshotSent, if set, reports an attempt to install a shard's snapshot on a follower.
 	SnapshotSent func(shard placement.ShardID, bytes int64, latency time.Duration, err error)
 	Log          *slog.Logger
@@ -95,6 +100,7 @@ func New(cfg Config) *Mux {
 	m := &Mux{
 		cfg: cfg, log: cfg.Log, busy: make(chan struct{}, 1), peers: make(map[string]*peerLinkPair),
 		accepted: newInboundConns(), snapshots: newSnapshotStreams(),
+		sending: newSnapshotLimiter(maxSnapshotsSent, cfg.SnapshotRate), receiving: newSnapshotLimiter(maxSnapshotsReceived, cfg.SnapshotRate),
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.running.Go(m.run)

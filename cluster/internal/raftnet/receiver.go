@@ -165,7 +165,10 @@ func (r *rpcReceiver) follows(leader raft.ServerID, term uint64) bool {
 // deliver passes a request to Raft's main loop. It gives up if the timer channel fires first.
 func (r *rpcReceiver) deliver(in *inboundRequest, late <-chan time.Time, allowFastPath bool) wire.Response {
 	response := make(chan raft.RPCResponse, 1)
-	rpc := raft.RPC{Command: in.message.Request(in.sender), Reader: in.reader, RespChan: response}
+	rpc := raft.RPC{Command: in.message.Request(in.sender), RespChan: response}
+	if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && in.snapshot != nil {
+		in.snapshot.request, rpc.Reader = request, in.snapshot
+	}
 	select {
 	case r.consumer <- rpc:
 	case <-late:

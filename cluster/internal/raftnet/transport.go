@@ -151,24 +151,23 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress
 	return p, nil
 }
 
-// InstallSnapshot implements raft.Transport.
+// InstallSnapshot implements raft.Transport. A size of 0 means that the length of data is unknown.
 func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
 	start := time.Now()
-	reply, err := t.sendSnapshot(id, t.withHistory(wire.Message{
+	reply, sent, err := t.sendSnapshot(id, t.withHistory(wire.Message{
 		Kind: wire.MessageSnapshot, Term: args.Term, Index: args.LastLogIndex, LogTerm: args.LastLogTerm,
 		Snapshot: wire.SnapshotHeader{
-			Version: args.SnapshotVersion, Configuration: args.Configuration,
-			ConfigurationIndex: args.ConfigurationIndex, Size: args.Size,
+			Version: args.SnapshotVersion, Configuration: args.Configuration, ConfigurationIndex: args.ConfigurationIndex,
 		},
-	}), data)
+	}), data, args.Size)
 	if shard, ok := t.group.Shard(); ok {
 		reported := err
 		if err == nil && !reply.OK {
 			reported = errSnapshotRejected
 		}
-		t.mux.cfg.SnapshotSent(shard, args.Size, time.Since(start), reported)
+		t.mux.cfg.SnapshotSent(shard, sent, time.Since(start), reported)
 	}
 	if err != nil {
 		return err

@@ -37,12 +37,15 @@ func New(files vfs.FS, path string, space DiskSpace) *Dir {
 	return &Dir{files: files, path: path, space: space}
 }
 
-// Bytes of disk space to reserve per byte of a snapshot. A received snapshot needs more, because it
+// Bytes of disk space to reserve per byte of a file. A received snapshot needs more, because it
 // is also copied into the state store.
 const (
-	sentCost     = 1
+	stagedCost   = 1
 	receivedCost = 2
 )
+
+// syncBytes is the interval at which a file is written back. One large sync would delay those of the log.
+const syncBytes = 512 << 10
 
 // File is a snapshot file open for writing.
 type File struct {
@@ -61,6 +64,7 @@ func (d *Dir) create(shard placement.ShardID, cost int64) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: create snapshot file %s: %w", d.join(name), err)
 	}
+	f = vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: syncBytes})
 	return &File{dir: d, name: name, file: f, cost: cost}, nil
 }
 
@@ -134,14 +138,14 @@ func (d *Dir) Open(name string, size int64) (*Reader, error) {
 	return &Reader{File: f}, nil
 }
 
-// Stage writes an outgoing snapshot or an upload to a new file, and returns a reader and the size.
+// Stage writes an upload to a new file, and returns a reader and the size.
 // Closing the reader removes the file.
-func (d *Dir) Stage(shard placement.ShardID, snapshot io.WriterTo) (*Reader, int64, error) {
-	f, err := d.create(shard, sentCost)
+func (d *Dir) Stage(shard placement.ShardID, content io.WriterTo) (*Reader, int64, error) {
+	f, err := d.create(shard, stagedCost)
 	if err != nil {
 		return nil, 0, err
 	}
-	size, err := snapshot.WriteTo(f)
+	size, err := content.WriteTo(f)
 	if err := errors.Join(err, f.file.Close()); err != nil {
 		return nil, 0, errors.Join(err, d.Remove(f.name))
 	}

@@ -57,7 +57,6 @@ type SnapshotHeader struct {
 	Version            raft.SnapshotVersion
 	Configuration      []byte
 	ConfigurationIndex uint64
-	Size               int64 // bytes that follow the frame
 }
 
 // Size returns an upper bound on the encoded size.
@@ -101,7 +100,6 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	case MessageSnapshot:
 		dst = binary.AppendUvarint(dst, uint64(m.Snapshot.Version))
 		dst = binary.AppendUvarint(dst, m.Snapshot.ConfigurationIndex)
-		dst = binary.AppendUvarint(dst, uint64(m.Snapshot.Size))
 		dst = append(dst, m.Snapshot.Configuration...)
 	default: // nothing more
 	}
@@ -150,9 +148,8 @@ func DecodeMessage(data []byte) (*Message, error) {
 	case MessageSnapshot:
 		m.Snapshot.Version = raft.SnapshotVersion(r.Uvarint())
 		m.Snapshot.ConfigurationIndex = r.Uvarint()
-		m.Snapshot.Size = int64(r.Uvarint())
 		m.Snapshot.Configuration = r.Rest(field.NoLimit)
-		if m.Snapshot.Size < 0 || m.Snapshot.Version < raft.SnapshotVersionMin || m.Snapshot.Version > raft.SnapshotVersionMax {
+		if m.Snapshot.Version < raft.SnapshotVersionMin || m.Snapshot.Version > raft.SnapshotVersionMax {
 			r.Fail()
 		}
 	default:
@@ -220,7 +217,7 @@ func (m *Message) Request(peer []byte) any {
 		return &raft.InstallSnapshotRequest{
 			RPCHeader: header, SnapshotVersion: m.Snapshot.Version, Term: m.Term,
 			LastLogIndex: m.Index, LastLogTerm: m.LogTerm,
-			Configuration: m.Snapshot.Configuration, ConfigurationIndex: m.Snapshot.ConfigurationIndex, Size: m.Snapshot.Size,
+			Configuration: m.Snapshot.Configuration, ConfigurationIndex: m.Snapshot.ConfigurationIndex,
 		}
 	default: // MessageTicket is handled by the transport
 		return nil

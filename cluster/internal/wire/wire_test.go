@@ -29,7 +29,7 @@ func someMessages() []Message {
 		{Kind: MessageTicket, Term: 9},
 		{Kind: MessageTimeoutNow, Term: 9, Ticket: 1 << 63},
 		{Kind: MessageSnapshot, Term: 9, Index: 100, LogTerm: 8, Snapshot: SnapshotHeader{
-			Version: 1, Configuration: []byte("configuration"), ConfigurationIndex: 50, Size: 1 << 40,
+			Version: 1, Configuration: []byte("configuration"), ConfigurationIndex: 50,
 		}},
 	}
 }

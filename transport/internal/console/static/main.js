@@ -5,7 +5,7 @@ import { callsPage } from "./calls.js"
 import { Cluster, condition } from "./cluster.js"
 import { deploymentsPage } from "./deployments.js"
 import { $, h, render } from "./dom.js"
-import { duration, time } from "./format.js"
+import { bytes, duration, time } from "./format.js"
 import { logsPage } from "./logs.js"
 import { objectsPage } from "./objects.js"
 import { overviewPage } from "./overview.js"
@@ -83,6 +83,11 @@ function banner(cluster) {
     h("p.notice.warning", {}, h("b", {}, "The control group has no quorum."), " Deployments, rebalancing and membership changes are not possible.")
 }
 
+function rebalanceNotice({ copied_bytes: copied, total_bytes: total, seconds_left: left }) {
+  return h("p.notice", {}, h("b", {}, "Rebalancing."), ` ${bytes(copied)} of ${bytes(total)} copied`,
+    left === null ? "." : `, about ${duration(left * 1000)} left.`)
+}
+
 function drawStatus(cluster) {
   const { overview, stale, overviewFreshness: { updated } } = cluster
   const [tone, label] = !overview ? ["neutral", "Connecting"] : stale ? ["neutral", "Stale"] : condition(overview.state)
@@ -90,6 +95,7 @@ function drawStatus(cluster) {
   render($("#health"), pill(tone, label))
   render($("#source"), overview && `${overview.seen_by} · ${stale ? `updated ${duration(Date.now() - updated)} ago` : "live"}`)
   render($("#banner"), banner(cluster))
+  render($("#rebalance"), !stale && overview?.rebalance && rebalanceNotice(overview.rebalance))
   document.title = `${$("#title").textContent} · ${label} · Holdfast`
 }
 
