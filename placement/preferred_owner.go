@@ -9,7 +9,7 @@ import "slices"
 // The bounds on shards owned per node can always be met. If each replica owned a third of its
 // shard, every node would be within the bounds. Choosing owners is a network flow problem, and such
 // a problem has an integer solution whenever it has a fractional one.
-func (l *assignmentBuilder) chooseOwners() []int {
+func (l *assignmentBuilder) chooseOwners() {
 	count := make([]int, len(l.nodes))
 	for shard, owner := range l.owner {
 		if owner != none && l.has(shard, owner) { // balance may have moved the replica
@@ -31,8 +31,7 @@ func (l *assignmentBuilder) chooseOwners() []int {
 		for count[node] < l.minOwned && l.pullOwnership(node, count) {
 		}
 	}
-	l.followRing(count) // run again, so that passing the result back to Wanted changes nothing
-	return l.owner
+	l.followRing(count) // the chains may have made room
 }
 
 func (l *assignmentBuilder) pickOwner(shard int, count []int) int {

@@ -13,29 +13,45 @@ const ReplicationFactor = 3
 // empty for a new cluster. shards must pass [ValidateShards].
 //
 // The result does not depend on the order of members, or on the order of the non-owners in current.
-// If current is the result for the same members, Wanted returns it unchanged.
+// If no replica set has to change, the preferred owners of current stay, because [Relieve] may have
+// chosen them. So if current is the result for the same members, Wanted returns it unchanged.
 //
 // The following holds for n = min(len(members), max(shards, [ReplicationFactor])):
 //
 //   - A replica set has min(3, n) nodes. A node is removed from a set only because it has left the
 //     cluster, or to balance load.
-//   - A node is the preferred owner of between floor(0.75 × shards/n) - 1 and
-//     ceil(1.25 × shards/n) + 1 shards.
+//   - If a replica set changes, a node is the preferred owner of between floor(0.75 × shards/n) - 1
+//     and ceil(1.25 × shards/n) + 1 shards.
 //   - A node has floor(0.75 × 3·shards/n) - 1 to ceil(1.25 × 3·shards/n) + 1 replicas.
 //   - A node added to a set comes from a zone that the set lacks, if these bounds permit.
 //   - A join moves at most 1.5 × 3·shards/n + 3 replicas, if current came from Wanted.
 //
 // With two nodes, the preferred owner is the only voter.
 func Wanted(shards int, members []Member, current [][]NodeID) [][]NodeID {
-	wanted := make([][]NodeID, shards)
 	if len(members) == 0 {
-		return wanted
+		return make([][]NodeID, shards)
 	}
 	l := newAssignmentBuilder(shards, members, current)
 	l.fill()
 	l.balance()
-	for shard, owner := range l.chooseOwners() {
-		set := l.sets[shard]
+	if wanted := l.result(); sameReplicas(wanted, current) {
+		return wanted
+	}
+	l.chooseOwners()
+	return l.result()
+}
+
+func sameReplicas(a, b [][]NodeID) bool {
+	return slices.EqualFunc(a, b, func(x, y []NodeID) bool {
+		return slices.Equal(slices.Sorted(slices.Values(x)), slices.Sorted(slices.Values(y)))
+	})
+}
+
+// result returns the placement in the format of Wanted.
+func (l *assignmentBuilder) result() [][]NodeID {
+	wanted := make([][]NodeID, len(l.sets))
+	for shard, owner := range l.owner {
+		set := slices.Clone(l.sets[shard])
 		slices.SortFunc(set, func(a, b int) int {
 			return cmp.Or(btoi(b == owner)-btoi(a == owner), cmp.Compare(a, b))
 		})
