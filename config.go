@@ -169,6 +169,11 @@ type ClusterConfig struct {
 	// RebalanceRate limits the bytes per second that the node sends to rebuild or move replicas, and
 	// likewise those that it receives. It must be at least 1 MiB. Default: 32 MiB.
 	RebalanceRate int64
+	// NoShardBalancing keeps a node that stays much busier than the others from handing shards over.
+	NoShardBalancing bool
+	// NoSocketBalancing keeps a node with many more WebSockets than the others from asking resumable
+	// clients to reconnect.
+	NoSocketBalancing bool
 }
 
 // BackupConfig configures scheduled and continuous backups; see docs/operations/backup.md.
@@ -615,9 +620,10 @@ func (c Config) nodeConfig() *node.Config {
 		n.Cluster.Network = &cluster.Network{
 			Join: k.Join, BootstrapExpect: k.BootstrapExpect, WaitForName: k.WaitForName, GossipBind: k.GossipAddr,
 			Zone: k.Zone, GracePeriod: k.GracePeriod, VerifyInterval: k.VerifyInterval, RebalanceRate: k.RebalanceRate,
+			IgnoreLoad: k.NoShardBalancing,
 		}
 		n.Peers = &node.PeerConfig{
-			Listener: node.Listener{Addr: k.PeerAddr, Open: p.PeerListener}, Dial: p.Dial,
+			Listener: node.Listener{Addr: k.PeerAddr, Open: p.PeerListener}, Dial: p.Dial, KeepSockets: k.NoSocketBalancing,
 			ClusterKey: k.Key.credentials(), Certificates: k.Certificates.credentials(),
 			AdvertiseHost: k.AdvertiseHost, AdvertiseURL: k.AdvertiseURL,
 		}

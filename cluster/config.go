@@ -60,6 +60,9 @@ type Config struct {
 	// suspended. The default is the time since boot.
 	Clock  func() time.Duration
 	Limits Limits
+	// Load measures the node's work. It is called only after Start, and must not block. If it is nil, the
+	// node reports none.
+	Load func() Load
 
 	// Log receives the node's log records. If it is nil, they are discarded.
 	Log *slog.Logger
@@ -188,6 +191,9 @@ type Network struct {
 	// RebalanceRate limits the bytes per second that the node sends in snapshots, and likewise those that
 	// it receives. The default is DefaultRebalanceRate.
 	RebalanceRate int64
+	// IgnoreLoad keeps busy nodes from handing shards over. Only the value configured on the current
+	// control leader is used.
+	IgnoreLoad bool
 
 	// PeerAddr is the advertised address of the peer listener.
 	PeerAddr string

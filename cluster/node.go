@@ -81,7 +81,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(n.failed, func() { cancel(context.Cause(n.failed)) })()
-	n.rpc = &rpcHandler{level: cfg.FeatureLevel, view: n.localView, verify: n.serveVerify}
+	n.rpc = &rpcHandler{level: cfg.FeatureLevel, load: n.reportLoad, view: n.localView, verify: n.serveVerify}
 	n.owners = newOwners(n.Name(), n.rpc.clusterSize)
 	changed, elected := cfg.Events.OwnershipChanged, cfg.Events.LeaderElected
 	n.cfg.Events.OwnershipChanged = func(shard placement.ShardID, ownership uint64) {
@@ -213,6 +213,7 @@ func (n *Node) startControllers(h *replicaManager) *reconcileLoops {
 	c := &reconcileLoops{replicas: h, rebalancer: control.StartRebalancer(control.RebalancerConfig{
 		Group: n.control, Nodes: rebalancerClient{self: n.Name(), rpc: n.rpc, peers: n.peers}, Node: n.Name(),
 		GracePeriod: n.cfg.Network.GracePeriod, Stepped: n.cfg.Events.ShardStepped, Log: n.cfg.Log, Faults: n.cfg.faults,
+		IgnoreLoad: n.cfg.Network.IgnoreLoad,
 	})}
 	ctx, cancel := context.WithCancel(context.Background())
 	c.stopVerifying = cancel

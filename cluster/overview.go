@@ -37,6 +37,9 @@ type Overview struct {
 	// Control is the health of the control group: ConditionOK if it has a leader, and otherwise
 	// ConditionNoOwner, ConditionNoQuorum or ConditionLost. It does not affect State.
 	Control Condition `json:"control"`
+	// Busy lists the busy nodes that no handover can relieve, busiest first. It is empty if the control
+	// leader did not respond.
+	Busy []BusyNode `json:"busy"`
 	// Rebalance is nil if no data remains to be copied, or if the control leader did not respond.
 	Rebalance *RebalanceOverview `json:"rebalance"`
 }
@@ -172,6 +175,7 @@ type overviewReport struct {
 	SetAside     int                      `json:"set_aside,omitempty"`
 	Steps        []control.ShardStep      `json:"steps,omitempty"` // control leader only
 	Copy         *control.CopyProgress    `json:"copy,omitempty"`  // control leader only
+	Busy         []BusyNode               `json:"busy,omitempty"`  // control leader only
 	Owned        []group.MembershipReport `json:"owned,omitempty"` // owned and leaderless shards
 	Replicas     []openReplicaReport      `json:"replicas,omitempty"`
 	Failed       []failedReplicaReport    `json:"failed,omitempty"`
@@ -212,6 +216,12 @@ func (n *Node) Overview(ctx context.Context) Overview {
 		o.Control = c.loss.controlCondition(members)
 	} else if view := views[leader]; view != nil {
 		o.Rebalance = (*RebalanceOverview)(view.Copy)
+	}
+	o.Busy = []BusyNode{}
+	for _, view := range views {
+		if len(view.Busy) > 0 {
+			o.Busy = view.Busy
+		}
 	}
 	for i := range t.Shards {
 		shard := c.shard(placement.ShardID(i))
@@ -269,7 +279,7 @@ func (n *Node) localView(ctx context.Context) overviewReport {
 	_, v.LeadsControl = n.control.Leader()
 	if d := n.controllers.Load(); d != nil && v.LeadsControl {
 		progress := d.rebalancer.Progress()
-		v.Steps, v.Copy = progress.Steps, progress.Copy
+		v.Steps, v.Copy, v.Busy = progress.Steps, progress.Copy, progress.Busy
 	}
 	for i := range n.Shards() {
 		id := placement.ShardID(i)

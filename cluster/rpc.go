@@ -46,9 +46,10 @@ type peerResponse struct {
 	Promise  *promiseResponse         `json:"promise,omitempty"`
 	Owned    []group.MembershipReport `json:"owned,omitempty"`
 	Draining bool                     `json:"draining,omitempty"`
-	// Draining, Lost and Stopped are as in control.NodeReport.
+	// Draining, Lost, Stopped and Load are as in control.NodeReport.
 	Lost    []uint64 `json:"lost,omitempty"`
 	Stopped []uint64 `json:"stopped,omitempty"`
+	Load    Load     `json:"load,omitzero"`
 
 	View   *overviewReport `json:"view,omitempty"`
 	Verify *verifyResponse `json:"verify,omitempty"`
@@ -73,6 +74,7 @@ func (r peerRequest) poll() bool {
 type rpcHandler struct {
 	// Immutable.
 	level  int // highest feature level that this node supports
+	load   func() Load
 	view   func(context.Context) overviewReport
 	verify func(context.Context, verifyRequest) (verifyResponse, error)
 
@@ -120,7 +122,7 @@ func (h *rpcHandler) handle(ctx context.Context, req peerRequest, isAlive func(r
 		r := h.report(ctx, *req.Report)
 		return peerResponse{
 			Response: control.Response{FeatureLevel: r.FeatureLevel},
-			Owned:    r.Owned, Lost: r.Lost, Stopped: r.Stopped, Draining: r.Draining,
+			Owned:    r.Owned, Lost: r.Lost, Stopped: r.Stopped, Draining: r.Draining, Load: r.Load,
 		}
 	case req.Change != nil:
 		if err := m.replicas.change(ctx, *req.Change); err != nil {
@@ -160,7 +162,7 @@ func (h *rpcHandler) handlePromise(req promiseRequest) peerResponse {
 func (h *rpcHandler) report(ctx context.Context, at group.RebalanceRound) control.NodeReport {
 	r := h.joined.Load().replicas
 	return control.NodeReport{
-		Owned: r.reports(ctx, at), Lost: r.lost(), Stopped: r.stopped(), Draining: h.declines(), FeatureLevel: h.level,
+		Owned: r.reports(ctx, at), Lost: r.lost(), Stopped: r.stopped(), Draining: h.declines(), FeatureLevel: h.level, Load: h.load(),
 	}
 }
 
@@ -190,7 +192,9 @@ func (r rebalancerClient) Report(ctx context.Context, node string, at group.Reba
 		return r.rpc.report(ctx, at), nil
 	}
 	a, err := r.peers.call(ctx, node, peerRequest{Report: &at})
-	return control.NodeReport{Owned: a.Owned, Lost: a.Lost, Stopped: a.Stopped, Draining: a.Draining, FeatureLevel: a.FeatureLevel}, err
+	return control.NodeReport{
+		Owned: a.Owned, Lost: a.Lost, Stopped: a.Stopped, Draining: a.Draining, FeatureLevel: a.FeatureLevel, Load: a.Load,
+	}, err
 }
 
 // Change implements control.NodeClient.

@@ -78,6 +78,24 @@ func newFakeNode(t *testing.T, status int, responses ...any) *fakeNode {
 
 func (f *fakeNode) address() string { return strings.TrimPrefix(f.URL, "http://") }
 
+func TestStatusExplainsBusyNodes(t *testing.T) {
+	o := cluster.Overview{Control: cluster.ConditionOK, Busy: []cluster.BusyNode{
+		{Node: "n2", Ratio: 2.61, Object: "ChatRoom/lobby\x1b"}, {Node: "n3", Ratio: 1.4},
+	}}
+	var out strings.Builder
+	if err := summarize(o, activity.Report{}).write(&out); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		`node n2 has 2.6 times the mean load, and no handover can help: the object "ChatRoom/lobby\x1b" causes most of it`,
+		"node n3 has 1.4 times the mean load, and no handover can help: its busy shards are too few",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("status printed\n%s\nwant it to contain %q", &out, want)
+		}
+	}
+}
+
 func TestStatusTable(t *testing.T) {
 	for worst, wantCode := range map[cluster.Condition]int{
 		cluster.ConditionOK: 0, cluster.ConditionMoving: 0, cluster.ConditionReduced: 0,
@@ -157,7 +175,7 @@ func TestOverviewJSON(t *testing.T) {
 	want := `{"cluster_id":"c0ffee","seen_by":"n1","state":"ok",` +
 		`"nodes":[{"name":"n3","zone":"","state":"in","alive":false,"responded":false,"emptied":false,"start":0,"address":"","preferred":1,"replicas":3,"owned":null,"draining":null,"storage_full":null,"log_stalled":null,"leads_control":null,"set_aside":null}],` +
 		`"shards":[{"shard":1,"state":"moving","owner":"n1","ownership":4,"term":5,"wanted":["n2","n1"],` +
-		`"replicas":[{"node":"n2","number":0,"role":"non_voter","healthy":false,"applied":null,"lag":null,"stopped":"","stalled":false,"last_entry":null}],"step":{"step":"promote","node":"n2"}}],"epoch":0,"control":""}`
+		`"replicas":[{"node":"n2","number":0,"role":"non_voter","healthy":false,"applied":null,"lag":null,"stopped":"","stalled":false,"last_entry":null}],"step":{"step":"promote","node":"n2"}}],"epoch":0,"control":"","busy":null,"rebalance":null}`
 	if string(got) != want {
 		t.Errorf("an overview is\n%s\nwant\n%s", got, want)
 	}

@@ -284,6 +284,10 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 		"how long a node may be down before its replicas are rebalanced to other nodes")
 	flags.Int64Var(&cfg.cluster.RebalanceRate, "rebalance-rate", cfg.cluster.RebalanceRate,
 		"bytes per second that this node may send, and may receive, to rebuild or move replicas")
+	flags.BoolVar(&cfg.cluster.NoShardBalancing, "no-shard-balancing", cfg.cluster.NoShardBalancing,
+		"do not hand shards over when a node stays much busier than the others")
+	flags.BoolVar(&cfg.cluster.NoSocketBalancing, "no-socket-balancing", cfg.cluster.NoSocketBalancing,
+		"do not ask resumable clients to reconnect when this node has many more WebSockets than the others")
 
 	flags.StringVar(&cfg.clusterKeyFile, "cluster-key-file", cfg.clusterKeyFile,
 		"file containing the shared secret (at least 32 bytes) that authenticates and encrypts peer traffic; "+

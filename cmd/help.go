@@ -44,7 +44,7 @@ func flagGroups(c *cobra.Command) []flagGroup {
 		{"Rate limit", "max-*-rate max-*sockets"},
 		{"Resource limit", "max-* idle-timeout idempotency-ttl"},
 		{"Cluster", "join bootstrap-expect wait-for-name peer-addr gossip advertise advertise-url zone verify-interval grace-period " +
-			"rebalance-rate"},
+			"rebalance-rate no-shard-balancing no-socket-balancing"},
 		{"Peer security", "cluster-key-file peer-* insecure-peers"},
 		{"Backup", "backup-* restore-*"},
 		{"JavaScript", "script js-* secrets-key-file"},

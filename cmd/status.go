@@ -38,6 +38,7 @@ type clusterSummary struct {
 	Control   cluster.Condition          `json:"control"`
 	Backup    *backupSummary             `json:"backup"`    // nil if no node backs up
 	Rebalance *cluster.RebalanceOverview `json:"rebalance"` // nil if no data remains to be copied
+	Busy      []cluster.BusyNode         `json:"busy"`
 	Problems  []string                   `json:"problems"`
 }
 
@@ -71,7 +72,8 @@ func newStatusCommand(s IOStreams) *cobra.Command {
 		Use:   "status",
 		Short: "Summarize the health of the cluster",
 		Long: `Summarize the health of the cluster, as seen from one node. It lists problems of nodes, shards,
-clocks, settings, projects and backups.
+clocks, settings, projects and backups. It also names any node that stays much busier than the
+others although handing shards over cannot help, and the object that causes this.
 
 The exit code is 3 if any shard has no known owner. A node that is down does not make the
 cluster degraded while every shard has a quorum and an owner.`,
@@ -100,7 +102,8 @@ cluster degraded while every shard has a quorum and an owner.`,
 func summarize(o cluster.Overview, reports activity.Report) clusterSummary {
 	s := clusterSummary{
 		ClusterID: o.ClusterID, SeenBy: o.SeenBy, State: o.State, Nodes: len(o.Nodes), Shards: len(o.Shards),
-		ByState: make(map[cluster.Condition]int), Problems: []string{}, Epoch: o.Epoch, Control: o.Control, Rebalance: o.Rebalance,
+		ByState: make(map[cluster.Condition]int), Problems: []string{}, Epoch: o.Epoch, Control: o.Control,
+		Rebalance: o.Rebalance, Busy: o.Busy,
 	}
 	if o.Control.Degraded() {
 		s.Problems = append(s.Problems, controlProblem(o.Control))
@@ -221,6 +224,14 @@ func shardProblems(s cluster.ShardOverview, up map[placement.NodeID]bool) (probl
 	return problems
 }
 
+func describeBusy(n cluster.BusyNode) string {
+	text := fmt.Sprintf("node %s has %.1f times the mean load, and no handover can help: ", n.Node, n.Ratio)
+	if n.Object == "" {
+		return text + "its busy shards are too few, or their replicas are on busy nodes"
+	}
+	return text + fmt.Sprintf("the object %q causes most of it", n.Object)
+}
+
 func (s clusterSummary) write(w io.Writer) error {
 	var states []string
 	for _, c := range cluster.Conditions() {
@@ -242,6 +253,9 @@ func (s clusterSummary) write(w io.Writer) error {
 	}
 	if s.Backup != nil {
 		t.Add("backup", s.Backup.text)
+	}
+	for _, node := range s.Busy {
+		t.Add("load", describeBusy(node))
 	}
 	for i, problem := range s.Problems {
 		if i == maxProblems {

@@ -131,7 +131,7 @@ type Hooks struct {
 	NearLimit     func(limit Limit, exceeded bool)     // an operation has used most of a limit, or has failed at it
 	PageRead      func()                               // an SQL page was read from the state store
 	PageSealed    func(patchBytes int)                 // a changed page was added to a batch
-	// TimerRun is called when a timer of a Go class starts to run. skipped counts the ticks dropped before it.
+	// TimerRun is called when a timer starts to run. skipped counts the ticks of a Go class dropped before it.
 	TimerRun func(late time.Duration, skipped int)
 	// BeforeDeactivate reports the result of BeforeDeactivate, including the commit of its writes.
 	BeforeDeactivate func(class string, err error)

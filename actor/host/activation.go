@@ -191,6 +191,7 @@ func (act *activation) yield(ctx context.Context, state eventState) (*event, err
 	}
 	ev.progress.section = sectionOf(ctx).live()
 	ev.suspendLocked()
+	ev.progress.stopRunning(act.host.runners.now())
 	act.gate.yield(ev, state)
 	act.grantAndUnlock()
 	return ev, nil

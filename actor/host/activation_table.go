@@ -31,6 +31,7 @@ type activationTable struct {
 	locks      map[actor.ID]chan struct{}    // see WriteLock; closed on release
 	hibernated hibernatedSet
 	hot        topk.Counter // here because each event takes mu anyway
+	load       loadMeter    // likewise
 	usedBytes  int64        // sum of Class.MemoryBytes
 	closed     bool         // new activations are rejected
 }
@@ -129,10 +130,13 @@ func (a *activationTable) unlistLocked(act *activation) {
 	}
 }
 
-func (a *activationTable) touch(act *activation, now time.Time) {
+// touch records that an event has ended, and how much work it was.
+func (a *activationTable) touch(act *activation, work time.Duration, now time.Time) {
+	shard := a.shardOf(act.target.ID)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.hot.Add(&act.target, now)
+	a.hot.Add(&act.target, 1, now)
+	a.load.add(shard, &act.target, work, now)
 	if act.lru.prev != nil {
 		act.lru.used, act.lru.busyFor = now, 0
 		act.lru.list.pushBack(&act.lru)

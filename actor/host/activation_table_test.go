@@ -94,7 +94,7 @@ func TestFullTableEvictsIdleActivations(t *testing.T) {
 			all = append(all, mustBegin(t, a, small, object+1))
 		}
 		busy = []*activation{all[0]}
-		a.touch(all[1], time.Now().Add(time.Second))
+		a.touch(all[1], eventOverhead, time.Now().Add(time.Second))
 		all[2].learnName("with sockets")
 		mustBegin(t, a, large, 9)
 		for i, want := range []bool{true, true, false, false, false} {

@@ -301,7 +301,7 @@ func (h *Host) startActivation(act, prev *activation, first *event) *activation 
 }
 
 func (h *Host) eventDone(act *activation, ev *event, now time.Duration) {
-	h.activations.touch(act, h.runners.origin.Add(now))
+	h.activations.touch(act, ev.progress.ran+eventOverhead, h.runners.origin.Add(now))
 	h.events.EventDone(ev.kind, ev.progress.began-ev.progress.posted, now-ev.progress.began)
 	h.work.count(ev, -1)
 }

@@ -225,6 +225,7 @@ func (ev *event) finish() (next *event) {
 func (ev *event) finishLocked() (now time.Duration) {
 	host := ev.act.host
 	now = host.runners.now()
+	ev.progress.stopRunning(now)
 	if ev.isFirst() {
 		ev.completed = true
 	}

@@ -45,6 +45,9 @@ type eventProgress struct {
 	since time.Duration
 	due   time.Duration // of a timer; otherwise 0
 
+	ran     time.Duration // how long its code has run, as of the last call of stopRunning
+	running time.Duration // when it last entered eventRunning
+
 	arrival    uint64           // its place in the mailbox; 0 if it was put at the front
 	resume     chan struct{}    // capacity 1; signals that the gate was reacquired
 	section    *criticalSection // the critical section at the last yield point, or nil
@@ -63,6 +66,18 @@ func (p *eventProgress) become(next eventState) {
 		panic(fmt.Sprintf("actor: an event in state %d cannot enter state %d", p.state, next))
 	}
 	p.state = next
+}
+
+func (p *eventProgress) run(now time.Duration) {
+	p.become(eventRunning)
+	p.running = now
+}
+
+// stopRunning must be called before the event yields or finishes.
+func (p *eventProgress) stopRunning(now time.Duration) {
+	if p.state == eventRunning {
+		p.ran += now - p.running
+	}
 }
 
 // parked reports whether the event is a continuation that has not started.

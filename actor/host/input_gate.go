@@ -80,7 +80,7 @@ func (g *inputGate) grant(now, limit time.Duration) (begins bool) {
 		g.begin(ev, now, limit)
 		return true
 	}
-	ev.progress.become(eventRunning)
+	ev.progress.run(now)
 	g.watchdog.start(now, limit)
 	if from != eventResumed {
 		ev.progress.resume <- struct{}{}
@@ -93,7 +93,7 @@ func (g *inputGate) grant(now, limit time.Duration) (begins bool) {
 }
 
 func (g *inputGate) begin(ev *event, now, limit time.Duration) {
-	ev.progress.become(eventRunning)
+	ev.progress.run(now)
 	if ev.progress.began = now; ev.isFirst() {
 		ev.progress.since = now
 	}
@@ -129,7 +129,7 @@ func (g *inputGate) reacquire(ev *event, now time.Duration) (resume <-chan struc
 	case p.finished():
 		return nil, actor.ErrNotInHandler
 	case p.blockDepth > 0:
-		p.become(eventRunning)
+		p.run(now)
 		g.watchdog.restart(now)
 		return nil, nil
 	}

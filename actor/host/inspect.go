@@ -116,7 +116,7 @@ func (h *Host) HotObjects(limit int) []HotObject {
 			all = append(all, HotObject{Class: h.classes.NameOf(c.Target.Class), ID: c.Target.ID})
 		}
 		all[i].Name = cmp.Or(all[i].Name, c.Target.Name)
-		all[i].Rate += float64(c.Events) / covered.Seconds()
+		all[i].Rate += float64(c.Weight) / covered.Seconds()
 	}
 	slices.SortStableFunc(all, func(a, b HotObject) int { return cmp.Compare(b.Rate, a.Rate) })
 	all = all[:min(limit, len(all))]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
@@ -168,6 +169,7 @@ func (s *State) OnSync(ctx context.Context, f func(err error)) error {
 // PendingOperation is an asynchronous operation, such as a timer, that completes in a later event.
 type PendingOperation struct {
 	ev   *event        // the parked continuation
+	due  time.Duration // of a timer with a delay, by runnerPool.now; otherwise 0
 	done chan struct{} // created by Await, closed by Resume; guarded by act.mu
 }
 
@@ -226,7 +228,12 @@ func (p *PendingOperation) Resume(f func(ctx context.Context)) {
 		act.mu.Unlock()
 		return
 	}
-	p.ev.body = func(ctx context.Context, ev *event) { f(withSection(ctx, ev.progress.section)) }
+	p.ev.body = func(ctx context.Context, ev *event) {
+		if p.due != 0 {
+			act.host.events.TimerRun(max(0, act.host.runners.now()-p.due), 0)
+		}
+		f(withSection(ctx, ev.progress.section))
+	}
 	act.gate.resume(p.ev)
 	act.grantUntrackedAndUnlock()
 }

@@ -42,7 +42,11 @@ func (s *State) PendingTimer(ctx context.Context, options TimerOptions) (*Pendin
 	if err != nil {
 		return nil, err
 	}
-	return &PendingOperation{ev: ev}, nil
+	p := &PendingOperation{ev: ev}
+	if options.Delay > 0 {
+		p.due = ev.progress.due
+	}
+	return p, nil
 }
 
 // Timer implements actor.Timer. Each run is a continuation of the invocation that set the timer. A

@@ -15,6 +15,8 @@ type Events struct {
 	// with 0 once the epoch has ended and all its proposals are resolved. Calls for one shard are
 	// serialized.
 	OwnershipChanged func(shard placement.ShardID, epoch uint64)
+	// OwnershipBegan reports why an epoch began, just after OwnershipChanged was called with it.
+	OwnershipBegan func(shard placement.ShardID, cause OwnershipStartCause)
 	// OwnershipEnded reports why an epoch ended, just before OwnershipChanged is called with 0.
 	OwnershipEnded func(shard placement.ShardID, cause OwnershipEndCause)
 	// DrainShard is called before a handover, while this node still owns the shard. It must return
@@ -57,6 +59,21 @@ type AppliedEntry struct {
 	Batches  [][]byte  // empty if the entry changes no data
 }
 
+// OwnershipStartCause is the reason why an ownership began.
+type OwnershipStartCause uint8
+
+// Causes for the start of an ownership.
+const (
+	StartElected    OwnershipStartCause = iota // the shard had no leader, and this replica won the election
+	StartHandedOver                            // the previous leader chose this replica as its successor
+	StartReopened                              // this replica is still the leader, after a failed entry or handover
+)
+
+// String returns the name of the cause in the admin API.
+func (c OwnershipStartCause) String() string {
+	return [...]string{"elected", "handed_over", "reopened"}[c]
+}
+
 // OwnershipEndCause is the reason why an ownership ended.
 type OwnershipEndCause uint8
 
@@ -83,6 +100,9 @@ func EndCauses() []OwnershipEndCause {
 func (e Events) WithDefaults() Events {
 	if e.OwnershipChanged == nil {
 		e.OwnershipChanged = func(placement.ShardID, uint64) {}
+	}
+	if e.OwnershipBegan == nil {
+		e.OwnershipBegan = func(placement.ShardID, OwnershipStartCause) {}
 	}
 	if e.OwnershipEnded == nil {
 		e.OwnershipEnded = func(placement.ShardID, OwnershipEndCause) {}

@@ -25,8 +25,9 @@ type leaderLoop struct {
 	handovers     *handoverManager
 	events        *Events
 	log           *slog.Logger
-	ownBeforeOpen bool // injected bug: fault.OwnBeforeOpen
-	leading       bool // the value last passed to Events.LeadershipChanged
+	ownBeforeOpen bool   // injected bug: fault.OwnBeforeOpen
+	leading       bool   // the value last passed to Events.LeadershipChanged
+	openedTerm    uint64 // the term of the last epoch
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -102,8 +103,20 @@ func (l *leaderLoop) open(term uint64) bool {
 	}
 	l.log.Debug("ownership begins", "ownership", epoch, "term", term)
 	l.events.OwnershipChanged(l.shard, epoch)
+	l.events.OwnershipBegan(l.shard, l.startCause(term))
+	l.openedTerm = term
 	l.health.markReady()
 	return true
+}
+
+func (l *leaderLoop) startCause(term uint64) OwnershipStartCause {
+	switch transport := l.handovers.transport; {
+	case term == l.openedTerm:
+		return StartReopened
+	case transport != nil && transport.TransferredIn(term):
+		return StartHandedOver
+	}
+	return StartElected
 }
 
 // serve blocks until the current ownership epoch must end, and returns the cause. If the cause is a

@@ -13,7 +13,7 @@ const maxEvents = 512
 
 // Kinds of events.
 const (
-	OwnershipAcquired = "ownership_acquired" // the node won an election, or received a handover
+	OwnershipAcquired = "ownership_acquired" // Detail is the cause: elected, handed_over or reopened
 	OwnershipEnded    = "ownership_ended"    // Detail is the cause
 	RebalanceStep     = "rebalance_step"     // the node, as control leader, completed the step in Detail
 )
@@ -33,11 +33,9 @@ func (s *Service) ObserveCluster(e *cluster.Events) {
 	record := func(kind string, shard placement.ShardID, detail string) {
 		s.events.add(Event{Time: time.Now().UTC(), Kind: kind, Shard: shard, Detail: detail})
 	}
-	e.OwnershipChanged = func(shard placement.ShardID, epoch uint64) {
-		before.OwnershipChanged(shard, epoch)
-		if epoch != 0 {
-			record(OwnershipAcquired, shard, "")
-		}
+	e.OwnershipBegan = func(shard placement.ShardID, cause group.OwnershipStartCause) {
+		before.OwnershipBegan(shard, cause)
+		record(OwnershipAcquired, shard, cause.String())
 	}
 	e.OwnershipEnded = func(shard placement.ShardID, cause group.OwnershipEndCause) {
 		before.OwnershipEnded(shard, cause)

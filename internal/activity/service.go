@@ -26,23 +26,37 @@ const (
 // Report is the response to GET /activity. Its JSON encoding is stable.
 type Report struct {
 	Time          time.Time    `json:"time"`           // by the clock of the responding node
-	LatencyBounds []float64    `json:"latency_bounds"` // upper bounds of the buckets of Sample.Latency, in seconds
+	LatencyBounds []float64    `json:"latency_bounds"` // upper bounds of the buckets of a Sample, in seconds
 	Nodes         []NodeReport `json:"nodes"`          // sorted by name
 	Unreachable   []string     `json:"unreachable"`
 }
 
 // NodeReport is the recent activity of one node. All its times are by that node's clock.
 type NodeReport struct {
-	Node     string      `json:"node"`
-	Version  string      `json:"version"`
-	AdminURL string      `json:"admin_url"` // empty if the node has no admin listener
-	Started  time.Time   `json:"started"`   // identifies the run of the node
-	Time     time.Time   `json:"time"`
-	Objects  int         `json:"objects"` // objects in memory
-	Backup   BackupState `json:"backup"`
-	Problems []string    `json:"problems"` // what an operator must fix on this node, one sentence each
-	Traffic  []Sample    `json:"traffic"`  // omits seconds without traffic
-	Events   []Event     `json:"events"`
+	Node      string      `json:"node"`
+	Version   string      `json:"version"`
+	AdminURL  string      `json:"admin_url"` // empty if the node has no admin listener
+	Started   time.Time   `json:"started"`   // identifies the run of the node
+	Time      time.Time   `json:"time"`
+	Objects   int         `json:"objects"` // objects in memory
+	Resources Resources   `json:"resources"`
+	Backup    BackupState `json:"backup"`
+	Problems  []string    `json:"problems"` // what an operator must fix on this node, one sentence each
+	Traffic   []Sample    `json:"traffic"`  // omits seconds without traffic
+	Events    []Event     `json:"events"`
+}
+
+// Resources is what a node uses now.
+type Resources struct {
+	Sockets int `json:"sockets"` // client WebSockets
+	// CPUSeconds is the processor time that the process has used since it started, or 0 if that is
+	// unknown. Processors is the number of processors that it may use at once.
+	CPUSeconds       float64 `json:"cpu_seconds"`
+	Processors       int     `json:"processors"`
+	MemoryBytes      uint64  `json:"memory_bytes"`
+	MemoryLimitBytes uint64  `json:"memory_limit_bytes"` // 0 if there is no limit
+	DiskFreeBytes    uint64  `json:"disk_free_bytes"`    // of the data directory's file system
+	DiskSizeBytes    uint64  `json:"disk_size_bytes"`    // 0 if unknown
 }
 
 // BackupState is a node's part in scheduled and continuous backups. The fields after Checked are those of
@@ -60,11 +74,12 @@ type BackupState struct {
 type Sources struct {
 	Version, AdminURL string
 
-	Objects  func() int // returns the number of objects in memory
-	Backup   func() backup.Stats
-	Problems func() []string
-	Members  peers.MembershipView
-	Peers    *peers.AdminRPC // nil on a standalone node
+	Objects   func() int // returns the number of objects in memory
+	Resources func() Resources
+	Backup    func() backup.Stats
+	Problems  func() []string
+	Members   peers.MembershipView
+	Peers     *peers.AdminRPC // nil on a standalone node
 }
 
 // Service records the activity of its node, and collects that of all nodes. It starts no goroutine
@@ -140,7 +155,7 @@ func (s *Service) localReport(seconds int) NodeReport {
 	return NodeReport{
 		Node: s.sources.Members.Node, Version: s.sources.Version, AdminURL: s.sources.AdminURL, Started: s.started, Time: now,
 		Objects: s.sources.Objects(), Backup: state, Traffic: s.traffic.samples(now, seconds), Events: s.eventsSince(from),
-		Problems: append([]string{}, s.sources.Problems()...),
+		Problems: append([]string{}, s.sources.Problems()...), Resources: s.sources.Resources(),
 	}
 }
 

@@ -57,8 +57,9 @@ func (c *testCluster) start(name string) *testNode {
 	others := slices.DeleteFunc([]peers.NodeIncarnation{{Node: "n1"}, {Node: "n2"}, {Node: "frozen"}},
 		func(m peers.NodeIncarnation) bool { return m.Node == name })
 	n.Attach(Sources{
-		Objects:  func() int { return 7 },
-		Problems: func() []string { return nil },
+		Objects:   func() int { return 7 },
+		Problems:  func() []string { return nil },
+		Resources: func() Resources { return Resources{} },
 		Backup: func() backup.Stats {
 			return backup.Stats{Interval: time.Hour, Health: backup.Health{RestorableUntil: time.Unix(1000, 0)}}
 		},
@@ -95,7 +96,7 @@ func TestReportCoversAllNodes(t *testing.T) {
 		n1, n2 := c.start("n1"), c.start("n2")
 		events := cluster.Events{Events: group.Events{}.WithDefaults(), ShardStepped: func(placement.ShardID, placement.StepKind, error) {}}
 		n2.ObserveCluster(&events)
-		events.OwnershipChanged(4, 9)
+		events.OwnershipBegan(4, group.StartElected)
 		time.Sleep(time.Hour)
 		events.ShardStepped(4, placement.StepPromote, errors.New("not completed"))
 		events.OwnershipEnded(4, group.EndHandedOver)
@@ -109,7 +110,9 @@ func TestReportCoversAllNodes(t *testing.T) {
 		if len(report.Nodes) != 2 || report.Nodes[1].Node != "n2" || report.Nodes[1].Backup.RestorableUntil.Unix() != 1000 {
 			t.Fatalf("Nodes = %+v, want n1 and n2 with their backup state", report.Nodes)
 		}
-		want := []Event{{1, began.Add(-time.Hour).UTC(), OwnershipAcquired, 4, ""}, {2, began.UTC(), OwnershipEnded, 4, "handed_over"}}
+		want := []Event{
+			{1, began.Add(-time.Hour).UTC(), OwnershipAcquired, 4, "elected"}, {2, began.UTC(), OwnershipEnded, 4, "handed_over"},
+		}
 		if got := report.Nodes[1].Events; !reflect.DeepEqual(got, want) {
 			t.Errorf("all events = %+v, want %+v", got, want)
 		}
@@ -138,8 +141,9 @@ func TestTrafficIsCountedBySecond(t *testing.T) {
 		}
 		time.Sleep(2 * time.Second)
 		counted.addMessage()
+		counted.addTick(firstBound + time.Microsecond)
 		time.Sleep(time.Second)
-		want := []Sample{{first, 3, 2, 0, []uint32{1, 0, 1}}, {first + 2, 0, 0, 1, []uint32{}}}
+		want := []Sample{{first, 3, 2, 0, []uint32{1, 0, 1}, []uint32{}}, {first + 2, 0, 0, 1, []uint32{}, []uint32{0, 1}}}
 		if got := counted.samples(time.Now(), 10); !reflect.DeepEqual(got, want) {
 			t.Errorf("samples = %+v, want %+v", got, want)
 		}

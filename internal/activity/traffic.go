@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
@@ -31,6 +32,8 @@ type Sample struct {
 	// Latency counts requests by bucket, without trailing zeros. It omits the requests that were
 	// rejected before they ran.
 	Latency []uint32 `json:"latency"`
+	// TickDelay counts the ticks and timers that ran on the node by how late they were, like Latency.
+	TickDelay []uint32 `json:"tick_delay"`
 }
 
 // traffic counts requests and messages by second.
@@ -44,7 +47,7 @@ type traffic struct {
 type counts struct {
 	second                     int64
 	requests, errors, messages uint32
-	latency                    [latencyBuckets]uint32
+	latency, tickDelay         [latencyBuckets]uint32
 }
 
 func newTraffic() *traffic {
@@ -68,9 +71,29 @@ func (s *Service) ObserveClients(server *transport.MetricHooks, sockets *gateway
 	}
 }
 
+// ObserveObjects adds the counting of ticks to the hooks, which must not be nil.
+func (s *Service) ObserveObjects(hooks *events.Hooks) {
+	timerRun := hooks.TimerRun
+	hooks.TimerRun = func(late time.Duration, skipped int) {
+		timerRun(late, skipped)
+		s.traffic.addTick(late)
+	}
+}
+
+func (t *traffic) bucket(d time.Duration) int {
+	i, _ := slices.BinarySearch(t.bounds[:latencyBuckets-1], d.Seconds())
+	return i
+}
+
+func (t *traffic) addTick(late time.Duration) {
+	bucket, now := t.bucket(late), time.Now().Unix()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.countsLocked(now).tickDelay[bucket]++
+}
+
 func (t *traffic) addRequest(status int, took time.Duration) {
-	bucket, _ := slices.BinarySearch(t.bounds[:latencyBuckets-1], took.Seconds())
-	now := time.Now().Unix()
+	bucket, now := t.bucket(took), time.Now().Unix()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.countsLocked(now)
@@ -108,13 +131,18 @@ func (t *traffic) samples(now time.Time, n int) []Sample {
 		if c.second != second {
 			continue
 		}
-		used := latencyBuckets
-		for used > 0 && c.latency[used-1] == 0 {
-			used--
-		}
 		samples = append(samples, Sample{
-			Second: second, Requests: c.requests, Errors: c.errors, Messages: c.messages, Latency: append([]uint32{}, c.latency[:used]...),
+			Second: second, Requests: c.requests, Errors: c.errors, Messages: c.messages,
+			Latency: trimmed(c.latency[:]), TickDelay: trimmed(c.tickDelay[:]),
 		})
 	}
 	return samples
+}
+
+// trimmed returns a copy of the buckets without trailing zeros.
+func trimmed(buckets []uint32) []uint32 {
+	for len(buckets) > 0 && buckets[len(buckets)-1] == 0 {
+		buckets = buckets[:len(buckets)-1]
+	}
+	return append([]uint32{}, buckets...)
 }

@@ -58,7 +58,7 @@ func (m *Registry) addEvents(e *events.Hooks) {
 	commit := m.histograms("commit_duration_seconds", "Time from sealing a write batch to learning its outcome.", latencyBuckets(),
 		"outcome", commitOutcomes())
 
-	timerDelay := m.histogram("timer_delay_seconds", "How late the timers and tickers of Go classes ran.", latencyBuckets())
+	timerDelay := m.histogram("timer_delay_seconds", "How late the timers and tickers of classes ran.", latencyBuckets())
 	skipped := m.counter("ticks_skipped_total", "Ticks of Go classes that were dropped because the object was busy.")
 
 	e.TimerRun = func(late time.Duration, ticks int) {

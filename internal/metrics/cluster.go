@@ -24,7 +24,7 @@ func (m *Registry) ClusterEvents() cluster.Events {
 }
 
 func (m *Registry) addOwnership(e *cluster.Events) {
-	won := m.counter("elections_won_total", "Shard leader elections won by this node.")
+	won := m.counter("elections_won_total", "Shards that this node took over by winning an election. Planned handovers do not count.")
 	lost := m.counter("leaderships_lost_total", "Shard leaderships that this node lost or transferred.")
 	acquired := m.counter("ownerships_acquired_total", "Shard ownerships acquired by this node.")
 	ended := m.counters("ownerships_ended_total", "Shard ownerships that ended on this node, by cause.", "cause",
@@ -34,15 +34,14 @@ func (m *Registry) addOwnership(e *cluster.Events) {
 		stepNames(), "outcome", outcomes())
 
 	e.LeadershipChanged = func(_ placement.ShardID, leader bool) {
-		if leader {
-			won.Inc()
-		} else {
+		if !leader {
 			lost.Inc()
 		}
 	}
-	e.OwnershipChanged = func(_ placement.ShardID, ownership uint64) {
-		if ownership != 0 {
-			acquired.Inc()
+	e.OwnershipBegan = func(_ placement.ShardID, cause group.OwnershipStartCause) {
+		acquired.Inc()
+		if cause == group.StartElected {
+			won.Inc()
 		}
 	}
 	e.OwnershipEnded = func(_ placement.ShardID, cause group.OwnershipEndCause) { ended.of(cause.String()).Inc() }

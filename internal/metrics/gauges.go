@@ -76,6 +76,13 @@ func (m *Registry) RegisterFiles(public, admin *reload.Certificate, files []relo
 	}, func() float64 { return boolValue(slices.ContainsFunc(files, reload.Source.Invalid)) })
 }
 
+// RegisterWork adds the counter of the work of objects.
+func (m *Registry) RegisterWork(total func() time.Duration) {
+	m.factory.NewCounterFunc(prometheus.CounterOpts{
+		Name: "work_seconds_total", Help: "Time that the code of objects has run, plus 50 µs per event. Ownership is balanced by its rate.",
+	}, func() float64 { return total().Seconds() })
+}
+
 // certificateExpiry is +Inf for a node that has no certificate.
 func certificateExpiry(certificate *link.Credentials) float64 {
 	if certificate == nil {

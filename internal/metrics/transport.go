@@ -108,6 +108,8 @@ func (m *Registry) addSockets(e *gateway.MetricHooks) {
 	}
 	e.SlowConsumer = overruns.Inc
 	e.SocketStalled = stalled.Inc
+	e.SessionMoved = m.counter("sessions_moved_total",
+		"Resumable WebSockets that this node asked to reconnect, because it had more than its share.").Inc
 }
 
 // RelayEvents returns hooks that record failures between gateways and owners.

@@ -72,6 +72,7 @@ type PeerConfig struct {
 	Dial                        func(ctx context.Context, address string) (net.Conn, error)
 	ClusterKey, Certificates    *link.Credentials
 	AdvertiseHost, AdvertiseURL string
+	KeepSockets                 bool // do not move sessions to other nodes
 }
 
 // certificate returns the key that authenticates the node to its peers, or nil.

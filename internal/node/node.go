@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -25,6 +26,8 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/metrics"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
 	"github.com/holdfast-dev/holdfast/internal/peercheck"
+	"github.com/holdfast-dev/holdfast/internal/socketbalance"
+	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/admission"
@@ -63,6 +66,7 @@ type Node struct {
 	admission *admission.Controller
 	objects   *objectclient.Client
 	checks    *peercheck.Checker
+	balancer  *socketbalance.Balancer // nil on a standalone node
 	server    *transport.Server
 
 	closeOnce sync.Once
@@ -159,6 +163,27 @@ func (n *Node) AdminAddr() net.Addr { return addressOf(n.servers.listeners.admin
 // memoryUsage returns the bytes used by the process, including JavaScript heaps.
 func (n *Node) memoryUsage() uint64 {
 	return health.MemoryUsage() + uint64(max(0, n.budget.Held(membudget.Heaps)))
+}
+
+// accepting reports whether the node is ready for more clients, and is not being decommissioned.
+func (n *Node) accepting() bool { return n.health.Ready() == nil && !n.cluster.Leaving() }
+
+// load converts the host's measurement of its work for the cluster.
+func (n *Node) load() cluster.Load {
+	measured := n.host.Load()
+	load := cluster.Load{Shards: make(map[placement.ShardID]time.Duration), Object: measured.Object, ObjectLoad: measured.ObjectLoad}
+	for shard, work := range measured.Shards {
+		load.Shards[placement.ShardID(shard)] = work
+	}
+	return load
+}
+
+func (n *Node) resourceUse(cfg *Config) activity.Resources {
+	disk := n.cluster.Disk()
+	return activity.Resources{
+		Sockets: n.gateway.Sockets(), CPUSeconds: admission.ProcessorTime().Seconds(), Processors: runtime.GOMAXPROCS(0),
+		MemoryBytes: n.memoryUsage(), MemoryLimitBytes: cfg.ProcessBytes, DiskFreeBytes: disk.FreeBytes, DiskSizeBytes: disk.SizeBytes,
+	}
 }
 
 func (n *Node) sample(cfg *Config) *metrics.NodeSample {

@@ -21,6 +21,7 @@ func (n *nodeBuilder) sharedSettings() map[string]string {
 	}
 	if c := cfg.Cluster.Network; c != nil {
 		values["grace-period"], values["verify-interval"] = c.GracePeriod, c.VerifyInterval
+		values["no-shard-balancing"] = c.IgnoreLoad
 	}
 	if b := cfg.Backup; b != nil {
 		maps.Copy(values, map[string]any{

@@ -42,6 +42,9 @@ func (n *Node) Shutdown(ctx context.Context) error {
 
 func (n *Node) shutdown(ctx context.Context) error {
 	n.health.Stopping()
+	if n.balancer != nil {
+		n.balancer.Close()
+	}
 	if n.server != nil && n.peers != nil { // clients of a standalone node have no other node to reconnect to
 		n.server.StartDrain()
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
@@ -19,6 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/metrics"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
 	"github.com/holdfast-dev/holdfast/internal/peercheck"
+	"github.com/holdfast-dev/holdfast/internal/socketbalance"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -76,6 +78,7 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	}
 	m.RegisterGauges(n.budget, func() *metrics.NodeSample { return n.sample(cfg) })
 	m.RegisterChannels(n.gateway.ChannelStats)
+	m.RegisterWork(func() time.Duration { return n.host.Load().Total() })
 	n.health.Opened(n.cluster, func(ctx context.Context) error {
 		return errors.Join(n.host.CheckLiveness(ctx), n.cluster.CheckLiveness(ctx))
 	})
@@ -94,6 +97,9 @@ func (n *nodeBuilder) run(ctx context.Context) (err error) {
 	n.startAuth(ctx)
 	n.logOpenAccess()
 	n.backup.Start()
+	if n.balancer != nil && !cfg.Peers.KeepSockets {
+		n.balancer.Start()
+	}
 	n.health.Started(cfg.ProcessBytes, n.memoryUsage)
 	n.log.Info("client limits", "connections", cfg.resources.connections, "requests", cfg.resources.requests, "memory_mib",
 		cfg.MemoryBytes>>20)
@@ -131,9 +137,7 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	cfg := n.cfg
 	events := n.metrics.ClusterEvents()
 	// n.host is set before the first shard starts, and hence before these callbacks run.
-	count := events.OwnershipChanged
 	events.OwnershipChanged = func(shard placement.ShardID, ownership uint64) {
-		count(shard, ownership)
 		n.host.Shards().SetOwnership(uint32(shard), ownership)
 	}
 	events.DrainShard = func(ctx context.Context, shard placement.ShardID) { n.host.Shards().Leave(ctx, uint32(shard)) }
@@ -149,6 +153,7 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	c := cfg.Cluster
 	c.Bootstrap.Seed, c.Network, c.Events, c.Log = cfg.seed(), network, events, n.log
 	c.Limits = cluster.Limits{InFlightBytes: cfg.resources.inFlight, LogFiles: cfg.resources.logFiles}
+	c.Load = n.load
 	c.FS, c.Control = cfg.Extras.FS, cfg.Extras.Control
 	n.cluster, err = cluster.Open(ctx, *modified(&c, cfg.Extras.Cluster))
 	if err != nil {
@@ -225,6 +230,7 @@ func (n *nodeBuilder) openHost() (err error) {
 	c.Store, c.Committer = n.store, raftCommitter{node: n.cluster, shards: n.cluster.Shards()}
 	c.Clock, c.Budget, c.OnUnhealthy = n.clock, n.budget, n.health.SelfDrain
 	c.Log, c.Events, c.Tracer = n.log, n.metrics.ActorEvents(), n.tracer
+	n.activity.ObserveObjects(&c.Events)
 	n.host, err = host.New(*modified(&c, n.cfg.Extras.Host))
 	return err
 }
@@ -280,12 +286,15 @@ func (n *nodeBuilder) openServer() (err error) {
 	n.api.Backup = n.backup
 	problems := n.openChecks(rpc)
 	n.activity.Attach(activity.Sources{
-		Problems: problems,
-		Version:  cfg.Version, AdminURL: listenerURL(cfg.Peers, cfg.Admin.scheme(), n.servers.listeners.admin),
+		Problems: problems, Resources: func() activity.Resources { return n.resourceUse(cfg) },
+		Version: cfg.Version, AdminURL: listenerURL(cfg.Peers, cfg.Admin.scheme(), n.servers.listeners.admin),
 		Objects: func() int { return n.host.Stats().Activations }, Backup: n.backup.Stats, Members: clusterMembers(n.cluster), Peers: rpc,
 	})
-	if n.peers != nil { // all RPC handlers are registered by now
-		n.servers.run(rpc.Serve)
+	if n.peers != nil {
+		n.balancer = socketbalance.New(socketbalance.Config{
+			Gateway: n.gateway, Members: clusterMembers(n.cluster), Peers: rpc, Accepting: n.accepting, Log: n.log,
+		})
+		n.servers.run(rpc.Serve) // all RPC handlers are registered by now
 		n.peers.link.Handle(link.ProtocolAdmin, rpc.Accept)
 	}
 	public.Index, public.Classes = homePage(cfg, n.host.Classes().Aliases), n.api.Classes

@@ -96,7 +96,7 @@ func New(cfg Config) *Controller {
 		cfg.SchedulingDelay = schedulingDelay
 	}
 	if cfg.ProcessorTime == nil {
-		cfg.ProcessorTime = processorTime
+		cfg.ProcessorTime = ProcessorTime
 	}
 	cfg.Events = cfg.Events.withDefaults()
 	c := &Controller{cfg: cfg, closing: make(chan struct{})}

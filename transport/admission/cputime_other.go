@@ -4,5 +4,5 @@ package admission
 
 import "time"
 
-// processorTime is not measured, so prompt rejections have only their fixed allowance.
-func processorTime() time.Duration { return 0 }
+// ProcessorTime is not measured, so prompt rejections have only their fixed allowance.
+func ProcessorTime() time.Duration { return 0 }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// processorTime returns the processor time that the process has used.
-func processorTime() time.Duration {
+// ProcessorTime returns the processor time that the process has used.
+func ProcessorTime() time.Duration {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only on invalid arguments
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())

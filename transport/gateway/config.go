@@ -77,6 +77,7 @@ type MetricHooks struct {
 	SocketStalled func()                       // a socket was closed because a message arrived too slowly
 	MessageIn     func(bytes int)              // a message was passed to the object
 	AutoReplied   func()
+	SessionMoved  func()                  // see Gateway.MoveSessions
 	FramesOut     func(frames, bytes int) // frames were sent to one socket in a single write
 }
 
@@ -99,6 +100,9 @@ func (e MetricHooks) withDefaults() MetricHooks {
 	}
 	if e.AutoReplied == nil {
 		e.AutoReplied = nothing
+	}
+	if e.SessionMoved == nil {
+		e.SessionMoved = nothing
 	}
 	if e.FramesOut == nil {
 		e.FramesOut = func(int, int) {}

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// hotPeriod is the length of a counting period. Rates cover the current one and the previous one.
-	hotPeriod = 10 * time.Second
+	// Period is the length of a counting period. Rates cover the current one and the previous one.
+	Period = 10 * time.Second
 	// A period has hotSets × hotWays counters.
 	hotSets = 256
 	hotWays = 4
@@ -39,8 +39,8 @@ type hotSet struct {
 	inherited [hotWays]uint32 // the part of the count that earlier objects contributed
 }
 
-// Add counts an event.
-func (h *Counter) Add(target *record.Target, now time.Time) {
+// Add counts an event as if it were weight events. weight must be positive.
+func (h *Counter) Add(target *record.Target, weight uint32, now time.Time) {
 	if h.advance(now); h.current == nil {
 		h.current = new(hotCounters)
 	}
@@ -48,7 +48,7 @@ func (h *Counter) Add(target *record.Target, now time.Time) {
 	set, lowest := &h.current.sets[tag%hotSets], 0
 	for way := range hotWays {
 		if set.tags[way] == tag && set.counts[way] > 0 {
-			set.counts[way]++
+			set.counts[way] += weight
 			return
 		}
 		if set.counts[way] < set.counts[lowest] {
@@ -56,32 +56,32 @@ func (h *Counter) Add(target *record.Target, now time.Time) {
 		}
 	}
 	set.tags[lowest], set.inherited[lowest] = tag, set.counts[lowest]
-	set.counts[lowest]++
+	set.counts[lowest] += weight
 	h.current.targets[tag%hotSets][lowest] = *target
 }
 
 // advance starts a new period if the current one has ended.
 func (h *Counter) advance(now time.Time) {
 	switch age := now.Sub(h.began); {
-	case age < hotPeriod:
-	case age < 2*hotPeriod:
-		*h = Counter{previous: h.current, began: h.began.Add(hotPeriod)}
+	case age < Period:
+	case age < 2*Period:
+		*h = Counter{previous: h.current, began: h.began.Add(Period)}
 	default:
 		*h = Counter{began: now}
 	}
 }
 
-// Count is a lower bound on an object's events in one period.
+// Count is a lower bound on the weight of an object's events in one period.
 type Count struct {
 	Target record.Target
-	Events uint32
+	Weight uint32
 }
 
 // Counts returns the counts of both periods, and the time that they cover.
 func (h *Counter) Counts(now time.Time) (all []Count, covered time.Duration) {
 	h.advance(now)
 	if covered = now.Sub(h.began); h.previous != nil {
-		covered += hotPeriod
+		covered += Period
 	}
 	for _, period := range []*hotCounters{h.previous, h.current} {
 		for i := 0; period != nil && i < hotSets; i++ {

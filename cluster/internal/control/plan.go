@@ -36,11 +36,11 @@ func planNodeStates(t *table.Table, alive map[string]bool, downSince map[string]
 	return all
 }
 
-// planPlacement returns a command that updates the shards whose wanted placement should change.
-func planPlacement(t *table.Table) *table.PlaceShards {
+// placeShards returns a command that updates the shards whose placement differs from wanted.
+func placeShards(t *table.Table, wanted [][]placement.NodeID) *table.PlaceShards {
 	now := t.Wanted()
 	c := &table.PlaceShards{}
-	for i, set := range placement.Wanted(len(t.Shards), t.Members(), now) {
+	for i, set := range wanted {
 		if slices.Equal(set, now[i]) {
 			continue
 		}

@@ -19,6 +19,8 @@ type RebalanceProgress struct {
 	Copy *CopyProgress
 	// Settled reports that no work remains.
 	Settled bool
+	// Busy lists the busy nodes that no handover can relieve, busiest first.
+	Busy []BusyNode
 }
 
 // ShardStep is the current rebalancing step of a shard.

@@ -44,6 +44,7 @@ type RebalancerConfig struct {
 	Nodes       NodeClient
 	Node        string        // name of the local node
 	GracePeriod time.Duration // how long a node must be down before it is replaced
+	IgnoreLoad  bool          // choose preferred owners by their number of shards alone
 	// Stepped is called with the result of each shard step.
 	Stepped func(shard placement.ShardID, step placement.StepKind, err error)
 	Log     *slog.Logger
@@ -125,13 +126,14 @@ func (rb *Rebalancer) run(ctx context.Context) {
 // lead runs rounds as long as this node is the leader of term.
 func (rb *Rebalancer) lead(ctx context.Context, term uint64) {
 	rb.state = newLeaderState(term)
+	rb.state.load = newLoadBalancer(len(rb.group.Table().Shards), time.Now())
 	rb.progressLog = newProgressLogger(rb.log)
 	for ctx.Err() == nil && rb.isLeader() {
 		progress, err := rb.reconcile(ctx)
 		if ctx.Err() == nil {
 			rb.progressLog.logError(err, time.Now())
 		}
-		progress.Leading = true
+		progress.Leading, progress.Busy = true, rb.state.load.busy
 		progress.Settled = progress.Settled && err == nil
 		rb.progressLog.logProgress(progress, time.Now())
 		rb.progress.Store(&progress)
@@ -196,7 +198,8 @@ func (rb *Rebalancer) reconcile(ctx context.Context) (RebalanceProgress, error) 
 		return RebalanceProgress{}, err
 	}
 	progress, err := rb.stepShards(ctx)
-	progress.Settled = progress.Settled && kind == placement.StepNone
+	progress.Settled = progress.Settled && kind == placement.StepNone && err == nil
+	err = errors.Join(err, rb.balanceLoad(&progress))
 	return progress, err
 }
 
@@ -219,7 +222,8 @@ func (rb *Rebalancer) updatePlacement() error {
 	if len(members) == 0 || over == rb.state.placed {
 		return nil
 	}
-	if c := planPlacement(t); len(c.Shards) > 0 {
+	if wanted := placement.Wanted(len(t.Shards), members, t.Wanted()); len(placeShards(t, wanted).Shards) > 0 {
+		c := placeShards(t, rb.state.load.rebalance(wanted, time.Now()))
 		rb.log.Info("rebalance started", "nodes", len(members), "shards", len(c.Shards))
 		if err := rb.group.propose(table.Command{Place: c}); err != nil {
 			return err

@@ -19,8 +19,9 @@ type rebalancerTermState struct {
 	alive     map[string]bool      // by node: whether gossip saw it alive in this round
 	downSince map[string]time.Time
 	fresh     map[uint64]bool // numbers of new replicas that no owner has reported yet
+	placed    string          // the members for which the placement was last computed
+	load      *loadBalancer
 	copies    copyScheduler
-	placed    string // the members for which the placement was last computed
 }
 
 func newLeaderState(term uint64) rebalancerTermState {
@@ -59,6 +60,7 @@ type NodeReport struct {
 	// Draining means that the node must not receive leadership.
 	Draining     bool
 	FeatureLevel int // highest level that the node supports
+	Load         Load
 }
 
 // ShardReport is the report of one shard together with its sender.
@@ -82,12 +84,13 @@ type roundReports struct {
 	stopped  map[uint64]bool // by replica number
 	eligible map[string]bool // nodes that responded and are not draining
 	levels   map[string]int  // supported feature level by node
+	loads    map[string]Load // by node
 }
 
 func newRoundReports() roundReports {
 	return roundReports{
 		owned: make(map[placement.ShardID]ShardReport), lost: make(map[uint64]bool), stopped: make(map[uint64]bool),
-		eligible: make(map[string]bool), levels: make(map[string]int),
+		eligible: make(map[string]bool), levels: make(map[string]int), loads: make(map[string]Load),
 	}
 }
 
@@ -100,6 +103,7 @@ func (r *roundReports) add(node string, nodeReport NodeReport) {
 	}
 	r.eligible[node] = !nodeReport.Draining
 	r.levels[node] = nodeReport.FeatureLevel
+	r.loads[node] = nodeReport.Load
 	for _, number := range nodeReport.Lost {
 		r.lost[number] = true
 	}

@@ -82,6 +82,9 @@ func (t *Transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.T
 	return err
 }
 
+// TransferredIn reports whether the previous leader asked this replica to become the leader of term.
+func (t *Transport) TransferredIn(term uint64) bool { return t.transferTerm.Load() == term }
+
 const successorPollInterval = 5 * time.Millisecond
 
 // ErrNoSuccessor means that every responding voter declined leadership, so retrying is pointless.

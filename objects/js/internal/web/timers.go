@@ -49,18 +49,20 @@ type timer struct {
 // rescheduled (otherwise 0), and whether the timer is an interval.
 func (ts *timerScheduler) set(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	delay := time.Duration(max(0, arg(args, 0).Float()) * float64(time.Millisecond))
+	id, now := arg(args, 2).Int(), time.Now()
+	if id != 0 && delay > 0 {
+		// An interval is rescheduled at the start of its own callback. It keeps its phase, so that it
+		// does not drift, and skips the runs that it has missed.
+		delay -= now.Sub(ts.lastDue) % delay
+	}
 	work, err := ts.host.BeginTimer(TimerOptions{Delay: delay, Repeats: arg(args, 3).Truthy()})
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	t := &timer{id: arg(args, 2).Int(), work: work, callback: arg(args, 1).Dup(), frame: ts.vm.Frame(), at: time.Now().Add(delay)}
+	t := &timer{id: id, work: work, callback: arg(args, 1).Dup(), frame: ts.vm.Frame(), at: now.Add(delay)}
 	if t.id == 0 {
 		ts.last++
 		t.id = ts.last
-	} else if delay > 0 {
-		// An interval is rescheduled at the start of its own callback. It keeps its phase, so that it
-		// does not drift, and skips the runs that it has missed.
-		t.at = ts.lastDue.Add(time.Since(ts.lastDue).Truncate(delay) + delay)
 	}
 	if ts.waiting == nil {
 		ts.waiting = map[int64]*timer{}
