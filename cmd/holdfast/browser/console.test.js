@@ -5,6 +5,7 @@ import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { get } from "node:http"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
@@ -96,7 +97,7 @@ test("the overview shows the cluster, and works by keyboard", async () => {
   await shows(alice, ".figure", /Requests per second[1-9]/)
   await shows(alice, ".figure", /Latency, p99[\d.]+ m?s/)
   await shows(alice, ".figure", /Restorable until\d+ (s|min) ago/)
-  await shows(alice, "#events", /took over|handed/)
+  await shows(alice, "#events", /Move.*handed/) // from the node that formed the cluster
   await shows(alice, "#hot", "front-page")
 
   await alice.getByRole("radio").first().focus()
@@ -105,6 +106,32 @@ test("the overview shows the cluster, and works by keyboard", async () => {
   await alice.waitForResponse(/\/cluster$/)
   await review(alice, "overview-light")
   assert.equal(await alice.evaluate(() => document.activeElement.value), "1", "an update took the focus away")
+})
+
+test("the overview shows what each node uses", async () => {
+  const [first, second] = cluster.nodes
+  const headers = { Connection: "Upgrade", Upgrade: "websocket", "Sec-WebSocket-Version": 13, "Sec-WebSocket-Key": btoa("sixteen bytes...") }
+  const open = async (name) => (await once(get(`${second.url}/objects/ChatRoom/lobby?username=${name}`, { headers }), "upgrade"))[1]
+  const sockets = await Promise.all(["ada", "grace", "linus"].map(open))
+  const cell = (node, column) => `#nodes tr:has-text("${node.name}") td:nth-child(${column})`
+  await shows(alice, cell(second, 7), /^3$/)
+  await shows(alice, cell(first, 7), /^0$/)
+  await shows(alice, cell(first, 8), /^\d+\.\d\d \/ \d+$/)
+  await shows(alice, cell(first, 9), /^[\d.]+ [MG]iB/)
+  await shows(alice, cell(first, 10), /^[\d.]+ [MGT]iB \/ [\d.]+ [MGT]iB$/)
+  await until("an object ticks", async () => (await fetch(`${first.url}/objects/Cart/ada/tick`)).ok)
+  await shows(alice, "#nodes td:nth-child(11)", /^[\d.]+ m?s$/)
+  await shows(alice, "#ticks", /p99[\d.]+ m?s/)
+
+  // A real verdict takes two minutes of load.
+  await alice.route(/\/cluster$/, async (route) => {
+    const json = await (await route.fetch()).json()
+    await route.fulfill({ json: { ...json, busy: [{ node: first.name, ratio: 2.61, object: `shop/Cart/${markup}` }] } })
+  })
+  await shows(alice, "#nodes .notice", `node-1 has 2.6 times the mean load, and no handover can help: the object shop/Cart/${markup}`)
+  await review(alice, "resources")
+  await alice.unrouteAll({ behavior: "wait" })
+  for (const socket of sockets) socket.destroy()
 })
 
 test("a read-only role sees no data and changes nothing", async () => {
@@ -320,14 +347,15 @@ test("the history counts a second once, notices gaps and corrects clocks", async
   const history = new (await import(`data:text/javascript;base64,${source}`)).History()
   const at = (second) => new Date(second * 1000).toISOString()
   const report = (node, now, ...seconds) => ({
-    node, started: at(0), time: at(now), backup: {}, events: [{ number: 1, time: at(seconds[0]) }],
-    traffic: seconds.map((second) => ({ second, requests: 10, errors: 1, messages: 0, latency: [5, 5] })),
+    node, started: at(0), time: at(now), backup: {}, resources: { cpu_seconds: now / 2 }, events: [{ number: 1, time: at(seconds[0]) }],
+    traffic: seconds.map((second) => ({ second, requests: 10, errors: 1, messages: 0, latency: [5, 5], tick_delay: [0, 2] })),
   })
   const add = (seconds, ...nodes) => history.add({ time: nodes[0].time, latency_bounds: [1, 3], unreachable: [], nodes }, seconds)
 
   assert.ok(add(undefined, report("a", 1000, 999), report("b", 1060, 1059))) // the clock of b is a minute ahead
   assert.ok(add(4, report("a", 1001, 999, 1000)))
-  assert.deepEqual(history.traffic(999, 1), { requests: 20, errors: 2, messages: 0, p50: 1, p99: 2.96 })
+  assert.deepEqual(history.traffic(999, 1), { requests: 20, errors: 2, messages: 0, p50: 1, p99: 2.96, tickP50: 2, tickP99: 2.98 })
+  assert.deepEqual([history.cpu("a"), history.cpu("b")], [0.5, null])
   assert.equal(history.traffic(history.last, 2, "b").requests, 5)
   assert.deepEqual(history.events().map(({ time }) => time), [999_000, 999_000])
   assert.equal(history.traffic(600, 1).requests, null)

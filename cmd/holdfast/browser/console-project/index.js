@@ -6,6 +6,11 @@ export class Cart extends DurableObject {
   async fetch(request) {
     const item = await request.text()
     if (request.url.endsWith("/gift")) return new Response(this.ctx.send(this.env.CART.getByName("grace"), "gift", item))
+    if (request.url.endsWith("/tick")) {
+      const ticker = setInterval(() => {}, 50)
+      setTimeout(() => clearInterval(ticker), 30_000)
+      return new Response("ticking")
+    }
     const { storage } = this.ctx
     storage.sql.exec("CREATE TABLE IF NOT EXISTS items (name TEXT PRIMARY KEY, serial INTEGER)")
     storage.sql.exec("INSERT OR IGNORE INTO items VALUES (?, 9007199254740993)", item)

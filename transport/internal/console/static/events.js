@@ -13,12 +13,17 @@ const steps = new Map([
   ["demote", "A voter was demoted"], ["remove", "A replica was removed"],
 ])
 
-/** Joins both ends of each handover into a move, and then groups similar events, newest first. */
+const isHandover = (event, kind) => event.kind === kind && event.detail === "handed_over"
+
+/**
+ * Joins both ends of each handover into a move, and then groups similar events, newest first. The first
+ * end is missing if its node stopped before the console asked it.
+ */
 function group(events) {
-  const handovers = Map.groupBy(events.filter(({ detail }) => detail === "handed_over"), ({ shard }) => shard)
+  const handovers = Map.groupBy(events.filter((event) => isHandover(event, "ownership_ended")), ({ shard }) => shard)
   const joined = new Set()
   const moves = events.map((event) => {
-    const source = event.kind === "ownership_acquired" &&
+    const source = isHandover(event, "ownership_acquired") &&
       handovers.get(event.shard)?.findLast(({ node, time }) => node !== event.node && Math.abs(event.time - time) < nearby)
     if (!source || joined.has(source)) return event
     joined.add(source)
@@ -45,7 +50,8 @@ function describe(group, name) {
     case "node_state":
       return [group.tone, "Node", [node, ` ${group.detail.match(/^(Disk|Data)/) ? "reports" : "is"} ${group.detail.toLowerCase()}`]]
     case "ownership_acquired":
-      return ["info", "Election", [node, ` took over ${which}`]]
+      if (group.detail === "elected") return ["info", "Election", [node, ` took over ${which}`]]
+      return group.detail === "handed_over" ? ["neutral", "Move", [node, ` was handed ${which}`]] : ["neutral", "Owner", [node, ` kept ${which}`]]
     case "move":
       return ["neutral", "Move", [name(group.detail), ` handed ${which} to `, node]]
     case "ownership_ended":

@@ -12,6 +12,7 @@ export const unknown = "–"
 export const count = (n) => (n === null || n === undefined ? unknown : integer.format(n))
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? "" : "s"}`
 export const rate = (n) => (n === null ? unknown : compact.format(n < 10 ? Math.round(n * 10) / 10 : Math.round(n)))
+export const percent = (share) => `${Math.round(100 * share)}%`
 export const time = (t) => clock.format(new Date(t))
 export const dateTime = (t) => calendar.format(new Date(t))
 export const words = (identifier) => identifier.replaceAll("_", " ")
@@ -28,8 +29,8 @@ export function duration(milliseconds) {
 }
 
 export function bytes(n) {
-  const power = Math.min(3, Math.floor(Math.log2(Math.max(1, n)) / 10))
-  return power === 0 ? `${n} B` : `${significant.format(n / 1024 ** power)} ${["KiB", "MiB", "GiB"][power - 1]}`
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, n)) / 10))
+  return power === 0 ? `${n} B` : `${significant.format(n / 1024 ** power)} ${["KiB", "MiB", "GiB", "TiB"][power - 1]}`
 }
 
 /** Names the shards, or counts them if they are many. */

@@ -2,6 +2,8 @@
 
 const keptSeconds = 300
 const keptEvents = 2000
+/** The use of processors is an average of about this many milliseconds. */
+const cpuWindow = 5000
 
 const toSecond = (milliseconds) => Math.floor(milliseconds / 1000)
 
@@ -18,6 +20,7 @@ export class History {
   #bounds = []
   #samples = new Map() // by second, and then by node
   #events = new Map()
+  #cpu = new Map() // by node: recent readings of its processor time, oldest first
 
   /**
    * Adds a response that covers the given number of seconds, or everything. It returns false if that
@@ -38,6 +41,10 @@ export class History {
       const known = before?.started === report.started ? Date.parse(before.time) : started
       complete &&= time - known < (seconds - 1) * 1000
       this.reports.set(report.node, { ...report, skew })
+      const readings = before?.started === report.started ? this.#cpu.get(report.node) : []
+      readings.push({ time, seconds: report.resources.cpu_seconds })
+      while (time - readings[1]?.time >= cpuWindow) readings.shift()
+      this.#cpu.set(report.node, readings)
       this.first = Math.min(this.first, toSecond(Math.max(started, time - keptSeconds * 1000) + skew))
       this.last = Math.min(this.last, toSecond(time + skew) - 1)
       for (const sample of report.traffic) {
@@ -62,23 +69,34 @@ export class History {
     return [...this.#events.values()].sort((a, b) => a.time - b.time)
   }
 
+  /** Returns the number of processors that a node has recently kept busy, or null if it is unknown. */
+  cpu(node) {
+    const readings = this.#cpu.get(node)
+    const [first, last] = [readings[0], readings.at(-1)]
+    return last.time > first.time && last.seconds > 0 ? ((last.seconds - first.seconds) * 1000) / (last.time - first.time) : null
+  }
+
   /**
-   * Returns the rates per second and the latency quantiles of the seconds that end with last, for one
+   * Returns the rates per second and the quantiles of the seconds that end with last, for one
    * node or for all. A value is null if it is unknown.
    */
   traffic(last, seconds, node) {
     const first = Math.max(this.first, last - seconds + 1)
     const sum = { requests: 0, errors: 0, messages: 0 }
-    const buckets = this.#bounds.map(() => 0)
+    const [buckets, ticks] = [this.#bounds.map(() => 0), this.#bounds.map(() => 0)]
     for (let second = first; second <= last; second++) {
       for (const [name, sample] of this.#samples.get(second) ?? []) {
         if (node && name !== node) continue
         for (const field in sum) sum[field] += sample[field]
         sample.latency.forEach((n, i) => (buckets[i] += n))
+        sample.tick_delay.forEach((n, i) => (ticks[i] += n))
       }
     }
     for (const field in sum) sum[field] = first <= last ? sum[field] / (last - first + 1) : null
-    return { ...sum, p50: this.#quantile(buckets, 0.5), p99: this.#quantile(buckets, 0.99) }
+    return {
+      ...sum, p50: this.#quantile(buckets, 0.5), p99: this.#quantile(buckets, 0.99),
+      tickP50: this.#quantile(ticks, 0.5), tickP99: this.#quantile(ticks, 0.99),
+    }
   }
 
   /** Interpolates linearly within a bucket, as Prometheus does. */

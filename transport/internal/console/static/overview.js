@@ -5,8 +5,8 @@ import { chart } from "./chart.js"
 import { condition, Freshness, nodeState } from "./cluster.js"
 import { h, render } from "./dom.js"
 import { eventList } from "./events.js"
-import { count, duration, latency, plural, rate, unknown, words } from "./format.js"
-import { card, empty, numeric, objectLink, pill, table } from "./widgets.js"
+import { bytes, count, duration, latency, percent, plural, rate, unknown, words } from "./format.js"
+import { card, empty, literal, numeric, objectLink, pill, table } from "./widgets.js"
 
 /** Figures are averages of this many seconds. */
 const averaged = 5
@@ -58,9 +58,38 @@ function figures(cluster) {
   ]
 }
 
+const bar = (share) => h("svg.bar", { "aria-hidden": "true" }, h("rect", { height: "100%", rx: 2, width: percent(Math.min(1, share)) }))
+
+/** Shows how much of a resource is used. limit is 0 if there is none. */
+const usage = (used, limit, format) =>
+  [format(used), limit > 0 && [h("span.soft", {}, ` / ${format(limit)}`), bar(used / limit)]]
+
+/** Returns the cells that show what a node uses. */
+function resourceCells(history, { node, objects, resources }) {
+  const { sockets, processors, memory_bytes: memory, memory_limit_bytes: limit, disk_free_bytes: free, disk_size_bytes: size } = resources
+  const [traffic, cpu] = [history.traffic(history.last, averaged, node), history.cpu(node)]
+  return [
+    count(objects),
+    rate(traffic.requests),
+    count(sockets),
+    cpu === null ? unknown : [cpu.toFixed(2), h("span.soft", {}, ` / ${processors}`), bar(cpu / processors)],
+    usage(memory, limit, bytes),
+    size > 0 ? usage(size - free, size, bytes) : unknown,
+    latency(traffic.tickP99),
+  ]
+}
+
+/** Explains each busy node that no handover can relieve. */
+function busyNodes({ overview }) {
+  return overview.busy.map(({ node, ratio, object }) => h("p.notice", {},
+    h("b", {}, node), ` has ${ratio.toFixed(1)} times the mean load, and no handover can help: `,
+    object ? ["the object ", literal(object), " causes most of it."] : "its busy shards are too few, or their replicas are on busy nodes."))
+}
+
 function nodeTable(cluster) {
   const { overview, history } = cluster
-  const columns = ["Node", "Zone", "State", numeric("Shards"), numeric("In memory"), numeric("Req/s")]
+  const resources = ["In memory", "Req/s", "Sockets", "CPU", "Memory", "Disk", "Tick delay, p99"].map(numeric)
+  const columns = ["Node", "Zone", "State", numeric("Shards"), ...resources]
   return table("All nodes", columns, overview.nodes.toSorted((a, b) => a.zone.localeCompare(b.zone)).map((node) => {
     const report = node.responded && hasTraffic(cluster) && !history.unreachable.includes(node.name) && history.reports.get(node.name)
     const [tone, label] = nodeState(node)
@@ -71,8 +100,7 @@ function nodeTable(cluster) {
       node.zone || unknown,
       cluster.stale ? pill("neutral", `Was ${label.toLowerCase()}`) : pill(tone, label),
       count(node.owned),
-      report ? count(report.objects) : unknown,
-      report ? rate(history.traffic(history.last, averaged, node.name).requests) : unknown,
+      ...(report ? resourceCells(history, report) : resources.map(() => unknown)),
     ]
   }))
 }
@@ -107,8 +135,7 @@ function hotObjects(cluster, top) {
     object.class,
     h(`span.${cluster.color(object.node)}`, {}, h("i.swatch"), object.node),
     count(object.queued),
-    [rate(object.events_per_second), h("svg.bar", { "aria-hidden": "true" },
-      h("rect", { height: "100%", rx: 2, width: `${(100 * object.events_per_second) / (top.objects[0].events_per_second || 1)}%` }))],
+    [rate(object.events_per_second), bar(object.events_per_second / (top.objects[0].events_per_second || 1))],
   ]))
 }
 
@@ -123,7 +150,7 @@ export function overviewPage({ cluster, signal }) {
   let top = null
 
   const parts = Object.fromEntries(["nodes", "details", "hot", "events"].map((name) => [name, h(`div.${name}-body`)]))
-  const notes = Object.fromEntries(["nodes", "rate", "latency", "hot", "events"].map((name) => [name, h("span.soft")]))
+  const notes = Object.fromEntries(["nodes", "rate", "latency", "ticks", "hot", "events"].map((name) => [name, h("span.soft")]))
   const summary = h("dl.figures")
   const problems = h("ul.problems", { "aria-label": "Problems", hidden: true })
   const map = h("div.shards", { role: "radiogroup", "aria-label": "Shards by owner", onchange: draw })
@@ -141,6 +168,10 @@ export function overviewPage({ cluster, signal }) {
     label: "Median and 99th percentile of the request latency", format: latency, minimum: 0.001,
     series: [{ field: "p50", label: "Median", color: "primary", filled: true }, { field: "p99", label: "p99", color: "secondary" }],
   })
+  const ticks = chart({
+    label: "Median and 99th percentile of the delay of ticks and timers", format: latency, minimum: 0.001,
+    series: [{ field: "tickP50", label: "Median", color: "primary", filled: true }, { field: "tickP99", label: "p99", color: "secondary" }],
+  })
 
   function draw() {
     const { overview, history, historyFreshness } = cluster
@@ -150,7 +181,7 @@ export function overviewPage({ cluster, signal }) {
     const items = problemList(cluster)
     render(problems, items)
     problems.hidden = items.length === 0
-    render(parts.nodes, nodeTable(cluster))
+    render(parts.nodes, nodeTable(cluster), busyNodes(cluster))
     render(notes.nodes, caveat(cluster.stale) || `As seen by ${overview.seen_by}`, versions(cluster).length === 1 && ` · version ${versions(cluster)}`)
     map.classList.toggle("dense", overview.shards.length > 32)
     render(map, shardMap(cluster))
@@ -158,12 +189,12 @@ export function overviewPage({ cluster, signal }) {
     render(parts.hot, hotObjects(cluster, top))
     render(notes.hot, caveat(cluster.stale || topFreshness.stale, top?.unreachable ?? []))
     render(parts.events, eventList(cluster, events))
-    for (const note of [notes.rate, notes.latency, notes.events]) render(note, caveat(cluster.stale || historyFreshness.stale, history.unreachable))
+    for (const note of [notes.rate, notes.latency, notes.ticks, notes.events]) render(note, caveat(cluster.stale || historyFreshness.stale, history.unreachable))
     if (!history.last) return
     const seconds = Array.from({ length: Number(range.value) }, (_, i) => history.last - range.value + 1 + i)
     const points = seconds.map((second) => ({ second, ...history.traffic(second, 1) }))
     const marks = new Set(events.filter(({ kind }) => kind === "ownership_acquired").map(({ time }) => Math.floor(time / 1000)))
-    for (const { update } of [rates, latencies]) update(points, [...marks])
+    for (const { update } of [rates, latencies, ticks]) update(points, [...marks])
   }
 
   cluster.addEventListener("change", draw, { signal })
@@ -179,10 +210,11 @@ export function overviewPage({ cluster, signal }) {
       summary,
       problems,
       card("nodes", "Nodes", notes.nodes, parts.nodes),
-      card("shards", "Shards", null, map, parts.details),
       card("rate", "Traffic per second", [notes.rate, range], rates.element),
-      card("events", "Events", notes.events, parts.events),
+      card("shards", "Shards", null, map, parts.details),
       card("latency", "Request latency", notes.latency, latencies.element),
+      card("events", "Events", notes.events, parts.events),
+      card("ticks", "Tick delay", notes.ticks, ticks.element),
       card("hot", "Hot objects", notes.hot, parts.hot)),
   }
 }
