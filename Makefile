@@ -372,6 +372,10 @@ manifests: ## regenerate deploy/kubernetes from the chart
 k8s-test: ## test the chart under load in the current kubectl context
 	deploy/k8s-test
 
+.PHONY: k8s-scale
+k8s-scale: ## scale a release under load and with faults in the current kubectl context
+	deploy/k8s-scale
+
 .PHONY: k8s-auth
 k8s-auth: ## test the chart with authentication and TLS in the current kubectl context
 	deploy/k8s-auth

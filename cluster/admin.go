@@ -85,6 +85,33 @@ func (n *Node) Recommission(ctx context.Context, node placement.NodeID) error {
 	return n.requestDecommission(ctx, control.DecommissionRequest{Node: node, Undo: true})
 }
 
+// Membership lists the nodes of a cluster.
+type Membership struct {
+	ClusterID string `json:"cluster_id"`
+	Epoch     uint32 `json:"epoch"` // counts the recoveries of the cluster
+	// Nodes maps each name to a value of NodeOverview.State. A decommissioned node is listed until
+	// it has no replica of any shard or of the control group.
+	Nodes map[placement.NodeID]string `json:"nodes"`
+}
+
+// Membership asks the control leader for the nodes of the cluster. Unlike an Overview, the result
+// reflects every change that completed before the call. It costs one entry in the control group's log.
+func (n *Node) Membership(ctx context.Context) (Membership, error) {
+	var req control.MembershipRequest
+	resp, err := n.callLeader(ctx, peerRequest{Membership: &req}, func() control.Response { return n.control.CheckMembership(req) })
+	if err != nil {
+		return Membership{}, fmt.Errorf("cluster: read membership: %w", err)
+	}
+	if resp.Membership == nil {
+		return Membership{}, fmt.Errorf("cluster: read membership: rejected: %s", resp.Rejected)
+	}
+	m := Membership{ClusterID: resp.Membership.ClusterID, Epoch: resp.Membership.Epoch, Nodes: make(map[placement.NodeID]string)}
+	for name, state := range resp.Membership.Nodes {
+		m.Nodes[placement.NodeID(name)] = cmp.Or(string(state), "in")
+	}
+	return m, nil
+}
+
 const (
 	leaderCallTimeout   = 10 * time.Second
 	leaderRetryInterval = 50 * time.Millisecond

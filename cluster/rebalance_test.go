@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -57,6 +58,20 @@ func TestGrowAndShrink(t *testing.T) {
 		m.eventually("remaining nodes settled", time.Minute, func() error { return m.settled("b", "c", "e") })
 		if err := m.nodes["b"].Decommission(t.Context(), "c", false); err == nil {
 			t.Error("Decommission of one of three without force = nil, want an error")
+		}
+		want := map[placement.NodeID]string{"b": "in", "c": "in", "e": "in"}
+		for name := range want {
+			if got, err := m.nodes[string(name)].Membership(t.Context()); err != nil || !maps.Equal(got.Nodes, want) {
+				t.Errorf("Membership() on %s = %v, %v, want %v", name, got, err, want)
+			}
+		}
+		for name := range want {
+			m.partition(string(name), true, false)
+		}
+		for name := range want {
+			if got, err := m.nodes[string(name)].Membership(t.Context()); err == nil {
+				t.Errorf("Membership() on the isolated node %s = %v, want an error", name, got)
+			}
 		}
 	})
 }

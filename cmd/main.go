@@ -145,7 +145,8 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	addGroup(root, "Cluster state",
 		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newCheckCommand(s), newVerifyCommand(s))
 	addGroup(root, "Cluster changes",
-		newDrainCommand(s), newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s), newRecoverCommand(s))
+		newDrainCommand(s), newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s), newScalerCommand(s),
+		newRecoverCommand(s))
 	addGroup(root, "Objects", newObjectsCommand(s), newCallsCommand(s), newTopCommand(s), newClassesCommand(s), newSQLCommand(s))
 	addGroup(root, "Backups", newBackupCommand(s), newRestoreCommand(s))
 	addGroup(root, "Credentials",

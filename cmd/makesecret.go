@@ -66,6 +66,7 @@ succeeds if it has its values. An unreachable API server is retried for two minu
 		if err != nil {
 			return err
 		}
+		defer api.HTTP.CloseIdleConnections()
 		m := kubeSecretCreator{api: api, name: *name, adminName: *adminName, namespace: cmp.Or(*namespace, api.Namespace)}
 		result, err := m.run(cmd.Context())
 		if err != nil {
@@ -138,12 +139,12 @@ func (m kubeSecretCreator) ensure(ctx context.Context, name string, data map[str
 	result := &makeSecretResult{Namespace: m.namespace, Name: name}
 	var existing kube.Secret
 	err := retryTransient(ctx, makeSecretRetryInterval, kube.IsTransient, func() (err error) {
-		if err = m.api.CreateSecret(ctx, secret); !hasKubeStatus(err, http.StatusConflict) {
+		if err = m.api.CreateSecret(ctx, secret); !kube.HasStatus(err, http.StatusConflict) {
 			result.Created = err == nil
 			return err
 		}
 		switch existing, err = m.api.Secret(ctx, m.namespace, name); {
-		case hasKubeStatus(err, http.StatusForbidden):
+		case kube.HasStatus(err, http.StatusForbidden):
 			return nil
 		case err != nil:
 			return err
@@ -154,11 +155,6 @@ func (m kubeSecretCreator) ensure(ctx context.Context, name string, data map[str
 		return nil, nil, fmt.Errorf("create secret %s/%s: %w", m.namespace, name, err)
 	}
 	return result, existing.Data, nil
-}
-
-func hasKubeStatus(err error, status int) bool {
-	cause, ok := errors.AsType[*kube.Error](err)
-	return ok && cause.Status == status
 }
 
 // checkSecretValues checks that existing has a valid value for each key of wanted.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/cmd/internal/scaler"
 	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -139,7 +139,7 @@ func (s scaleDownCommand) excessNodes(o cluster.Overview) ([]placement.NodeID, e
 	var leave, all []placement.NodeID
 	for _, node := range o.Nodes {
 		all = append(all, node.Name)
-		number, ok := ordinal(string(node.Name), s.prefix)
+		number, ok := scaler.Ordinal(string(node.Name), s.prefix)
 		if !ok {
 			continue
 		}
@@ -154,16 +154,6 @@ func (s scaleDownCommand) excessNodes(o cluster.Overview) ([]placement.NodeID, e
 	}
 	slices.SortFunc(leave, func(a, b placement.NodeID) int { return cmp.Compare(numbers[b], numbers[a]) })
 	return leave, nil
-}
-
-// ordinal returns the number that follows prefix in a pod name. It rejects "03", "3x" and the like.
-func ordinal(name, prefix string) (int, bool) {
-	text, ok := strings.CutPrefix(name, prefix)
-	if !ok {
-		return 0, false
-	}
-	number, err := strconv.Atoi(text)
-	return number, err == nil && strconv.Itoa(number) == text && number >= 0
 }
 
 // precheck returns an error if too few nodes would remain. The control group's leader enforces that

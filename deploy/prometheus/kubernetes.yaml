@@ -17,11 +17,11 @@ scrape_configs:
       - role: pod
         selectors:
           - role: pod
-            label: app.kubernetes.io/name=holdfast,app.kubernetes.io/component=node
+            label: app.kubernetes.io/name=holdfast,app.kubernetes.io/component in (node,scaler)
     relabel_configs:
-      # Keep only the admin port.
+      # Keep only the admin port of nodes, and the port of the chart's scaler.
       - source_labels: [__meta_kubernetes_pod_container_port_name]
-        regex: admin
+        regex: admin|metrics
         action: keep
       # Drop terminated pods.
       - source_labels: [__meta_kubernetes_pod_phase]

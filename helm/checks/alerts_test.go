@@ -110,6 +110,11 @@ func alertCases() map[string]alertCase {
 		"HoldfastReplicasDiffer":        gauge("holdfast_shards_differing", "1x90", "0x90", 1),
 		"HoldfastReplicaStalled":        gauge("holdfast_replicas_stalled", "1x90", "0x90", 1),
 		"HoldfastReplicaLag":            gauge("holdfast_replica_lag_entries", "20000x90", "2000x90", 20000),
+		"HoldfastScalingStalled":        gauge("holdfast_scaler_settled", "0x90", "1x90", 0),
+		"HoldfastScalerDown": {
+			lines(series("holdfast_scaler_settled", nodeA, "1x30 _x60"), series("holdfast_started", nodeB, "1x90")),
+			lines(series("holdfast_scaler_settled", nodeA, "1x90"), series("holdfast_started", nodeB, "1x90")), 1,
+		},
 		"HoldfastRebalanceStalled": {
 			lines(series("holdfast_shards_moving", nodeA, "2x90"),
 				series("holdfast_rebalance_steps_total", nodeA+`,step="promote",outcome="ok"`, "7x90"),

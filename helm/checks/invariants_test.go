@@ -57,7 +57,7 @@ type pod struct {
 
 func podsOf(t testing.TB, r rendering) (pods []pod) {
 	t.Helper()
-	for _, o := range r.ofKind("StatefulSet", "Job") {
+	for _, o := range r.ofKind("StatefulSet", "Job", "Deployment") {
 		template := into[corev1.PodTemplateSpec](t, o.get("spec template"))
 		pods = append(pods, pod{o, template.ObjectMeta, template.Spec})
 	}
@@ -211,10 +211,10 @@ func referencedObjects(spec corev1.PodSpec) (ids []string) {
 	return ids
 }
 
-// privilegeProblems reports service links, and API tokens outside the secret and chaos Jobs.
+// privilegeProblems reports service links, and API tokens outside the scaler and the secret and chaos Jobs.
 func privilegeProblems(pods []pod) (problems []string) {
 	for _, p := range pods {
-		want := strings.HasSuffix(p.of.name, "-make-secret") || strings.HasSuffix(p.of.name, "-chaos")
+		want := strings.HasSuffix(p.of.name, "-make-secret") || strings.HasSuffix(p.of.name, "-chaos") || strings.HasSuffix(p.of.name, "-scaler")
 		if got := p.spec.AutomountServiceAccountToken; got == nil || *got != want {
 			problems = append(problems, fmt.Sprintf("%s mounts a token: %v, want %v", p.of, got, want))
 		}
@@ -276,16 +276,19 @@ func TestUpgradeKeepsImmutableFields(t *testing.T) {
 	before := mustRender(t, loadChart(t), nil).must(t, "StatefulSet/holdfast")
 	c := loadChart(t)
 	c.Metadata.Version, c.Metadata.AppVersion = "9.9.9", "9.9.9"
-	after := mustRender(t, c, parseValues(t, `{replicas: 5, image: {tag: 0.1.0}, commonLabels: {team: blue}}`)).must(t, "StatefulSet/holdfast")
+	after := mustRender(t, c, parseValues(t,
+		`{replicas: 5, autoscaling: {enabled: true}, image: {tag: 0.1.0}, commonLabels: {team: blue}}`)).must(t, "StatefulSet/holdfast")
 	if same := fmt.Sprint(before.get("spec template")) == fmt.Sprint(after.get("spec template")); !same {
 		t.Errorf("the pods change:\n%v\n%v", before.get("spec template"), after.get("spec template"))
 	}
 	if same := fmt.Sprint(immutable(before)) == fmt.Sprint(immutable(after)); !same {
 		t.Errorf("the StatefulSet cannot be upgraded:\n%v\n%v", immutable(before), immutable(after))
 	}
-	changed := mustRender(t, c, parseValues(t, `{persistence: {size: 20Gi}}`)).must(t, "StatefulSet/holdfast")
-	if fmt.Sprint(immutable(before)) == fmt.Sprint(immutable(changed)) {
-		t.Error("immutable ignores the volume size")
+	for _, values := range []string{`persistence: {size: 20Gi}`, `scaler: {enabled: false}`} {
+		changed := mustRender(t, c, parseValues(t, values)).must(t, "StatefulSet/holdfast")
+		if fmt.Sprint(immutable(before)) == fmt.Sprint(immutable(changed)) {
+			t.Errorf("Kubernetes would accept an upgrade to %s", values)
+		}
 	}
 }
 

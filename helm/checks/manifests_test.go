@@ -15,10 +15,10 @@ const manifestsDir = "../../deploy/kubernetes"
 
 var update = flag.Bool("update", false, "regenerate deploy/kubernetes")
 
-// manifestValues disables the hooks, which need Helm.
+// manifestValues disables the hooks, which need Helm, and the scaler, which needs a CRD.
 const manifestValues = `
 secret: {existingSecret: holdfast-secret}
-scaleDown: {enabled: false}
+scaler: {enabled: false}
 `
 
 const manifestHeader = "# Generated from helm/holdfast by `make manifests`. DO NOT EDIT.\n"

@@ -24,7 +24,7 @@ func valuesCases() []valuesCase {
 	return slices.Concat(
 		[]valuesCase{{name: "defaults", want: nil}},
 		nodeCases(), lifecycleCases(), secretCases(), networkCases(), schedulingCases(), monitoringCases(), chaosCases(), backupCases(),
-		accessCases(),
+		accessCases(), scalingCases(),
 	)
 }
 
@@ -66,8 +66,8 @@ func TestMatrixPairs(t *testing.T) {
 func TestExpectationCheckDetectsErrors(t *testing.T) {
 	r := mustRender(t, loadChart(t), nil)
 	for _, wrong := range []string{
-		"StatefulSet/holdfast spec replicas = 4",
-		"StatefulSet/holdfast spec replicas = \"3\"",
+		"HoldfastCluster/holdfast spec replicas = 4",
+		"HoldfastCluster/holdfast spec replicas = \"3\"",
 		"StatefulSet/holdfast spec nothing = 3",
 		"StatefulSet/other spec replicas = 3",
 	} {
@@ -75,7 +75,7 @@ func TestExpectationCheckDetectsErrors(t *testing.T) {
 			t.Errorf("mismatch(%q) = nothing, want a problem", wrong)
 		}
 	}
-	for _, there := range []string{"StatefulSet/holdfast", "StatefulSet/holdfast spec replicas"} {
+	for _, there := range []string{"StatefulSet/holdfast", "HoldfastCluster/holdfast spec replicas"} {
 		if !present(r, there) {
 			t.Errorf("present(%q) = false, want true", there)
 		}

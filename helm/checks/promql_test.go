@@ -64,7 +64,9 @@ func parseSeries(t *testing.T, input string) (all seriesStore, end time.Time) {
 			if at.After(end) {
 				end = at
 			}
-			samples = append(samples, sample{at.UnixMilli(), value.Value})
+			if !value.Omitted {
+				samples = append(samples, sample{at.UnixMilli(), value.Value})
+			}
 		}
 		all = append(all, storage.NewListSeries(name, samples))
 	}

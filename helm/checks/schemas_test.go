@@ -46,6 +46,8 @@ func newSchemas(t testing.TB) schemas {
 	return schemas{kubernetes: kubernetes, operators: map[string]func() any{
 		"monitoring.coreos.com/v1 ServiceMonitor": func() any { return new(monitoring.ServiceMonitor) },
 		"monitoring.coreos.com/v1 PrometheusRule": func() any { return new(monitoring.PrometheusRule) },
+		"monitoring.coreos.com/v1 PodMonitor":     func() any { return new(monitoring.PodMonitor) },
+		"holdfast.dev/v1alpha1 HoldfastCluster":   func() any { return new(holdfastCluster) },
 		"cert-manager.io/v1 Certificate":          func() any { return new(certmanager.Certificate) },
 		"gateway.networking.k8s.io/v1 HTTPRoute":  func() any { return new(gateway.HTTPRoute) },
 	}}
@@ -180,7 +182,7 @@ func TestSchemaCheckDetectsErrors(t *testing.T) {
 	s, r := newSchemas(t), mustRender(t, loadChart(t), parseValues(t, everything))
 	for _, broken := range []struct{ object, old, new string }{
 		{"StatefulSet/holdfast", "minReadySeconds:", "minReadySecond:"},
-		{"StatefulSet/holdfast", "replicas: 3", "replicas: three"},
+		{"HoldfastCluster/holdfast", "replicas: 3", "replicas: three"},
 		{"StatefulSet/holdfast", "preStop:", "prestop:"},
 		{"StatefulSet/holdfast", "seconds: 5", "seconds: 5s"},
 		{"Service/holdfast", "port: 80", "port: http"},

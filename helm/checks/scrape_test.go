@@ -154,7 +154,7 @@ func discover(p pod) (all []map[string]string) {
 	return all
 }
 
-// Prometheus scrapes each node's admin listener once, with the labels that the rules need.
+// Prometheus scrapes each node's admin listener and the scaler once, with the labels that the rules need.
 func TestScraping(t *testing.T) {
 	r := mustRender(t, loadChart(t), nil)
 	pods := podsOf(t, r)
@@ -187,14 +187,17 @@ func TestScraping(t *testing.T) {
 		},
 		{
 			"kubernetes.yaml",
-			[]target{{"10.1.1.1:" + port, "/metrics", `{instance="holdfast-0", job="holdfast", namespace="apps"}`}},
+			[]target{
+				{"10.1.1.1:" + port, "/metrics", `{instance="holdfast-scaler-0", job="holdfast", namespace="apps"}`},
+				{"10.1.1.1:" + port, "/metrics", `{instance="holdfast-0", job="holdfast", namespace="apps"}`},
+			},
 			map[string][2]string{
 				"another port":       {"regex: admin", "regex: http"},
 				"all ports":          {"regex: admin", "regex: .*"},
 				"pods that ended":    {"Succeeded|Failed", "Succeeded"},
 				"no namespace":       {"target_label: namespace", "target_label: ns"},
 				"no name":            {"target_label: instance", "target_label: pod"},
-				"another selector":   {"component=node", "component=nodes"},
+				"another selector":   {"(node,", "(nodes,"},
 				"an unknown action":  {"action: keep", "action: take"},
 				"another role":       {"- role: pod\n        selectors", "- role: node\n        selectors"},
 				"a broken selector":  {"label: app", "label: =app"},

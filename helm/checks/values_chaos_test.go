@@ -37,10 +37,9 @@ func chaosCases() []valuesCase {
 				role + "rules 1 resourceNames = [holdfast-0, holdfast-1, holdfast-2, holdfast-3]",
 				role + "rules 2 = {apiGroups: [''], resources: [persistentvolumeclaims], resourceNames: [data-holdfast-0, data-holdfast-1, " +
 					"data-holdfast-2, data-holdfast-3], verbs: [delete]}",
-				role + "rules 3 = {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [holdfast], verbs: [patch]}",
+				role + "rules 3 = {apiGroups: [holdfast.dev], resources: [holdfastclusters/scale], resourceNames: [holdfast], verbs: [patch]}",
 				role + "rules 4 = {apiGroups: [''], resources: [configmaps], resourceNames: [holdfast-chaos], verbs: [get, patch]}",
-				role + "rules 5 resourceNames = [data-holdfast-3]",
-				role + "rules 6 = {apiGroups: [chaos-mesh.org], resources: [networkchaos], verbs: [create, get, list, delete]}",
+				role + "rules 5 = {apiGroups: [chaos-mesh.org], resources: [networkchaos], verbs: [create, get, list, delete]}",
 			},
 			alone: true, // conflicts with the previous case
 		},

@@ -1,7 +1,5 @@
 package checks
 
-const scaleDown = "Job/holdfast-scale-down "
-
 func lifecycleCases() []valuesCase {
 	return []valuesCase{
 		{
@@ -28,30 +26,6 @@ func lifecycleCases() []valuesCase {
 			values: `shutdown: {preStopSleepSeconds: 0, closeSpreadSeconds: 0}`,
 			want:   []string{statefulSet + "spec template spec terminationGracePeriodSeconds = 45", node + "env HOLDFAST_CLOSE_SPREAD value = 0s"},
 			none:   []string{node + "lifecycle"},
-		},
-		{
-			name: "scaling down by default",
-			want: []string{
-				scaleDown + "metadata annotations helm.sh/hook = pre-upgrade,pre-rollback",
-				scaleDown + "metadata annotations helm.sh/hook-weight = '0'",
-				scaleDown + "metadata annotations helm.sh/hook-output-log-policy = hook-failed",
-				scaleDown + "spec activeDeadlineSeconds = 270",
-				scaleDown + "spec template spec containers holdfast args = [scale-down, --prefix=holdfast-, --replicas=3, --timeout=240s]",
-				scaleDown + "spec template spec containers holdfast env HOLDFAST_ADMIN value = holdfast-admin.apps.svc:8081",
-				scaleDown + "spec template spec volumes 0 secret items = [{key: admin.token, path: admin.token}]",
-			},
-		},
-		{
-			name:   "scaling down by force",
-			values: `{scaleDown: {force: true, timeoutSeconds: 3600}}`,
-			want: []string{scaleDown + "spec template spec containers holdfast args = [scale-down, --prefix=holdfast-, " +
-				"--replicas=3, --timeout=3600s, --force]", scaleDown + "spec activeDeadlineSeconds = 3630"},
-		},
-		{
-			name:   "no scaling down",
-			values: `scaleDown: {enabled: false}`,
-			none:   []string{"Job/holdfast-scale-down"},
-			alone:  true,
 		},
 		{
 			name: "updates by default",
@@ -106,7 +80,7 @@ func secretCases() []valuesCase {
 				statefulSet + "spec template spec volumes secret secret = {secretName: holdfast-secret, defaultMode: 288, items: " +
 					"[{key: cluster.key, path: cluster.key}]}",
 				volumes + "admin secret = {secretName: holdfast-admin-token, defaultMode: 288, items: [{key: admin.token, path: admin.token}]}",
-				scaleDown + "spec template spec volumes admin secret secretName = holdfast-admin-token",
+				scaler + "spec template spec volumes admin secret secretName = holdfast-admin-token",
 				node + "volumeMounts admin mountPath = /etc/holdfast/admin",
 				node + "env HOLDFAST_CLUSTER_KEY_FILE value = /etc/holdfast/secret/cluster.key",
 				node + "env HOLDFAST_ADMIN_TOKEN_FILE value = /etc/holdfast/admin/admin.token",
@@ -121,7 +95,7 @@ func secretCases() []valuesCase {
 				statefulSet + "spec template spec volumes secret secret = {secretName: my-secret, defaultMode: 288, items: [{key: " +
 					"gossip, path: cluster.key}]}",
 				volumes + "admin secret = {secretName: my-secret, defaultMode: 288, items: [{key: token, path: admin.token}]}",
-				scaleDown + "spec template spec volumes admin secret = {secretName: my-secret, defaultMode: 288, items: [{key: " +
+				scaler + "spec template spec volumes admin secret = {secretName: my-secret, defaultMode: 288, items: [{key: " +
 					"token, path: admin.token}]}",
 			},
 			none: []string{

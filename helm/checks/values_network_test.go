@@ -80,8 +80,8 @@ func networkCases() []valuesCase {
 				networkPolicy + "ingress 1 from = [{namespaceSelector: {matchLabels: {a: b}}}, {podSelector: {matchLabels: " +
 					"{app.kubernetes.io/name: holdfast, app.kubernetes.io/instance: holdfast, app.kubernetes.io/component: check}}}]",
 				networkPolicy + "ingress 2 from = [{ipBlock: {cidr: 10.0.0.0/8}}, {podSelector: {matchLabels: " +
-					"{app.kubernetes.io/name: holdfast, app.kubernetes.io/instance: holdfast, app.kubernetes.io/component: scale-down}}}]",
-				scaleDown + "spec template metadata labels app.kubernetes.io/component = scale-down",
+					"{app.kubernetes.io/name: holdfast, app.kubernetes.io/instance: holdfast, app.kubernetes.io/component: scaler}}}]",
+				scaler + "spec template metadata labels app.kubernetes.io/component = scaler",
 				"Pod/holdfast-check metadata labels app.kubernetes.io/component = check",
 				networkPolicy + "policyTypes = [Ingress, Egress]",
 				networkPolicy + "egress 0 ports = [{port: 7000, protocol: TCP}, {port: 7946, protocol: TCP}, {port: 7946, protocol: UDP}]",
@@ -118,11 +118,11 @@ func schedulingCases() []valuesCase {
 				spec + "tolerations = [{key: dedicated, operator: Exists}]",
 				spec + "priorityClassName = high",
 				spec + "affinity nodeAffinity requiredDuringSchedulingIgnoredDuringExecution nodeSelectorTerms 0 matchExpressions 0 key = a",
-				scaleDown + "spec template spec tolerations = [{key: dedicated, operator: Exists}]",
+				scaler + "spec template spec tolerations = [{key: dedicated, operator: Exists}]",
 				"Job/holdfast-make-secret spec template spec nodeSelector = {disk: fast}",
 				"Pod/holdfast-check spec priorityClassName = high",
 			},
-			none: []string{scaleDown + "spec template spec affinity"},
+			none: []string{scaler + "spec template spec affinity"},
 		},
 		{
 			name:   "custom spread constraints",

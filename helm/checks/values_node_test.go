@@ -22,7 +22,7 @@ func nodeCases() []valuesCase {
 		{
 			name: "a node by default",
 			want: []string{
-				statefulSet + "spec replicas = 3",
+				resource + "spec replicas = 3",
 				statefulSet + "spec podManagementPolicy = Parallel",
 				statefulSet + "spec updateStrategy type = RollingUpdate",
 				statefulSet + "spec minReadySeconds = 10",
@@ -30,7 +30,7 @@ func nodeCases() []valuesCase {
 				statefulSet + "spec persistentVolumeClaimRetentionPolicy = {whenDeleted: Retain, whenScaled: Retain}",
 				statefulSet + "spec volumeClaimTemplates 0 spec resources requests storage = 10Gi",
 				statefulSet + "spec volumeClaimTemplates 0 metadata labels = {app.kubernetes.io/name: holdfast, " +
-					"app.kubernetes.io/instance: holdfast, app.kubernetes.io/component: node}",
+					"app.kubernetes.io/instance: holdfast, app.kubernetes.io/component: node, holdfast.dev/scaled-by: holdfast}",
 				node + "args = [serve]",
 				node + "image = ghcr.io/holdfast-dev/holdfast:0.1.0",
 				node + "env HOLDFAST_NAME valueFrom fieldRef fieldPath = metadata.name",
@@ -58,7 +58,7 @@ func nodeCases() []valuesCase {
 			values: `replicas: 1`,
 			alone:  true,
 			want: []string{
-				statefulSet + "spec replicas = 1", "ConfigMap/holdfast data bootstrap-expect = '1'",
+				resource + "spec replicas = 1", "ConfigMap/holdfast data bootstrap-expect = '1'",
 				"Pod/holdfast-check spec containers holdfast args = [check, http://holdfast-0.holdfast-headless.apps.svc:8080, " +
 					"http://holdfast.apps.svc:80]",
 			},
@@ -68,7 +68,7 @@ func nodeCases() []valuesCase {
 			name:   "five nodes",
 			values: `replicas: 5`,
 			want: []string{
-				statefulSet + "spec replicas = 5", "ConfigMap/holdfast data bootstrap-expect = '5'",
+				resource + "spec replicas = 5", "ConfigMap/holdfast data bootstrap-expect = '5'",
 				"PodDisruptionBudget/holdfast spec maxUnavailable = 1",
 			},
 		},
@@ -79,7 +79,7 @@ func nodeCases() []valuesCase {
 				node + "image = registry.example.com:5000/holdfast:v2",
 				node + "imagePullPolicy = Always",
 				statefulSet + "spec template spec imagePullSecrets = [{name: my-login}]",
-				"Job/holdfast-scale-down spec template spec containers holdfast image = registry.example.com:5000/holdfast:v2",
+				scaler + "spec template spec containers holdfast image = registry.example.com:5000/holdfast:v2",
 				"Pod/holdfast-check spec imagePullSecrets = [{name: my-login}]",
 			},
 		},
@@ -123,12 +123,12 @@ func nodeCases() []valuesCase {
 		},
 		{
 			name:   "volumes",
-			values: `persistence: {size: 1Ti, storageClassName: fast, annotations: {a: b}, retentionPolicy: {whenDeleted: Delete, whenScaled: Delete}}`,
+			values: `persistence: {size: 1Ti, storageClassName: fast, annotations: {a: b}, retentionPolicy: {whenDeleted: Delete}}`,
 			want: []string{
 				statefulSet + "spec volumeClaimTemplates 0 spec resources requests storage = 1Ti",
 				statefulSet + "spec volumeClaimTemplates 0 spec storageClassName = fast",
 				statefulSet + "spec volumeClaimTemplates 0 metadata annotations = {a: b}",
-				statefulSet + "spec persistentVolumeClaimRetentionPolicy = {whenDeleted: Delete, whenScaled: Delete}",
+				statefulSet + "spec persistentVolumeClaimRetentionPolicy = {whenDeleted: Delete, whenScaled: Retain}",
 			},
 		},
 		{
@@ -159,7 +159,7 @@ func nodeCases() []valuesCase {
 			want: []string{
 				"StatefulSet/do spec serviceName = do-headless",
 				"StatefulSet/do spec template spec containers holdfast env HOLDFAST_JOIN value = do-headless.apps.svc:7946",
-				"Job/do-scale-down spec template spec containers holdfast args = [scale-down, --prefix=do-, --replicas=3, --timeout=240s]",
+				"Deployment/do-scaler spec template spec containers holdfast args 1 = --name=do",
 			},
 			none: []string{"StatefulSet/holdfast", "Service/holdfast"},
 		},
@@ -167,7 +167,7 @@ func nodeCases() []valuesCase {
 			name:   "a name that is too long",
 			values: `fullnameOverride: a123456789-123456789-123456789-123456789-1234567-tail`,
 			alone:  true,
-			want:   []string{"StatefulSet/a123456789-123456789-123456789-123456789-1234567 spec replicas = 3"},
+			want:   []string{"StatefulSet/a123456789-123456789-123456789-123456789-1234567 spec minReadySeconds = 10"},
 		},
 		{
 			name:   "subchart",

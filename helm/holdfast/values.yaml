@@ -1,8 +1,8 @@
 # helm-docs copies the comments that start with two dashes into README.md. Run `make chart` after
 # changing them.
 
-# -- Number of nodes. Use three or more for fault tolerance. Change it only with `helm upgrade`; see
-# [Scaling](#scaling)
+# -- Number of nodes. Use three or more for fault tolerance. With autoscaling, this is only the initial
+# number; see [Scaling](#scaling)
 replicas: 3
 
 image:
@@ -27,7 +27,7 @@ commonLabels: {}
 # Each value sets a flag of `holdfast serve`. An empty or null value selects the flag's default.
 config:
   # -- Number of shards: a power of two up to 256, about 4 per planned node. Fixed when the cluster
-  # is created. Derived from `replicas` if empty: 16 for three nodes
+  # is created. Derived from `replicas` or `autoscaling.maxReplicas` if empty: 16 for three nodes
   shards: null
   # -- How long a node may be down before its replicas are rebuilt elsewhere. Needs more than three
   # nodes
@@ -250,7 +250,7 @@ persistence:
   retentionPolicy:
     # -- Volume retention when the release is uninstalled: Retain or Delete
     whenDeleted: Retain
-    # -- Volume retention after a scale-down: Retain or Delete
+    # -- Volume retention after a scale-down: Retain, or Delete if the scaler is disabled
     whenScaled: Retain
 
 # The Service for the public listener.
@@ -334,14 +334,42 @@ dashboard:
   # -- Annotations for the ConfigMap, such as `{grafana_folder: Holdfast}`
   annotations: {}
 
-# Before an upgrade or rollback removes nodes, a Job moves their data to the remaining nodes.
-scaleDown:
-  # -- Decommission nodes before their pods are removed
+# The scaler resizes the StatefulSet, and moves data off nodes before it removes them.
+scaler:
+  # -- Run the scaler, which needs the HoldfastCluster CRD. Cannot be changed after installation
   enabled: true
-  # -- How long the Job waits. Helm's `--timeout` (5 minutes by default) must be longer
-  timeoutSeconds: 240
-  # -- Allow fewer than three nodes. A single failure can then cause an outage or data loss
-  force: false
+  # -- The scaler's Role names the pods and volume claims of this many nodes
+  maxNodes: 64
+  # -- Secret whose key `admin.token` is one of `adminTokens` with the role `operate`. If empty, the
+  # scaler uses the admin token
+  tokenSecret: ""
+
+autoscaling:
+  # -- Let an autoscaler choose the number of nodes; see [Autoscaling](#autoscaling)
+  enabled: false
+  # -- Do not create a HorizontalPodAutoscaler, because you use KEDA or your own
+  external: false
+  # -- Minimum number of nodes, at least 3
+  minReplicas: 3
+  # -- Maximum number of nodes
+  maxReplicas: 8
+  # -- Metrics of the HorizontalPodAutoscaler
+  # @default -- 60% of the requested CPU
+  metrics:
+    - type: ContainerResource
+      containerResource:
+        name: cpu
+        container: holdfast
+        target: {type: Utilization, averageUtilization: 60}
+  # -- Scaling behavior of the HorizontalPodAutoscaler
+  # @default -- up to 3 nodes more or 1 node fewer per 5 minutes, after 3 or 15 minutes
+  behavior:
+    scaleUp:
+      stabilizationWindowSeconds: 180
+      policies: [{type: Pods, value: 3, periodSeconds: 300}]
+    scaleDown:
+      stabilizationWindowSeconds: 900
+      policies: [{type: Pods, value: 1, periodSeconds: 300}]
 
 # A Job that injects faults under load and checks the guarantees.
 chaos:

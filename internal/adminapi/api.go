@@ -48,6 +48,7 @@ func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operat
 		"GET /cluster": admin.JSON(read, "Show the nodes and shards", func(r *http.Request) (cluster.Overview, error) {
 			return a.Cluster.Overview(r.Context()), nil
 		}),
+		"GET /membership": admin.JSON(read, "List the nodes as the control leader knows them", a.handleMembership),
 		"POST /nodes/{name}/decommission": admin.JSON(operate, "Move all data off a node", a.handleDecommission,
 			admin.Parameter{Name: "force", Description: "true to override the safety checks"}),
 		"POST /nodes/{name}/recommission": admin.JSON(operate, "Cancel a decommission", func(r *http.Request) (admin.DecommissionStatus, error) {

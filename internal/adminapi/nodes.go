@@ -51,6 +51,17 @@ func probeResult(err error) string {
 	return "ok"
 }
 
+func (a *API) handleMembership(r *http.Request) (cluster.Membership, error) {
+	m, err := a.Cluster.Membership(r.Context())
+	if err != nil {
+		return m, &admin.Error{
+			Status: http.StatusServiceUnavailable, Code: "no_control_leader",
+			Message: "The control leader did not respond in time. Check that the control group has quorum.", Err: err,
+		}
+	}
+	return m, nil
+}
+
 func (a *API) handleDecommission(r *http.Request) (admin.DecommissionStatus, error) {
 	force := false
 	if text := r.URL.Query().Get("force"); text != "" {

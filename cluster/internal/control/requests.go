@@ -93,6 +93,9 @@ type MembershipRequest struct {
 type MembershipResponse struct {
 	ClusterID string `json:"cluster_id"`
 	IsMember  bool   `json:"is_member"`
+	// Epoch counts the recoveries of the cluster. Nodes has the state of every node in the table.
+	Epoch uint32                     `json:"epoch,omitempty"`
+	Nodes map[string]table.NodeState `json:"nodes,omitempty"`
 }
 
 // CheckMembership serves a MembershipRequest or redirects to the leader.
@@ -103,7 +106,11 @@ func (g *Group) CheckMembership(req MembershipRequest) Response {
 	t := g.Table()
 	node, ok := t.Nodes[req.Node]
 	isMember := ok && node.DirectoryID == req.Directory && node.State != table.Left
-	return Response{Membership: &MembershipResponse{ClusterID: t.ClusterID, IsMember: isMember}}
+	states := make(map[string]table.NodeState, len(t.Nodes))
+	for name, node := range t.Nodes {
+		states[name] = node.State
+	}
+	return Response{Membership: &MembershipResponse{ClusterID: t.ClusterID, IsMember: isMember, Epoch: t.Epoch.Number, Nodes: states}}
 }
 
 // Decommission starts or cancels a node's decommission, or redirects to the leader.

@@ -61,7 +61,7 @@ func newLoad(o options) (*loadRun, error) {
 	l.result = report.New(strings.Join(o.urls, ", "), rand.Uint64())
 	half := (o.objects + 1) / 2
 	chat := builtin.Chat((o.sockets + roomMembers - 1) / roomMembers)
-	l.workloads = []workload.Workload{builtin.Counters(half), builtin.Events(half)}
+	l.workloads = append([]workload.Workload{builtin.Counters(half), builtin.Events(half)}, o.more...)
 	if o.sockets > 0 {
 		l.workloads = append(l.workloads, chat)
 	}
@@ -173,6 +173,6 @@ func (l *loadRun) write(out io.Writer, output string) error {
 		return l.result.WriteHTML(out, l.clients.History())
 	}
 	err := l.result.WriteEndpointStats(out)
-	_, blank := fmt.Fprintln(out)
-	return errors.Join(err, blank, l.result.WriteText(out, l.clients.History()))
+	_, resets := fmt.Fprintf(out, "\n%d chat sessions were reset\n\n", builtin.SessionResets(l.clients.History()))
+	return errors.Join(err, resets, l.result.WriteText(out, l.clients.History()))
 }

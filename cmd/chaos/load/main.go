@@ -10,10 +10,13 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/builtin"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
 // defaultControl is the address at which `mark` and `finish` contact a run by default.
@@ -53,6 +56,7 @@ type options struct {
 	objects  int
 	every    time.Duration
 	sockets  int
+	more     []workload.Workload
 	timeout  time.Duration
 	duration time.Duration
 	control  string
@@ -69,6 +73,11 @@ func parseOptions(args []string) (options, error) {
 	flags.IntVar(&o.objects, "objects", 40, "number of objects, half counters and half logs; also the number of clients per URL")
 	flags.DurationVar(&o.every, "every", time.Second, "mean interval between a client's requests")
 	flags.IntVar(&o.sockets, "sockets", 0, fmt.Sprintf("number of WebSockets, in chat rooms of %d, spread over the URLs", roomMembers))
+	flags.Func("workload", "another workload of holdfast-chaos to run, such as locks; may be repeated", func(name string) error {
+		more, err := extraWorkload(name)
+		o.more = append(o.more, more)
+		return err
+	})
 	flags.DurationVar(&o.timeout, "timeout", 10*time.Second, "request timeout")
 	flags.DurationVar(&o.duration, "duration", 0, "length of the run; 0 runs until finish, SIGTERM or Ctrl-C")
 	flags.StringVar(&o.control, "control", "", "listen address for mark and finish, such as "+defaultControl+"; unauthenticated")
@@ -87,6 +96,21 @@ func parseOptions(args []string) (options, error) {
 		errs = append(errs, errors.New("--objects, --every and --timeout must be positive, and --sockets and --duration at least 0"))
 	}
 	return o, errors.Join(append(errs, checkOutput(o.output))...)
+}
+
+// extraWorkload returns the named workload, unless other flags configure it.
+func extraWorkload(name string) (workload.Workload, error) {
+	var names []string
+	for _, w := range builtin.Workloads() {
+		switch w.Name() {
+		case builtin.Counters(0).Name(), builtin.Events(0).Name(), builtin.Chat(0).Name():
+		case name:
+			return w, nil
+		default:
+			names = append(names, w.Name())
+		}
+	}
+	return nil, fmt.Errorf("want one of %s", strings.Join(names, ", "))
 }
 
 func run(ctx context.Context, args []string, out, progress io.Writer) (report.Verdict, error) {

@@ -59,8 +59,8 @@ func Open(directory string, lookupEnv func(string) (string, bool)) (*Client, err
 		HTTP: &http.Client{
 			Timeout: requestTimeout,
 			Transport: &http.Transport{
-				DisableKeepAlives: true,
-				TLSClientConfig:   &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool},
+				IdleConnTimeout: requestTimeout,
+				TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool},
 			},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
@@ -96,6 +96,12 @@ func (e *Error) Error() string {
 
 var errUnreachable = errors.New("the API server cannot be reached")
 
+// HasStatus reports whether err is an error response with the given status.
+func HasStatus(err error, status int) bool {
+	response, ok := errors.AsType[*Error](err)
+	return ok && response.Status == status
+}
+
 // IsTransient reports whether a retry may succeed.
 func IsTransient(err error) bool {
 	if response, ok := errors.AsType[*Error](err); ok {
@@ -121,8 +127,12 @@ func secretsPath(namespace string) string {
 	return "/api/v1/namespaces/" + url.PathEscape(namespace) + "/secrets"
 }
 
+// MergePatch is a JSON merge patch (RFC 7386). Custom resources accept no strategic merge patch.
+type MergePatch map[string]any
+
 // Call sends body as JSON and decodes the response into the last argument. Both arguments may be
-// nil. PATCH requests use a strategic merge patch. An error response is returned as an [*Error].
+// nil. The body of a PATCH request is a strategic merge patch, unless it is a [MergePatch]. An error
+// response is returned as an [*Error].
 // Errors never include the raw request or response body, which may hold secrets.
 func (k *Client) Call(ctx context.Context, method, path string, body, into any) error {
 	token, err := os.ReadFile(filepath.Join(k.Directory, "token"))
@@ -141,7 +151,9 @@ func (k *Client) Call(ctx context.Context, method, path string, body, into any) 
 	}
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	request.Header.Set("Content-Type", "application/json")
-	if method == http.MethodPatch {
+	if _, ok := body.(MergePatch); ok {
+		request.Header.Set("Content-Type", "application/merge-patch+json")
+	} else if method == http.MethodPatch {
 		request.Header.Set("Content-Type", "application/strategic-merge-patch+json")
 	}
 	request.Header.Set("Accept", "application/json")

@@ -279,6 +279,29 @@ groups:
           summary: Rebalancing of {{ $labels.job }} is stalled.
           description: A rebalance or decommission has made no progress for an hour, although all nodes are up.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastrebalancestalled
+      - alert: HoldfastScalingStalled
+        expr: max by (namespace, job) (holdfast_scaler_settled) == 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} has not reached its requested size for an hour.'
+          description: Scaling is waiting or slow. 'kubectl get holdfastcluster' shows the reason.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastscalingstalled
+      - alert: HoldfastScalerDown
+        expr: |
+          count by (namespace, job) (holdfast_started)
+          and
+          max by (namespace, job) (max_over_time(holdfast_scaler_settled[1d]))
+          unless
+          max by (namespace, job) (holdfast_scaler_settled)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The scaler of {{ $labels.job }} is not running.
+          description: The cluster keeps serving, but stays at {{ $value }} nodes whatever size is requested.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastscalerdown
       - alert: HoldfastElectionStorm
         expr: |
           sum by (namespace, job) (increase(holdfast_elections_won_total[10m]))

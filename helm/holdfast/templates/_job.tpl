@@ -14,14 +14,14 @@ annotations:
   helm.sh/hook-output-log-policy: hook-failed
 {{- end -}}
 
-{{/* Labels of a Job's pod, which the NetworkPolicy selects. Takes (dict "root" $ "component" "…"). */}}
+{{/* Labels of a pod that is not a node, which the NetworkPolicy selects. Takes (dict "root" $ "component" "…"). */}}
 {{- define "holdfast.jobLabels" -}}
 app.kubernetes.io/name: {{ include "holdfast.name" .root }}
 app.kubernetes.io/instance: {{ .root.Release.Name }}
 app.kubernetes.io/component: {{ .component }}
 {{- end -}}
 
-{{/* The container of a hook's pod, without its arguments. */}}
+{{/* The container of a hook or the scaler, without its arguments. */}}
 {{- define "holdfast.jobContainer" -}}
 name: holdfast
 image: {{ include "holdfast.image" . }}

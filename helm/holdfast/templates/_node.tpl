@@ -18,6 +18,14 @@
     configMapKeyRef:
       name: {{ include "holdfast.fullname" . }}
       key: bootstrap-expect
+{{- if and .Values.scaler.enabled (not .Values.config.shards) }}
+- name: HOLDFAST_SHARDS
+  valueFrom:
+    configMapKeyRef:
+      name: {{ include "holdfast.fullname" . }}
+      key: shards
+      optional: true
+{{- end }}
 - name: POD_NAMESPACE
   valueFrom:
     fieldRef:

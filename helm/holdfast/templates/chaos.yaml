@@ -9,8 +9,11 @@
 {{- $name := include "holdfast.fullname" $ }}
 {{- $replicas := int $.Values.replicas }}
 {{- $grows := has "scale" .allow }}
+{{- if and $grows (or $.Values.autoscaling.enabled (not $.Values.scaler.enabled)) }}
+{{- fail "scale in chaos.allow requires scaler.enabled, and conflicts with autoscaling.enabled" }}
+{{- end }}
 {{- $nodes := list }}
-{{- range until (ternary (add1 $replicas | int) $replicas $grows) }}
+{{- range until (ternary (add1 $replicas) $replicas $grows | max (ternary $.Values.autoscaling.maxReplicas 0 $.Values.autoscaling.enabled) | int) }}
 {{- $nodes = append $nodes (printf "%s-%d" $name .) }}
 {{- end }}
 # Injects faults under load and checks the guarantees. The Role grants only the permissions that
@@ -52,18 +55,14 @@ rules:
     verbs: [delete]
   {{- end }}
   {{- if $grows }}
-  - apiGroups: [apps]
-    resources: [statefulsets/scale]
+  - apiGroups: [holdfast.dev]
+    resources: [holdfastclusters/scale]
     resourceNames: [{{ $name }}]
     verbs: [patch]
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [{{ $name }}-chaos]
     verbs: [get, patch]
-  - apiGroups: [""]
-    resources: [persistentvolumeclaims]
-    resourceNames: [data-{{ last $nodes }}]
-    verbs: [delete]
   {{- end }}
   {{- if has "network" .allow }}
   # These permissions cannot be restricted by resource name.

@@ -9,3 +9,6 @@ metadata:
 data:
   # Ignored once the cluster has formed.
   bootstrap-expect: {{ .Values.replicas | quote }}
+  {{- if .Values.autoscaling.enabled }}
+  shards: {{ include "holdfast.autoscalingShards" . | quote }}
+  {{- end }}

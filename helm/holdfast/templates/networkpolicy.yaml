@@ -1,6 +1,6 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- $nodes := dict "podSelector" (dict "matchLabels" (include "holdfast.selectorLabels" . | fromYaml)) }}
-{{- $scaleDown := dict "podSelector" (dict "matchLabels" (include "holdfast.jobLabels" (dict "root" $ "component" "scale-down") | fromYaml)) }}
+{{- $scaler := dict "podSelector" (dict "matchLabels" (include "holdfast.jobLabels" (dict "root" $ "component" "scaler") | fromYaml)) }}
 {{- $check := dict "podSelector" (dict "matchLabels" (include "holdfast.jobLabels" (dict "root" $ "component" "check") | fromYaml)) }}
 {{- $chaos := list }}
 {{- if .Values.chaos.enabled }}
@@ -40,7 +40,7 @@ spec:
           protocol: TCP
       from:
         {{- with .Values.networkPolicy.admin }}
-        {{- toYaml (concat . (list $scaleDown) (include "holdfast.testUsesAdmin" $ | empty | ternary $chaos (list $check))) | nindent 8 }}
+        {{- toYaml (concat . (list $scaler) (include "holdfast.testUsesAdmin" $ | empty | ternary $chaos (list $check))) | nindent 8 }}
         {{- else }}
         - podSelector: {} # the pods of this namespace
         {{- end }}

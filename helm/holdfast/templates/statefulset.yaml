@@ -6,7 +6,9 @@ metadata:
   labels:
     {{- include "holdfast.labels" (dict "root" $ "component" "node") | nindent 4 }}
 spec:
+  {{- if not .Values.scaler.enabled }}
   replicas: {{ .Values.replicas }}
+  {{- end }}
   serviceName: {{ include "holdfast.fullname" . }}-headless
   podManagementPolicy: Parallel
   minReadySeconds: {{ .Values.minReadySeconds }}
@@ -203,6 +205,11 @@ spec:
         name: data
         labels:
           {{- include "holdfast.selectorLabels" . | nindent 10 }}
+          {{- if .Values.scaler.enabled }}
+          # This label is immutable, so Kubernetes rejects a change of scaler.enabled, which would
+          # reset the number of pods.
+          holdfast.dev/scaled-by: {{ include "holdfast.fullname" . }}
+          {{- end }}
         {{- with .Values.persistence.annotations }}
         annotations:
           {{- toYaml . | nindent 10 }}

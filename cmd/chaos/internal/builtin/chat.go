@@ -228,6 +228,20 @@ func (chatWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
+// SessionResets counts the times that a chat client began a new session, for whatever reason.
+func SessionResets(history []workload.Op) (resets int) {
+	for _, o := range history {
+		if o.Socket && o.Request == opReceived {
+			var sections [][]string
+			_ = json.Unmarshal([]byte(o.Response), &sections) // encoded by Run
+			resets += len(sections) - 1
+		} else if o.Socket && o.Request == opGap { // begins a section within a session
+			resets--
+		}
+	}
+	return max(resets, 0)
+}
+
 // resumable reports whether a client was disconnected so briefly that its session must have
 // survived. A session expires after 30 s, or earlier if the frames that it missed use too much
 // memory. The thresholds below leave a safety margin.

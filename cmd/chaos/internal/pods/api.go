@@ -18,6 +18,7 @@ const (
 	claimKind = "/api/v1/namespaces/%s/persistentvolumeclaims"
 	mapKind   = "/api/v1/namespaces/%s/configmaps"
 	setKind   = "/apis/apps/v1/namespaces/%s/statefulsets"
+	sizeKind  = "/apis/holdfast.dev/v1alpha1/namespaces/%s/holdfastclusters"
 	netKind   = "/apis/" + meshGroup + "/" + meshVersion + "/namespaces/%s/networkchaos"
 )
 

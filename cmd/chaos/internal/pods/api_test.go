@@ -29,7 +29,6 @@ type fakeKubernetes struct {
 	objects map[string]object
 	denied  string                       // access reviews that contain this text are denied
 	log     []string                     // mutating requests, in order
-	left    map[string]bool              // nodes that were decommissioned
 	react   func(at string, body object) // called after each change, to act as a controller
 	made    int
 }
@@ -37,9 +36,10 @@ type fakeKubernetes struct {
 // newFakeKubernetes returns a release of three pods and a Cluster connected to it.
 func newFakeKubernetes(t *testing.T) (*fakeKubernetes, *Cluster) {
 	t.Helper()
-	w := &fakeKubernetes{objects: make(map[string]object), left: make(map[string]bool), react: func(string, object) {}}
+	w := &fakeKubernetes{objects: make(map[string]object), react: func(string, object) {}}
 	w.objects["statefulsets/holdfast"] = object{"spec": object{"replicas": 3, "serviceName": "peers"}}
 	w.objects["configmaps/holdfast-chaos"] = object{}
+	w.objects["holdfastclusters/holdfast"] = object{}
 	for i := range 3 {
 		w.start(fmt.Sprintf("holdfast-%d", i))
 	}
@@ -63,7 +63,6 @@ func newFakeKubernetes(t *testing.T) (*fakeKubernetes, *Cluster) {
 // start creates a pod, like the StatefulSet controller.
 func (w *fakeKubernetes) start(name string) {
 	w.made++
-	delete(w.left, name)
 	w.objects["pods/"+name] = object{
 		"metadata": object{"name": name, "uid": fmt.Sprint(w.made)},
 		"spec":     object{"containers": []object{{"name": "holdfast", "securityContext": object{"runAsUser": 7}}}},
@@ -118,16 +117,12 @@ func (w *fakeKubernetes) serveAPI(out http.ResponseWriter, r *http.Request) {
 }
 
 // serveNode serves the admin API, with one node for each pod.
-func (w *fakeKubernetes) serveNode(out http.ResponseWriter, r *http.Request) {
+func (w *fakeKubernetes) serveNode(out http.ResponseWriter, _ *http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if node, ok := strings.CutSuffix(strings.TrimPrefix(r.URL.Path, "/api/v1/nodes/"), "/decommission"); ok {
-		w.log = append(w.log, "decommission "+node)
-		w.left[node] = true
-	}
 	view := cluster.Overview{State: cluster.ConditionOK}
 	for at := range w.objects {
-		if name, ok := strings.CutPrefix(at, "pods/"); ok && !w.left[name] {
+		if name, ok := strings.CutPrefix(at, "pods/"); ok {
 			view.Nodes = append(view.Nodes, cluster.NodeOverview{Name: placement.NodeID(name), State: "in", Alive: true, Responded: true})
 		}
 	}

@@ -139,9 +139,8 @@ func (c *Cluster) configMap() string { return c.name + "-chaos" }
 
 func mayGrow(ctx context.Context, c *Cluster) error {
 	return c.may(ctx,
-		permission{verb: "patch", group: "apps", resource: "statefulsets", subresource: "scale", name: c.name},
+		permission{verb: "patch", group: "holdfast.dev", resource: "holdfastclusters", subresource: "scale", name: c.name},
 		permission{verb: "patch", resource: "configmaps", name: c.configMap()},
-		permission{verb: "delete", resource: "persistentvolumeclaims", name: c.claim(c.node(c.size()))},
 	)
 }
 
@@ -150,8 +149,9 @@ func (c *Cluster) recordGrown(ctx context.Context, grown any) error {
 	return c.call(ctx, http.MethodPatch, mapKind, c.configMap(), map[string]any{"data": map[string]any{grownKey: grown}}, nil)
 }
 
+// scale sets the target of the chart's scaler.
 func (c *Cluster) scale(ctx context.Context, replicas int) error {
-	return c.call(ctx, http.MethodPatch, setKind, c.name+"/scale", map[string]any{"spec": map[string]int{"replicas": replicas}}, nil)
+	return c.call(ctx, http.MethodPatch, sizeKind, c.name+"/scale", kube.MergePatch{"spec": map[string]int{"replicas": replicas}}, nil)
 }
 
 // grow adds a node. The returned Undo removes that node.
@@ -168,21 +168,17 @@ func grow(ctx context.Context, c *Cluster, _ plan.Fault, _ []string) (plan.Undo,
 	return undo, c.settle(ctx)
 }
 
-// shrink decommissions the node with the highest ordinal and deletes its pod. It also deletes the
-// volume, because a decommissioned node cannot rejoin.
+// shrink waits while the scaler removes the node with the highest ordinal.
 func (c *Cluster) shrink(ctx context.Context, number int) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	if err := c.monitor.Decommission(ctx, c.node(number)); err != nil {
-		return fmt.Errorf("decommission %s: %w", c.node(number), err)
-	}
 	if err := c.scale(ctx, number); err != nil {
 		return err
 	}
-	c.resize(number)
-	if err := errors.Join(c.awaitDeleted(ctx, podKind, c.node(number)), c.remove(ctx, claimKind, c.claim(c.node(number)), nil)); err != nil {
+	if err := c.awaitDeleted(ctx, podKind, c.node(number)); err != nil {
 		return err // leave grownKey set, so that the next run finishes the cleanup
 	}
+	c.resize(number)
 	return c.recordGrown(ctx, nil)
 }
 

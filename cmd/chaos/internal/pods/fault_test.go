@@ -111,22 +111,20 @@ func TestSupports(t *testing.T) {
 func (w *fakeKubernetes) reconcileScale(at string, body object) {
 	spec, _ := body["spec"].(object)
 	switch {
-	case at != "PATCH statefulsets/holdfast":
+	case at != "PATCH holdfastclusters/holdfast":
 	case spec["replicas"] == 4.0:
 		w.start("holdfast-3")
-		w.objects["persistentvolumeclaims/data-holdfast-3"] = object{}
 	default:
 		delete(w.objects, "pods/holdfast-3")
 	}
 }
 
-// Undoing the grow fault removes the added node and its volume. After a crash, the next run removes them.
+// Undoing the grow fault removes the added node. After a crash, the next run removes it.
 func TestGrow(t *testing.T) {
 	w, c := newFakeKubernetes(t)
 	w.react = w.reconcileScale
 	want := []string{
-		"PATCH configmaps/holdfast-chaos", "PATCH statefulsets/holdfast", "decommission holdfast-3", "PATCH statefulsets/holdfast",
-		"DELETE persistentvolumeclaims/data-holdfast-3", "PATCH configmaps/holdfast-chaos",
+		"PATCH configmaps/holdfast-chaos", "PATCH holdfastclusters/holdfast", "PATCH holdfastclusters/holdfast", "PATCH configmaps/holdfast-chaos",
 	}
 	do(t, c, plan.Fault{Kind: "grow", Victims: plan.ClusterWide})
 	if !slices.Equal(w.log, want) || c.size() != 3 {

@@ -30,7 +30,7 @@ spec:
   containers:
     - args:
         - check
-        {{- range until (int .Values.replicas) }}
+        {{- range until (ternary .Values.autoscaling.minReplicas .Values.replicas .Values.autoscaling.enabled | min .Values.replicas | int) }}
         - http://{{ include "holdfast.fullname" $ }}-{{ . }}.{{ include "holdfast.headless" $ }}:8080
         {{- end }}
         - http://{{ include "holdfast.fullname" . }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
