@@ -180,7 +180,7 @@ func (m *batchGenerator) idempotency() record.IdempotencyChange {
 }
 
 func (m *batchGenerator) socket() record.SocketChange {
-	c := record.SocketChange{Op: record.SocketOp(1 + m.random.IntN(6)), Socket: record.NewSocketID(m.random.Uint64N(2), m.random.Uint64N(2))}
+	c := record.SocketChange{Op: record.SocketOp(1 + m.random.IntN(8)), Socket: record.NewSocketID(m.random.Uint64N(2), m.random.Uint64N(2))}
 	switch c.Op {
 	case record.SocketOpen:
 		c.Tags = pick(m, [][]string{nil, {"x"}, {"x", "y"}})
@@ -195,7 +195,13 @@ func (m *batchGenerator) socket() record.SocketChange {
 		c.Conn = pick(m, []actor.SocketID{c.Socket, record.NewSocketID(2, 3)})
 	case record.SocketIdentity:
 		c.Identity = actor.Identity{Issuer: "issuer", Subject: pick(m, []string{"alice", "bob"}), Claims: pick(m, []actor.Claims{"", "{}"})}
-	case record.SocketClosed, record.SocketSubscriptions, record.SocketSuspected:
+	case record.SocketSubscriptions:
+		for id := range m.random.Uint64N(3) {
+			c.Attachment = record.AppendSubscriptions(c.Attachment, record.Subscription{ID: id, Channel: pick(m, []string{"chat", "match"})})
+		}
+	case record.SocketSuspected:
+		c.Attachment = pick(m, [][]byte{nil, {}})
+	case record.SocketClosed:
 	}
 	return c
 }

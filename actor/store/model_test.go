@@ -232,7 +232,11 @@ func (o *modelObject) changeSocket(c record.SocketChange) {
 		o.sockets[at].Session, o.sockets[at].Conn, o.sockets[at].Number = c.Session, c.Conn, c.Number
 	case record.SocketIdentity:
 		o.sockets[at].Identity = c.Identity
-	case record.SocketOpen, record.SocketSubscriptions, record.SocketSuspected:
+	case record.SocketSubscriptions:
+		o.sockets[at].Subscriptions, _ = record.DecodeSubscriptions(c.Attachment) // the generator has encoded them
+	case record.SocketSuspected:
+		o.sockets[at].Suspected = c.Attachment != nil
+	case record.SocketOpen:
 	}
 }
 
@@ -265,14 +269,13 @@ func (m *storeModel) records() int {
 		}
 		n += 2*len(o.sockets) + len(o.Outbox)
 		for _, s := range o.sockets {
-			if s.Attachment != nil {
-				n++
-			}
-			if !s.Identity.Anonymous() {
-				n++
-			}
-			if s.Session != (record.Session{}) || s.Conn != s.Socket {
-				n++
+			for _, stored := range []bool{
+				s.Attachment != nil, !s.Identity.Anonymous(), s.Session != (record.Session{}) || s.Conn != s.Socket,
+				s.Subscriptions != nil, s.Suspected,
+			} {
+				if stored {
+					n++
+				}
 			}
 		}
 	}
