@@ -104,11 +104,12 @@ func (h *handoverManager) prepare(ctx context.Context, to raft.ServerID) (raft.S
 }
 
 // drainContext returns a context that ends after maxDrainTime. If ctx has a deadline, the returned
-// context ends early enough to leave time for the leadership transfer.
+// context ends early enough to leave time for the leadership transfer, but not before half of the time
+// has passed: a transfer seldom needs its timeout, which can be longer than the whole handover.
 func (h *handoverManager) drainContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	end := time.Now().Add(maxDrainTime)
 	if whole, ok := ctx.Deadline(); ok {
-		if whole = whole.Add(-(transferTimeouts + 1) * h.timeout); whole.Before(end) {
+		if whole = whole.Add(-min((transferTimeouts+1)*h.timeout, time.Until(whole)/2)); whole.Before(end) {
 			end = whole
 		}
 	}

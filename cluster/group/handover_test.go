@@ -73,6 +73,26 @@ func TestConcurrentHandovers(t *testing.T) {
 	})
 }
 
+// Objects get time to drain even if the timeout of a transfer is longer than the whole handover.
+func TestDrainTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, test := range []struct{ heartbeat, whole, want time.Duration }{
+			{500 * time.Millisecond, time.Minute, maxDrainTime},
+			{500 * time.Millisecond, 10 * time.Second, 7500 * time.Millisecond},
+			{2 * time.Second, 10 * time.Second, 5 * time.Second},
+			{30 * time.Second, 10 * time.Second, 5 * time.Second},
+		} {
+			whole, cancel := context.WithTimeout(t.Context(), test.whole)
+			drain, cancelDrain := (&handoverManager{timeout: test.heartbeat}).drainContext(whole)
+			if end, _ := drain.Deadline(); time.Until(end) != test.want {
+				t.Errorf("heartbeat timeout %v: a handover of %v drains for %v, want %v", test.heartbeat, test.whole, time.Until(end), test.want)
+			}
+			cancelDrain()
+			cancel()
+		}
+	})
+}
+
 // A handover prepared in one epoch fails instead of ending the next epoch.
 func TestHandoverOfStaleEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
