@@ -168,6 +168,22 @@ func DecodePresenceReport(data []byte) (PresenceReport, error) {
 // ListMembers sorts p.Members, keeps one entry per member, and cuts the list to its limit. Applied to
 // the concatenation of such lists, it gives the same result as for all of their members.
 func ListMembers(p *actor.Presence) {
+	// Most members of a large channel lie beyond an earlier cut, and need no sorting.
+	all, cut := p.Members, ""
+	p.Members = all[:0]
+	for _, m := range all {
+		if cut != "" && m.ID > cut {
+			continue
+		}
+		if p.Members = append(p.Members, m); len(p.Members) == 2*actor.MaxPresenceMembers && cutMembers(p) {
+			cut = p.Members[len(p.Members)-1].ID
+		}
+	}
+	cutMembers(p)
+}
+
+// cutMembers does the work of ListMembers, and reports whether it has dropped a member.
+func cutMembers(p *actor.Presence) bool {
 	slices.SortFunc(p.Members, func(a, b actor.Member) int {
 		if order := strings.Compare(a.ID, b.ID); order != 0 {
 			return order
@@ -175,9 +191,11 @@ func ListMembers(p *actor.Presence) {
 		return bytes.Compare(a.Info, b.Info)
 	})
 	p.Members = slices.CompactFunc(p.Members, func(a, b actor.Member) bool { return a.ID == b.ID })
-	if len(p.Members) > actor.MaxPresenceMembers {
-		p.Members, p.More = p.Members[:actor.MaxPresenceMembers], true
+	if len(p.Members) <= actor.MaxPresenceMembers {
+		return false
 	}
+	p.Members, p.More = p.Members[:actor.MaxPresenceMembers], true
+	return true
 }
 
 func appendPosition(dst []byte, p actor.Position) []byte {

@@ -1,7 +1,10 @@
 package record
 
 import (
+	"math/rand/v2"
 	"reflect"
+	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -33,4 +36,20 @@ func FuzzChannelData(f *testing.F) {
 		roundTrip(t, data, DecodeChannelHead, (*ChannelHead).Append)
 		roundTrip(t, data, DecodeSubscriptions, func(all *[]Subscription, dst []byte) []byte { return AppendSubscriptions(dst, *all...) })
 	})
+}
+
+// ListMembers gives the same result as sorting all members.
+func TestListMembers(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, distinct := range []int{1, actor.MaxPresenceMembers, actor.MaxPresenceMembers + 1, 100_000} {
+		var got actor.Presence
+		for range 10_000 {
+			got.Members = append(got.Members, actor.Member{ID: strconv.Itoa(random.IntN(distinct)), Info: []byte{byte(random.IntN(256))}})
+		}
+		want := actor.Presence{Members: slices.Clone(got.Members)}
+		cutMembers(&want)
+		if ListMembers(&got); !reflect.DeepEqual(got, want) || got.More != (distinct > actor.MaxPresenceMembers) {
+			t.Errorf("of %d distinct members, ListMembers lists %d (more: %t), and differs from a full sort", distinct, len(got.Members), got.More)
+		}
+	}
 }
