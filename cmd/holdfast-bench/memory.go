@@ -56,10 +56,13 @@ func measureMemory(ctx context.Context, s *session) error {
 	})
 }
 
-// addGrowth adds the growth of the servers per item that create makes. It first creates half as many,
+// maxWarm keeps 10,000 more sockets within what one address may open with a limit of 20,000 files.
+const maxWarm = 2500
+
+// addGrowth adds the growth of the servers per item that create makes. It first creates up to half as many,
 // which fill the caches and pools that the items share.
 func (s *session) addGrowth(name string, servers processCluster, count int, create func(first, end int) error) error {
-	warm := count / 2
+	warm := min(count/2, maxWarm)
 	err := create(0, warm)
 	before, usageErr := servers.usage()
 	if err := errors.Join(err, usageErr); err != nil {
