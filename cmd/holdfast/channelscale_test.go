@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -36,6 +38,8 @@ var (
 const (
 	firstSubscribers = 100
 	socketsPerObject = 20
+	// membersPerWatcher keeps the test's clients, which share its machine, from spending it all on decoding presence.
+	membersPerWatcher = 100
 	// audiencePerProcess stays below the usual limits on open files and on ports.
 	audiencePerProcess = 12_000
 )
@@ -74,7 +78,7 @@ func (a *audience) do(r audienceRequest) (s audienceStatus) {
 		first := i % len(a.endpoints)
 		c, _ := client.New(client.Config{Endpoints: slices.Concat(a.endpoints[first:], a.endpoints[:first]), Transport: a.transport})
 		m, path := new(audienceMember), "?room=large"
-		if m.count.Store(-1); i%10 == 0 {
+		if m.count.Store(-1); i%membersPerWatcher == 0 {
 			path += "&watch"
 		}
 		m.socket = c.Object(feeds.ClassName, fmt.Sprint(i/socketsPerObject)).Connect(client.SocketOptions{Path: path, Heartbeat: time.Minute})
@@ -130,7 +134,12 @@ func TestAudienceProcess(t *testing.T) {
 	if *audienceEndpoints == "" {
 		t.Skip("runs only as a child process")
 	}
-	a := &audience{endpoints: strings.Split(*audienceEndpoints, ","), transport: new(http.Transport)}
+	// From one address, the kernel would search ever longer for a free port, at the expense of the nodes.
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		from := &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+rand.IntN(250)))}
+		return (&net.Dialer{LocalAddr: from}).DialContext(ctx, network, address)
+	}
+	a := &audience{endpoints: strings.Split(*audienceEndpoints, ","), transport: &http.Transport{DialContext: dial}}
 	for in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout); ; {
 		var r audienceRequest
 		if in.Decode(&r) != nil || out.Encode(a.do(r)) != nil {
@@ -141,7 +150,9 @@ func TestAudienceProcess(t *testing.T) {
 
 func startAudienceProcess(t *testing.T, endpoints []string) func(audienceRequest) audienceStatus {
 	t.Helper()
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestAudienceProcess$", "-audience-endpoints="+strings.Join(endpoints, ","))
+	// Real clients have processors of their own, and cannot make the nodes miss heartbeats.
+	child := exec.CommandContext(t.Context(), "nice", "-n", "10", os.Args[0], "-test.run=^TestAudienceProcess$",
+		"-audience-endpoints="+strings.Join(endpoints, ","))
 	stdin, _ := child.StdinPipe()
 	stdout, _ := child.StdoutPipe()
 	if err := child.Start(); err != nil {
@@ -343,6 +354,11 @@ func TestLargeChannel(t *testing.T) {
 		nodes := prepareProcesses(t, 3, "--idle-timeout=1h")
 		nodes.binary = buildTallyNode(t)
 		nodes.startAll(t)
+		defer func() {
+			if t.Failed() {
+				t.Log(nodes.logs(-1))
+			}
+		}()
 		c := &largeChannel{t: t, transport: new(http.Transport)}
 		for _, node := range nodes.nodes {
 			c.endpoints, c.admin = append(c.endpoints, node.url), append(c.admin, node.adminURL)

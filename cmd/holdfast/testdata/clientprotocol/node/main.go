@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd"
@@ -58,7 +59,9 @@ func (t *tally) SocketMessage(ctx context.Context, socket actor.Socket, m actor.
 
 func main() {
 	start := func(_ context.Context, state actor.State) (*tally, error) { return &tally{state}, nil }
+	feed := feeds.Class()
+	feed.ResumeWindow = 5 * time.Minute // in TestLargeChannel, a small machine needs over 30 s for the reconnect storm
 	cmd.Main(cmd.Program{Classes: map[string]actor.Class{
-		"Tally": actor.ClassOf(start, actor.Method("call", (*tally).Call)), feeds.ClassName: feeds.Class(),
+		"Tally": actor.ClassOf(start, actor.Method("call", (*tally).Call)), feeds.ClassName: feed,
 	}})
 }
