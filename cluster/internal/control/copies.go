@@ -62,6 +62,18 @@ func (s reportedShard) copies(alive map[string]bool) (all []replicaCopy) {
 	return all
 }
 
+// absent returns the live nodes that should have a replica and have none. A node that is down, or that has
+// joined during this round, gets none: all of its copies would start together when it appears.
+func (s reportedShard) absent(alive map[string]bool) (nodes []placement.NodeID) {
+	for _, node := range s.wanted {
+		present := func(r placement.Replica) bool { return r.Node == node && !r.DiskLost }
+		if alive[string(node)] && !slices.ContainsFunc(s.group.Replicas, present) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
 // shardBytes measures the unfinished copies of a shard, including those that have not started.
 type shardBytes struct{ sent, left int64 }
 
@@ -70,12 +82,7 @@ func (s reportedShard) bytes(alive map[string]bool) (b shardBytes) {
 		sent := min(c.sent, s.Report.Bytes) // the stream is larger than the shard if the data compresses
 		b.sent, b.left = b.sent+sent, b.left+s.Report.Bytes-sent
 	}
-	for _, node := range s.wanted {
-		present := func(r placement.Replica) bool { return r.Node == node && !r.DiskLost }
-		if alive[string(node)] && !slices.ContainsFunc(s.group.Replicas, present) {
-			b.left += s.Report.Bytes
-		}
-	}
+	b.left += int64(len(s.absent(alive))) * s.Report.Bytes
 	return b
 }
 
@@ -139,12 +146,15 @@ func (c *copyScheduler) schedule(shards []reportedShard, alive map[string]bool, 
 	c.advances = advances
 	repairWaits := false
 	for _, s := range shards {
-		if to, repair := s.step.Node, s.missing() > 0; s.step.Kind == placement.StepAddNonvoter && alive[string(to)] {
-			if repair && repairs.admits(s, to) || !repairWaits && all.admits(s, to) {
-				count(s, to)
-				continue
+		if s.step.Kind == placement.StepAddNonvoter {
+			if absent, repair := s.absent(alive), s.missing() > 0; len(absent) > 0 {
+				if to := absent[0]; repair && repairs.admits(s, to) || !repairWaits && all.admits(s, to) {
+					s.step.Node = to
+					count(s, to)
+					continue
+				}
+				repairWaits = repairWaits || repair
 			}
-			repairWaits = repairWaits || repair
 			s.group.DeferAdds = true
 			*s.step = placement.Next(s.group, s.wanted)
 		}

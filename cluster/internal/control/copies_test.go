@@ -77,6 +77,7 @@ func TestScheduleCopies(t *testing.T) {
 		},
 		"other steps go on":         {[]reportedShard{large("a b c d=", "ade"), large("b a c e+", "bae")}, []string{"promote d", wait}},
 		"no handover during a copy": {[]reportedShard{large("a b c e+", "bce"), large("a b c", "bac")}, []string{wait, "transfer b"}},
+		"a dead node gets none":     {[]reportedShard{large("a b c", "abx"), large("b", "bxd")}, []string{wait, addD}},
 		"a dead node holds up none": {[]reportedShard{large("a b c x+", "abx"), large("a b c", "abd")}, []string{wait, addD}},
 	} {
 		if got, _ := scheduleRound(new(copyScheduler), time.Now(), tt.shards...); !slices.Equal(got, tt.want) {
