@@ -139,12 +139,13 @@ type catchUpTarget struct {
 	index   uint64 // 0 until an owner has reported its commit index
 }
 
-// catchUpTargets returns an empty target for each local replica.
+// catchUpTargets returns an empty target for each local replica that may be a voter. No quorum depends on the
+// others, and their paced copies can take minutes.
 func catchUpTargets(view cluster.Overview) map[placement.ShardID]catchUpTarget {
 	targets := make(map[placement.ShardID]catchUpTarget)
 	for _, shard := range view.Shards {
 		for _, r := range shard.Replicas {
-			if r.Node == view.SeenBy && r.Applied != nil && r.Role != cluster.RoleOutside {
+			if r.Node == view.SeenBy && r.Applied != nil && r.Role != cluster.RoleOutside && r.Role != cluster.RoleNonvoter {
 				targets[shard.Shard] = catchUpTarget{replica: r.Number}
 			}
 		}

@@ -49,6 +49,8 @@ func TestCatchUp(t *testing.T) {
 	stopped.Shards[0].Replicas[1].Stopped = "entry of a later version"
 	moved := overviewWithLags(100, 50, 0)
 	moved.Shards[0].Replicas[1].Number = 7
+	copying := overviewWithLags(0, 5000)
+	copying.Shards[0].Replicas[1].Role = cluster.RoleNonvoter
 	for _, tc := range []struct {
 		name string
 		seen []cluster.Overview
@@ -59,6 +61,7 @@ func TestCatchUp(t *testing.T) {
 		// The target is the first reported commit index, even though the owner keeps writing.
 		{"behind", []cluster.Overview{overviewWithLags(100, 50), overviewWithLags(149, 60), overviewWithLags(150, 70)}, 3},
 		{"no owner yet", []cluster.Overview{overviewWithLags(100, -1), overviewWithLags(100, -1), overviewWithLags(100, 5), overviewWithLags(105, 1)}, 4},
+		{"being copied", []cluster.Overview{copying}, 1},
 		{"stopped", []cluster.Overview{overviewWithLags(100, 50, 0), stopped}, 2},
 		{"replaced", []cluster.Overview{overviewWithLags(100, 50, 0), moved}, 2},
 	} {
