@@ -43,32 +43,45 @@ type Result struct {
 
 // Explore searches all reachable states breadth-first and stops at the first violation.
 func Explore[State comparable](first State, next func(State) []Transition[State]) Result {
-	states := []State{first}
-	from := []int32{0} // index of each state's predecessor
-	seen := map[State]struct{}{first: {}}
-	for i := 0; i < len(states); i++ {
-		for _, step := range next(states[i]) {
-			if step.Violation != "" {
-				return Result{len(states), step.Violation, append(trace(states, from, i, next), step.String())}
-			}
-			if _, ok := seen[step.To]; !ok {
-				seen[step.To] = struct{}{}
-				states, from = append(states, step.To), append(from, int32(i))
-			}
-		}
-	}
-	return Result{States: len(states)}
+	return ExploreBy(first, next, func(s State) State { return s })
 }
 
-func trace[State comparable](states []State, from []int32, to int, next func(State) []Transition[State]) []string {
-	if to == 0 {
-		return nil
-	}
-	before := int(from[to])
-	for _, step := range next(states[before]) {
-		if step.To == states[to] {
-			return append(trace(states, from, before, next), step.String())
+// ExploreBy is like Explore, but visits only the first of all states that have the same key.
+func ExploreBy[State, Key comparable](first State, next func(State) []Transition[State], key func(State) Key) Result {
+	origins := []origin{{}} // in the order in which the states were found
+	seen := map[Key]struct{}{key(first): {}}
+	var level, following []State // only two levels of the search are kept in memory
+	visited := int32(0)
+	for level = []State{first}; len(level) > 0; level, following = following, level[:0] {
+		for _, state := range level {
+			steps := next(state)
+			for i := range steps {
+				step, from := &steps[i], origin{visited, int32(i)}
+				if step.Violation != "" {
+					_, path := replay(first, next, origins, from)
+					return Result{len(origins), step.Violation, path}
+				}
+				k := key(step.To)
+				if _, ok := seen[k]; !ok {
+					seen[k] = struct{}{}
+					following, origins = append(following, step.To), append(origins, from)
+				}
+			}
+			visited++
 		}
 	}
-	panic("spec: no transition leads to a visited state")
+	return Result{States: len(origins)}
+}
+
+// origin identifies a transition by the index of its state, and its own index among that state's.
+type origin struct{ state, step int32 }
+
+// replay returns the target of a transition and the path to it.
+func replay[State comparable](first State, next func(State) []Transition[State], origins []origin, last origin) (State, []string) {
+	state, path := first, []string(nil)
+	if last.state > 0 {
+		state, path = replay(first, next, origins, origins[last.state])
+	}
+	step := next(state)[last.step]
+	return step.To, append(path, step.String())
 }
