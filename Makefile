@@ -195,11 +195,11 @@ scale-table: ## measure control plane costs by cluster size
 	$(SIM) -test.run='TestClusterScale$$' -nodes=3,5,10,20,30,40 -shards=$(SHARDS)
 
 .PHONY: spec
-spec: ## model-check the ownership protocol in Go
+spec: ## model-check the ownership protocol and the planned split protocol in Go
 	$(FULL) -count=1 -run=. ./cluster/internal/spec -exhaustive -v
 
 .PHONY: tla
-tla: ## model-check it with TLC (needs Java and TLA_JAR)
+tla: ## model-check the ownership protocol with TLC (needs Java and TLA_JAR)
 	$(FULL) -count=1 -timeout=30m -run='TestTLA$$' ./cluster/internal/spec -tla='$(abspath $(TLA_JAR))' -v
 
 HANDLERS = $(FULL) -count=1 -timeout=120m -v ./internal/handlertest -programs=$(PROGRAMS) -seed=$(SEED)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-var exhaustive = flag.Bool("exhaustive", false, "explore all 3.3 million lease states with two messages in flight (make spec)")
+var exhaustive = flag.Bool("exhaustive", false, "explore the lease model with two messages in flight, and more split scenarios (make spec)")
 
 // The invariants hold with all rules, and disabling any one rule breaks them.
 func TestLease(t *testing.T) {
