@@ -196,6 +196,28 @@ func TestDropResumeAndWindow(t *testing.T) {
 	})
 }
 
+// A client that gives up a handshake, as many do in a reconnect storm, keeps the window of its class.
+func TestDropDuringTheHandshake(t *testing.T) {
+	runChannels(t, func(c *channelCluster) {
+		gateway := c.other("Seat", "s")
+		v := c.connect(gateway, "Seat", "s", "")
+		defer v.close()
+		v.disconnect()
+		c.expect(10*time.Millisecond, "drop")
+		c.Partition(gateway.Name())
+		v.offline.Store(false)
+		time.Sleep(200 * time.Millisecond) // the handshake waits for the owner
+		v.disconnect()
+		c.Heal()
+		time.Sleep(5 * time.Second)
+		c.mu.Lock()
+		c.events = nil // a resume and a drop
+		c.mu.Unlock()
+		c.expect(seatWindow - 10*time.Second)
+		c.expect(10*time.Second, "close")
+	})
+}
+
 func TestDropWithTheGateway(t *testing.T) {
 	runChannels(t, func(c *channelCluster) {
 		gateway := c.other("Seat", "s")

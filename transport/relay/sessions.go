@@ -30,7 +30,7 @@ func (rl *Relay) SocketDetached(object actor.ID, socket actor.SocketID, info act
 	var window time.Duration
 	rl.streams.with(id, rl.newStream, func(st *gatewayStream) { window = st.detachLocked(socket, info) })
 	if window > 0 {
-		rl.expiry.add(detachedSocket{id, socket, time.Now().Add(window)})
+		rl.expiry.add(detachedSocket{id, socket, window, time.Now().Add(window)})
 	}
 }
 
@@ -124,6 +124,7 @@ type sessionExpiry struct {
 type detachedSocket struct {
 	id     wire.StreamID
 	socket actor.SocketID
+	window time.Duration // from which until was computed
 	until  time.Time
 }
 
@@ -140,6 +141,7 @@ func (d *sessionExpiry) add(s detachedSocket) {
 	}
 	d.mu.Unlock()
 	if full {
+		first.window = actor.MaxResumeWindow // no extension
 		d.relay.expireSession(first)
 	}
 	if i == 0 {
@@ -177,10 +179,18 @@ func (d *sessionExpiry) run() {
 	}
 }
 
+// expireSession closes a detached socket, unless its window has turned out to be longer. A socket that is
+// detached during its handshake gets the default window, because only FrameOpen has that of the class.
 func (rl *Relay) expireSession(a detachedSocket) {
+	var more time.Duration
 	rl.streams.with(a.id, nil, func(st *gatewayStream) {
 		if s := st.sockets[a.socket]; s != nil && s.detached != nil && s.closing == nil {
-			st.closeLocked(a.socket, *s.detached)
+			if more = s.window - a.window; more <= 0 {
+				st.closeLocked(a.socket, *s.detached)
+			}
 		}
 	})
+	if more > 0 {
+		rl.expiry.add(detachedSocket{a.id, a.socket, a.window + more, a.until.Add(more)})
+	}
 }
