@@ -272,7 +272,9 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed *Socket, retry bool
 // sendOpenLocked tells the gateway that the socket has accepted its current connection.
 func (s *Socket) sendOpenLocked(ev *event) {
 	f := record.Frame{Kind: record.FrameOpen, Socket: s.conn, Tags: s.tags, Protocol: s.protocol, Auto: s.act.writes.AutoReply()}
-	f.Window, f.Data = s.act.class.ResumeWindow, record.AppendSubscriptions(nil, s.subscriptions...)
+	if f.Data = record.AppendSubscriptions(nil, s.subscriptions...); s.session != (record.Session{}) {
+		f.Window = s.act.class.ResumeWindow
+	}
 	if record.Sequenced(s.conn) {
 		sum := sha256.Sum256(append(s.id[:], s.session[:]...)) // the ID itself would reveal how many sockets a node has had
 		f.Session = binary.BigEndian.Uint64(sum[:])

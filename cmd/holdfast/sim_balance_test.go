@@ -81,6 +81,11 @@ func (c *balancedCluster) configure(node string, config *holdfast.Config) {
 	})
 	config.Classes = map[string]actor.Class{
 		"Busy": {New: func(context.Context, actor.State) (http.Handler, error) { return busy, nil }}, "Room": {New: newRoom},
+		"Pinned": {New: func(_ context.Context, s actor.State) (http.Handler, error) {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				_, _ = s.AcceptSocket(w, r, actor.SocketOptions{NoHibernate: true})
+			}), nil
+		}},
 	}
 	internalnode.ExtrasOf(&config.Internal).Cluster = func(config *cluster.Config) {
 		began := config.Events.OwnershipBegan
@@ -435,6 +440,24 @@ func TestSocketsBehindStickyLoadBalancer(t *testing.T) {
 		time.Sleep(20 * time.Minute) // one more attempt; the third is due later
 		if total := clients.connects.Load() - balancedSessions; total > 2*first {
 			c.t.Errorf("%d sessions moved in all, want at most %d", total, 2*first)
+		}
+	})
+}
+
+// A socket that cannot hibernate cannot be resumed either, so moving it would reset its session.
+func TestUnresumableSocketsStay(t *testing.T) {
+	runBalanced(t, 3, 4, nil, func(c *balancedCluster) {
+		user, err := client.New(client.Config{Endpoints: []string{"http://a:80"}, Transport: &http.Transport{DialContext: c.Dial}})
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		for range 40 {
+			socket := user.Object("Pinned", "room").Connect(client.SocketOptions{Heartbeat: time.Minute})
+			defer socket.Close(context.Background())
+		}
+		time.Sleep(3 * time.Minute)
+		if open, moved := c.metric(`sockets{class="Pinned"}`)["a"], c.metric("sessions_moved_total")["a"]; open != 40 || moved != 0 {
+			c.t.Errorf("%d sockets are open and %d were moved, want 40 and 0", open, moved)
 		}
 	})
 }

@@ -71,6 +71,7 @@ type broadcastMember struct {
 	opened     uint64 // Number of FrameOpen
 	session    uint64 // Session of FrameOpen
 	subscribed bool   // FrameOpen had subscriptions
+	movable    bool   // FrameOpen had a Window of at least minMoveWindow
 	index      int    // position in group.sockets; guarded by group.mu
 }
 

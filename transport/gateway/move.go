@@ -12,6 +12,16 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
+// minMoveWindow is the shortest resume window that leaves a moved client time for a few attempts.
+const minMoveWindow = 10 * time.Second
+
+// movable reports whether the client would resume its session without losing a message.
+func (s *socket) movable() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.sequenced() && s.member.movable
+}
+
 // Sockets returns the number of client sockets, including those that are opening or closing.
 func (g *Gateway) Sockets() int {
 	g.pinger.mu.Lock()
@@ -23,13 +33,13 @@ func (g *Gateway) Sockets() int {
 // many it has asked. It closes their sockets with 1012 at even intervals over the given period, or until
 // ctx ends.
 //
-// Only sequenced sockets are closed, because only their clients resume without losing a message. The
+// Only sequenced sockets that can be resumed are closed, because other clients could lose a message. The
 // oldest go first, so a client that comes back to this node is the last to be asked again.
 func (g *Gateway) MoveSessions(ctx context.Context, n int, period time.Duration) (moved int) {
 	var movable []*socket
 	for slot := range g.sockets.slots {
 		for _, s := range g.sockets.slots[slot].list() {
-			if s.sequenced() && s.accepted() && s.isOpen() {
+			if s.movable() && s.isOpen() {
 				movable = append(movable, s)
 			}
 		}

@@ -81,7 +81,7 @@ func (s *socket) open(a *broadcastGroup, frame record.Frame) bool {
 		return false
 	}
 	s.member = broadcastMember{group: a, tags: frame.Tags, protocol: frame.Protocol, opened: frame.Number, session: frame.Session}
-	s.member.subscribed = len(frame.Data) > 0
+	s.member.subscribed, s.member.movable = len(frame.Data) > 0, frame.Window >= minMoveWindow
 	return true
 }
 

@@ -1,7 +1,9 @@
 package relay
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"time"
 
@@ -52,7 +54,9 @@ func (rl *Relay) Accept(conn net.Conn) {
 // that the runtime knows them by the time their WebSocket requests arrive.
 func (l *inboundLink) serve() {
 	if err := l.readHello(); err != nil {
-		l.relay.log.Warn("socket link rejected", "peer", l.Conn.RemoteAddr().String(), "error", err)
+		if !errors.Is(err, io.EOF) { // otherwise the peer has only canceled its dial
+			l.relay.log.Warn("socket link rejected", "peer", l.Conn.RemoteAddr().String(), "error", err)
+		}
 		l.Conn.Close() //nolint:errcheck // the connection is being discarded
 		return
 	}

@@ -28,7 +28,7 @@ type socketState struct {
 	confirmed uint64             // last retained frame that the client confirmed
 	replayed  uint64             // sequence number of the last replayed frame, initially that of FrameOpen
 	detached  *wire.SocketClosed // the drop, which becomes the close unless the client resumes
-	window    time.Duration      // how long the client can resume; 0 before FrameOpen
+	window    time.Duration      // how long the client can resume; 0 before FrameOpen, or if it cannot
 	// slot keeps a session counted against its client's limit for as long as it can be resumed. It may be nil.
 	slot *connlimit.SocketSlot
 
