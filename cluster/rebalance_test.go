@@ -315,7 +315,8 @@ func TestPacedCopy(t *testing.T) {
 				halfway = p
 			}
 			r, err := m.reportOf(0)
-			caughtUp = err == nil && len(r.Replicas) == 2 && !slices.ContainsFunc(r.Replicas, func(r raftlib.ReplicaReport) bool { return !r.CaughtUp })
+			behind := func(r raftlib.ReplicaReport) bool { return !r.CaughtUp }
+			caughtUp = err == nil && len(r.Replicas) == 2 && !slices.ContainsFunc(r.Replicas, behind)
 		}
 		if took, want := time.Since(began), batches*batchBytes/bytesPerSecond*time.Second; took < want*9/10 || snapshots.Load() != 1 {
 			t.Errorf("the replica caught up after %v and %d snapshots, want at least %v and 1", took, snapshots.Load(), want)

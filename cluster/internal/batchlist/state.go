@@ -242,7 +242,7 @@ func (*State) Recovered(uint32) error { return nil }
 // Size implements group.StateMachine. It counts keys and values, because tests rarely fill a memtable.
 func (s *State) Size(shard uint32) int64 {
 	at := &stateSnapshot{at: s.db.NewSnapshot(), shard: shard}
-	defer at.Close()                  //nolint:errcheck // only releases memory
+	defer at.Close()
 	size, _ := at.WriteTo(io.Discard) // 0 after an error
 	return size
 }

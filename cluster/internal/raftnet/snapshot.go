@@ -324,7 +324,7 @@ func readSnapshotResponse(conn net.Conn) (wire.Response, error) {
 // receiveSnapshot passes a snapshot to the addressed replica, which reads it from the connection.
 func (m *Mux) receiveSnapshot(conn net.Conn, r *bufio.Reader, h wire.Hello) error {
 	if err := conn.SetReadDeadline(time.Now().Add(snapshotIOTimeout)); err != nil {
-		return nil //nolint:nilerr // the connection is gone already
+		return nil // the connection is gone already
 	}
 	data, err := wire.ReadFrame(r, nil, wire.MaxFrameBytes)
 	if err != nil {
@@ -365,7 +365,7 @@ func (m *Mux) receiveSnapshot(conn net.Conn, r *bufio.Reader, h wire.Hello) erro
 			if _, err := w.Write(wire.AppendResponses(nil, nil)); err != nil {
 				cancel() // a restore of a complete snapshot still finishes
 				<-done
-				return nil //nolint:nilerr // the connection is gone
+				return nil // the connection is gone
 			}
 		}
 	}

@@ -87,8 +87,7 @@ func (s *Scaler) Run(ctx context.Context) error {
 	for {
 		err := s.round(ctx)
 		switch {
-		case ctx.Err() != nil:
-			return nil
+		case ctx.Err() != nil: // the round was interrupted, and the loop ends below
 		case badCredentials(err):
 			return err
 		case err == nil:
@@ -240,7 +239,7 @@ func (s *Scaler) take(ctx context.Context, now *snapshot, step step) (err error)
 	if err != nil {
 		return fmt.Errorf("%s (%s): %w", step.op, subject, err)
 	}
-	s.log.Info("step done", "step", step.op, subject)
+	s.log.Info("step done", slog.Any("step", step.op), subject)
 	return nil
 }
 
