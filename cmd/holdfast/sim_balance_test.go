@@ -218,7 +218,7 @@ func TestOwnershipFollowsLoad(t *testing.T) {
 				}
 
 				want := c.preferredOwners()
-				c.Node(leader).Stop()
+				_ = c.Node(leader).Shutdown() // gossip is as slow as the heartbeat, so leaving it can outlast the timeout
 				time.Sleep(time.Minute)
 				c.Node(leader).Start()
 				time.Sleep(time.Minute)
