@@ -38,6 +38,7 @@ var (
 const (
 	firstSubscribers = 100
 	socketsPerObject = 20
+	handshakes       = "holdfast_sockets_opened_total"
 	// membersPerWatcher keeps the test's clients, which share its machine, from spending it all on decoding presence.
 	membersPerWatcher = 100
 	// audiencePerProcess stays below the usual limits on open files and on ports.
@@ -254,6 +255,19 @@ func (c *largeChannel) converge(after string) {
 
 // cost returns the frames and commits that ten publications take, and the node that has made them.
 func (c *largeChannel) cost() (frames, commits, owner int) {
+	c.t.Helper()
+	// The metrics cover all objects, so a measurement is void if a client has reconnected during it.
+	opened := func() int { return c.metric(0, handshakes) + c.metric(1, handshakes) + c.metric(2, handshakes) }
+	for range 3 {
+		before := opened()
+		if frames, commits, owner = c.measure(); opened() == before {
+			break
+		}
+	}
+	return frames, commits, owner
+}
+
+func (c *largeChannel) measure() (frames, commits, owner int) {
 	c.t.Helper()
 	count := func() (frames, commits [3]int) {
 		for node := range frames {
