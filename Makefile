@@ -163,7 +163,7 @@ sim: ## coverage-guided fault simulation: SEEDS runs from SEED, or replay PLAN=1
 ifdef PLAN
 	$(SIM) -test.run='TestClusterPlan$$' -plan='$(PLAN)'
 else
-	$(SIM) -test.run='TestCluster(Explore|Scenarios|CatchesBugs|Growth)$$|TestSuiteOnCluster|TestOwnershipFollowsLoad' -days -explore -seeds=$(SEEDS) -seed=$(SEED)
+	$(SIM) -test.run='TestCluster(Explore|Scenarios|CatchesBugs|Growth)$$|TestSuiteOnCluster|TestOwnershipFollowsLoad|TestSocketsBehindSticky' -days -explore -seeds=$(SEEDS) -seed=$(SEED)
 endif
 
 .PHONY: library-calls

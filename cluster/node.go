@@ -83,6 +83,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	defer context.AfterFunc(n.failed, func() { cancel(context.Cause(n.failed)) })()
 	n.rpc = &rpcHandler{level: cfg.FeatureLevel, load: n.reportLoad, view: n.localView, verify: n.serveVerify}
 	n.owners = newOwners(n.Name(), n.rpc.clusterSize)
+	n.rpc.hint = n.owners.Hint
 	changed, elected := cfg.Events.OwnershipChanged, cfg.Events.LeaderElected
 	n.cfg.Events.OwnershipChanged = func(shard placement.ShardID, ownership uint64) {
 		n.owners.onOwnershipChanged(shard, ownership)

@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"context"
+	"math/rand/v2"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/gossip"
@@ -77,11 +80,16 @@ type OwnerLocator struct {
 	replicas *localReplicaSet
 	table    func() *table.Table                         // returns the latest table
 	address  func(node string) (address string, ok bool) // returns a node's peer address
+
+	mu    sync.Mutex // guards the following field
+	asked map[placement.ShardID]time.Time
 }
 
 func newOwners(self string, nodes func() int) *OwnerLocator {
 	notifier := newOwnerNotifier()
-	return &OwnerLocator{self: self, hints: gossip.NewHints(nodes, notifier.notify), notifier: notifier}
+	return &OwnerLocator{
+		self: self, hints: gossip.NewHints(nodes, notifier.notify), notifier: notifier, asked: make(map[placement.ShardID]time.Time),
+	}
 }
 
 // attach completes initialization once the cluster table is known.
@@ -143,6 +151,36 @@ func (o *OwnerLocator) Learn(hint OwnerHint) {
 	if int64(hint.Shard) < int64(len(o.table().Shards)) && hint.Ownership > 0 && replica.ValidateName(string(hint.Node)) == nil {
 		o.hints.Learn(hint)
 	}
+}
+
+// askInterval is the least time between two queries for a shard's owner, and the timeout of each.
+const askInterval = time.Second
+
+// AskOwner asks one of a shard's holders for its owner, and records the response as a hint. Gossip does not
+// reach every node, so callers use it when the presumed owner keeps failing. It returns at once if this node
+// has a replica of the shard, or has asked within the last second.
+func (n *Node) AskOwner(ctx context.Context, shard placement.ShardID) {
+	o := n.owners
+	if n.peers == nil || o.replicas.get(shard) != nil || !o.mayAsk(shard) {
+		return
+	}
+	if holders := o.Holders(shard); len(holders) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, askInterval)
+		defer cancel()
+		if resp, err := n.peers.call(ctx, holders[rand.IntN(len(holders))], peerRequest{Owner: &shard}); err == nil {
+			o.Learn(resp.Owner)
+		}
+	}
+}
+
+func (o *OwnerLocator) mayAsk(shard placement.ShardID) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if time.Since(o.asked[shard]) < askInterval {
+		return false
+	}
+	o.asked[shard] = time.Now()
+	return true
 }
 
 // Hint returns the newest hint for a shard, to include in a response.

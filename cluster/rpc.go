@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 const (
@@ -38,6 +39,8 @@ type peerRequest struct {
 	Verify   *verifyRequest      `json:"verify,omitempty"`
 	// View requests the node's contribution to an Overview.
 	View *struct{} `json:"view,omitempty"`
+	// Owner requests the node's hint for a shard.
+	Owner *placement.ShardID `json:"owner,omitempty"`
 }
 
 type peerResponse struct {
@@ -53,6 +56,7 @@ type peerResponse struct {
 
 	View   *overviewReport `json:"view,omitempty"`
 	Verify *verifyResponse `json:"verify,omitempty"`
+	Owner  OwnerHint       `json:"owner,omitzero"`
 }
 
 func reject(reason string) peerResponse {
@@ -66,7 +70,7 @@ var (
 
 // poll reports whether the request is frequent and changes nothing.
 func (r peerRequest) poll() bool {
-	return r.View != nil || r.Report != nil || r.Verify != nil && r.Verify.Replica != 0 && !r.Verify.Differs
+	return r.View != nil || r.Owner != nil || r.Report != nil || r.Verify != nil && r.Verify.Replica != 0 && !r.Verify.Differs
 }
 
 // rpcHandler serves requests from peers. They can arrive as soon as gossip starts, before the rest
@@ -75,6 +79,7 @@ type rpcHandler struct {
 	// Immutable.
 	level  int // highest feature level that this node supports
 	load   func() Load
+	hint   func(placement.ShardID) (OwnerHint, bool)
 	view   func(context.Context) overviewReport
 	verify func(context.Context, verifyRequest) (verifyResponse, error)
 
@@ -135,6 +140,9 @@ func (h *rpcHandler) handle(ctx context.Context, req peerRequest, isAlive func(r
 			return reject(err.Error())
 		}
 		return peerResponse{Verify: &resp}
+	case req.Owner != nil && int64(*req.Owner) < int64(len(m.control.Table().Shards)):
+		hint, _ := h.hint(*req.Owner)
+		return peerResponse{Owner: hint}
 	case req.View != nil:
 		view := h.view(ctx)
 		return peerResponse{View: &view}

@@ -429,6 +429,9 @@ func TestSocketsSpreadToNewNodes(t *testing.T) {
 }
 
 func TestSocketsBehindStickyLoadBalancer(t *testing.T) {
+	if !*days {
+		t.Skip("slow; run make sim")
+	}
 	runBalanced(t, 3, 8, nil, func(c *balancedCluster) {
 		clients := c.connect(func(client int) string { return clustersim.Letters(3)[client%3] })
 		c.grow(6)

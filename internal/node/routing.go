@@ -32,6 +32,11 @@ func (r ownerResolver) Replicas(object actor.ID) []string {
 	return r.owners.Holders(placement.ShardOf(object, r.node.Shards()))
 }
 
+// AskOwner implements link.OwnerAsker.
+func (r ownerResolver) AskOwner(ctx context.Context, object actor.ID) {
+	r.node.AskOwner(ctx, placement.ShardOf(object, r.node.Shards()))
+}
+
 // Hint implements link.OwnerHintExchanger.
 func (r ownerResolver) Hint(object actor.ID) (link.OwnerHint, bool) {
 	hint, ok := r.owners.Hint(placement.ShardOf(object, r.node.Shards()))

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"context"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -33,6 +34,12 @@ type OwnerResolver interface {
 	Owner(object actor.ID) (owner ShardOwner, ok bool, changed <-chan struct{})
 	// Replicas returns the other nodes that replicate the object's shard.
 	Replicas(object actor.ID) []string
+}
+
+// OwnerAsker is an OwnerResolver that can ask peers, for callers whose failures bring no hint.
+type OwnerAsker interface {
+	// AskOwner updates what Owner returns, if a peer knows better. It limits the rate of its queries.
+	AskOwner(ctx context.Context, object actor.ID)
 }
 
 // OwnerHintExchanger exchanges owner hints with peers.

@@ -20,6 +20,8 @@ const (
 	// is announced about one commit before it accepts requests.
 	minSearchPause = 5 * time.Millisecond
 	maxSearchPause = time.Second
+	// attemptsBeforeAsking gives gossip about 0.3 s to announce the owner.
+	attemptsBeforeAsking = 7
 	// reattachPause is the least time between two successful attach requests of a stream.
 	reattachPause = 25 * time.Millisecond
 )
@@ -68,6 +70,9 @@ func (s *ownerSearch) run() {
 		}
 		if s.backOff() { // the attempt found a route, which has failed already
 			attempts = 1
+		}
+		if asker, ok := s.relay.resolver.(link.OwnerAsker); ok && attempts >= attemptsBeforeAsking {
+			s.relay.tasks.spawn(func() { asker.AskOwner(s.relay.tasks.ctx, s.stream.id.Object) })
 		}
 		again := time.NewTimer(retry.Backoff{First: minSearchPause, Max: maxSearchPause}.After(attempts))
 		select {
