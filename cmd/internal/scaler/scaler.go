@@ -221,7 +221,7 @@ func (s *Scaler) call(ctx context.Context, method, path string, into any) error 
 
 func (s *Scaler) take(ctx context.Context, now *snapshot, step step) (err error) {
 	node := placement.NodeID(s.prefix + strconv.Itoa(step.n))
-	subject := slog.Any("node", node)
+	key, value := "node", string(node)
 	switch step.op {
 	case opMarkClaim:
 		err = s.release.markClaim(ctx, step.n, now.claims[step.n], now.view.cluster)
@@ -230,16 +230,16 @@ func (s *Scaler) take(ctx context.Context, now *snapshot, step step) (err error)
 	case opDecommission:
 		err = s.call(ctx, http.MethodPost, "/nodes/"+string(node)+"/decommission", new(admin.DecommissionStatus))
 	case opSetReplicas:
-		subject, err = slog.Int("replicas", step.n), s.release.setReplicas(ctx, now.set, step.n)
+		key, value, err = "replicas", strconv.Itoa(step.n), s.release.setReplicas(ctx, now.set, step.n)
 	case opDeleteClaim:
 		err = s.release.deleteClaim(ctx, step.n, now.claims[step.n])
 	case opDeletePod:
 		err = s.release.deletePod(ctx, step.n, now.pods[step.n])
 	}
 	if err != nil {
-		return fmt.Errorf("%s (%s): %w", step.op, subject, err)
+		return fmt.Errorf("%s (%s=%s): %w", step.op, key, value, err)
 	}
-	s.log.Info("step done", slog.Any("step", step.op), subject)
+	s.log.Info("step done", "step", step.op, "subject", key+"="+value)
 	return nil
 }
 
