@@ -50,7 +50,7 @@ var (
 	// ErrTooManySockets means that the object has reached Class.Sockets.
 	ErrTooManySockets = errors.New("actor: the object has reached its socket limit")
 	// ErrTags rejects invalid socket tags.
-	ErrTags = fmt.Errorf("actor: a socket can have at most %d tags of 1 to %d bytes", MaxTags, MaxTagBytes)
+	ErrTags = fmt.Errorf("actor: a socket can have at most %d tags of up to %d bytes", MaxTags, MaxTagBytes)
 	// ErrProtocol rejects a subprotocol that is too long or that the client did not offer.
 	ErrProtocol = fmt.Errorf("actor: the subprotocol must be offered by the client and have at most %d bytes", MaxProtocolBytes)
 	// ErrAttachmentTooLarge rejects an attachment above MaxAttachmentBytes.

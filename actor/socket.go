@@ -12,7 +12,7 @@ import (
 type Socket interface {
 	// ID returns an ID that stays the same when the client reconnects and resumes its session.
 	ID() SocketID
-	// Tags returns the socket's tags in ascending order.
+	// Tags returns the socket's tags in the order in which they were given, without duplicates.
 	Tags() []string
 	// Protocol returns the accepted subprotocol, or "".
 	Protocol() string

@@ -35,6 +35,7 @@ type Socket struct {
 	id        actor.SocketID
 	tags      []string
 	protocol  string
+	order     uint64  // see Order
 	transient bool    // not stored; see SocketOptions.NoHibernate
 	resumedAs *Socket // non-nil if this is a superseded connection of that socket
 
@@ -127,20 +128,16 @@ func offered(r *http.Request, protocol string) bool {
 	return len(protocol) <= actor.MaxProtocolBytes && slices.Contains(offers(r), protocol)
 }
 
-func checkTags(tags []string) ([]string, error) {
-	tags = slices.Clone(tags)
-	for i, tag := range tags {
-		tags[i] = strings.Clone(tag) // a substring of the URL would keep all of it in memory
-	}
-	slices.Sort(tags)
-	tags = slices.Compact(tags)
-	if len(tags) > actor.MaxTags {
-		return nil, actor.ErrTags
-	}
-	for _, tag := range tags {
-		if tag == "" || len(tag) > actor.MaxTagBytes || !utf8.ValidString(tag) {
+// checkTags returns the distinct tags, in the order in which they first appear.
+func checkTags(given []string) (tags []string, err error) {
+	for _, tag := range given {
+		if slices.Contains(tags, tag) {
+			continue
+		}
+		if len(tags) == actor.MaxTags || len(tag) > actor.MaxTagBytes || !utf8.ValidString(tag) {
 			return nil, actor.ErrTags
 		}
+		tags = append(tags, strings.Clone(tag)) // a substring of the URL would keep all of it in memory
 	}
 	return tags, nil
 }
@@ -236,6 +233,9 @@ func (s *State) AutoReply(ctx context.Context) (*actor.AutoReply, error) {
 
 // ID implements actor.Socket.
 func (s *Socket) ID() actor.SocketID { return s.id }
+
+// Order returns a number that is greater for the newer sockets of an activation, even after they have closed.
+func (s *Socket) Order() uint64 { return s.order }
 
 // Tags implements actor.Socket.
 func (s *Socket) Tags() []string { return slices.Clone(s.tags) }

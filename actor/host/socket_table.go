@@ -13,6 +13,7 @@ import (
 // socketTable holds the accepted and dialled sockets of an activation. It allocates nothing while
 // empty, and is guarded by activation.mu.
 type socketTable struct {
+	added      uint64    // how many sockets the list has ever had
 	list       []*Socket // in the order in which they were accepted
 	byConn     map[actor.SocketID]*Socket
 	bySession  map[record.Session]*Socket
@@ -52,6 +53,8 @@ func (t *socketTable) visible() int {
 func (t *socketTable) draining() bool { return len(t.byConn) > len(t.list) }
 
 func (t *socketTable) add(s *Socket) {
+	t.added++
+	s.order = t.added
 	t.list = append(t.list, s)
 	if s.isUpstream() {
 		t.useChannels().add(s)

@@ -77,7 +77,6 @@ func TestAcceptingASocket(t *testing.T) {
 		}
 		wantErr(t, "eleven tags", acceptErr(actor.SocketOptions{Tags: strings.Split("a b c d e f g h i j k", " ")}), actor.ErrTags)
 		wantErr(t, "a long tag", acceptErr(actor.SocketOptions{Tags: []string{strings.Repeat("x", 257)}}), actor.ErrTags)
-		wantErr(t, "an empty tag", acceptErr(actor.SocketOptions{Tags: []string{""}}), actor.ErrTags)
 		wantErr(t, "a tag that is not UTF-8", acceptErr(actor.SocketOptions{Tags: []string{"\xff"}}), actor.ErrTags)
 		wantErr(t, "a large attachment", acceptErr(actor.SocketOptions{Attachment: make([]byte, 16_385)}), actor.ErrAttachmentTooLarge)
 		wantErr(t, "a subprotocol that was not offered", acceptErr(actor.SocketOptions{Protocol: "soap"}), actor.ErrProtocol)
@@ -243,7 +242,7 @@ func TestSocketsOutliveHibernation(t *testing.T) {
 					want(t, "the newest comes first", sockets[i-1].ID().String() > sockets[i].ID().String(), true)
 				}
 			}
-			want(t, "the tags", fmt.Sprint(socket.Tags()), "[blue red]")
+			want(t, "the tags", fmt.Sprint(socket.Tags()), "[red blue]")
 			return socket.SendText(ctx, "re:"+text)
 		},
 	}).class()

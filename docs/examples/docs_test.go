@@ -73,7 +73,7 @@ func TestLimitsInTheGuide(t *testing.T) {
 		{"sockets of one object", number(actor.MaxSockets), "ErrTooManySockets"},
 		{"message from a client", mib(holdfast.Config{}.WithDefaults().Limits.MessageBytes), "1009"},
 		{"message to a client", mib(actor.MaxFrameBytes), "ErrFrameTooLarge"},
-		{"tags of a socket", fmt.Sprint(actor.MaxTags, ", of 1 to ", actor.MaxTagBytes, " bytes"), "ErrTags"},
+		{"tags of a socket", fmt.Sprint(actor.MaxTags, ", of up to ", actor.MaxTagBytes, " bytes"), "ErrTags"},
 		{"attachment of a socket", fmt.Sprint(actor.MaxAttachmentBytes>>10, " KiB"), "ErrAttachmentTooLarge"},
 		{"request and reply of ", number(actor.MaxAutoReplyBytes), "ErrAutoReply"},
 		{"close reason", number(actor.MaxReasonBytes), "ErrCloseCode"},
