@@ -117,6 +117,53 @@ export default { async fetch() {
 	}
 }
 
+// For compatibility dates before 2026-02-19, Cloudflare's Vite plugin starts a Worker with code that does
+// this. It must not need readable-stream either.
+func TestStartOfViteWorker(t *testing.T) {
+	dir := t.TempDir()
+	linkPackages(t, dir)
+	writeProject(t, dir, `import { Writable } from "node:stream"
+const load = globalThis["process"].getBuiltinModule, log = new Writable().on("error", () => {})
+const seen = [load("node:process").platform, load("node:util").format("%d", 1), Cloudflare.compatibilityFlags.nodejs_compat]
+export class Counter {}
+export default { fetch() { try { log.write("") } catch (error) { return new Response(seen + ": " + error.message) } } }`)
+	writeConfig(t, dir, "no_bundle = true\nalias = { readable-stream = 'not-installed' }\n"+wranglerFile)
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	want := "linux,1,true: node:stream.Writable.write is not available in Holdfast: run 'npm install readable-stream'"
+	if got := get(t, address); !strings.HasPrefix(got, want) {
+		t.Errorf("the response is %q, want %q", got, want)
+	}
+}
+
+func TestMissingFunctionsNameThemselves(t *testing.T) {
+	const source = `export class Counter {}
+const calls = {
+	known: () => navigator.sendBeacon("/"),
+	method: () => "é".length + Atomics.waitAsync(),
+	computed: () => Iterator["zip"]([]),
+	construct: () => new Intl.v8BreakIterator(),
+}
+export default { fetch: (request) => calls[new URL(request.url).pathname.slice(1)]() }`
+	for _, config := range []string{"", "no_bundle = true\n"} {
+		dir := t.TempDir()
+		writeProject(t, dir, source)
+		writeConfig(t, dir, config+wranglerFile)
+		address, output := startDev(t, dir)
+		expectLine(t, output, "clicks runs")
+		for path, want := range map[string][2]string{
+			"known":     {"Error: navigator.sendBeacon is not available", "3 | known:"},
+			"method":    {"TypeError: Atomics.waitAsync is not a function", "4 | method:"},
+			"computed":  {`TypeError: Iterator["zip"] is not a function`, "5 | computed:"},
+			"construct": {"TypeError: Intl.v8BreakIterator is not a function", "6 | construct:"},
+		} {
+			if got := get(t, address+"/"+path); !strings.HasPrefix(got, want[0]) || !strings.Contains(got, want[1]) {
+				t.Errorf("with %q, the response is %q, want %q", config, got, want)
+			}
+		}
+	}
+}
+
 // Importing node:async_hooks must not change how async functions are compiled: libraries compare
 // constructors to decide whether a method is async.
 func TestAsyncHooksKeepFunctionTypes(t *testing.T) {

@@ -1,5 +1,5 @@
 // Service bindings, and the Worker's events other than a client's request.
-function entrypointFunctions({ WorkerEntrypoint }, { pipelined }) {
+function entrypointFunctions(host, { WorkerEntrypoint }, { pipelined }) {
 	const { Promise } = globalThis;
 	const { reject, prototype: { then } } = Promise;
 	const { apply } = Reflect;
@@ -42,9 +42,9 @@ function entrypointFunctions({ WorkerEntrypoint }, { pipelined }) {
 		return apply(method, worker, [args[0], env, ctx]);
 	}
 
-	function call(invoke, method, first, second) {
+	function call(invoke, method, args) {
 		try {
-			return invoke(method, first, second);
+			return invoke(method, args);
 		} catch (error) {
 			return reject.call(Promise, error);
 		}
@@ -59,13 +59,15 @@ function entrypointFunctions({ WorkerEntrypoint }, { pipelined }) {
 		}
 
 		fetch(input, init) {
-			return call(this.#invoke, undefined, input, init);
+			const invoke = this.#invoke;
+			return host.fetchThrough((request) => invoke(undefined, request), input, init);
 		}
 
 		static {
 			Object.setPrototypeOf(this.prototype, new Proxy({ __proto__: null }, {
 				__proto__: null,
 				get(_, name, service) {
+					if (name in objectPrototype) return objectPrototype[name];
 					// A binding must not look like a promise, and JSON.stringify(env) must not call it.
 					if (typeof name === "symbol" || name === "then" || name === "toJSON" || !(#invoke in service)) return undefined;
 					const method = (...args) => pipelined(call(service.#invoke, name, args));
@@ -85,6 +87,9 @@ function entrypointFunctions({ WorkerEntrypoint }, { pipelined }) {
 		// A run is never retried, so there is nothing to do.
 		noRetry() {}
 	}
+
+	tag(Fetcher);
+	tag(ScheduledController);
 
 	return {
 		service: (invoke) => new Fetcher(invoke),

@@ -62,7 +62,8 @@ func thrownWith(value engine.Value, causes int) *thrownError {
 	if !value.IsObject() {
 		return &thrownError{Message: value.Text()}
 	}
-	t := &thrownError{Name: textOf(value, "name"), Message: textOf(value, "message"), Stack: textOf(value, "stack")}
+	t := &thrownError{Stack: textOf(value, "stack")} // first, because reading the stack can complete the message
+	t.Name, t.Message = textOf(value, "name"), textOf(value, "message")
 	if t.Name == "" && t.Message == "" {
 		t.Message = "a non-Error object was thrown"
 	}
@@ -95,14 +96,6 @@ func thrownOf(err error) *thrownError {
 		return &thrownError{Name: e.Name, Message: e.Message}
 	}
 	return &thrownError{Name: "Error", Message: err.Error()}
-}
-
-// unavailable returns the exception for a Cloudflare API that Holdfast does not implement.
-func unavailable(what string) error {
-	return &engine.Error{
-		Name:    "Error",
-		Message: what + " is not available yet in this version of Holdfast: docs/reference/compatibility.md lists the supported APIs",
-	}
 }
 
 // Limits of the history of uncaught exceptions.

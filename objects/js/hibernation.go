@@ -1,7 +1,9 @@
 package js
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -27,16 +29,15 @@ func acceptWebSocket(o *object, args arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	slices.Sort(tags)
-	if tags = slices.Compact(tags); len(tags) > actor.MaxTags {
+	if len(tags) > actor.MaxTags {
 		return engine.Undefined(), &engine.Error{
 			Name: "Error", Message: fmt.Sprintf("a Hibernatable WebSocket cannot have more than %d tags", actor.MaxTags),
 		}
 	}
 	for _, tag := range tags {
-		if tag == "" || len(tag) > actor.MaxTagBytes {
+		if len(tag) > actor.MaxTagBytes {
 			return engine.Undefined(), &engine.Error{
-				Name: "Error", Message: fmt.Sprintf("%q is longer than the max tag length (%d characters), or empty.", tag, actor.MaxTagBytes),
+				Name: "Error", Message: fmt.Sprintf("%q is longer than the max tag length (%d characters).", tag, actor.MaxTagBytes),
 			}
 		}
 	}
@@ -65,35 +66,43 @@ func serverOf(behind web.Socket) (*socket, error) {
 	return nil, engine.TypeError("This is not the server's end of a WebSocketPair.")
 }
 
-// getWebSockets returns the hibernatable sockets, newest first.
+// getWebSockets returns the hibernatable sockets, including those that are closing. As in workerd, the
+// newest comes first without a tag, and last with one.
 func getWebSockets(o *object, args arguments) (engine.Value, error) {
-	tag := ""
-	if !args.at(0).IsUndefined() {
-		if tag = args.at(0).Text(); tag == "" {
-			return o.vm.js.Array(), nil
-		}
+	tag, tagged := "", !args.at(0).IsUndefined()
+	if tagged {
+		tag = args.at(0).Text()
 	}
-	var found []engine.Value
-	for _, s := range slices.Backward(o.sockets.connecting) {
-		if s.hibernates && (tag == "" || slices.Contains(s.tags, tag)) {
-			found = append(found, s.value.Dup())
-		}
-	}
-	all, err := o.state.Sockets(o.vm.turn.ctx, tag)
-	for _, live := range all {
-		var s *socket
-		if s, err = o.socketOf(o.vm.turn.ctx, live); err != nil {
-			break
-		}
-		if s.hibernates {
-			found = append(found, s.value.Dup())
-		}
-	}
+	open, err := o.state.Sockets(o.vm.turn.ctx, tag)
 	if err != nil {
-		free(found)
 		return engine.Undefined(), err
 	}
+	sockets := make([]*socket, len(open))
+	for i, live := range open {
+		if sockets[i], err = o.socketOf(o.vm.turn.ctx, live); err != nil {
+			return engine.Undefined(), err
+		}
+	}
+	slices.Reverse(sockets)
+	if len(o.sockets.closing) > 0 {
+		sockets = slices.AppendSeq(sockets, maps.Keys(o.sockets.closing))
+		slices.SortFunc(sockets, func(a, b *socket) int { return cmp.Compare(a.order(), b.order()) })
+	}
+	found := make([]engine.Value, 0, len(sockets))
+	for _, s := range append(sockets, o.sockets.connecting...) {
+		if s.hibernates && (!tagged || slices.Contains(s.tags, tag)) {
+			found = append(found, s.value.Dup())
+		}
+	}
+	if !tagged {
+		slices.Reverse(found)
+	}
 	return o.vm.js.Array(found...), nil
+}
+
+// order returns the position of a connected socket among those of its object.
+func (s *socket) order() uint64 {
+	return s.live.(*host.Socket).Order() //nolint:errcheck,forcetypeassert // the only implementation
 }
 
 func getTags(o *object, args arguments) (engine.Value, error) {

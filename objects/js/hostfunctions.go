@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -43,7 +44,7 @@ func (a arguments) at(i int) engine.Value {
 
 // hostFunctions returns the JavaScript object through which prelude.js calls Go.
 func (v *vm) hostFunctions() engine.Value {
-	functions := v.js.Object()
+	functions := v.web.Helpers()
 	for _, group := range []map[string]objectHostFunction{
 		storageFunctions(), sqlFunctions(), exclusiveFunctions(), gateFunctions(), socketFunctions(), targetObjectFunctions(),
 		durableCallFunctions(), channelFunctions(),
@@ -63,8 +64,11 @@ func (v *vm) hostFunctions() engine.Value {
 		}
 	}
 	others := map[string]func(args arguments) (engine.Value, error){
-		"missing": missing, "hold": v.waitUntil, "stub": v.newStub, "id": v.idOf, "file": v.fetchAsset, "writeFailed": v.writeFailed,
+		"hold": v.waitUntil, "stub": v.newStub, "id": v.idOf, "file": v.fetchAsset, "writeFailed": v.writeFailed,
 		"identity": v.currentIdentity, "fileAt": v.assetAt,
+		"flags": func(arguments) (engine.Value, error) {
+			return v.js.String(strings.Join(v.script.bundle.Flags, " ")), nil
+		},
 		"opaque": func(args arguments) (engine.Value, error) {
 			v.js.MarkOpaque(args.at(0), args.at(1).Text())
 			return engine.Undefined(), nil
@@ -90,10 +94,6 @@ func (v *vm) running(number engine.Value) (*object, error) {
 		return o, nil
 	}
 	return nil, &engine.Error{Name: "Error", Message: foreignIOMessage}
-}
-
-func missing(args arguments) (engine.Value, error) {
-	return engine.Undefined(), unavailable(args.at(0).Text())
 }
 
 // promised wraps the result of f in a fulfilled promise.
@@ -245,14 +245,14 @@ func (v *vm) fetchAsset(args arguments) (engine.Value, error) {
 	if v.turn == nil || v.turn.turnOwner == nil {
 		return engine.Undefined(), &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	r, err := v.fetchRequest(args.at(0), args.at(1))
+	r, err := v.fetchRequest(args.at(0))
 	if err != nil {
 		return engine.Undefined(), err
 	}
 	defer r.Body.Close()
 	w := responseBuffer{header: make(http.Header), status: http.StatusOK}
 	v.script.files.ServeHTTP(&w, r)
-	return v.web.NewResponse(&web.Response{Status: w.status, Header: w.header, Body: web.Body{Bytes: w.body.Bytes()}})
+	return v.web.NewResponse(&web.Response{Status: w.status, URL: r.URL.String(), Header: w.header, Body: web.Body{Bytes: w.body.Bytes()}})
 }
 
 // assetAt returns a Response with the static file at exactly the given path, or null.

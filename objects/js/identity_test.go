@@ -45,7 +45,7 @@ export class Thing extends DurableObject {
 	}
 	async webSocketClose() {
 		await null;
-		for (const socket of this.ctx.getWebSockets()) socket.send(this.who() + " left");
+		for (const socket of this.ctx.getWebSockets()) if (socket.readyState === WebSocket.OPEN) socket.send(this.who() + " left");
 	}
 }`
 

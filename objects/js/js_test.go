@@ -138,7 +138,7 @@ func TestStorageErrors(t *testing.T) {
 		`storage.list({start: "a", startAfter: "a"})`:   "TypeError: list() cannot be called with both",
 		`storage.setAlarm(0)`:                           "TypeError: setAlarm() cannot be called with an alarm time <= 0",
 		`storage.setAlarm(Date.now())`:                  "Error: Your Durable Object class must have an alarm() handler",
-		`storage.getCurrentBookmark()`:                  "Error: storage.getCurrentBookmark() is not available yet in this version of Holdfast",
+		`storage.getCurrentBookmark()`:                  "Error: storage.getCurrentBookmark is not available in Holdfast",
 		`fetch("http://example.com/")`:                  "outbound requests are disabled on this node",
 	} {
 		o := startObject(t, Config{}, classWithFetch(`const { storage } = this;
@@ -302,7 +302,7 @@ func TestStubs(t *testing.T) {
 				[response.status, response.headers.get("x-a"), await response.text()],
 				await stub.add(1, 2), await everywhere.CALLEE.get(stub.id).add(3, 4),
 				await stub.fails().catch(told), await stub.fetch("http://any/fails").catch(told),
-				await stub.nothing().catch(told), await stub.own().catch(told), await stub.toString().catch(told), await stub.alarm().catch(told),
+				await stub.nothing().catch(told), await stub.own().catch(told), stub.toString(), await stub.alarm().catch(told),
 				(await this.env.PLAIN.getByName("x").hello().catch(told))[0],
 			]);`)
 	o := startObject(t, Config{VMs: 3}, source, "Callee", "Plain")
@@ -310,7 +310,7 @@ func TestStubs(t *testing.T) {
 		`["RangeError","too much",true],["RangeError","too much",true],`+
 		`["TypeError","The RPC receiver does not implement the method \"nothing\".",true],`+
 		`["TypeError","The RPC receiver does not implement the method \"own\".",true],`+
-		`["TypeError","The RPC receiver does not implement the method \"toString\".",true],`+
+		`"[object DurableObject]",`+
 		`["TypeError","'alarm' is a reserved method and cannot be called over RPC.",true],"TypeError"]`)
 }
 

@@ -163,6 +163,7 @@ func (v *vm) provide(classes engine.Value) error {
 	for _, name := range []string{
 		"DurableObject", "WorkerEntrypoint", "WorkflowEntrypoint", "waitUntil", "exports",
 		"RpcTarget", "RpcStub", "RpcPromise", "RpcProperty", "ServiceStub",
+		"abortIsolate", "withEnv", "withEnvAndExports", "withExports",
 	} {
 		value, err := classes.Get(name)
 		if err != nil {

@@ -3,6 +3,13 @@
 //
 // Go identifies an object by a number that is kept in private fields, and checks it against the
 // object of the current turn.
+
+// tag gives a class the name and the string tag that it has in workerd. Libraries recognize bindings by them.
+function tag(Class, name = Class.name) {
+	Object.defineProperty(Class, "name", { value: name });
+	Object.defineProperty(Class.prototype, Symbol.toStringTag, { value: name, configurable: true });
+}
+
 export default function (host) {
 	const { resolve, reject } = Promise;
 	const then = Promise.prototype.then;
@@ -44,11 +51,6 @@ export default function (host) {
 		return map;
 	}
 
-	function keyOf(key, method) {
-		if (key === undefined || key === null) throw new TypeError(`${method}() called with ${key} key.`);
-		return String(key);
-	}
-
 	function listArguments(options) {
 		const { start, startAfter, end, prefix, reverse, limit } = options ?? {};
 		if (start !== undefined && startAfter !== undefined) {
@@ -63,10 +65,10 @@ export default function (host) {
 
 	function put(object, key, value) {
 		if (value === undefined) throw new TypeError("put() called with undefined value.");
-		host.put(object, keyOf(key, "put"), value);
+		host.put(object, `${key}`, value);
 	}
 
-	const remove = (object, key) => host.deleteMany(object, [keyOf(key, "delete")]) === 1;
+	const remove = (object, key) => host.deleteMany(object, [`${key}`]) === 1;
 
 	// The methods shared by storage and transactions. use returns the object's number, or throws if
 	// the transaction has ended.
@@ -82,7 +84,7 @@ export default function (host) {
 			try {
 				const object = this.#use("get()");
 				if (typeof key === "string") return host.promiseGet(object, key);
-				return isArray(key) ? resolve.call(Promise, toMap(host.getMany(object, key.map(String)))) : host.promiseGet(object, keyOf(key, "get"));
+				return isArray(key) ? resolve.call(Promise, toMap(host.getMany(object, key.map(String)))) : host.promiseGet(object, `${key}`);
 			} catch (error) {
 				return reject.call(Promise, error);
 			}
@@ -96,7 +98,7 @@ export default function (host) {
 			}
 			return write(() => {
 				const object = this.#use("put()");
-				if (typeof key !== "object" || key === null) return put(object, key, value);
+				if (typeof key !== "object" || key === null || isArray(key)) return put(object, key, value);
 				if (value !== undefined && typeof value !== "object") {
 					throw new TypeError("put() may only be called with a single key-value pair and optional options as put(key, value, options) " +
 						"or with multiple key-value pairs and optional options as put(entries, options)");
@@ -216,7 +218,7 @@ export default function (host) {
 		}
 
 		get(key) {
-			return host.get(this.#object, keyOf(key, "get"));
+			return host.get(this.#object, `${key}`);
 		}
 
 		put(key, value) {
@@ -277,6 +279,14 @@ export default function (host) {
 
 		raw() {
 			return iterator(() => this.#take(true));
+		}
+
+		close() {
+			this.#next = this.#rows.length;
+		}
+
+		[Symbol.dispose]() {
+			this.close();
 		}
 
 		[Symbol.iterator]() {
@@ -363,30 +373,23 @@ export default function (host) {
 		get kv() {
 			return (this.#kv ??= new SyncKvStorage(this.#object));
 		}
-
-		getCurrentBookmark() {
-			return settle(() => host.missing("storage.getCurrentBookmark()"));
-		}
-
-		getBookmarkForTime() {
-			return settle(() => host.missing("storage.getBookmarkForTime()"));
-		}
-
-		onNextSessionRestoreBookmark() {
-			return settle(() => host.missing("storage.onNextSessionRestoreBookmark()"));
-		}
 	}
+	const bookmarks = host.defineUnavailable({}, "storage", "getCurrentBookmark", "getBookmarkForTime", "onNextSessionRestoreBookmark");
+	for (const [name, fail] of Object.entries(bookmarks)) DurableObjectStorage.prototype[name] = Object.assign(() => settle(fail), fail);
+	for (const type of [DurableObjectStorage, DurableObjectTransaction, SqlStorage, SyncKvStorage]) tag(type);
+	tag(SqlStorageCursor, "Cursor");
 
 	const rpc = targetClasses(host);
 	const stubs = stubClasses(host, rpc);
 	const state = stateClasses(host, { settle, section, exclusively, listArguments, DurableObjectStorage }, stubs, rpc);
-	for (const type of [
-		stubs.DurableObjectId, stubs.DurableObjectNamespace, stubs.DurableObjectStub, state.DurableObjectState, DurableObjectStorage,
-		DurableObjectTransaction,
-	]) {
-		Object.defineProperty(globalThis, type.name, { value: type, writable: true, configurable: true });
-		host.opaque(type.prototype, type.name);
+	const { DurableObjectId, DurableObjectNamespace, DurableObjectStub } = stubs, { DurableObjectState } = state;
+	const types = { DurableObjectId, DurableObjectNamespace, DurableObjectStub, DurableObjectState, DurableObjectStorage, DurableObjectTransaction };
+	for (const [name, type] of Object.entries(types)) {
+		Object.defineProperty(globalThis, name, { value: type, writable: true, configurable: true });
+		host.opaque(type.prototype, name);
 	}
+	const compatibilityFlags = Object.freeze(Object.fromEntries(host.flags().split(" ").filter(Boolean).map((flag) => [flag, true])));
+	Object.defineProperty(globalThis, "Cloudflare", { value: { compatibilityFlags }, writable: true, configurable: true });
 	let stores; // defined on first use, so that a script without stores does not pay for them
-	return { ...rpc, ...stubs, ...state, ...entrypointFunctions(state, rpc), store: (kind, call) => new (stores ??= storeClasses())[kind](call) };
+	return { ...rpc, ...stubs, ...state, ...entrypointFunctions(host, state, rpc), store: (kind, call) => new (stores ??= storeClasses())[kind](call) };
 }

@@ -58,7 +58,7 @@ func TestResponsesOfObjectsStream(t *testing.T) {
 		const first = new TextDecoder().decode((await reader.read()).value), before = await stub.canceled();
 		await reader.cancel();
 		await scheduler.wait(1);
-		return [first, before, await stub.canceled()]`, `["https://a/b",false,true]`)
+		return [first, before, await stub.canceled()]`, `["https://a/bhost,a",false,true]`)
 }
 
 func TestASignalAbortsACall(t *testing.T) {

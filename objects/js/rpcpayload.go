@@ -165,7 +165,10 @@ func (v *vm) packAs(value engine.Value, role payloadRole) (packed packedPayload,
 		var stream io.ReadCloser
 		if stream, err = p.webObjects[i].encode(v.web, objects[i]); stream != nil && packed.stream != nil {
 			_ = stream.Close()
-			err = unavailable("More than one stream in the arguments or the result of a call")
+			err = &engine.Error{
+				Name:    "Error",
+				Message: "More than one stream in the arguments or the result of a call is not available in Holdfast. See docs/reference/compatibility.md.",
+			}
 		}
 		packed.stream = cmp.Or(packed.stream, stream)
 	}

@@ -99,7 +99,9 @@ func (o *object) endStream(err error) {
 // incoming converts a request for the web API.
 func incoming(caller context.Context, r *http.Request, scheme string, body web.Body) *web.Request {
 	host := cmp.Or(r.Host, "unknown.invalid") // with an empty host, the first path segment would be parsed as the host
-	return &web.Request{Method: r.Method, URL: scheme + "://" + host + r.URL.RequestURI(), Header: r.Header, Body: body, Context: caller}
+	return &web.Request{
+		Method: r.Method, URL: scheme + "://" + host + r.URL.RequestURI(), Host: r.Host, Header: r.Header, Body: body, Context: caller,
+	}
 }
 
 // writeResponse writes the script's response to w. It fails only if a streamed body fails.

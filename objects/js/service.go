@@ -68,7 +68,7 @@ func (v *vm) callService(binding *bundle.Service, args arguments) (engine.Value,
 	var r *http.Request
 	var targets engine.Value
 	if args.at(0).IsUndefined() {
-		r, err = v.fetchRequest(args.at(1), args.at(2))
+		r, err = v.fetchRequest(args.at(1))
 	} else {
 		call.method = args.at(0).Text()
 		r, targets, err = v.rpcRequest(call.method, args.at(1), asArguments)
@@ -225,7 +225,9 @@ func (c *serviceCall) serveFetch(caller context.Context, callee *workerRequest, 
 	}
 	var response *web.Response
 	err := callee.handle(caller.Done(), fetchMethod, func(about engine.Value, settled handlerDoneFunc) error {
-		request, err := v.web.NewRequest(&web.Request{Method: r.Method, URL: r.URL.String(), Header: r.Header, Body: body, Context: caller})
+		request, err := v.web.NewRequest(&web.Request{
+			Method: r.Method, URL: r.URL.String(), Host: r.Host, Header: r.Header, Body: body, Context: caller,
+		})
 		if err != nil {
 			return err
 		}

@@ -45,6 +45,7 @@ type socket struct {
 	dropped    bool // the upgrade will never complete
 	attachment []byte
 	closed     bool // the script has called close(), or the close event was delivered
+	peerClosed bool // the event that reports the end of the connection has begun
 	round      int  // see sendCoalescer.round
 
 	subscriptions []record.Subscription // until the upgrade; replaced, never changed in place
@@ -154,6 +155,7 @@ func (s *socket) output(ctx context.Context, out socketOutput) error {
 		err = s.live.Send(ctx, out.message)
 	default:
 		if err = s.live.Close(ctx, out.close.Code, out.close.Reason); err == nil {
+			s.owner.sockets.markClosing(s)
 			err = s.owner.queueCloseEvent(ctx, s.live, out.close.Code, out.close.Reason)
 		}
 	}
@@ -175,9 +177,9 @@ func (s *socket) drop() {
 // ReadyState implements web.Socket.
 func (s *socket) ReadyState() int {
 	switch {
-	case s.dropped, s.closed && s.owner == nil:
+	case s.dropped, s.closed && (s.owner == nil || s.peerClosed):
 		return stateClosed
-	case s.closed:
+	case s.closed, s.peerClosed:
 		return stateClosing
 	}
 	return stateOpen
@@ -231,6 +233,7 @@ func (s *socket) Attachment() (engine.Value, error) { return s.vm.decodeAttachme
 type socketTable struct {
 	connected  map[actor.SocketID]*socket
 	connecting []*socket                    // accepted, but the upgrade is not complete
+	closing    map[*socket]struct{}         // no longer listed by the host, but their close event has not finished
 	fetching   atomic.Int32                 // the number of running requests that could still complete an upgrade
 	toObjects  map[*stubSocket]engine.Value // accepted sockets to other objects
 }
@@ -240,6 +243,13 @@ func (t *socketTable) add(s *socket) {
 		t.connected = make(map[actor.SocketID]*socket)
 	}
 	t.connected[s.live.ID()] = s
+}
+
+func (t *socketTable) markClosing(s *socket) {
+	if t.closing == nil {
+		t.closing = make(map[*socket]struct{})
+	}
+	t.closing[s] = struct{}{}
 }
 
 func (t *socketTable) stopConnecting(s *socket) {

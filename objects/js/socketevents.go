@@ -82,7 +82,11 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 	})
 }
 
-const messageMethod = "webSocketMessage"
+const (
+	messageMethod = "webSocketMessage"
+	closeMethod   = "webSocketClose"
+	errorMethod   = "webSocketError" // a close event follows
+)
 
 // SocketMessage implements actor.SocketMessageHandler.
 func (o *object) SocketMessage(ctx context.Context, live actor.Socket, message actor.Message) error {
@@ -116,13 +120,14 @@ func (o *object) SocketClose(ctx context.Context, live actor.Socket, info actor.
 		delete(o.sockets.connected, live.ID())
 		return forwardClose(ctx, upstream.Close, info.Code, info.Reason)
 	}
-	err := o.socketEvent(ctx, live, "webSocketClose", func() []engine.Value {
+	err := o.socketEvent(ctx, live, closeMethod, func() []engine.Value {
 		return []engine.Value{engine.Number(float64(info.Code)), o.vm.js.String(info.Reason), engine.Bool(info.Clean)}
 	}, func(value engine.Value) error {
 		return o.vm.web.DispatchClose(value, info.Code, info.Reason, info.Clean)
 	})
 	if s := o.sockets.connected[live.ID()]; s != nil {
-		s.closed = true
+		s.closed, s.peerClosed = true, true
+		delete(o.sockets.closing, s)
 		delete(o.sockets.connected, live.ID())
 		o.vm.deferCleanup(s.value.Free)
 	}
@@ -144,7 +149,7 @@ func (o *object) SocketError(ctx context.Context, live actor.Socket, cause error
 	if o.sockets.upstream(live) != nil {
 		return nil // a close event follows, and SocketClose forwards it
 	}
-	return o.socketEvent(ctx, live, "webSocketError", func() []engine.Value {
+	return o.socketEvent(ctx, live, errorMethod, func() []engine.Value {
 		return []engine.Value{o.vm.js.Error("Error", cause.Error())}
 	}, func(value engine.Value) error { return o.vm.web.DispatchError(value, cause.Error()) })
 }
@@ -169,6 +174,10 @@ func (o *object) deliverToMethod(ctx context.Context, live actor.Socket, method 
 		s, err := o.socketOf(ctx, live)
 		if err != nil {
 			return nil, err
+		}
+		if method == closeMethod || method == errorMethod {
+			s.peerClosed = true
+			o.sockets.markClosing(s)
 		}
 		return append([]engine.Value{s.value.Dup()}, args()...), nil
 	})

@@ -14,12 +14,12 @@ import (
 
 // stackMapper applies a bundle's source map to stack traces.
 type stackMapper struct {
-	main string
-	read func() *sourcemap.Consumer // returns nil if the bundle's source map is missing or invalid
+	bundle *bundle.Bundle
+	read   func() *sourcemap.Consumer // returns nil if the bundle's source map is missing or invalid
 }
 
 func newStackMapper(b *bundle.Bundle) *stackMapper {
-	return &stackMapper{main: b.Main, read: sync.OnceValue(func() *sourcemap.Consumer {
+	return &stackMapper{bundle: b, read: sync.OnceValue(func() *sourcemap.Consumer {
 		if len(b.SourceMap) == 0 {
 			return nil
 		}
@@ -29,6 +29,16 @@ func newStackMapper(b *bundle.Bundle) *stackMapper {
 		}
 		return consumer
 	})}
+}
+
+// source returns the code of a module, or nil.
+func (s *stackMapper) source(module string) []byte {
+	for _, m := range s.bundle.Modules {
+		if m.Name == module {
+			return m.Body
+		}
+	}
+	return nil
 }
 
 // framePosition matches name:line:column in a stack frame.
@@ -61,14 +71,17 @@ func (s *stackMapper) describe(err error) string {
 	return text.String()
 }
 
-// locate maps a stack frame to its source. If there is no mapping it returns the frame unchanged
-// and an empty source.
+// locate maps a stack frame to its source. Without a source map, the module itself is the source. If
+// the frame has no source, locate returns it unchanged and an empty source.
 func (s *stackMapper) locate(frame string) (mapped, source string, line int) {
 	parts := framePosition.FindStringSubmatch(frame)
-	if parts == nil || parts[1] != s.main || s.read() == nil {
+	if parts == nil {
 		return frame, "", 0
 	}
 	line, _ = strconv.Atoi(parts[2])
+	if parts[1] != s.bundle.Main || s.read() == nil {
+		return frame, parts[1], line
+	}
 	column, _ := strconv.Atoi(parts[3])
 	source, _, line, column, ok := s.read().Source(line, column-1)
 	if !ok {
@@ -77,10 +90,16 @@ func (s *stackMapper) locate(frame string) (mapped, source string, line int) {
 	return strings.Replace(frame, parts[0], fmt.Sprintf("%s:%d:%d", source, line, column+1), 1), source, line
 }
 
-// quote formats a source line, or returns "" if the source map lacks it.
+// quote formats a source line, or returns "" if the bundle lacks it.
 func (s *stackMapper) quote(source string, number int) string {
+	var content string
+	if mapping := s.read(); mapping != nil {
+		content = mapping.SourceContent(source)
+	} else {
+		content = string(s.source(source))
+	}
 	at := 0
-	for line := range strings.Lines(s.read().SourceContent(source)) {
+	for line := range strings.Lines(content) {
 		if at++; at == number {
 			return fmt.Sprintf("\n      %d | %s", number, truncate(strings.TrimSpace(line), maxLineBytes))
 		}

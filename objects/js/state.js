@@ -1,6 +1,6 @@
 // The ctx objects, the base classes for programs, and the entry points that Go calls.
 function stateClasses(host, { settle, section, exclusively, listArguments, DurableObjectStorage }, { DurableObjectId, handleOf }, { withArguments }) {
-	const { Promise, WebSocketRequestResponsePair } = globalThis;
+	const { Promise, Set, WebSocketRequestResponsePair } = globalThis;
 	const { resolve } = Promise;
 	const { isArray } = Array;
 	const { isView } = ArrayBuffer;
@@ -134,7 +134,7 @@ function stateClasses(host, { settle, section, exclusively, listArguments, Durab
 
 		acceptWebSocket(socket, tags) {
 			if (tags !== undefined && !isArray(tags)) throw new TypeError("acceptWebSocket() requires an array of tags.");
-			host.acceptWebSocket(this.#object, socket, (tags ?? []).map(String));
+			host.acceptWebSocket(this.#object, socket, [...new Set((tags ?? []).map(String))]);
 		}
 
 		getWebSockets(tag) {
@@ -203,7 +203,7 @@ function stateClasses(host, { settle, section, exclusively, listArguments, Durab
 	// The assets binding.
 	class Fetcher {
 		fetch(input, init) {
-			return settle(() => host.file(input, init));
+			return host.fetchThrough(host.file, input, init);
 		}
 
 		// Cloudflare does not document this method, but programs use it to read templates.
@@ -310,7 +310,12 @@ function stateClasses(host, { settle, section, exclusively, listArguments, Durab
 		return member;
 	}
 
+	for (const type of [DurableObjectState, ExecutionContext, Fetcher]) tag(type);
+	host.defineUnavailable(ExecutionContext.prototype, "ctx", "abort", "mapVirtualHost");
+	host.defineUnavailable(Fetcher.prototype, "Fetcher", "connect");
+
 	return {
+		...host.defineUnavailable({}, "cloudflare:workers", "abortIsolate", "withEnv", "withEnvAndExports", "withExports"),
 		DurableObject, DurableObjectState, WorkerEntrypoint,
 		WorkflowEntrypoint,
 		waitUntil: (promise) => keep(undefined, promise),

@@ -20,8 +20,15 @@ func storageFunctions() map[string]objectHostFunction {
 	}
 }
 
+// isEmptyKey reports whether key is "". Storage rejects that key, but a script may look it up as on Cloudflare.
+func isEmptyKey(key string) bool { return key == "" }
+
 func get(o *object, args arguments) (engine.Value, error) {
-	value, ok, err := o.state.Storage().GetEncoded(o.vm.turn.ctx, actor.EncodingStructured, args.at(0).Text())
+	key := args.at(0).Text()
+	if isEmptyKey(key) {
+		return engine.Undefined(), nil
+	}
+	value, ok, err := o.state.Storage().GetEncoded(o.vm.turn.ctx, actor.EncodingStructured, key)
 	if err != nil || !ok {
 		return engine.Undefined(), err
 	}
@@ -36,7 +43,7 @@ func getMany(o *object, args arguments) (engine.Value, error) {
 	slices.Sort(keys)
 	var entries []actor.Entry
 	size := 0
-	for _, key := range slices.Compact(keys) {
+	for _, key := range slices.DeleteFunc(slices.Compact(keys), isEmptyKey) {
 		value, ok, err := o.state.Storage().GetEncoded(o.vm.turn.ctx, actor.EncodingStructured, key)
 		if err != nil {
 			return engine.Undefined(), err
@@ -108,7 +115,7 @@ func deleteMany(o *object, args arguments) (engine.Value, error) {
 	}
 	existed := 0
 	err = o.state.Storage().Transaction(o.vm.turn.ctx, func(ctx context.Context, tx actor.Transaction) error {
-		for chunk := range slices.Chunk(keys, actor.MaxKeysPerCall) {
+		for chunk := range slices.Chunk(slices.DeleteFunc(keys, isEmptyKey), actor.MaxKeysPerCall) {
 			n, err := tx.DeleteMany(ctx, chunk)
 			if existed += n; err != nil {
 				return err

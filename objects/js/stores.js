@@ -218,5 +218,7 @@ function storeClasses() {
 		}
 	}
 
+	tag(KvNamespace);
+
 	return { kv: KvNamespace, d1: D1Database };
 }

@@ -59,8 +59,8 @@ func (v *vm) newStub(args arguments) (engine.Value, error) {
 }
 
 // invoke starts a call and returns a promise. For an RPC, it takes the method name and an array of
-// arguments. For a fetch, it takes undefined followed by the arguments of fetch. For a call to a
-// target, it takes a number instead of the name; see targetMethod.
+// arguments. For a fetch, it takes undefined, a Request and the number of redirects that led to it. For
+// a call to a target, it takes a number instead of the name; see targetMethod.
 func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error) {
 	v, args := s.vm, arguments(list)
 	if v.turn == nil || v.turn.turnOwner != s.owner {
@@ -78,7 +78,7 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 		name = targetMethod(args.at(0).Int())
 		r, targets, err = v.rpcRequest(name, args.at(1), asObjectArguments)
 	case args.at(0).IsUndefined():
-		r, err = v.fetchRequest(args.at(1), args.at(2))
+		r, err = v.fetchRequest(args.at(1))
 	case s.native:
 		r, err = v.typedRequest(name, args.at(1))
 		read = v.typedResult
@@ -92,7 +92,11 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	}
 	v.script.runtime.serviceCounters.send(v.turn.scope.chain, r)
 	if s.key != "" && args.at(0).Type() != engine.TypeNumber {
-		r = r.WithContext(actor.WithIdempotencyKey(r.Context(), s.key))
+		key := s.key
+		if args.at(0).IsUndefined() && args.at(2).Int() > 0 { // the request that follows a redirect is another call
+			key += "#" + args.at(2).Text()
+		}
+		r = r.WithContext(actor.WithIdempotencyKey(r.Context(), key))
 	}
 	return s.startWithTargets(r, read, targets)
 }
@@ -181,10 +185,9 @@ func (v *vm) callError(err error) engine.Value {
 	return value
 }
 
-// fetchRequest builds a request from the arguments of fetch. Aborting the AbortSignal cancels the
-// request's context.
-func (v *vm) fetchRequest(input, init engine.Value) (*http.Request, error) {
-	outgoing, err := v.web.ReadRequest(input, init)
+// fetchRequest converts a Request. Aborting its AbortSignal cancels the result's context.
+func (v *vm) fetchRequest(request engine.Value) (*http.Request, error) {
+	outgoing, err := v.web.ReadRequest(request, engine.Undefined())
 	if err != nil {
 		return nil, err
 	}
@@ -332,6 +335,7 @@ const (
 
 // callResult is the result of an object call.
 type callResult struct {
+	request  *http.Request
 	response *http.Response
 	body     web.Body
 	payload  *rpcPayload // set instead of body for RPC
@@ -343,7 +347,7 @@ type callResult struct {
 // readCallResult reads the part of a response that is not streamed to JavaScript. Any streamed part
 // is closed when the given context is canceled.
 func readCallResult(lifetime context.Context, r *http.Request, response *http.Response, err error) callResult {
-	a := callResult{response: response, err: err}
+	a := callResult{request: r, response: response, err: err}
 	if err != nil {
 		return a
 	}
@@ -353,6 +357,8 @@ func readCallResult(lifetime context.Context, r *http.Request, response *http.Re
 			a.payload.stream = closeWithContext(lifetime, response.Body)
 			return a
 		}
+	case r.Method == http.MethodHead && kind == "":
+		_, _ = response.Body.Read(make([]byte, 1)) // Close must not cancel the handler before it has responded
 	case slices.Contains([]int{http.StatusSwitchingProtocols, http.StatusNoContent, http.StatusResetContent, http.StatusNotModified},
 		response.StatusCode):
 		_, _ = response.Body.Read(make([]byte, 1)) // wait for the end of the call, which Close would cancel
@@ -406,7 +412,9 @@ func (v *vm) result(a callResult) (engine.Value, error) {
 		}
 		return engine.Undefined(), thrown
 	}
-	response := &web.Response{Status: a.response.StatusCode, Header: header, Body: a.body, Encoded: header["Content-Encoding"] != nil}
+	response := &web.Response{
+		Status: a.response.StatusCode, URL: a.request.URL.String(), Header: header, Body: a.body, Encoded: header["Content-Encoding"] != nil,
+	}
 	if response.Status == http.StatusSwitchingProtocols && a.socket != nil {
 		var err error
 		if response.Socket, err = v.web.NewSocket(a.socket); err != nil {

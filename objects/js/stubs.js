@@ -3,6 +3,7 @@
 function stubClasses(host, { pipelined }) {
 	const { Promise } = globalThis;
 	const { reject, prototype: { then } } = Promise;
+	const objectPrototype = Object.prototype;
 
 	let stubOf, handleOf;
 
@@ -15,6 +16,8 @@ function stubClasses(host, { pipelined }) {
 			this.#class = classNumber;
 			this.#name = name;
 			this.#hex = hex;
+			this.name = name;
+			this.jurisdiction = undefined;
 		}
 
 		static {
@@ -23,10 +26,6 @@ function stubClasses(host, { pipelined }) {
 				if (id.#class !== classNumber) throw new TypeError("get called with an object ID that is for a different Durable Object namespace.");
 				return host.stub(classNumber, id.#name, id.#hex, key);
 			};
-		}
-
-		get name() {
-			return this.#name;
 		}
 
 		toString() {
@@ -39,9 +38,9 @@ function stubClasses(host, { pipelined }) {
 		}
 	}
 
-	function call(invoke, method, first, second) {
+	function call(invoke, method, args) {
 		try {
-			return invoke(method, first, second);
+			return invoke(method, args);
 		} catch (error) {
 			return reject.call(Promise, error);
 		}
@@ -64,7 +63,8 @@ function stubClasses(host, { pipelined }) {
 		}
 
 		fetch(input, init) {
-			return call(this.#invoke, undefined, input, init);
+			const invoke = this.#invoke;
+			return host.fetchThrough((request, hop) => invoke(undefined, request, hop), input, init);
 		}
 
 		static {
@@ -76,8 +76,9 @@ function stubClasses(host, { pipelined }) {
 			Object.setPrototypeOf(this.prototype, new Proxy({ __proto__: null }, {
 				__proto__: null,
 				get(_, name, stub) {
-					// A stub must not look like a promise.
-					if (typeof name === "symbol" || name === "then" || !(#invoke in stub)) return undefined;
+					if (name in objectPrototype) return objectPrototype[name];
+					// A stub must not look like a promise, and JSON.stringify must not call it.
+					if (typeof name === "symbol" || name === "then" || name === "toJSON" || !(#invoke in stub)) return undefined;
 					const method = (...args) => pipelined(call(stub.#invoke, name, args));
 					// Awaiting a member without calling it reads a property.
 					method.then = (done, failed) => then.call(call(stub.#invoke, name), done, failed);
@@ -134,6 +135,10 @@ function stubClasses(host, { pipelined }) {
 			return value instanceof DurableObjectStub;
 		}
 	}
+
+	tag(DurableObjectId);
+	tag(DurableObjectNamespace);
+	tag(DurableObjectStub, "DurableObject");
 
 	return {
 		DurableObjectId, DurableObjectNamespace, DurableObjectStub, ServiceStub, handleOf,

@@ -231,7 +231,7 @@ func (s *Script) newVM(slot *atomic.Pointer[vm]) (*vm, error) {
 	var err error
 	v.js, err = engine.New(engine.Config{
 		MemoryLimit: s.runtime.cfg.MemoryBytes, Scheduler: s.runtime.scheduler,
-		Interrupt: v.interrupt, Import: s.find, Unhandled: v.unhandled, Schedule: v.schedule,
+		Interrupt: v.interrupt, Import: s.find, Source: s.stacks.source, Unhandled: v.unhandled, Schedule: v.schedule,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("js: create a VM for %s: %w", s.bundle.Script, err)

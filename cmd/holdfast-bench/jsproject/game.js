@@ -3,6 +3,7 @@ import { DurableObject } from "cloudflare:workers";
 
 const fieldSize = 1000;
 const clamp = (n) => Math.max(-1, Math.min(n | 0, 1));
+const isOpen = (socket) => socket.readyState === WebSocket.OPEN;
 
 export class JSRoom extends DurableObject {
   constructor(ctx, env) {
@@ -12,7 +13,7 @@ export class JSRoom extends DurableObject {
   }
 
   updateTicker() {
-    this.sockets = this.ctx.getWebSockets();
+    this.sockets = this.ctx.getWebSockets().filter(isOpen);
     if (this.sockets.length > 0) {
       this.ticker ??= setInterval(() => this.tick(), 50);
     } else {
@@ -65,7 +66,7 @@ export class JSRoom extends DurableObject {
 
   webSocketClose(socket) {
     const [name] = this.ctx.getTags(socket);
-    if (this.ctx.getWebSockets(name).length === 0) delete this.world.players[name];
+    if (!this.ctx.getWebSockets(name).some(isOpen)) delete this.world.players[name];
     this.save();
     this.updateTicker();
   }

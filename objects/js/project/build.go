@@ -67,7 +67,7 @@ func (p *Project) Build(ctx context.Context) (*BuildResult, error) {
 }
 
 // addModules adds the project's code to the bundle. Even with no_bundle, sources that import
-// built-in modules are bundled, because the runtime does not have these modules.
+// built-in modules or use the globals of Node.js are bundled, because the runtime has neither.
 func (p *Project) addModules(built *BuildResult) error {
 	b := built.Bundle
 	if !p.settings.NoBundle {
@@ -76,7 +76,7 @@ func (p *Project) addModules(built *BuildResult) error {
 	if err := p.collectModules(built); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(b.Modules, importsBuiltin) {
+	if slices.ContainsFunc(b.Modules, importsBuiltin) || b.HasFlag("nodejs_compat") && slices.ContainsFunc(b.Modules, usesNodeGlobal) {
 		b.Modules = nil
 		return p.bundle(built)
 	}
@@ -126,6 +126,14 @@ func (p *Project) bundle(built *BuildResult) error {
 		options.Inject = []string{ownPrefix + "globals"}
 	}
 	result := api.Build(options)
+	for _, file := range result.OutputFiles {
+		if filepath.Base(file.Path) == mainModule {
+			imports.builtins = requestedBuiltins(file.Contents)
+		}
+	}
+	if len(imports.builtins) > 0 {
+		result = api.Build(options)
+	}
 	if err := buildError(result.Errors); err != nil {
 		return err
 	}
@@ -278,7 +286,7 @@ func (p *Project) WatchDirs() (dirs []string) {
 func unsupportedAPIs() []string {
 	return []string{
 		"new HTMLRewriter", "new EventSource", "WebAssembly.", "ctx.facets", "ctx.container", "getCurrentBookmark(",
-		"getBookmarkForTime(", "onNextSessionRestoreBookmark(",
+		"getBookmarkForTime(", "onNextSessionRestoreBookmark(", "RegExp.$1",
 	}
 }
 

@@ -66,7 +66,8 @@ const unsupportedNamespace = "missing"
 
 // importResolver is the esbuild plugin for built-in modules and for text and data files.
 type importResolver struct {
-	project *Project
+	project  *Project
+	builtins []string // the modules that process.getBuiltinModule can return
 
 	mu       sync.Mutex // esbuild resolves imports concurrently
 	built    *BuildResult
@@ -143,6 +144,11 @@ func importsBuiltin(m bundle.Module) bool {
 		return slices.Contains(nodeModules(), strings.TrimPrefix(name, "node:")) || isWebAssembly(name) ||
 			strings.HasPrefix(name, "cloudflare:") && name != "cloudflare:workers"
 	})
+}
+
+// usesNodeGlobal reports whether a module appears to use a global of the flag nodejs_compat.
+func usesNodeGlobal(m bundle.Module) bool {
+	return m.Kind == bundle.ModuleJS && regexp.MustCompile(`\b(process|Buffer|global)\??\.\w`).Match(m.Body)
 }
 
 // resolveFile adds an imported text or data file to the bundle as a separate module.

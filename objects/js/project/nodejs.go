@@ -1,6 +1,7 @@
 package project
 
 import (
+	"bytes"
 	"embed"
 	"fmt"
 	"os"
@@ -28,6 +29,9 @@ const (
 	polyfillPrefix = "holdfast:polyfill/" // a module's polyfill as CommonJS, or a placeholder if it is not installed
 	packagePrefix  = "holdfast:package/"  // the file of the polyfill's package
 )
+
+// builtinsModule is the generated module that implements process.getBuiltinModule.
+const builtinsModule = "holdfast:builtins"
 
 // generatedNamespace is the esbuild namespace of the paths with ownPrefix and polyfillPrefix.
 const generatedNamespace = "node"
@@ -81,7 +85,7 @@ func installAdvice(name string) string {
 const unenvPackage = "unenv@2.0.0-rc.24"
 
 func (i *importResolver) setupNode(build api.PluginBuild) {
-	filter := api.OnResolveOptions{Filter: `^node:|^[a-z0-9_]+(/[a-z0-9]*)?$|^holdfast:[a-z]+/`}
+	filter := api.OnResolveOptions{Filter: `^node:|^[a-z0-9_]+(/[a-z0-9]*)?$|^holdfast:([a-z]+/|builtins$)`}
 	build.OnResolve(filter, func(args api.OnResolveArgs) (api.OnResolveResult, error) { return i.resolveNode(build, args), nil })
 	build.OnLoad(api.OnLoadOptions{Filter: `.*`, Namespace: generatedNamespace}, func(args api.OnLoadArgs) (api.OnLoadResult, error) {
 		source, err := i.nodeSource(build, args.Path)
@@ -92,7 +96,7 @@ func (i *importResolver) setupNode(build api.PluginBuild) {
 // resolveNode resolves Node.js modules and the paths that connect them. Without nodejs_compat, an
 // installed package takes precedence over the module if the import has no "node:" prefix.
 func (i *importResolver) resolveNode(build api.PluginBuild, args api.OnResolveArgs) api.OnResolveResult {
-	if strings.HasPrefix(args.Path, ownPrefix) {
+	if strings.HasPrefix(args.Path, ownPrefix) || args.Path == builtinsModule {
 		return api.OnResolveResult{Path: args.Path, Namespace: generatedNamespace}
 	}
 	if name, ok := strings.CutPrefix(args.Path, polyfillPrefix); ok {
@@ -167,6 +171,9 @@ func (i *importResolver) findPolyfill(build api.PluginBuild, name string) string
 
 // nodeSource returns the source of a module in generatedNamespace.
 func (i *importResolver) nodeSource(build api.PluginBuild, path string) (string, error) {
+	if path == builtinsModule {
+		return builtinsSource(i.builtins), nil
+	}
 	if name, ok := strings.CutPrefix(path, polyfillPrefix); ok {
 		return fmt.Sprintf("const polyfill = require(%q);\nmodule.exports = polyfill.default ?? polyfill;", packagePrefix+name), nil
 	}
@@ -182,6 +189,31 @@ func (i *importResolver) nodeSource(build api.PluginBuild, path string) (string,
 	defer i.mu.Unlock()
 	i.noBuffer = true
 	return string(source), err
+}
+
+// requestedBuiltins returns the Node.js modules that bundled code seems to load with
+// process.getBuiltinModule, or with a copy of that function. It omits process, which is always there.
+func requestedBuiltins(code []byte) []string {
+	return slices.DeleteFunc(nodeModules(), func(name string) bool {
+		return name == "process" || !slices.ContainsFunc([]string{`("node:`, `getBuiltinModule("`, `getBuiltinModule?.("`}, func(call string) bool {
+			return bytes.Contains(code, []byte(call+name+`")`))
+		})
+	})
+}
+
+// builtinsSource returns the source of builtinsModule. Only the given modules are bundled, so that other
+// projects do not pay for all of them.
+func builtinsSource(bundled []string) string {
+	var source strings.Builder
+	source.WriteString(unavailableSource + `module.exports = (id) => { const name = id.replace(/^node:/, ""); switch (name) {`)
+	for _, name := range nodeModules() {
+		if name == "process" || slices.Contains(bundled, name) {
+			fmt.Fprintf(&source, "case %q: return require(%q);\n", name, "node:"+name)
+		}
+	}
+	fmt.Fprintf(&source, `} if (%q.split(" ").includes(name)) return unavailable("node:" + name, %q); };`, strings.Join(nodeModules(), " "),
+		"only a module whose name is written out in the call is bundled")
+	return source.String()
 }
 
 // checkGlobalBuffer adds a warning if the bundled code seems to need the global Buffer, and lacks it.

@@ -24,7 +24,8 @@ type Options struct {
 	// Main, if set, overrides the main module. It is relative to the project directory.
 	Main string
 	// Development builds for local use. It adds the variables in .dev.vars, omits the routes so that
-	// the Worker receives every request, and tolerates a missing assets directory.
+	// the Worker receives every request, fills request.cf with placeholders, and tolerates a missing
+	// assets directory.
 	Development bool
 	// Output receives the output of the project's build command. If nil, the output is discarded.
 	Output io.Writer
@@ -32,14 +33,15 @@ type Options struct {
 
 // Project is a Wrangler project with a validated configuration.
 type Project struct {
-	dir      string // absolute
-	file     string
-	options  Options
-	settings settings
-	report   keyReport
-	flags    []string
-	vars     map[string]json.RawMessage
-	warnings []string
+	dir       string // absolute
+	sourceDir string // has the configuration that the user wrote; differs from dir after a build with Vite
+	file      string
+	options   Options
+	settings  settings
+	report    keyReport
+	flags     []string
+	vars      map[string]json.RawMessage
+	warnings  []string
 }
 
 // Read parses and validates the configuration file in dir. Errors name the file, line and key.
@@ -68,6 +70,7 @@ func Read(dir string, options Options) (*Project, error) {
 	if p.settings, err = d.decodeSettings(keys); err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
+	p.resolveMigrationDirs(d, from)
 	p.settings.Main = cmp.Or(options.Main, p.settings.Main)
 	if p.settings.CompatibilityDate == "" {
 		p.settings.CompatibilityDate = time.Now().Format(time.DateOnly)
@@ -181,9 +184,16 @@ func (p *Project) private() bool {
 	return s.WorkersDev != nil && !*s.WorkersDev && len(s.Routes) == 0 && s.Route.Pattern == "" && !p.options.Development
 }
 
+// placeholderCfFlag makes request.cf describe a fixed location, as it does under Miniflare.
+const placeholderCfFlag = "placeholder_cf"
+
 func (p *Project) applySettings(b *bundle.Bundle) {
 	s := &p.settings
 	b.Script, b.CompatibilityDate, b.Flags, b.Vars, b.CPUMillis = s.Name, s.CompatibilityDate, p.flags, p.vars, s.Limits.CPUMillis
+	if p.options.Development {
+		b.Flags = append(slices.Clone(b.Flags), placeholderCfFlag)
+		slices.Sort(b.Flags)
+	}
 	b.Crons = append(b.Crons, s.Triggers.Crons...)
 	for _, o := range s.DurableObjects.Bindings {
 		script := o.ScriptName

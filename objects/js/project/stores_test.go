@@ -1,6 +1,7 @@
 package project
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -85,6 +86,34 @@ func TestDefaultMigrationsDirectory(t *testing.T) {
 		}
 		if migrated != test.migrated || strings.Count(strings.Join(built.Warnings, "\n"), "set migrations_dir") != test.warnings {
 			t.Errorf("%+v: %q has migrations, with the warnings %q", test, migrated, built.Warnings)
+		}
+	}
+}
+
+func TestMigrationsAfterViteBuild(t *testing.T) {
+	for _, test := range []struct{ name, written, generated, want string }{
+		{"default", ``, ``, "default"},
+		{"default, rewritten", ``, `../../migrations`, "default"},
+		{"copied", `db`, `db`, "db"},
+		{"rewritten", `db`, `../../db`, "db"},
+		{"missing", `none`, `none`, "migrations_dir of DB"},
+		{"missing, rewritten", `none`, `../../none`, "migrations_dir of DB"},
+	} {
+		database := func(dir string) string {
+			return `"d1_databases": [{"binding": "DB", "migrations_dir": "` + dir + `"}]`
+		}
+		built, err := buildFiles(t, database(test.written), map[string]string{
+			".wrangler/deploy/config.json": `{"configPath": "../../dist/app/wrangler.json"}`,
+			"dist/app/wrangler.json": `{"name": "app", "main": "index.js", "userConfigPath": "/elsewhere/wrangler.json", ` +
+				database(test.generated) + `}`,
+			"dist/app/index.js": "export {}", "migrations/1.sql": "default", "db/1.sql": "db",
+		}, Options{})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(built.Bundle.Stores[0].Migrations)
+		}
+		if !strings.Contains(got, " "+test.want) {
+			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
 		}
 	}
 }

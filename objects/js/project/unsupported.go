@@ -57,25 +57,29 @@ func unsupportedFeatures() map[string]unsupportedFeature {
 }
 
 // bindingNames returns the names of the bindings that the value of the feature's key defines.
-func (f unsupportedFeature) bindingNames(value any) (names []string) {
+func (f unsupportedFeature) bindingNames(value any) []string {
+	if table, ok := value.(map[string]any); ok && f.nameField == namesAreKeys {
+		return slices.Sorted(maps.Keys(table))
+	}
+	return fieldValues(value, f.nameField)
+}
+
+// fieldValues returns the strings that a field has in any table below value.
+func fieldValues(value any, field string) (found []string) {
 	switch v := value.(type) {
 	case []any:
 		for _, element := range v {
-			names = append(names, f.bindingNames(element)...)
+			found = append(found, fieldValues(element, field)...)
 		}
 	case map[string]any:
-		keys := slices.Sorted(maps.Keys(v))
-		if f.nameField == namesAreKeys {
-			return keys
+		if text, ok := v[field].(string); ok {
+			return []string{text}
 		}
-		if name, ok := v[f.nameField].(string); ok {
-			return []string{name}
-		}
-		for _, key := range keys {
-			names = append(names, f.bindingNames(v[key])...)
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			found = append(found, fieldValues(v[key], field)...)
 		}
 	}
-	return names
+	return found
 }
 
 // unavailableSource defines the JavaScript function unavailable(name, reason).

@@ -32,6 +32,9 @@ type Config struct {
 	// Import resolves an import and must not use the VM. Modules with the same Name are treated as
 	// one and evaluated once. If Import is nil, only modules defined by Provide can be imported.
 	Import func(importer, specifier string) (CompiledModule, error)
+	// Source returns the source of a module, or nil, and must not use the VM. It lets the error of a call
+	// name what is not a function. It may be nil.
+	Source func(module string) []byte
 	// Unhandled is called at the end of Drain for each unhandled rejection. It borrows reason.
 	Unhandled func(reason Value)
 	// Schedule is called before running a promise job whose owner is not the current owner; see

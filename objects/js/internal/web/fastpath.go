@@ -27,14 +27,14 @@ const (
 	fieldSignal = 5
 
 	fieldStatus = 2
-	fieldExtras = 3
+	fieldExtras = 4
 )
 
 func (a *API) initTemplates() (err error) {
 	if a.request, err = a.newTemplate("Request", "#payload", "#headers", "#method", "#url", "#origin", "#signal"); err != nil {
 		return err
 	}
-	a.response, err = a.newTemplate("Response", "#payload", "#headers", "#status", "#extras")
+	a.response, err = a.newTemplate("Response", "#payload", "#headers", "#status", "#url", "#extras")
 	return err
 }
 
@@ -50,6 +50,9 @@ func (a *API) messageFunctions() map[string]engine.HostFunction {
 	return map[string]engine.HostFunction{
 		"plainResponse": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			return a.response.New(arg(args, 0).Dup(), arg(args, 1).Dup(), engine.Number(http.StatusOK))
+		},
+		"statusText": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return a.vm.String(http.StatusText(int(arg(args, 0).Int()))), nil
 		},
 		"plainHeaders": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			pairs, ok := arg(args, 0).Record()

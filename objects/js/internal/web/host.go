@@ -65,7 +65,7 @@ type Socket interface {
 	// Close starts the closing handshake. The arguments are already validated. If code is 0, the
 	// Close frame has no status code.
 	Close(code int, reason string) error
-	// Attach borrows v and keeps a copy until the socket closes. Attachment returns that copy.
+	// Attach borrows v and keeps a copy until the socket closes. Attachment returns that copy, or null.
 	Attach(v engine.Value) error
 	Attachment() (engine.Value, error)
 	// ReadyState returns WebSocket.readyState, from 0 to 3.

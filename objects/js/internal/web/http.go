@@ -14,6 +14,7 @@ import (
 type Request struct {
 	Method string
 	URL    string
+	Host   string      // of an incoming request; net/http keeps it out of Header
 	Header http.Header // shared with JavaScript; must not be modified
 	Body   Body
 	// Context corresponds to request.signal and may be nil. For an incoming request, canceling the
@@ -33,6 +34,8 @@ func (a *API) NewRequest(r *Request) (engine.Value, error) {
 	}
 	origin := a.vm.Handle(r.Header, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 		switch {
+		case len(args) == 0 && r.Host != "" && r.Header["Host"] == nil:
+			return a.vm.String(strings.TrimSuffix("host\n"+r.Host+"\n"+headerText(r.Header), "\n")), nil
 		case len(args) == 0:
 			return a.vm.String(headerText(r.Header)), nil
 		case r.Context == nil:
@@ -83,9 +86,9 @@ func (a *API) ReadRequest(input, init engine.Value) (*Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Request{
-		Method: fields[0].Text(), URL: fields[1].Text(), Header: headerOf(fields[2].Text()), Body: body, Context: ctx,
-	}, nil
+	header := headerOf(fields[2].Text())
+	delete(header, "Host") // the URL determines it, and a retry through another node must have the same headers
+	return &Request{Method: fields[0].Text(), URL: fields[1].Text(), Header: header, Body: body, Context: ctx}, nil
 }
 
 // contextOf returns a context that is canceled when signal aborts, or parent if signal is
@@ -122,11 +125,11 @@ type Response struct {
 
 // NewResponse returns a Response object with immutable headers.
 func (a *API) NewResponse(r *Response) (engine.Value, error) {
-	if r.StatusText == "" && r.URL == "" && !r.Redirected && !r.Encoded && r.Socket.IsUndefined() {
+	if r.StatusText == "" && !r.Redirected && !r.Encoded && r.Socket.IsUndefined() {
 		headers := a.vm.Handle(r.Header, func(engine.Value, []engine.Value) (engine.Value, error) {
 			return a.vm.String(headerText(r.Header)), nil
 		})
-		return a.response.New(a.bodyHandle(r.Body), headers, engine.Number(float64(r.Status)))
+		return a.response.New(a.bodyHandle(r.Body), headers, engine.Number(float64(r.Status)), a.vm.String(r.URL))
 	}
 	return a.call("responseOf", a.vm.Array(
 		engine.Number(float64(r.Status)), a.vm.String(r.StatusText), a.vm.String(r.URL), a.vm.String(headerText(r.Header)), a.bodyHandle(r.Body),
@@ -174,6 +177,7 @@ func (a *API) fields(name string, n int, args ...engine.Value) ([]engine.Value, 
 }
 
 // headerText serializes headers for the prelude. Each takes two lines: lower-case name, then value.
+// As in workerd, values are UTF-8. One that is not is read as Latin-1.
 func headerText(h http.Header) string {
 	var b strings.Builder
 	for name, values := range h {
@@ -183,7 +187,10 @@ func headerText(h http.Header) string {
 			}
 			b.WriteString(strings.ToLower(name))
 			b.WriteByte('\n')
-			b.WriteString(fromLatin1([]byte(value)))
+			if !utf8.ValidString(value) {
+				value = fromLatin1([]byte(value))
+			}
+			b.WriteString(value)
 		}
 	}
 	return b.String()
@@ -196,10 +203,6 @@ func headerOf(text string) http.Header {
 		var name, value string
 		name, text, _ = strings.Cut(text, "\n")
 		value, text, _ = strings.Cut(text, "\n")
-		if strings.ContainsFunc(value, func(r rune) bool { return r >= utf8.RuneSelf }) {
-			data, _ := toLatin1(value) // the prelude accepts only Latin-1
-			value = string(data)
-		}
 		h.Add(name, value)
 	}
 	return h

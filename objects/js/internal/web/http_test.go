@@ -45,7 +45,7 @@ func TestRequest(t *testing.T) {
 		new Request('http://a/b?c#d').url ⇒ http://a/b?c#d
 		new Request('/b') ⇒ TypeError: Invalid URL: /b
 		new Request('http://a', { method: 'post' }).method ⇒ POST
-		new Request('http://a', { method: 'patch' }).method ⇒ patch
+		new Request('http://a', { method: 'patch' }).method ⇒ PATCH
 		new Request('http://a', { method: 'a b' }) ⇒ TypeError: Invalid HTTP method string: a b
 		new Request('http://a', { body: 'x' }) ⇒ TypeError: Request with a GET or HEAD method cannot have a body.
 		const r = new Request('http://a', { method: 'POST', body: 'x', headers: { a: 'b' } }); const s = new Request(r); return [r.bodyUsed, await s.text(), s.headers.get('a')] ⇒ [ true, 'x', 'b' ]
@@ -65,7 +65,7 @@ func TestHeaders(t *testing.T) {
 		new Headers({ 'a b': '1' }) ⇒ TypeError: Invalid header name.
 		new Headers({ a: 'b\nc' }) ⇒ TypeError: Invalid header value.
 		new Headers({ a: 'ÿ' }).get('a') ⇒ ÿ
-		new Headers({ a: 'Ā' }) ⇒ TypeError: Invalid header: a character is greater than 255.
+		new Headers({ a: 'Ā' }).get('a') ⇒ Ā
 		const h = new Headers({ a: '1' }); h.delete('A'); return h.has('a') ⇒ false
 	`)
 }

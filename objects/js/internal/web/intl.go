@@ -32,17 +32,22 @@ func (a intlAPI) functions() map[string]engine.HostFunction {
 				return engine.Undefined(), err
 			}
 			name, offset := time.UnixMilli(arg(args, 1).Int()).In(zone).Zone()
-			if strings.HasPrefix(name, "+") || strings.HasPrefix(name, "-") {
-				name = "GMT" + strings.TrimSuffix(strings.Replace(name, "0", "", 1), "00")
-			}
 			return a.vm.Array(engine.Number(float64(offset)), a.vm.String(name)), nil
+		},
+		"locale": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			name := arg(args, 0).Text()
+			tag, err := language.Parse(name)
+			if err != nil || strings.Contains(name, "_") {
+				return engine.Undefined(), engine.RangeError("Incorrect locale information provided: %s", name)
+			}
+			return a.vm.String(tag.String()), nil
 		},
 		"fixed": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			return a.vm.String(formatFixed(arg(args, 0).Float(), int(arg(args, 1).Int()))), nil
 		},
 		"collate": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-			order := a.collator(arg(args, 2).Text(), arg(args, 3).Truthy()).CompareString(arg(args, 0).Text(), arg(args, 1).Text())
-			return engine.Number(float64(order)), nil
+			c := a.collator(arg(args, 2).Text(), arg(args, 3).Text(), arg(args, 4).Truthy())
+			return engine.Number(float64(c.CompareString(arg(args, 0).Text(), arg(args, 1).Text()))), nil
 		},
 	}
 }
@@ -85,9 +90,12 @@ func formatFixed(f float64, digits int) string {
 	return string(number[:len(number)-digits]) + "." + string(number[len(number)-digits:])
 }
 
-// collator returns an English collator. Collators are cached because they are expensive to create.
-func (a intlAPI) collator(sensitivity string, numeric bool) *collate.Collator {
-	key := sensitivity + strconv.FormatBool(numeric)
+// maxCollators limits the collators that a VM keeps.
+const maxCollators = 32
+
+// collator returns a collator. Collators are cached because they are expensive to create.
+func (a intlAPI) collator(locale, sensitivity string, numeric bool) *collate.Collator {
+	key := locale + " " + sensitivity + strconv.FormatBool(numeric)
 	if c := a.collators[key]; c != nil {
 		return c
 	}
@@ -103,6 +111,9 @@ func (a intlAPI) collator(sensitivity string, numeric bool) *collate.Collator {
 	if numeric {
 		options = append(options, collate.Numeric)
 	}
-	a.collators[key] = collate.New(language.English, options...)
+	if len(a.collators) == maxCollators {
+		clear(a.collators)
+	}
+	a.collators[key] = collate.New(language.Make(locale), options...)
 	return a.collators[key]
 }

@@ -6,9 +6,11 @@ func TestIntl(t *testing.T) {
 	newTestHost(t).want(`
 		new Date(0).toLocaleString() ⇒ 1/1/1970, 12:00:00 AM
 		new Date(0).toLocaleDateString('en-US', { timeZone: 'America/New_York', dateStyle: 'full' }) ⇒ Wednesday, December 31, 1969
-		new Date(0).toLocaleTimeString('en-US', { timeZone: 'Asia/Kolkata', hour12: false, timeZoneName: 'short' }) ⇒ 05:30:00 IST
+		new Date(0).toLocaleTimeString('en-US', { timeZone: 'Asia/Kolkata', hour12: false, timeZoneName: 'short' }) ⇒ 05:30:00 GMT+5:30
 		new Intl.DateTimeFormat('en-US', { month: 'short', day: 'numeric', hour: 'numeric' }).format(new Date(0)) ⇒ Jan 1, 12 AM
 		new Intl.DateTimeFormat('en', { timeZone: 'Nowhere/City' }) ⇒ RangeError: Invalid time zone specified: Nowhere/City
+		new Date(0).toLocaleDateString('en-CA') ⇒ 1970-01-01
+		new Date(0).toLocaleDateString('fi') ⇒ Error: Intl.DateTimeFormat with the locale fi is not available in Holdfast. See docs/reference/compatibility.md.
 		Intl.DateTimeFormat().resolvedOptions().timeZone ⇒ UTC
 		(1234567.891).toLocaleString() ⇒ 1,234,567.891
 		(1.005).toLocaleString('en-US', { style: 'currency', currency: 'USD' }) ⇒ $1.01

@@ -5,12 +5,13 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/webcrypto"
 )
 
-// provideNode defines the module on which node:crypto and node:util are built. Stored bundles import
+// provideNode defines the module on which the Node.js modules are built. Stored bundles import
 // it, so its name, its exports and their parameters must not change.
 func (a *API) provideNode() error {
 	return a.vm.Provide("holdfast:node", map[string]engine.Value{
-		"inspect": a.functions["inspect"].Dup(),
-		"format":  a.functions["format"].Dup(),
+		"inspect":           a.functions["inspect"].Dup(),
+		"format":            a.functions["format"].Dup(),
+		"defineUnavailable": a.functions["defineUnavailable"].Dup(),
 		"cryptoFunctions": a.vm.Function("cryptoFunctions", 0, func(engine.Value, []engine.Value) (engine.Value, error) {
 			object := a.vm.Object()
 			for name, f := range (nodeCrypto{a.vm}).functions() {

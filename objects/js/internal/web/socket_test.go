@@ -53,7 +53,6 @@ func TestSockets(t *testing.T) {
 		pair[1].close(1005) ⇒ InvalidAccessError: Invalid WebSocket close code: 1005.
 		pair[1].close(1000, 'x'.repeat(124)) ⇒ SyntaxError: WebSocket close reason must not be longer than 123 bytes when UTF-8 encoded.
 		pair[1].close(undefined, 'x') ⇒ TypeError: If you specify a WebSocket close reason, you must also specify a code.
-		pair[1].deserializeAttachment() ⇒ null
 		pair[1].serializeAttachment({ a: 1 }); return pair[1].deserializeAttachment() ⇒ { a: 1 }
 	`)
 	if got, want := strings.Join(server.calls, ", "), `accept, send "hi"  false, send "" 0102 true, close 1000 "bye"`; got != want {

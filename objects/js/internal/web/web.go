@@ -68,8 +68,18 @@ func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
 func functionNames() []string {
 	return []string{
 		"sample", "responseOf", "streamOf", "readStream", "headersOf", "headerText", "readRequest", "readResponse", "onAbort",
-		"newSocket", "linkOf", "dispatchSocket", "newError", "inspect", "format", "cryptoKeyHandle",
+		"newSocket", "linkOf", "dispatchSocket", "newError", "inspect", "format", "cryptoKeyHandle", "fetchThrough", "defineUnavailable",
 	}
+}
+
+// Helpers returns an object with the prelude's functions fetchThrough and defineUnavailable, with which
+// the host defines its bindings.
+func (a *API) Helpers() engine.Value {
+	object := a.vm.Object()
+	for _, name := range []string{"fetchThrough", "defineUnavailable"} {
+		object.Set(name, a.functions[name].Dup())
+	}
+	return object
 }
 
 // load runs a module of this package and returns its exports.

@@ -92,7 +92,7 @@ func (w *testHost) ReportError(exception engine.Value) {
 	w.Log(slog.LevelError, message.Text())
 }
 
-func (w *testHost) Flag(string) bool                    { return true }
+func (w *testHost) Flag(name string) bool               { return name != "placeholder_cf" }
 func (w *testHost) Now() time.Time                      { return w.now() }
 func (w *testHost) SocketPair() (Socket, Socket, error) { return w.sockets[0], w.sockets[1], nil }
 func (w *testHost) Fetch() http.RoundTripper            { return w.fetch }

@@ -1,4 +1,5 @@
 // node:assert. unenv's version compares values as JSON and drops messages.
+import { defineUnavailable } from "holdfast:node";
 import { inspect } from "holdfast:node";
 
 const deepEqual = require("holdfast:own/util/deep_equal");
@@ -63,6 +64,7 @@ for (const [name, negation, holds] of [
 	assert[name] = (a, b, message) => check(holds(a, b), name, a, b, message);
 	assert[negation] = (a, b, message) => check(!holds(a, b), negation, a, b, message);
 }
+defineUnavailable(assert, "assert", "Assert", "partialDeepStrictEqual");
 const strict = Object.assign((value, message) => ok(value, message), assert, {
 	equal: assert.strictEqual, notEqual: assert.notStrictEqual, deepEqual: assert.deepStrictEqual, notDeepEqual: assert.notDeepStrictEqual,
 });

@@ -2,6 +2,7 @@
 //
 // A frame is an immutable Map from AsyncLocalStorage to store, or undefined. The runtime carries the
 // current frame across await, then and timers.
+import { defineUnavailable } from "holdfast:node";
 import { currentFrame, swapFrame } from "holdfast:async-context";
 
 // inFrame returns a function that calls f with frame as the current frame.
@@ -88,3 +89,4 @@ class AsyncResource {
 }
 
 module.exports = { AsyncLocalStorage, AsyncResource, executionAsyncId: () => 0, triggerAsyncId: () => 0 };
+defineUnavailable(module.exports, "async_hooks", "createHook", "executionAsyncResource");

@@ -1,4 +1,4 @@
-// node:buffer: the polyfill, plus the encoding base64url.
+// node:buffer: the polyfill, plus the encoding base64url and some aliases.
 const buffer = require("holdfast:polyfill/buffer");
 const { Buffer } = buffer;
 
@@ -20,6 +20,17 @@ if (Buffer.prototype instanceof Uint8Array) {
 		if (!isURL(args[0])) return toString.apply(this, args);
 		return toString.call(this, "base64", args[1], args[2]).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 	};
+	for (const encoding of ["ascii", "base64", "base64url", "hex", "latin1", "ucs2", "utf8"]) {
+		prototype[`${encoding}Slice`] ??= function (start, end) {
+			return this.toString(encoding, start, end);
+		};
+		prototype[`${encoding}Write`] ??= function (text, offset = 0, length = this.length - offset) {
+			return this.write(text, offset, length, encoding);
+		};
+	}
+	for (const name of ["readBigUInt64BE", "readBigUInt64LE", "writeBigUInt64BE", "writeBigUInt64LE"]) {
+		prototype[name.replace("UInt", "Uint")] ??= prototype[name];
+	}
 	if ("Buffer" in globalThis) globalThis.Buffer = Buffer; // see global_buffer.js
 }
 

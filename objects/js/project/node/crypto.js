@@ -1,5 +1,7 @@
 // node:crypto. The cryptography is in Go. Functions that take a callback also compute within the
 // turn, which bounds the memory that concurrent calls use.
+import { defineUnavailable } from "holdfast:node";
+
 const { Buffer } = require("node:buffer");
 const { bytesOf, checkInteger, codedError, concat, hashName, hashNames, host, unsupported, withCallback } = require("holdfast:own/crypto/support");
 const keys = require("holdfast:own/crypto/keys");
@@ -157,6 +159,7 @@ module.exports = {
 	sign: withCallback(sign),
 	verify: withCallback(verify),
 	randomBytes: withCallback(randomBytes),
+	pseudoRandomBytes: withCallback(randomBytes),
 	randomFill: withCallback(randomFillSync),
 	randomInt: withCallback(randomInt),
 	randomUUID: () => crypto.randomUUID(),
@@ -167,12 +170,8 @@ module.exports = {
 	},
 };
 
-// Other missing functions stay undefined, so that libraries can detect their absence.
-for (const name of [
-	"createDiffieHellman", "createECDH", "diffieHellman", "generatePrime", "generatePrimeSync", "privateDecrypt", "privateEncrypt",
-	"publicDecrypt", "publicEncrypt", "X509Certificate",
-]) {
-	module.exports[name] = function () {
-		throw unsupported(name);
-	};
-}
+defineUnavailable(module.exports, "crypto",
+	"Certificate", "DiffieHellman", "DiffieHellmanGroup", "ECDH", "X509Certificate", "checkPrime", "checkPrimeSync", "createCipher",
+	"createDecipher", "createDiffieHellman", "createDiffieHellmanGroup", "createECDH", "diffieHellman", "generateKey", "generateKeySync",
+	"generatePrime", "generatePrimeSync", "getCipherInfo", "getCurves", "getDiffieHellman", "privateDecrypt", "privateEncrypt",
+	"publicDecrypt", "publicEncrypt", "secureHeapUsed", "setEngine", "setFips");

@@ -1,2 +1,5 @@
 // node:perf_hooks, without observers and histograms.
-module.exports = { performance };
+import { defineUnavailable } from "holdfast:node";
+
+module.exports = defineUnavailable({ performance, Performance, PerformanceEntry, PerformanceMark, PerformanceMeasure }, "perf_hooks",
+	"createHistogram", "eventLoopUtilization", "importHistogram", "monitorEventLoopDelay", "timerify");

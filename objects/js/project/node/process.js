@@ -1,5 +1,6 @@
 // node:process. A Worker has no arguments, working directory or signals.
 import { env } from "cloudflare:workers";
+import { defineUnavailable } from "holdfast:node";
 
 const version = "22.19.0";
 const stream = (write) => ({ isTTY: false, write: (text) => (write(`${text}`.replace(/\n$/, "")), true) });
@@ -10,14 +11,25 @@ function hrtime([seconds, nanoseconds] = [0, 0]) {
 }
 hrtime.bigint = () => BigInt(Math.round(performance.now() * 1e6));
 
+// Unlike a binding, a variable is a JSON value.
+const isVariable = (value) => Object(value) !== value || Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
+
 const process = {
-	env: Object.fromEntries(Object.entries(env).filter(([, value]) => typeof value === "string")),
+	[Symbol.toStringTag]: "process",
+	env: Object.fromEntries(Object.entries(env).filter(([, value]) => isVariable(value))
+		.map(([name, value]) => [name, typeof value === "string" ? value : JSON.stringify(value)])),
+	getBuiltinModule: (name) => require("holdfast:builtins")(name),
+	title: "workerd",
+	features: {},
 	version: `v${version}`,
 	versions: { node: version },
 	release: { name: "node" },
 	platform: "linux",
 	arch: "x64",
 	pid: 1,
+	ppid: 0,
+	argv0: "workerd",
+	execPath: "",
 	argv: [],
 	execArgv: [],
 	stdout: stream((text) => console.log(text)),
@@ -29,11 +41,19 @@ const process = {
 	emitWarning: (warning) => console.warn(warning),
 	emit: () => false,
 	listeners: () => [],
-	exit() {
-		throw new Error("process.exit() is not available in Holdfast.");
-	},
+	rawListeners: () => [],
+	eventNames: () => [],
+	listenerCount: () => 0,
+	getMaxListeners: () => 10,
+	// As on Cloudflare, a script cannot measure its memory or CPU time.
+	memoryUsage: () => ({ rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 }),
+	cpuUsage: () => ({ user: 0, system: 0 }),
 };
 // The process emits no events, so listeners need not be kept.
-for (const name of ["on", "once", "off", "addListener", "removeListener", "removeAllListeners"]) process[name] = () => process;
+for (const name of [
+	"on", "once", "off", "addListener", "prependListener", "prependOnceListener", "removeListener", "removeAllListeners", "setMaxListeners",
+]) process[name] = () => process;
 
-module.exports = process;
+// Functions that libraries call only if they exist, such as getuid, stay undefined.
+module.exports = defineUnavailable(process, "process", "abort", "availableMemory", "chdir", "constrainedMemory", "dlopen", "execve", "exit",
+	"getActiveResourcesInfo", "kill", "loadEnvFile", "openStdin", "resourceUsage", "threadCpuUsage", "umask");

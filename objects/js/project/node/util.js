@@ -1,5 +1,5 @@
 // node:util: the polyfill, with replacements for the functions that it only approximates.
-import { format, inspect } from "holdfast:node";
+import { defineUnavailable, format, inspect } from "holdfast:node";
 
 const polyfill = require("holdfast:polyfill/util");
 const deepEqual = require("holdfast:own/util/deep_equal");
@@ -37,6 +37,8 @@ const replacements = {
 	},
 	isDeepStrictEqual: (a, b) => deepEqual(a, b, true),
 };
+
+defineUnavailable(replacements, "util", "convertProcessSignalToExitCode", "diff", "setTraceSigInt");
 
 // The prototype of a placeholder provides its members.
 module.exports = { __proto__: Object.getPrototypeOf(polyfill), ...polyfill, ...replacements };

@@ -40,6 +40,17 @@ function requireArguments(count, wanted, call) {
 // unsupportedError returns the error for an API that Holdfast does not implement.
 const unsupportedError = (name) => new Error(`${name} is not available in Holdfast. See docs/reference/compatibility.md.`);
 
+// defineUnavailable gives an object the functions or classes that it has on Cloudflare but not here, so that
+// their use names them in its error. A symbol tells them from working ones in the comparison with workerd.
+function defineUnavailable(object, owner, ...names) {
+	for (const name of names) {
+		const { [name]: fail } = { [name]: function () { throw unsupportedError(owner ? `${owner}.${name}` : name); } };
+		fail[Symbol.for('holdfast.unavailable')] = true;
+		Object.defineProperty(object, name, { __proto__: null, value: fail, writable: true, configurable: true, enumerable: object !== globalThis });
+	}
+	return object;
+}
+
 // toUSVString converts to a string and replaces lone surrogates with U+FFFD.
 const toUSVString = (value) => `${value}`.toWellFormed();
 

@@ -71,14 +71,17 @@ class Payload {
 		return stream;
 	}
 
+	// copy returns a second Payload with the same content, or undefined if the body is streamed.
+	copy() {
+		const { source } = this;
+		const same = typeof source === 'function' ? source(opClone) : this.stream ? undefined : source;
+		return same === undefined ? undefined : new Payload(same);
+	}
+
 	clone() {
 		if (this.disturbed) throw new TypeError(bodyUsedMessage);
-		const { source } = this;
-		if (typeof source === 'string' || source instanceof ArrayBuffer) return new Payload(source);
-		if (typeof source === 'function') {
-			const copy = source(opClone);
-			if (copy !== undefined) return new Payload(copy);
-		}
+		const copy = this.copy();
+		if (copy !== undefined) return copy;
 		const [mine, other] = this.toStream().tee();
 		this.source = mine;
 		return new Payload(other);

@@ -109,6 +109,7 @@ const console = Object.assign(Object.create({}), {
 	groupCollapsed(...args) { console.group(...args); },
 	groupEnd() { indent = indent.slice(2); },
 	table,
+	context: () => console,
 	clear: noop,
 	timeStamp: noop,
 	profile: noop,

@@ -34,8 +34,51 @@ function abortable(pendingResponse, cancel, signal) {
 
 // responseOf creates a Response from the fields that Go provides.
 function responseOf([status, statusText, url, headers, payload, redirected, webSocket, encoded]) {
-	const extras = { __proto__: null, statusText, url, redirected, webSocket, encodeBody: encoded ? 'manual' : undefined };
-	return new Response(internal, { __proto__: null, payload, status, headers: headersFrom(headers, true), extras });
+	const extras = { __proto__: null, statusText, redirected, webSocket, encodeBody: encoded ? 'manual' : undefined };
+	return new Response(internal, { __proto__: null, payload, status, url, headers: headersFrom(headers, true), extras });
+}
+
+const maxRedirects = 20;
+const redirectStatuses = [301, 302, 303, 307, 308];
+
+// fetchThrough is fetch for a binding. send(request, hop) makes one request, where hop counts the redirects
+// so far. Whatever its Location is, a redirect leads to the same binding.
+function fetchThrough(send, input, init, hop = 0) {
+	try {
+		const request = init === undefined && shared.isRequest(input) ? input : new Request(input, init);
+		if (request.redirect === 'manual') return resolved(send(request, hop));
+		const payload = shared.payload(request);
+		const body = payload && !payload.disturbed ? payload.copy() : undefined;
+		return resolved(send(request, hop)).then((response) => {
+			const location = redirectStatuses.includes(response.status) ? response.headers.get('location') : null;
+			if (location === null) return response;
+			response.body?.cancel().catch(noop);
+			if (request.redirect === 'error') throw new TypeError(`fetch failed: the server redirects to ${location}, and redirect is "error".`);
+			if (hop === maxRedirects) throw new TypeError('Too many redirects.');
+			return fetchThrough(send, redirected(request, body, response.status, location), undefined, hop + 1).then((last) => {
+				shared.markRedirected(last);
+				return last;
+			});
+		});
+	} catch (error) {
+		return rejected(error);
+	}
+}
+
+// redirected returns the request that follows a redirect. body is a copy of the first request's, if it has one.
+function redirected(request, body, status, location) {
+	const url = new URL(location, request.url), headers = new Headers(request.headers);
+	let { method } = request;
+	if (status === 303 ? method !== 'HEAD' : status < 303 && method === 'POST') {
+		method = 'GET';
+		body = undefined;
+		for (const name of ['encoding', 'language', 'length', 'location', 'type']) headers.delete(`content-${name}`);
+	} else if (body === undefined && shared.payload(request) !== undefined) {
+		throw new TypeError('A request whose body is a stream cannot follow a redirect that sends the body again.');
+	}
+	if (url.origin !== new URL(request.url).origin) headers.delete('authorization');
+	const next = new Request(internal, { __proto__: null, method, url: url.href, headers, payload: body });
+	return new Request(next, { __proto__: null, redirect: 'follow', signal: shared.signalOf(request) });
 }
 
 defineGlobals({ __proto__: null, fetch });

@@ -76,6 +76,16 @@ class Performance extends EventTarget {
 	get timeOrigin() { return timeOrigin; }
 	now() { return host.now(); }
 	toJSON() { return { timeOrigin }; }
+	mark(name, options) { return lazyModule('timing').mark(name, options); }
+	measure(name, start, end) { return lazyModule('timing').measure(name, start, end); }
+	getEntries() { return lazyModule('timing').find(); }
+	getEntriesByName(name, type) { return lazyModule('timing').find(type, `${name}`); }
+	getEntriesByType(type) { return lazyModule('timing').find(`${type}`); }
+	clearMarks(name) { lazyModule('timing').clear('mark', name); }
+	clearMeasures(name) { lazyModule('timing').clear('measure', name); }
+	// No resource timings are recorded.
+	clearResourceTimings() {}
+	setResourceTimingBufferSize() {}
 }
 defineInterface(Performance);
 

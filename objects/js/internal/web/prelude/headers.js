@@ -2,16 +2,8 @@
 // which is safe because neither can contain a newline. The string is parsed on first access.
 
 const headerName = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
-const badHeaderValue = /[\0\r\n]|[^\0-\xFF]/;
-const wideCharacter = /[^\0-\xFF]/;
+const badHeaderValue = /[\0\r\n]/;
 const setCookie = 'set-cookie';
-
-// byteString converts to WebIDL's ByteString.
-function byteString(value) {
-	const s = `${value}`;
-	if (wideCharacter.test(s)) throw new TypeError('Invalid header: a character is greater than 255.');
-	return s;
-}
 
 // A bounded cache from valid names to their lower case.
 const checkedNames = new Map();
@@ -33,7 +25,7 @@ function valueOfHeader(value) {
 	if (plainHeaderValue.test(s)) return s;
 	s = s.replace(/^[\t\n\r ]+|[\t\n\r ]+$/g, '');
 	if (badHeaderValue.test(s)) throw new TypeError('Invalid header value.');
-	return s;
+	return s.toWellFormed();
 }
 
 class Headers {
@@ -174,7 +166,7 @@ function headerPairs(init) {
 		const pairs = [];
 		for (const key of Reflect.ownKeys(init)) {
 			if (!Object.getOwnPropertyDescriptor(init, key)?.enumerable) continue;
-			pairs.push([checkedNames.has(key) ? key : byteString(key), byteString(init[key])]);
+			pairs.push([nameOfHeader(key), `${init[key]}`]);
 		}
 		return pairs;
 	}

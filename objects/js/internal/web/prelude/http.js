@@ -14,8 +14,7 @@ const methodName = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 function methodOf(value) {
 	const method = `${value}`;
 	if (!methodName.test(method) || /^(connect|trace|track)$/i.test(method)) throw new TypeError(`Invalid HTTP method string: ${method}`);
-	const known = knownMethods[method.toLowerCase()];
-	return known === undefined || known === 'PATCH' ? method : known;
+	return knownMethods[method.toLowerCase()] ?? method;
 }
 
 function redirectOf(value) {
@@ -29,10 +28,11 @@ class Request extends Body {
 	#method;
 	#url;
 	#headers;
-	#redirect;
+	#redirect; // undefined for an incoming request
 	#signal;
 	#origin; // Go handle of an incoming request: origin() returns the headers, origin(f) calls f on disconnect
 	#cf;
+	#cache;
 
 	constructor(input, init) {
 		if (input === internal) {
@@ -47,7 +47,7 @@ class Request extends Body {
 		const old = isObject(input) && #url in input ? input : undefined;
 		const url = old ? old.#url : urlOf(input);
 		const method = init.method === undefined ? old?.#method ?? 'GET' : methodOf(init.method);
-		const redirect = init.redirect === undefined ? old?.#redirect ?? 'follow' : redirectOf(`${init.redirect}`);
+		const redirect = init.redirect === undefined ? old?.redirect ?? 'follow' : redirectOf(`${init.redirect}`);
 		const headers = new Headers(init.headers ?? old?.headers);
 		let { signal } = init;
 		if (signal === undefined) signal = old?.#signal;
@@ -74,6 +74,7 @@ class Request extends Body {
 		this.#redirect = redirect;
 		this.#signal = signal ?? undefined;
 		this.#cf = init.cf === undefined ? old?.cf : init.cf;
+		this.#cache = init.cache ?? old?.#cache;
 	}
 
 	static {
@@ -91,7 +92,7 @@ class Request extends Body {
 	get method() { return this.#method; }
 	get url() { return this.#url; }
 	get headers() { return this.#headers = openHeaders(this.#headers); }
-	get redirect() { return this.#redirect ?? 'follow'; }
+	get redirect() { return this.#redirect ?? 'manual'; }
 	get signal() {
 		if (this.#signal === undefined) {
 			const { signal } = new AbortController();
@@ -100,11 +101,11 @@ class Request extends Body {
 		}
 		return this.#signal;
 	}
-	get cf() { return this.#origin === undefined ? this.#cf : this.#cf ??= {}; }
+	get cf() { return this.#origin === undefined ? this.#cf : this.#cf ??= host.flag('placeholder_cf') ? placeholderCf() : {}; }
 	get fetcher() { return null; }
 	get integrity() { return ''; }
 	get keepalive() { return false; }
-	get cache() { return undefined; }
+	get cache() { return this.#cache; }
 
 	clone() {
 		const payload = shared.payload(this)?.clone();
@@ -112,11 +113,21 @@ class Request extends Body {
 			__proto__: null, payload, method: this.#method, url: this.#url, headers: headerText(openHeaders(this.#headers)), cf: this.cf,
 		});
 		copy.#redirect = this.#redirect;
+		copy.#cache = this.#cache;
 		copy.#signal = this.#signal;
 		return copy;
 	}
 }
 defineInterface(Request);
+
+// placeholderCf returns request.cf for local development. The location is the one that Miniflare reports.
+const placeholderCf = () => ({
+	continent: 'NA', country: 'US', region: 'Texas', regionCode: 'TX', city: 'Austin', postalCode: '78701', metroCode: '635',
+	latitude: '30.27130', longitude: '-97.74260', timezone: 'America/Chicago', colo: 'DFW', asn: 395747, asOrganization: '',
+	httpProtocol: 'HTTP/1.1', tlsVersion: 'TLSv1.3', tlsCipher: 'AEAD-AES128-GCM-SHA256', clientAcceptEncoding: '', clientTcpRtt: 0,
+	requestPriority: '', edgeRequestKeepAliveStatus: 0, clientTrustScore: 99,
+	tlsClientAuth: { certPresented: '0', certVerified: 'NONE' }, botManagement: { score: 99, verifiedBot: false },
+});
 
 function urlOf(input) {
 	const given = toUSVString(input);
@@ -159,7 +170,8 @@ function extrasOf(status, init, inheritedEncoding) {
 class Response extends Body {
 	#status;
 	#headers;
-	#extras; // rare, immutable fields: statusText, url, redirected, type, webSocket, cf, encodeBody
+	#url; // set for the result of a fetch
+	#extras; // rare, immutable fields: statusText, redirected, type, webSocket, cf, encodeBody
 
 	constructor(body, init) {
 		if (init === undefined && typeof body === 'string' && new.target === Response) return host.plainResponse(body.toWellFormed(), plainText);
@@ -167,6 +179,7 @@ class Response extends Body {
 		super(internal, fields.payload);
 		this.#status = fields.status;
 		this.#headers = fields.headers;
+		this.#url = fields.url;
 		this.#extras = fields.extras;
 	}
 
@@ -177,7 +190,7 @@ class Response extends Body {
 		const status = Number(given);
 		const extras = extrasOf(status, init, #extras in init ? init.#extras?.encodeBody : undefined);
 		let payload;
-		if (body === undefined || body === null) type = '';
+		if (body === undefined || body === null || body === '' && emptyStatus(status)) type = '';
 		else if (emptyStatus(status)) throw new TypeError('Response with null body status (101, 204, 205, or 304) cannot have a body.');
 		else if (typeof body === 'string') payload = body.toWellFormed();
 		else ({ payload, type = '' } = payloadOf(body));
@@ -186,6 +199,7 @@ class Response extends Body {
 
 	static {
 		shared.isResponse = (value) => isObject(value) && #status in value;
+		shared.markRedirected = (response) => { response.#extras = { __proto__: null, ...response.#extras, redirected: true }; };
 		// takeResponse consumes the body and returns the fields for API.ReadResponse.
 		shared.takeResponse = (response) => {
 			const { type, statusText = '', webSocket, encodeBody } = response.#extras ?? emptyDictionary;
@@ -196,7 +210,7 @@ class Response extends Body {
 	}
 
 	static json(data, init) {
-		const s = JSON.stringify(data);
+		const s = data === undefined ? 'undefined' : JSON.stringify(data); // as in workerd
 		if (s === undefined) throw new TypeError('Response.json: the value cannot be converted to JSON.');
 		return init === undefined ? host.plainResponse(s, plainJSON) : new Response(internal, Response.#read(s, init, 'application/json'));
 	}
@@ -215,10 +229,10 @@ class Response extends Body {
 	}
 
 	get status() { return this.#status; }
-	get statusText() { return this.#extras?.statusText ?? ''; }
+	get statusText() { return this.#extras?.statusText || (this.#url ? host.statusText(this.#status) : ''); }
 	get ok() { return this.#status >= 200 && this.#status <= 299; }
 	get headers() { return this.#headers = openHeaders(this.#headers); }
-	get url() { return this.#extras?.url ?? ''; }
+	get url() { return this.#url ?? ''; }
 	get redirected() { return this.#extras?.redirected ?? false; }
 	get type() { return this.#extras?.type ?? 'default'; }
 	get webSocket() { return this.#extras?.webSocket ?? null; }
@@ -227,7 +241,7 @@ class Response extends Body {
 	clone() {
 		if (this.#extras?.webSocket) throw new TypeError('Cannot clone a response to a WebSocket handshake.');
 		const payload = shared.payload(this)?.clone();
-		return new Response(internal, { payload, status: this.#status, headers: headerText(openHeaders(this.#headers)), extras: this.#extras });
+		return new Response(internal, { payload, status: this.#status, url: this.#url, headers: headerText(openHeaders(this.#headers)), extras: this.#extras });
 	}
 }
 defineInterface(Response);

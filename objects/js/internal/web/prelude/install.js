@@ -7,12 +7,16 @@ defineLazyGlobals('streams', [
 	'TextEncoderStream', 'TextDecoderStream', 'CompressionStream', 'DecompressionStream',
 ]);
 defineLazyGlobals('form', ['Blob', 'File', 'FormData']);
+defineLazyGlobals('timing', ['PerformanceEntry', 'PerformanceMark', 'PerformanceMeasure']);
 defineLazyGlobals('urlpattern', ['URLPattern']);
 
 // Other missing globals, such as MessageChannel, stay undefined so that feature detection works.
-for (const name of ['HTMLRewriter', 'EventSource']) {
-	defineHidden(globalThis, name, { [name]: class { constructor() { throw unsupportedError(name); } } }[name]);
-}
+defineUnavailable(globalThis, '', 'HTMLRewriter', 'EventSource');
+defineUnavailable(Cache.prototype, 'cache', 'add', 'addAll', 'keys', 'matchAll');
+defineUnavailable(CacheStorage.prototype, 'caches', 'delete', 'has', 'keys', 'match');
+defineUnavailable(Crypto.prototype, 'crypto', 'DigestStream');
+defineUnavailable(Navigator.prototype, 'navigator', 'sendBeacon');
+defineUnavailable(Performance.prototype, 'performance', 'eventLoopUtilization', 'markResourceTiming', 'timerify');
 
 // Cloudflare has this namespace, but refuses to compile bytes. Programs depend on both: Astro calls
 // compile while it loads, and never uses the result.
@@ -30,7 +34,7 @@ for (const name of ['HTMLRewriter', 'EventSource']) {
 }
 
 Object.assign(shared, {
-	DOMException, URL, applyWebIDL, defineHidden, defineInterface, internal, isBytes, isObject, lazyModule, opCancel, opChunk,
+	DOMException, URL, applyWebIDL, defineHidden, defineInterface, defineUnavailable, internal, isBytes, isObject, lazyModule, opCancel, opChunk,
 	pairIterable, requireArguments, toDictionary, toUSVString, unsupportedError,
 });
 
@@ -59,5 +63,7 @@ export function install(functions) {
 		inspect,
 		cryptoKeyHandle: (key) => lazyModule('subtle').handles.get(key),
 		format,
+		fetchThrough,
+		defineUnavailable,
 	});
 }

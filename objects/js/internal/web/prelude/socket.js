@@ -17,6 +17,7 @@ const socketProtocol = 6;
 const unconnectedHandle = (state) => (operation) => {
 	if (operation === socketState) return state;
 	if (operation === socketProtocol) return '';
+	if (operation === socketAttachment) return null;
 	if (operation === socketSend || operation === socketAttach) throw new TypeError('The WebSocket is not open: wait for its open event.');
 };
 
@@ -85,6 +86,7 @@ class WebSocket extends EventTarget {
 	get readyState() { return this.#handle(socketState); }
 	get url() { return this.#url; }
 	get protocol() { return this.#handle(socketProtocol); }
+	get bufferedAmount() { return 0; } // send hands each message to the host at once
 	get extensions() { return ''; }
 	get binaryType() { return this.#binaryType; }
 	set binaryType(value) {
@@ -124,7 +126,7 @@ class WebSocket extends EventTarget {
 		this.#handle(socketAttach, value);
 	}
 
-	deserializeAttachment() { return this.#handle(socketAttachment) ?? null; }
+	deserializeAttachment() { return this.#handle(socketAttachment); }
 }
 defineInterface(WebSocket, readyStates);
 for (const type of ['open', 'message', 'close', 'error']) defineEventHandler(WebSocket, type);
