@@ -16,27 +16,32 @@ const devHelp = `Run a Wrangler project on this machine and reload it on every c
 
 ` + projectArgHelp + `
 
-Data is kept in DIR/.holdfast. Across a reload, objects keep their data, alarms and hibernating
-sockets. If a build fails, the previous version keeps running. Commands such as 'holdfast status'
-and 'holdfast sql' work with the printed admin address.
+To run projects that bind each other, name them all. Clients reach only the first.
+
+Data is kept in .holdfast in the first project's directory.
+Across a reload, objects keep their data, alarms and hibernating sockets. If a build fails, the
+previous version keeps running. Commands such as 'holdfast status' and 'holdfast sql' work with
+the printed admin address.
 
 With --nodes 3, each node is a separate process. To try a failover, enter a node's number to
 kill it, and again to restart it.`
 
 func newDevCommand(p cmd.Program, s cmd.IOStreams) *cobra.Command {
-	server := &devserver.Server{
-		Classes: p.Classes, Project: project.Options{Development: true, Output: s.Stderr},
-		Stdin: s.Stdin, Stdout: s.Stdout, Stderr: s.Stderr,
-	}
+	server := &devserver.Server{Classes: p.Classes, Stdin: s.Stdin, Stdout: s.Stdout, Stderr: s.Stderr}
+	options := project.Options{Development: true, Output: s.Stderr}
 	var fetchAllow []string
 	var auth string
 	c := &cobra.Command{
-		Use:   "dev [DIR|FILE]",
+		Use:   "dev [DIR|FILE]...",
 		Short: "Run a JavaScript project locally and reload it on every change",
 		Long:  devHelp,
-		Args:  optionalProjectArg,
+		Args:  cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) (err error) {
-			server.Dir, server.Project.Main = projectPath(args)
+			for i := range max(1, len(args)) {
+				source := devserver.Source{Options: options}
+				source.Dir, source.Options.Main = projectPath(args[i:])
+				server.Projects = append(server.Projects, source)
+			}
 			server.FetchAllow, err = parseNetworks(fetchAllow)
 			err = errors.Join(err, command.CheckAddress("http", server.HTTPAddr), command.CheckRange("nodes", server.Nodes, 1, devserver.MaxNodes))
 			err = errors.Join(err, checkDevAuth(auth, server.HTTPAddr))
@@ -55,7 +60,7 @@ func newDevCommand(p cmd.Program, s cmd.IOStreams) *cobra.Command {
 	flags.StringVar(&server.AdminAddr, "admin", "",
 		"address of the admin listener; further nodes use the following ports (default: loopback, --http port + 9)")
 	flags.StringVar(&auth, "auth", "", "must be none if --http is not a loopback address, because dev does not authenticate clients")
-	flags.StringVarP(&server.Project.Environment, "env", "e", "", "environment in the Wrangler configuration")
+	flags.StringVarP(&options.Environment, "env", "e", "", "environment in the Wrangler configuration")
 	flags.IntVar(&server.Nodes, "nodes", 1, "number of nodes")
 	flags.BoolVar(&server.Fresh, "fresh", false, "delete the data of earlier runs")
 	addFetchFlag(flags, &fetchAllow)

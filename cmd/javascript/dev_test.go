@@ -155,6 +155,24 @@ func TestDevReloads(t *testing.T) {
 	}
 }
 
+// Clients reach the first project, which reaches the second through its bindings. Both are reloaded.
+func TestDevRunsSeveralProjects(t *testing.T) {
+	site, clicks := t.TempDir(), t.TempDir()
+	writeProject(t, clicks, counterSource("first "))
+	writeProject(t, site, `export default { fetch: async (request, env) => new Response("site " + await (await env.CLICKS.fetch(request)).text()) }`)
+	writeConfig(t, site, "name = 'site'\nmain = 'index.js'\nservices = [{ binding = 'CLICKS', service = 'clicks' }]")
+	address, output := startDev(t, site, clicks)
+	expectLine(t, output, "clicks runs")
+	if got := get(t, address+"/?id=a"); got != "site first 1" {
+		t.Errorf("the response is %q", got)
+	}
+	if err := deployments.WriteFile(filepath.Join(clicks, "index.js"), []byte(counterSource("second "))); err != nil {
+		t.Fatal(err)
+	}
+	expectLine(t, output, "clicks runs")
+	awaitPrefix(t, address+"/?id=a", "site second ")
+}
+
 func TestUnknownClassListsDeployedClasses(t *testing.T) {
 	dir := t.TempDir()
 	source, _, _ := strings.Cut(counterSource(""), "export default")
@@ -173,7 +191,7 @@ func TestUnknownClassListsDeployedClasses(t *testing.T) {
 
 func TestDevRejectsNonProject(t *testing.T) {
 	dir := t.TempDir()
-	d := &devserver.Server{Stdout: io.Discard, Stderr: io.Discard, Dir: dir, HTTPAddr: "127.0.0.1:0", Nodes: 1}
+	d := &devserver.Server{Stdout: io.Discard, Stderr: io.Discard, Projects: []devserver.Source{{Dir: dir}}, HTTPAddr: "127.0.0.1:0", Nodes: 1}
 	if err := d.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "is not a Wrangler project") {
 		t.Errorf("dev in an empty directory: %v", err)
 	}

@@ -28,7 +28,7 @@ type extension struct {
 	program cmd.Program
 	streams cmd.IOStreams
 
-	bundleFile     string
+	bundleFiles    []string
 	fetchAllow     []string
 	secretsKeyFile string
 	reloadTimeout  time.Duration
@@ -48,9 +48,9 @@ func (e *extension) Commands() []*cobra.Command {
 
 // AddFlags implements cmd.Extension.
 func (e *extension) AddFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&e.bundleFile, "script", "",
+	flags.StringArrayVar(&e.bundleFiles, "script", nil,
 		"bundle file from 'holdfast build' to run and reload on change, "+
-			"instead of the projects deployed to the cluster")
+			"instead of the projects deployed to the cluster (repeatable)")
 	addFetchFlag(flags, &e.fetchAllow)
 	flags.DurationVar(&e.reloadTimeout, "js-reload-timeout", e.reloadTimeout,
 		"how long a busy object may keep running old code after a deployment (at most 5m)")
@@ -74,12 +74,12 @@ func (e *extension) Configure(config *holdfast.Config) (cmd.RunningExtension, er
 	}
 	options := deployments.ScriptHostOptions{FetchAllow: allow, ReloadTimeout: e.reloadTimeout}
 	settings := map[string]string{
-		"script": fmt.Sprint(e.bundleFile != ""), "js-fetch-allow": fmt.Sprint(slices.Sorted(slices.Values(e.fetchAllow))),
+		"script": fmt.Sprint(len(e.bundleFiles) > 0), "js-fetch-allow": fmt.Sprint(slices.Sorted(slices.Values(e.fetchAllow))),
 	}
 	maps.Copy(settings, config.SharedSettings)
 	config.SharedSettings = settings
-	if e.bundleFile != "" {
-		return attachment(deployments.NewFileWatcher(config, options, e.bundleFile))
+	if len(e.bundleFiles) > 0 {
+		return attachment(deployments.NewFileWatcher(config, options, e.bundleFiles...))
 	}
 	key, err := e.secretsKey(config)
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-dev/holdfast"
@@ -14,21 +16,21 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/reload"
 )
 
-// FileWatcher runs the bundle in a file, and reloads it when the file changes.
+// FileWatcher runs the bundles in some files, and reloads them when a file changes.
 type FileWatcher struct {
-	host  *ScriptHost
-	file  string
-	first *bundle.Bundle
-	stamp FileStamp // the file's stamp at the last read
+	host   *ScriptHost
+	files  []string
+	first  []*bundle.Bundle
+	stamps []FileStamp // of the files at their last read
 
 	stop context.CancelFunc
 	done chan struct{}
 }
 
-// NewFileWatcher reads the bundle in file and adds the script host's handlers to config. Reading
-// the file here reports an invalid bundle before the node joins a cluster.
-func NewFileWatcher(config *holdfast.Config, options ScriptHostOptions, file string) (f *FileWatcher, err error) {
-	f = &FileWatcher{file: file}
+// NewFileWatcher reads the bundles in files and adds the script host's handlers to config. Reading
+// the files here reports an invalid bundle before the node joins a cluster.
+func NewFileWatcher(config *holdfast.Config, options ScriptHostOptions, files ...string) (f *FileWatcher, err error) {
+	f = &FileWatcher{files: files}
 	if f.first, err = f.read(); err != nil {
 		return nil, err
 	}
@@ -36,37 +38,51 @@ func NewFileWatcher(config *holdfast.Config, options ScriptHostOptions, file str
 	return f, nil
 }
 
-func (f *FileWatcher) read() (*bundle.Bundle, error) {
-	seen, err := StatFile(f.file)
-	if err != nil {
-		return nil, fmt.Errorf("--script: %w", err)
+// stat returns the stamps of the files.
+func (f *FileWatcher) stat() (stamps []FileStamp, err error) {
+	stamps = make([]FileStamp, len(f.files))
+	for i, file := range f.files {
+		if stamps[i], err = StatFile(file); err != nil {
+			return nil, fmt.Errorf("--script: %w", err)
+		}
 	}
-	if seen.size > bundle.MaxPackedBytes {
-		return nil, fmt.Errorf("--script %s has %d bytes: %w", f.file, seen.size, bundle.ErrTooLarge)
-	}
-	f.stamp = seen
-	data, err := os.ReadFile(f.file)
-	if err == nil {
-		err = reload.CheckWriters(f.file)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("--script: %w", err)
-	}
-	b, err := bundle.Open(data)
-	if err != nil {
-		return nil, fmt.Errorf("--script %s: create the file with 'holdfast build': %w", f.file, err)
-	}
-	return b, nil
+	return stamps, nil
 }
 
-// Attach runs the bundle on the node and starts to watch the file. It returns an error that wraps
-// [ErrOrphanedObjects] if the bundle edits a migration that the cluster has applied.
+func (f *FileWatcher) read() (bundles []*bundle.Bundle, err error) {
+	if f.stamps, err = f.stat(); err != nil {
+		return nil, err
+	}
+	for i, file := range f.files {
+		if size := f.stamps[i].size; size > bundle.MaxPackedBytes {
+			return nil, fmt.Errorf("--script %s has %d bytes: %w", file, size, bundle.ErrTooLarge)
+		}
+		data, err := os.ReadFile(file)
+		if err == nil {
+			err = reload.CheckWriters(file)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--script: %w", err)
+		}
+		b, err := bundle.Open(data)
+		if err != nil {
+			return nil, fmt.Errorf("--script %s: create the file with 'holdfast build': %w", file, err)
+		}
+		bundles = append(bundles, b)
+	}
+	return bundles, CheckDistinct(bundles)
+}
+
+// Attach runs the bundles on the node and starts to watch the files. It returns an error that wraps
+// [ErrOrphanedObjects] if a bundle edits a migration that the cluster has applied.
 func (f *FileWatcher) Attach(ctx context.Context, node *holdfast.Node) error {
 	if err := f.host.Attach(node); err != nil {
 		return err
 	}
-	if _, err := checkAppliedMigrations(f.host.cluster(), f.first); err != nil {
-		return fmt.Errorf("--script %s: %w", f.file, err)
+	for i, b := range f.first {
+		if _, err := checkAppliedMigrations(f.host.cluster(), b); err != nil {
+			return fmt.Errorf("--script %s: %w", f.files[i], err)
+		}
 	}
 	if err := f.run(ctx, f.first); err != nil && !errors.Is(err, errDatabaseUnavailable) {
 		return err
@@ -80,16 +96,18 @@ func (f *FileWatcher) Attach(ctx context.Context, node *holdfast.Node) error {
 	return nil
 }
 
-// run runs a bundle. If a D1 database cannot be migrated yet, for example because the other nodes
-// have not started, it makes the next poll read the file again.
-func (f *FileWatcher) run(ctx context.Context, b *bundle.Bundle) error {
-	err := f.host.Run(ctx, b)
+// run runs the bundles. If a D1 database cannot be migrated yet, for example because the other nodes
+// have not started, it makes the next poll read the files again.
+func (f *FileWatcher) run(ctx context.Context, bundles []*bundle.Bundle) error {
+	err := f.host.Run(ctx, bundles...)
 	if errors.Is(err, errDatabaseUnavailable) && ctx.Err() == nil {
-		f.host.log.Warn("the bundle does not run until its D1 migrations are checked; retrying", "file", f.file, "error", err)
-		f.stamp = FileStamp{}
+		f.host.log.Warn("the bundle does not run until its D1 migrations are checked; retrying", "file", f.names(), "error", err)
+		f.stamps = nil
 	}
 	return err
 }
+
+func (f *FileWatcher) names() string { return strings.Join(f.files, " ") }
 
 const filePollInterval = 200 * time.Millisecond
 
@@ -98,41 +116,41 @@ func (f *FileWatcher) watch(ctx context.Context) {
 	defer tick.Stop()
 	running, recorded := f.first, false
 	for {
-		recorded = recorded || f.record(ctx, running)
+		recorded = recorded || !slices.ContainsFunc(running, func(b *bundle.Bundle) bool { return !f.record(ctx, b) })
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		if now, err := StatFile(f.file); err != nil || now == f.stamp {
+		if now, err := f.stat(); err != nil || slices.Equal(now, f.stamps) {
 			continue // a missing file is probably being replaced
 		}
-		b, err := f.read()
-		if err == nil {
-			err = CheckRollback(running, b)
+		next, err := f.read()
+		for i := 0; err == nil && i < len(next); i++ {
+			err = CheckRollback(running[i], next[i])
 		}
 		if err == nil {
-			err = f.run(ctx, b)
+			err = f.run(ctx, next)
 		}
 		if errors.Is(err, errDatabaseUnavailable) {
 			continue
 		}
 		if err != nil {
-			f.host.log.Error("could not load the changed bundle; the previous version keeps running", "file", f.file, "error", err)
+			f.host.log.Error("could not load the changed bundle; the previous version keeps running", "file", f.names(), "error", err)
 			continue
 		}
-		running, recorded = b, false
+		running, recorded = next, false
 	}
 }
 
-// record stores the migrations of the running bundle in the cluster metadata. It reports false if
+// record stores the migrations of a running bundle in the cluster metadata. It reports false if
 // it should be called again.
 func (f *FileWatcher) record(ctx context.Context, b *bundle.Bundle) (done bool) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // reloads wait for this call
 	defer cancel()
 	err := recordAppliedMigrations(ctx, f.host.cluster(), b)
 	if errors.Is(err, ErrOrphanedObjects) || errors.Is(err, cluster.ErrMetadataRejected) {
-		f.host.log.Warn("could not record the bundle's migrations", "file", f.file, "error", err)
+		f.host.log.Warn("could not record the bundle's migrations", "file", f.names(), "error", err)
 		return true
 	}
 	return err == nil

@@ -59,8 +59,8 @@ func CheckRollback(current, next *bundle.Bundle) error {
 	return CheckMigrations(current, next)
 }
 
-// scriptEntry names the cluster metadata entry that holds appliedMigrations.
-const scriptEntry = "script"
+// scriptEntry returns the name of the cluster metadata entry that holds the appliedMigrations of a project.
+func scriptEntry(b *bundle.Bundle) string { return "script/" + b.Script }
 
 // appliedMigrations is the part of a bundle file that determines object IDs. A node that restarts
 // with a new file has no other record of the bundle that ran before.
@@ -76,9 +76,9 @@ type appliedMigrations struct {
 // node's copy of the metadata, so it needs no quorum.
 func checkAppliedMigrations(node *cluster.Node, b *bundle.Bundle) (entry cluster.Metadata, err error) {
 	metadata, _ := node.Metadata()
-	entry = metadata[scriptEntry]
+	entry = metadata[scriptEntry(b)]
 	var last appliedMigrations
-	if json.Unmarshal(entry.Body, &last) == nil && last.Format == formatVersion && last.Script == b.Script {
+	if json.Unmarshal(entry.Body, &last) == nil && last.Format == formatVersion {
 		err = CheckRollback(&bundle.Bundle{Script: last.Script, Objects: last.Objects, Migrations: last.Migrations}, b)
 	}
 	return entry, err
@@ -94,5 +94,5 @@ func recordAppliedMigrations(ctx context.Context, node *cluster.Node, b *bundle.
 	if err != nil || bytes.Equal(body, entry.Body) {
 		return err
 	}
-	return node.WriteMetadata(ctx, scriptEntry, entry.Revision, body)
+	return node.WriteMetadata(ctx, scriptEntry(b), entry.Revision, body)
 }

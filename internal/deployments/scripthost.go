@@ -232,27 +232,50 @@ func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[str
 	return &loadedRelease{hash: hash, bundle: b, script: script, routes: newRoutes(b.Routes)}, nil
 }
 
-// Run applies the D1 migrations of b and makes it the only project on the node. If Run fails, the
-// previous code keeps running.
-func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
-	hash, err := b.Hash()
-	if err != nil {
+// Run applies the D1 migrations of the bundles and makes them the only projects on the node. If Run
+// fails, the previous code keeps running.
+func (h *ScriptHost) Run(ctx context.Context, bundles ...*bundle.Bundle) (err error) {
+	if err := CheckDistinct(bundles); err != nil {
 		return err
 	}
-	if now := *h.active.Load(); len(now) == 1 && now[0].release.hash == hash {
-		return nil
+	now := *h.active.Load()
+	var next []runningReleases
+	defer func() {
+		for _, r := range next {
+			if err != nil && !slices.Contains(now, r) {
+				r.release.script.Close()
+			}
+		}
+	}()
+	for _, b := range bundles {
+		hash, err := b.Hash()
+		if err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(now, func(r runningReleases) bool { return r.release.hash == hash }); i >= 0 {
+			next = append(next, now[i])
+			continue
+		}
+		r, err := h.load(ctx, b, nil)
+		if err != nil {
+			return err
+		}
+		next = append(next, runningReleases{release: r})
+		if _, err := h.migrateDatabases(ctx, b); err != nil {
+			return err
+		}
 	}
-	r, err := h.load(ctx, b, nil)
-	if err != nil {
-		return err
+	return h.activate(next)
+}
+
+// CheckDistinct returns an error if two bundles belong to projects of the same name.
+func CheckDistinct(bundles []*bundle.Bundle) error {
+	for i, b := range bundles {
+		if slices.ContainsFunc(bundles[:i], func(other *bundle.Bundle) bool { return other.Script == b.Script }) {
+			return fmt.Errorf("two projects have the name %q: give each its own", b.Script)
+		}
 	}
-	if _, err = h.migrateDatabases(ctx, b); err == nil {
-		err = h.activate([]runningReleases{{release: r}})
-	}
-	if err != nil {
-		r.script.Close()
-	}
-	return err
+	return nil
 }
 
 // activate replaces the running projects, or changes nothing if it fails. Active objects are

@@ -29,10 +29,10 @@ const MaxNodes = 9
 // stopTimeout limits the graceful stop of the nodes. It includes the 2 s of BeforeDeactivate.
 const stopTimeout = 10 * time.Second
 
-// localCluster runs nodes as child processes that watch one bundle file. Nodes are numbered from 1.
+// localCluster runs nodes as child processes that watch one bundle file per project. Nodes are numbered from 1.
 type localCluster struct {
 	out        io.Writer
-	file       string
+	files      []string
 	newCommand func(number int) *exec.Cmd
 
 	mu      sync.Mutex           // guards the following fields
@@ -57,10 +57,14 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 	}
 	// Four consecutive port ranges are used: public, admin (by default), peer and gossip.
 	admin, peer, gossip := s.adminAddr(), addToPort(s.HTTPAddr, 2*MaxNodes), addToPort(s.HTTPAddr, 3*MaxNodes)
-	lc := &localCluster{out: s.Stdout, file: filepath.Join(data, "script.bundle"), running: make([]*localnode.Process, s.Nodes+1)}
+	lc := &localCluster{out: s.Stdout, running: make([]*localnode.Process, s.Nodes+1)}
 	common := []string{
 		"serve", "--shards", "16", "--log-format", "json",
-		"--bootstrap-expect", strconv.Itoa(s.Nodes), "--script", lc.file, "--auth", "none",
+		"--bootstrap-expect", strconv.Itoa(s.Nodes), "--auth", "none",
+	}
+	for i := range s.Projects {
+		lc.files = append(lc.files, filepath.Join(data, fmt.Sprintf("script-%d.bundle", i+1)))
+		common = append(common, "--script", lc.files[i])
 	}
 	for _, network := range allow {
 		common = append(common, "--js-fetch-allow", network.String())
@@ -84,21 +88,24 @@ func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluste
 }
 
 // Run implements bundleRunner.
-func (lc *localCluster) Run(ctx context.Context, b *bundle.Bundle) error {
-	if err := deployments.Validate(ctx, b); err != nil {
-		return err
+func (lc *localCluster) Run(ctx context.Context, bundles ...*bundle.Bundle) error {
+	err := deployments.CheckDistinct(bundles)
+	packed := make([][]byte, len(bundles))
+	for i := 0; err == nil && i < len(bundles); i++ {
+		if err = deployments.Validate(ctx, bundles[i]); err == nil {
+			packed[i], err = bundles[i].Pack()
+		}
 	}
-	data, err := b.Pack()
+	for i := 0; err == nil && i < len(bundles); i++ {
+		err = deployments.WriteFile(lc.files[i], packed[i])
+	}
 	if err != nil {
-		return err
-	}
-	if err := deployments.WriteFile(lc.file, data); err != nil {
 		return err
 	}
 	lc.mu.Lock()
 	defer lc.mu.Unlock()
 	if lc.started {
-		return nil // the nodes reload the file
+		return nil // the nodes reload the files
 	}
 	lc.started = true
 	for number := 1; number < len(lc.running); number++ {

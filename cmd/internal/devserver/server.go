@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -24,10 +25,17 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
 
-// Server runs a project for development. Set the exported fields and call Run.
+// Source is a project to run.
+type Source struct {
+	Dir     string
+	Options project.Options
+}
+
+// Server runs projects for development. Set the exported fields and call Run.
 type Server struct {
-	Dir     string // the project directory; data is kept in its .holdfast subdirectory
-	Project project.Options
+	// Clients reach only the first project. The data of all is kept in its .holdfast subdirectory.
+	Projects []Source
+
 	Classes map[string]actor.Class // Go classes; used only if Nodes is 1
 	Nodes   int                    // 1 to MaxNodes
 	Fresh   bool                   // delete the data of earlier runs
@@ -39,17 +47,15 @@ type Server struct {
 
 	Stdin          io.Reader // node numbers to kill or restart; may be nil
 	Stdout, Stderr io.Writer
-
-	rebuilding bool // set if files changed during the last build, so that another build follows
 }
 
 // bundleRunner is a single in-process node or a localCluster.
 type bundleRunner interface {
-	// Run replaces the running bundle. After an error the previous one keeps running.
-	Run(ctx context.Context, b *bundle.Bundle) error
+	// Run replaces the running bundles. After an error the previous ones keep running.
+	Run(ctx context.Context, bundles ...*bundle.Bundle) error
 }
 
-// Run serves the project until ctx ends.
+// Run serves the projects until ctx ends.
 func (s *Server) Run(ctx context.Context) error {
 	data, err := s.prepareDataDir()
 	if err != nil {
@@ -92,10 +98,12 @@ func addToPort(address string, n int) string {
 }
 
 func (s *Server) prepareDataDir() (string, error) {
-	data := filepath.Join(s.Dir, ".holdfast")
-	if _, err := project.Read(s.Dir, s.Project); err != nil {
-		return "", err // do not modify a directory that is not a project
+	for _, source := range s.Projects {
+		if _, err := project.Read(source.Dir, source.Options); err != nil {
+			return "", err // do not modify a directory that is not a project
+		}
 	}
+	data := filepath.Join(s.Projects[0].Dir, ".holdfast")
 	if s.Fresh {
 		if err := os.RemoveAll(data); err != nil {
 			return "", fmt.Errorf("remove the data of earlier runs: %w", err)
@@ -133,29 +141,67 @@ func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.P
 	return node.Close()
 }
 
-// watch builds and runs the project. It rebuilds after every file change until ctx ends.
+// watch builds and runs the projects. It rebuilds a project after every change of its files, until ctx ends.
 func (s *Server) watch(ctx context.Context, t bundleRunner) {
+	builders := make([]*builder, len(s.Projects))
+	for i, source := range s.Projects {
+		builders[i] = &builder{Source: source, out: s.Stdout}
+	}
 	for ctx.Err() == nil {
 		began := time.Now()
-		built, read, err := s.build(ctx)
+		var bundles []*bundle.Bundle
+		var err error
+		for i, b := range builders {
+			if b.read == nil || b.read.changed() {
+				b.built, b.read, b.err = b.build(ctx)
+			}
+			if err = errors.Join(err, b.err); b.err == nil {
+				b.built.Bundle.Private = i > 0
+				bundles = append(bundles, b.built.Bundle)
+			}
+		}
 		if err == nil {
-			err = t.Run(ctx, built.Bundle)
+			err = t.Run(ctx, bundles...)
 		}
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
 			printf(s.Stdout, "\n%v\n\nwaiting for a change\n", err)
 		default:
-			printf(s.Stdout, "%s runs the latest build (ready in %d ms)\n", built.Bundle.Script, time.Since(began).Milliseconds())
+			printRunning(s.Stdout, bundles, time.Since(began))
 		}
-		read.awaitChange(ctx)
+		awaitChange(ctx, builders)
 	}
 }
 
+// printRunning names the running projects, and those that they bind but that do not run.
+func printRunning(out io.Writer, bundles []*bundle.Bundle, took time.Duration) {
+	for _, b := range bundles {
+		for _, service := range b.Services {
+			if !slices.ContainsFunc(bundles, func(other *bundle.Bundle) bool { return other.Script == service.Script }) {
+				printf(out, "note: %s binds the project %s as %s; to run it too, add its directory to the command\n",
+					b.Script, service.Script, service.Binding)
+			}
+		}
+		printf(out, "%s runs the latest build (ready in %d ms)\n", b.Script, took.Milliseconds())
+	}
+}
+
+// builder holds the last build of a project.
+type builder struct {
+	Source
+
+	out        io.Writer
+	built      *project.BuildResult
+	read       watchedFiles
+	err        error
+	rebuilding bool // set if files changed during the last build, so that another build follows
+}
+
 // build builds the project and returns the files to watch.
-func (s *Server) build(ctx context.Context) (*project.BuildResult, watchedFiles, error) {
-	before := newWatchSet(listFiles(s.Dir)) // if the build fails, esbuild reports no inputs, so all files are watched
-	p, err := project.Read(s.Dir, s.Project)
+func (b *builder) build(ctx context.Context) (*project.BuildResult, watchedFiles, error) {
+	before := newWatchSet(listFiles(b.Dir)) // if the build fails, esbuild reports no inputs, so all files are watched
+	p, err := project.Read(b.Dir, b.Options)
 	if err != nil {
 		return nil, before, err
 	}
@@ -164,14 +210,14 @@ func (s *Server) build(ctx context.Context) (*project.BuildResult, watchedFiles,
 	built, err := p.Build(ctx)
 	// If files change during a build, the project is rebuilt once. Changes during that rebuild are
 	// ignored, because a build command that modifies watched files would otherwise loop forever.
-	if s.rebuilding = !s.rebuilding && !maps.Equal(inputs, newWatchSet(listFiles(watched...))); len(watched) > 0 && !s.rebuilding {
-		before = newWatchSet(listFiles(s.Dir))
+	if b.rebuilding = !b.rebuilding && !maps.Equal(inputs, newWatchSet(listFiles(watched...))); len(watched) > 0 && !b.rebuilding {
+		before = newWatchSet(listFiles(b.Dir))
 	}
 	if err != nil {
 		return nil, before, err
 	}
 	for _, note := range append(p.Warnings(), built.Warnings...) {
-		printf(s.Stdout, "note: %s\n", note)
+		printf(b.out, "note: %s\n", note)
 	}
 	read := newWatchSet(append(built.Files, listFiles(watched...)...))
 	for name := range read {
@@ -218,17 +264,22 @@ func listFiles(dirs ...string) (names []string) {
 	return names
 }
 
+func (all watchedFiles) changed() bool {
+	for name, before := range all {
+		if now, _ := deployments.StatFile(name); now != before {
+			return true
+		}
+	}
+	return false
+}
+
 // awaitChange returns when a file has changed or ctx ends. It polls, because polling needs no open
 // file descriptors. It spends at most a tenth of its time checking files.
-func (all watchedFiles) awaitChange(ctx context.Context) {
+func awaitChange(ctx context.Context, builders []*builder) {
 	for {
 		began := time.Now()
-		for name, before := range all {
-			if now, _ := deployments.StatFile(name); now != before {
-				return
-			}
-		}
-		if !retry.Sleep(ctx, max(15*time.Millisecond, 10*time.Since(began))) {
+		if slices.ContainsFunc(builders, func(b *builder) bool { return b.read.changed() }) ||
+			!retry.Sleep(ctx, max(15*time.Millisecond, 10*time.Since(began))) {
 			return
 		}
 	}
