@@ -74,6 +74,8 @@ func (c *testCluster) start(i int) {
 		var log bytes.Buffer
 		if code := cmd.Run(ctx, testProgram(), c.args[i], testStreams(up, io.MultiWriter(&log, rotationWatcher(c.rotated)))); code != 0 {
 			c.t.Errorf("node %d exits with code %d:\n%s", i+1, code, &log)
+		} else if c.t.Failed() {
+			c.t.Logf("the log of node %d:\n%s", i+1, &log)
 		}
 	}()
 	select {
