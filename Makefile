@@ -213,11 +213,14 @@ handlers-workerd: ## compare the same JavaScript programs with workerd, without 
 	npm install --prefix bin/workerd --no-audit --no-fund --ignore-scripts workerd@1.20261211.1
 	$(HANDLERS) -run=TestWorkerd -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
 
-.PHONY: bindings-miniflare
-bindings-miniflare: ## check that Holdfast and Miniflare agree on the cases of KV, D1, services and cron triggers; needs Node.js 22
+.PHONY: miniflare
+miniflare:
 	@node -e 'process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)' || \
 		{ echo "Miniflare needs Node.js 22 or later, but PATH has $$(node --version 2>/dev/null || echo none)." >&2; exit 1; }
 	npm install --prefix bin/miniflare --no-audit --no-fund --ignore-scripts miniflare@5.20261208.1
+
+.PHONY: bindings-miniflare
+bindings-miniflare: miniflare ## check that Holdfast and Miniflare agree on the cases of KV, D1, services and cron triggers; needs Node.js 22
 	node internal/deployments/testdata/bindings/miniflare.mjs bin/miniflare | diff internal/deployments/testdata/bindings/expected.json -
 	$(FULL) -count=1 -run=TestBindingsMatchMiniflare ./internal/deployments
 
@@ -321,6 +324,12 @@ node-workerd: npm-packages ## run the cases for Node.js modules on Holdfast and 
 cases-workerd: ## run the cases for WebSockets and RPC on Holdfast and on workerd; needs npm
 	npm install --prefix bin/workerd --no-audit --no-fund --ignore-scripts workerd@1.20261211.1
 	$(FULL) -count=1 -run=TestCases ./cmd/javascript -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
+
+.PHONY: compare-workerd
+compare-workerd: npm-packages miniflare ## compare the members and behavior of all APIs with workerd, and update the table of differences; needs Node.js 22
+	node cmd/javascript/testdata/comparison/miniflare.mjs bin/miniflare > bin/workerd.json
+	mv bin/workerd.json cmd/javascript/testdata/comparison
+	$(FULL) -count=1 -run='TestComparison|TestDifferencesTable' ./cmd/javascript -update
 
 .PHONY: protocols
 protocols: ## call an McpAgent and a Cap'n Web server on three processes with the official clients; needs npm
