@@ -358,7 +358,9 @@ func readCallResult(lifetime context.Context, r *http.Request, response *http.Re
 			return a
 		}
 	case r.Method == http.MethodHead && kind == "":
-		_, _ = response.Body.Read(make([]byte, 1)) // Close must not cancel the handler before it has responded
+		if response.ContentLength >= 0 { // as below; a stream might never end
+			_, _ = response.Body.Read(make([]byte, 1))
+		}
 	case slices.Contains([]int{http.StatusSwitchingProtocols, http.StatusNoContent, http.StatusResetContent, http.StatusNotModified},
 		response.StatusCode):
 		_, _ = response.Body.Read(make([]byte, 1)) // wait for the end of the call, which Close would cancel

@@ -153,10 +153,11 @@ func (s *Server) watch(ctx context.Context, t bundleRunner) {
 		var err error
 		for i, b := range builders {
 			if b.read == nil || b.read.changed() {
-				b.built, b.read, b.err = b.build(ctx)
+				if b.built, b.read, b.err = b.build(ctx); b.err == nil {
+					b.built.Bundle.Private = i > 0
+				}
 			}
 			if err = errors.Join(err, b.err); b.err == nil {
-				b.built.Bundle.Private = i > 0
 				bundles = append(bundles, b.built.Bundle)
 			}
 		}
