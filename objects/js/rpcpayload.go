@@ -166,8 +166,9 @@ func (v *vm) packAs(value engine.Value, role payloadRole) (packed packedPayload,
 		if stream, err = p.webObjects[i].encode(v.web, objects[i]); stream != nil && packed.stream != nil {
 			_ = stream.Close()
 			err = &engine.Error{
-				Name:    "Error",
-				Message: "More than one stream in the arguments or the result of a call is not available in Holdfast. See docs/reference/compatibility.md.",
+				Name: "Error",
+				Message: "More than one stream in the arguments or the result of a call is not available in Holdfast. " +
+					"See docs/reference/compatibility.md.",
 			}
 		}
 		packed.stream = cmp.Or(packed.stream, stream)

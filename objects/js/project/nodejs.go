@@ -194,8 +194,9 @@ func (i *importResolver) nodeSource(build api.PluginBuild, path string) (string,
 // requestedBuiltins returns the Node.js modules that bundled code seems to load with
 // process.getBuiltinModule, or with a copy of that function. It omits process, which is always there.
 func requestedBuiltins(code []byte) []string {
+	calls := []string{`("node:`, `getBuiltinModule("`, `getBuiltinModule?.("`}
 	return slices.DeleteFunc(nodeModules(), func(name string) bool {
-		return name == "process" || !slices.ContainsFunc([]string{`("node:`, `getBuiltinModule("`, `getBuiltinModule?.("`}, func(call string) bool {
+		return name == "process" || !slices.ContainsFunc(calls, func(call string) bool {
 			return bytes.Contains(code, []byte(call+name+`")`))
 		})
 	})
