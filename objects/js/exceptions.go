@@ -62,8 +62,7 @@ func thrownWith(value engine.Value, causes int) *thrownError {
 	if !value.IsObject() {
 		return &thrownError{Message: value.Text()}
 	}
-	t := &thrownError{Stack: textOf(value, "stack")} // first, because reading the stack can complete the message
-	t.Name, t.Message = textOf(value, "name"), textOf(value, "message")
+	t := &thrownError{Name: textOf(value, "name"), Message: textOf(value, "message"), Stack: textOf(value, "stack")}
 	if t.Name == "" && t.Message == "" {
 		t.Message = "a non-Error object was thrown"
 	}

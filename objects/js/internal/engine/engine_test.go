@@ -373,6 +373,35 @@ func TestStackTraces(t *testing.T) {
 	}
 }
 
+func TestCaughtErrorNamesCallee(t *testing.T) {
+	for call, want := range map[string]string{
+		`"é".length + Math.none(Math.abs(1), 2)`: "Math.none is not a function",
+		`Math["none"]()`:                         `Math["none"] is not a function`,
+		`(0, Math.none)()`:                       "Math.none is not a function",
+		`new Math.None()`:                        "Math.None is not a function",
+		`Math.none(...[1])`:                      "Math.none is not a function",
+		`[1].at(0).none()`:                       "none is not a function",
+		`Math.abs(1)()`:                          "(intermediate value) is not a function",
+		`[1].map(Math.none)`:                     "the callback of map is not a function",
+		`throw new TypeError("not a function")`:  "not a function",
+	} {
+		source := "try {\n" + call + "\n} catch (e) { e.message }"
+		vm := newVM(t, Config{Source: func(string) []byte { return []byte(source) }})
+		if got := eval(t, vm, source).Text(); got != want {
+			t.Errorf("%s: the message is %q, want %q", call, got, want)
+		}
+	}
+}
+
+// installCalleeNames intercepts the definition of an error's properties.
+func TestErrorsAreOrdinaryObjects(t *testing.T) {
+	const source = `const e = new Error("m"); e.a = 1; e[0] = 2; Object.defineProperty(e, "b", { get: () => 3, enumerable: true });
+		Object.preventExtensions(e); JSON.stringify([{ ...e }, Reflect.set(e, "c", 4), Reflect.defineProperty(e, "c", {}), delete e.a, "a" in e])`
+	if got, want := eval(t, newVM(t, Config{}), source).Text(), `[{"0":2,"a":1,"b":3},false,false,true,false]`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestTruthyDoesNotLeak(t *testing.T) {
 	vm := newVM(t, Config{})
 	before := vm.Memory()

@@ -138,8 +138,7 @@ func (vm *VM) takeException() error {
 	}
 	e := &Exception{value: thrown}
 	if thrown.IsObject() {
-		e.Stack = vm.property(thrown, "stack") // first; see nameCallee
-		e.Name, e.Message = vm.property(thrown, "name"), vm.property(thrown, "message")
+		e.Name, e.Message, e.Stack = vm.property(thrown, "name"), vm.property(thrown, "message"), vm.property(thrown, "stack")
 	}
 	if !thrown.IsObject() || lib.XJS_IsError(vm.c.tls, vm.c.context, thrown.js()) == 0 && e.Stack == "" {
 		e.Name = ""

@@ -1,11 +1,7 @@
 package engine
 
 import (
-	"bytes"
-	"regexp"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	lib "modernc.org/libquickjs"
 )
@@ -25,7 +21,6 @@ func (vm *VM) installStackTraces() error {
 		if !ok {
 			return Value{}, nil
 		}
-		this.nameCallee(lines)
 		return vm.String(this.headline() + lines), nil
 	})
 	set := vm.inline("set stack", 1, func(this Value, args []Value) (Value, error) {
@@ -70,59 +65,6 @@ func (vm *VM) captureStackTrace(_ Value, args []Value) (Value, error) {
 	}
 	args[0].SetHidden("stack", vm.String(args[0].headline()+lines))
 	return Value{}, nil
-}
-
-// notAFunction is QuickJS's whole message for a call of anything but a function.
-const notAFunction = "not a function"
-
-var (
-	// framePosition matches the module, line and column of the first frame.
-	framePosition = regexp.MustCompile(`^ *at (?:.* \()?([^\s()]+):(\d+):(\d+)\)?(?:\n|$)`)
-	// calleeSuffix matches the end of what precedes a call's arguments, also in esbuild's form (0, a.b).
-	calleeSuffix = regexp.MustCompile(`(?:\(0, ?([\w$.]+)\)|([\w$#][\w$#.?]*(?:\[[^\[\]]+\])?)) *$`)
-)
-
-// nameCallee completes the message notAFunction with the expression that was called. QuickJS has no
-// hook for new errors, so this happens when the stack is first read, as it is for any report or log entry.
-func (v Value) nameCallee(frames string) {
-	if v.vm.config.Source == nil {
-		return
-	}
-	message, _ := v.Get("message") // undefined if a getter throws
-	defer message.Free()
-	if message.Type() != TypeString || message.Text() != notAFunction {
-		return
-	}
-	at := framePosition.FindStringSubmatch(frames)
-	if at == nil {
-		return
-	}
-	line, _ := strconv.Atoi(at[2])
-	column, _ := strconv.Atoi(at[3])
-	if callee := calleeAt(v.vm.config.Source(at[1]), line, column); callee != "" {
-		v.SetHidden("message", v.vm.String(callee+" is "+notAFunction))
-	}
-}
-
-// calleeAt returns the expression that is called by the parenthesis at a position, or "". Lines and
-// columns count from 1.
-func calleeAt(source []byte, line, column int) string {
-	const maxCallee = 200
-	for text := range bytes.Lines(source) {
-		if line--; line > 0 {
-			continue
-		}
-		end := 0
-		for ; column > 1 && end < len(text); column-- {
-			_, size := utf8.DecodeRune(text[end:])
-			end += size
-		}
-		if match := calleeSuffix.FindSubmatch(text[max(0, end-maxCallee):end]); match != nil && bytes.HasPrefix(text[end:], []byte("(")) {
-			return string(match[1]) + string(match[2])
-		}
-		break
-	}
-	return ""
 }
 
 // backtrace returns the frames that QuickJS recorded.

@@ -62,7 +62,8 @@ type VM struct {
 	modules    moduleRegistry
 	rejected   []unhandledRejection
 	intrinsics intrinsics
-	newError   Value // see SetErrorFactory
+	newError   Value               // see SetErrorFactory
+	callees    map[callSite]string // see calleeAt; limited by the size of the modules
 	freeQueue  deferredFreeQueue
 
 	broken error // set after a QuickJS failure; nothing may run afterwards
@@ -116,7 +117,9 @@ func (vm *VM) open() error {
 	if err := vm.hosts.register(vm); err != nil {
 		return err
 	}
-	for _, install := range []func() error{vm.captureIntrinsics, vm.installStackTraces, vm.openContexts, vm.installClock} {
+	for _, install := range []func() error{
+		vm.captureIntrinsics, vm.installStackTraces, vm.installCalleeNames, vm.openContexts, vm.installClock,
+	} {
 		if err := install(); err != nil {
 			return err
 		}
