@@ -32,7 +32,9 @@ export class Room extends DurableObject {
     if (number > HISTORY) await this.ctx.storage.delete(keyOf(number - HISTORY));
 
     // The output gate holds these messages until the writes above have committed.
-    for (const member of this.ctx.getWebSockets()) member.send(message);
+    for (const member of this.ctx.getWebSockets()) {
+      if (member.readyState === WebSocket.OPEN) member.send(message); // the list includes closing sockets
+    }
   }
 }
 
