@@ -222,7 +222,7 @@ export default function (host) {
 		}
 
 		put(key, value) {
-			put(this.#object, key, value);
+			host.put(this.#object, `${key}`, value); // unlike storage.put, it accepts undefined
 		}
 
 		delete(key) {

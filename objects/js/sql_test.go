@@ -91,7 +91,7 @@ func sqlCases() map[string]string {
 		// The synchronous key-value API.
 		`const { kv } = storage; kv.put("a", { n: 1 }); await storage.put("b", 2);
 			return [kv.get("a"), kv.get("x") === undefined, [...kv.list({ prefix: "b" })], kv.delete("a"), kv.delete("a"), await storage.get("a") ?? null]`: `[{"n":1},true,[["b",2]],true,false,null]`,
-		`return [thrown(() => storage.kv.put("a", undefined)), thrown(() => storage.kv.get())].map((e) => e.split(":")[0])`: `["TypeError","nothing"]`,
+		`return [thrown(() => storage.kv.put("a", undefined)), thrown(() => storage.kv.get())].map((e) => e.split(":")[0])`: `["nothing","nothing"]`,
 
 		// SQLite extensions.
 		`run('CREATE TABLE t (_cf_a CHECK (_cf_a != "no")); INSERT INTO t VALUES ("yes")');

@@ -16,12 +16,9 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-const (
-	maxRedirects    = 20
-	bodyIdleTimeout = time.Minute // a response body fails after this long without data
-)
+const bodyIdleTimeout = time.Minute // a response body fails after this long without data
 
-// fetch takes a method, URL, headers, body and redirect mode. It returns a promise for the
+// fetch takes a method, URL, headers and body, and sends one request. It returns a promise for the
 // response's fields, and a function that cancels the request or the reading of its body.
 func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	body, err := a.bodyOf(arg(args, 3))
@@ -40,7 +37,10 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	released := make(chan error, 1)
 	work.AfterCommit(func(err error) { released <- err })
 	promise, resolver := a.vm.Promise()
-	client := &http.Client{Transport: a.host.Fetch(), CheckRedirect: redirectPolicy(arg(args, 4).Text(), request.Header.Get("Referer"))}
+	client := &http.Client{
+		Transport:     a.host.Fetch(),
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // see fetchThrough
+	}
 	a.background.Go(func() {
 		response, err := send(client, request.WithContext(ctx), released)
 		if err != nil {
@@ -96,26 +96,6 @@ func outgoingRequest(method, address string, header http.Header, body Body) (*ht
 	return request, nil
 }
 
-// redirectPolicy returns the CheckRedirect function for a redirect mode. It also removes the
-// Referer header that net/http adds.
-func redirectPolicy(mode, referer string) func(next *http.Request, via []*http.Request) error {
-	return func(next *http.Request, via []*http.Request) error {
-		switch {
-		case mode == "manual":
-			return http.ErrUseLastResponse
-		case mode == "error":
-			return engine.TypeError("fetch failed: the server redirects to %s, and redirect is \"error\".", next.URL)
-		case len(via) > maxRedirects:
-			return engine.TypeError("Too many redirects.")
-		}
-		next.Header.Del("Referer")
-		if referer != "" {
-			next.Header.Set("Referer", referer)
-		}
-		return nil
-	}
-}
-
 // send waits for the output gate and then sends the request.
 func send(client *http.Client, request *http.Request, released <-chan error) (*http.Response, error) {
 	select {
@@ -156,10 +136,9 @@ func (a *API) responseFields(request *http.Request, response *http.Response, can
 		cancel()
 	}
 	_, text, _ := strings.Cut(response.Status, " ")
-	final := response.Request.URL.String()
 	return a.vm.Array(
-		engine.Number(float64(response.StatusCode)), a.vm.String(text), a.vm.String(final), a.vm.String(headerText(response.Header)),
-		a.bodyHandle(body), engine.Bool(response.Request.Response != nil), socket), nil
+		engine.Number(float64(response.StatusCode)), a.vm.String(text), a.vm.String(request.URL.String()),
+		a.vm.String(headerText(response.Header)), a.bodyHandle(body), socket), nil
 }
 
 func nullBody(status int) bool {

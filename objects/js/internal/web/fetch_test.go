@@ -40,6 +40,10 @@ func startServer(t *testing.T) string {
 	mux.HandleFunc("/to", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/echo", http.StatusTemporaryRedirect)
 	})
+	mux.HandleFunc("/found", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, r.FormValue("at"), http.StatusFound) })
+	mux.HandleFunc("/credentials", func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, "["+r.Header.Get("Authorization")+r.Header.Get("Cookie")+r.Header.Get("Proxy-Authorization")+"]")
+	})
 	mux.HandleFunc("/loop", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/loop", http.StatusFound) })
 	mux.HandleFunc("/hangs", func(w http.ResponseWriter, r *http.Request) {
 		w.(http.Flusher).Flush()
@@ -73,6 +77,10 @@ func TestFetch(t *testing.T) {
 		const r = await fetch(base + '/to', { method: 'POST', body: 'again' }); return [r.redirected, r.url === base + '/echo', await r.text()] ⇒ [ true, true, 'again text/plain;charset=UTF-8 ' ]
 		const r = await fetch(base + '/to', { redirect: 'manual' }); return [r.status, r.headers.get('location')] ⇒ [ 307, '/echo' ]
 		(await fetch(base + '/to', { redirect: 'error' }).catch((e) => e.name + (e.message.startsWith('fetch failed: the server redirects')))) ⇒ TypeErrortrue
+		const r = await fetch(base + '/found?at=/echo', { method: 'DELETE' }); return r.headers.get('x-method') ⇒ DELETE
+		const headers = { authorization: 'a', cookie: 'c', 'proxy-authorization': 'p' }; return (await fetch(base + '/found?at=/credentials', { headers })).text() ⇒ [acp]
+		const headers = { authorization: 'a', cookie: 'c', 'proxy-authorization': 'p' }; return (await fetch(base + '/found?at=' + base.replace('127.0.0.1', 'localhost') + '/credentials', { headers })).text() ⇒ []
+		await fetch(base + '/found?at=file:///etc/passwd') ⇒ TypeError: Fetch API cannot load: file:///etc/passwd
 		await fetch(base + '/loop') ⇒ TypeError: Too many redirects.
 		await fetch('ftp://a/b') ⇒ TypeError: Fetch API cannot load: ftp://a/b
 		await fetch(base + '/echo', { signal: AbortSignal.abort() }) ⇒ AbortError: The operation was aborted

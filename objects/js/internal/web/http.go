@@ -114,7 +114,6 @@ type Response struct {
 	URL        string
 	Header     http.Header
 	Body       Body
-	Redirected bool
 	// Socket is a WebSocket object or undefined. NewResponse borrows it; the caller of ReadResponse
 	// owns it.
 	Socket engine.Value
@@ -125,7 +124,7 @@ type Response struct {
 
 // NewResponse returns a Response object with immutable headers.
 func (a *API) NewResponse(r *Response) (engine.Value, error) {
-	if r.StatusText == "" && !r.Redirected && !r.Encoded && r.Socket.IsUndefined() {
+	if r.StatusText == "" && !r.Encoded && r.Socket.IsUndefined() {
 		headers := a.vm.Handle(r.Header, func(engine.Value, []engine.Value) (engine.Value, error) {
 			return a.vm.String(headerText(r.Header)), nil
 		})
@@ -133,7 +132,7 @@ func (a *API) NewResponse(r *Response) (engine.Value, error) {
 	}
 	return a.call("responseOf", a.vm.Array(
 		engine.Number(float64(r.Status)), a.vm.String(r.StatusText), a.vm.String(r.URL), a.vm.String(headerText(r.Header)), a.bodyHandle(r.Body),
-		engine.Bool(r.Redirected), r.Socket.Dup(), engine.Bool(r.Encoded)))
+		r.Socket.Dup(), engine.Bool(r.Encoded)))
 }
 
 // ReadResponse converts a Response object and consumes its body. Errors are JavaScript TypeErrors.

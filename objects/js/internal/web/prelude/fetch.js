@@ -1,13 +1,19 @@
-// The global fetch. Redirects, limits and address filtering are implemented in Go.
+// The global fetch, and the redirects of every kind of fetch. Limits and address filtering are implemented in Go.
 
 function fetch(input, init) {
 	try {
 		requireArguments(arguments.length, 1, 'fetch');
-		const request = new Request(input, init);
-		const signal = shared.signalOf(request);
-		if (signal?.aborted) return rejected(signal.reason);
-		const [pendingResponse, cancel] = host.fetch(request.method, request.url, headerText(request.headers), shared.payload(request)?.toHost(), request.redirect);
-		return signal === undefined ? pendingResponse.then(responseOf) : abortable(pendingResponse, cancel, signal);
+		const first = new Request(input, init);
+		return fetchThrough((request, hop) => {
+			// Unlike workerd, do not hand credentials to a host that the script has not named.
+			if (hop > 0 && new URL(request.url).hostname !== new URL(first.url).hostname) {
+				for (const name of ['cookie', 'proxy-authorization']) request.headers.delete(name);
+			}
+			const signal = shared.signalOf(request);
+			if (signal?.aborted) return rejected(signal.reason);
+			const [pendingResponse, cancel] = host.fetch(request.method, request.url, headerText(request.headers), shared.payload(request)?.toHost());
+			return signal === undefined ? pendingResponse.then(responseOf) : abortable(pendingResponse, cancel, signal);
+		}, first);
 	} catch (error) {
 		return rejected(error);
 	}
@@ -33,16 +39,16 @@ function abortable(pendingResponse, cancel, signal) {
 }
 
 // responseOf creates a Response from the fields that Go provides.
-function responseOf([status, statusText, url, headers, payload, redirected, webSocket, encoded]) {
-	const extras = { __proto__: null, statusText, redirected, webSocket, encodeBody: encoded ? 'manual' : undefined };
+function responseOf([status, statusText, url, headers, payload, webSocket, encoded]) {
+	const extras = { __proto__: null, statusText, webSocket, encodeBody: encoded ? 'manual' : undefined };
 	return new Response(internal, { __proto__: null, payload, status, url, headers: headersFrom(headers, true), extras });
 }
 
 const maxRedirects = 20;
 const redirectStatuses = [301, 302, 303, 307, 308];
 
-// fetchThrough is fetch for a binding. send(request, hop) makes one request, where hop counts the redirects
-// so far. Whatever its Location is, a redirect leads to the same binding.
+// fetchThrough is fetch with redirects. send(request, hop) makes one request, where hop counts the redirects
+// so far. Whatever its Location is, a redirect from a binding therefore leads to the same binding.
 function fetchThrough(send, input, init, hop = 0) {
 	try {
 		const request = init === undefined && shared.isRequest(input) ? input : new Request(input, init);
@@ -72,7 +78,7 @@ function redirected(request, body, status, location) {
 	if (status === 303 ? method !== 'HEAD' : status < 303 && method === 'POST') {
 		method = 'GET';
 		body = undefined;
-		for (const name of ['encoding', 'language', 'length', 'location', 'type']) headers.delete(`content-${name}`);
+		headers.delete('content-length'); // workerd keeps the other headers that describe the body
 	} else if (body === undefined && shared.payload(request) !== undefined) {
 		throw new TypeError('A request whose body is a stream cannot follow a redirect that sends the body again.');
 	}

@@ -54,10 +54,10 @@ class WebSocket extends EventTarget {
 		}
 		requireArguments(arguments.length, 1, 'WebSocket');
 		this.#url = socketURL(toUSVString(url));
-		const [handshake, cancel] = host.fetch('GET', `http${this.#url.slice(2)}`, upgradeHeaders(protocols), undefined, 'follow');
+		const [handshake, cancel] = host.fetch('GET', `http${this.#url.slice(2)}`, upgradeHeaders(protocols));
 		this.#cancel = cancel;
 		this.#handle = unconnectedHandle(readyStates.CONNECTING);
-		handshake.then((fields) => this.#connected(fields[0], fields[6]), (error) => this.#failed(error.message));
+		handshake.then((fields) => this.#connected(fields[0], fields[5]), (error) => this.#failed(error.message));
 	}
 
 	#connected(status, socket) {
