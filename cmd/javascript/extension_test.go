@@ -2,6 +2,7 @@ package javascript
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"path/filepath"
@@ -19,13 +20,15 @@ import (
 )
 
 // startWithBundleFile starts a node with --script, and returns the error of attaching the script.
-func startWithBundleFile(t *testing.T, dir, file string) (node *holdfast.Node, stop func(), err error) {
+func startWithBundleFile(t *testing.T, dir string, files ...string) (node *holdfast.Node, stop func(), err error) {
 	t.Helper()
 	e := Extend(cmd.Program{}, cmd.IOStreams{})
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	e.AddFlags(flags)
-	if err := flags.Parse([]string{"--script", file}); err != nil {
-		t.Fatal(err)
+	for _, file := range files {
+		if err := flags.Parse([]string{"--script", file}); err != nil {
+			t.Fatal(err)
+		}
 	}
 	config := holdfast.Config{
 		Dir: filepath.Join(dir, "node"), Classes: objects.Classes(), HTTPAddr: "127.0.0.1:0", Shards: 4, Log: slog.New(slog.DiscardHandler),
@@ -75,6 +78,31 @@ func TestRestartWithEditedMigrationIsRejected(t *testing.T) {
 			}
 		}
 		stop()
+	}
+}
+
+// As in a deployment, the order of the projects must not decide which of them clients reach.
+func TestBundleFilesCannotBothGetAllRequests(t *testing.T) {
+	for config, want := range map[string]string{"": "Project api already gets all requests", "workers_dev = false": "site"} {
+		var files []string
+		for _, p := range [][2]string{{"api", config}, {"site", ""}} {
+			dir := t.TempDir()
+			writeProject(t, dir, `export default { fetch: () => new Response("`+p[0]+`") }`)
+			writeConfig(t, dir, "name = '"+p[0]+"'\nmain = 'index.js'\n"+p[1])
+			files = append(files, filepath.Join(dir, "bundle"))
+			if err := build(t.Context(), io.Discard, dir, files[len(files)-1], project.Options{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		node, stop, err := startWithBundleFile(t, t.TempDir(), files...)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = get(t, "http://"+node.HTTPAddr().String())
+		}
+		stop()
+		if !strings.HasPrefix(got, want) {
+			t.Errorf("with %q in api, got %q, want %q", config, got, want)
+		}
 	}
 }
 

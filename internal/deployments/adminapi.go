@@ -205,14 +205,8 @@ func (c *Controller) checkBundle(ctx context.Context, b *bundle.Bundle) error {
 		return adminError(http.StatusUnprocessableEntity, "does_not_load", "%v", err)
 	}
 	defer r.script.Close()
-	for _, running := range *c.host.active.Load() {
-		other := running.release
-		if other.bundle.Script != b.Script && other.servesRequests() && r.servesRequests() && len(other.routes) == 0 && len(r.routes) == 0 {
-			return adminError(http.StatusConflict, "no_routes",
-				"Project %s already gets all requests. Add 'routes' to the Wrangler configuration of %s. "+
-					"If only bindings and cron triggers call one of the two, set its 'workers_dev' to false.",
-				other.bundle.Script, b.Script)
-		}
+	if conflict := r.routeConflict(*c.host.active.Load()); conflict != "" {
+		return adminError(http.StatusConflict, "no_routes", "%s", conflict)
 	}
 	current, err := c.deployedBundle(ctx, p)
 	if current == nil {

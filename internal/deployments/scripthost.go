@@ -82,6 +82,18 @@ type loadedRelease struct {
 // servesRequests reports whether clients reach the release through its Worker.
 func (r *loadedRelease) servesRequests() bool { return r.script.HasWorker() && !r.bundle.Private }
 
+// routeConflict returns a message for the user if both r and another project would get all requests, or "".
+func (r *loadedRelease) routeConflict(projects []runningReleases) string {
+	for _, running := range projects {
+		other := running.release
+		if other.bundle.Script != r.bundle.Script && other.servesRequests() && r.servesRequests() && len(other.routes)+len(r.routes) == 0 {
+			return fmt.Sprintf("Project %s already gets all requests. Add 'routes' to the Wrangler configuration of %s. "+
+				"If only bindings and cron triggers call one of the two, set its 'workers_dev' to false.", other.bundle.Script, r.bundle.Script)
+		}
+	}
+	return ""
+}
+
 // exposesClasses reports whether clients reach the release's objects directly.
 func (r *loadedRelease) exposesClasses() bool { return !r.script.HasWorker() && !r.bundle.Private }
 
@@ -261,7 +273,17 @@ func (h *ScriptHost) Run(ctx context.Context, bundles ...*bundle.Bundle) (err er
 			return err
 		}
 		next = append(next, runningReleases{release: r})
-		if _, err := h.migrateDatabases(ctx, b); err != nil {
+	}
+	for i, r := range next {
+		if conflict := r.release.routeConflict(next[:i]); conflict != "" {
+			return errors.New(conflict)
+		}
+	}
+	for _, r := range next {
+		if slices.Contains(now, r) {
+			continue
+		}
+		if _, err := h.migrateDatabases(ctx, r.release.bundle); err != nil {
 			return err
 		}
 	}
