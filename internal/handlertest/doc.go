@@ -42,4 +42,7 @@
 //	go test ./internal/handlertest   a few hundred programs
 //	make handlers                    10,000 programs; override with PROGRAMS and SEED
 //	make handlers-workerd            the JavaScript programs without faults, compared with workerd
+//
+// That comparison covers what overlapping handlers store and send. The results of single calls are compared
+// by the programs of `make compare-workerd`, in cmd/javascript/testdata/comparison.
 package handlertest

@@ -7,6 +7,7 @@ import { ofHandle, ofNamespace } from "./members.js";
 import node from "./node.js";
 import { inWorker } from "./objects.js";
 import { run } from "./observe.js";
+import { runPrograms } from "./programs.js";
 import web, { serve } from "./web.js";
 
 export { Room } from "./objects.js";
@@ -45,6 +46,7 @@ export default {
       ...Object.fromEntries(Object.entries(handles).map(([name, value]) => [`the ${name}`, ofHandle(value)])),
       ...await runAll({ ...web(request, env), ...intl, ...inWorker(env, ctx), ...workerArguments(env) }),
       ...await env.ROOM.getByName("observer").observe(),
+      ...await runPrograms(env, new URL(request.url).origin),
     });
   },
 };

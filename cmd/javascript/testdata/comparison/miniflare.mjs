@@ -7,7 +7,7 @@ const { Miniflare, convertV4MiniflareOptions } = createRequire(resolve(process.a
 const miniflare = new Miniflare(convertV4MiniflareOptions({
   name: "comparison",
   modulesRoot: import.meta.dirname,
-  modules: ["index.js", "observe.js", "members.js", "node.js", "web.js", "intl.js", "objects.js", "arguments.js"]
+  modules: ["index.js", "observe.js", "members.js", "node.js", "web.js", "intl.js", "objects.js", "arguments.js", "programs.js"]
     .map((file) => ({ type: "ESModule", path: resolve(import.meta.dirname, file) })),
   compatibilityDate: "2026-12-01",
   cf: false,

@@ -3,6 +3,7 @@ import { DurableObject, RpcTarget } from "cloudflare:workers";
 import { objectArguments, tagsOf } from "./arguments.js";
 import { ofHandle } from "./members.js";
 import { outcome, run, show } from "./observe.js";
+import { storageProgram } from "./programs.js";
 import { serve } from "./web.js";
 
 export class Room extends DurableObject {
@@ -56,6 +57,10 @@ export class Room extends DurableObject {
   // nextEvent returns the observations of the next handler.
   async nextEvent() {
     return (await this.#reader.read()).value;
+  }
+
+  storageProgram(seed) {
+    return storageProgram(this.ctx, seed);
   }
 
   ring() {
@@ -123,6 +128,9 @@ function inObject(ctx, { storage, storage: { sql, kv } } = ctx) {
       "a URL": () => stored(new URL("http://a/")),
       "result of a transaction": () => storage.transaction(async (txn) => txn.put("t", 1).then(() => txn.get("t"))),
       "failed transaction": async () => [await outcome(() => storage.transaction((txn) => txn.put("t", 2).then(() => null.a))), await storage.get("t")],
+      "get of an ended transaction": async () => { const txn = await storage.transaction((txn) => txn); return outcome(() => txn.get("t")); },
+      "invalid list of an ended transaction": async () => { const txn = await storage.transaction((txn) => txn); return outcome(() => txn.list({ limit: 0 })); },
+      "delete of an ended transaction": async () => { const txn = await storage.transaction((txn) => txn); return outcome(() => txn.delete("t")); },
       "alarm": async () => [await storage.setAlarm(new Date(4e12)), await storage.getAlarm(), await storage.deleteAll(), await storage.getAlarm()],
       "blockConcurrencyWhile": () => ctx.blockConcurrencyWhile(async () => 1),
     },

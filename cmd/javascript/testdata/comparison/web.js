@@ -6,7 +6,15 @@ export async function serve(request) {
   const url = new URL(request.url);
   switch (url.pathname) {
     case "/redirect":
-      return new Response(null, { status: Number(url.searchParams.get("status") ?? 302), headers: { Location: "/echo" } });
+      return new Response(null, { status: Number(url.searchParams.get("status") ?? 302), headers: { Location: url.searchParams.get("to") ?? "/echo" } });
+    case "/details":
+      return Response.json([request.method, await request.text(), ...["Content-Type", "Authorization", "Cookie", "Proxy-Authorization"].map((name) => request.headers.get(name))]);
+    case "/upgrade": {
+      const [client, server] = Object.values(new WebSocketPair());
+      server.accept();
+      server.onmessage = ({ data }) => server.send(data);
+      return new Response(null, { status: 101, webSocket: client });
+    }
     case "/loop":
       return new Response(null, { status: 302, headers: { Location: "/loop" } });
     case "/headers":
@@ -79,6 +87,12 @@ async function order(...starts) {
   return seen;
 }
 
+const echo = (url) => new Promise((resolve) => {
+  const socket = new WebSocket(url.replace("http", "ws"));
+  socket.onopen = () => socket.send("echo");
+  socket.onmessage = socket.onerror = ({ type, data }) => resolve([type, data, socket.close()]);
+});
+
 export default (request, env, { origin } = new URL(request.url)) => ({
   "fetch": fetches((...args) => fetch(...args), origin, request),
   "stub.fetch": fetches((...args) => env.ROOM.getByName("server").fetch(...args), "http://room", request),
@@ -100,6 +114,13 @@ export default (request, env, { origin } = new URL(request.url)) => ({
     "relative redirect": () => Response.redirect("/a"),
     "headers of a redirect": () => Response.redirect("http://a/").headers.set("a", "b"),
     "redirect mode error": () => new Request("http://a/", { redirect: "error" }).redirect,
+    "credentials after a redirect to another host": () => fetch(`${origin}/redirect?to=${origin.replace("127.0.0.1", "localhost")}/details`, {
+      headers: { "Authorization": "a", "Cookie": "c", "Proxy-Authorization": "p" },
+    }).then((response) => response.json()),
+    "new WebSocket": () => echo(`${origin}/upgrade`),
+    "new WebSocket of a redirect": () => echo(`${origin}/redirect?to=/upgrade`),
+    "upgrade after a redirect": () => fetch(`${origin}/redirect?to=/upgrade`, { headers: { Upgrade: "websocket" } })
+      .then(({ status, webSocket }) => [status, webSocket?.accept(), webSocket?.close()]),
     "cache mode": () => new Request("http://a/", { cache: "no-store" }).cache,
     "content types": () => ["a", new URLSearchParams("a=1"), new Blob([], { type: "a/b" }), new Uint8Array(1)].map((body) => new Response(body).headers.get("Content-Type")),
     "invalid JSON": () => new Response("{").json(),
