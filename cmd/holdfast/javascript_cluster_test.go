@@ -177,7 +177,12 @@ func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time
 		runJSCluster(t, heartbeat, func(c *jsCluster) {
 			defer func() { skipped = c.t.Skipped() }()
 			c.check(c.deploy(b, 0))
-			time.Sleep(heartbeat) // followers learn of the deployment with the next heartbeat
+			for _, name := range c.Names() { // with a long heartbeat timeout, followers learn of the deployment late
+				c.check(c.Eventually("the deployment on "+name, c.Timeout(), func() error {
+					_, err := c.request("GET", c.Node(name).URL()+"/api/objects/Counter/deployed/get", nil)
+					return err
+				}))
+			}
 			var turn atomic.Int64
 			test.Run(c.t, suite.Target{
 				URL:    func() string { return c.Node(c.Names()[turn.Add(1)%3]).URL() + "/api" },
