@@ -376,14 +376,14 @@ func TestStackTraces(t *testing.T) {
 func TestCaughtErrorNamesCallee(t *testing.T) {
 	for call, want := range map[string]string{
 		`"é".length + Math.none(Math.abs(1), 2)`: "Math.none is not a function",
-		`Math["none"]()`:                         `Math["none"] is not a function`,
-		`(0, Math.none)()`:                       "Math.none is not a function",
-		`new Math.None()`:                        "Math.None is not a function",
-		`Math.none(...[1])`:                      "Math.none is not a function",
-		`[1].at(0).none()`:                       "none is not a function",
-		`Math.abs(1)()`:                          "(intermediate value) is not a function",
-		`[1].map(Math.none)`:                     "the callback of map is not a function",
-		`throw new TypeError("not a function")`:  "not a function",
+		`Math["none"]()`:                        `Math["none"] is not a function`,
+		`(0, Math.none)()`:                      "Math.none is not a function",
+		`new Math.None()`:                       "Math.None is not a function",
+		`Math.none(...[1])`:                     "Math.none is not a function",
+		`[1].at(0).none()`:                      "none is not a function",
+		`Math.abs(1)()`:                         "(intermediate value) is not a function",
+		`[1].map(Math.none)`:                    "the callback of map is not a function",
+		`throw new TypeError("not a function")`: "not a function",
 	} {
 		source := "try {\n" + call + "\n} catch (e) { e.message }"
 		vm := newVM(t, Config{Source: func(string) []byte { return []byte(source) }})
