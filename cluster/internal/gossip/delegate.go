@@ -103,7 +103,7 @@ func (d *metaAndHintDelegate) NodeMeta(limit int) []byte {
 }
 
 // NotifyMsg implements memberlist.Delegate.
-func (d *metaAndHintDelegate) NotifyMsg(message []byte) { d.cfg.Hints.merge(message) }
+func (d *metaAndHintDelegate) NotifyMsg(message []byte) { (*MemberTracker)(d).receive(message) }
 
 // GetBroadcasts implements memberlist.Delegate.
 func (d *metaAndHintDelegate) GetBroadcasts(overhead, limit int) [][]byte {

@@ -34,6 +34,7 @@ type Member struct {
 
 	gossipAddr string
 	since      time.Time // when Alive last changed
+	leaving    bool      // has announced its departure
 	unverified bool      // was dead, and gossip now reports it alive; see MarkVerified
 }
 
@@ -258,10 +259,33 @@ func (m *MemberTracker) IsAlive(directory replica.DirectoryID) bool {
 
 // Leave announces this node's departure so that peers need not wait for failure detection.
 func (m *MemberTracker) Leave() error {
+	// memberlist does not tell its delegates whether a node has left or failed.
+	goodbye := append([]byte{goodbyeMessage}, gossipName(m.cfg.Node, m.cfg.Start)...)
+	for _, peer := range m.All() {
+		if peer.Alive && peer.Node != m.cfg.Node { // a peer that misses the message only logs a warning
+			_ = m.list.SendToAddress(memberlist.Address{Addr: peer.gossipAddr, Name: gossipName(peer.Node, peer.Start)}, goodbye)
+		}
+	}
 	if err := m.list.Leave(m.timeout); err != nil {
 		return fmt.Errorf("cluster: leave gossip: %w", err)
 	}
 	return nil
+}
+
+// goodbyeMessage, followed by a gossip name, precedes that member's departure. Other messages are owner hints.
+const goodbyeMessage = 0
+
+func (m *MemberTracker) receive(message []byte) {
+	if len(message) == 0 || message[0] != goodbyeMessage {
+		m.cfg.Hints.merge(message)
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if member, ok := m.known[string(message[1:])]; ok {
+		member.leaving = true
+		m.known[string(message[1:])] = member
+	}
 }
 
 // Close stops gossip without notifying peers.
@@ -288,7 +312,7 @@ func (m *MemberTracker) update(n *memberlist.Node, alive bool) {
 	if alive && met && !before.Alive && m.cfg.OnUnverified != nil {
 		member.Alive, member.unverified = false, true
 	}
-	member.since = before.since
+	member.since, member.leaving = before.since, before.leaving && !alive
 	if !met || before.Alive != member.Alive {
 		member.since = time.Now()
 	}
@@ -317,6 +341,8 @@ func (m *MemberTracker) notify(wasAlive bool, member Member) {
 			log.Info("peer up")
 		case restarted: // the peer restarted faster than its failure was detected
 			log.Debug("earlier run of peer expired")
+		case member.leaving:
+			log.Info("peer left")
 		default:
 			log.Warn("peer down")
 		}

@@ -379,4 +379,11 @@ func TestPeerEventLogLevels(t *testing.T) {
 			t.Errorf("%s alive=%v logged %q, want %q", event.name, event.alive, got, event.want)
 		}
 	}
+	c := &memberlist.Node{Name: "c/1", Meta: Meta{Cluster: oneCluster}.append(nil)}
+	m.update(c, true)
+	m.receive(append([]byte{goodbyeMessage}, c.Name...))
+	log.Reset()
+	if m.update(c, false); !strings.Contains(log.String(), `level=INFO msg="peer left" peer=c`) {
+		t.Errorf("an announced departure logged %q", log.String())
+	}
 }

@@ -24,6 +24,8 @@ type rpcReceiver struct {
 	closed      chan struct{}
 	reservation *preVoteReservation
 	history     *termhistory.Log // set before Raft starts; nil disables the checks
+	// Set before Raft starts; see RelaxVoting.
+	inherited, neverRan bool
 
 	inbox   inbox
 	handler atomic.Pointer[func(raft.RPC)] // Raft's heartbeat fast path
@@ -52,6 +54,13 @@ func (r *rpcReceiver) Consumer() <-chan raft.RPC { return r.consumer }
 
 // SetHeartbeatHandler implements raft.Transport.
 func (r *rpcReceiver) SetHeartbeatHandler(handler func(raft.RPC)) { r.handler.Store(&handler) }
+
+// RelaxVoting lifts two rules of processVote for the replicas of a shard that was split off. An inherited
+// replica votes while it is empty, because it is a voter that has acknowledged nothing. A replica that has
+// never run votes at once, because no lease relies on it. It must be called before Raft starts.
+func (r *rpcReceiver) RelaxVoting(inherited, neverRan bool) {
+	r.inherited, r.neverRan = inherited, neverRan
+}
 
 // close rejects further requests and waits for the inbox to drain. It must be called only once.
 func (r *rpcReceiver) close() {
@@ -95,11 +104,11 @@ func (r *rpcReceiver) processAppend(in *inboundRequest) wire.Response {
 //   - The candidate's term history conflicts with the replica's.
 func (r *rpcReceiver) processVote(in *inboundRequest) wire.Response {
 	cfg := r.cfg
-	if cfg.Clock()-r.opened < cfg.Timeout && !cfg.Faults.Has(fault.VoteAfterRestart) {
+	if cfg.Clock()-r.opened < cfg.Timeout && !r.neverRan && !cfg.Faults.Has(fault.VoteAfterRestart) {
 		return wire.Response{Rejected: wire.RejectJustStarted}
 	}
 	accessors := r.state.Load()
-	if len(accessors.configuration().Servers) == 0 && !cfg.Faults.Has(fault.VoteEmpty) {
+	if len(accessors.configuration().Servers) == 0 && !r.inherited && !cfg.Faults.Has(fault.VoteEmpty) {
 		return wire.Response{Rejected: wire.RejectNoConfiguration}
 	}
 	if r.stalled() {
