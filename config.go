@@ -95,10 +95,10 @@ type Config struct {
 	// that forms the cluster, and none once the cluster exists.
 	Restore *RestoreConfig
 
-	// Shards is the number of shards, a power of two. It cannot be changed after the cluster is
-	// created, and no more nodes than that can own objects. Default: four for each node in
-	// Cluster.BootstrapExpect, rounded up to a power of two from 16 to 256; 32 for a node that starts
-	// alone.
+	// Shards is the number of shards, a power of two up to 1,024. No more nodes than that can own objects. If
+	// the cluster has fewer, it splits them while it serves, once it is healthy; it never merges them.
+	// Default: the cluster's number. A new cluster gets four for each node in Cluster.BootstrapExpect,
+	// rounded up and at least 16, or 32 if the node starts alone.
 	Shards int
 	// FeatureLevel is the highest data format version that the cluster may write. To keep a downgrade
 	// possible during an upgrade, set it to the previous level on one node. Default: the newest.
@@ -353,7 +353,7 @@ const (
 )
 
 // WithDefaults returns a copy of c with the defaults filled in, except for those that depend on the
-// machine and the number of shards, which an existing cluster has fixed already.
+// machine and the number of shards, which an existing cluster has already.
 func (c Config) WithDefaults() Config {
 	c.Dir = cmp.Or(c.Dir, defaultDir)
 	c.FeatureLevel = cmp.Or(c.FeatureLevel, cluster.NewestFeatureLevel)

@@ -79,13 +79,15 @@ type Config struct {
 	// snapshotEntries overrides the snapshot threshold in tests.
 	snapshotEntries int64
 	// newestLevel overrides NewestFeatureLevel in tests.
+	minShards   int // Bootstrap.Shards as configured, without its default
 	newestLevel int
 	faults      fault.Set
 }
 
-// BootstrapConfig holds the settings that are fixed when a cluster is formed.
+// BootstrapConfig holds the settings with which a cluster is formed.
 type BootstrapConfig struct {
 	// Shards is the number of shards. The default is placement.ShardsFor(Network.BootstrapExpect).
+	// If it is set, and a cluster that already exists has fewer, the node calls Node.GrowShards.
 	Shards int
 	// HeartbeatTimeout defaults to DefaultHeartbeatTimeout. Tests in virtual time raise it so that
 	// idle groups wake up less often.
@@ -122,6 +124,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Network != nil {
 		expected = c.Network.BootstrapExpect
 	}
+	c.minShards = c.Bootstrap.Shards
 	c.Bootstrap.Shards = cmp.Or(c.Bootstrap.Shards, placement.ShardsFor(expected))
 	errs = append(errs, placement.ValidateShards(c.Bootstrap.Shards))
 	c.Bootstrap.HeartbeatTimeout = cmp.Or(c.Bootstrap.HeartbeatTimeout, raftlib.DefaultHeartbeatTimeout)
@@ -278,6 +281,9 @@ type Events struct {
 	LogStored func(entries, bytes int, latency time.Duration)
 	// SnapshotSent reports the result of sending a snapshot to a follower and restoring it there.
 	SnapshotSent func(shard placement.ShardID, bytes int64, latency time.Duration, err error)
+	// ShardAdded reports that a started node has learned of a shard that was split off, and now assigns objects
+	// to it. It precedes the node's first ownership of that shard, and may call the node.
+	ShardAdded func(shard placement.ShardID)
 	// ShardStepped reports a rebalancing step that this node requested as control leader.
 	ShardStepped func(shard placement.ShardID, step placement.StepKind, err error)
 	// StorageFull reports that the node started or stopped rejecting writes for lack of disk space.
@@ -296,6 +302,9 @@ func (e Events) withDefaults() Events {
 	}
 	if e.SnapshotSent == nil {
 		e.SnapshotSent = func(placement.ShardID, int64, time.Duration, error) {}
+	}
+	if e.ShardAdded == nil {
+		e.ShardAdded = func(placement.ShardID) {}
 	}
 	if e.ShardStepped == nil {
 		e.ShardStepped = func(placement.ShardID, placement.StepKind, error) {}

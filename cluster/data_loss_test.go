@@ -114,7 +114,7 @@ func TestLostState(t *testing.T) {
 		m.run("b", m.join())
 		load.add(b)
 		m.eventually("b has new replicas", 2*time.Minute, func() error {
-			for i := range b.replicas.groups {
+			for i := range m.shards {
 				if g := b.replicas.groups[i].Load(); g == nil || g.Failed() != nil {
 					return fmt.Errorf("b has no replica of shard %d", i)
 				}

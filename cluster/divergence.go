@@ -53,6 +53,8 @@ func (m *replicaManager) keepIfUnique(t *table.Table, shard placement.ShardID, n
 		return nil
 	case m.dir.Identity().Replaces != 0:
 		return m.keepCopy(t, shard, number, "the node rejoined a cluster that does not list this replica")
+	case shard >= t.NextChild():
+		return m.keepCopy(t, shard, number, "the cluster was recovered without this shard")
 	case number < t.Shards[shard].Founder:
 		return m.keepCopy(t, shard, number, "the shard was recovered without this replica")
 	default:
@@ -69,6 +71,8 @@ func (m *replicaManager) keepCopy(t *table.Table, shard placement.ShardID, numbe
 	}
 	info := setaside.Info{Shard: shard, Replica: number, Reason: reason}
 	_, info.LastIndex = log.Bounds()
+	info.Depth, _ = m.host.State.Depth(uint32(shard))
+	info.Depth = max(info.Depth, placement.CoverageOf(shard, t.InitialShards).Depth) // if the state was lost
 	if info.Applied, _, err = m.host.State.Position(uint32(shard)); err != nil {
 		return fmt.Errorf("cluster: shard %d: read applied index: %w", shard, err)
 	}

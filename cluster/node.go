@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
@@ -30,24 +31,26 @@ import (
 // called once.
 type Node struct {
 	// Immutable after Open.
-	cfg      Config
-	dir      *datadir.Dir
-	start    uint64 // start number: how often the directory has been opened
-	space    *disk.SpaceMonitor
-	db       *raftlog.DB
-	table    *table.Table // the table at the time of Open; use only the fields that never change
-	control  *control.Group
-	host     *group.SharedResources // resources shared by all replicas
-	replicas *localReplicaSet
-	owners   *OwnerLocator
-	peers    *peerNetwork // nil on a standalone node
-	rpc      *rpcHandler
-	load     *overload.Monitor
+	cfg       Config
+	dir       *datadir.Dir
+	start     uint64 // start number: how often the directory has been opened
+	space     *disk.SpaceMonitor
+	db        *raftlog.DB
+	table     *table.Table // the table at the time of Open; use only the fields that never change
+	control   *control.Group
+	host      *group.SharedResources // resources shared by all replicas
+	replicas  *localReplicaSet
+	owners    *OwnerLocator
+	peers     *peerNetwork // nil on a standalone node
+	rpc       *rpcHandler
+	load      *overload.Monitor
+	reconcile chan struct{} // replicaManager.wake
 	// failed is canceled, with the reason, when the node must stop taking part in the cluster.
 	failed context.Context //nolint:containedctx // canceled by fail
 	fail   context.CancelCauseFunc
 
-	controllers atomic.Pointer[reconcileLoops] // nil before Start and on a standalone node
+	controllers atomic.Pointer[reconcileLoops] // nil before Start
+	started     atomic.Bool                    // Start has been called
 
 	mu      sync.Mutex // guards the following fields
 	phase   lifecyclePhase
@@ -82,12 +85,24 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	defer cancel(nil)
 	defer context.AfterFunc(n.failed, func() { cancel(context.Cause(n.failed)) })()
 	n.rpc = &rpcHandler{level: cfg.FeatureLevel, load: n.reportLoad, view: n.localView, verify: n.serveVerify}
-	n.owners = newOwners(n.Name(), n.rpc.clusterSize)
+	n.owners = newOwners(n.Name(), n.rpc.clusterSize, func(shard placement.ShardID) {
+		if n.started.Load() {
+			cfg.Events.ShardAdded(shard)
+		}
+	})
+	n.reconcile = make(chan struct{}, 1)
 	n.rpc.hint = n.owners.Hint
 	changed, elected := cfg.Events.OwnershipChanged, cfg.Events.LeaderElected
 	n.cfg.Events.OwnershipChanged = func(shard placement.ShardID, ownership uint64) {
 		n.owners.onOwnershipChanged(shard, ownership)
 		changed(shard, ownership)
+	}
+	n.cfg.Events.Covered = func(c placement.Coverage) {
+		if !cfg.faults.Has(fault.CoverageFromTable) {
+			n.owners.grow(c.Shards())
+		}
+		wake(n.reconcile)
+		cfg.Events.Covered(c)
 	}
 	n.cfg.Events.LeaderElected = func(shard placement.ShardID) {
 		n.owners.notifier.notify(shard)
@@ -129,7 +144,7 @@ func (n *Node) open(ctx context.Context) (err error) {
 		return err
 	}
 	n.table = n.control.Table()
-	n.replicas = newReplicaSet(len(n.table.Shards))
+	n.replicas = newReplicaSet()
 	n.owners.attach(n.replicas, n.control.Table, n.Address)
 	n.host = n.newSharedResources()
 	if isNew {
@@ -151,7 +166,7 @@ func (n *Node) newSharedResources() *group.SharedResources {
 		Events: n.cfg.Events.Events, Log: n.cfg.Log, Faults: n.cfg.faults, SnapshotEntries: n.cfg.snapshotEntries, Load: n.load,
 	}
 	h.Rounds = group.NewRoundScheduler()
-	h.Snapshots = group.NewSnapshotter(len(n.table.Shards))
+	h.Snapshots = group.NewSnapshotter()
 	h.Elections = group.NewElectionTrigger(h.Timeout, n.replicas.all)
 	return h
 }
@@ -166,16 +181,18 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	}
 	n.phase = phaseStarted
 	n.host.State = sm
+	n.started.Store(true)
 	h := &replicaManager{
 		dir: n.dir, host: n.host, replicas: n.replicas, transport: n.peers.transport,
 		beforeDrop: n.owners.learnFromReplica, table: n.control.Table, setAside: n.setAsideDir(),
-		log: n.cfg.Log, wake: make(chan struct{}, 1),
+		grow: n.owners.grow, log: n.cfg.Log, wake: n.reconcile,
 	}
 	t := n.control.Table()
 	errs, err := h.applyTable(t)
 	if err != nil {
 		return fmt.Errorf("cluster: start node in %s: %w", n.cfg.Dir, err)
 	}
+	t = t.WithShards(len(errs))
 	for i, err := range errs {
 		// Data loss does not prevent startup if the shard has other replicas, or can be recovered again.
 		if err != nil && errors.Is(err, codec.ErrDataLoss) && (len(t.Shards[i].Replicas) > 1 || t.Shards[i].Recoveries > 0) {
@@ -193,40 +210,42 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	}
 	h.countSetAside()
 	n.unwatch = context.AfterFunc(n.failed, n.stopServing)
-	if n.peers != nil {
-		n.controllers.Store(n.startControllers(h))
-		n.onTableChanged() // handle table changes that happened before the loops were running
-	}
+	h.start()
+	n.controllers.Store(n.startControllers(h))
+	n.onTableChanged() // handle table changes that happened before the loops were running
 	return nil
 }
 
-// reconcileLoops run after Start, except on a standalone node.
+// reconcileLoops run after Start.
 type reconcileLoops struct {
 	replicas   *replicaManager
 	rebalancer *control.Rebalancer
 
-	stopVerifying context.CancelFunc
-	verifying     sync.WaitGroup
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 }
 
 func (n *Node) startControllers(h *replicaManager) *reconcileLoops {
-	h.start()
+	network := cmp.Or(n.cfg.Network, &Network{})
 	c := &reconcileLoops{replicas: h, rebalancer: control.StartRebalancer(control.RebalancerConfig{
 		Group: n.control, Nodes: rebalancerClient{self: n.Name(), rpc: n.rpc, peers: n.peers}, Node: n.Name(),
-		GracePeriod: n.cfg.Network.GracePeriod, Stepped: n.cfg.Events.ShardStepped, Log: n.cfg.Log, Faults: n.cfg.faults,
-		IgnoreLoad: n.cfg.Network.IgnoreLoad,
+		GracePeriod: network.GracePeriod, Stepped: n.cfg.Events.ShardStepped, Log: n.cfg.Log, Faults: n.cfg.faults,
+		IgnoreLoad: network.IgnoreLoad, Standalone: n.peers == nil,
 	})}
 	ctx, cancel := context.WithCancel(context.Background())
-	c.stopVerifying = cancel
-	if interval := n.cfg.Network.VerifyInterval; interval > 0 {
-		c.verifying.Go(func() { n.verifyLoop(ctx, interval) })
+	c.cancel = cancel
+	if interval := network.VerifyInterval; interval > 0 {
+		c.running.Go(func() { n.verifyLoop(ctx, interval) })
+	}
+	if n.cfg.minShards > n.WantedShards() {
+		c.running.Go(func() { n.growToConfigured(ctx, n.cfg.minShards) })
 	}
 	return c
 }
 
 func (c *reconcileLoops) close() {
-	c.stopVerifying()
-	c.verifying.Wait()
+	c.cancel()
+	c.running.Wait()
 	c.rebalancer.Close()
 	c.replicas.close()
 }
@@ -275,8 +294,25 @@ func (n *Node) HistoryID() string {
 // IDSecret returns the secret from which object IDs are derived. The caller must not modify it.
 func (n *Node) IDSecret() []byte { return n.table.IDSecret }
 
-// Shards returns the number of shards in the cluster.
-func (n *Node) Shards() int { return len(n.table.Shards) }
+// Shards returns the number of shards that the node knows of: from the cluster table, from the splits that its
+// replicas have applied, and from owner hints. It never decreases, and exceeds the table's while a split is pending.
+func (n *Node) Shards() int { return int(n.owners.shards.Load()) }
+
+// InitialShards returns the number of shards with which the cluster was created.
+func (n *Node) InitialShards() int { return n.table.InitialShards }
+
+// ObjectOwnership is like Ownership for an object's shard. The epoch covers the object. It can be used with
+// whichever shard OwnerLocator.ShardOf returns later, because a child's epochs exceed all that its parent had
+// before the split.
+func (n *Node) ObjectOwnership(object [32]byte) (uint64, error) {
+	for {
+		shard := n.owners.ShardOf(object)
+		// The node learns of a split before the next epoch begins.
+		if epoch, err := n.Ownership(shard); n.owners.ShardOf(object) == shard {
+			return epoch, err
+		}
+	}
+}
 
 // Owners returns the node's view of shard ownership.
 func (n *Node) Owners() *OwnerLocator { return n.owners }

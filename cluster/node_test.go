@@ -310,10 +310,10 @@ func TestSnapshotsCompactLog(t *testing.T) {
 		if s := status.Shards[0]; s.SnapshotIndex < 150 || s.FirstIndex != 0 && s.FirstIndex <= s.SnapshotIndex-50 || s.LastIndex < 220 {
 			t.Errorf("shard 0 = %+v, want a snapshot after every 50 entries and the log cut behind it", s)
 		}
-		if s := status.Shards[1]; s.SnapshotIndex == 0 {
+		if s := status.Shards[1]; s.SnapshotIndex <= 1 {
 			t.Errorf("shard 1 = %+v, want a snapshot after %d bytes", s, group.SnapshotBytes)
 		}
-		if s := status.Shards[2]; s.SnapshotIndex != 0 {
+		if s := status.Shards[2]; s.SnapshotIndex != 1 {
 			t.Errorf("shard 2 = %+v, want no snapshot of an idle shard", s)
 		}
 		if len(failed) > 0 {

@@ -32,6 +32,10 @@ type Overview struct {
 	State     Condition        `json:"state"`
 	Nodes     []NodeOverview   `json:"nodes"`  // sorted by name
 	Shards    []ShardOverview  `json:"shards"` // indexed by shard
+	// WantedShards exceeds the length of Shards while shards are being split.
+	WantedShards int `json:"wanted_shards"`
+	// TooFewShards reports that the cluster should double its shards, to use its nodes evenly.
+	TooFewShards bool `json:"too_few_shards"`
 	// Epoch counts the recoveries of the cluster.
 	Epoch uint32 `json:"epoch"`
 	// Control is the health of the control group: ConditionOK if it has a leader, and otherwise
@@ -42,6 +46,8 @@ type Overview struct {
 	Busy []BusyNode `json:"busy"`
 	// Rebalance is nil if no data remains to be copied, or if the control leader did not respond.
 	Rebalance *RebalanceOverview `json:"rebalance"`
+
+	knownShards int // the highest Node.Shards of any node
 }
 
 // RebalanceOverview estimates the progress of copying data to new replicas, in bytes on disk. It starts
@@ -168,6 +174,7 @@ type RebalanceStepOverview struct {
 
 // overviewReport is one node's contribution to an Overview.
 type overviewReport struct {
+	Shards       int                      `json:"shards"` // see Node.Shards
 	Draining     bool                     `json:"draining"`
 	StorageFull  bool                     `json:"storage_full"`
 	LogStalled   bool                     `json:"log_stalled"`
@@ -217,8 +224,10 @@ func (n *Node) Overview(ctx context.Context) Overview {
 	} else if view := views[leader]; view != nil {
 		o.Rebalance = (*RebalanceOverview)(view.Copy)
 	}
+	o.WantedShards, o.TooFewShards = t.WantedShards, placement.TooFewShards(t.WantedShards, len(t.Members()))
 	o.Busy = []BusyNode{}
 	for _, view := range views {
+		o.knownShards = max(o.knownShards, view.Shards)
 		if len(view.Busy) > 0 {
 			o.Busy = view.Busy
 		}
@@ -273,7 +282,7 @@ func (n *Node) localView(ctx context.Context) overviewReport {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
 	v := overviewReport{
-		Draining: n.rpc.draining.Load(), StorageFull: n.space.Full(), LogStalled: n.db.Stalled(),
+		Shards: n.Shards(), Draining: n.rpc.draining.Load(), StorageFull: n.space.Full(), LogStalled: n.db.Stalled(),
 		Owned: n.replicas.reports(ctx, group.RebalanceRound{}), SetAside: int(n.replicas.setAside.Load()),
 	}
 	_, v.LeadsControl = n.control.Leader()
@@ -287,9 +296,27 @@ func (n *Node) localView(ctx context.Context) overviewReport {
 			v.Replicas = append(v.Replicas, newReplicaView(g))
 		} else if f := n.replicas.failure(id); f.err != nil {
 			v.Failed = append(v.Failed, failedReplicaReport{Shard: id, Number: f.number, Reason: f.err.Error(), Lost: f.lost()})
+		} else if view, ok := n.coveredReplicaView(id); ok {
+			v.Replicas = append(v.Replicas, view)
 		}
 	}
 	return v
+}
+
+// coveredReplicaView describes a replica whose objects are still in a leaderless ancestor, which has not applied
+// the split. Recovering the ancestor creates the replica, so it is the last resort for recovering the shard.
+func (n *Node) coveredReplicaView(shard placement.ShardID) (view openReplicaReport, ok bool) {
+	d, t := n.controllers.Load(), n.control.Table()
+	if d == nil || shard >= t.NextChild() {
+		return view, false
+	}
+	ancestor, covered := d.replicas.coveredBy(shard)
+	listed, _ := d.replicas.listed(t.Shards[shard])
+	g := n.replicas.get(ancestor)
+	if !covered || g == nil || g.ID().Number != listed.Number || g.Leader() != "" || g.Status().AppliedIndex == 0 {
+		return view, false
+	}
+	return openReplicaReport{Shard: shard, ID: g.ID().ServerID(), Last: &group.LastEntry{Index: 1}}, true
 }
 
 func newReplicaView(g *group.Group) openReplicaReport {

@@ -19,17 +19,22 @@ type overviewBuilder struct {
 	wanted      [][]placement.NodeID
 	unreachable map[string]bool // alive in gossip, but did not respond
 	reports     map[placement.ShardID]control.ShardReport
-	views       map[raft.ServerID]openReplicaReport
-	failed      map[uint64]string // by replica number: why the replica could not be opened
+	views       map[shardServer]openReplicaReport
+	failed      map[table.ReplicaKey]string // why the replica could not be opened
 	steps       map[placement.ShardID]control.ShardStep
 	loss        lossDetector
-	damaged     []uint64 // numbers of the replicas that have lost their data
+	damaged     []table.ReplicaKey // the replicas that have lost their data
+}
+
+type shardServer struct {
+	shard placement.ShardID
+	id    raft.ServerID
 }
 
 func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*overviewReport) *overviewBuilder {
 	c := &overviewBuilder{
 		table: t, wanted: t.Wanted(), unreachable: make(map[string]bool), reports: make(map[placement.ShardID]control.ShardReport),
-		views: make(map[raft.ServerID]openReplicaReport), failed: make(map[uint64]string),
+		views: make(map[shardServer]openReplicaReport), failed: make(map[table.ReplicaKey]string),
 		steps: make(map[placement.ShardID]control.ShardStep), loss: newLossDetector(t, nil),
 	}
 	for _, node := range nodes {
@@ -44,12 +49,13 @@ func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*
 			}
 		}
 		for _, h := range view.Replicas {
-			c.views[h.ID] = h
+			c.views[shardServer{h.Shard, h.ID}] = h
 		}
 		for _, f := range view.Failed {
-			c.failed[f.Number] = f.Reason
+			key := table.ReplicaKey{Shard: f.Shard, Number: f.Number}
+			c.failed[key] = f.Reason
 			if f.Lost {
-				c.damaged = append(c.damaged, f.Number)
+				c.damaged = append(c.damaged, key)
 			}
 		}
 		for _, m := range view.Steps {
@@ -62,7 +68,7 @@ func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*
 func (b *overviewBuilder) shard(id placement.ShardID) ShardOverview {
 	s := ShardOverview{Shard: id, Wanted: b.wanted[id], Replicas: b.replicas(id)}
 	if o := b.reports[id]; o.Report.Ownership > 0 {
-		s.Owner, s.Ownership, s.Term = placement.NodeID(o.Node), o.Report.Ownership, b.views[o.Report.Leader].Term
+		s.Owner, s.Ownership, s.Term = placement.NodeID(o.Node), o.Report.Ownership, b.views[shardServer{id, o.Report.Leader}].Term
 	}
 	if m, ok := b.steps[id]; ok {
 		s.Step = &RebalanceStepOverview{Step: m.Step.String(), Node: m.Node}
@@ -86,7 +92,7 @@ func (b *overviewBuilder) replicas(id placement.ShardID) []ReplicaOverview {
 	seen := make(map[raft.ServerID]bool)
 	for _, r := range o.Report.Replicas {
 		seen[r.ID] = true
-		view := b.replica(r.ID, o.Report)
+		view := b.replica(id, r.ID, o.Report)
 		view.Role = RoleNonvoter
 		if r.Voter {
 			view.Role = RoleVoter
@@ -101,7 +107,7 @@ func (b *overviewBuilder) replicas(id placement.ShardID) []ReplicaOverview {
 		if err != nil || seen[replica.ServerID()] {
 			continue
 		}
-		view := b.replica(replica.ServerID(), o.Report)
+		view := b.replica(id, replica.ServerID(), o.Report)
 		if known {
 			view.Role = RoleOutside
 		}
@@ -114,13 +120,13 @@ func (b *overviewBuilder) replicas(id placement.ShardID) []ReplicaOverview {
 }
 
 // replica describes a replica as reported by its own node.
-func (b *overviewBuilder) replica(id raft.ServerID, owner group.MembershipReport) ReplicaOverview {
+func (b *overviewBuilder) replica(shard placement.ShardID, id raft.ServerID, owner group.MembershipReport) ReplicaOverview {
 	var view ReplicaOverview
 	if parsed, err := replica.Parse(id); err == nil {
 		view.Node, view.Number = placement.NodeID(parsed.Node), parsed.Number
 	}
-	view.Stopped = b.failed[view.Number]
-	h, ok := b.views[id]
+	view.Stopped = b.failed[table.ReplicaKey{Shard: shard, Number: view.Number}]
+	h, ok := b.views[shardServer{shard, id}]
 	if !ok {
 		return view
 	}
@@ -128,7 +134,7 @@ func (b *overviewBuilder) replica(id raft.ServerID, owner group.MembershipReport
 	view.Stopped = h.Stopped
 	view.Stalled = h.Stalled
 	view.Last = h.Last
-	if leader, ok := b.views[owner.Leader]; ok && owner.Ownership > 0 {
+	if leader, ok := b.views[shardServer{shard, owner.Leader}]; ok && owner.Ownership > 0 {
 		lag := max(leader.Committed, h.Applied) - h.Applied
 		view.Lag = &lag
 	}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/group"
@@ -81,15 +82,18 @@ type OwnerLocator struct {
 	table    func() *table.Table                         // returns the latest table
 	address  func(node string) (address string, ok bool) // returns a node's peer address
 
+	growing sync.Mutex   // held while shards changes and added runs
+	shards  atomic.Int64 // see Node.Shards; 0 before attach
+	added   func(placement.ShardID)
+
 	mu    sync.Mutex // guards the following field
 	asked map[placement.ShardID]time.Time
 }
 
-func newOwners(self string, nodes func() int) *OwnerLocator {
-	notifier := newOwnerNotifier()
-	return &OwnerLocator{
-		self: self, hints: gossip.NewHints(nodes, notifier.notify), notifier: notifier, asked: make(map[placement.ShardID]time.Time),
-	}
+func newOwners(self string, nodes func() int, added func(placement.ShardID)) *OwnerLocator {
+	o := &OwnerLocator{self: self, notifier: newOwnerNotifier(), added: added, asked: make(map[placement.ShardID]time.Time)}
+	o.hints = gossip.NewHints(nodes, o.onHint)
+	return o
 }
 
 // attach completes initialization once the cluster table is known.
@@ -97,6 +101,42 @@ func (o *OwnerLocator) attach(r *localReplicaSet, newest func() *table.Table, ad
 	o.replicas = r
 	o.table = newest
 	o.address = address
+	o.shards.Store(int64(len(newest().Shards)))
+}
+
+// onHint handles a new hint. One for an unknown shard proves that this shard and all before it have been split
+// off, which the table cannot say while the control group has no quorum.
+func (o *OwnerLocator) onHint(shard placement.ShardID) {
+	if known := o.shards.Load(); known > 0 && int64(shard) >= known && int(shard) < o.table().WantedShards {
+		o.grow(int(shard) + 1)
+	}
+	o.notifier.notify(shard)
+}
+
+// grow raises the number of shards. When it returns, added has run for all shards below that number.
+func (o *OwnerLocator) grow(shards int) {
+	o.growing.Lock()
+	defer o.growing.Unlock()
+	for child := placement.ShardID(o.shards.Load()); int(child) < shards; child++ {
+		o.shards.Add(1)
+		o.added(child)
+		o.notifier.notify(placement.Parent(child))
+	}
+}
+
+// ShardOf returns an object's shard among those that the node knows of.
+func (o *OwnerLocator) ShardOf(object [32]byte) placement.ShardID {
+	return placement.ShardOf(object, int(o.shards.Load()))
+}
+
+// OfObject is like Of for an object's shard. Owner.Changed is also closed if that shard splits.
+func (o *OwnerLocator) OfObject(object [32]byte) Owner {
+	for {
+		shard := o.ShardOf(object)
+		if owner := o.Of(shard); o.ShardOf(object) == shard {
+			return owner
+		}
+	}
 }
 
 // Of returns the presumed owner of the shard.
@@ -140,15 +180,18 @@ func (o *OwnerLocator) guess(shard placement.ShardID) string {
 // Callers fall back to them when hints are wrong.
 func (o *OwnerLocator) Holders(shard placement.ShardID) []string {
 	t := o.table()
-	if int64(shard) >= int64(len(t.Shards)) {
+	if int64(shard) >= o.shards.Load() {
 		return nil
+	}
+	for shard >= t.NextChild() {
+		shard = placement.Parent(shard)
 	}
 	return slices.DeleteFunc(slices.Clone(t.Shards[shard].Wanted), func(name string) bool { return name == o.self })
 }
 
 // Learn records a hint from a peer's response. Invalid hints are ignored.
 func (o *OwnerLocator) Learn(hint OwnerHint) {
-	if int64(hint.Shard) < int64(len(o.table().Shards)) && hint.Ownership > 0 && replica.ValidateName(string(hint.Node)) == nil {
+	if int64(hint.Shard) < max(o.shards.Load(), int64(o.table().WantedShards)) && hint.Ownership > 0 && replica.ValidateName(string(hint.Node)) == nil {
 		o.hints.Learn(hint)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 func TestPeersExcludesJoiningNodes(t *testing.T) {
@@ -72,8 +73,8 @@ func TestReplicasAnnounceNewLeader(t *testing.T) {
 // Without a local replica, OwnerLocator uses owner hints and falls back to the cluster table.
 func TestOwnersGuess(t *testing.T) {
 	newest := &table.Table{Shards: []table.Shard{{Wanted: []string{"a", "b", "c"}}, {Wanted: []string{"b"}}}}
-	o := newOwners("a", func() int { return 3 })
-	o.attach(newReplicaSet(2), func() *table.Table { return newest }, func(node string) (string, bool) { return node + ":1", node != "c" })
+	o := newOwners("a", func() int { return 3 }, func(placement.ShardID) {})
+	o.attach(newReplicaSet(), func() *table.Table { return newest }, func(node string) (string, bool) { return node + ":1", node != "c" })
 	if got := o.Of(0); got.Node != "b" || got.Address != "b:1" || got.Local {
 		t.Errorf("Of a shard of which nothing is known = %+v, want the next holder", got)
 	}

@@ -41,8 +41,8 @@ func quorumLost(voters []replica.ID, lost func(replica.ID) bool) bool {
 
 // shardLost reports whether a shard without an owner has lost its quorum. replicas is the shard's
 // Raft configuration; if it is unknown, every replica in the table counts as a voter. damaged lists
-// the numbers of replicas that have reported a loss of data.
-func (d lossDetector) shardLost(shard placement.ShardID, replicas []raftlib.ReplicaReport, damaged []uint64) bool {
+// the replicas that have reported a loss of data.
+func (d lossDetector) shardLost(shard placement.ShardID, replicas []raftlib.ReplicaReport, damaged []table.ReplicaKey) bool {
 	var voters []replica.ID
 	for _, r := range replicas {
 		if id, err := replica.Parse(r.ID); err == nil && r.Voter {
@@ -57,7 +57,7 @@ func (d lossDetector) shardLost(shard placement.ShardID, replicas []raftlib.Repl
 		}
 	}
 	return quorumLost(voters, func(id replica.ID) bool {
-		return d.gone(id) || d.table.ReplicaLost(shard, id) || slices.Contains(damaged, id.Number)
+		return d.gone(id) || d.table.ReplicaLost(shard, id) || slices.Contains(damaged, table.ReplicaKey{Shard: shard, Number: id.Number})
 	})
 }
 

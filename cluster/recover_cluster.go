@@ -131,6 +131,16 @@ func (r *Recovery) plan() (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+	// The node may have applied splits that its table lacks.
+	for shard := r.table.NextChild(); shard < placement.MaxShards; shard++ {
+		numbers, err := db.Replicas(shard)
+		if err != nil {
+			return err
+		}
+		if len(numbers) > 0 {
+			r.table = r.table.WithShards(int(shard) + 1)
+		}
+	}
 	for i := range r.table.Shards {
 		shard, err := r.planShard(db, placement.ShardID(i))
 		if err != nil {
@@ -158,6 +168,9 @@ func (r *Recovery) planShard(db *raftlog.DB, id placement.ShardID) (ShardRecover
 			if err != nil {
 				return s, fmt.Errorf("cluster: read the log of shard %d: %w", id, err)
 			}
+			if last.Index == 0 && r.inParent(db, id, replica.Number) {
+				last.Index = 1
+			}
 			if last.Index == 0 {
 				continue // the replica was about to be added
 			}
@@ -176,6 +189,12 @@ func (r *Recovery) planShard(db *raftlog.DB, id placement.ShardID) (ShardRecover
 		s.Outcome = RecoveryPending
 	}
 	return s, nil
+}
+
+// inParent reports whether a replica's objects are still in the local replica of the shard's parent.
+func (r *Recovery) inParent(db *raftlog.DB, id placement.ShardID, number uint64) bool {
+	numbers, err := db.Replicas(id)
+	return number < r.table.Shards[id].Inherited && err == nil && len(numbers) == 0 && r.Plan.Shards[placement.Parent(id)].Last != nil
 }
 
 // lastEntry returns the end of a local replica's log. The founder of a recovered shard has the log

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -22,8 +23,8 @@ import (
 // SetAsideCopy describes the copy of a replica that was set aside.
 type SetAsideCopy = setaside.Info
 
-// SetAside is the content of a node's set-aside directory. Of several copies of a shard it has the
-// newest.
+// SetAside is the content of a node's set-aside directory. Of several copies of the same objects it has
+// the newest.
 type SetAside struct {
 	Copies []SetAsideCopy // sorted by shard
 
@@ -48,31 +49,36 @@ func ReadSetAside(cfg Config, path string) (*SetAside, error) {
 	if err != nil {
 		return nil, err
 	}
-	newest := make(map[placement.ShardID]SetAsideCopy)
+	newest, shards := make(map[placement.ShardID]SetAsideCopy), 0
 	for _, name := range names {
 		info, t, err := s.dir.Describe(name)
 		if err != nil {
 			return nil, err
 		}
-		if s.table != nil && (len(t.Shards) != len(s.table.Shards) || !bytes.Equal(t.IDSecret, s.table.IDSecret)) {
+		if s.table != nil && (t.InitialShards != s.table.InitialShards || !bytes.Equal(t.IDSecret, s.table.IDSecret)) {
 			return nil, fmt.Errorf("cluster: %s holds copies from several clusters", path)
 		}
 		if s.table == nil || t.FeatureLevel > s.table.FeatureLevel || t.NextReplica > s.table.NextReplica {
 			s.table = t
 		}
 		newest[info.Shard], s.names[info.Shard] = info, name
+		shards = max(shards, len(t.Shards), info.Coverage().Shards())
 	}
 	if len(newest) == 0 {
 		return nil, fmt.Errorf("cluster: %s holds no copy of a replica: want the directory %s of a node", path, setaside.Name)
 	}
-	for _, shard := range slices.Sorted(maps.Keys(newest)) {
-		s.Copies = append(s.Copies, newest[shard])
+	s.table = s.table.WithShards(shards)
+	for _, c := range slices.SortedFunc(maps.Values(newest), func(a, b SetAsideCopy) int { return b.Time.Compare(a.Time) }) {
+		if !slices.ContainsFunc(s.Copies, func(newer SetAsideCopy) bool { return newer.Coverage().Overlaps(c.Coverage()) }) {
+			s.Copies = append(s.Copies, c)
+		}
 	}
+	slices.SortFunc(s.Copies, func(a, b SetAsideCopy) int { return cmp.Compare(a.Shard, b.Shard) })
 	return s, nil
 }
 
-// Shards returns the number of shards of the cluster that the copies come from.
-func (s *SetAside) Shards() int { return len(s.table.Shards) }
+// InitialShards returns the number of shards with which the cluster of the copies was created.
+func (s *SetAside) InitialShards() int { return s.table.InitialShards }
 
 // extractedNode is the name of the node that Extract creates.
 const extractedNode = "set-aside"
@@ -147,7 +153,11 @@ func (s *SetAside) newTable(dir *datadir.Dir) (*table.Table, error) {
 	t.Nodes = map[string]table.Node{extractedNode: {DirectoryID: dir.ID().String()}}
 	t.Shards = make([]table.Shard, len(s.table.Shards))
 	for _, c := range s.Copies {
-		t.Shards[c.Shard].Replicas = []table.Replica{{Node: extractedNode, DirectoryID: dir.ID().String(), Number: c.Replica}}
+		for i := range t.Shards { // a copy from before a split is also the source of the children
+			if id := placement.ShardID(i); id == c.Shard || c.Applied > 0 && c.Coverage().Overlaps(placement.CoverageOf(id, len(t.Shards))) {
+				t.Shards[i].Replicas = []table.Replica{{Node: extractedNode, DirectoryID: dir.ID().String(), Number: c.Replica}}
+			}
+		}
 	}
 	all := make([]placement.ShardID, len(t.Shards))
 	for i := range all {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
@@ -42,6 +44,9 @@ func (e *RecoveryError) Error() string {
 // Acknowledged writes that the source lacks are lost. The nodes of the other replicas must not be
 // running out of reach, or they would keep serving the shard.
 //
+// Recover shards in ascending order, because a shard's data may still be in its parent. Recovering a shard that is
+// being split adds the child to the cluster, which may need a recovery too, and ends the growth.
+//
 // RecoverShard needs a control leader, and returns before the shard has an owner. After an error
 // other than a *RecoveryError, the outcome is unknown.
 func (n *Node) RecoverShard(ctx context.Context, shard placement.ShardID, source uint64) error {
@@ -49,8 +54,9 @@ func (n *Node) RecoverShard(ctx context.Context, shard placement.ShardID, source
 	if int64(shard) >= int64(len(t.Shards)) {
 		return &RecoveryError{shard, fmt.Sprintf("the cluster has %d shards", len(t.Shards))}
 	}
-	s := n.Overview(ctx).Shards[shard]
-	req := table.RecoverShard{Shard: shard, Recoveries: t.Shards[shard].Recoveries, Node: n.Name()}
+	o := n.Overview(ctx)
+	s := o.Shards[shard]
+	req := table.RecoverShard{Shard: shard, Recoveries: t.Shards[shard].Recoveries, Node: n.Name(), Shards: o.knownShards}
 	if best, ok := s.BestReplica(); ok {
 		req.Node, req.Source = string(best.Node), best.Number
 	}
@@ -93,5 +99,12 @@ func (m *replicaManager) recoverShard(t *table.Table, shard placement.ShardID, f
 	default:
 		return fmt.Errorf("%w: recover shard %d: replica %d has no log", codec.ErrDataLoss, shard, s.Source)
 	}
-	return m.host.Recover(shard, s.Source, me, s.RecoveryIndex())
+	return m.host.Recover(shard, s.Source, me, s.RecoveryIndex(), func(child placement.ShardID) (c raft.Configuration) {
+		for _, r := range t.Shards[child].Replicas {
+			if id, err := r.ID(); err == nil {
+				c.Servers = append(c.Servers, id.Configuration().Servers...)
+			}
+		}
+		return c
+	})
 }

@@ -33,6 +33,7 @@ type replicaManager struct {
 	transport  func(wire.GroupID, replica.ID) (raft.Transport, error)
 	beforeDrop func(placement.ShardID, *group.Group) // called before a dropped replica is closed
 	table      func() *table.Table                   // returns the latest table
+	grow       func(shards int)                      // see OwnerLocator.grow
 	setAside   *setaside.Dir
 	log        *slog.Logger
 
@@ -41,14 +42,17 @@ type replicaManager struct {
 	running sync.WaitGroup
 
 	// Used first by Node.Start, and afterwards only by the run goroutine.
-	savedIndex    uint64 // index of the last table saved to disk
-	savedRevision uint64 // revision of the last metadata saved to disk
-	empty         []bool // by shard: cached result of isEmpty
+	savedIndex    uint64                    // index of the last table saved to disk
+	savedRevision uint64                    // revision of the last metadata saved to disk
+	empty         [placement.MaxShards]bool // by shard: cached result of isEmpty
 }
 
-func (m *replicaManager) notify() {
+func (m *replicaManager) notify() { wake(m.wake) }
+
+// wake signals a channel of capacity 1 without blocking.
+func wake(signal chan struct{}) {
 	select {
-	case m.wake <- struct{}{}:
+	case signal <- struct{}{}:
 	default:
 	}
 }
@@ -122,6 +126,8 @@ func (m *replicaManager) applyTable(t *table.Table) ([]error, error) {
 		}
 		m.savedIndex = t.Index
 	}
+	m.host.Recorded.Store(int64(len(t.Shards)))
+	m.grow(len(t.Shards))
 	errs := m.reconcile(t)
 	if m.dir.Identity().Replaces != 0 && !slices.ContainsFunc(errs, isTemporary) {
 		return errs, m.dir.EndRejoin()
@@ -134,67 +140,119 @@ func isTemporary(err error) bool {
 	return err != nil && !errors.Is(err, codec.ErrDataLoss) && !errors.Is(err, codec.ErrCorrupt) && !errors.Is(err, codec.ErrUnknownVersion)
 }
 
-func (m *replicaManager) assigned(shard table.Shard) (table.Replica, bool) {
+func (m *replicaManager) listed(shard table.Shard) (table.Replica, bool) {
 	return shard.ReplicaOn(m.dir.Name(), m.dir.ID().String())
 }
 
-// reconcile reconciles all shards concurrently and returns the errors indexed by shard.
-func (m *replicaManager) reconcile(t *table.Table) []error {
-	errs := make([]error, len(t.Shards))
-	if m.empty == nil {
-		m.empty = make([]bool, len(t.Shards))
+// assigned returns the replica that this node should run. A shard that the table lacks runs wherever its parent
+// does and has split.
+func (m *replicaManager) assigned(t *table.Table, shard placement.ShardID) (table.Replica, bool) {
+	if shard < t.NextChild() {
+		return m.listed(t.Shards[shard])
 	}
-	var wg sync.WaitGroup
-	for i, shard := range t.Shards {
-		id := placement.ShardID(i)
-		want, wanted := m.assigned(shard)
-		g, failed := m.replicas.get(id), m.replicas.failure(id)
-		switch {
-		case failed.needsCopy():
-			wg.Go(func() { errs[i] = m.setAsideDiverged(t, id, failed) })
-			continue
-		case wanted && g != nil && g.ID().Number == want.Number,
-			wanted && failed.number == want.Number,
-			!wanted && g == nil && m.isEmpty(id):
-			continue
+	parent := placement.Parent(shard)
+	if depth, _ := m.host.State.Depth(uint32(parent)); depth < placement.CoverageOf(shard, 0).Depth {
+		return table.Replica{}, false
+	}
+	return m.assigned(t, parent)
+}
+
+// coveredBy returns the ancestor of a shard whose local replica still has the shard's objects, if there is one.
+func (m *replicaManager) coveredBy(shard placement.ShardID) (ancestor placement.ShardID, ok bool) {
+	for ancestor = shard; ancestor > 0; {
+		ancestor = placement.Parent(ancestor)
+		depth, ok := m.host.State.Depth(uint32(ancestor))
+		if ok && (placement.Coverage{Shard: ancestor, Depth: depth}).Overlaps(placement.CoverageOf(shard, 0)) {
+			return ancestor, true
 		}
-		m.empty[id] = false
-		wg.Go(func() {
-			errs[i] = codec.RecoverCorrupt(m.dir.Join(datadir.LogDir), func() error {
-				return m.reconcileShard(t, id, g)
-			})
-		})
 	}
-	wg.Wait()
+	return 0, false
+}
+
+// reconcile reconciles all shards and returns the errors indexed by shard. The shards of one generation are
+// reconciled concurrently, after their parents.
+func (m *replicaManager) reconcile(t *table.Table) []error {
+	shards := len(t.Shards)
+	for shard := range placement.ShardID(placement.MaxShards) {
+		if depth, ok := m.host.State.Depth(uint32(shard)); ok {
+			shards = max(shards, placement.Coverage{Shard: shard, Depth: depth}.Shards())
+		}
+	}
+	errs := make([]error, shards)
+	for first, end := 0, t.InitialShards; first < shards; first, end = end, 2*max(end, 1) {
+		var wg sync.WaitGroup
+		for i := first; i < min(end, shards); i++ {
+			if work := m.plan(t, placement.ShardID(i)); work != nil {
+				wg.Go(func() { errs[i] = work() })
+			}
+		}
+		wg.Wait()
+	}
 	for i, err := range errs {
-		if err != nil && !isTemporary(err) && !m.replicas.failure(placement.ShardID(i)).needsCopy() {
-			want, _ := m.assigned(t.Shards[i])
-			m.replicas.markFailed(placement.ShardID(i), want.Number, err)
+		if id := placement.ShardID(i); err != nil && !isTemporary(err) && !m.replicas.failure(id).needsCopy() {
+			want, _ := m.assigned(t, id)
+			m.replicas.markFailed(id, want.Number, err)
 		}
 	}
 	return errs
 }
 
-// isEmpty reports whether the node has no log for a shard. Only reconcileShard can create a log, so
-// a true result is cached until reconcileShard runs again.
+// plan returns the work that a shard needs, or nil.
+func (m *replicaManager) plan(t *table.Table, shard placement.ShardID) func() error {
+	if _, covered := m.coveredBy(shard); covered {
+		m.empty[shard] = false // a split may create its log
+		return nil
+	}
+	want, wanted := m.assigned(t, shard)
+	g, failed := m.replicas.get(shard), m.replicas.failure(shard)
+	switch {
+	case failed.needsCopy():
+		return func() error { return m.setAsideDiverged(t, shard, failed) }
+	case wanted && g != nil && g.ID().Number == want.Number,
+		wanted && failed.number == want.Number,
+		!wanted && g == nil && m.isEmpty(shard):
+		return nil
+	}
+	m.empty[shard] = false
+	return func() error {
+		return codec.RecoverCorrupt(m.dir.Join(datadir.LogDir), func() error { return m.reconcileShard(t, shard, g) })
+	}
+}
+
+// isEmpty reports whether the node has no log for a shard. Only reconcileShard can create a log for a shard
+// that is not covered, so a true result is cached until reconcileShard runs again.
 func (m *replicaManager) isEmpty(shard placement.ShardID) bool {
 	if !m.empty[shard] {
 		numbers, err := m.host.DB.Replicas(shard)
-		m.empty[shard] = err == nil && len(numbers) == 0
+		m.empty[shard] = err == nil && len(numbers) == 0 && !m.isReserved(shard)
 	}
 	return m.empty[shard]
 }
 
+// isReserved reports whether the state machine has the shard, but no data of it. A replica that has not heard
+// from its group leaves nothing else behind, and neither may an interrupted deletion.
+func (m *replicaManager) isReserved(shard placement.ShardID) bool {
+	if _, ok := m.host.State.Depth(uint32(shard)); !ok {
+		return false
+	}
+	position, _, err := m.host.State.Position(uint32(shard))
+	return err == nil && position == 0
+}
+
 // reconcileShard closes g, deletes the data of unwanted replicas, and opens the wanted replica.
 func (m *replicaManager) reconcileShard(t *table.Table, shard placement.ShardID, g *group.Group) error {
-	want, wanted := m.assigned(t.Shards[shard])
+	want, wanted := m.assigned(t, shard)
+	s := table.Shard{Inherited: t.NextReplica}
+	if shard < t.NextChild() {
+		s = t.Shards[shard]
+	}
 	if g != nil {
 		m.beforeDrop(shard, g)
 		m.replicas.groups[shard].Store(nil)
 		g.Close()
 		m.log.Debug("replica closed, deleting its data", "shard", shard, "replica", g.ID().ServerID())
 	}
-	if s := t.Shards[shard]; want.Number == s.Founder && s.Recoveries > 0 {
+	if wanted && want.Number == s.Founder && s.Recoveries > 0 {
 		if err := m.recoverShard(t, shard, want); err != nil {
 			return err
 		}
@@ -213,7 +271,7 @@ func (m *replicaManager) reconcileShard(t *table.Table, shard placement.ShardID,
 	if want.Number < table.ControlReplica(m.dir).Number && m.isEmpty(shard) {
 		return fmt.Errorf("%w: shard %d: the node deleted replica %d before it rejoined", codec.ErrDataLoss, shard, want.Number)
 	}
-	return m.open(shard, want, want.Number == t.Shards[shard].Founder)
+	return m.open(shard, s, want)
 }
 
 // deleteStale deletes the data of the shard's local replicas, except the one with the given number.
@@ -257,10 +315,10 @@ func (m *replicaManager) clearState(shard placement.ShardID, keep uint64, hasLog
 	if err != nil {
 		return fmt.Errorf("cluster: shard %d: read applied index: %w", shard, err)
 	}
-	if position == 0 {
+	if _, ok := m.host.State.Depth(uint32(shard)); position == 0 && !ok {
 		return nil
 	}
-	if failed := m.replicas.failure(shard).number; !hasLog && (failed == 0 || failed == keep) {
+	if failed := m.replicas.failure(shard).number; position > 0 && !hasLog && (failed == 0 || failed == keep) {
 		return fmt.Errorf("%w: shard %d: the state ends at entry %d and there is no log: "+
 			"keep the directory, and see docs/operations/disaster-recovery.md",
 			codec.ErrDataLoss, shard, position)
@@ -272,8 +330,8 @@ func (m *replicaManager) clearState(shard placement.ShardID, keep uint64, hasLog
 }
 
 // open starts a replica. The shard's very first replica bootstraps the Raft group as its only
-// voter. Any other replica starts empty and waits for the leader.
-func (m *replicaManager) open(shard placement.ShardID, want table.Replica, bootstraps bool) error {
+// voter. Any other replica starts with what a split gave it, or empty.
+func (m *replicaManager) open(shard placement.ShardID, s table.Shard, want table.Replica) error {
 	me, err := want.ID()
 	if err != nil {
 		return err
@@ -282,9 +340,14 @@ func (m *replicaManager) open(shard placement.ShardID, want table.Replica, boots
 	if err != nil {
 		return err
 	}
-	cfg := group.Config{Shard: shard, Me: me, Transport: transport, Opened: m.replicas.groups[shard].Store}
+	cfg := group.Config{Shard: shard, Me: me, Transport: transport, Inherited: want.Number < s.Inherited}
+	cfg.Opened = func(g *group.Group) { m.replicas.add(shard, g) }
+	if cfg.Inherited {
+		parent := m.replicas.get(placement.Parent(shard))
+		cfg.Campaign = parent != nil && parent.Leader() == me.Node
+	}
 	cfg.Diverged = func(err error) { m.markDiverged(shard, want.Number, err) }
-	if bootstraps {
+	if want.Number == s.Founder {
 		cfg.Bootstrap = me.Configuration()
 	}
 	_, err = m.host.Open(cfg)

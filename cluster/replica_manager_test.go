@@ -53,7 +53,7 @@ func TestReconcileCleansUpFailedOpen(t *testing.T) {
 	defer state.Close(t)
 	errTransport := errors.New("no transport")
 	h := &replicaManager{
-		dir: dir, host: &group.SharedResources{DB: db, State: state}, replicas: newReplicaSet(1), log: slog.New(slog.DiscardHandler),
+		dir: dir, host: &group.SharedResources{DB: db, State: state}, replicas: newReplicaSet(), log: slog.New(slog.DiscardHandler),
 		transport: func(wire.GroupID, replica.ID) (raft.Transport, error) {
 			log, err := db.OpenLog(0, 7)
 			if err != nil {
@@ -84,9 +84,12 @@ func TestReconcileCoalescesChanges(t *testing.T) {
 		dir := openTestDir(t, vfs.NewMem())
 		var newest atomic.Uint64
 		rounds := 0
+		state := batchlist.Open(t, vfs.NewMem(), "state")
+		defer state.Close(t)
 		h := &replicaManager{
+			host: &group.SharedResources{State: state}, grow: func(int) {},
 			dir: dir, log: slog.New(slog.DiscardHandler), wake: make(chan struct{}, 1),
-			replicas: newReplicaSet(0), setAside: setaside.New(vfs.NewMem(), setaside.Name, nil),
+			replicas: newReplicaSet(), setAside: setaside.New(vfs.NewMem(), setaside.Name, nil),
 			table: func() *table.Table {
 				rounds++
 				return &table.Table{Index: newest.Load()}

@@ -8,15 +8,17 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // localReplicaSet holds the local shard replicas and the errors of replicas that could not be opened.
 type localReplicaSet struct {
-	groups []atomic.Pointer[group.Group] // by shard; nil if not open. The length is fixed.
+	groups [placement.MaxShards]atomic.Pointer[group.Group] // by shard; nil if not open
+	used   atomic.Int64                                     // no higher shard has ever been open
 
-	setAside  atomic.Int64  // copies in the set-aside directory
-	differing []atomic.Bool // by shard: the last Verify of this node ended with VerifyDifferent
+	setAside  atomic.Int64                     // copies in the set-aside directory
+	differing [placement.MaxShards]atomic.Bool // by shard: the last Verify of this node ended with VerifyDifferent
 
 	mu     sync.Mutex // guards the following field
 	failed map[placement.ShardID]failedReplica
@@ -36,11 +38,15 @@ func (f failedReplica) lost() bool { return f.setAside || errors.Is(f.err, codec
 // needsCopy reports whether the replica has diverged and must be set aside.
 func (f failedReplica) needsCopy() bool { return errors.Is(f.err, ErrDiverged) && !f.setAside }
 
-func newReplicaSet(shards int) *localReplicaSet {
-	return &localReplicaSet{
-		groups: make([]atomic.Pointer[group.Group], shards), differing: make([]atomic.Bool, shards),
-		failed: make(map[placement.ShardID]failedReplica),
-	}
+func newReplicaSet() *localReplicaSet {
+	return &localReplicaSet{failed: make(map[placement.ShardID]failedReplica)}
+}
+
+func (r *localReplicaSet) add(shard placement.ShardID, g *group.Group) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.used.Store(max(r.used.Load(), int64(shard)))
+	r.groups[shard].Store(g)
 }
 
 func (r *localReplicaSet) get(shard placement.ShardID) *group.Group {
@@ -51,8 +57,8 @@ func (r *localReplicaSet) get(shard placement.ShardID) *group.Group {
 }
 
 func (r *localReplicaSet) all() []*group.Group {
-	groups := make([]*group.Group, 0, len(r.groups))
-	for i := range r.groups {
+	var groups []*group.Group
+	for i := range r.used.Load() + 1 {
 		if g := r.groups[i].Load(); g != nil {
 			groups = append(groups, g)
 		}
@@ -90,41 +96,35 @@ func (r *localReplicaSet) failure(shard placement.ShardID) failedReplica {
 	return r.failed[shard]
 }
 
-// lost returns the numbers of the replicas that lost acknowledged writes or were set aside. The
-// rebalancer replaces them.
-func (r *localReplicaSet) lost() []uint64 {
+// lost returns the replicas that lost acknowledged writes or were set aside. The rebalancer replaces them.
+func (r *localReplicaSet) lost() (keys []table.ReplicaKey) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var numbers []uint64
-	for _, f := range r.failed {
+	for shard, f := range r.failed {
 		if f.lost() {
-			numbers = append(numbers, f.number)
+			keys = append(keys, table.ReplicaKey{Shard: shard, Number: f.number})
 		}
 	}
-	return numbers
+	return keys
 }
 
-// stopped returns the numbers of the replicas whose state machine failed. Their logs are intact.
-func (r *localReplicaSet) stopped() []uint64 {
-	var numbers []uint64
+// stopped returns the replicas whose state machine failed. Their logs are intact.
+func (r *localReplicaSet) stopped() (keys []table.ReplicaKey) {
 	for _, g := range r.all() {
 		if g.Failed() != nil {
-			numbers = append(numbers, g.ID().Number)
+			keys = append(keys, table.ReplicaKey{Shard: g.Shard(), Number: g.ID().Number})
 		}
 	}
-	return numbers
+	return keys
 }
 
 // reports returns a report for each local replica that owns its shard or knows no leader.
 func (r *localReplicaSet) reports(ctx context.Context, at group.RebalanceRound) []group.MembershipReport {
-	all := make([]group.MembershipReport, len(r.groups))
-	known := make([]bool, len(r.groups))
+	groups := r.all()
+	all := make([]group.MembershipReport, len(groups))
+	known := make([]bool, len(groups))
 	var wg sync.WaitGroup
-	for i := range r.groups {
-		g := r.groups[i].Load()
-		if g == nil {
-			continue
-		}
+	for i, g := range groups {
 		if _, err := g.Ownership(); err != nil {
 			all[i], known[i] = g.LeaderlessReport()
 			continue

@@ -8,14 +8,15 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
 // Only ErrDataLoss marks a replica as lost. Shards without a local replica are not owned.
 func TestReplicaSet(t *testing.T) {
-	r := newReplicaSet(4)
+	r := newReplicaSet()
 	r.markFailed(1, 11, fmt.Errorf("shard 1: %w", codec.ErrDataLoss))
 	r.markFailed(2, 12, codec.ErrUnknownVersion)
-	if got := r.lost(); !slices.Equal(got, []uint64{11}) {
+	if got := r.lost(); !slices.Equal(got, []table.ReplicaKey{{Shard: 1, Number: 11}}) {
 		t.Errorf("lost = %v, want 11", got)
 	}
 	if f := r.failure(2); f.number != 12 || !errors.Is(f.err, codec.ErrUnknownVersion) {

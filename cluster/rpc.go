@@ -36,6 +36,7 @@ type peerRequest struct {
 	// Revision requests the control leader's metadata revision.
 	Revision *struct{}           `json:"revision,omitempty"`
 	Recover  *table.RecoverShard `json:"recover,omitempty"`
+	Grow     *table.GrowShards   `json:"grow,omitempty"`
 	Verify   *verifyRequest      `json:"verify,omitempty"`
 	// View requests the node's contribution to an Overview.
 	View *struct{} `json:"view,omitempty"`
@@ -50,9 +51,9 @@ type peerResponse struct {
 	Owned    []group.MembershipReport `json:"owned,omitempty"`
 	Draining bool                     `json:"draining,omitempty"`
 	// Draining, Lost, Stopped and Load are as in control.NodeReport.
-	Lost    []uint64 `json:"lost,omitempty"`
-	Stopped []uint64 `json:"stopped,omitempty"`
-	Load    Load     `json:"load,omitzero"`
+	Lost    []table.ReplicaKey `json:"lost,omitempty"`
+	Stopped []table.ReplicaKey `json:"stopped,omitempty"`
+	Load    Load               `json:"load,omitzero"`
 
 	View   *overviewReport `json:"view,omitempty"`
 	Verify *verifyResponse `json:"verify,omitempty"`
@@ -121,6 +122,8 @@ func (h *rpcHandler) handle(ctx context.Context, req peerRequest, isAlive func(r
 		return peerResponse{Response: m.control.MetadataRevision()}
 	case req.Recover != nil:
 		return peerResponse{Response: m.control.RecoverShard(*req.Recover)}
+	case req.Grow != nil:
+		return peerResponse{Response: m.control.GrowShards(*req.Grow)}
 	case req.Membership != nil:
 		return peerResponse{Response: m.control.CheckMembership(*req.Membership)}
 	case req.Report != nil:
@@ -140,7 +143,7 @@ func (h *rpcHandler) handle(ctx context.Context, req peerRequest, isAlive func(r
 			return reject(err.Error())
 		}
 		return peerResponse{Verify: &resp}
-	case req.Owner != nil && int64(*req.Owner) < int64(len(m.control.Table().Shards)):
+	case req.Owner != nil:
 		hint, _ := h.hint(*req.Owner)
 		return peerResponse{Owner: hint}
 	case req.View != nil:

@@ -27,8 +27,11 @@ type Status struct {
 	SetAside int
 	// DifferingShards counts the shards whose last Verify on this node ended with VerifyDifferent.
 	DifferingShards int
-	// Total is the number of shards in the cluster. Shards describes the local replicas.
-	Total  int
+	// Total is the number of shards in the cluster.
+	Total int
+	// Wanted exceeds Total while shards are being split.
+	Wanted int
+	// Shards describes the local replicas.
 	Shards []group.Status
 	// Nodes lists the members of the cluster, sorted by name.
 	Nodes []NodeStatus
@@ -70,7 +73,8 @@ func (n *Node) Status() Status {
 	}
 	s.ControlLeader, s.LeadsControl = n.control.Leader()
 	t := n.control.Table()
-	for i := range t.Shards {
+	s.Wanted = max(t.WantedShards, s.Total)
+	for i, listed := range t.WithShards(s.Total).Shards {
 		id := placement.ShardID(i)
 		if n.replicas.differing[id].Load() {
 			s.DifferingShards++
@@ -78,7 +82,7 @@ func (n *Node) Status() Status {
 		if g := n.replicas.get(id); g != nil {
 			shard := g.Status()
 			if shard.Ownership != 0 {
-				shard.Wanted = len(t.Shards[i].Wanted)
+				shard.Wanted = len(listed.Wanted)
 			}
 			s.Shards = append(s.Shards, shard)
 		} else if f := n.replicas.failure(id); f.err != nil {

@@ -229,7 +229,7 @@ func (n *Node) serveVerify(ctx context.Context, req verifyRequest) (resp verifyR
 // verifyLoop visits every shard once per interval, and verifies it if this node is the owner or has
 // found its replicas to differ. It starts at a random shard, so that restarts starve none.
 func (n *Node) verifyLoop(ctx context.Context, interval time.Duration) {
-	shards := n.Shards()
+	shards := len(n.control.Table().Shards)
 	ticker := time.NewTicker(interval / time.Duration(shards))
 	defer ticker.Stop()
 	for next := rand.N(shards); ; next++ { //nolint:gosec // the order needs no secret
@@ -237,6 +237,10 @@ func (n *Node) verifyLoop(ctx context.Context, interval time.Duration) {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
+		}
+		if now := len(n.control.Table().Shards); now > shards {
+			next, shards = next%shards, now
+			ticker.Reset(interval / time.Duration(shards))
 		}
 		shard := placement.ShardID(next % shards)
 		_, err := n.Ownership(shard)

@@ -176,7 +176,7 @@ func TestOverviewJSON(t *testing.T) {
 		`"nodes":[{"name":"n3","zone":"","state":"in","alive":false,"responded":false,"emptied":false,"start":0,"address":"","preferred":1,"replicas":3,"owned":null,"draining":null,"storage_full":null,"log_stalled":null,"leads_control":null,"set_aside":null}],` +
 		`"shards":[{"shard":1,"state":"moving","owner":"n1","ownership":4,"term":5,"wanted":["n2","n1"],` +
 		`"replicas":[{"node":"n2","number":0,"role":"non_voter","healthy":false,"applied":null,"lag":null,"stopped":"","stalled":false,"last_entry":null}],"step":{"step":"promote","node":"n2"}}],` +
-		`"epoch":0,"control":"","busy":null,"rebalance":{"copied_bytes":314572800,"total_bytes":2147483648,"seconds_left":95}}`
+		`"wanted_shards":0,"too_few_shards":false,"epoch":0,"control":"","busy":null,"rebalance":{"copied_bytes":314572800,"total_bytes":2147483648,"seconds_left":95}}`
 	if string(got) != want {
 		t.Errorf("an overview is\n%s\nwant\n%s", got, want)
 	}

@@ -208,7 +208,7 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringVar(&cfg.node.Dir, "data", cfg.node.Dir,
 		"data directory, created if necessary")
 	flags.IntVar(&cfg.node.Shards, "shards", cfg.node.Shards,
-		"number of shards, a power of two; cannot be changed after the cluster is created "+
+		"number of shards, a power of two; a cluster that has fewer splits them while it serves "+
 			"(default: 4 per node of --bootstrap-expect and at least 16, or 32 for a node that starts alone)")
 	flags.IntVar(&cfg.node.FeatureLevel, "feature-level", cfg.node.FeatureLevel,
 		"highest data format version; pin one node to the previous version to allow a downgrade")

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/group"
@@ -195,6 +194,10 @@ unreachable. If such a node returns, it sets its replica aside.`,
 		}
 		if *yes {
 			err = recoverShards(ctx, node, plan, *allowEmpty)
+			if after, _ := node.Overview(ctx); err == nil && len(after.Shards) > len(o.Shards) {
+				err = fmt.Errorf("the recovery has completed the split of shard %d, whose other half may need a recovery too: run this command again",
+					placement.Parent(placement.ShardID(len(o.Shards))))
+			}
 		}
 		return errors.Join(err, node.Print(plan, func(w io.Writer) error { return writeShardRecovery(w, plan, *yes) }))
 	})
@@ -315,9 +318,7 @@ copies. Shards without a copy are empty. FROM is not changed, and its node may b
 
 func extractCopies(copies *cluster.SetAside) error {
 	return copies.Extract(func(dir string) (group.StateMachine, io.Closer, error) {
-		state, err := store.Open(store.Config{
-			Dir: dir, ShardOf: func(id actor.ID) uint32 { return uint32(placement.ShardOf(id, copies.Shards())) },
-		})
+		state, err := store.Open(store.Config{Dir: dir, InitialShards: copies.InitialShards()})
 		return state, state, err
 	})
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/node"
+	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
@@ -97,7 +98,7 @@ time is restored. If JavaScript projects have secrets, give the new cluster's ke
 			return err
 		}
 		if *shards == 0 {
-			*shards = point.Backup.Shards
+			*shards = placement.Doubled(point.Backup.Shards - 1) // a backup during splits has a number in between
 		}
 		restored, err := node.RestoreConfig{
 			Key: (*link.Credentials)(options.Key), OldKey: (*link.Credentials)(options.OldKey), SkipSecrets: options.SkipSecrets,

@@ -27,19 +27,21 @@ var errDegraded = errors.New("the cluster is degraded: some shards may be unavai
 
 // clusterSummary is the JSON output of the status command.
 type clusterSummary struct {
-	ClusterID string                     `json:"cluster_id"`
-	SeenBy    placement.NodeID           `json:"seen_by"`
-	State     cluster.Condition          `json:"state"`
-	Nodes     int                        `json:"nodes"`
-	NodesUp   int                        `json:"nodes_up"` // alive and responding
-	Shards    int                        `json:"shards"`
-	ByState   map[cluster.Condition]int  `json:"shards_by_state"`
-	Epoch     uint32                     `json:"epoch"`
-	Control   cluster.Condition          `json:"control"`
-	Backup    *backupSummary             `json:"backup"`    // nil if no node backs up
-	Rebalance *cluster.RebalanceOverview `json:"rebalance"` // nil if no data remains to be copied
-	Busy      []cluster.BusyNode         `json:"busy"`
-	Problems  []string                   `json:"problems"`
+	ClusterID    string                     `json:"cluster_id"`
+	SeenBy       placement.NodeID           `json:"seen_by"`
+	State        cluster.Condition          `json:"state"`
+	Nodes        int                        `json:"nodes"`
+	NodesUp      int                        `json:"nodes_up"` // alive and responding
+	Shards       int                        `json:"shards"`
+	WantedShards int                        `json:"wanted_shards"` // exceeds Shards while shards are being split
+	TooFewShards bool                       `json:"too_few_shards"`
+	ByState      map[cluster.Condition]int  `json:"shards_by_state"`
+	Epoch        uint32                     `json:"epoch"`
+	Control      cluster.Condition          `json:"control"`
+	Backup       *backupSummary             `json:"backup"`    // nil if no node backs up
+	Rebalance    *cluster.RebalanceOverview `json:"rebalance"` // nil if no data remains to be copied
+	Busy         []cluster.BusyNode         `json:"busy"`
+	Problems     []string                   `json:"problems"`
 }
 
 // backupSummary is what the backup location can restore.
@@ -103,7 +105,7 @@ func summarize(o cluster.Overview, reports activity.Report) clusterSummary {
 	s := clusterSummary{
 		ClusterID: o.ClusterID, SeenBy: o.SeenBy, State: o.State, Nodes: len(o.Nodes), Shards: len(o.Shards),
 		ByState: make(map[cluster.Condition]int), Problems: []string{}, Epoch: o.Epoch, Control: o.Control,
-		Rebalance: o.Rebalance, Busy: o.Busy,
+		Rebalance: o.Rebalance, Busy: o.Busy, WantedShards: o.WantedShards, TooFewShards: o.TooFewShards,
 	}
 	if o.Control.Degraded() {
 		s.Problems = append(s.Problems, controlProblem(o.Control))
@@ -248,6 +250,12 @@ func (s clusterSummary) write(w io.Writer) error {
 	t.Add("state", s.State)
 	t.Add("nodes", fmt.Sprintf("%d of %d up", s.NodesUp, s.Nodes))
 	t.Add("shards", fmt.Sprintf("%d: %s", s.Shards, strings.Join(states, ", ")))
+	if s.WantedShards > s.Shards {
+		t.Add("splitting", fmt.Sprintf("%d of %d shards; shard %d is next", s.Shards, s.WantedShards, placement.Parent(placement.ShardID(s.Shards))))
+	}
+	if s.TooFewShards {
+		t.Add("advice", fmt.Sprintf("%d shards cannot spread the load evenly over %d nodes; run 'holdfast shards double'", s.WantedShards, s.Nodes))
+	}
 	if s.Rebalance != nil {
 		t.Add("rebalance", describeRebalance(*s.Rebalance))
 	}
@@ -352,6 +360,7 @@ Replicas are voters unless marked:
   !  unreachable, stalled or stopped`,
 		Args: command.NoArgs,
 	}
+	cmd.AddCommand(newDoubleCommand(s))
 	return adminCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
 		o, err := node.Overview(ctx)
 		if err != nil {

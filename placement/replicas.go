@@ -10,7 +10,7 @@ const ReplicationFactor = 3
 
 // Wanted returns the nodes that should hold each shard. The preferred owner comes first, and the
 // others are sorted by name. current is the previous result; it may name former members and is
-// empty for a new cluster. shards must pass [ValidateShards].
+// empty for a new cluster. shards is from 1 to MaxShards.
 //
 // The result does not depend on the order of members, or on the order of the non-owners in current.
 // If no replica set has to change, the preferred owners of current stay, because [Relieve] may have

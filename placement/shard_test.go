@@ -87,7 +87,7 @@ func TestValidateShards(t *testing.T) {
 }
 
 func TestShardsFor(t *testing.T) {
-	for nodes, want := range map[int]int{0: 32, 1: 32, 2: 16, 3: 16, 4: 16, 5: 32, 8: 32, 9: 64, 32: 128, 33: 256, 255: 256} {
+	for nodes, want := range map[int]int{0: 32, 1: 32, 2: 16, 3: 16, 4: 16, 5: 32, 8: 32, 9: 64, 32: 128, 33: 256, 255: 1024, 999: 1024} {
 		if got := ShardsFor(nodes); got != want {
 			t.Errorf("ShardsFor(%d) = %d, want %d", nodes, got, want)
 		}

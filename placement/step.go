@@ -28,11 +28,13 @@ const (
 	StepDemote
 	// StepRemove removes Replica from the configuration.
 	StepRemove
+	// StepSplit moves half of the shard's objects to a new shard. Next never returns it.
+	StepSplit
 )
 
 // String returns the kind as logs show it.
 func (k StepKind) String() string {
-	names := [...]string{"none", "wait", "lost", "add_nonvoter", "promote", "transfer", "demote", "remove"}
+	names := [...]string{"none", "wait", "lost", "add_nonvoter", "promote", "transfer", "demote", "remove", "split"}
 	if int(k) >= len(names) {
 		return fmt.Sprintf("step(%d)", k)
 	}
@@ -42,8 +44,8 @@ func (k StepKind) String() string {
 // Step is one change to a Raft group, or the reason why there is none.
 type Step struct {
 	Kind    StepKind
-	Node    NodeID    // empty for StepNone, StepWait and StepLost
-	Replica ReplicaID // empty for StepNone, StepWait, StepLost and StepAddNonvoter
+	Node    NodeID    // empty for StepNone, StepWait, StepLost and StepSplit
+	Replica ReplicaID // empty for these and StepAddNonvoter
 }
 
 // Next returns the next change that moves a group to the wanted nodes. The first wanted node is the

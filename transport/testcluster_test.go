@@ -28,6 +28,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/forward"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/link"
@@ -123,7 +124,7 @@ func (n testNetwork) GatewayOver(start uint64) bool { return n.cluster.gatewayOv
 
 const testShards = 2
 
-func testShard(id actor.ID) uint32 { return uint32(id[0] % testShards) }
+func testShard(id actor.ID) uint32 { return uint32(placement.ShardOf(id, testShards)) }
 
 type testNode struct {
 	cluster        *testCluster
@@ -178,7 +179,7 @@ func inCluster(t *testing.T, cfg relay.Config, gateway gateway.Config, names str
 	synctest.Test(t, func(t *testing.T) {
 		f := &testCluster{t: t, nodes: make(map[string]*testNode), changed: make(chan struct{}), over: make(map[uint64]bool)}
 		store, err := store.Open(store.Config{
-			Dir: "state", FS: vfs.NewMem(), ShardOf: testShard, Log: slog.New(slog.DiscardHandler),
+			Dir: "state", FS: vfs.NewMem(), InitialShards: testShards, Log: slog.New(slog.DiscardHandler),
 		})
 		if err != nil {
 			t.Fatal(err)

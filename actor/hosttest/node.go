@@ -60,7 +60,7 @@ func (n *Node) start() {
 	n.Committer = newCommitter(ShardOf)
 	var h *host.Host
 	store, err := store.Open(store.Config{
-		Dir: "state", FS: n.fs, ShardOf: ShardOf, Log: slog.New(slog.DiscardHandler),
+		Dir: "state", FS: n.fs, InitialShards: shards, Log: slog.New(slog.DiscardHandler),
 		AlarmSet: func(shard uint32, due int64) { h.Shards().AlarmSet(shard, due) },
 		JobSet:   func(shard uint32, kind record.JobKind, due int64) { h.Shards().JobSet(shard, kind, due) },
 	})

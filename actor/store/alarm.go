@@ -70,7 +70,7 @@ func (e *alarmEdit) flush(a *applier, id actor.ID) error {
 		return nil
 	}
 	if e.stored {
-		a.key = appendDueKey(a.key[:0], a.shard, e.storedDue, id)
+		a.key = appendDueKey(a.key[:0], a.prefix, e.storedDue, id)
 		if err := a.out.Delete(a.key, nil); err != nil {
 			return err
 		}
@@ -82,6 +82,6 @@ func (e *alarmEdit) flush(a *applier, id actor.ID) error {
 	if err := a.out.Set(a.objectKey(kindAlarm, id), a.value, nil); err != nil {
 		return err
 	}
-	a.key = appendDueKey(a.key[:0], a.shard, e.current.Due, id)
+	a.key = appendDueKey(a.key[:0], a.prefix, e.current.Due, id)
 	return a.out.Set(a.key, a.value, nil)
 }

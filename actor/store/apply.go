@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // Apply executes batches in order. In the same atomic write, it stores the log index and header. It
@@ -55,14 +56,16 @@ func (s *Store) applier(shard uint32) (*applier, error) {
 	if a != nil {
 		return a, nil
 	}
-	if shard > maxShard {
-		return nil, fmt.Errorf("no such shard")
+	if shard >= placement.MaxShards {
+		return nil, errors.New("no such shard")
 	}
 	index, _, err := s.Position(shard)
 	if err != nil {
 		return nil, err
 	}
-	a = &applier{store: s, shard: shard, index: index, edits: make(map[actor.ID]*objectEdit), dueJobs: make(dueJobs)}
+	a = &applier{
+		store: s, shard: shard, prefix: s.prefixOfShard(shard), index: index, edits: make(map[actor.ID]*objectEdit), dueJobs: make(dueJobs),
+	}
 	s.mu.Lock()
 	s.appliers[shard] = a
 	s.mu.Unlock()
@@ -83,17 +86,19 @@ const (
 // same Apply can thus see earlier changes, although an unindexed Pebble batch cannot be read back.
 type applier struct {
 	// Immutable.
-	store *Store
-	shard uint32
+	store  *Store
+	shard  uint32
+	prefix uint32
 
 	// Owned by the goroutine that applies the shard.
-	index uint64 // last applied
-	out   *pebble.Batch
-	edits map[actor.ID]*objectEdit // objects touched by this Apply
-	list  []*objectEdit            // the values of edits in insertion order, then spares for reuse
-	batch record.Batch             // scratch
-	key   []byte                   // scratch
-	value []byte                   // scratch
+	covers placement.Coverage // as of the current Apply
+	index  uint64             // last applied
+	out    *pebble.Batch
+	edits  map[actor.ID]*objectEdit // objects touched by this Apply
+	list   []*objectEdit            // the values of edits in insertion order, then spares for reuse
+	batch  record.Batch             // scratch
+	key    []byte                   // scratch
+	value  []byte                   // scratch
 
 	dueJobs dueJobs
 
@@ -105,6 +110,15 @@ func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 	if index <= a.index {
 		return fmt.Errorf("entry %d is already applied", a.index)
 	}
+	c, ok := a.store.stored(a.shard)
+	if !ok {
+		c.Coverage = placement.CoverageOf(placement.ShardID(a.prefix), a.store.prefixes)
+		c.Shard = placement.ShardID(a.shard) // invalid unless a new cluster has the shard
+		if err := a.store.claim(c, pebble.NoSync); err != nil {
+			return err
+		}
+	}
+	a.covers = c.Coverage
 	if err := a.loadDamaged(); err != nil {
 		return err
 	}
@@ -120,7 +134,7 @@ func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 			return err
 		}
 	}
-	a.key = appendKindKey(a.key[:0], a.shard, kindPosition)
+	a.key = a.store.appendPositionKey(a.key[:0], a.shard)
 	a.value = appendPosition(a.value[:0], index, header)
 	if err := a.out.Set(a.key, a.value, nil); err != nil {
 		return err
@@ -174,8 +188,8 @@ func (a *applier) execute(data []byte) error {
 	if err := b.Decode(data); err != nil {
 		return err
 	}
-	if shard := a.store.shardOf(b.Object); shard != a.shard {
-		return fmt.Errorf("object %s is in shard %d", b.Object, shard)
+	if !a.covers.Has(b.Object) {
+		return fmt.Errorf("object %s: %w", b.Object, placement.ErrCoverage)
 	}
 	e := a.edit(b.Object)
 	if _, damaged := a.damaged[e.id]; damaged && b.Admin == record.AdminNone && !b.Cleanup {
@@ -243,7 +257,7 @@ func (a *applier) changeOutbox(id actor.ID, c *record.OutboxChange) error {
 		return err
 	}
 	for _, number := range c.Delivered {
-		a.key = appendOutboxKey(a.key[:0], a.shard, id, number)
+		a.key = appendOutboxKey(a.key[:0], a.prefix, id, number)
 		if err := a.out.Delete(a.key, nil); err != nil {
 			return err
 		}
@@ -251,7 +265,7 @@ func (a *applier) changeOutbox(id actor.ID, c *record.OutboxChange) error {
 	if len(c.Part) == 0 {
 		return nil
 	}
-	a.key = appendOutboxKey(a.key[:0], a.shard, id, c.Number)
+	a.key = appendOutboxKey(a.key[:0], a.prefix, id, c.Number)
 	return a.out.Set(a.key, c.Part, nil)
 }
 
@@ -303,11 +317,11 @@ func (a *applier) write(e *objectEdit, writes []record.Write) error {
 
 // objectKey builds a key in a.key. The result is valid until the next key is built.
 func (a *applier) objectKey(kind byte, id actor.ID) []byte {
-	a.key = appendObjectKey(a.key[:0], a.shard, kind, id)
+	a.key = appendObjectKey(a.key[:0], a.prefix, kind, id)
 	return a.key
 }
 
 func (a *applier) socketKey(id actor.ID, socket actor.SocketID, part byte) []byte {
-	a.key = appendSocketKey(a.key[:0], a.shard, id, socket, part)
+	a.key = appendSocketKey(a.key[:0], a.prefix, id, socket, part)
 	return a.key
 }

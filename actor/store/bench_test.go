@@ -10,7 +10,7 @@ import (
 
 func openBenchStore(b *testing.B) *Store {
 	b.Helper()
-	store, err := Open(Config{Dir: b.TempDir(), ShardOf: func(actor.ID) uint32 { return 0 }})
+	store, err := Open(Config{Dir: b.TempDir(), InitialShards: 1})
 	if err != nil {
 		b.Fatal(err)
 	}

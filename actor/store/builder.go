@@ -16,11 +16,13 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // SnapshotSummary describes a snapshot stream.
 type SnapshotSummary struct {
 	Index   uint64 // last applied log index
+	Depth   int    // of the shard's coverage
 	Objects int64  // number of object records
 }
 
@@ -29,17 +31,21 @@ func CheckSnapshot(content io.Reader) (SnapshotSummary, error) {
 	return readSnapshot(content, func(actor.ID, []byte, []byte) error { return nil })
 }
 
-// readSnapshot visits the records of objects in a snapshot stream. key has room for the shard at its
+// readSnapshot visits the records of objects in a snapshot stream. key has room for the prefix at its
 // front, and visit may fill that in.
 func readSnapshot(content io.Reader, visit func(id actor.ID, key, value []byte) error) (s SnapshotSummary, err error) {
 	in, err := newStreamReader(content)
-	full := make([]byte, shardKeyBytes)
+	if err != nil {
+		return s, err
+	}
+	s.Depth = in.depth
+	full := make([]byte, prefixBytes)
 	for done := false; !done && err == nil; {
 		s.Index, done, err = in.next(func(key, value []byte) error {
 			if len(key) == 1 && key[0] == kindPosition {
 				return nil
 			}
-			full = append(full[:shardKeyBytes], key...)
+			full = append(full[:prefixBytes], key...)
 			id, err := objectOfKey(full)
 			if err != nil {
 				return err
@@ -79,9 +85,9 @@ const (
 	loadTableBytes = 64 << 20
 )
 
-// NewBuilder opens an empty store with the given number of shards. If only is not nil, the store
+// NewBuilder opens an empty store with the shards of a new cluster. If only is not nil, the store
 // receives just that object.
-func NewBuilder(cfg Config, shards int, only *actor.ID) (*Builder, error) {
+func NewBuilder(cfg Config, only *actor.ID) (*Builder, error) {
 	if cfg.FS == nil {
 		cfg.FS = vfs.Default
 	}
@@ -89,13 +95,18 @@ func NewBuilder(cfg Config, shards int, only *actor.ID) (*Builder, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := cfg.FS.MkdirAll(cfg.FS.PathJoin(cfg.Dir, loadDir), 0o700); err != nil {
+	err = cfg.FS.MkdirAll(cfg.FS.PathJoin(cfg.Dir, loadDir), 0o700)
+	for shard := range placement.ShardID(cfg.InitialShards) {
+		err = errors.Join(err, s.claim(storedShard{placement.CoverageOf(shard, cfg.InitialShards), uint32(shard)}, pebble.NoSync))
+	}
+	if err != nil {
 		return nil, errors.Join(s.wrapError("prepare to load snapshots", err), s.Close())
 	}
 	options := databaseOptions(cfg, nil)
 	options.EnsureDefaults()
 	return &Builder{
-		store: s, fs: cfg.FS, only: only, table: options.MakeWriterOptions(0, s.db.TableFormat()), replays: make([]replayedShard, shards),
+		store: s, fs: cfg.FS, only: only, table: options.MakeWriterOptions(0, s.db.TableFormat()),
+		replays: make([]replayedShard, cfg.InitialShards),
 	}, nil
 }
 
@@ -111,7 +122,7 @@ func (b *Builder) Load(ctx context.Context, content io.Reader) (SnapshotSummary,
 		if b.only != nil && id != *b.only {
 			return nil
 		}
-		shard := b.store.shardOf(id)
+		shard := b.store.prefixOf(id)
 		if open[shard] == nil {
 			path := b.fs.PathJoin(b.store.dir, loadDir, strconv.FormatInt(b.tables.Add(1), 10))
 			file, err := b.fs.Create(path, vfs.WriteCategoryUnspecified)
@@ -121,7 +132,7 @@ func (b *Builder) Load(ctx context.Context, content io.Reader) (SnapshotSummary,
 			open[shard], paths = sstable.NewWriter(objstorageprovider.NewFileWritable(file), b.table), append(paths, path)
 		}
 		table := open[shard]
-		appendKindKey(key[:0], shard, key[shardKeyBytes])
+		appendKindKey(key[:0], shard, key[prefixBytes])
 		if err := table.Set(key, value); err != nil || table.Raw().EstimatedSize() < loadTableBytes {
 			return err
 		}
@@ -148,7 +159,7 @@ func (b *Builder) Replay(batches [][]byte) error {
 			return err
 		}
 		if b.only == nil || decoded.Object == *b.only {
-			shard := b.store.shardOf(decoded.Object)
+			shard := b.store.prefixOf(decoded.Object)
 			byShard[shard] = append(byShard[shard], data)
 		}
 	}
@@ -173,8 +184,8 @@ func (b *Builder) Finish(index uint64) error {
 	err := b.fs.RemoveAll(b.fs.PathJoin(b.store.dir, loadDir))
 	for shard := range uint32(len(b.replays)) {
 		quarantines := appendKindKey(nil, shard, kindQuarantine)
-		err = errors.Join(err, b.store.Recovered(shard), out.DeleteRange(quarantines, prefixEnd(quarantines), nil), deleteNames(out, shard),
-			out.Set(appendKindKey(nil, shard, kindPosition), appendPosition(nil, index, nil), nil))
+		err = errors.Join(err, b.store.Recovered(shard), out.DeleteRange(quarantines, prefixEnd(quarantines), nil),
+			out.Delete(appendLocalKey(nil, localPosition, shard), nil), out.Set(b.store.appendPositionKey(nil, shard), appendPosition(nil, index, nil), nil))
 	}
 	if err == nil {
 		err = out.Commit(pebble.Sync)

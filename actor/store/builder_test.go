@@ -17,8 +17,7 @@ import (
 
 func newTestBuilder(tb testing.TB, shards int) *Builder {
 	tb.Helper()
-	shardOf := func(id actor.ID) uint32 { return uint32(id[7]+id[31]) % uint32(shards) }
-	b, err := NewBuilder(Config{Dir: "state", FS: vfs.NewMem(), ShardOf: shardOf}, shards, nil)
+	b, err := NewBuilder(Config{Dir: "state", FS: vfs.NewMem(), InitialShards: shards}, nil)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -35,15 +34,15 @@ func objectRecords(tb testing.TB, s *Store) (records []string) {
 	}
 	defer it.Close()
 	for ok := it.First(); ok; ok = it.Next() {
-		if key := it.Key(); key[shardKeyBytes] != kindPosition && key[shardKeyBytes] != kindQuarantine {
-			if id, _ := objectOfKey(key); uint32(key[1]) != s.shardOf(id) {
+		if key := it.Key(); key[prefixBytes] != kindPosition && key[prefixBytes] != kindQuarantine {
+			if id, _ := objectOfKey(key); uint32(key[1]) != s.prefixOf(id) {
 				tb.Fatalf("the key %x is in the wrong shard", key)
 			}
 			value := it.Value()
-			if key[shardKeyBytes] == kindSocket && key[len(key)-1] == partSession {
+			if key[prefixBytes] == kindSocket && key[len(key)-1] == partSession {
 				value = value[:len(value)-8] // detached connections are numbered within their shard
 			}
-			records = append(records, fmt.Sprintf("%x=%x", key[shardKeyBytes:], value))
+			records = append(records, fmt.Sprintf("%x=%x", key[prefixBytes:], value))
 		}
 	}
 	slices.Sort(records)

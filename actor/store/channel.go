@@ -49,8 +49,8 @@ func withoutEpoch(data []byte) ([]byte, error) {
 }
 
 // dropEpochs applies withoutEpoch to all channels of a shard. It skips the other keys of each object.
-func (s *Store) dropEpochs(shard uint32, out *pebble.Batch) error {
-	keys := appendKindKey(nil, shard, kindKey)
+func (s *Store) dropEpochs(c storedShard, out *pebble.Batch) error {
+	keys := appendKindKey(nil, c.prefix, kindKey)
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: keys, UpperBound: prefixEnd(keys)})
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (s *Store) dropEpochs(shard uint32, out *pebble.Batch) error {
 	for ok := it.First(); ok && err == nil; {
 		object := slices.Clone(it.Key()[:objectKeyBytes])
 		heads := slices.Concat(object, []byte(record.ChannelHeads))
-		for ok = it.SeekGE(heads); ok && err == nil && bytes.HasPrefix(it.Key(), heads); ok = it.Next() {
+		for ok = it.SeekGE(heads); ok && err == nil && bytes.HasPrefix(it.Key(), heads) && !s.foreign(c, it.Key()); ok = it.Next() {
 			var head []byte
 			if head, err = withoutEpoch(it.Value()); err == nil {
 				err = out.Set(it.Key(), head, nil)

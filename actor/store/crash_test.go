@@ -108,7 +108,7 @@ func recordCrashes(tb testing.TB, seed uint64, percent int, v storeVariant) ([]*
 // checkCrash verifies that a disk image reflects a prefix of the Apply calls. The prefix must
 // include every synced call.
 func checkCrash(calls []*applyCall, p crashPoint) error {
-	store, err := Open(Config{Dir: "state", FS: p.disk, ShardOf: testShardOf})
+	store, err := Open(Config{Dir: "state", FS: p.disk, InitialShards: testShards})
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/internal/field"
@@ -39,14 +37,13 @@ func decodeDamageMark(data []byte) (DamageMark, error) {
 
 // Damaged reports whether the object is marked as damaged.
 func (s *Store) Damaged(id actor.ID) (bool, error) {
-	_, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindDamage, id))
+	_, ok, err := s.get(appendObjectKey(nil, s.prefixOf(id), kindDamage, id))
 	return ok, err
 }
 
 // DamagedObjects visits the damaged objects of a shard in the order of their IDs.
 func (s *Store) DamagedObjects(shard uint32, visit func(actor.ID, DamageMark)) error {
-	prefix := appendKindKey(nil, shard, kindDamage)
-	return s.scan(pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}, false, func(key, value []byte) (bool, error) {
+	return s.scanShard(shard, []byte{kindDamage}, nil, func(key, value []byte) (bool, error) {
 		if len(key) != objectKeyBytes {
 			return false, fmt.Errorf("%w: damage key %x", record.ErrCorrupt, key)
 		}

@@ -19,7 +19,7 @@ import (
 )
 
 func storeAt(dir string) (*Store, error) {
-	return Open(Config{Dir: dir, ShardOf: testShardOf})
+	return Open(Config{Dir: dir, InitialShards: testShards})
 }
 
 // filesUnder returns name and content of all files of a real directory.
@@ -69,7 +69,7 @@ func TestStoreOnARealDisk(t *testing.T) {
 
 func TestOpenValidatesConfig(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
-	for _, cfg := range []Config{{Dir: dir}, {ShardOf: testShardOf}} {
+	for _, cfg := range []Config{{Dir: dir}, {InitialShards: testShards}} {
 		if s, err := Open(cfg); err == nil {
 			t.Errorf("Open(%+v) = %v, want an error", cfg, s)
 		}
@@ -223,7 +223,7 @@ func syncOnFullDisk(t *testing.T, fatal func(msg string)) {
 		}
 		return nil
 	})
-	store, err := Open(Config{Dir: "state", FS: errorfs.Wrap(vfs.NewMem(), inject), ShardOf: testShardOf, Fatal: fatal})
+	store, err := Open(Config{Dir: "state", FS: errorfs.Wrap(vfs.NewMem(), inject), InitialShards: testShards, Fatal: fatal})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ func (c *applyCall) encoded() [][]byte {
 	return encoded
 }
 
-const testShards = 3
+const testShards = 4
 
 func testShardOf(id actor.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8]) % testShards) }
 

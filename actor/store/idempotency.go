@@ -65,8 +65,8 @@ func decodeTotals(data []byte) (record.IdempotencyTotals, error) {
 	return t, finishRecord(&r, "idempotency totals", data)
 }
 
-func appendExpiryKey(dst []byte, shard uint32, expires int64, id actor.ID, key string) []byte {
-	dst = appendKindKey(dst, shard, kindExpiry)
+func appendExpiryKey(dst []byte, prefix uint32, expires int64, id actor.ID, key string) []byte {
+	dst = appendKindKey(dst, prefix, kindExpiry)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(expires)^1<<63)
 	return append(append(dst, id[:]...), key...)
 }
@@ -113,7 +113,7 @@ func (e *objectEdit) changeIdempotencyKey(a *applier, c *record.IdempotencyChang
 	totals := &e.idempotency.totals
 	if old.exists {
 		totals.Keys, totals.Bytes = totals.Keys-1, totals.Bytes-old.bytes
-		a.key = appendExpiryKey(a.key[:0], a.shard, old.expires, e.id, c.Key)
+		a.key = appendExpiryKey(a.key[:0], a.prefix, old.expires, e.id, c.Key)
 		if err := errors.Join(a.out.Delete(a.key, nil), e.changeClient(a, old, false)); err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func (e *objectEdit) changeIdempotencyKey(a *applier, c *record.IdempotencyChang
 	if err := a.out.Set(append(a.objectKey(kindIdempotency, e.id), c.Key...), a.value, nil); err != nil {
 		return err
 	}
-	a.key = appendExpiryKey(a.key[:0], a.shard, c.Expires, e.id, c.Key)
+	a.key = appendExpiryKey(a.key[:0], a.prefix, c.Expires, e.id, c.Key)
 	return errors.Join(a.out.Set(a.key, nil, nil), e.changeClient(a, now, true))
 }
 
@@ -176,7 +176,7 @@ func (e *objectEdit) flushIdempotency(a *applier) error {
 
 // IdempotencyRecord returns the object's record for an idempotency key, if any.
 func (s *Store) IdempotencyRecord(id actor.ID, key string) (IdempotencyRecord, bool, error) {
-	data, ok, err := s.get(append(appendObjectKey(nil, s.shardOf(id), kindIdempotency, id), key...))
+	data, ok, err := s.get(append(appendObjectKey(nil, s.prefixOf(id), kindIdempotency, id), key...))
 	if !ok || err != nil {
 		return IdempotencyRecord{}, false, err
 	}
@@ -186,7 +186,7 @@ func (s *Store) IdempotencyRecord(id actor.ID, key string) (IdempotencyRecord, b
 
 // IdempotencyTotals returns the count and size of an object's idempotency records.
 func (s *Store) IdempotencyTotals(id actor.ID) (record.IdempotencyTotals, error) {
-	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindIdempotency, id))
+	data, ok, err := s.get(appendObjectKey(nil, s.prefixOf(id), kindIdempotency, id))
 	if !ok || err != nil {
 		return record.IdempotencyTotals{}, err
 	}
@@ -196,9 +196,7 @@ func (s *Store) IdempotencyTotals(id actor.ID) (record.IdempotencyTotals, error)
 // ExpiredKeys returns the shard's records that have expired at the given time, oldest first and at
 // most limit of them. next is the expiry of the first remaining record, or 0.
 func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []ExpiredIdempotencyKey, next int64, err error) {
-	prefix := appendKindKey(nil, shard, kindExpiry)
-	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
-	err = s.scan(span, false, func(key, _ []byte) (bool, error) {
+	err = s.scanShard(shard, []byte{kindExpiry}, nil, func(key, _ []byte) (bool, error) {
 		k, ok := splitExpiryKey(key)
 		if !ok {
 			return false, fmt.Errorf("%w: expiry key %x", record.ErrCorrupt, key)
@@ -219,7 +217,7 @@ func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []Exp
 // IdempotencyRecords returns up to limit of an object's idempotency records, as the changes that would
 // store them. They are sorted by key, and follow the key after.
 func (s *Store) IdempotencyRecords(id actor.ID, after string, limit int) (page []record.IdempotencyChange, err error) {
-	prefix := appendObjectKey(nil, s.shardOf(id), kindIdempotency, id)
+	prefix := appendObjectKey(nil, s.prefixOf(id), kindIdempotency, id)
 	span := pebble.IterOptions{LowerBound: slices.Concat(prefix, []byte(after), []byte{0}), UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
 		k, err := decodeIdempotencyRecord(value)
@@ -238,8 +236,8 @@ func (s *Store) IdempotencyRecords(id actor.ID, after string, limit int) (page [
 // clientKeyBytes is the length of the key under which a client's totals are stored.
 const clientKeyBytes = objectKeyBytes + len(record.ClientID{})
 
-func appendClientKey(dst []byte, shard uint32, id actor.ID, client record.ClientID) []byte {
-	return append(appendObjectKey(dst, shard, kindClient, id), client[:]...)
+func appendClientKey(dst []byte, prefix uint32, id actor.ID, client record.ClientID) []byte {
+	return append(appendObjectKey(dst, prefix, kindClient, id), client[:]...)
 }
 
 // changeClient adds a record to its client's totals, or removes it.
@@ -249,7 +247,7 @@ func (e *objectEdit) changeClient(a *applier, k idempotencyEdit, exists bool) er
 	}
 	totals, ok := e.idempotency.clients[k.client]
 	if !ok {
-		data, found, err := getCopy(a.store.db, appendClientKey(nil, a.shard, e.id, k.client))
+		data, found, err := getCopy(a.store.db, appendClientKey(nil, a.prefix, e.id, k.client))
 		if err == nil && found {
 			totals, err = decodeTotals(data)
 		}
@@ -272,7 +270,7 @@ func (e *objectEdit) changeClient(a *applier, k idempotencyEdit, exists bool) er
 // flushClients writes the per-client totals. The keys are distinct, so map order does not matter.
 func (e *objectEdit) flushClients(a *applier) error {
 	for client, totals := range e.idempotency.clients {
-		a.key = appendClientKey(a.key[:0], a.shard, e.id, client)
+		a.key = appendClientKey(a.key[:0], a.prefix, e.id, client)
 		var err error
 		if totals.Keys == 0 {
 			err = a.out.Delete(a.key, nil)
@@ -289,7 +287,7 @@ func (e *objectEdit) flushClients(a *applier) error {
 
 // ClientIdempotencyTotals is like IdempotencyTotals for one client.
 func (s *Store) ClientIdempotencyTotals(id actor.ID, client record.ClientID) (record.IdempotencyTotals, error) {
-	data, ok, err := s.get(appendClientKey(nil, s.shardOf(id), id, client))
+	data, ok, err := s.get(appendClientKey(nil, s.prefixOf(id), id, client))
 	if !ok || err != nil {
 		return record.IdempotencyTotals{}, err
 	}

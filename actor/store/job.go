@@ -21,7 +21,7 @@ type DueJob struct {
 
 // Job returns a job. Its value is nil if it does not exist.
 func (s *Store) Job(id actor.ID, key record.JobKey) (record.Job, error) {
-	data, ok, err := s.get(appendJobKey(nil, s.shardOf(id), id, key))
+	data, ok, err := s.get(appendJobKey(nil, s.prefixOf(id), id, key))
 	if !ok || err != nil {
 		return record.Job{Key: key}, err
 	}
@@ -46,7 +46,7 @@ func (s *Store) jobsFrom(from pebble.Reader, id actor.ID, r Range, visit func(re
 	if r.HasTo && r.To <= r.From {
 		return nil
 	}
-	return s.scanFrom(from, r.within(appendJobKey(nil, s.shardOf(id), id, "")), r.Reverse, func(key, value []byte) (bool, error) {
+	return s.scanFrom(from, r.within(appendJobKey(nil, s.prefixOf(id), id, "")), r.Reverse, func(key, value []byte) (bool, error) {
 		job, err := decodeJob(record.JobKey(key[objectKeyBytes:]), bytes.Clone(value))
 		return err == nil && visit(job), err
 	})
@@ -59,7 +59,7 @@ func (p *ObjectSnapshot) Jobs(r Range, visit func(record.Job) bool) error {
 
 // JobTotals returns the totals of an object's jobs.
 func (s *Store) JobTotals(id actor.ID) (record.JobTotals, error) {
-	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindJobTotals, id))
+	data, ok, err := s.get(appendObjectKey(nil, s.prefixOf(id), kindJobTotals, id))
 	if !ok || err != nil {
 		return record.JobTotals{}, err
 	}
@@ -69,9 +69,7 @@ func (s *Store) JobTotals(id actor.ID) (record.JobTotals, error) {
 // DueJobs visits the shard's jobs of one kind that are due at or after from, earliest first, until visit
 // returns false. A recent from makes it cheap, because it need not skip the entries of deleted jobs.
 func (s *Store) DueJobs(shard uint32, kind record.JobKind, from int64, visit func(DueJob) bool) error {
-	first := appendJobDueKey(nil, shard, DueJob{Key: kind.Key(""), Due: from})
-	span := pebble.IterOptions{LowerBound: first, UpperBound: prefixEnd(first[:kindKeyBytes+1])}
-	return s.scan(span, false, func(key, _ []byte) (bool, error) {
+	return s.scanShard(shard, []byte{kindJobDue, byte(kind)}, binary.BigEndian.AppendUint64(nil, uint64(from)), func(key, _ []byte) (bool, error) {
 		job, ok := splitJobDueKey(key)
 		if !ok {
 			return false, fmt.Errorf("%w: job index key %x", record.ErrCorrupt, key)
@@ -80,12 +78,12 @@ func (s *Store) DueJobs(shard uint32, kind record.JobKind, from int64, visit fun
 	})
 }
 
-func appendJobKey(dst []byte, shard uint32, id actor.ID, key record.JobKey) []byte {
-	return append(appendObjectKey(dst, shard, kindJob, id), key...)
+func appendJobKey(dst []byte, prefix uint32, id actor.ID, key record.JobKey) []byte {
+	return append(appendObjectKey(dst, prefix, kindJob, id), key...)
 }
 
-func appendJobDueKey(dst []byte, shard uint32, j DueJob) []byte {
-	dst = binary.BigEndian.AppendUint64(append(appendKindKey(dst, shard, kindJobDue), j.Key[0]), uint64(j.Due))
+func appendJobDueKey(dst []byte, prefix uint32, j DueJob) []byte {
+	dst = binary.BigEndian.AppendUint64(append(appendKindKey(dst, prefix, kindJobDue), j.Key[0]), uint64(j.Due))
 	return append(append(dst, j.Object[:]...), j.Key[1:]...)
 }
 
@@ -153,7 +151,7 @@ func (e *objectEdit) job(a *applier, key record.JobKey) (*jobEdit, error) {
 		return j, nil
 	}
 	stored := record.Job{Key: key}
-	a.key = appendJobKey(a.key[:0], a.shard, e.id, key)
+	a.key = appendJobKey(a.key[:0], a.prefix, e.id, key)
 	_, err := getDecoded(a.store.db, a.key, func(data []byte) (record.Job, error) { return decodeJob(key, data) }, &stored)
 	return e.jobs.add(stored), err
 }
@@ -275,16 +273,16 @@ func (j *jobEdit) flush(a *applier, id actor.ID) (err error) {
 	}
 	if kind := j.Key.Kind(); kind != record.JobStaged {
 		if j.storedDue != 0 && j.storedDue != j.Due {
-			err = a.out.Delete(appendJobDueKey(a.key[:0], a.shard, DueJob{id, j.Key, j.storedDue}), nil)
+			err = a.out.Delete(appendJobDueKey(a.key[:0], a.prefix, DueJob{id, j.Key, j.storedDue}), nil)
 		}
 		if j.Value != nil && j.storedDue != j.Due {
-			err = errors.Join(err, a.out.Set(appendJobDueKey(a.key[:0], a.shard, DueJob{id, j.Key, j.Due}), nil, nil))
+			err = errors.Join(err, a.out.Set(appendJobDueKey(a.key[:0], a.prefix, DueJob{id, j.Key, j.Due}), nil, nil))
 		}
 		if first, ok := a.dueJobs[kind]; j.Value != nil && (!ok || j.Due < first) {
 			a.dueJobs[kind] = j.Due
 		}
 	}
-	if a.key = appendJobKey(a.key[:0], a.shard, id, j.Key); j.Value == nil {
+	if a.key = appendJobKey(a.key[:0], a.prefix, id, j.Key); j.Value == nil {
 		return errors.Join(err, a.out.Delete(a.key, nil))
 	}
 	a.value = appendJob(a.value[:0], j.Job)

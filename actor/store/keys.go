@@ -2,14 +2,16 @@ package store
 
 import (
 	"encoding/binary"
-	"math"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Key layout. Every key starts with the shard (2 bytes), so a shard can be streamed or replaced as
-// one range. Integers are big endian and times have their sign bit flipped, so keys sort
-// numerically. After the shard:
+// Key layout. Every key starts with a prefix (2 bytes): the shard that its object had when the cluster
+// was created. A split therefore moves no keys, and shards with a common ancestor share a prefix; see
+// coverage.go. Integers are big endian and times have their sign bit flipped, so keys sort
+// numerically. After the prefix:
 //
 //	'a' object (32)                               alarm
 //	'b' object (32) number (4)                    page
@@ -23,7 +25,7 @@ import (
 //	'm' object (32) job key                       job
 //	'n' object (32)                               job totals
 //	'o' object (32)                               object record
-//	'p'                                           log position
+//	'p' shard (2)                                 log position
 //	'q' object (32)                               gateway positions in the outbox
 //	'q' object (32) number (8)                    outbox part
 //	's' object (32) socket (16) part (1)          socket
@@ -66,7 +68,8 @@ const (
 )
 
 const (
-	kindKeyBytes   = 3
+	prefixBytes    = 2
+	kindKeyBytes   = prefixBytes + 1
 	objectKeyBytes = kindKeyBytes + len(actor.ID{})
 	dueKeyBytes    = kindKeyBytes + 8 + len(actor.ID{})
 	socketKeyBytes = objectKeyBytes + len(actor.SocketID{}) + 1
@@ -74,33 +77,41 @@ const (
 	pageKeyBytes   = objectKeyBytes + 4
 )
 
-// maxShard reserves the prefix 0xffff for the name index, which is outside any shard.
-const maxShard = math.MaxUint16 - 1
-
-func appendKindKey(dst []byte, shard uint32, kind byte) []byte {
-	dst = binary.BigEndian.AppendUint16(dst, uint16(shard))
+func appendKindKey(dst []byte, prefix uint32, kind byte) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(prefix))
 	return append(dst, kind)
 }
 
-func appendObjectKey(dst []byte, shard uint32, kind byte, id actor.ID) []byte {
-	return append(appendKindKey(dst, shard, kind), id[:]...)
+func prefixSpan(prefix uint32) pebble.IterOptions {
+	return pebble.IterOptions{
+		LowerBound: appendKindKey(nil, prefix, 0)[:prefixBytes],
+		UpperBound: appendKindKey(nil, prefix+1, 0)[:prefixBytes],
+	}
 }
 
-func appendSocketKey(dst []byte, shard uint32, id actor.ID, socket actor.SocketID, part byte) []byte {
-	dst = appendObjectKey(dst, shard, kindSocket, id)
+func (s *Store) appendPositionKey(dst []byte, shard uint32) []byte {
+	return binary.BigEndian.AppendUint16(appendKindKey(dst, s.prefixOfShard(shard), kindPosition), uint16(shard))
+}
+
+func appendObjectKey(dst []byte, prefix uint32, kind byte, id actor.ID) []byte {
+	return append(appendKindKey(dst, prefix, kind), id[:]...)
+}
+
+func appendSocketKey(dst []byte, prefix uint32, id actor.ID, socket actor.SocketID, part byte) []byte {
+	dst = appendObjectKey(dst, prefix, kindSocket, id)
 	return append(append(dst, socket[:]...), part)
 }
 
-func appendOutboxKey(dst []byte, shard uint32, id actor.ID, number uint64) []byte {
-	return binary.BigEndian.AppendUint64(appendObjectKey(dst, shard, kindOutbox, id), number)
+func appendOutboxKey(dst []byte, prefix uint32, id actor.ID, number uint64) []byte {
+	return binary.BigEndian.AppendUint64(appendObjectKey(dst, prefix, kindOutbox, id), number)
 }
 
-func appendPageKey(dst []byte, shard uint32, kind byte, id actor.ID, number uint32) []byte {
-	return binary.BigEndian.AppendUint32(appendObjectKey(dst, shard, kind, id), number)
+func appendPageKey(dst []byte, prefix uint32, kind byte, id actor.ID, number uint32) []byte {
+	return binary.BigEndian.AppendUint32(appendObjectKey(dst, prefix, kind, id), number)
 }
 
-func appendDueKey(dst []byte, shard uint32, due int64, id actor.ID) []byte {
-	dst = appendKindKey(dst, shard, kindDue)
+func appendDueKey(dst []byte, prefix uint32, due int64, id actor.ID) []byte {
+	dst = appendKindKey(dst, prefix, kindDue)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(due)^1<<63)
 	return append(dst, id[:]...)
 }

@@ -466,7 +466,7 @@ const gatewayAcksKey = math.MaxUint64
 
 // rawOutbox returns the parts of an object's outbox, not decoded.
 func rawOutbox(s *Store, id actor.ID) (map[uint64]string, error) {
-	first := appendObjectKey(nil, s.shardOf(id), kindOutbox, id)
+	first := appendObjectKey(nil, s.prefixOf(id), kindOutbox, id)
 	outbox := make(map[uint64]string)
 	err := s.scan(pebble.IterOptions{LowerBound: first, UpperBound: prefixEnd(first)}, false, func(key, value []byte) (bool, error) {
 		number := uint64(gatewayAcksKey)

@@ -15,33 +15,33 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/field"
 )
 
-// The name index orders the object records of each shard by class and name. It is derived from the
+// The name index orders the object records of each key prefix by class and name. It is derived from the
 // records and local to the store: it lies outside all shards, so no snapshot, backup or comparison
-// of replicas includes it. Its keys start with localPrefix:
+// of replicas includes it. Local keys start with localPrefix:
 //
-//	'n' shard (2) class (with its length) name 0x00 object (32)   no value
-//	'p' shard (2)                                                 the log index up to which it is complete
+//	'd' shard (2)                                                  the shard's depth
+//	'n' prefix (2) class (with its length) name 0x00 object (32)   no value
+//	'p' shard (2)                                                  the log index up to which the index is complete
 //
 // A restore sets a shard's position before it builds the index. Open therefore rebuilds the index of
 // each shard whose two log indexes differ.
 const (
 	localPrefix = "\xff\xff"
 
+	localDepth    byte = 'd'
 	localNames    byte = 'n'
 	localPosition byte = 'p'
 
-	// rebuildBatchBytes limits the batches that rebuild an index.
-	rebuildBatchBytes = 1 << 20
 	// nameSuffixBytes is the length of what follows the name in a key.
 	nameSuffixBytes = 1 + len(actor.ID{})
 )
 
-func appendLocalKey(dst []byte, kind byte, shard uint32) []byte {
-	return binary.BigEndian.AppendUint16(append(append(dst, localPrefix...), kind), uint16(shard))
+func appendLocalKey(dst []byte, kind byte, number uint32) []byte {
+	return binary.BigEndian.AppendUint16(append(append(dst, localPrefix...), kind), uint16(number))
 }
 
-func appendClassKey(dst []byte, shard uint32, class string) []byte {
-	return field.AppendText(appendLocalKey(dst, localNames, shard), class)
+func appendClassKey(dst []byte, prefix uint32, class string) []byte {
+	return field.AppendText(appendLocalKey(dst, localNames, prefix), class)
 }
 
 // indexEntry is the part of an object record that determines its key in the name index.
@@ -49,8 +49,8 @@ type indexEntry struct {
 	class, name string
 }
 
-func (e indexEntry) appendKey(dst []byte, shard uint32, id actor.ID) []byte {
-	return append(append(append(appendClassKey(dst, shard, e.class), e.name...), 0), id[:]...)
+func (e indexEntry) appendKey(dst []byte, prefix uint32, id actor.ID) []byte {
+	return append(append(append(appendClassKey(dst, prefix, e.class), e.name...), 0), id[:]...)
 }
 
 // flushName updates the object's entry in the name index.
@@ -60,7 +60,7 @@ func (e *objectEdit) flushName(a *applier) error {
 		return nil
 	}
 	if e.stored {
-		a.key = e.indexed.appendKey(a.key[:0], a.shard, e.id)
+		a.key = e.indexed.appendKey(a.key[:0], a.prefix, e.id)
 		if err := a.out.Delete(a.key, nil); err != nil {
 			return err
 		}
@@ -68,7 +68,7 @@ func (e *objectEdit) flushName(a *applier) error {
 	if !e.exists {
 		return nil
 	}
-	a.key = now.appendKey(a.key[:0], a.shard, e.id)
+	a.key = now.appendKey(a.key[:0], a.prefix, e.id)
 	return a.out.Set(a.key, nil, nil)
 }
 
@@ -78,85 +78,68 @@ func markIndexed(out *pebble.Batch, shard uint32, index uint64) error {
 	return out.Set(appendLocalKey(key[:0], localPosition, shard), binary.AppendUvarint(value[:0], index), nil)
 }
 
-// deleteShard durably deletes all data of a shard, and its name index.
-//
-// Pebble's Excise would be quicker, but also removes the data from open snapshots, which backups and
-// exports may be reading.
-func (s *Store) deleteShard(shard uint32) error {
-	out, span := s.db.NewBatch(), shardSpan(shard)
-	err := errors.Join(out.DeleteRange(span.LowerBound, span.UpperBound, nil), deleteNames(out, shard))
-	if err == nil {
-		err = out.Commit(pebble.Sync)
+// deleteNames deletes a shard's part of the name index. It does not sync.
+func (s *Store) deleteNames(c storedShard) error {
+	if err := s.db.Delete(appendLocalKey(nil, localPosition, uint32(c.Shard)), pebble.NoSync); err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = s.db.AsyncFlush() // compactions do not see the deletion while it is in a memtable
+	names := appendLocalKey(nil, localNames, c.prefix)
+	span := pebble.IterOptions{LowerBound: names, UpperBound: prefixEnd(names)}
+	if deleted, err := s.deleteRangeIfAlone(c, span); deleted {
+		return err
 	}
-	return errors.Join(err, out.Close())
-}
-
-func deleteNames(out *pebble.Batch, shard uint32) error {
-	names := appendLocalKey(nil, localNames, shard)
-	return errors.Join(out.DeleteRange(names, prefixEnd(names), nil), out.Delete(appendLocalKey(nil, localPosition, shard), nil))
+	out := newChunkedBatch(s.db)
+	defer out.close()
+	err := s.scanFrom(s.db, span, false, func(key, _ []byte) (bool, error) {
+		if len(key) >= nameSuffixBytes && !c.Has(actor.ID(key[len(key)-len(actor.ID{}):])) {
+			return true, nil
+		}
+		return true, out.wrote(out.Delete(key, nil))
+	})
+	return errors.Join(err, out.commit())
 }
 
 // repairNameIndex rebuilds the name index of each shard for which it is out of date.
 func (s *Store) repairNameIndex() error {
-	for from := uint32(0); from <= maxShard; {
-		shard, found := uint32(0), false
-		rest := pebble.IterOptions{LowerBound: shardSpan(from).LowerBound, UpperBound: []byte(localPrefix)}
-		err := s.scan(rest, false, func(key, _ []byte) (bool, error) {
-			shard, found = uint32(binary.BigEndian.Uint16(key)), true
-			return false, nil
-		})
-		if err != nil || !found {
-			return err
-		}
+	for shard, depth := range s.depths {
 		index, _, err := s.Position(shard)
 		if err != nil {
 			return err
 		}
 		indexed, _, err := s.get(appendLocalKey(nil, localPosition, shard))
 		if err == nil && index != 0 && !bytes.Equal(indexed, binary.AppendUvarint(nil, index)) {
-			err = s.rebuildNames(shard, index)
+			if err = s.deleteNames(s.at(shard, depth)); err == nil {
+				err = s.buildNames(shard, index)
+			}
 		}
 		if err != nil {
 			return err
 		}
-		from = shard + 1
 	}
 	return nil
 }
 
-// rebuildNames replaces the name index of a shard that is at the given log index and is not being
-// applied. It does not sync, because Open repeats an incomplete rebuild.
-func (s *Store) rebuildNames(shard uint32, index uint64) error {
-	out := s.db.NewBatch()
-	defer func() { out.Close() }() //nolint:errcheck // only releases memory
-	if err := deleteNames(out, shard); err != nil {
-		return err
-	}
+// buildNames indexes a shard that is at the given log index and is not being applied. It does not sync,
+// because Open repeats an incomplete build.
+func (s *Store) buildNames(shard uint32, index uint64) error {
+	out := newChunkedBatch(s.db)
+	defer out.close()
 	var scratch []byte
-	records := appendKindKey(nil, shard, kindObject)
-	err := s.scan(pebble.IterOptions{LowerBound: records, UpperBound: prefixEnd(records)}, false, func(key, value []byte) (bool, error) {
+	err := s.scanShard(shard, []byte{kindObject}, nil, func(key, value []byte) (bool, error) {
 		o, err := decodeObject(value)
 		if err != nil || len(key) != objectKeyBytes {
 			return true, nil //nolint:nilerr // one corrupt record must not keep the node from starting; reading it reports the error
 		}
-		scratch = indexEntry{o.Class, o.Name}.appendKey(scratch[:0], shard, actor.ID(key[kindKeyBytes:]))
-		if err := out.Set(scratch, nil, nil); err != nil || out.Len() < rebuildBatchBytes {
-			return true, err
-		}
-		err = errors.Join(out.Commit(pebble.NoSync), out.Close())
-		out = s.db.NewBatch()
-		return true, err
+		scratch = indexEntry{o.Class, o.Name}.appendKey(scratch[:0], s.prefixOfShard(shard), actor.ID(key[kindKeyBytes:]))
+		return true, out.wrote(out.Set(scratch, nil, nil))
 	})
 	if err == nil {
-		err = markIndexed(out, shard, index)
+		err = markIndexed(out.Batch, shard, index)
 	}
 	if err != nil {
 		return err
 	}
-	return out.Commit(pebble.NoSync)
+	return out.commit()
 }
 
 // ListedObject is an object in the result of [Store.ListObjects].
@@ -189,8 +172,14 @@ func (s *Store) ListObjects(shards []uint32, q ObjectQuery) (_ []ListedObject, e
 			err = s.wrapError("list objects", err)
 		}
 	}()
+	selected := make(map[uint32][]storedShard) // by prefix
 	for _, shard := range shards {
-		class := slices.Clip(appendClassKey(nil, shard, q.Class))
+		if c, ok := s.stored(shard); ok {
+			selected[c.prefix] = append(selected[c.prefix], c)
+		}
+	}
+	for prefix := range selected {
+		class := slices.Clip(appendClassKey(nil, prefix, q.Class))
 		matches := append(class, q.Prefix...)
 		it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: matches, UpperBound: prefixEnd(matches)})
 		if err != nil {
@@ -207,7 +196,8 @@ func (s *Store) ListObjects(shards []uint32, q ObjectQuery) (_ []ListedObject, e
 		if err != nil {
 			return nil, err
 		}
-		if strings.HasPrefix(o.Name, q.Prefix) { // a prefix with a zero byte can match past the name
+		covered := slices.ContainsFunc(selected[s.prefixOf(o.ID)], func(c storedShard) bool { return c.Has(o.ID) })
+		if covered && strings.HasPrefix(o.Name, q.Prefix) { // a prefix with a zero byte can match past the name
 			found = append(found, o)
 		}
 	}

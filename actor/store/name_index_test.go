@@ -131,11 +131,11 @@ func TestOpenRebuildsStaleNameIndex(t *testing.T) {
 	added := actor.ID{7: testShards}
 	out := s.db.NewBatch()
 	err := errors.Join(
-		deleteNames(out, 1),
+		s.deleteNames(s.at(1, 2)),
 		out.Delete(appendObjectKey(nil, 0, kindObject, gone), nil),
 		out.Set(appendObjectKey(nil, 0, kindObject, added), appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Class: "C", Name: "added"}}), nil),
 		out.Set(append(appendObjectKey(nil, 0, kindKey, added), 'k'), []byte{0}, nil),
-		out.Set(appendKindKey(nil, 0, kindPosition), appendPosition(nil, 9, nil), nil),
+		out.Set(s.appendPositionKey(nil, 0), appendPosition(nil, 9, nil), nil),
 	)
 	if err := errors.Join(err, out.Commit(pebble.Sync), out.Close(), s.Close()); err != nil {
 		t.Fatal(err)

@@ -134,7 +134,7 @@ func (e *objectEdit) wipe(a *applier) error {
 // wipeKind deletes the object's keys of one kind. It prefers point deletes, because range
 // tombstones slow down later reads.
 func (e *objectEdit) wipeKind(a *applier, kind byte) error {
-	first := appendObjectKey(nil, a.shard, kind, e.id)
+	first := appendObjectKey(nil, a.prefix, kind, e.id)
 	end := prefixEnd(first)
 	if e.revisited {
 		return a.out.DeleteRange(first, end, nil)
@@ -166,7 +166,7 @@ func (e *objectEdit) deleteIfEmpty(a *applier) error {
 		return err
 	}
 	for _, kind := range []byte{kindKey, kindPage, kindStaged} {
-		first := appendObjectKey(nil, a.shard, kind, e.id)
+		first := appendObjectKey(nil, a.prefix, kind, e.id)
 		it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: prefixEnd(first)})
 		if err != nil {
 			return err
@@ -183,7 +183,7 @@ func (e *objectEdit) deleteIfEmpty(a *applier) error {
 }
 
 func (e *objectEdit) clearOutbox(a *applier) error {
-	first := appendObjectKey(nil, a.shard, kindOutbox, e.id)
+	first := appendObjectKey(nil, a.prefix, kindOutbox, e.id)
 	it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: prefixEnd(first)})
 	if err != nil {
 		return err

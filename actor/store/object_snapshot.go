@@ -14,7 +14,7 @@ import (
 // ObjectSnapshot is a point-in-time view of an object.
 type ObjectSnapshot struct {
 	store     *Store
-	shard     uint32
+	prefix    uint32
 	id        actor.ID
 	at        *pebble.Snapshot
 	record    objectRecord
@@ -28,17 +28,20 @@ func (s *Store) SnapshotObject(id actor.ID) (*ObjectSnapshot, error) {
 	if err := s.acquire(); err != nil {
 		return nil, err
 	}
-	p := &ObjectSnapshot{store: s, shard: s.shardOf(id), id: id, at: s.db.NewSnapshot()}
-	if err := p.load(); err != nil {
+	shard, covered := s.covering(id)
+	p := &ObjectSnapshot{store: s, prefix: s.prefixOf(id), id: id, at: s.db.NewSnapshot()}
+	if err := p.load(shard, covered); err != nil {
 		return nil, errors.Join(s.wrapError("read", err), p.Close())
 	}
 	return p, nil
 }
 
-func (p *ObjectSnapshot) load() (err error) {
-	if _, p.complete, err = getCopy(p.at, appendKindKey(nil, p.shard, kindPosition)); err != nil {
+func (p *ObjectSnapshot) load(shard uint32, covered bool) error {
+	_, hasPosition, err := getCopy(p.at, p.store.appendPositionKey(nil, shard))
+	if err != nil {
 		return err
 	}
+	p.complete = covered && hasPosition
 	p.hasRecord, err = getDecoded(p.at, p.key(kindObject), decodeObject, &p.record)
 	return err
 }
@@ -52,7 +55,7 @@ func getDecoded[T any](from pebble.Reader, key []byte, decode func([]byte) (T, e
 	return ok, err
 }
 
-func (p *ObjectSnapshot) key(kind byte) []byte { return appendObjectKey(nil, p.shard, kind, p.id) }
+func (p *ObjectSnapshot) key(kind byte) []byte { return appendObjectKey(nil, p.prefix, kind, p.id) }
 
 // Record returns the object's record, or the zero value if it has none.
 func (p *ObjectSnapshot) Record() ObjectRecord { return p.record.ObjectRecord }
@@ -154,9 +157,9 @@ type dataProbe struct {
 	first     []byte
 }
 
-func (p *dataProbe) has(shard uint32, id actor.ID) (_ bool, err error) {
+func (p *dataProbe) has(prefix uint32, id actor.ID) (_ bool, err error) {
 	for i, kind := range []byte(dataKinds) {
-		p.first = appendObjectKey(p.first[:0], shard, kind, id)
+		p.first = appendObjectKey(p.first[:0], prefix, kind, id)
 		if kind == kindJob { // of all jobs, only alarms are data
 			p.first = append(p.first, byte(record.JobAlarm))
 		}

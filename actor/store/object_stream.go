@@ -36,7 +36,7 @@ func (p *ObjectSnapshot) Export(out io.Writer) error {
 		return ErrNoObject
 	}
 	stored := &p.record
-	w, err := newStreamWriter(out)
+	w, err := newStreamWriter(out, 0)
 	for _, kind := range []byte{kindAlarm, kindPage} {
 		if err == nil {
 			err = exportKind(p.at, p.key(kind), stored.Bank, w)
@@ -52,7 +52,7 @@ func (p *ObjectSnapshot) Export(out io.Writer) error {
 		return p.store.wrapError("export an object", err)
 	}
 	exported := objectRecord{ObjectRecord: ObjectRecord{Class: stored.Class, Name: stored.Name, Version: stored.Version}}
-	if err := w.record(p.key(kindObject)[shardKeyBytes:], appendObject(nil, &exported)); err != nil {
+	if err := w.record(p.key(kindObject)[prefixBytes:], appendObject(nil, &exported)); err != nil {
 		return err
 	}
 	return w.end(1) // the format requires a log index
@@ -68,7 +68,7 @@ func (p *ObjectSnapshot) exportKeys(w *streamWriter) error {
 			}
 		}
 		full = append(full[:objectKeyBytes], key...)
-		writeErr = w.record(full[shardKeyBytes:], value)
+		writeErr = w.record(full[prefixBytes:], value)
 		return writeErr == nil
 	})
 	return errors.Join(err, writeErr)
@@ -83,7 +83,7 @@ func exportKind(from pebble.Reader, prefix []byte, active record.PageBank, w *st
 	var key, value []byte
 	for ok := it.First(); ok && err == nil; ok = it.Next() {
 		key = append(key[:0], it.Key()...)
-		if key[shardKeyBytes] == kindPage && len(key) == pageKeyBytes {
+		if key[prefixBytes] == kindPage && len(key) == pageKeyBytes {
 			number := binary.BigEndian.Uint32(key[objectKeyBytes:])
 			if record.BankOf(number) != active {
 				continue
@@ -91,7 +91,7 @@ func exportKind(from pebble.Reader, prefix []byte, active record.PageBank, w *st
 			binary.BigEndian.PutUint32(key[objectKeyBytes:], number&record.MaxPageNumber)
 		}
 		if value, err = it.ValueAndErr(); err == nil {
-			err = w.record(key[shardKeyBytes:], value)
+			err = w.record(key[prefixBytes:], value)
 		}
 	}
 	return errors.Join(err, it.Error(), it.Close())
@@ -115,7 +115,7 @@ func ReadObject(content io.Reader, page func(number uint32, data []byte) error, 
 			return fmt.Errorf("%w: more than one object", errStream)
 		}
 		o.ID, first = id, false
-		switch rest := stored[objectKeyBytes:]; stored[shardKeyBytes] {
+		switch rest := stored[objectKeyBytes:]; stored[prefixBytes] {
 		case kindAlarm:
 			single, err := decodeAlarm(value)
 			o.Alarm = &single
@@ -139,7 +139,7 @@ func ReadObject(content io.Reader, page func(number uint32, data []byte) error, 
 			o.Record = object.ObjectRecord
 			return err
 		}
-		return fmt.Errorf("%w: unexpected record of kind %q in an object", errStream, stored[shardKeyBytes])
+		return fmt.Errorf("%w: unexpected record of kind %q in an object", errStream, stored[prefixBytes])
 	})
 	if err == nil && summary.Objects != 1 {
 		err = fmt.Errorf("%w: no object record", errStream)

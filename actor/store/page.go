@@ -60,7 +60,7 @@ func (e *objectEdit) page(a *applier, number uint32) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.key = appendPageKey(a.key[:0], a.shard, kindChecksum, e.id, number)
+	a.key = appendPageKey(a.key[:0], a.prefix, kindChecksum, e.id, number)
 	sum, ok, err := getCopy(a.store.db, a.key)
 	if err != nil || !ok && page == nil {
 		return nil, err
@@ -85,8 +85,8 @@ func (e *objectEdit) deleteBank(a *applier, bank record.PageBank) (err error) {
 	e.pages.wiped[bank] = true
 	maps.DeleteFunc(e.pages.changed, func(number uint32, _ pageEdit) bool { return record.BankOf(number) == bank })
 	for _, kind := range []byte{kindPage, kindChecksum} {
-		first := appendPageKey(nil, a.shard, kind, e.id, bank.Page(0))
-		last := appendPageKey(nil, a.shard, kind, e.id, bank.Page(record.MaxPageNumber))
+		first := appendPageKey(nil, a.prefix, kind, e.id, bank.Page(0))
+		last := appendPageKey(nil, a.prefix, kind, e.id, bank.Page(record.MaxPageNumber))
 		err = errors.Join(err, a.out.DeleteRange(first, prefixEnd(last), nil))
 	}
 	return err
@@ -114,7 +114,7 @@ func (e *objectEdit) flushPages(a *applier) error {
 
 // setPageKey stores a page or its checksum. A nil value deletes it.
 func (a *applier) setPageKey(kind byte, id actor.ID, number uint32, value []byte) error {
-	a.key = appendPageKey(a.key[:0], a.shard, kind, id, number)
+	a.key = appendPageKey(a.key[:0], a.prefix, kind, id, number)
 	if value == nil {
 		return a.out.Delete(a.key, nil)
 	}
@@ -134,7 +134,7 @@ func (s *Store) Page(id actor.ID, number uint32) ([]byte, error) {
 // Pages visits a consistent snapshot of both banks in page order, until visit returns an error. A
 // page is valid only until visit returns.
 func (s *Store) Pages(id actor.ID, visit func(number uint32, page []byte) error) error {
-	prefix := appendObjectKey(nil, s.shardOf(id), kindPage, id)
+	prefix := appendObjectKey(nil, s.prefixOf(id), kindPage, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	var stop error
 	err := s.scan(span, false, func(key, value []byte) (bool, error) {
@@ -148,7 +148,7 @@ func (s *Store) Pages(id actor.ID, visit func(number uint32, page []byte) error)
 }
 
 func (s *Store) readPage(from pebble.Reader, id actor.ID, number uint32) ([]byte, error) {
-	page, _, err := getCopy(from, appendPageKey(make([]byte, 0, pageKeyBytes), s.shardOf(id), kindPage, id, number))
+	page, _, err := getCopy(from, appendPageKey(make([]byte, 0, pageKeyBytes), s.prefixOf(id), kindPage, id, number))
 	if err != nil {
 		return nil, s.wrapError(fmt.Sprintf("read page %d of object %s", number, id), err)
 	}

@@ -3,8 +3,6 @@ package store
 import (
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -23,7 +21,7 @@ func (a *applier) changeQuarantine(id actor.ID, p *record.QuarantineState) error
 
 // QuarantineState returns the object's quarantine state, or the zero value.
 func (s *Store) QuarantineState(id actor.ID) (record.QuarantineState, error) {
-	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindQuarantine, id))
+	data, ok, err := s.get(appendObjectKey(nil, s.prefixOf(id), kindQuarantine, id))
 	if !ok || err != nil {
 		return record.QuarantineState{}, err
 	}
@@ -32,9 +30,7 @@ func (s *Store) QuarantineState(id actor.ID) (record.QuarantineState, error) {
 
 // QuarantineStates visits the shard's stored quarantine states until visit returns false.
 func (s *Store) QuarantineStates(shard uint32, visit func(actor.ID, record.QuarantineState) bool) error {
-	prefix := appendKindKey(nil, shard, kindQuarantine)
-	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
-	return s.scan(span, false, func(key, value []byte) (bool, error) {
+	return s.scanShard(shard, []byte{kindQuarantine}, nil, func(key, value []byte) (bool, error) {
 		if len(key) != objectKeyBytes {
 			return false, fmt.Errorf("%w: quarantine key %x", record.ErrCorrupt, key)
 		}

@@ -37,7 +37,7 @@ func (r Range) Contains(key string) bool { return key >= r.From && (!r.HasTo || 
 
 // Object returns an object's record and whether it exists.
 func (s *Store) Object(id actor.ID) (ObjectRecord, bool, error) {
-	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindObject, id))
+	data, ok, err := s.get(appendObjectKey(nil, s.prefixOf(id), kindObject, id))
 	if !ok || err != nil {
 		return ObjectRecord{}, false, err
 	}
@@ -48,12 +48,12 @@ func (s *Store) Object(id actor.ID) (ObjectRecord, bool, error) {
 // Get returns a copy of a key's value, including its encoding tag.
 func (s *Store) Get(id actor.ID, key string) (value []byte, ok bool, err error) {
 	k := make([]byte, 0, objectKeyBytes+len(key))
-	return s.get(append(appendObjectKey(k, s.shardOf(id), kindKey, id), key...))
+	return s.get(append(appendObjectKey(k, s.prefixOf(id), kindKey, id), key...))
 }
 
 // Alarm returns the alarm of an object.
 func (s *Store) Alarm(id actor.ID) (record.Alarm, bool, error) {
-	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindAlarm, id))
+	data, ok, err := s.get(appendObjectKey(nil, s.prefixOf(id), kindAlarm, id))
 	if !ok || err != nil {
 		return record.Alarm{}, false, err
 	}
@@ -91,7 +91,7 @@ func (s *Store) List(id actor.ID, r Range, visit func(key string, value []byte) 
 	if r.HasTo && r.To <= r.From {
 		return nil
 	}
-	prefix := appendObjectKey(nil, s.shardOf(id), kindKey, id)
+	prefix := appendObjectKey(nil, s.prefixOf(id), kindKey, id)
 	return s.scan(r.within(prefix), r.Reverse, func(key, value []byte) (bool, error) {
 		return visit(string(key[len(prefix):]), slices.Clone(value)), nil
 	})
@@ -99,7 +99,7 @@ func (s *Store) List(id actor.ID, r Range, visit func(key string, value []byte) 
 
 // KeyBytes returns the total length of an object's keys and tagged values. It reads all of them.
 func (s *Store) KeyBytes(id actor.ID) (bytes int64, err error) {
-	prefix := appendObjectKey(nil, s.shardOf(id), kindKey, id)
+	prefix := appendObjectKey(nil, s.prefixOf(id), kindKey, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
 		bytes += int64(len(key) - len(prefix) + len(value))
@@ -163,12 +163,12 @@ func (s *Store) HaveData(objects []actor.ID) (_ []bool, err error) {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(s.shardOf(objects[a]), s.shardOf(objects[b])), bytes.Compare(objects[a][:], objects[b][:]))
+		return cmp.Or(cmp.Compare(s.prefixOf(objects[a]), s.prefixOf(objects[b])), bytes.Compare(objects[a][:], objects[b][:]))
 	})
 	at := s.db.NewSnapshot() // otherwise an object could be missed while its data changes from one kind to another
 	data, found := dataProbe{from: at}, make([]bool, len(objects))
 	for _, i := range order {
-		if found[i], err = data.has(s.shardOf(objects[i]), objects[i]); err != nil {
+		if found[i], err = data.has(s.prefixOf(objects[i]), objects[i]); err != nil {
 			break
 		}
 	}
@@ -180,7 +180,7 @@ func (s *Store) HaveData(objects []actor.ID) (_ []bool, err error) {
 
 func (s *Store) empty(from pebble.Reader, id actor.ID) (bool, error) {
 	data := dataProbe{from: from}
-	found, err := data.has(s.shardOf(id), id)
+	found, err := data.has(s.prefixOf(id), id)
 	if err := errors.Join(err, data.close()); err != nil {
 		return false, s.wrapError("scan", err)
 	}
@@ -189,7 +189,7 @@ func (s *Store) empty(from pebble.Reader, id actor.ID) (bool, error) {
 
 // Sockets returns the open sockets of an object, the oldest first.
 func (s *Store) Sockets(id actor.ID) ([]Socket, error) {
-	prefix := appendObjectKey(nil, s.shardOf(id), kindSocket, id)
+	prefix := appendObjectKey(nil, s.prefixOf(id), kindSocket, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	var sockets []Socket
 	err := s.scan(span, false, func(key, value []byte) (bool, error) {
@@ -212,7 +212,7 @@ func (s *Store) Sockets(id actor.ID) ([]Socket, error) {
 // Outbox visits an object's outbox parts in order and returns the stored gateway positions. visit
 // may retain a part, and stops the scan by returning an error.
 func (s *Store) Outbox(id actor.ID, visit func(first uint64, part []byte) error) (acknowledged []record.GatewayAck, err error) {
-	prefix := appendObjectKey(nil, s.shardOf(id), kindOutbox, id)
+	prefix := appendObjectKey(nil, s.prefixOf(id), kindOutbox, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
 		switch len(key) {
@@ -259,9 +259,8 @@ func (r *Socket) readPart(part byte, value []byte) (err error) {
 // at most limit of them. next is the due time of the first remaining alarm, or 0.
 // It ignores the alarms that are due before from.
 func (s *Store) DueAlarms(shard uint32, from, until int64, limit int) (due []DueAlarm, next int64, err error) {
-	prefix := appendKindKey(nil, shard, kindDue)
-	span := pebble.IterOptions{LowerBound: appendDueKey(nil, shard, from, actor.ID{}), UpperBound: prefixEnd(prefix)}
-	err = s.scan(span, false, func(key, value []byte) (bool, error) {
+	first := appendDueKey(nil, 0, from, actor.ID{})[kindKeyBytes:]
+	err = s.scanShard(shard, []byte{kindDue}, first, func(key, value []byte) (bool, error) {
 		at, id, ok := splitDueKey(key)
 		if !ok {
 			return false, fmt.Errorf("%w: alarm key %x", record.ErrCorrupt, key)
@@ -282,11 +281,7 @@ func (s *Store) DueAlarms(shard uint32, from, until int64, limit int) (due []Due
 
 // Objects visits the shard's object records in ID order, starting at the given ID, until visit returns false.
 func (s *Store) Objects(shard uint32, from actor.ID, visit func(actor.ID, ObjectRecord) bool) error {
-	span := pebble.IterOptions{
-		LowerBound: appendObjectKey(nil, shard, kindObject, from),
-		UpperBound: prefixEnd(appendKindKey(nil, shard, kindObject)),
-	}
-	return s.scan(span, false, func(key, value []byte) (bool, error) {
+	return s.scanShard(shard, []byte{kindObject}, from[:], func(key, value []byte) (bool, error) {
 		if len(key) != objectKeyBytes {
 			return false, fmt.Errorf("%w: object key %x", record.ErrCorrupt, key)
 		}
@@ -308,7 +303,7 @@ func (s *Store) CountObjects(ctx context.Context, shard uint32, counts map[strin
 	var failure error
 	err := s.Objects(shard, actor.ID{}, func(id actor.ID, o ObjectRecord) bool {
 		var found bool
-		if found, failure = data.has(shard, id); found {
+		if found, failure = data.has(s.prefixOf(id), id); found {
 			counts[o.Class]++
 		}
 		failure = cmp.Or(failure, ctx.Err())
@@ -323,7 +318,7 @@ func (s *Store) CountObjects(ctx context.Context, shard uint32, counts map[strin
 // Position returns the shard's last applied log index and the header stored with it, or 0 and nil
 // for a new shard.
 func (s *Store) Position(shard uint32) (index uint64, header []byte, err error) {
-	data, ok, err := s.get(appendKindKey(nil, shard, kindPosition))
+	data, ok, err := s.get(s.appendPositionKey(nil, shard))
 	if !ok || err != nil {
 		return 0, nil, err
 	}

@@ -6,15 +6,19 @@ import (
 	"io"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Restore durably replaces a shard's state with a snapshot stream. It must be called from the
-// goroutine that applies the shard.
+// Restore durably replaces a shard's state with a snapshot stream, whose depth the shard takes. It must be
+// called from the goroutine that applies the shard. If the stream covers more objects than the shard does,
+// Restore changes nothing and fails with placement.ErrCoverage.
 //
-// Restore is not atomic. A crash or error leaves the old state, the new one or an empty shard. Before
-// calling Restore, the caller must durably record that a restore is in progress.
+// Restore is not atomic. A crash or error leaves the old state, the new one or a shard without a position.
+// Before calling Restore, the caller must durably record that a restore is in progress.
 func (s *Store) Restore(shard uint32, content io.Reader) error {
 	if err := s.acquire(); err != nil {
 		return err
@@ -22,10 +26,8 @@ func (s *Store) Restore(shard uint32, content io.Reader) error {
 	defer s.refs.Done()
 	a, err := s.applier(shard)
 	if err == nil {
-		r := restorer{store: s, shard: shard, out: tableWriter{store: s, shard: shard}}
-		a.reset()
+		r := restorer{applier: a, out: tableWriter{store: s, shard: shard}}
 		if err = errors.Join(r.run(content), r.out.close()); err == nil {
-			a.index = r.index
 			if r.hasAlarm && s.alarmSet != nil {
 				s.alarmSet(shard, r.alarm)
 			}
@@ -35,16 +37,19 @@ func (s *Store) Restore(shard uint32, content io.Reader) error {
 	return s.wrapError(fmt.Sprintf("restore shard %d", shard), err)
 }
 
-// Clear durably deletes all data of a shard. Its disk space is freed in the background.
+// Clear durably deletes a shard. Its disk space is freed in the background. After a crash, the shard may
+// still exist, without a position.
 func (s *Store) Clear(shard uint32) error {
 	if err := s.acquire(); err != nil {
 		return err
 	}
 	defer s.refs.Done()
 	a, err := s.applier(shard)
-	if err == nil {
+	if c, ok := s.stored(shard); ok && err == nil {
 		a.reset()
-		err = s.deleteShard(shard)
+		if err = s.erase(c); err == nil {
+			err = s.release(shard)
+		}
 	}
 	if err != nil {
 		return s.wrapError(fmt.Sprintf("clear shard %d", shard), err)
@@ -59,13 +64,12 @@ func (a *applier) reset() {
 }
 
 type restorer struct {
-	store *Store
-	shard uint32
+	applier *applier
+	target  storedShard
 
 	out      tableWriter
 	key      []byte
 	position []byte
-	index    uint64
 	alarm    int64 // earliest due time
 	hasAlarm bool
 }
@@ -74,6 +78,11 @@ func (r *restorer) run(content io.Reader) error {
 	in, err := newStreamReader(content)
 	if err != nil {
 		return err
+	}
+	s, shard := r.applier.store, r.applier.shard
+	r.target = s.at(shard, in.depth)
+	if depth, ok := s.Depth(shard); ok && in.depth < depth {
+		return fmt.Errorf("the snapshot is from before a split: %w", placement.ErrCoverage)
 	}
 	for {
 		index, done, err := in.next(r.record)
@@ -97,37 +106,38 @@ func (r *restorer) finish(index uint64) error {
 	if at != index {
 		return fmt.Errorf("%w: position %d does not match final index %d", errStream, at, index)
 	}
-	r.index = index
-	// A range deletion keeps the tables out of the lowest level, so a new replica does without it.
-	occupied := false
-	err = r.store.scan(shardSpan(r.shard), false, func(_, _ []byte) (bool, error) {
-		occupied = true
-		return false, nil
-	})
-	if err == nil && occupied {
-		err = r.store.deleteShard(r.shard)
+	a, s := r.applier, r.applier.store
+	a.reset()
+	old, ok := s.stored(a.shard)
+	if ok {
+		err = s.erase(old)
+	}
+	// The ingestion does not wait for the write-ahead log, so the deletions are synced first.
+	if err == nil {
+		err = s.claim(r.target, pebble.Sync)
+	}
+	if err == nil {
+		err = r.out.ingest()
 	}
 	if err != nil {
 		return err
 	}
-	if err := r.out.ingest(); err != nil {
-		return err
-	}
-	return r.store.rebuildNames(r.shard, index)
+	a.index = index
+	return s.buildNames(a.shard, index)
 }
 
 func (r *restorer) record(key, value []byte) error {
-	r.key = append(appendKindKey(r.key[:0], r.shard, 0)[:shardKeyBytes], key...)
 	if key[0] == kindPosition && len(key) == 1 {
 		r.position = append([]byte{}, value...)
-		return r.out.set(r.key, value)
+		return r.out.set(r.applier.store.appendPositionKey(nil, r.applier.shard), value)
 	}
+	r.key = append(appendKindKey(r.key[:0], r.target.prefix, 0)[:prefixBytes], key...)
 	id, err := objectOfKey(r.key)
 	if err != nil {
 		return err
 	}
-	if shard := r.store.shardOf(id); shard != r.shard {
-		return fmt.Errorf("%w: object %s is in shard %d", errStream, id, shard)
+	if !r.target.Has(id) {
+		return fmt.Errorf("%w: object %s is not in shard %d", errStream, id, r.target.Shard)
 	}
 	if due, _, ok := splitDueKey(r.key); ok && key[0] == kindDue && !r.hasAlarm {
 		r.alarm, r.hasAlarm = due, true // keys arrive sorted, so the first alarm is the earliest
@@ -137,7 +147,7 @@ func (r *restorer) record(key, value []byte) error {
 
 // objectOfKey validates a key's kind and length and returns its object ID.
 func objectOfKey(key []byte) (actor.ID, error) {
-	kind := key[shardKeyBytes]
+	kind := key[prefixBytes]
 	wrong := true
 	switch kind {
 	case kindObject, kindAlarm, kindJobTotals, kindQuarantine, kindDamage:

@@ -32,41 +32,46 @@ type snapshot struct {
 }
 
 // WriteTo implements io.WriterTo.
-func (p *snapshot) WriteTo(out io.Writer) (int64, error) {
-	w, err := newStreamWriter(out)
+func (p *snapshot) WriteTo(out io.Writer) (written int64, err error) {
+	depth, index, err := p.position()
 	if err == nil {
-		err = p.write(w)
+		var w *streamWriter
+		if w, err = newStreamWriter(out, depth); err == nil {
+			err = p.write(w, p.store.at(p.shard, depth), index)
+		}
+		written = w.written
 	}
 	if err != nil {
-		return w.written, p.store.wrapError(fmt.Sprintf("stream shard %d", p.shard), err)
+		return written, p.store.wrapError(fmt.Sprintf("stream shard %d", p.shard), err)
 	}
-	return w.written, nil
+	return written, nil
 }
 
-func (p *snapshot) write(w *streamWriter) error {
-	span := shardSpan(p.shard)
-	position, ok, err := getCopy(p.at, appendKindKey(nil, p.shard, kindPosition))
-	if err != nil {
-		return err
+func (p *snapshot) position() (depth int, index uint64, err error) {
+	position, ok, err := getCopy(p.at, p.store.appendPositionKey(nil, p.shard))
+	stored, _, depthErr := getCopy(p.at, appendLocalKey(nil, localDepth, p.shard))
+	if err := errors.Join(err, depthErr); err != nil {
+		return 0, 0, err
 	}
-	if !ok {
-		return errors.New("no entry was ever applied")
+	if !ok || len(stored) != 1 {
+		return 0, 0, errors.New("no entry was ever applied")
 	}
-	index, _, err := decodePosition(position)
-	if err != nil {
-		return err
-	}
-	it, err := p.at.NewIter(&span)
-	if err != nil {
-		return err
-	}
-	for ok := it.First(); ok && err == nil; ok = it.Next() {
-		var value []byte
-		if value, err = it.ValueAndErr(); err == nil {
-			err = w.record(it.Key()[shardKeyBytes:], value)
+	index, _, err = decodePosition(position)
+	return int(stored[0]), index, err
+}
+
+func (p *snapshot) write(w *streamWriter, c storedShard, index uint64) error {
+	err := p.store.walk(p.at, c, func(it *pebble.Iterator) error {
+		value, err := it.ValueAndErr()
+		if err != nil {
+			return err
 		}
-	}
-	if err := errors.Join(err, it.Error(), it.Close()); err != nil {
+		if key := it.Key()[prefixBytes:]; key[0] != kindPosition {
+			return w.record(key, value)
+		}
+		return w.record([]byte{kindPosition}, value)
+	})
+	if err != nil {
 		return err
 	}
 	return w.end(index)
@@ -80,13 +85,4 @@ func (p *snapshot) Close() error {
 	p.closed = true
 	defer p.store.refs.Done()
 	return p.at.Close()
-}
-
-const shardKeyBytes = kindKeyBytes - 1
-
-func shardSpan(shard uint32) pebble.IterOptions {
-	return pebble.IterOptions{
-		LowerBound: appendKindKey(nil, shard, 0)[:shardKeyBytes],
-		UpperBound: appendKindKey(nil, shard+1, 0)[:shardKeyBytes],
-	}
 }

@@ -12,13 +12,14 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/internal/draft"
 	"github.com/holdfast-dev/holdfast/internal/field"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// A snapshot stream is the magic, the version, the draft number and frames. A frame is the payload
-// length (4 bytes), a checksum (4 bytes) and the payload. The checksum is a running CRC-32C over
-// all payloads so far, which detects missing and reordered frames. A payload starts with its kind:
+// A snapshot stream is the magic, the version, the draft number, the shard's depth and frames. A frame
+// is the payload length (4 bytes), a checksum (4 bytes) and the payload. The checksum is a running CRC-32C over
+// all payloads so far, starting from the depth, which detects missing and reordered frames. A payload starts with its kind:
 //
-//	1  records in key order: length-prefixed key (without the shard) and value
+//	1  records in key order: length-prefixed key (without the prefix, and the position's without the shard) and value
 //	2  trailer: record count, last applied log index
 //
 // Integers are unsigned varints in payloads and big endian elsewhere.
@@ -44,10 +45,10 @@ type streamWriter struct {
 	records uint64
 }
 
-func newStreamWriter(out io.Writer) (*streamWriter, error) {
-	w := &streamWriter{out: out}
+func newStreamWriter(out io.Writer, depth int) (*streamWriter, error) {
+	w := &streamWriter{out: out, crc: uint32(depth)}
 	w.begin(frameRecords)
-	return w, w.write(append([]byte(streamMagic), streamVersion, draft.Number))
+	return w, w.write(append([]byte(streamMagic), streamVersion, draft.Number, byte(depth)))
 }
 
 func (w *streamWriter) begin(kind byte) {
@@ -102,6 +103,7 @@ func (w *streamWriter) end(index uint64) error {
 // records that it has read.
 type streamReader struct {
 	in      *bufio.Reader
+	depth   int
 	crc     uint32
 	payload bytes.Buffer
 	records uint64
@@ -112,7 +114,7 @@ var errStream = fmt.Errorf("%w: invalid snapshot stream", record.ErrCorrupt)
 
 func newStreamReader(in io.Reader) (*streamReader, error) {
 	r := &streamReader{in: bufio.NewReader(in)}
-	head := make([]byte, len(streamMagic)+2)
+	head := make([]byte, len(streamMagic)+3)
 	if _, err := io.ReadFull(r.in, head); err != nil {
 		return nil, wrapEOF(err)
 	}
@@ -125,6 +127,10 @@ func newStreamReader(in io.Reader) (*streamReader, error) {
 	if err := draft.Check(int(head[len(streamMagic)+1])); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrVersion, err)
 	}
+	if r.depth = int(head[len(streamMagic)+2]); r.depth > placement.MaxDepth {
+		return nil, fmt.Errorf("%w: depth %d", errStream, r.depth)
+	}
+	r.crc = uint32(r.depth)
 	return r, nil
 }
 

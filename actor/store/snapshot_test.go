@@ -143,7 +143,7 @@ func TestClearRemovesOnlyItsShard(t *testing.T) {
 	if index, header, err := s.Position(1); index != 0 || header != nil || err != nil {
 		t.Errorf("Position(1) = %d, %q, %v, want nothing", index, header, err)
 	}
-	records, err := rawRecords(s, shardSpan(1).LowerBound, shardSpan(1).UpperBound)
+	records, err := rawRecords(s, prefixSpan(1).LowerBound, prefixSpan(1).UpperBound)
 	if err != nil || len(records) != 0 {
 		t.Errorf("%d records, %v after Clear, want none", len(records), err)
 	}
@@ -167,7 +167,7 @@ func TestRestoreReportsEarliestAlarm(t *testing.T) {
 		}
 	}
 	var notified []int64
-	to, err := Open(Config{Dir: "state", FS: vfs.NewMem(), ShardOf: testShardOf, AlarmSet: func(shard uint32, due int64) {
+	to, err := Open(Config{Dir: "state", FS: vfs.NewMem(), InitialShards: testShards, AlarmSet: func(shard uint32, due int64) {
 		if shard == 1 {
 			notified = append(notified, due)
 		}
@@ -266,7 +266,7 @@ func TestRestoreSurvivesACrash(t *testing.T) {
 		points := append([]crashPoint{}, r.points...)
 		r.mu.Unlock()
 		for i, p := range points {
-			s, err := Open(Config{Dir: "state", FS: p.disk, ShardOf: testShardOf})
+			s, err := Open(Config{Dir: "state", FS: p.disk, InitialShards: testShards})
 			if err != nil {
 				t.Errorf("seed %d, crash %d: %v", seed, i, err)
 				continue

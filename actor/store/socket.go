@@ -143,9 +143,8 @@ func (s *Store) Recovered(shard uint32) error {
 	}
 	defer s.refs.Done()
 	out := s.db.NewBatch()
-	sockets, frames := appendKindKey(nil, shard, kindSocket), appendKindKey(nil, shard, kindOutbox)
 	var conns uint64
-	err := s.scan(pebble.IterOptions{LowerBound: sockets, UpperBound: prefixEnd(sockets)}, false, func(key, _ []byte) (bool, error) {
+	err := s.scanShard(shard, []byte{kindSocket}, nil, func(key, _ []byte) (bool, error) {
 		if len(key) != socketKeyBytes || key[socketKeyBytes-1] != partNumber {
 			return true, nil
 		}
@@ -154,7 +153,10 @@ func (s *Store) Recovered(shard uint32) error {
 		return true, out.Set(session, appendSession(nil, record.Session{}, record.DetachedConn(conns)), nil)
 	})
 	if err == nil {
-		err = errors.Join(out.DeleteRange(frames, prefixEnd(frames), nil), s.dropEpochs(shard, out))
+		err = s.scanShard(shard, []byte{kindOutbox}, nil, func(key, _ []byte) (bool, error) { return true, out.Delete(key, nil) })
+	}
+	if c, ok := s.stored(shard); ok && err == nil {
+		err = s.dropEpochs(c, out)
 	}
 	if err == nil {
 		err = out.Commit(pebble.NoSync)

@@ -53,7 +53,7 @@ func stagedWrite(it *pebble.Iterator) (key, value []byte, put bool, err error) {
 // It never stops between a delete and a put. Only stored keys have staged deletes, so an object whose
 // import has keys is not empty between two steps.
 func (a *applier) applyStaged(id actor.ID) (more bool, err error) {
-	prefix := appendObjectKey(nil, a.shard, kindStaged, id)
+	prefix := appendObjectKey(nil, a.prefix, kindStaged, id)
 	it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)})
 	if err != nil {
 		return false, err
@@ -87,7 +87,7 @@ func (a *applier) applyStaged(id actor.ID) (more bool, err error) {
 
 // discardStaged deletes an object's staged writes.
 func (a *applier) discardStaged(id actor.ID) error {
-	prefix := appendObjectKey(nil, a.shard, kindStaged, id)
+	prefix := appendObjectKey(nil, a.prefix, kindStaged, id)
 	it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)})
 	if err != nil {
 		return err

@@ -1,9 +1,11 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // ErrClosed means that the Store was closed before the call.
@@ -33,9 +36,11 @@ const (
 
 // Config configures Open.
 type Config struct {
-	Dir     string                // created if missing; must hold no other files
-	FS      vfs.FS                // defaults to the OS file system
-	ShardOf func(actor.ID) uint32 // required; part of the disk format: it must never change for a directory
+	Dir string // created if missing; must hold no other files
+	FS  vfs.FS // defaults to the OS file system
+	// InitialShards is the number of shards with which the cluster was created. It is required, and must
+	// never change for a directory.
+	InitialShards int
 
 	// AlarmSet, if not nil, is called from Apply after the commit, once for each
 	// object whose alarm a batch set. It must not block.
@@ -51,31 +56,37 @@ type Config struct {
 }
 
 // Store is a node's state store. It implements cluster.StateMachine. It is safe for concurrent use,
-// except that Apply, Restore and Clear must be serialized per shard.
+// except that Create, Apply, Split, Restore and Clear must be serialized per shard.
 type Store struct {
 	// Immutable.
-	dir      string
-	fs       vfs.FS
-	db       *pebble.DB
-	tables   sstable.WriterOptions // for ingestion
-	lock     *pebble.Lock
-	shardOf  func(actor.ID) uint32
-	alarmSet func(shard uint32, due int64)
-	jobSet   func(shard uint32, kind record.JobKind, due int64)
-	log      *slog.Logger
+	dir        string
+	fs         vfs.FS
+	db         *pebble.DB
+	tables     sstable.WriterOptions // for ingestion
+	lock       *pebble.Lock
+	prefixes   int // Config.InitialShards
+	alarmSet   func(shard uint32, due int64)
+	jobSet     func(shard uint32, kind record.JobKind, due int64)
+	log        *slog.Logger
+	background context.Context //nolint:containedctx // canceled by Close
+	cancel     context.CancelFunc
 
 	skips skippedBatches
+
+	// claiming is held while a shard's coverage changes, and while a shard relies on having no relative.
+	claiming sync.Mutex
 
 	mu       sync.RWMutex // guards the following fields; never held while calling Pebble
 	closed   bool
 	appliers map[uint32]*applier // by shard; each is owned by the goroutine that applies the shard
+	depths   map[uint32]int      // by shard, as stored; written with claiming held
 	refs     sync.WaitGroup      // operations and snapshots that Close waits for
 }
 
 // Open opens or creates the state store in cfg.Dir.
 func Open(cfg Config) (*Store, error) {
-	if cfg.Dir == "" || cfg.ShardOf == nil {
-		return nil, errors.New("actor: open state store: Dir and ShardOf are required")
+	if cfg.Dir == "" || placement.ValidateShards(cfg.InitialShards) != nil {
+		return nil, errors.New("actor: open state store: Dir and a valid InitialShards are required")
 	}
 	if cfg.FS == nil {
 		cfg.FS = vfs.Default
@@ -104,14 +115,16 @@ func Open(cfg Config) (*Store, error) {
 		db:       db,
 		tables:   opts.MakeWriterOptions(len(opts.Levels)-1, db.TableFormat()),
 		lock:     lock,
-		shardOf:  cfg.ShardOf,
+		prefixes: cfg.InitialShards,
 		alarmSet: cfg.AlarmSet,
 		jobSet:   cfg.JobSet,
 		log:      cfg.Log,
 		skips:    skippedBatches{last: make(map[actor.ID]uint64)},
 		appliers: make(map[uint32]*applier),
+		depths:   make(map[uint32]int),
 	}
-	if err := errors.Join(s.removeIngestDir(), s.repairNameIndex()); err != nil {
+	s.background, s.cancel = context.WithCancel(context.Background())
+	if err := errors.Join(s.removeIngestDir(), s.loadDepths(), s.repairNameIndex()); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
@@ -157,6 +170,7 @@ func (s *Store) Close() error {
 	if closed {
 		return ErrClosed
 	}
+	s.cancel()
 	s.refs.Wait()
 	if err := errors.Join(s.db.Close(), s.lock.Close()); err != nil {
 		return fmt.Errorf("actor: close state store %s: %w", s.dir, err)
@@ -199,14 +213,23 @@ func (s *Store) Metrics() (Metrics, error) {
 }
 
 // Size estimates the bytes that a shard occupies on disk, without recent writes. It returns 0 if it cannot tell.
+// Relatives get shares of their total size that match their shares of the object IDs.
 func (s *Store) Size(shard uint32) int64 {
 	if s.acquire() != nil {
 		return 0
 	}
 	defer s.refs.Done()
-	span := shardSpan(shard)
+	c, ok := s.stored(shard)
+	if !ok {
+		return 0
+	}
+	shares := 1.0
+	for _, relative := range s.relatives(shard) {
+		shares += math.Ldexp(1, c.Depth-relative.Depth)
+	}
+	span := prefixSpan(c.prefix)
 	size, _ := s.db.EstimateDiskUsage(span.LowerBound, span.UpperBound) // whoever reads the data reports the error
-	return int64(size)
+	return int64(float64(size) / shares)
 }
 
 // acquire keeps the store open until the caller calls s.refs.Done.

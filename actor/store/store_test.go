@@ -19,7 +19,7 @@ import (
 
 func openTestStore(tb testing.TB, fs vfs.FS) *Store {
 	tb.Helper()
-	s, err := Open(Config{Dir: "state", FS: fs, ShardOf: testShardOf})
+	s, err := Open(Config{Dir: "state", FS: fs, InitialShards: testShards})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -162,7 +162,7 @@ func TestFailedApplyChangesNothing(t *testing.T) {
 		"the same index":                {0, [][]byte{later.Append(nil)}, 5, nil},
 		"a lower index":                 {0, nil, 4, nil},
 		"an invalid shard":              {1 << 16, nil, 6, nil},
-		"the shard beyond the last":     {maxShard + 1, nil, 6, nil},
+		"the shard beyond the last":     {testShards, nil, 6, nil},
 		"DeleteIfEmpty and a bad batch": {0, [][]byte{(&record.Batch{DeleteIfEmpty: true, Wipe: true}).Append(nil), {1}}, 6, record.ErrBadBatch},
 	} {
 		err := store.Apply(c.shard, c.batches, c.index, nil)
@@ -223,7 +223,7 @@ func TestEmptyObjectIsDeleted(t *testing.T) {
 	}
 	applyAll(t, store, [][]byte{(&record.Batch{Auto: &record.AutoReplyChange{}, DeleteIfEmpty: true}).Append(nil)}, 100)
 	records, err := rawRecords(store, nil, nil)
-	if err != nil || len(records) != 1 || !strings.HasPrefix(records[0], "000070=") {
+	if err != nil || len(records) != 1 || !strings.HasPrefix(records[0], "0000700000=") {
 		t.Errorf("records = %v, %v, want only the position", records, err)
 	}
 }
@@ -256,7 +256,7 @@ func TestWipe(t *testing.T) {
 func TestAlarmSetIsCalledAfterTheCommit(t *testing.T) {
 	var store *Store
 	var calls []string
-	store, err := Open(Config{Dir: "state", FS: vfs.NewMem(), ShardOf: testShardOf, AlarmSet: func(shard uint32, due int64) {
+	store, err := Open(Config{Dir: "state", FS: vfs.NewMem(), InitialShards: testShards, AlarmSet: func(shard uint32, due int64) {
 		alarms, _, err := store.DueAlarms(shard, 0, due, 10)
 		calls = append(calls, fmt.Sprint(shard, due, len(alarms), err))
 	}})

@@ -48,7 +48,7 @@ type Cluster struct {
 	// idle cluster takes less CPU to simulate, but failover is slower. Use 10 minutes for tests
 	// that cover days. Set it before the first node starts.
 	Heartbeat time.Duration
-	// Shards is the number of shards. Set it before the first node starts.
+	// Shards is the number of shards with which the cluster is formed. Set it before the first node starts.
 	Shards int
 
 	// Random is the seeded source for the cluster's random choices. Tests may draw from it to stay
@@ -191,19 +191,38 @@ func (c *Cluster) Settled(names ...string) error {
 		if len(status.Nodes) != len(names) {
 			return fmt.Errorf("%s knows of %d nodes, want %d", name, len(status.Nodes), len(names))
 		}
+		if status.Total != c.ShardCount() || status.Total < status.Wanted {
+			return fmt.Errorf("%s knows of %d shards, want %d", name, status.Total, max(status.Wanted, c.ShardCount()))
+		}
 		if n := len(status.Rebalance.Steps); n > 0 {
 			return fmt.Errorf("%d shards are moving", n)
 		}
 	}
-	if want := c.Shards * min(len(names), placement.ReplicationFactor); replicas != want {
+	if want := c.ShardCount() * min(len(names), placement.ReplicationFactor); replicas != want {
 		return fmt.Errorf("there are %d replicas, want %d", replicas, want)
 	}
 	return c.Owned()
 }
 
+// ShardCount returns the highest number of shards that a running node knows of.
+func (c *Cluster) ShardCount() int {
+	shards := c.Shards
+	for _, name := range c.Up() {
+		shards = max(shards, c.nodes[name].Internals().Cluster.Shards())
+	}
+	return shards
+}
+
+// GrowShards starts splitting shards until there are that many. It waits for a healthy cluster, but not for the splits.
+func (c *Cluster) GrowShards(shards int) error {
+	return c.Eventually(fmt.Sprint("grow to ", shards, " shards"), c.Timeout(), func() error {
+		return c.nodes[c.Up()[0]].Internals().Cluster.GrowShards(c.t.Context(), shards)
+	})
+}
+
 // Owned returns nil if every shard has an owner that can prove its ownership.
 func (c *Cluster) Owned() error {
-	for shard := range placement.ShardID(c.Shards) {
+	for shard := range placement.ShardID(c.ShardCount()) {
 		if c.OwnerOf(shard) == "" {
 			return fmt.Errorf("shard %d has no owner", shard)
 		}
@@ -228,7 +247,7 @@ func (c *Cluster) Owner(class, name string) *Node {
 	err := c.Eventually("an owner of "+class+"/"+name, c.Timeout(), func() error {
 		for _, up := range c.Up() {
 			id := c.nodes[up].Running().Object(class, name).ID()
-			if owner = c.OwnerOf(placement.ShardOf(id, c.Shards)); owner != "" {
+			if owner = c.OwnerOf(placement.ShardOf(id, c.ShardCount())); owner != "" {
 				return nil
 			}
 		}

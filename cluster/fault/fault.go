@@ -35,6 +35,8 @@ const (
 	IgnoreSequence
 	// IgnoreHistory follows a leader without comparing term histories.
 	IgnoreHistory
+	// CoverageFromTable lets an owner serve the objects that it has split off until its table has their shard.
+	CoverageFromTable
 )
 
 // Adverse conditions that a correct node must tolerate.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // A snapshot is due when a shard's log has grown by this many bytes or entries. The thresholds
@@ -66,6 +67,10 @@ func (c *logCompactor) size() int64 { return c.stored.Load() + c.due.bytes.Load(
 func (c *logCompactor) compact() {
 	start := time.Now()
 	entries, logBytes := c.due.begin()
+	if c.snapshots.fsm.callbacks.pending() {
+		c.due.restore(entries, logBytes)
+		return
+	}
 	index := c.snapshots.fsm.position.Load()
 	c.measure()
 	err := c.setTrailingLogs(entries, logBytes)
@@ -98,7 +103,7 @@ func (c *logCompactor) install(content io.Reader) error {
 		return err
 	}
 	c.newest.Store(received.Index)
-	c.measure()
+	c.snapshots.fsm.callbacks.covered(c.snapshots.fsm.coverage())
 	c.members.update(received.Configuration(), received.ConfigurationIndex)
 	c.log.Info("shard restored from snapshot", "index", received.Index, "bytes", received.Size)
 	return nil
@@ -182,9 +187,9 @@ type Snapshotter struct {
 	running sync.WaitGroup
 }
 
-// NewSnapshotter starts a Snapshotter for the given number of shards.
-func NewSnapshotter(shards int) *Snapshotter {
-	s := &Snapshotter{due: make(chan *logCompactor, shards), done: make(chan struct{})}
+// NewSnapshotter starts a Snapshotter.
+func NewSnapshotter() *Snapshotter {
+	s := &Snapshotter{due: make(chan *logCompactor, placement.MaxShards), done: make(chan struct{})}
 	s.running.Go(s.run)
 	return s
 }

@@ -4,8 +4,11 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/internal/field"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // entryVersion is the format version of log entries. A replica stops at an entry with a higher
@@ -19,17 +22,20 @@ const (
 	entryOpen entryKind = 1
 	// entryBatches carries batches of the shard's objects.
 	entryBatches entryKind = 2
+	// entrySplit ends the current epoch and moves half of the shard's objects to a new shard.
+	entrySplit entryKind = 3
 )
 
 // entry is a command in a shard's log. It is encoded as a version byte, a kind byte and the
 // proposer's term. An entry of kind entryBatches continues with the epoch, the sequence number and
-// the batches. Numbers are unsigned varints.
+// the batches, and one of kind entrySplit with the new shard. Numbers are unsigned varints.
 type entry struct {
 	kind    entryKind
 	term    uint64
 	epoch   uint64
 	seq     uint64 // starts at 1 in each epoch
 	batches [][]byte
+	child   placement.ShardID
 }
 
 // entryOverhead is the maximum size of an entry's header.
@@ -41,6 +47,15 @@ const batchOverhead = binary.MaxVarintLen32
 func appendOpen(dst []byte, term uint64) []byte {
 	dst = append(dst, entryVersion, byte(entryOpen))
 	return binary.AppendUvarint(dst, term)
+}
+
+func appendSplit(dst []byte, term uint64, child placement.ShardID) []byte {
+	dst = append(dst, entryVersion, byte(entrySplit))
+	return binary.AppendUvarint(binary.AppendUvarint(dst, term), uint64(child))
+}
+
+func isSplit(l *raft.Log) bool {
+	return l.Type == raft.LogCommand && len(l.Data) > 1 && entryKind(l.Data[1]) == entrySplit
 }
 
 // appendBatchesHeader encodes the header of an entry of kind entryBatches. The caller must then
@@ -71,6 +86,12 @@ func decodeEntry(data []byte) (entry, error) {
 		e.epoch = r.Uvarint()
 		e.seq = r.Uvarint()
 		e.batches = readBatches(&r)
+	case entrySplit:
+		e.term = r.Uvarint()
+		child := r.Uvarint()
+		if e.child = placement.ShardID(child); child == 0 || child >= placement.MaxShards {
+			r.Fail()
+		}
 	default:
 		return entry{}, fmt.Errorf("cluster: decode entry of kind %d: %w", e.kind, codec.ErrUnknownVersion)
 	}

@@ -19,7 +19,7 @@ type Events struct {
 	OwnershipBegan func(shard placement.ShardID, cause OwnershipStartCause)
 	// OwnershipEnded reports why an epoch ended, just before OwnershipChanged is called with 0.
 	OwnershipEnded func(shard placement.ShardID, cause OwnershipEndCause)
-	// DrainShard is called before a handover, while this node still owns the shard. It must return
+	// DrainShard is called before a handover or a split, while this node still owns the shard. It must return
 	// when running requests have finished or ctx is done. HandoverDone is called afterwards, even
 	// if the handover fails. Handovers of one shard do not overlap.
 	DrainShard   func(ctx context.Context, shard placement.ShardID)
@@ -43,6 +43,9 @@ type Events struct {
 	// SnapshotInstalled reports an attempt to restore a received snapshot. The latency does not
 	// include the time spent receiving it.
 	SnapshotInstalled func(shard placement.ShardID, bytes int64, latency time.Duration, err error)
+	// Covered reports the objects that a replica covers: when it opens, and after each split that it applies
+	// or receives with a snapshot. It precedes every epoch with that coverage.
+	Covered func(placement.Coverage)
 	// ReplicaStopped reports that a replica stopped because it could not apply an entry or a
 	// snapshot.
 	ReplicaStopped func(shard placement.ShardID, err error)
@@ -57,6 +60,8 @@ type AppliedEntry struct {
 	Previous uint64
 	Time     time.Time // when the leader appended the entry, by the leader's clock
 	Batches  [][]byte  // empty if the entry changes no data
+	// Child is the shard that the entry has split off, or 0. Its log continues from Index.
+	Child placement.ShardID
 }
 
 // OwnershipStartCause is the reason why an ownership began.
@@ -67,11 +72,12 @@ const (
 	StartElected    OwnershipStartCause = iota // the shard had no leader, and this replica won the election
 	StartHandedOver                            // the previous leader chose this replica as its successor
 	StartReopened                              // this replica is still the leader, after a failed entry or handover
+	StartSplit                                 // this node has just split the shard, or split it off
 )
 
 // String returns the name of the cause in the admin API.
 func (c OwnershipStartCause) String() string {
-	return [...]string{"elected", "handed_over", "reopened"}[c]
+	return [...]string{"elected", "handed_over", "reopened", "split"}[c]
 }
 
 // OwnershipEndCause is the reason why an ownership ended.
@@ -84,16 +90,17 @@ const (
 	EndNotApplied                              // an entry failed; a new epoch usually follows
 	EndStopped                                 // the state machine failed
 	EndClosed                                  // the node is stopping, or the replica was removed
+	EndSplit                                   // the shard is being split
 )
 
 // String returns the metric label of the cause.
 func (e OwnershipEndCause) String() string {
-	return [...]string{"handed_over", "leadership_lost", "not_applied", "replica_stopped", "closed"}[e]
+	return [...]string{"handed_over", "leadership_lost", "not_applied", "replica_stopped", "closed", "split"}[e]
 }
 
 // EndCauses returns all causes.
 func EndCauses() []OwnershipEndCause {
-	return []OwnershipEndCause{EndHandedOver, EndLostLeadership, EndNotApplied, EndStopped, EndClosed}
+	return []OwnershipEndCause{EndHandedOver, EndLostLeadership, EndNotApplied, EndStopped, EndClosed, EndSplit}
 }
 
 // WithDefaults returns e with every nil callback except EntryApplied replaced by a no-op.
@@ -130,6 +137,9 @@ func (e Events) WithDefaults() Events {
 	}
 	if e.SnapshotInstalled == nil {
 		e.SnapshotInstalled = func(placement.ShardID, int64, time.Duration, error) {}
+	}
+	if e.Covered == nil {
+		e.Covered = func(placement.Coverage) {}
 	}
 	if e.ReplicaStopped == nil {
 		e.ReplicaStopped = func(placement.ShardID, error) {}

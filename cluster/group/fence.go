@@ -14,7 +14,7 @@ const fenceVersion = 1
 // term, and the sequence number of the last entry applied in it. Replicas that have applied the
 // same log index have the same fence. It is stored through StateMachine.Apply's header argument.
 type fence struct {
-	epoch uint64 // 0 before the first Open entry
+	epoch uint64 // 0 before the first Open entry, and between a Split entry and the next Open entry
 	term  uint64
 	seq   uint64
 }
@@ -30,6 +30,9 @@ func (f fence) admit(e entry, index, term uint64) (fence, bool) {
 	}
 	if e.kind == entryOpen {
 		return fence{epoch: index, term: term}, true
+	}
+	if e.kind == entrySplit {
+		return fence{}, true
 	}
 	if f.epoch == 0 || e.epoch != f.epoch || e.seq != f.seq+1 {
 		return f, false

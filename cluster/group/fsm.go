@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -34,6 +35,12 @@ type fsmCallbacks struct {
 	configured func(raft.Configuration, uint64) // for each committed configuration
 	install    func(content io.Reader) error    // restores a received snapshot
 	stopped    func(index uint64, err error)    // once, when the replica stops
+	covered    func(placement.Coverage)         // after the coverage may have changed
+	pending    func() bool                      // see Group.splitPending
+
+	// inherit stores the start of a child's log, before the state is split. If it is nil, Split entries
+	// only end their epoch.
+	inherit func(child placement.ShardID, start raftlog.SnapshotMeta) error
 }
 
 // applyBuffer accumulates the results of one ApplyBatch call. Its memory is reused.
@@ -57,6 +64,14 @@ func (r *applyBuffer) add(e entry, o applyResult) {
 	r.results = append(r.results, o)
 }
 
+// child returns the shard that the buffered entry splits off, or 0.
+func (r *applyBuffer) child() placement.ShardID {
+	if len(r.entries) != 1 || r.results[0] != resultApplied {
+		return 0
+	}
+	return r.entries[0].child
+}
+
 // end drops the references to log data.
 func (r *applyBuffer) end() {
 	clear(r.batches)
@@ -78,6 +93,7 @@ type shardFSM struct {
 	broken error
 
 	position atomic.Uint64 // index of the last entry that the state contains
+	depth    atomic.Int64  // of the state's coverage
 	busy     stallTimer    // runs during an apply or a restore
 
 	// mu is held while the state changes, so that a snapshot always matches meta.
@@ -90,7 +106,17 @@ func newShardFSM(shard placement.ShardID, sm StateMachine, position uint64, f fe
 ) *shardFSM {
 	fsm := &shardFSM{shard: shard, sm: sm, fence: f, meta: from, faults: faults}
 	fsm.position.Store(position)
+	fsm.loadDepth()
 	return fsm
+}
+
+func (f *shardFSM) loadDepth() {
+	depth, _ := f.sm.Depth(uint32(f.shard))
+	f.depth.Store(int64(depth))
+}
+
+func (f *shardFSM) coverage() placement.Coverage {
+	return placement.Coverage{Shard: f.shard, Depth: int(f.depth.Load())}
 }
 
 // Apply implements raft.FSM. Raft calls ApplyBatch instead.
@@ -99,6 +125,11 @@ func (f *shardFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[
 // ApplyBatch implements raft.BatchingFSM. Raft calls it from one goroutine, in log order. Entries
 // replayed after a restart are skipped if the state already contains them.
 func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
+	// A Split entry is applied alone, so that the child gets the state and the configuration as of its index.
+	if i := slices.IndexFunc(logs, isSplit); i >= 0 && len(logs) > 1 {
+		results := slices.Clone(f.ApplyBatch(logs[:max(i, 1)]))
+		return append(results, f.ApplyBatch(logs[max(i, 1):])...)
+	}
 	if f.broken != nil {
 		return f.resultForAll(logs, resultStopped)
 	}
@@ -128,6 +159,9 @@ func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 		return f.resultForAll(logs, resultStopped)
 	}
 	f.report(logs, position)
+	if f.buffer.child() != 0 {
+		f.callbacks.covered(f.coverage())
+	}
 	for i, e := range f.buffer.entries {
 		if e.kind == entryBatches {
 			f.callbacks.applied(e, f.buffer.results[i].(applyResult)) //nolint:errcheck,forcetypeassert // add stores no other type
@@ -157,7 +191,7 @@ func (f *shardFSM) report(logs []*raft.Log, position uint64) {
 			applied.Previous, position = position, applied.Index
 		}
 		if f.buffer.results[i] == resultApplied {
-			applied.Batches = e.batches
+			applied.Batches, applied.Child = e.batches, e.child
 		}
 		f.callbacks.report(applied)
 	}
@@ -198,8 +232,7 @@ func (f *shardFSM) commit(next fence, index uint64, logs []*raft.Log) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if index > f.position.Load() {
-		err := f.sm.Apply(uint32(f.shard), f.buffer.batches, index, next.append(nil))
-		if err != nil {
+		if err := f.write(index, next.append(nil)); err != nil {
 			return fmt.Errorf("cluster: shard %d: apply entries up to %d: %w", f.shard, index, err)
 		}
 		f.fence = next
@@ -219,11 +252,30 @@ func (f *shardFSM) commit(next fence, index uint64, logs []*raft.Log) error {
 	return nil
 }
 
+// write passes the buffered entries to the state machine.
+func (f *shardFSM) write(index uint64, header []byte) error {
+	child := f.buffer.child()
+	if child == 0 || f.callbacks.inherit == nil {
+		return f.sm.Apply(uint32(f.shard), f.buffer.batches, index, header)
+	}
+	if c := f.coverage(); child != c.Child() {
+		return fmt.Errorf("split off shard %d at depth %d: %w", child, c.Depth, codec.ErrCorrupt)
+	}
+	if err := f.callbacks.inherit(child, raftlog.NewSnapshotMeta(index, 1, f.meta.Configuration(), index)); err != nil {
+		return err
+	}
+	defer f.loadDepth()
+	return f.sm.Split(uint32(f.shard), index, header, index)
+}
+
 func (f *shardFSM) snapshot() (Snapshot, raftlog.SnapshotMeta, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.meta.Index == 0 || f.meta.Index < f.position.Load() || len(f.meta.Servers) == 0 {
 		return nil, raftlog.SnapshotMeta{}, errNotReplayed
+	}
+	if f.callbacks.pending() {
+		return nil, raftlog.SnapshotMeta{}, errSplitPending
 	}
 	snapshot, err := f.sm.Snapshot(uint32(f.shard))
 	if err != nil {
@@ -232,14 +284,18 @@ func (f *shardFSM) snapshot() (Snapshot, raftlog.SnapshotMeta, error) {
 	return snapshot, f.meta, nil
 }
 
-// restore replaces the state with a snapshot. After an error the state is undefined and the replica
-// must stop.
+// restore replaces the state with a snapshot. After an error other than errOldSnapshot, the state is
+// undefined and the replica must stop.
 func (f *shardFSM) restore(content io.Reader, from raftlog.SnapshotMeta) error {
 	f.busy.begin()
 	defer f.busy.end()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	err := f.sm.Restore(uint32(f.shard), progressReader{content, &f.busy})
+	if errors.Is(err, placement.ErrCoverage) { // from a new leader that has yet to apply a Split entry
+		return errOldSnapshot
+	}
+	f.loadDepth()
 	var header []byte
 	var position uint64
 	if err == nil {
@@ -298,6 +354,9 @@ func (f *shardFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if f.broken != nil {
 		return nil, errStopped
 	}
+	if f.callbacks.pending() {
+		return nil, errSplitPending
+	}
 	return shardSnapshot{sm: f.sm, noSync: f.faults.Has(fault.SnapshotNoSync)}, nil
 }
 
@@ -346,8 +405,14 @@ type Snapshot = interface {
 // StateMachine holds the state of all shards of a node. Apply must be deterministic: its result
 // must not depend on flags, limits, clocks, map order or randomness.
 //
-// Calls to Apply, Restore and Clear for one shard are serialized.
+// Calls to Create, Apply, Split, Restore and Clear for one shard are serialized.
 type StateMachine interface {
+	// Create durably adds an empty shard whose placement.Coverage has the given depth.
+	Create(shard uint32, depth int) error
+
+	// Depth returns the depth of a shard. ok is false if the shard does not exist. It must not block.
+	Depth(shard uint32) (depth int, ok bool)
+
 	// Position returns the index and header of the shard's last Apply, or 0 and nil for a new
 	// shard.
 	Position(shard uint32) (index uint64, header []byte, err error)
@@ -357,7 +422,11 @@ type StateMachine interface {
 	// error stops this node's replica of the shard.
 	Apply(shard uint32, batches [][]byte, index uint64, header []byte) error
 
-	// Sync makes all earlier calls to Apply durable.
+	// Split atomically gives half of the shard's objects to its child, and stores index and header for the
+	// shard, and childIndex without a header for the child. The result need not be durable before Sync.
+	Split(shard uint32, index uint64, header []byte, childIndex uint64) error
+
+	// Sync makes all earlier calls to Apply and Split durable.
 	Sync() error
 
 	// Snapshot returns a view of the state after the last Apply. It must be fast, and must not
@@ -367,14 +436,15 @@ type StateMachine interface {
 	// Size estimates the bytes that the shard occupies on disk. It may leave out recent writes.
 	Size(shard uint32) int64
 
-	// Restore durably replaces the shard's state, position and header with a snapshot. It need not
-	// be atomic, because the caller repeats it after a crash. It must reject corrupt content.
+	// Restore durably replaces the shard's state, position, header and depth with a snapshot. It need not
+	// be atomic, because the caller repeats it after a crash. It must reject corrupt content. If the snapshot
+	// has a lower depth than the shard, it must change nothing and return placement.ErrCoverage.
 	Restore(shard uint32, content io.Reader) error
 
 	// Recovered tells the only replica of a recovered shard that acknowledged batches may be lost. It
 	// may change the state, but not the position. It may be repeated, and need not be durable before Sync.
 	Recovered(shard uint32) error
 
-	// Clear durably deletes all of the shard's data.
+	// Clear durably deletes the shard. After a crash, the shard must keep its depth until all data is gone.
 	Clear(shard uint32) error
 }

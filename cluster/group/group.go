@@ -63,6 +63,9 @@ type SharedResources struct {
 	Faults    fault.Set
 
 	SnapshotEntries int64 // log entries between snapshots; 0 selects the default
+
+	// Recorded is the number of shards in the cluster table that the node has saved.
+	Recorded atomic.Int64
 }
 
 // Config identifies a replica and its transport.
@@ -73,6 +76,11 @@ type Config struct {
 	// Bootstrap is the initial configuration, used only if the replica has no log and no snapshot.
 	// It is empty for a replica that joins an existing group.
 	Bootstrap raft.Configuration
+	// Inherited means that the replica was in the parent's configuration when the shard was split off. It then
+	// votes even while it is empty.
+	Inherited bool
+	// Campaign makes a replica that a split has just created start an election at once.
+	Campaign bool
 	// Opened is called before the replica can own the shard. It may be nil.
 	Opened func(*Group)
 	// Diverged is called if the replica's log turns out to conflict with that of the shard's owner.
@@ -99,7 +107,7 @@ func (h *SharedResources) Open(cfg Config) (*Group, error) {
 		})
 	snapshots := &snapshotStore{shard: cfg.Shard, log: store, spool: h.Spool, faults: h.Faults}
 	g.compactor = newLogCompactor(g, h, snapshots)
-	if err := g.prepare(h, snapshots, cfg.Bootstrap); err != nil {
+	if err := g.prepare(h, snapshots, cfg); err != nil {
 		return nil, err
 	}
 	var logs raft.LogStore = store
@@ -114,6 +122,7 @@ func (h *SharedResources) Open(cfg Config) (*Group, error) {
 	}
 	if transport, ok := cfg.Transport.(*raftnet.Transport); ok {
 		transport.CheckHistory(history)
+		transport.RelaxVoting(cfg.Inherited, snapshots.founded)
 	}
 	conf := raftlib.Config(cfg.Me.ServerID(), h.Timeout, 0, g.log)
 	g.digests = &digestingFSM{shardFSM: g.fsm}
@@ -141,9 +150,49 @@ func (l earlySendingLog) StoreLogs(logs []*raft.Log) error {
 	return l.Log.StoreLogs(logs)
 }
 
-// prepare creates the state machine, finishes an interrupted snapshot install, checks that log and
-// state are consistent, and bootstraps a new group.
-func (g *Group) prepare(h *SharedResources, snapshots *snapshotStore, bootstrap raft.Configuration) error {
+// create adds a shard to the state machine, unless it exists. It covers what the saved table gives it.
+func (h *SharedResources) create(shard placement.ShardID) error {
+	if _, ok := h.State.Depth(uint32(shard)); ok {
+		return nil
+	}
+	return h.State.Create(uint32(shard), h.recordedDepth(shard))
+}
+
+func (h *SharedResources) recordedDepth(shard placement.ShardID) int {
+	return placement.CoverageOf(shard, int(h.Recorded.Load())).Depth
+}
+
+// firstIndex is the index of the snapshot with which the log of a new cluster's shard starts.
+const firstIndex = 1
+
+// bootstrap prepares the start of a new group's log, unless the replica has a log or a state.
+//
+// No log has an entry at index 1, so every other replica gets its first state from a snapshot. One that is
+// added after a split must not replay the entries from before it.
+func (h *SharedResources) bootstrap(snapshots *snapshotStore, c raft.Configuration) error {
+	position, _, err := h.State.Position(uint32(snapshots.shard))
+	if err != nil || position > 0 {
+		return err
+	}
+	if isNew, err := raftlib.IsNew(snapshots.log, snapshots); err != nil || !isNew {
+		return err
+	}
+	if err := snapshots.log.SetPendingInstall(raftlog.NewSnapshotMeta(firstIndex, 1, c, firstIndex)); err != nil {
+		return err
+	}
+	return h.State.Apply(uint32(snapshots.shard), nil, firstIndex, nil)
+}
+
+// prepare bootstraps a new group, creates the state machine, finishes an interrupted snapshot install,
+// and checks that log and state are consistent.
+func (g *Group) prepare(h *SharedResources, snapshots *snapshotStore, cfg Config) error {
+	err := h.create(g.shard)
+	if err == nil && len(cfg.Bootstrap.Servers) > 0 {
+		err = h.bootstrap(snapshots, cfg.Bootstrap)
+	}
+	if err != nil {
+		return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
+	}
 	position, header, err := h.State.Position(uint32(g.shard))
 	if err != nil {
 		return fmt.Errorf("cluster: start shard %d: read position of the state: %w", g.shard, err)
@@ -161,6 +210,11 @@ func (g *Group) prepare(h *SharedResources, snapshots *snapshotStore, bootstrap 
 	g.fsm.callbacks = fsmCallbacks{
 		applied: g.proposals.applied, logged: g.compactor.due.add, configured: g.members.update,
 		install: g.compactor.install, stopped: g.stopped,
+		covered: func(c placement.Coverage) { g.compactor.measure(); g.events.Covered(c) },
+		pending: func() bool { return g.fsm.coverage().Depth > h.recordedDepth(g.shard) },
+		inherit: func(child placement.ShardID, start raftlog.SnapshotMeta) error {
+			return h.inherit(child, g.me.Number, start)
+		},
 	}
 	if report := h.Events.EntryApplied; report != nil {
 		g.fsm.callbacks.report = func(e AppliedEntry) { report(g.shard, e) }
@@ -178,12 +232,8 @@ func (g *Group) prepare(h *SharedResources, snapshots *snapshotStore, bootstrap 
 	}
 	g.compactor.newest.Store(snap.Index)
 	g.members.newest.Store(raftlib.NewMembership(snap.Configuration(), snap.ConfigurationIndex, g.me.ServerID()))
-	if len(bootstrap.Servers) == 0 {
-		return nil
-	}
-	if err := raftlib.Bootstrap(store, snapshots, bootstrap); err != nil {
-		return fmt.Errorf("cluster: bootstrap shard %d: %w", g.shard, err)
-	}
+	g.fsm.meta = snap
+	g.events.Covered(g.fsm.coverage())
 	return nil
 }
 
@@ -212,7 +262,8 @@ func (g *Group) start(h *SharedResources, cfg Config) error {
 	if g.members.current().Peers {
 		g.health.markReady()
 	}
-	if g.members.current().Alone {
+	split := cfg.Campaign && g.compactor.snapshots.founded
+	if g.members.current().Alone || split {
 		if err := g.raft.Campaign(); err != nil {
 			g.raft.Close()
 			return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
@@ -226,7 +277,7 @@ func (g *Group) start(h *SharedResources, cfg Config) error {
 	}
 	g.loop = &leaderLoop{
 		shard: g.shard, raft: g.raft, health: g.health, members: g.members, proposals: g.proposals, handovers: g.handovers,
-		events: g.events, log: g.log, ownBeforeOpen: h.Faults.Has(fault.OwnBeforeOpen),
+		events: g.events, log: g.log, ownBeforeOpen: h.Faults.Has(fault.OwnBeforeOpen), split: split,
 	}
 	g.loop.start()
 	return nil
@@ -276,6 +327,9 @@ func (g *Group) Abort() { g.raft.Abort() }
 
 // ID returns the replica's ID.
 func (g *Group) ID() replica.ID { return g.me }
+
+// Shard returns the replica's shard.
+func (g *Group) Shard() placement.ShardID { return g.shard }
 
 // WaitReady waits until this replica owns its shard. It fails if the replica stops or ctx is done.
 // It waits only if this replica is the group's only voter, and otherwise returns nil immediately.

@@ -14,13 +14,14 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// handoverManager hands a shard over to another replica, one attempt at a time.
+// handoverManager hands a shard over to another replica or splits it, one attempt at a time.
 type handoverManager struct {
 	shard     placement.ShardID
 	me        raft.ServerID
 	raft      *raftlib.Raft
 	transport *raftnet.Transport // nil if there can be no other replicas
 	timeout   time.Duration      // heartbeat timeout
+	followers *leaseAndFollowerView
 	events    *Events
 	owned     func() (uint64, error) // returns the current epoch
 	busy      chan struct{}          // semaphore that serializes handovers
@@ -28,17 +29,18 @@ type handoverManager struct {
 	ended     chan struct{}          // closed when the leader loop exits
 }
 
-// handoverRequest asks the leader loop to end an epoch and transfer leadership.
+// handoverRequest asks the leader loop to end an epoch, and to transfer leadership or split the shard.
 type handoverRequest struct {
-	to     raft.ServerID // empty selects the most up-to-date voter
-	epoch  uint64        // the epoch to end
-	result chan error    // capacity 1
+	to     raft.ServerID     // empty selects the most up-to-date voter
+	child  placement.ShardID // the shard to split off, or 0 for a transfer
+	epoch  uint64            // the epoch to end
+	result chan error        // capacity 1
 }
 
 func newHandoverManager(g *Group, transport *raftnet.Transport, timeout time.Duration) *handoverManager {
 	return &handoverManager{
 		shard: g.shard, me: g.me.ServerID(), raft: g.raft, transport: transport, timeout: timeout, events: g.events, owned: g.proposals.ownership,
-		busy: make(chan struct{}, 1), requests: make(chan *handoverRequest), ended: make(chan struct{}),
+		followers: g.lead, busy: make(chan struct{}, 1), requests: make(chan *handoverRequest), ended: make(chan struct{}),
 	}
 }
 
@@ -47,6 +49,18 @@ func newHandoverManager(g *Group, transport *raftnet.Transport, timeout time.Dur
 // replica opens a new epoch, possibly without a lease; see Group.Prove. It returns ErrNotOwner if
 // this replica does not own the shard.
 func (h *handoverManager) toReplica(ctx context.Context, to raft.ServerID) error {
+	if to == h.me {
+		_, err := h.owned()
+		return err
+	}
+	return h.endEpoch(ctx, func(request *handoverRequest) (err error) {
+		request.to, err = h.prepare(ctx, to)
+		return err
+	})
+}
+
+// endEpoch lets prepare drain the shard and complete a request, and passes that to the leader loop.
+func (h *handoverManager) endEpoch(ctx context.Context, prepare func(*handoverRequest) error) error {
 	select {
 	case h.busy <- struct{}{}:
 		defer func() { <-h.busy }()
@@ -57,17 +71,13 @@ func (h *handoverManager) toReplica(ctx context.Context, to raft.ServerID) error
 	if err != nil {
 		return err
 	}
-	if to == h.me {
-		return nil
-	}
 	// Always call HandoverDone. Otherwise the requests that DrainShard held back would wait
 	// forever.
 	defer h.events.HandoverDone(h.shard)
-	to, err = h.prepare(ctx, to)
-	if err != nil {
+	request := &handoverRequest{epoch: epoch, result: make(chan error, 1)}
+	if err := prepare(request); err != nil {
 		return err
 	}
-	request := &handoverRequest{to: to, epoch: epoch, result: make(chan error, 1)}
 	select {
 	case h.requests <- request:
 	case <-h.ended:
@@ -91,16 +101,22 @@ func (h *handoverManager) prepare(ctx context.Context, to raft.ServerID) (raft.S
 		return "", err
 	}
 	began := time.Now()
-	drainCtx, cancel := h.drainContext(ctx)
-	h.events.DrainShard(drainCtx, h.shard)
-	cancel()
-	if ctx.Err() != nil {
-		return "", fmt.Errorf("cluster: hand over shard %d: %w", h.shard, context.Cause(ctx))
+	if err := h.drain(ctx); err != nil {
+		return "", err
 	}
 	if time.Since(began) > h.timeout/recheckDivisor {
 		return h.findSuccessor(ctx, to)
 	}
 	return to, nil
+}
+
+func (h *handoverManager) drain(ctx context.Context) error {
+	drainCtx, cancel := h.drainContext(ctx)
+	defer cancel()
+	if h.events.DrainShard(drainCtx, h.shard); ctx.Err() != nil {
+		return fmt.Errorf("cluster: hand over shard %d: %w", h.shard, context.Cause(ctx))
+	}
+	return nil
 }
 
 // drainContext returns a context that ends after maxDrainTime. If ctx has a deadline, the returned

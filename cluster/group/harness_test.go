@@ -125,7 +125,7 @@ func (q *testShard) tryRun(i int, first raft.Configuration) (err error) {
 	})
 	n.group.Store(nil)
 	n.rounds = NewRoundScheduler()
-	n.snapshots = NewSnapshotter(1)
+	n.snapshots = NewSnapshotter()
 	n.elections = NewElectionTrigger(raftlib.DefaultHeartbeatTimeout, n.groups)
 	n.opened = true
 	if err := n.open(q, first); err != nil {

@@ -28,6 +28,7 @@ type leaderLoop struct {
 	ownBeforeOpen bool   // injected bug: fault.OwnBeforeOpen
 	leading       bool   // the value last passed to Events.LeadershipChanged
 	openedTerm    uint64 // the term of the last epoch
+	split         bool   // the next epoch is the first after a split that this node has led
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -67,7 +68,10 @@ func (l *leaderLoop) run(ctx context.Context) {
 		}
 		h, cause := l.serve(ctx, term)
 		l.end(ctx.Err() != nil || h != nil, cause)
-		if h != nil {
+		switch {
+		case cause == EndSplit:
+			l.split = l.handovers.commitSplit(ctx, h, term)
+		case h != nil:
 			l.handovers.transfer(h)
 		}
 	}
@@ -104,13 +108,15 @@ func (l *leaderLoop) open(term uint64) bool {
 	l.log.Debug("ownership begins", "ownership", epoch, "term", term)
 	l.events.OwnershipChanged(l.shard, epoch)
 	l.events.OwnershipBegan(l.shard, l.startCause(term))
-	l.openedTerm = term
+	l.openedTerm, l.split = term, false
 	l.health.markReady()
 	return true
 }
 
 func (l *leaderLoop) startCause(term uint64) OwnershipStartCause {
 	switch transport := l.handovers.transport; {
+	case l.split && term == max(l.openedTerm, 1):
+		return StartSplit
 	case term == l.openedTerm:
 		return StartReopened
 	case transport != nil && transport.TransferredIn(term):
@@ -120,7 +126,7 @@ func (l *leaderLoop) startCause(term uint64) OwnershipStartCause {
 }
 
 // serve blocks until the current ownership epoch must end, and returns the cause. If the cause is a
-// handover, it also returns the handover request.
+// handover or a split, it also returns the handover request.
 func (l *leaderLoop) serve(ctx context.Context, term uint64) (*handoverRequest, OwnershipEndCause) {
 	for {
 		select {
@@ -146,6 +152,9 @@ func (l *leaderLoop) serve(ctx context.Context, term uint64) (*handoverRequest, 
 				continue
 			}
 			l.events.BeforeHandover(l.shard)
+			if h.child != 0 {
+				return h, EndSplit
+			}
 			return h, EndHandedOver
 		case <-ctx.Done():
 			return nil, EndClosed

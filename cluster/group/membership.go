@@ -56,12 +56,14 @@ func (m *membership) configuration(r *raftlib.Raft) (index uint64, committed boo
 	return now.Index, slices.Equal(now.Servers, r.GetConfiguration().Configuration().Servers)
 }
 
-// MembershipChange is a membership change or handover that the control leader requests from a shard's owner.
+// MembershipChange is a membership change, handover or split that the control leader requests from a shard's owner.
 type MembershipChange struct {
 	Shard placement.ShardID  `json:"shard"`
 	Kind  placement.StepKind `json:"kind"`
 	// Replica is the replica to add, promote, demote, remove or hand over to.
 	Replica raft.ServerID `json:"replica"`
+	// Child is the shard that a split creates.
+	Child placement.ShardID `json:"child,omitempty"`
 	// Ownership and Configuration are copied from the MembershipReport on which the change is
 	// based. The change is rejected if they are out of date.
 	Ownership     uint64 `json:"ownership"`
@@ -87,7 +89,7 @@ type MembershipReport struct {
 	// Ownership is the reporting owner's epoch, or 0 in a LeaderlessReport.
 	Ownership uint64 `json:"ownership"`
 	// Configuration is the log index of the latest applied configuration. Busy is set while a newer
-	// one is pending.
+	// one, or a split, is pending.
 	Configuration uint64                  `json:"configuration"`
 	Busy          bool                    `json:"busy"`
 	Leader        raft.ServerID           `json:"leader"`
@@ -176,7 +178,7 @@ func (g *Group) Report(ctx context.Context, at RebalanceRound) (r MembershipRepo
 		return MembershipReport{}, false
 	}
 	return MembershipReport{
-		Shard: g.shard, Ownership: epoch, Configuration: index, Busy: busy || !committed,
+		Shard: g.shard, Ownership: epoch, Configuration: index, Busy: busy || !committed || g.splitPending(),
 		Leader: g.me.ServerID(), Replicas: replicas, Bytes: g.compactor.size(),
 	}, true
 }
@@ -193,7 +195,7 @@ func (g *Group) LeaderlessReport() (r MembershipReport, ok bool) {
 	return MembershipReport{Shard: g.shard, Configuration: index, Replicas: replicas}, len(replicas) > 0
 }
 
-// Change performs a membership change or a handover and waits for it. After an error the outcome is
+// Change performs a membership change, a handover or a split, and waits for it. After an error the outcome is
 // unknown. Canceling ctx interrupts a handover, but not a membership change. A membership change
 // remains in progress until it commits, leadership is lost, or the replica is aborted.
 func (g *Group) Change(ctx context.Context, c MembershipChange) error {
@@ -203,6 +205,9 @@ func (g *Group) Change(ctx context.Context, c MembershipChange) error {
 	defer g.changes.end()
 	if c.Kind == placement.StepTransfer {
 		return g.handovers.toReplica(ctx, c.Replica)
+	}
+	if c.Kind == placement.StepSplit {
+		return g.split(ctx, c)
 	}
 	if err := g.raft.Change(c.Kind, c.Replica, c.Configuration); err != nil {
 		return fmt.Errorf("cluster: shard %d: %s %s: %w", g.shard, c.Kind, c.Replica, err)

@@ -36,6 +36,9 @@ func LastEntryOf(log *raftlog.Log) (LastEntry, error) {
 		return LastEntry{Index: last, Term: entry.Term, Time: entry.AppendedAt.UTC()}, err
 	}
 	snap, err := log.Snapshot()
+	if err == nil && snap.Index == 0 {
+		snap, err = log.PendingInstall()
+	}
 	return LastEntry{Index: snap.Index, Term: snap.Term}, err
 }
 
@@ -47,9 +50,15 @@ func (g *Group) LastEntry() (LastEntry, error) { return LastEntryOf(g.compactor.
 // replicas may have acknowledged any of it. Its log begins after minIndex. If source is 0, the
 // shard's state must be empty.
 //
+// The group covers what the saved table gives it, whatever the source has logged. If the source covers more,
+// the rest becomes replicas of the shard's children, with the source's number. members returns a child's
+// configuration. Their logs start at the lowest index, so they yield to any replica that has applied the split.
+//
 // Recover does nothing if it has already succeeded. After a crash it must be repeated, and the log
 // of the source must be kept until then.
-func (h *SharedResources) Recover(shard placement.ShardID, source uint64, me replica.ID, minIndex uint64) error {
+func (h *SharedResources) Recover(shard placement.ShardID, source uint64, me replica.ID, minIndex uint64,
+	members func(child placement.ShardID) raft.Configuration,
+) error {
 	log, err := h.DB.OpenLog(shard, me.Number)
 	if err != nil {
 		return err
@@ -61,15 +70,24 @@ func (h *SharedResources) Recover(shard placement.ShardID, source uint64, me rep
 	if err := log.SetUint64([]byte(raftlib.CurrentTerm), 1); err != nil {
 		return err
 	}
+	if err := h.create(shard); err != nil {
+		return fmt.Errorf("cluster: recover shard %d: %w", shard, err)
+	}
 	fsm, err := h.applyWholeLog(shard, source)
 	if err != nil {
 		return fmt.Errorf("cluster: recover shard %d: %w", shard, err)
 	}
 	index := max(fsm.position.Load()+1, minIndex)
-	if err := h.State.Apply(uint32(shard), nil, index, fsm.fence.append(nil)); err != nil {
-		return fmt.Errorf("cluster: recover shard %d: %w", shard, err)
+	err = h.State.Apply(uint32(shard), nil, index, fsm.fence.append(nil))
+	for c := fsm.coverage(); err == nil && c.Depth < h.recordedDepth(shard); c.Depth++ {
+		if err = h.inherit(c.Child(), source, raftlog.NewSnapshotMeta(firstIndex, 1, members(c.Child()), firstIndex)); err == nil {
+			err = h.State.Split(uint32(shard), index, fsm.fence.append(nil), firstIndex)
+		}
 	}
-	if err := errors.Join(h.State.Recovered(uint32(shard)), h.State.Sync()); err != nil {
+	if err == nil {
+		err = errors.Join(h.State.Recovered(uint32(shard)), h.State.Sync())
+	}
+	if err != nil {
 		return fmt.Errorf("cluster: recover shard %d: %w", shard, err)
 	}
 	return log.ResetTo(raftlog.NewSnapshotMeta(index, 1, me.Configuration(), index))
@@ -92,7 +110,7 @@ func (h *SharedResources) applyWholeLog(shard placement.ShardID, number uint64) 
 	fsm := newShardFSM(shard, h.State, position, fence, raftlog.SnapshotMeta{}, h.Faults)
 	fsm.callbacks = fsmCallbacks{
 		applied: func(entry, applyResult) {}, logged: func(int, int) {}, configured: func(raft.Configuration, uint64) {},
-		install: func(io.Reader) error { return errNoContent }, stopped: func(uint64, error) {},
+		install: func(io.Reader) error { return errNoContent }, stopped: func(uint64, error) {}, covered: func(placement.Coverage) {},
 	}
 	if err := (&snapshotStore{shard: shard, log: log, spool: h.Spool, fsm: fsm}).recoverInstall(); err != nil {
 		return nil, err

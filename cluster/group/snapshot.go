@@ -33,6 +33,8 @@ type snapshotStore struct {
 	spool  *spool.Dir
 	fsm    *shardFSM
 	faults fault.Set
+	// founded reports that recoverInstall has started the group's log, so the replica has never run.
+	founded bool
 
 	mu sync.Mutex // serializes writes of snapshot metadata
 }
@@ -176,7 +178,9 @@ func (s *snapshotStore) install(received raftlog.SnapshotMeta, content io.Reader
 	if received.Index <= s.fsm.position.Load() {
 		return errors.Join(errOldSnapshot, s.discard(received))
 	}
-	if err := s.fsm.restore(content, received); err != nil {
+	if err := s.fsm.restore(content, received); errors.Is(err, errOldSnapshot) {
+		return errors.Join(err, s.discard(received))
+	} else if err != nil {
 		return fmt.Errorf("cluster: shard %d: restore snapshot up to entry %d: %w", s.shard, received.Index, err)
 	}
 	s.mu.Lock()
@@ -187,6 +191,9 @@ func (s *snapshotStore) install(received raftlog.SnapshotMeta, content io.Reader
 
 // recoverInstall completes an install interrupted by a crash and removes leftover files. It runs
 // before Raft starts.
+//
+// A new group's log starts in the same way: a marker without a file is stored before the state is
+// written, and recoverInstall syncs that state before it turns the marker into a snapshot.
 func (s *snapshotStore) recoverInstall() error {
 	received, err := s.log.PendingInstall()
 	if err != nil {
@@ -214,7 +221,11 @@ func (s *snapshotStore) resumeInstall(received raftlog.SnapshotMeta) error {
 		if err := s.fsm.sm.Sync(); err != nil {
 			return fmt.Errorf("cluster: make state durable: %w", err)
 		}
+		s.founded = received.File == ""
 		return s.log.ResetTo(received)
+	}
+	if received.File == "" { // a crash undid the split, and the parent has since skipped it with a snapshot
+		return s.discard(received)
 	}
 	f, err := s.spool.Open(received.File, received.Size)
 	if err != nil {
@@ -224,5 +235,8 @@ func (s *snapshotStore) resumeInstall(received raftlog.SnapshotMeta) error {
 }
 
 func (s *snapshotStore) discard(received raftlog.SnapshotMeta) error {
-	return errors.Join(s.log.ClearPendingInstall(), s.spool.Remove(received.File))
+	if err := s.log.ClearPendingInstall(); err != nil || received.File == "" {
+		return err
+	}
+	return s.spool.Remove(received.File)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
@@ -28,8 +29,14 @@ func testSnapshots(t *testing.T, fs vfs.FS, sm StateMachine, position uint64, f 
 		t.Fatal(err)
 	}
 	s := &snapshotStore{shard: 2, log: g, spool: spool.New(fs, "snapshots", nil)}
+	if sm == nil {
+		state := batchlist.Open(t, vfs.NewMem(), "state")
+		t.Cleanup(func() { state.Close(t) })
+		sm = state
+	}
 	s.fsm = newShardFSM(2, sm, position, f, raftlog.SnapshotMeta{}, fault.Set{})
 	s.fsm.callbacks.configured = func(raft.Configuration, uint64) {}
+	s.fsm.callbacks.pending = func() bool { return false }
 	return s
 }
 

@@ -33,10 +33,20 @@ func (s *simulation) finish(l *simLoad) error {
 			errs = append(errs, fmt.Errorf("node %s: %w", name, err))
 		}
 	}
+	errs = append(errs, s.Eventually("the end of all splits", time.Minute, s.checkSplitsDone))
 	time.Sleep(time.Second)
 	errs = append(errs, l.stop(), s.finalReads(l))
 	errs = append(errs, s.Eventually("equal replicas", 30*time.Second, s.checkReplicasEqual), s.history.check(), s.watch.check())
 	return errors.Join(errs...)
+}
+
+func (s *simulation) checkSplitsDone() error {
+	for _, name := range s.Up() {
+		if status := s.Node(name).Internals().Cluster.Status(); status.Total < status.Wanted {
+			return fmt.Errorf("%s knows of %d of %d shards", name, status.Total, status.Wanted)
+		}
+	}
+	return nil
 }
 
 // checkQuorums checks that a quorum of each shard's replicas is running.
@@ -47,7 +57,7 @@ func (s *simulation) checkQuorums() error {
 			running[shard.Shard]++
 		}
 	}
-	for shard := range placement.ShardID(clustersim.Shards) {
+	for shard := range placement.ShardID(s.ShardCount()) {
 		if running[shard] <= placement.ReplicationFactor/2 {
 			return fmt.Errorf("%d replicas of shard %d run", running[shard], shard)
 		}
@@ -64,7 +74,7 @@ func (s *simulation) awaitOwners() error {
 		s.t.Logf("all shards had owners after %v", time.Since(began))
 		return nil
 	}
-	for shard := range placement.ShardID(clustersim.Shards) {
+	for shard := range placement.ShardID(s.ShardCount()) {
 		if s.OwnerOf(shard) == "" {
 			err = fmt.Errorf("%w\nshard %d:\n%s", err, shard, timeline(parseTimeline(s.trace.String(), "", int(shard)), began.Add(-maxOwnerless)))
 		}
@@ -139,7 +149,7 @@ func (s *simulation) checkReplicasEqual() error {
 	if err := s.sameIndexes(); err != nil {
 		return err // skip the expensive hashing until the indexes match
 	}
-	for shard := range placement.ShardID(clustersim.Shards) {
+	for shard := range placement.ShardID(s.ShardCount()) {
 		var first *replicaState
 		for _, name := range s.Up() {
 			state, err := replicaStateOf(s.Node(name).Internals(), shard)

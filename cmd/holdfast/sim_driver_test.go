@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/clustersim"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -19,10 +21,11 @@ type simDriver struct {
 	plan      simPlan
 	faultFree bool // if set, no faults are injected and no request may fail
 	load      *simLoad
-	round     int           // current round of faults
-	log       []string      // for failure reports
-	heals     []func()      // functions that heal the active faults, oldest first
-	now       time.Duration // scheduled end of the last pause
+	round     int            // current round of faults
+	log       []string       // for failure reports
+	heals     []func()       // functions that heal the active faults, oldest first
+	now       time.Duration  // scheduled end of the last pause
+	requests  sync.WaitGroup // to split shards
 }
 
 // Timing of a run.
@@ -85,6 +88,9 @@ func (p *simDriver) runFaults(count int) {
 		}
 		p.round++
 		p.sim.coverage.startRound(p.round)
+		if len(p.heals) == 0 && p.chance(3) {
+			p.doubleShards()
+		}
 		p.heals = append(p.heals, p.injectRandomFaults())
 		p.pause(p.between(minFaultDuration, maxFaultDuration))
 		for len(p.heals) > 0 && (len(p.heals) > 1 || !p.chance(3)) {
@@ -94,6 +100,31 @@ func (p *simDriver) runFaults(count int) {
 	for len(p.heals) > 0 {
 		p.healOldest()
 	}
+}
+
+// simMaxShards limits the splits of a run.
+const simMaxShards = 4 * clustersim.Shards
+
+// doubleShards asks a node to split the shards, and returns at a random moment during the splits. The request is
+// repeated for a while, because the cluster may still be recovering from the last fault.
+func (p *simDriver) doubleShards() {
+	name := p.pick()
+	if name == "" {
+		return
+	}
+	p.logf("%s is asked to double the shards", name)
+	if n := p.sim.Node(name); n.Running() != nil {
+		node := n.Internals().Cluster
+		p.requests.Go(func() {
+			ctx, cancel := context.WithTimeout(context.Background(), 2*maxFaultDuration)
+			defer cancel()
+			shards := min(placement.Doubled(node.Shards()), simMaxShards)
+			for again := true; again; {
+				again = node.GrowShards(ctx, shards) != nil && retry.Sleep(ctx, minFaultDuration)
+			}
+		})
+	}
+	p.pause(p.between(0, time.Second))
 }
 
 func (p *simDriver) healOldest() {

@@ -96,6 +96,7 @@ func bugCases() []bugCase {
 		{"response recorded before the writes", actorBug(actorfault.EarlyResponse), "owner crash between writes", 5},
 		{"a receipt apart from the method's writes", actorBug(actorfault.LateReceipt), "crash during payments", 1},
 		{"a call apart from the sender's writes", actorBug(actorfault.LateSend), "crash during payments", 1},
+		{"an owner serves objects that it has split off", clusterBug(clusterfault.CoverageFromTable), "splits under load", 1},
 		{"no election trigger", clusterBug(clusterfault.NoElectionTrigger), "fast failover", 1},
 		{"a stalled node keeps sending heartbeats", clusterBug(clusterfault.IgnoreStall), "owner disk hang", 1},
 		{"log deleted before the state is installed", clusterBug(clusterfault.LogBeforeState), "power loss during snapshot install", 4},

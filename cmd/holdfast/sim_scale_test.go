@@ -28,6 +28,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/clustersim"
 	internalnode "github.com/holdfast-dev/holdfast/internal/node"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/objects"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -51,6 +52,7 @@ type largeCluster struct {
 	*clustersim.Cluster
 
 	t         *testing.T
+	live      int // counters that keepWriting has created
 	elections atomic.Int64
 	steps     atomic.Int64
 	first     atomic.Pointer[[]byte] // the most recent write batch, which fill uses as a template
@@ -145,7 +147,7 @@ func (l *largeCluster) awaitBalanced(nodes int) error {
 			replicas += len(s.Shards)
 			settled = settled || s.LeadsControl && s.Rebalance.Settled && len(s.Nodes) == nodes
 		}
-		if want := l.Shards * min(placement.ReplicationFactor, nodes); !settled || replicas != want {
+		if want := l.ShardCount() * min(placement.ReplicationFactor, nodes); !settled || replicas != want {
 			return fmt.Errorf("%d replicas, want %d; settled: %v", replicas, want, settled)
 		}
 		return l.Owned()
@@ -247,7 +249,7 @@ func (l *largeCluster) checkObjects(count int) error {
 		return nil
 	}
 	found := 0
-	for shard := range placement.ShardID(l.Shards) {
+	for shard := range placement.ShardID(l.ShardCount()) {
 		err := l.Node(l.OwnerOf(shard)).Internals().Store.Objects(uint32(shard), actor.ID{}, func(actor.ID, store.ObjectRecord) bool {
 			found++
 			return true
@@ -256,8 +258,8 @@ func (l *largeCluster) checkObjects(count int) error {
 			return err
 		}
 	}
-	if found != count+1 { // fill creates one extra counter as its template
-		return fmt.Errorf("there are %d objects, want %d", found, count+1)
+	if found != count+1+l.live { // fill creates one extra counter as its template
+		return fmt.Errorf("there are %d objects, want %d", found, count+1+l.live)
 	}
 	for range min(scaleSample, count) {
 		name := strconv.Itoa(l.Random.IntN(count))
@@ -354,6 +356,63 @@ func TestLargeCluster(t *testing.T) {
 		l.measure("they leave again", func() error { return errors.Join(l.leave(nodes, more), l.awaitBalanced(nodes)) })
 		l.measure("all objects are there", func() error { return l.checkObjects(*scaleObjects) })
 	})
+}
+
+// A cluster that began with three nodes grows through the given sizes, and doubles its shards whenever its status
+// advises that. A client writes throughout, and none of its requests fails.
+func TestClusterGrowsOnline(t *testing.T) {
+	if *scaleNodes == "" {
+		t.Skip("slow; run make scale-growth")
+	}
+	clustersim.Bubble(t, func(t *testing.T) {
+		nodes, l := placement.ReplicationFactor, newLargeCluster(t, placement.ShardsFor(placement.ReplicationFactor))
+		defer l.Close()
+		l.measure("3 nodes form a cluster", func() error { return errors.Join(l.form(nodes), l.awaitBalanced(nodes), l.fill(*scaleObjects)) })
+		stop := l.keepWriting()
+		defer stop()
+		for _, size := range sizesOf(t, *scaleNodes) {
+			for placement.TooFewShards(l.ShardCount(), size) {
+				shards := 2 * l.ShardCount()
+				l.measure(fmt.Sprintf("%d nodes get %d shards", nodes, shards), func() error {
+					return errors.Join(l.GrowShards(shards), l.Eventually("splits", scaleLimit, func() error {
+						if l.ShardCount() < shards {
+							return fmt.Errorf("%d shards", l.ShardCount())
+						}
+						return nil
+					}), l.awaitBalanced(nodes))
+				})
+			}
+			l.measure(fmt.Sprintf("%d nodes become %d", nodes, size), func() error { return errors.Join(l.join(nodes, size), l.awaitBalanced(size)) })
+			nodes = size
+		}
+		stop()
+		l.measure("all objects are there", func() error { return l.checkObjects(*scaleObjects) })
+	})
+}
+
+// keepWriting increments some further counters in turn, through the first node, until stop is called.
+func (l *largeCluster) keepWriting() (stop func()) {
+	const counters = 64
+	ctx, cancel := context.WithCancel(l.t.Context())
+	var writing sync.WaitGroup
+	node := l.Node(machineName(0)).Running()
+	writing.Go(func() {
+		for i := 0; retry.Sleep(ctx, 50*time.Millisecond); i++ {
+			request, _ := http.NewRequestWithContext(l.t.Context(), http.MethodPost, "/increment", nil)
+			response, err := node.Object("Counter", fmt.Sprint("live-", i%counters)).Do(l.t.Context(), request)
+			if err != nil {
+				l.t.Errorf("write %d: %v", i, err)
+				return
+			}
+			body, err := io.ReadAll(response.Body)
+			if want := fmt.Sprintf(`{"value":%d}`, i/counters+1); errors.Join(err, response.Body.Close()) != nil || strings.TrimSpace(string(body)) != want {
+				l.t.Errorf("write %d: %s, %v, want %s", i, body, err, want)
+				return
+			}
+			l.live = min(i+1, counters)
+		}
+	})
+	return func() { cancel(); writing.Wait() }
 }
 
 // leave decommissions and stops nodes.

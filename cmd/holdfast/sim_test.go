@@ -23,6 +23,7 @@ import (
 	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/internal/wallets"
 	"github.com/holdfast-dev/holdfast/objects"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // simulation is a cluster that runs in virtual time, together with the checkers that observe it.
@@ -39,6 +40,7 @@ type simulation struct {
 	trace       *simLog
 
 	coverage  *coverage
+	splitting chan string     // receives a node as it passes a stage of a split, if the test is waiting
 	walletIDs record.IDSource // set by startLoad
 
 	roomClass atomic.Pointer[string] // new name of class Room, if renamed
@@ -67,7 +69,7 @@ func newSimulation(t *testing.T, seed uint64, f injectedBugs) *simulation {
 	t.Helper()
 	s := &simulation{
 		t: t, started: time.Now(), history: &opHistory{}, watch: newSingleOwnerChecker(), generations: newHostGenerations(), bugs: f,
-		trace: &simLog{}, coverage: newCoverage(),
+		trace: &simLog{}, coverage: newCoverage(), splitting: make(chan string),
 	}
 	s.Cluster = clustersim.New(t, seed, s.configure)
 	s.Network.Interrupted = func(host string, off bool) {
@@ -97,6 +99,7 @@ func (s *simulation) configure(node string, c *holdfast.Config) {
 	extras.Cluster = func(c *cluster.Config) {
 		s.bugs.breakCluster(c)
 		s.coverage.watch(node, &c.Events)
+		s.watchSplits(node, &c.Events.Events)
 	}
 	extras.Relay = s.bugs.breakRelay
 	extras.Host = func(c *host.Config) {
@@ -106,7 +109,7 @@ func (s *simulation) configure(node string, c *holdfast.Config) {
 }
 
 func (s *simulation) watched(node string, c host.Committer) host.Committer {
-	watched := watchedCommitter{c, s.watch, node, shardOfObject}
+	watched := watchedCommitter{c, s.watch, node, func(object actor.ID) uint32 { return uint32(placement.ShardOf(object, simMaxShards)) }}
 	if s.bugs.commit == nil {
 		return watched
 	}
@@ -168,12 +171,13 @@ func runPlan(t *testing.T, plan simPlan, f injectedBugs, script func(*simDriver)
 		defer s.Close()
 		p := &simDriver{sim: s, plan: plan}
 		err := script(p)
+		p.requests.Wait()
 		if p.load != nil {
 			err = errors.Join(err, s.finish(p.load))
 		}
 		known, rejected, unknown := s.history.counts()
 		t.Logf("fault log:\n%s", p)
-		t.Logf("%d operations succeeded, %d were rejected, %d are unknown", known, rejected, unknown)
+		t.Logf("%d operations succeeded, %d were rejected, %d are unknown; %d shards", known, rejected, unknown, s.ShardCount())
 		if err != nil {
 			err = &runError{fmt.Errorf("plan %s: %w\n%s", plan, err, p), s.trace}
 		}

@@ -26,8 +26,9 @@ commonLabels: {}
 
 # Each value sets a flag of `holdfast serve`. An empty or null value selects the flag's default.
 config:
-  # -- Number of shards: a power of two up to 256, about 4 per planned node. Fixed when the cluster
-  # is created. Derived from `replicas` or `autoscaling.maxReplicas` if empty: 16 for three nodes
+  # -- Number of shards: a power of two up to 1024, about 4 per node. Raising it splits the shards while
+  # the cluster serves, which cannot be undone. Derived from `replicas` or `autoscaling.maxReplicas` if
+  # empty: 16 for three nodes
   shards: null
   # -- How long a node may be down before its replicas are rebuilt elsewhere. Needs more than three
   # nodes

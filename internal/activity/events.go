@@ -13,7 +13,7 @@ const maxEvents = 512
 
 // Kinds of events.
 const (
-	OwnershipAcquired = "ownership_acquired" // Detail is the cause: elected, handed_over or reopened
+	OwnershipAcquired = "ownership_acquired" // Detail is the cause: elected, handed_over, reopened or split
 	OwnershipEnded    = "ownership_ended"    // Detail is the cause
 	RebalanceStep     = "rebalance_step"     // the node, as control leader, completed the step in Detail
 )

@@ -3,6 +3,7 @@ package adminapi
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 
@@ -41,6 +42,42 @@ func (a *API) handleRecoverShard(r *http.Request) (none struct{}, _ error) {
 		return none, noControlLeader(err)
 	}
 	return none, nil
+}
+
+// ShardGrowth is the response to a request to double the shards. Its JSON encoding is stable.
+type ShardGrowth struct {
+	Shards       int `json:"shards"`
+	WantedShards int `json:"wanted_shards"`
+}
+
+func (a *API) handleDoubleShards(r *http.Request) (ShardGrowth, error) {
+	shards := a.Cluster.Shards()
+	to := max(placement.Doubled(shards), a.Cluster.WantedShards())
+	if text := r.URL.Query().Get("to"); text != "" {
+		var err error
+		if to, err = strconv.Atoi(text); err != nil || placement.ValidateShards(to) != nil || to < shards {
+			return ShardGrowth{}, &admin.Error{
+				Status: http.StatusBadRequest, Code: "bad_shards",
+				Message: fmt.Sprintf("to must be a power of two from %d to %d. Shards cannot be merged.", placement.Doubled(shards-1), placement.MaxShards),
+			}
+		}
+	}
+	if to > placement.MaxShards {
+		return ShardGrowth{}, &admin.Error{
+			Status: http.StatusConflict, Code: "shard_limit", Message: fmt.Sprintf("The cluster has %d shards, which is the limit.", shards),
+		}
+	}
+	err := a.Cluster.GrowShards(r.Context(), to)
+	if errors.Is(err, cluster.ErrUnhealthy) {
+		return ShardGrowth{}, &admin.Error{
+			Status: http.StatusConflict, Code: "cluster_unhealthy", Err: err,
+			Message: fmt.Sprintf("Nothing was changed: %v. Try again when 'holdfast status' shows no problem.", err),
+		}
+	}
+	if err != nil {
+		return ShardGrowth{}, noControlLeader(err)
+	}
+	return ShardGrowth{Shards: shards, WantedShards: max(to, a.Cluster.WantedShards())}, nil
 }
 
 func (a *API) handleVerifyShard(r *http.Request) (any, error) {

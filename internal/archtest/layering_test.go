@@ -40,12 +40,12 @@ var rules = []rule{
 
 	// The top-level layers, from the bottom up.
 	{packages: "placement", only: nothing, never: "net os time math/rand log"},
-	{packages: "actor", only: nothing, never: "github.com/hashicorp github.com/gorilla"},
+	{packages: "actor", only: "placement", never: "github.com/hashicorp github.com/gorilla"},
 	{packages: "cluster", except: "cluster/clustertest cluster/clustersim", only: "placement"},
 	{packages: "transport", only: "actor placement", never: "github.com/hashicorp"},
-	{packages: "objects", only: "actor"},
+	{packages: "objects", only: "actor placement"},
 	{packages: ". internal", never: "cmd github.com/spf13"},
-	{packages: "docs", except: "docs/examples/auction", only: "actor"},
+	{packages: "docs", except: "docs/examples/auction", only: "actor placement"},
 
 	// The root and cmd packages must not pull in the built-in classes or the JavaScript engine. A
 	// program that wants those imports them itself.
@@ -65,15 +65,15 @@ var rules = []rule{
 	{packages: "actor$", only: "actor/requestmeta"},
 	{packages: "actor/tracing", only: "actor$ actor/requestmeta"},
 	{packages: "actor/record", only: "actor$ actor/requestmeta"},
-	{packages: "actor/store actor/callorder actor/idempotency actor/internal/outbox", only: "actor$ actor/requestmeta actor/record"},
+	{packages: "actor/store actor/callorder actor/idempotency actor/internal/outbox", only: "actor$ actor/requestmeta actor/record placement"},
 	{packages: "cluster/internal", except: "cluster/internal/control", never: "cluster/group"},
 	{packages: "transport/reload", only: nothing},
-	{packages: "transport/problem transport/admission", only: "actor"},
+	{packages: "transport/problem transport/admission", only: "actor placement"},
 	{packages: "transport/admin transport/link", only: "actor placement transport/problem transport/internal transport/reload"},
-	{packages: "transport/auth", only: "actor transport/problem transport/reload transport/internal/urlpath"},
-	{packages: "transport/gateway transport/relay", only: "actor transport/problem transport/internal transport/link transport/reload"},
+	{packages: "transport/auth", only: "actor placement transport/problem transport/reload transport/internal/urlpath"},
+	{packages: "transport/gateway transport/relay", only: "actor placement transport/problem transport/internal transport/link transport/reload"},
 	{packages: "transport/client", only: "actor$ actor/requestmeta transport/internal/envelope"},
-	{packages: "objects/js", only: "actor"},
+	{packages: "objects/js", only: "actor placement"},
 	{packages: "objects/js/bundle objects/js/outbound objects/js/internal/engine objects/js/internal/webcrypto", only: nothing},
 	{packages: "objects/js/project objects/js/internal/assets", only: "objects/js/bundle"},
 	{packages: "objects/js/internal/web", only: "objects/js/internal"},

@@ -35,7 +35,8 @@ type logBuffer struct {
 type logTail struct {
 	start  archive.Mark // the entry before the first chunk; zero until the replica applies an entry
 	chunks []chunk
-	pinned bool // this node ships the shard
+	pinned bool         // this node ships the shard
+	origin archive.Mark // the parent's entry that created the shard, if this node has applied it
 }
 
 // chunk holds encoded entries. Its data is only appended to, so copies of a chunk stay valid.
@@ -90,6 +91,13 @@ func (b *logBuffer) append(shard int, e group.AppliedEntry, at time.Time) (urgen
 	mark := archive.Mark{Index: e.Index, Time: unixNano(e.Time)}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if e.Child != 0 {
+		child := b.tailLocked(int(e.Child))
+		if child.origin = mark; child.last().Index < mark.Index {
+			b.dropLocked(child, len(child.chunks))
+			child.start = mark
+		}
+	}
 	t := b.tailLocked(shard)
 	if e.Previous == 0 || e.Previous != t.last().Index {
 		b.dropLocked(t, len(t.chunks))

@@ -37,8 +37,8 @@ type scheduler struct {
 
 	// Owned by the job in progress, or else by run.
 	backupRetry, pruneRetry attempts
-	pruneDue                bool               // the log may have files that no backup needs
-	repaired                []archive.Position // by shard: the newest positions before the last backup
+	pruneDue                bool                     // the log may have files that no backup needs
+	repaired                map[int]archive.Position // by shard: the newest positions before the last backup
 
 	fullFailures, pruneFailures atomic.Uint64
 }
@@ -140,10 +140,11 @@ func (s *scheduler) due(catalog *archive.Catalog, point *archive.Point, err erro
 	case s.cfg.RPO <= 0:
 		return ""
 	}
-	for shard, snapshot := range newest.Shards {
+	for shard, generation := range catalog.Generations(newest) {
 		// If no node ships a shard, its position stays the same, and a second backup would not help either.
 		p := catalog.Newest(shard)
-		if p.Generation != snapshot.Generation && (shard >= len(s.repaired) || p != s.repaired[shard]) {
+		last, ok := s.repaired[shard]
+		if p.Generation != generation && (!ok || p.Generation != last.Generation || !p.Time.Equal(last.Time)) {
 			return "gap"
 		}
 	}
@@ -187,8 +188,8 @@ func (s *scheduler) work(ctx context.Context, j job) {
 	}
 	// Backups that repeated gaps make necessary take at most half of the time.
 	s.backupRetry.until = time.Now().Add(min(max(s.backupRetry.pause(s.checkPeriod()), time.Since(began)), s.cfg.Interval))
-	s.repaired = make([]archive.Position, b.Shards)
-	for shard := range s.repaired {
+	s.repaired = make(map[int]archive.Position)
+	for shard := range s.node.Shards() {
 		s.repaired[shard] = j.catalog.Newest(shard)
 	}
 	s.log.Info("backup complete", "id", b.ID, "reason", j.reason, "objects", b.Objects, "bytes", b.Bytes, "took", time.Since(began))

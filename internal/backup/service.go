@@ -149,7 +149,7 @@ func (s *Service) Start() {
 		s.scheduling.Go(func() { s.scheduler.run(s.ctx) })
 	}
 	if s.shipper != nil {
-		s.shipper.node, s.shipper.shards = s.node, make([]shardLog, s.node.Shards())
+		s.shipper.node, s.shipper.depth = s.node, s.store.Depth
 		s.shipping.Go(func() { s.shipper.run(s.ctx) })
 		s.shipping.Go(func() { s.shipper.history.watch(s.ctx, s.node, s.now, s.shipper.notify) })
 	}

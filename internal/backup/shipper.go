@@ -45,6 +45,7 @@ type shipper struct {
 	archive  *archive.Archive
 	buffer   *logBuffer
 	node     *cluster.Node
+	depth    func(shard uint32) (int, bool)
 	now      func() clock.Reading
 	log      *slog.Logger
 	interval time.Duration
@@ -73,6 +74,10 @@ type shardLog struct {
 	generation string    // empty until attach has succeeded in this epoch
 	cursor     archive.Mark
 	serial     uint64 // archive.Position.Serial
+	// depth is that of the epoch, if the epoch is proved afterwards. start and splits are as in archive.Position.
+	depth  int
+	start  archive.Mark
+	splits []archive.Split
 	// ended is set if the node's time has jumped. Times within a generation must be by one clock.
 	ended bool
 
@@ -142,6 +147,7 @@ func (s *shipper) round(ctx context.Context) (err error) {
 		defer func() { <-turn }()
 		return read()
 	}
+	s.shards = append(s.shards, make([]shardLog, s.node.Shards()-len(s.shards))...)
 	errs := make([]error, len(s.shards))
 	var group errgroup.Group
 	group.SetLimit(concurrentShards)
@@ -160,6 +166,7 @@ func (s *shipper) round(ctx context.Context) (err error) {
 		if errs[shard] == nil && l.epoch != 0 {
 			advanced, s.positions[shard] = true, archive.Position{
 				Shard: shard, Generation: l.generation, Index: l.cursor.Index, Time: now, Serial: l.serial, Revision: l.revision,
+				Start: l.start, Depth: l.depth, Splits: l.splits,
 			}
 		} else if errs[shard] != nil && (err == nil || errors.Is(err, errWaiting)) {
 			err = fmt.Errorf("shard %d: %w", shard, errs[shard])
@@ -240,6 +247,7 @@ func (s *shipper) shipShard(ctx context.Context, shard int, now time.Time, recor
 			_, _ = s.shipEntries(ctx, shard)
 		}
 		*l = shardLog{epoch: epoch, since: time.Now()}
+		l.depth, _ = s.depth(uint32(shard))
 		s.buffer.pin(shard, epoch != 0)
 	}
 	if epoch == 0 {
@@ -309,6 +317,11 @@ func (s *shipper) attach(ctx context.Context, shard int, now time.Time, recorded
 	tail := s.buffer.tail(shard)
 	if _, ok := tail.after(end); found && ok {
 		l.generation, l.cursor, l.revision = previous.Generation, end, previous.Revision
+		l.start, l.splits = previous.Start, slices.Clip(previous.Splits)
+		for c := (placement.Coverage{Shard: placement.ShardID(shard), Depth: previous.Depth}); c.Depth < l.depth; c.Depth++ {
+			child := int(c.Child())
+			l.splits = append(l.splits, archive.Split{Child: child, Entry: s.buffer.tail(child).origin, Time: previous.Time})
+		}
 		return nil
 	}
 	if previous.Generation != "" {
@@ -323,6 +336,7 @@ func (s *shipper) attach(ctx context.Context, shard int, now time.Time, recorded
 	if err := s.archive.PutSegment(ctx, s.logOf(shard, generation), tail.start.Index, tail.start, 0, nil); err != nil {
 		return err
 	}
+	l.start, l.splits = tail.start, nil
 	if l.generation, l.cursor, l.ended = generation, tail.start, false; previous.Generation != "" {
 		s.gaps.Add(1)
 		s.log.Warn("continuous backup has a gap, which the next full backup ends", "shard", shard, "since", previous.Time)

@@ -14,7 +14,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast"
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/clustersim"
@@ -93,7 +92,7 @@ func (c testCluster) restoreCounts(from *archive.Archive, at time.Time) (counts 
 	if err != nil {
 		return counts, err
 	}
-	cfg := store.Config{Dir: "state", FS: vfs.NewMem(), ShardOf: func(actor.ID) uint32 { return 0 }}
+	cfg := store.Config{Dir: "state", FS: vfs.NewMem(), InitialShards: 1}
 	if err := from.Restore(c.t.Context(), point, cfg, 1, nil); err != nil {
 		return counts, err
 	}

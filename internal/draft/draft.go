@@ -7,7 +7,7 @@ import (
 
 // Number identifies the formats of this build. Raise it with each incompatible change, and run
 // "make samples". It never changes after the first release.
-const Number = 3
+const Number = 4
 
 // ErrOther means that data has the formats of another development build.
 var ErrOther = errors.New("it was written by a development build with other data formats")

@@ -99,7 +99,7 @@ func (m *Registry) addSnapshots(e *cluster.Events) {
 // stepNames lists the kinds of rebalance step that change a Raft group.
 func stepNames() []string {
 	return labelValues([]placement.StepKind{
-		placement.StepAddNonvoter, placement.StepPromote, placement.StepTransfer, placement.StepDemote, placement.StepRemove,
+		placement.StepAddNonvoter, placement.StepPromote, placement.StepTransfer, placement.StepDemote, placement.StepRemove, placement.StepSplit,
 	})
 }
 

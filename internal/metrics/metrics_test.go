@@ -105,7 +105,7 @@ func TestLabelsOfEvents(t *testing.T) {
 	for code := range 5100 {
 		in("close code", closeCodes(), closeCode(code))
 	}
-	for step := placement.StepAddNonvoter; step <= placement.StepRemove; step++ {
+	for step := placement.StepAddNonvoter; step <= placement.StepSplit; step++ {
 		in("step", stepNames(), step.String())
 	}
 	for _, err := range []error{group.ErrNotOwner, group.ErrOverloaded, group.ErrStorageFull, group.ErrTooLarge} {

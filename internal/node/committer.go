@@ -11,7 +11,7 @@ import (
 
 // shardReplicator is the subset of cluster.Node that raftCommitter uses.
 type shardReplicator interface {
-	Ownership(shard placement.ShardID) (uint64, error)
+	ObjectOwnership(object [32]byte) (uint64, error)
 	Propose(shard placement.ShardID, ownership uint64, batch []byte, done func(error))
 	Confirm(shard placement.ShardID, ownership uint64) error
 	Prove(shard placement.ShardID, ownership uint64, done func(error))
@@ -19,23 +19,23 @@ type shardReplicator interface {
 
 // raftCommitter connects the actor runtime to the Raft group of each object's shard.
 type raftCommitter struct {
-	node   shardReplicator
-	shards int
+	node    shardReplicator
+	shardOf func(object [32]byte) placement.ShardID // changes with splits; see cluster.Node.ObjectOwnership
 }
 
 func (c raftCommitter) Ownership(object actor.ID) (uint64, error) {
-	ownership, err := c.node.Ownership(placement.ShardOf(object, c.shards))
+	ownership, err := c.node.ObjectOwnership(object)
 	return ownership, toActorError(err)
 }
 
 func (c raftCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
-	c.node.Propose(placement.ShardOf(object, c.shards), ownership, batch, func(err error) { done(toActorError(err)) })
+	c.node.Propose(c.shardOf(object), ownership, batch, func(err error) { done(toActorError(err)) })
 }
 
 // Prove confirms ownership. With a valid lease it completes immediately and does not allocate;
 // otherwise it may have to commit a log entry.
 func (c raftCommitter) Prove(object actor.ID, ownership uint64, done func(error)) {
-	shard := placement.ShardOf(object, c.shards)
+	shard := c.shardOf(object)
 	if c.node.Confirm(shard, ownership) == nil {
 		done(nil)
 		return

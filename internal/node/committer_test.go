@@ -50,8 +50,7 @@ type recordingNode struct {
 	err   error
 }
 
-func (n *recordingNode) Ownership(shard placement.ShardID) (uint64, error) {
-	n.shard = shard
+func (n *recordingNode) ObjectOwnership([32]byte) (uint64, error) {
 	return 7, n.err
 }
 
@@ -86,7 +85,7 @@ func TestCommitterWithoutALeaseWaitsForAProof(t *testing.T) {
 	node := &leaselessNode{}
 	var responses []error
 	for range 2 {
-		raftCommitter{node: node, shards: 4}.Prove(actor.ID{}, 7, func(err error) { responses = append(responses, err) })
+		raftCommitter{node: node, shardOf: shardAmong(4)}.Prove(actor.ID{}, 7, func(err error) { responses = append(responses, err) })
 	}
 	if len(responses) != 0 || len(node.asked) != 2 {
 		t.Fatalf("responses %v after %d proofs, want none after 2", responses, len(node.asked))
@@ -99,22 +98,25 @@ func TestCommitterWithoutALeaseWaitsForAProof(t *testing.T) {
 }
 
 func TestCommitterWithALeaseAllocatesNothing(t *testing.T) {
-	c := raftCommitter{node: &recordingNode{}, shards: 4}
+	c := raftCommitter{node: &recordingNode{}, shardOf: shardAmong(4)}
 	done := func(error) {}
 	if n := testing.AllocsPerRun(100, func() { c.Prove(actor.ID{}, 7, done) }); n != 0 {
 		t.Errorf("Prove allocates %v times, want 0", n)
 	}
 }
 
+func shardAmong(shards int) func([32]byte) placement.ShardID {
+	return func(object [32]byte) placement.ShardID { return placement.ShardOf(object, shards) }
+}
+
 func TestCommitterFindsShard(t *testing.T) {
 	const shards = 32
 	node := &recordingNode{err: group.ErrNotOwner}
-	c := raftCommitter{node: node, shards: shards}
+	c := raftCommitter{node: node, shardOf: shardAmong(shards)}
 	for first := range 2 * shards {
 		object := actor.ID{7: byte(first)}
 		want := placement.ShardID(first % shards)
 		calls := map[string]func() error{
-			"Ownership": func() error { _, err := c.Ownership(object); return err },
 			"Commit": func() (err error) {
 				c.Commit(object, 7, nil, func(e error) { err = e })
 				return err

@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cluster/clustersim"
@@ -18,7 +20,7 @@ import (
 // An owner fails while a client reads the dump.
 func TestDumpThroughFailovers(t *testing.T) {
 	if testing.Short() {
-		t.Skip("dumps 20 MB twice")
+		t.Skip("dumps 20 MB three times")
 	}
 	const objects, keys = 40, 5
 	large := actor.Class{New: func(_ context.Context, s actor.State) (http.Handler, error) {
@@ -33,7 +35,13 @@ func TestDumpThroughFailovers(t *testing.T) {
 		for i := range objects {
 			c.add("a", fmt.Sprint(i))
 		}
-		for _, fail := range []func(){func() { c.Partition("b") }, func() { c.Heal(); c.Node("b").Kill() }} {
+		split := func() {
+			if err := errors.Join(c.GrowShards(16), c.Eventually("splits", time.Minute, func() error { return c.Settled("a", "b", "c") })); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Second)
+		}
+		for _, fail := range []func(){split, func() { c.Partition("b") }, func() { c.Heal(); c.Node("b").Kill() }} {
 			response, err := c.Client().Post(c.Node("a").AdminURL()+admin.Prefix+"/objects/dump?class=Tally", "", http.NoBody)
 			if err != nil {
 				t.Fatal(err)
@@ -57,6 +65,33 @@ func TestDumpThroughFailovers(t *testing.T) {
 				if got := count[fmt.Sprint(i)]; got != 1+keys {
 					t.Errorf("object %d has %d lines, want %d", i, got, 1+keys)
 				}
+			}
+		}
+	})
+}
+
+// Every listing during splits has every object once.
+func TestListDuringSplits(t *testing.T) {
+	const objects = 40
+	class := actor.Class{New: func(_ context.Context, s actor.State) (http.Handler, error) {
+		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { actor.Put(r.Context(), s.Storage(), "k", 1) }), nil
+	}}
+	clustersim.Run(t, 4, map[string]actor.Class{"Tally": class}, func(t *testing.T, sim *clustersim.Cluster) {
+		c, client := tallyCluster{sim, t}, sim.Client()
+		for i := range objects {
+			c.add("a", fmt.Sprint(i))
+		}
+		if err := c.GrowShards(16); err != nil {
+			t.Fatal(err)
+		}
+		for deadline := time.Now().Add(time.Minute); c.ShardCount() < 16 && time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+			response, err := client.Get(c.Node(c.Up()[c.Random.IntN(4)]).AdminURL() + admin.Prefix + "/objects?class=Tally")
+			if err != nil {
+				t.Fatal(err)
+			}
+			var list inspect.ObjectList
+			if err := errors.Join(json.NewDecoder(response.Body).Decode(&list), response.Body.Close()); err != nil || len(list.Objects) != objects {
+				t.Fatalf("with %d shards: %s, %d objects, %v", c.ShardCount(), response.Status, len(list.Objects), err)
 			}
 		}
 	})

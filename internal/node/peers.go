@@ -168,7 +168,7 @@ func (c *PeerConfig) gossipKeys() (*cluster.GossipKeys, error) {
 
 // clusterMembers adapts cluster.Node to the membership view of package peers.
 func clusterMembers(node *cluster.Node) peers.MembershipView {
-	return peers.MembershipView{Node: node.Name(), Shards: node.Shards(), Others: func() []peers.NodeIncarnation {
+	return peers.MembershipView{Node: node.Name(), Shards: node.Shards, Others: func() []peers.NodeIncarnation {
 		var all []peers.NodeIncarnation
 		for _, m := range node.Peers() {
 			all = append(all, peers.NodeIncarnation{Node: string(m.Node), Directory: m.Directory.String(), Start: m.Start})

@@ -23,31 +23,29 @@ func newOwnerResolver(n *cluster.Node) ownerResolver {
 
 // Owner implements link.OwnerResolver.
 func (r ownerResolver) Owner(object actor.ID) (link.ShardOwner, bool, <-chan struct{}) {
-	owner := r.owners.Of(placement.ShardOf(object, r.node.Shards()))
+	owner := r.owners.OfObject(object)
 	return link.ShardOwner{Node: owner.Node, Local: owner.Local}, owner.Node != "", owner.Changed
 }
 
 // Replicas implements link.OwnerResolver.
 func (r ownerResolver) Replicas(object actor.ID) []string {
-	return r.owners.Holders(placement.ShardOf(object, r.node.Shards()))
+	return r.owners.Holders(r.owners.ShardOf(object))
 }
 
 // AskOwner implements link.OwnerAsker.
 func (r ownerResolver) AskOwner(ctx context.Context, object actor.ID) {
-	r.node.AskOwner(ctx, placement.ShardOf(object, r.node.Shards()))
+	r.node.AskOwner(ctx, r.owners.ShardOf(object))
 }
 
 // Hint implements link.OwnerHintExchanger.
 func (r ownerResolver) Hint(object actor.ID) (link.OwnerHint, bool) {
-	hint, ok := r.owners.Hint(placement.ShardOf(object, r.node.Shards()))
-	return link.OwnerHint{Node: string(hint.Node), Ownership: hint.Ownership}, ok
+	hint, ok := r.owners.Hint(r.owners.ShardOf(object))
+	return link.OwnerHint{Shard: uint32(hint.Shard), Node: string(hint.Node), Ownership: hint.Ownership}, ok
 }
 
 // Learn implements link.OwnerHintExchanger.
-func (r ownerResolver) Learn(object actor.ID, hint link.OwnerHint) (link.ShardOwner, bool) {
-	r.owners.Learn(cluster.OwnerHint{
-		Shard: placement.ShardOf(object, r.node.Shards()), Node: placement.NodeID(hint.Node), Ownership: hint.Ownership,
-	})
+func (r ownerResolver) Learn(_ actor.ID, hint link.OwnerHint) (link.ShardOwner, bool) {
+	r.owners.Learn(cluster.OwnerHint{Shard: placement.ShardID(hint.Shard), Node: placement.NodeID(hint.Node), Ownership: hint.Ownership})
 	if hint.Node == r.node.Name() {
 		return link.ShardOwner{Node: hint.Node, Local: true}, true
 	}

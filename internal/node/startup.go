@@ -140,6 +140,8 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	events.OwnershipChanged = func(shard placement.ShardID, ownership uint64) {
 		n.host.Shards().SetOwnership(uint32(shard), ownership)
 	}
+	// A deposed owner of the parent may still have activations of the new shard's objects.
+	events.ShardAdded = func(shard placement.ShardID) { n.host.Shards().SetOwnership(uint32(shard), 0) }
 	events.DrainShard = func(ctx context.Context, shard placement.ShardID) { n.host.Shards().Leave(ctx, uint32(shard)) }
 	events.HandoverDone = func(shard placement.ShardID) { n.host.Shards().Stay(uint32(shard)) }
 	events.BeforeHandover = func(shard placement.ShardID) { n.host.Shards().ClearCrashMarks(uint32(shard)) }
@@ -161,9 +163,6 @@ func (n *nodeBuilder) openCluster(ctx context.Context) (err error) {
 	}
 	if n.peers != nil {
 		n.peers.dialer = link.NewDialer(n.peers.link, peerDirectory{n.cluster})
-	}
-	if wanted, shards := cfg.Cluster.Bootstrap.Shards, n.cluster.Shards(); wanted != 0 && shards != wanted {
-		n.log.Warn("ignoring the configured shard count: it was fixed when the cluster was created", "wanted", wanted, "shards", shards)
 	}
 	return nil
 }
@@ -209,14 +208,14 @@ func (n *nodeBuilder) openTracer() {
 func (n *nodeBuilder) openStore() (err error) {
 	cfg := n.cfg
 	n.store, err = store.Open(store.Config{
-		Dir:      n.cluster.StateDir(),
-		FS:       cfg.Extras.FS,
-		Files:    cfg.resources.stateFiles,
-		ShardOf:  n.shardOf,
-		AlarmSet: func(shard uint32, due int64) { n.host.Shards().AlarmSet(shard, due) },
-		JobSet:   func(shard uint32, kind record.JobKind, due int64) { n.host.Shards().JobSet(shard, kind, due) },
-		Log:      n.log,
-		Fatal:    func(message string) { cfg.fatal(errors.New(message)) },
+		Dir:           n.cluster.StateDir(),
+		FS:            cfg.Extras.FS,
+		Files:         cfg.resources.stateFiles,
+		InitialShards: n.cluster.InitialShards(),
+		AlarmSet:      func(shard uint32, due int64) { n.host.Shards().AlarmSet(shard, due) },
+		JobSet:        func(shard uint32, kind record.JobKind, due int64) { n.host.Shards().JobSet(shard, kind, due) },
+		Log:           n.log,
+		Fatal:         func(message string) { cfg.fatal(errors.New(message)) },
 	})
 	return err
 }
@@ -227,7 +226,7 @@ func (n *nodeBuilder) openHost() (err error) {
 		c.Network = remoteRouter{n.Node}
 	}
 	c.Secret, c.Start, c.ShardOf = n.cluster.IDSecret(), n.cluster.StartID(), n.shardOf
-	c.Store, c.Committer = n.store, raftCommitter{node: n.cluster, shards: n.cluster.Shards()}
+	c.Store, c.Committer = n.store, raftCommitter{node: n.cluster, shardOf: n.cluster.Owners().ShardOf}
 	c.Clock, c.Budget, c.OnUnhealthy = n.clock, n.budget, n.health.SelfDrain
 	c.Log, c.Events, c.Tracer = n.log, n.metrics.ActorEvents(), n.tracer
 	n.activity.ObserveObjects(&c.Events)
@@ -322,7 +321,7 @@ func (n *nodeBuilder) openChecks(rpc *peers.AdminRPC) func() []string {
 }
 
 func (n *nodeBuilder) shardOf(id actor.ID) uint32 {
-	return uint32(placement.ShardOf(id, n.cluster.Shards()))
+	return uint32(n.cluster.Owners().ShardOf(id))
 }
 
 const documentation = "https://github.com/holdfast-dev/holdfast#readme"

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -186,7 +185,7 @@ func (s *Service) OldestCalls(r *http.Request) (CallList, error) {
 	ctx, stop := s.cfg.Context(r.Context())
 	defer stop()
 	list := CallList{Time: time.Now().UTC()}
-	calls, err := askOwners(ctx, s, callsPath, s.oldestLocal, s.allShards(), url.Values{"state": {state}, "limit": {strconv.Itoa(limit)}})
+	calls, err := askShards(ctx, s, callsPath, s.oldestLocal, url.Values{"state": {state}, "limit": {strconv.Itoa(limit)}})
 	if err != nil {
 		return CallList{}, errorResponse(http.StatusServiceUnavailable, "unavailable", "The list would be incomplete: %v. Try again.", err)
 	}
@@ -200,15 +199,14 @@ func oldest(calls []Call, limit int) []Call {
 }
 
 func (s *Service) oldestLocal(ctx context.Context, parameters url.Values) (calls []Call, _ error) {
-	objects, err := objectsOf(parameters)
-	limit, limitErr := strconv.Atoi(parameters.Get("limit"))
-	if err = errors.Join(err, limitErr); err != nil {
+	limit, err := strconv.Atoi(parameters.Get("limit"))
+	if err != nil {
 		return nil, err
 	}
 	limit = min(max(limit, 1), MaxOldestCalls)
-	err = s.cfg.Host.ReadCommitted(ctx, objects, func() error {
-		for _, object := range objects {
-			found, err := s.cfg.Host.Calls().Oldest(uint32(s.shardOf(object)), callStates()[parameters.Get("state")], limit)
+	err = s.readShards(ctx, parameters, func(shards []uint32) error {
+		for _, shard := range shards {
+			found, err := s.cfg.Host.Calls().Oldest(shard, callStates()[parameters.Get("state")], limit)
 			if err != nil {
 				return err
 			}

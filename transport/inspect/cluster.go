@@ -64,7 +64,7 @@ func (s *Service) nodeOf(owner link.ShardOwner) string {
 }
 
 func (s *Service) shardOf(object actor.ID) int {
-	return int(placement.ShardOf(object, s.cfg.Members.Shards))
+	return int(placement.ShardOf(object, s.cfg.Members.Shards()))
 }
 
 // inShard returns an ID in a shard, for the interfaces that identify a shard by one of its objects.
@@ -73,13 +73,44 @@ func inShard(shard uint32) (object actor.ID) {
 	return object
 }
 
-// allShards returns an ID in each shard.
-func (s *Service) allShards() []actor.ID {
-	shards := make([]actor.ID, s.cfg.Members.Shards)
-	for i := range shards {
-		shards[i] = inShard(uint32(i))
+// coverageOf returns the coverage of an object's shard. Within Host.ReadCommitted, it is that of the epoch.
+func (s *Service) coverageOf(object actor.ID) placement.Coverage {
+	shards := s.cfg.Members.Shards()
+	return placement.CoverageOf(placement.ShardOf(object, shards), shards)
+}
+
+// askShards is askOwners for a query about every shard, which must call readShards.
+func askShards[T any](ctx context.Context, s *Service, path string, query peerQuery[[]T], parameters url.Values) ([]T, error) {
+	return askOwners(ctx, s, path, query, parameters, func() []actor.ID {
+		shards := make([]actor.ID, s.cfg.Members.Shards())
+		for i := range shards {
+			shards[i] = inShard(uint32(i))
+		}
+		parameters.Set("shards", strconv.Itoa(len(shards)))
+		return shards
+	})
+}
+
+var errSplit = errors.New("a shard has just been split")
+
+// readShards calls read for the shards that askShards has sent a query about. It fails if one of them covers other
+// objects than the asking node assumes, which would miss them or count them twice.
+func (s *Service) readShards(ctx context.Context, parameters url.Values, read func(shards []uint32) error) error {
+	objects, err := objectsOf(parameters)
+	count, countErr := strconv.Atoi(parameters.Get("shards"))
+	if err != nil || countErr != nil || count < placement.MinShards || count > placement.MaxShards {
+		return errors.New("invalid shards")
 	}
-	return shards
+	return s.cfg.Host.ReadCommitted(ctx, objects, func() error {
+		shards := make([]uint32, len(objects))
+		for i, object := range objects {
+			c := s.coverageOf(object)
+			if shards[i] = uint32(c.Shard); c != placement.CoverageOf(placement.ShardOf(object, count), count) {
+				return errSplit
+			}
+		}
+		return read(shards)
+	})
 }
 
 // Missing reports whether an object's owner confirms that the object does not exist. It returns

@@ -6,20 +6,20 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"regexp"
-	"strconv"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/internal/field"
 	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -69,11 +69,11 @@ func (s *Service) Dump(class string) admin.StreamingResult {
 		query.Set("class", ids.IDName())
 		w.Header().Set("Content-Type", "application/jsonl")
 		for {
-			shard, _, err := s.dumpPosition(query)
+			cursor, err := parseDumpCursor(query.Get("cursor"))
 			if err != nil {
 				return err
 			}
-			page, err := s.fetchPage(r.Context(), shard, query)
+			page, err := s.fetchPage(r.Context(), int(cursor[0].Shard), query)
 			if err != nil {
 				return err
 			}
@@ -86,17 +86,50 @@ func (s *Service) Dump(class string) admin.StreamingResult {
 	})
 }
 
-// dumpPosition decodes the cursor of a dump.
-func (s *Service) dumpPosition(query url.Values) (shard int, after string, err error) {
-	cursor, err := base64.RawURLEncoding.DecodeString(query.Get("cursor"))
-	number, after, _ := strings.Cut(string(cursor), "/")
-	if err == nil {
-		shard, err = strconv.Atoi(cmp.Or(number, "0"))
+// dumpCursor lists the objects that remain to be dumped, as disjoint parts. It starts with one part for all
+// objects. A part is divided until it matches a shard, so a split during the dump neither skips nor repeats an object.
+type dumpCursor []dumpPart
+
+type dumpPart struct {
+	placement.Coverage
+
+	after string // the sort key up to which its objects have been dumped
+}
+
+func parseDumpCursor(text string) (cursor dumpCursor, _ error) {
+	if text == "" {
+		return dumpCursor{{}}, nil
 	}
-	if err != nil || shard < 0 || shard >= s.cfg.Members.Shards {
-		return 0, "", errorResponse(http.StatusBadRequest, "bad_cursor", "The cursor must be the value of 'next' in a line of the dump.")
+	data, err := base64.RawURLEncoding.DecodeString(text)
+	r := field.NewReader(data)
+	for r.Len() > 0 && !r.Failed() && len(cursor) <= placement.MaxDepth {
+		shard := placement.ShardID(min(r.Uvarint(), placement.MaxShards))
+		part := dumpPart{placement.Coverage{Shard: shard, Depth: int(r.Byte())}, r.Text(field.NoLimit)}
+		if cursor = append(cursor, part); !part.Valid() {
+			r.Fail()
+		}
 	}
-	return shard, after, nil
+	if err != nil || !r.Done() || len(cursor) == 0 {
+		return nil, errorResponse(http.StatusBadRequest, "bad_cursor", "The cursor must be the value of 'next' in a line of the dump.")
+	}
+	return cursor, nil
+}
+
+func (c dumpCursor) encode() string {
+	var data []byte
+	for _, part := range c {
+		data = field.AppendText(append(binary.AppendUvarint(data, uint64(part.Shard)), byte(part.Depth)), part.after)
+	}
+	return base64.RawURLEncoding.EncodeToString(data)
+}
+
+// narrow divides the first part until it has the given depth.
+func (c dumpCursor) narrow(depth int) dumpCursor {
+	for c[0].Depth < depth {
+		parent, child := c[0].Split()
+		c = slices.Replace(c, 0, 1, dumpPart{parent, c[0].after}, dumpPart{child, c[0].after})
+	}
+	return c
 }
 
 // copyPage copies a page to w, and returns the cursor in its last line.
@@ -215,23 +248,25 @@ const dumpFailed = "dump_failed"
 
 // writePage writes the page that follows the cursor. This node must own its shard.
 func (s *Service) writePage(ctx context.Context, w io.Writer, query url.Values) error {
-	shard, after, err := s.dumpPosition(query)
+	cursor, err := parseDumpCursor(query.Get("cursor"))
 	if err != nil {
 		return err
 	}
 	var objects []store.ListedObject
-	err = s.cfg.Host.ReadCommitted(ctx, s.allShards()[shard:shard+1], func() (err error) {
-		page := store.ObjectQuery{Class: query.Get("class"), After: after, Limit: dumpPageObjects}
-		objects, err = s.cfg.Store.ListObjects([]uint32{uint32(shard)}, page)
+	member := inShard(uint32(cursor[0].Shard))
+	err = s.cfg.Host.ReadCommitted(ctx, []actor.ID{member}, func() (err error) {
+		c := s.coverageOf(member)
+		if cursor = cursor.narrow(c.Depth); cursor[0].Coverage != c {
+			return errSplit
+		}
+		page := store.ObjectQuery{Class: query.Get("class"), After: cursor[0].after, Limit: dumpPageObjects}
+		objects, err = s.cfg.Store.ListObjects([]uint32{uint32(c.Shard)}, page)
 		return err
 	})
 	if err != nil {
 		return unavailable(err)
 	}
-	out, next := &pageWriter{Writer: bufio.NewWriterSize(w, exportBufferBytes)}, ""
-	if shard+1 < s.cfg.Members.Shards {
-		next = fmt.Sprint(shard+1, "/")
-	}
+	out, next := &pageWriter{Writer: bufio.NewWriterSize(w, exportBufferBytes)}, cursor[1:]
 	for i, o := range objects {
 		target := record.Target{Class: query.Get("class"), Name: o.Name, ID: o.ID}
 		err := s.withView(ctx, target, func(v view) error { return s.writeObject(ctx, out, v, query.Get("include-private") == "true") })
@@ -239,11 +274,11 @@ func (s *Service) writePage(ctx context.Context, w io.Writer, query url.Values) 
 			return err
 		}
 		if out.bytes >= dumpPageBytes || i+1 == dumpPageObjects {
-			next = fmt.Sprint(shard, "/", o.SortKey())
+			cursor[0].after, next = o.SortKey(), cursor
 			break
 		}
 	}
-	return cmp.Or(out.line(DumpLine{Type: LineCursor, Next: encodeCursor(next)}), out.Flush())
+	return cmp.Or(out.line(DumpLine{Type: LineCursor, Next: next.encode()}), out.Flush())
 }
 
 // pageWriter writes lines and counts their bytes.

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/internal/retry"
+	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
@@ -111,7 +112,7 @@ type listedName struct {
 // names runs a query on the name indexes of all shards.
 func (s *Service) names(ctx context.Context, q store.ObjectQuery) (all []store.ListedObject, _ error) {
 	parameters := url.Values{"class": {q.Class}, "prefix": {q.Prefix}, "after": {q.After}, "limit": {strconv.Itoa(q.Limit)}}
-	names, err := askOwners(ctx, s, namesPath, s.namesLocal, s.allShards(), parameters)
+	names, err := askShards(ctx, s, namesPath, s.namesLocal, parameters)
 	for _, n := range names {
 		o := store.ListedObject{Name: n.Name}
 		copy(o.ID[:], n.ID)
@@ -122,22 +123,14 @@ func (s *Service) names(ctx context.Context, q store.ObjectQuery) (all []store.L
 }
 
 func (s *Service) namesLocal(ctx context.Context, parameters url.Values) (names []listedName, _ error) {
-	objects, err := objectsOf(parameters)
-	if err != nil {
-		return nil, err
-	}
 	limit, err := strconv.Atoi(parameters.Get("limit"))
 	if err != nil {
 		return nil, err
 	}
-	shards := make([]uint32, len(objects))
-	for i, object := range objects {
-		shards[i] = uint32(s.shardOf(object))
-	}
 	query := store.ObjectQuery{
 		Class: parameters.Get("class"), Prefix: parameters.Get("prefix"), After: parameters.Get("after"), Limit: min(limit, MaxPageSize+1),
 	}
-	err = s.cfg.Host.ReadCommitted(ctx, objects, func() error {
+	err = s.readShards(ctx, parameters, func(shards []uint32) error {
 		found, err := s.cfg.Store.ListObjects(shards, query)
 		for i := range found {
 			names = append(names, listedName{found[i].Name, found[i].ID[:]})
@@ -153,7 +146,7 @@ func (s *Service) withData(ctx context.Context, objects []store.ListedObject) ([
 	for i := range objects {
 		ids[i] = objects[i].ID
 	}
-	empty, err := askOwners(ctx, s, dataPath, s.dataLocal, ids, url.Values{})
+	empty, err := askOwners(ctx, s, dataPath, s.dataLocal, url.Values{}, func() []actor.ID { return ids })
 	if err != nil {
 		return nil, err
 	}
@@ -168,11 +161,15 @@ func (s *Service) dataLocal(ctx context.Context, parameters url.Values) (empty [
 	if err != nil {
 		return nil, err
 	}
-	shards := make(map[int]actor.ID) // one proof of ownership for each shard is enough
+	count := s.cfg.Members.Shards()
+	shards := make(map[placement.ShardID]actor.ID) // one proof of ownership for each shard is enough
 	for _, object := range objects {
-		shards[s.shardOf(object)] = object
+		shards[placement.ShardOf(object, count)] = object
 	}
 	err = s.cfg.Host.ReadCommitted(ctx, slices.Collect(maps.Values(shards)), func() error {
+		if s.cfg.Members.Shards() != count {
+			return errSplit
+		}
 		found, err := s.cfg.Store.HaveData(objects)
 		for i := range found {
 			if !found[i] {
@@ -184,13 +181,13 @@ func (s *Service) dataLocal(ctx context.Context, parameters url.Values) (empty [
 	return empty, err
 }
 
-// askOwners runs a query on the owners of the given objects, and joins the results. Each owner gets
-// its objects from objectsOf. If one fails, askOwners starts over, for up to link.OwnerWait.
-func askOwners[T any](ctx context.Context, s *Service, path string, query peerQuery[[]T], objects []actor.ID, parameters url.Values,
+// askOwners runs a query on the owners of some objects, and joins the results. Each owner gets its objects
+// from objectsOf. If one fails, askOwners calls objects again and starts over, for up to link.OwnerWait.
+func askOwners[T any](ctx context.Context, s *Service, path string, query peerQuery[[]T], parameters url.Values, objects func() []actor.ID,
 ) ([]T, error) {
 	attempt := func() (all []T, err error) {
 		owned := make(map[string][]byte)
-		for _, object := range objects {
+		for _, object := range objects() {
 			owner, ok, _ := s.cfg.Owners.Owner(object)
 			if !ok {
 				return nil, fmt.Errorf("shard %d has no owner", s.shardOf(object))

@@ -233,7 +233,7 @@ func (s *Service) limit(slots chan struct{}, operation admin.StreamingResult) ad
 // withUpload calls use with the body of r, once all of it has arrived. An import stops its object,
 // and the length of that pause must not depend on the client.
 func (s *Service) withUpload(r *http.Request, object actor.ID, use func(content io.Reader) error) error {
-	file, err := s.cfg.Spool(placement.ShardOf(object, s.cfg.Members.Shards), r.Body, r.ContentLength)
+	file, err := s.cfg.Spool(placement.ShardOf(object, s.cfg.Members.Shards()), r.Body, r.ContentLength)
 	if err != nil {
 		return fmt.Errorf("receive the file: %w", err)
 	}
@@ -273,7 +273,7 @@ type IntegrityCheckResult struct {
 func (s *Service) Check() admin.StreamingResult {
 	return s.limit(s.heavy, func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", "application/jsonl")
-		for shard := range uint32(s.cfg.Members.Shards) {
+		for shard := uint32(0); int(shard) < s.cfg.Members.Shards(); shard++ {
 			if err := s.checkShard(r.Context(), shard, json.NewEncoder(w)); err != nil {
 				return err
 			}

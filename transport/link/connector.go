@@ -187,6 +187,8 @@ func (l *Connector) serveConn(entry *connlimit.PreAuthConn) {
 		err = connlimit.ErrEvicted
 	case errors.Is(err, net.ErrClosed):
 		return // the link is closing
+	case errors.Is(err, io.EOF):
+		return // the peer has given up its dial, as it does when the request is canceled
 	}
 	l.rejections.Record(connlimit.RemoteAddr(entry.Conn), "error", err)
 }

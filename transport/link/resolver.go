@@ -23,6 +23,7 @@ type ShardOwner struct {
 
 // OwnerHint is a peer's information about the owner of a shard.
 type OwnerHint struct {
+	Shard     uint32 // the peer may know of more or fewer splits than this node
 	Node      string
 	Ownership uint64 // ownership epoch; a hint with a higher epoch is newer
 }

@@ -41,8 +41,8 @@ type ClassHost interface {
 
 // MembershipView provides the membership information that a ClassDirectory needs.
 type MembershipView struct {
-	Node   string // this node
-	Shards int
+	Node   string                   // this node
+	Shards func() int               // grows with splits
 	Others func() []NodeIncarnation // running peers
 	Absent func() []string          // members that are down
 }

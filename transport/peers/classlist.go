@@ -45,11 +45,12 @@ type classCount struct {
 	Classes []record.ClassInfo `json:"classes"`
 	Objects map[string]int     `json:"objects"` // counts by IDName, for the shards that the node owns
 	Shards  int                `json:"shards"`
+	Known   int                `json:"known"` // the node's number of shards in the cluster, after counting
 }
 
 func (c *ClassDirectory) count(ctx context.Context) (classCount, error) {
 	objects, shards, err := c.host.CountObjects(ctx)
-	return classCount{Classes: c.host.List(), Objects: objects, Shards: shards}, err
+	return classCount{Classes: c.host.List(), Objects: objects, Shards: shards, Known: c.cluster.Shards()}, err
 }
 
 // List collects the classes and object counts of all nodes.
@@ -61,7 +62,7 @@ func (c *ClassDirectory) List(ctx context.Context) (ClassList, error) {
 		return ClassList{}, err
 	}
 	counts := map[string]classCount{c.cluster.Node: own}
-	list := ClassList{Classes: []ClassStatus{}, Unreachable: []string{}, Uncounted: c.cluster.Shards}
+	list := ClassList{Classes: []ClassStatus{}, Unreachable: []string{}}
 	for _, r := range fanOut(c.others(), func(m NodeIncarnation) (result classCount, err error) {
 		err = c.rpc.call(ctx, m.Node, http.MethodGet, countPath, nil, &result)
 		return result, err
@@ -90,7 +91,9 @@ func (l *ClassList) merge(counts map[string]classCount) {
 	views := make(map[key]*ClassStatus)
 	objects := make(map[string]int)
 	served := make(map[string]bool) // by IDName
+	known, counted := 0, 0
 	for node, result := range counts {
+		known = max(known, result.Known)
 		for _, info := range result.Classes {
 			served[info.IDName] = true
 			k := key{info.Name, info.IDName}
@@ -103,9 +106,9 @@ func (l *ClassList) merge(counts map[string]classCount) {
 		for idName, n := range result.Objects {
 			objects[idName] += n
 		}
-		l.Uncounted -= result.Shards
+		counted += result.Shards
 	}
-	l.Uncounted = max(l.Uncounted, 0) // a moving shard may be counted twice
+	l.Uncounted = max(known-counted, 0) // a moving shard may be counted twice
 	for idName := range objects {
 		if !served[idName] {
 			views[key{idName, idName}] = &ClassStatus{Name: idName, IDName: idName, Nodes: []string{}}

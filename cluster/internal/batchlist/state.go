@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/internal/field"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // State is a group.StateMachine that stores each shard's batches in the order applied. As in the
@@ -58,6 +59,47 @@ func stateKey(shard uint32, kind byte, n uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(key, kind), n)
 }
 
+// Create implements group.StateMachine.
+func (s *State) Create(shard uint32, depth int) error {
+	return s.db.Set(stateKey(shard, 'd', 0), []byte{byte(depth)}, pebble.Sync)
+}
+
+// Depth implements group.StateMachine.
+func (s *State) Depth(shard uint32) (int, bool) {
+	value, closer, err := s.db.Get(stateKey(shard, 'd', 0))
+	if err != nil {
+		return 0, false
+	}
+	defer closer.Close()
+	return int(value[0]), true
+}
+
+// Split implements group.StateMachine. Batches belong to no object, so both halves get all of them.
+func (s *State) Split(shard uint32, index uint64, header []byte, childIndex uint64) error {
+	batches, err := s.List(shard)
+	depth, _ := s.Depth(shard)
+	child, count := shard|1<<depth, uint64(len(batches))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.fail != nil {
+		return s.fail
+	}
+	s.counts[child] = count
+	b := s.db.NewBatch()
+	defer b.Close()
+	for i, batch := range batches {
+		err = errors.Join(err, b.Set(stateKey(child, 'v', uint64(i)), []byte(batch), nil))
+	}
+	return errors.Join(err,
+		b.Set(stateKey(shard, 'd', 0), []byte{byte(depth + 1)}, nil), b.Set(stateKey(shard, 'p', 0), encodePosition(index, count, header), nil),
+		b.Set(stateKey(child, 'd', 0), []byte{byte(depth + 1)}, nil), b.Set(stateKey(child, 'p', 0), encodePosition(childIndex, count, nil), nil),
+		b.Commit(pebble.NoSync))
+}
+
+func encodePosition(index, count uint64, header []byte) []byte {
+	return append(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, index), count), header...)
+}
+
 // Position implements group.StateMachine.
 func (s *State) Position(shard uint32) (uint64, []byte, error) {
 	value, closer, err := s.db.Get(stateKey(shard, 'p', 0))
@@ -95,9 +137,7 @@ func (s *State) Apply(shard uint32, batches [][]byte, index uint64, header []byt
 		}
 		count++
 	}
-	position := binary.BigEndian.AppendUint64(nil, index)
-	position = append(binary.BigEndian.AppendUint64(position, count), header...)
-	if err := b.Set(stateKey(shard, 'p', 0), position, nil); err != nil {
+	if err := b.Set(stateKey(shard, 'p', 0), encodePosition(index, count, header), nil); err != nil {
 		return err
 	}
 	s.counts[shard] = count
@@ -189,12 +229,16 @@ func (p *stateSnapshot) Close() error { return p.at.Close() }
 
 // Restore implements group.StateMachine.
 func (s *State) Restore(shard uint32, content io.Reader) error {
-	from, to := shardBounds(shard)
-	if err := s.db.DeleteRange(from, to, pebble.NoSync); err != nil {
-		return err
-	}
 	data, err := io.ReadAll(content)
 	if err != nil {
+		return err
+	}
+	first := field.NewReader(data)
+	depth, _ := s.Depth(shard)
+	if key, value := first.Bytes(field.NoLimit), first.Bytes(field.NoLimit); bytes.Equal(key, stateKey(shard, 'd', 0)) && int(value[0]) < depth {
+		return placement.ErrCoverage
+	}
+	if err := s.db.DeleteRange(stateKey(shard, 'p', 0), stateKey(shard, 'w', 0), pebble.NoSync); err != nil {
 		return err
 	}
 	var position []byte

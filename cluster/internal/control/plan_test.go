@@ -121,7 +121,7 @@ func TestDiffReplicas(t *testing.T) {
 	if drops, waiting, err := k.diffReplicas(shard, r, add, stays); err != nil || !slices.Equal(drops, []uint64{2}) || waiting != 3 {
 		t.Errorf("diffReplicas = %v, %d, %v, want 2 dropped and 3 waiting", drops, waiting, err)
 	}
-	k.lost[1] = true
+	k.lost[table.ReplicaKey{Number: 1}] = true
 	drops, waiting, err := k.diffReplicas(shard, r, placement.Step{}, stays)
 	if err != nil || !slices.Equal(drops, []uint64{1, 2, 3}) || waiting != 0 {
 		t.Errorf("diffReplicas with a lost replica and no step = %v, %d, %v, want all dropped", drops, waiting, err)

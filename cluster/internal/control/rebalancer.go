@@ -45,6 +45,7 @@ type RebalancerConfig struct {
 	Node        string        // name of the local node
 	GracePeriod time.Duration // how long a node must be down before it is replaced
 	IgnoreLoad  bool          // choose preferred owners by their number of shards alone
+	Standalone  bool          // there can be no other nodes, so rounds run only while shards are being split
 	// Stepped is called with the result of each shard step.
 	Stepped func(shard placement.ShardID, step placement.StepKind, err error)
 	Log     *slog.Logger
@@ -105,6 +106,14 @@ func (rb *Rebalancer) Progress() RebalanceProgress {
 
 func (rb *Rebalancer) run(ctx context.Context) {
 	for ctx.Err() == nil {
+		if rb.idle() {
+			rb.progress.Store(&RebalanceProgress{})
+			select {
+			case <-rb.wake:
+			case <-ctx.Done():
+			}
+			continue
+		}
 		if rb.group.raft.State() != raft.Leader {
 			rb.progress.Store(&RebalanceProgress{})
 			select {
@@ -123,12 +132,14 @@ func (rb *Rebalancer) run(ctx context.Context) {
 	}
 }
 
+func (rb *Rebalancer) idle() bool { return rb.cfg.Standalone && !rb.group.Table().Growing() }
+
 // lead runs rounds as long as this node is the leader of term.
 func (rb *Rebalancer) lead(ctx context.Context, term uint64) {
 	rb.state = newLeaderState(term)
 	rb.state.load = newLoadBalancer(len(rb.group.Table().Shards), time.Now())
 	rb.progressLog = newProgressLogger(rb.log)
-	for ctx.Err() == nil && rb.isLeader() {
+	for ctx.Err() == nil && rb.isLeader() && !rb.idle() {
 		progress, err := rb.reconcile(ctx)
 		if ctx.Err() == nil {
 			rb.progressLog.logError(err, time.Now())
@@ -197,8 +208,12 @@ func (rb *Rebalancer) reconcile(ctx context.Context) (RebalanceProgress, error) 
 	if err := rb.raiseFeatureLevel(); err != nil {
 		return RebalanceProgress{}, err
 	}
+	recorded, err := rb.recordSplit()
+	if err != nil {
+		return RebalanceProgress{}, err
+	}
 	progress, err := rb.stepShards(ctx)
-	progress.Settled = progress.Settled && kind == placement.StepNone && err == nil
+	progress.Settled = progress.Settled && kind == placement.StepNone && err == nil && !recorded
 	err = errors.Join(err, rb.balanceLoad(&progress))
 	return progress, err
 }
@@ -214,11 +229,18 @@ func (rb *Rebalancer) updateNodeStates() error {
 	return nil
 }
 
-// updatePlacement recomputes the wanted placement if the members have changed.
+// updatePlacement recomputes the wanted placement if the members have changed, or the last of a series of splits
+// is done. Doing so after each split would only delay the next one.
 func (rb *Rebalancer) updatePlacement() error {
 	t := rb.group.Table()
 	members := t.Members()
-	over := fmt.Sprint(members)
+	over := placementInputs{members: fmt.Sprint(members), shards: len(t.Shards)}
+	if t.Growing() {
+		over.shards = rb.state.placed.shards
+	}
+	if len(rb.state.load.work) != len(t.Shards) {
+		rb.state.load = newLoadBalancer(len(t.Shards), time.Now())
+	}
 	if len(members) == 0 || over == rb.state.placed {
 		return nil
 	}
@@ -230,8 +252,8 @@ func (rb *Rebalancer) updatePlacement() error {
 		}
 	}
 	rb.state.placed = over
-	if gateways := placement.Gateways(members, rb.group.Table().Wanted()); len(gateways) > 0 {
-		rb.log.Warn("more nodes than shards: some nodes only forward requests", "nodes", fmt.Sprint(gateways))
+	if gateways := placement.Gateways(members, rb.group.Table().Wanted()); len(gateways) > 0 && !t.Growing() {
+		rb.log.Warn("more nodes than shards: some nodes only forward requests; see 'holdfast shards double'", "nodes", fmt.Sprint(gateways))
 	}
 	if len(members) == 2 {
 		rb.log.Warn("two-node cluster is not fault tolerant: each shard has one voter and is unavailable while that node is down")
@@ -282,7 +304,7 @@ func (rb *Rebalancer) collectReports(ctx context.Context) {
 // stepControl makes at most one change to the control group's configuration.
 func (rb *Rebalancer) stepControl(ctx context.Context) (placement.StepKind, error) {
 	r := rb.group.raft
-	replicas := r.Replicas(rb.group.me.ServerID(), rb.group.port.Follower)
+	replicas := r.Replicas(rb.group.me.ServerID(), func(id raft.ServerID) (bool, uint64) { return rb.group.port.Follower(id) })
 	index, committed := rb.group.configuration()
 	if !committed {
 		return placement.StepWait, nil
@@ -356,6 +378,7 @@ func (rb *Rebalancer) stepShards(ctx context.Context) (RebalanceProgress, error)
 			reported = append(reported, reportedShard{ShardReport: o, group: g, wanted: wanted[id], step: &steps[i]})
 		}
 	}
+	planSplit(t, steps)
 	copied := rb.state.copies.schedule(reported, rb.state.alive, time.Now())
 	for _, s := range reported {
 		number, err := rb.prepareStep(t, s.Report, s.step)
@@ -454,6 +477,9 @@ func (rb *Rebalancer) executeStep(ctx context.Context, shard placement.ShardID, 
 	c := group.MembershipChange{
 		Shard: shard, Kind: step.Kind, Replica: raft.ServerID(step.Replica),
 		Ownership: o.Report.Ownership, Configuration: o.Report.Configuration, Round: rb.state.round,
+	}
+	if step.Kind == placement.StepSplit {
+		c.Child = t.NextChild()
 	}
 	if step.Kind == placement.StepAddNonvoter {
 		id, err := table.Replica{Node: string(step.Node), DirectoryID: t.Nodes[string(step.Node)].DirectoryID, Number: number}.ID()

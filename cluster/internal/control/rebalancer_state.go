@@ -19,9 +19,14 @@ type rebalancerTermState struct {
 	alive     map[string]bool      // by node: whether gossip saw it alive in this round
 	downSince map[string]time.Time
 	fresh     map[uint64]bool // numbers of new replicas that no owner has reported yet
-	placed    string          // the members for which the placement was last computed
+	placed    placementInputs // for which the placement was last computed
 	load      *loadBalancer
 	copies    copyScheduler
+}
+
+type placementInputs struct {
+	members string
+	shards  int
 }
 
 func newLeaderState(term uint64) rebalancerTermState {
@@ -53,10 +58,10 @@ type NodeReport struct {
 	// Owned has a report for each replica on the node that either owns its shard or knows no
 	// leader.
 	Owned []group.MembershipReport
-	// Lost lists the numbers of replicas that lost data. Stopped lists replicas whose state machine
+	// Lost lists the replicas that lost data. Stopped lists replicas whose state machine
 	// failed. Stopped replicas must not be promoted or made leader until an operator repairs them.
-	Lost    []uint64
-	Stopped []uint64
+	Lost    []table.ReplicaKey
+	Stopped []table.ReplicaKey
 	// Draining means that the node must not receive leadership.
 	Draining     bool
 	FeatureLevel int // highest level that the node supports
@@ -80,8 +85,8 @@ func (o ShardReport) Newer(than ShardReport) bool {
 
 type roundReports struct {
 	owned    map[placement.ShardID]ShardReport
-	lost     map[uint64]bool // by replica number
-	stopped  map[uint64]bool // by replica number
+	lost     map[table.ReplicaKey]bool
+	stopped  map[table.ReplicaKey]bool
 	eligible map[string]bool // nodes that responded and are not draining
 	levels   map[string]int  // supported feature level by node
 	loads    map[string]Load // by node
@@ -89,7 +94,7 @@ type roundReports struct {
 
 func newRoundReports() roundReports {
 	return roundReports{
-		owned: make(map[placement.ShardID]ShardReport), lost: make(map[uint64]bool), stopped: make(map[uint64]bool),
+		owned: make(map[placement.ShardID]ShardReport), lost: make(map[table.ReplicaKey]bool), stopped: make(map[table.ReplicaKey]bool),
 		eligible: make(map[string]bool), levels: make(map[string]int), loads: make(map[string]Load),
 	}
 }
@@ -104,11 +109,11 @@ func (r *roundReports) add(node string, nodeReport NodeReport) {
 	r.eligible[node] = !nodeReport.Draining
 	r.levels[node] = nodeReport.FeatureLevel
 	r.loads[node] = nodeReport.Load
-	for _, number := range nodeReport.Lost {
-		r.lost[number] = true
+	for _, key := range nodeReport.Lost {
+		r.lost[key] = true
 	}
-	for _, number := range nodeReport.Stopped {
-		r.stopped[number] = true
+	for _, key := range nodeReport.Stopped {
+		r.stopped[key] = true
 	}
 }
 
@@ -122,10 +127,11 @@ func (r *roundReports) placementGroup(t *table.Table, report group.MembershipRep
 		if err != nil {
 			continue
 		}
+		key := table.ReplicaKey{Shard: report.Shard, Number: id.Number}
 		g.Replicas = append(g.Replicas, placement.Replica{
 			ID: placement.ReplicaID(have.ID), Node: placement.NodeID(id.Node), Voter: have.Voter,
-			Healthy: have.Healthy, CaughtUp: have.CaughtUp && r.eligible[id.Node] && !r.stopped[id.Number],
-			DiskLost: r.lost[id.Number] || t.ReplicaLost(report.Shard, id),
+			Healthy: have.Healthy, CaughtUp: have.CaughtUp && r.eligible[id.Node] && !r.stopped[key],
+			DiskLost: r.lost[key] || t.ReplicaLost(report.Shard, id),
 		})
 	}
 	return g
@@ -144,7 +150,7 @@ func (s *rebalancerTermState) diffReplicas(shard table.Shard, r group.Membership
 		}
 		present := slices.ContainsFunc(r.Replicas, func(have raftlib.ReplicaReport) bool { return have.ID == id.ServerID() })
 		switch {
-		case present && s.lost[replica.Number] && step.Kind != placement.StepLost:
+		case present && s.lost[table.ReplicaKey{Shard: r.Shard, Number: replica.Number}] && step.Kind != placement.StepLost:
 			drops = append(drops, replica.Number) // lets the same node host a replacement replica
 		case present:
 		case s.fresh[replica.Number] && step.Kind == placement.StepAddNonvoter && string(step.Node) == replica.Node && !gone(replica):

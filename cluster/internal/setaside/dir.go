@@ -44,11 +44,17 @@ type Info struct {
 	Time    time.Time         `json:"time"`
 	Reason  string            `json:"reason"`
 	Shard   placement.ShardID `json:"shard"`
+	Depth   int               `json:"depth"` // of the replica's coverage
 	Replica uint64            `json:"replica"`
 	// Applied is the index of the last entry that the state contains, and LastIndex that of the
 	// last entry of the log.
 	Applied   uint64 `json:"applied"`
 	LastIndex uint64 `json:"last_index"`
+}
+
+// Coverage returns the objects that the copy covers.
+func (i Info) Coverage() placement.Coverage {
+	return placement.Coverage{Shard: i.Shard, Depth: i.Depth}
 }
 
 // Dir is a directory of copies. It is created when the first copy is written.
@@ -175,7 +181,7 @@ func (d *Dir) Describe(name string) (info Info, t *table.Table, err error) {
 		if err == nil {
 			t, err = table.Decode(data)
 		}
-		if err == nil && int64(info.Shard) >= int64(len(t.Shards)) {
+		if err == nil && !info.Coverage().Valid() {
 			err = codec.ErrCorrupt
 		}
 		return err

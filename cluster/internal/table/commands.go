@@ -27,6 +27,8 @@ type Command struct {
 	Raise    *RaiseFeatureLevel `json:"raise,omitempty"`
 	Write    *WriteMetadata     `json:"write,omitempty"`
 	Recover  *RecoverShard      `json:"recover,omitempty"`
+	Grow     *GrowShards        `json:"grow,omitempty"`
+	Split    *RecordSplit       `json:"split,omitempty"`
 }
 
 const commandHeaderBytes = 5
@@ -75,6 +77,10 @@ func (t *Table) Apply(data []byte) (reason string, err error) {
 		return c.Write.apply(t), nil
 	case c.Recover != nil:
 		return c.Recover.apply(t), nil
+	case c.Grow != nil:
+		return c.Grow.apply(t), nil
+	case c.Split != nil:
+		return c.Split.apply(t), nil
 	default:
 		return c.Drop.apply(t), nil
 	}
@@ -131,7 +137,7 @@ func (c *FormCluster) apply(t *Table) (reason string) {
 	t.Nodes = map[string]Node{c.Node: {DirectoryID: c.DirectoryID, Control: control, Zone: c.Zone}}
 	t.NextReplica = control + 1
 	t.Metadata.Revision = c.MetadataRevision
-	t.Shards = make([]Shard, c.Shards)
+	t.Shards, t.InitialShards, t.WantedShards = make([]Shard, c.Shards), c.Shards, c.Shards
 	for i := range t.Shards {
 		t.Shards[i] = Shard{
 			Version: 1, Wanted: []string{c.Node}, Founder: t.NextReplica,

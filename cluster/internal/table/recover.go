@@ -18,10 +18,12 @@ type RecoverShard struct {
 	// Source is the number of the replica on Node whose data the founder takes over. If it is 0, the
 	// shard starts empty.
 	Source uint64 `json:"source"`
+	// Shards is the highest number of shards that a surviving node knows of. The table grows to it first.
+	Shards int `json:"shards,omitempty"`
 }
 
 func (c *RecoverShard) apply(t *Table) (reason string) {
-	if int64(c.Shard) >= int64(len(t.Shards)) {
+	if int64(c.Shard) >= int64(len(t.Shards)) || c.Shards > placement.MaxShards {
 		return fmt.Sprintf("there is no shard %d", c.Shard)
 	}
 	shard := t.Shards[c.Shard]
@@ -37,6 +39,13 @@ func (c *RecoverShard) apply(t *Table) (reason string) {
 		return fmt.Sprintf("unknown node %q", c.Node)
 	case c.Source != 0 && c.Source != source.Number:
 		return fmt.Sprintf("node %q does not have replica %d of shard %d", c.Node, c.Source, c.Shard)
+	}
+	*t = *t.WithShards(c.Shards)
+	// The shard may have been split already. The child needs the list of replicas that is about to be replaced,
+	// and its own recovery. Further splits wait for the operator.
+	if t.Growing() && placement.Parent(t.NextChild()) == c.Shard {
+		*t = *t.WithShards(len(t.Shards) + 1)
+		t.WantedShards = len(t.Shards)
 	}
 	shard.Recoveries++
 	shard.Source, shard.Founder = c.Source, t.NextReplica
@@ -76,6 +85,7 @@ func (t *Table) Recovered(epoch replica.Epoch, survivors []string, shards []plac
 		}
 		next.setShard(placement.ShardID(i), shard)
 	}
+	next.WantedShards = len(next.Shards) // further splits wait for the operator
 	for _, id := range shards {
 		source, _ := t.Shards[id].ReplicaOn(survivors[0], first.DirectoryID)
 		c := RecoverShard{Shard: id, Recoveries: t.Shards[id].Recoveries, Node: survivors[0], Source: source.Number}

@@ -43,9 +43,13 @@ type Table struct {
 	HeartbeatMS int64 `json:"heartbeat_ms"`
 	// Nodes by name.
 	Nodes map[string]Node `json:"nodes"`
-	// Shards is indexed by shard ID. Its length never changes.
-	Shards []Shard `json:"shards"`
-	// NextReplica is the next unused replica number. Numbers are unique across all groups.
+	// Shards is indexed by shard ID. It starts with InitialShards, and grows by one with each split until it has
+	// WantedShards.
+	Shards        []Shard `json:"shards"`
+	InitialShards int     `json:"initial_shards"`
+	WantedShards  int     `json:"wanted_shards"`
+	// NextReplica is the next unused replica number. A number is assigned once, but a shard that is split off
+	// inherits the numbers of its parent's replicas.
 	NextReplica uint64 `json:"next_replica"`
 	// Index is the index of the last applied entry of the control group's log.
 	Index uint64 `json:"index"`
@@ -95,8 +99,10 @@ type Shard struct {
 	// Replicas lists the replicas that exist or are being created. A node deletes the data of any
 	// replica that is not listed.
 	Replicas []Replica `json:"replicas"`
-	// Founder is the number of the only replica that may bootstrap the Raft group.
+	// Founder is the number of the only replica that may bootstrap the Raft group, or 0.
 	Founder uint64 `json:"founder"`
+	// Inherited is above the numbers of all replicas that the shard got from its parent, and of no others.
+	Inherited uint64 `json:"inherited,omitempty"`
 	// Recoveries counts how often the shard has been restarted with a new founder. Source is the
 	// replica whose data the latest founder took over, or 0.
 	Recoveries uint64 `json:"recoveries,omitempty"`
@@ -147,8 +153,10 @@ func Decode(data []byte) (*Table, error) {
 	if t.Version != tableVersion {
 		return nil, fmt.Errorf("cluster: decode table of version %d: %w", t.Version, codec.ErrUnknownVersion)
 	}
-	if err := placement.ValidateShards(len(t.Shards)); err != nil {
-		return nil, fmt.Errorf("cluster: decode table: %w: %w", codec.ErrCorrupt, err)
+	if placement.ValidateShards(t.InitialShards) != nil || len(t.Shards) < t.InitialShards || t.WantedShards < len(t.Shards) ||
+		t.WantedShards > placement.MaxShards {
+		return nil, fmt.Errorf("cluster: decode table with %d shards, from %d to %d: %w", len(t.Shards), t.InitialShards, t.WantedShards,
+			codec.ErrCorrupt)
 	}
 	if len(t.IDSecret) != IDSecretBytes || !ValidHeartbeat(t.HeartbeatMS) {
 		return nil, fmt.Errorf("cluster: decode table: ID secret of %d bytes, heartbeat of %d ms: %w", len(t.IDSecret),

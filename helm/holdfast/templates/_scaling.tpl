@@ -24,7 +24,7 @@
 {{/* The default shard count of a cluster that may grow to maxReplicas. Mirrors placement.ShardsFor. */}}
 {{- define "holdfast.autoscalingShards" -}}
 {{- $shards := 16 -}}
-{{- range until 4 -}}
+{{- range until 6 -}}
 {{- if lt $shards (mul 4 (max $.Values.replicas $.Values.autoscaling.maxReplicas)) }}{{ $shards = mul $shards 2 }}{{ end -}}
 {{- end -}}
 {{- $shards -}}

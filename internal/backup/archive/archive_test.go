@@ -55,7 +55,7 @@ func write(value []byte) [][]byte {
 }
 
 func openStore(files vfs.FS) *store.Store {
-	return must(store.Open(store.Config{Dir: "state", FS: files, ShardOf: func(actor.ID) uint32 { return 0 }}))
+	return must(store.Open(store.Config{Dir: "state", FS: files, InitialShards: 1}))
 }
 
 // newOneShard returns a source whose state is at index 10.

@@ -25,22 +25,44 @@ type Manifest struct {
 	// complete when this one started.
 	Sequence uint64 `json:"sequence"`
 	// Started is not after the true start, and Finished not before the true end, as far as the cluster knew.
-	Started   time.Time       `json:"started"`
-	Finished  time.Time       `json:"finished"`
-	Took      time.Duration   `json:"took"`
-	Scheduled bool            `json:"scheduled"` // only scheduled backups expire and are continued by the log
-	Seed      File            `json:"seed"`
-	Revision  uint64          `json:"revision"` // of the seed's metadata
-	Shards    []ShardSnapshot `json:"shards"`
+	Started   time.Time     `json:"started"`
+	Finished  time.Time     `json:"finished"`
+	Took      time.Duration `json:"took"`
+	Scheduled bool          `json:"scheduled"` // only scheduled backups expire and are continued by the log
+	Seed      File          `json:"seed"`
+	Revision  uint64        `json:"revision"` // of the seed's metadata
+	// Shards is sorted by shard, and covers each object once. Shards that were split during the backup may be missing.
+	Shards []ShardSnapshot `json:"shards"`
 }
 
 // ShardSnapshot describes the snapshot stream of one shard in a full backup.
 type ShardSnapshot struct {
+	Shard      int    `json:"shard"`
+	Depth      int    `json:"depth"`
 	Index      uint64 `json:"index"`
 	Generation string `json:"generation,omitempty"` // of the log that continues from Index
 	Objects    int64  `json:"objects"`
 	Bytes      int64  `json:"bytes"` // as stored
 	Parts      []File `json:"parts"`
+}
+
+func (s ShardSnapshot) coverage() placement.Coverage {
+	return placement.Coverage{Shard: placement.ShardID(s.Shard), Depth: s.Depth}
+}
+
+// coversAll reports whether the snapshots have each object once.
+func (m *Manifest) coversAll() bool {
+	covered := 0
+	for i, s := range m.Shards {
+		overlaps := func(other ShardSnapshot) bool {
+			return other.Shard >= s.Shard || other.coverage().Overlaps(s.coverage())
+		}
+		if s.Shard < 0 || s.Shard >= placement.MaxShards || !s.coverage().Valid() || slices.ContainsFunc(m.Shards[:i], overlaps) {
+			return false
+		}
+		covered += placement.MaxShards >> s.Depth
+	}
+	return covered == placement.MaxShards
 }
 
 const manifestName = "manifest.json"
@@ -106,7 +128,7 @@ func (a *Archive) backups(ctx context.Context, cluster string, known *Catalog) (
 		}
 		b, m, name := Backup{ID: id, Cluster: cluster, Started: started}, new(Manifest), backupDir(cluster, id)+manifestName
 		err := a.getDocument(ctx, name, m)
-		if err == nil && (m.ID != id || m.Cluster != cluster || placement.ValidateShards(len(m.Shards)) != nil) {
+		if err == nil && (m.ID != id || m.Cluster != cluster || !m.coversAll()) {
 			err = a.damaged(name, fmt.Errorf("%w: it describes another backup", errDocument))
 		}
 		switch {
@@ -133,11 +155,12 @@ type Catalog struct {
 	Gaps    []Gap    `json:"gaps"`
 
 	positions map[string]Position // the newest of each generation
+	origins   map[origin]string   // generations by their start
 	byNode    NodePositions       // meaningful only if all backups are of one cluster
 }
 
 func newCatalog() *Catalog {
-	return &Catalog{Backups: []Backup{}, Gaps: []Gap{}, positions: make(map[string]Position)}
+	return &Catalog{Backups: []Backup{}, Gaps: []Gap{}, positions: make(map[string]Position), origins: make(map[origin]string)}
 }
 
 // manifest returns the manifest of a complete backup, or nil. c may be nil.
@@ -224,6 +247,10 @@ func (c *Catalog) add(ctx context.Context, a *Archive, cluster string, known *Ca
 		if p.newer(c.positions[p.Generation]) {
 			c.positions[p.Generation] = p
 		}
+		// A deposed owner may have begun another generation at the same entry.
+		if key := (origin{p.Shard, p.Start}); p.Start != (Mark{}) && !c.positions[c.origins[key]].newer(p) {
+			c.origins[key] = p.Generation
+		}
 	}
 	for _, positions := range byNode {
 		for _, p := range positions {
@@ -243,21 +270,11 @@ func (c *Catalog) add(ctx context.Context, a *Archive, cluster string, known *Ca
 	return nil
 }
 
-// shardsFor returns the numbers of all shards, or only that of an object's shard.
-func (m *Manifest) shardsFor(object *actor.ID) (shards []int) {
-	for shard := range m.Shards {
-		if object == nil || int(placement.ShardOf(*object, len(m.Shards))) == shard {
-			shards = append(shards, shard)
-		}
-	}
-	return shards
-}
-
 // shipped returns the time up to which the logs that follow a backup are complete, for all shards or for one object.
 func (c *Catalog) shipped(m *Manifest, object *actor.ID) (until time.Time) {
-	for i, shard := range m.shardsFor(object) {
-		if t := c.positions[m.Shards[shard].Generation].Time; i == 0 || t.Before(until) {
-			until = t
+	for i, b := range c.branches(m, object) {
+		if i == 0 || b.complete.Before(until) {
+			until = b.complete
 		}
 	}
 	return until
@@ -265,8 +282,10 @@ func (c *Catalog) shipped(m *Manifest, object *actor.ID) (until time.Time) {
 
 // until is Backup.Until for all shards or for one object.
 func (c *Catalog) until(m *Manifest, object *actor.ID) time.Time {
-	if m == nil || c.shipped(m, object).Before(m.Finished) {
-		return time.Time{}
+	if m != nil {
+		if shipped := c.shipped(m, object); !shipped.Before(m.Finished) {
+			return shipped
+		}
 	}
-	return c.shipped(m, object)
+	return time.Time{}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -81,15 +82,15 @@ func (a *Archive) Create(ctx context.Context, from Source, scheduled bool, progr
 	began := time.Now()
 	// The metadata is read before the shards, because it refers to bundles that objects store.
 	info, err := from.Cluster(ctx)
-	if err == nil {
-		err = placement.ValidateShards(info.Shards)
+	if err == nil && (info.Shards < placement.MinShards || info.Shards > placement.MaxShards) {
+		err = fmt.Errorf("the cluster reports %d shards", info.Shards)
 	}
 	if err != nil {
 		return Backup{}, err
 	}
 	m := &Manifest{
 		ID: NewID(info.Earliest), Cluster: info.ID, Family: familyOf(info.Seed), Sequence: 1, Started: info.Earliest.UTC(), Scheduled: scheduled,
-		Revision: info.Seed.Metadata.Revision, Shards: make([]ShardSnapshot, info.Shards),
+		Revision: info.Seed.Metadata.Revision,
 	}
 	earlier, err := a.backups(ctx, m.Cluster, nil)
 	if err != nil {
@@ -102,7 +103,7 @@ func (a *Archive) Create(ctx context.Context, from Source, scheduled bool, progr
 		archive: a, from: from, manifest: m, dir: backupDir(m.Cluster, m.ID),
 		uploads: make(chan struct{}, concurrency), meter: progressMeter{report: progress, now: Progress{Shards: info.Shards}},
 	}
-	if err := c.run(ctx, info.Seed); err != nil {
+	if err := c.run(ctx, info); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		defer cancel()
 		_ = a.deleteBackup(ctx, c.dir) // what remains is listed as unfinished
@@ -117,41 +118,69 @@ func (a *Archive) Create(ctx context.Context, from Source, scheduled bool, progr
 type creation struct {
 	archive  *Archive
 	from     Source
-	manifest *Manifest // each element of Shards is written by one goroutine
+	manifest *Manifest
 	dir      string
 	uploads  chan struct{} // semaphore for the parts that are being compressed and stored
 	buffers  sync.Pool     // of *[FileBytes]byte
 	meter    progressMeter
 }
 
-func (c *creation) run(ctx context.Context, seed cluster.Seed) error {
-	encoded, err := json.Marshal(seed)
+func (c *creation) run(ctx context.Context, info ClusterInfo) error {
+	encoded, err := json.Marshal(info.Seed)
 	if err != nil {
 		return err
 	}
 	if c.manifest.Seed, _, err = c.archive.putNamed(ctx, c.dir+seedPrefix, encoded); err != nil {
 		return err
 	}
-	shards, shardCtx := errgroup.WithContext(ctx)
-	shards.SetLimit(concurrency)
-	for shard := range c.manifest.Shards {
-		shards.Go(func() error { return c.copyShard(shardCtx, shard) })
+	wanted := make([]placement.Coverage, info.Shards)
+	for shard := range wanted {
+		wanted[shard] = placement.CoverageOf(placement.ShardID(shard), info.Shards)
 	}
-	if err := shards.Wait(); err != nil {
-		return err
+	for len(wanted) > 0 {
+		if wanted, err = c.copyShards(ctx, wanted); err != nil {
+			return err
+		}
 	}
+	slices.SortFunc(c.manifest.Shards, func(a, b ShardSnapshot) int { return a.Shard - b.Shard })
 	// Prune starts with the seed if it takes this backup for an abandoned one.
 	_, err = c.archive.store.Get(ctx, c.manifest.Seed.Name)
 	return err
 }
 
+// copyShards stores the given shards. It returns the children that have taken over some of their objects.
+func (c *creation) copyShards(ctx context.Context, wanted []placement.Coverage) (children []placement.Coverage, _ error) {
+	copied := make([]ShardSnapshot, len(wanted))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(concurrency)
+	for i, shard := range wanted {
+		group.Go(func() error { return c.copyShard(ctx, shard, &copied[i]) })
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	for i, shard := range wanted {
+		for shard.Depth < copied[i].Depth {
+			var child placement.Coverage
+			shard, child = shard.Split()
+			children = append(children, child)
+		}
+	}
+	c.manifest.Shards = append(c.manifest.Shards, copied...)
+	c.meter.now.Shards += len(children)
+	return children, nil
+}
+
 // copyShard stores one snapshot of a shard. After a failure it starts over with a new snapshot.
-func (c *creation) copyShard(ctx context.Context, shard int) error {
+func (c *creation) copyShard(ctx context.Context, wanted placement.Coverage, copied *ShardSnapshot) error {
 	var deadline time.Time
-	for ctx.Err() == nil {
+	for shard := int(wanted.Shard); ctx.Err() == nil; {
 		snapshot, err := c.attempt(ctx, shard)
+		if err == nil && snapshot.Depth < wanted.Depth {
+			err = errors.New("the snapshot is from before a split")
+		}
 		if err == nil {
-			c.manifest.Shards[shard] = snapshot
+			*copied = snapshot
 			c.meter.add(1, 0)
 			return nil
 		}
@@ -190,7 +219,7 @@ func (c *creation) attempt(ctx context.Context, shard int) (snapshot ShardSnapsh
 	if uploadErr := w.group.Wait(); uploadErr != nil {
 		err = uploadErr
 	}
-	snapshot = ShardSnapshot{Index: summary.Index, Generation: generation, Objects: summary.Objects}
+	snapshot = ShardSnapshot{Shard: shard, Depth: summary.Depth, Index: summary.Index, Generation: generation, Objects: summary.Objects}
 	for _, part := range w.parts {
 		snapshot.Parts, snapshot.Bytes = append(snapshot.Parts, part.file), snapshot.Bytes+int64(part.size)
 	}

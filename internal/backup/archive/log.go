@@ -28,8 +28,8 @@ const segmentVersion = 1
 // Mark identifies a log entry. The time tells apart entries that have the same index in different
 // histories of a shard, which arise when a cluster is recovered or its disks are rolled back.
 type Mark struct {
-	Index uint64
-	Time  int64 // Unix nanoseconds by the leader's clock; 0 for the entry that bootstraps a shard
+	Index uint64 `json:"index"`
+	Time  int64  `json:"time"` // Unix nanoseconds by the leader's clock
 }
 
 // AppendEntry encodes a log entry for PutSegment. at is Entry.At.
@@ -166,6 +166,21 @@ type Position struct {
 	Serial uint64 `json:"serial"`
 	// Revision is the metadata revision of the generation's last seed. Only SeedShard has one.
 	Revision uint64 `json:"revision,omitempty"`
+
+	// Start is the entry after which the generation begins.
+	Start Mark `json:"start"`
+	// Depth is that of the shard's coverage, to which Time applies. Splits lists the generation's splits.
+	Depth  int     `json:"depth"`
+	Splits []Split `json:"splits,omitempty"`
+}
+
+// Split records that a generation has given half of its objects to a child. The child's generation that
+// starts at Entry continues them.
+type Split struct {
+	Child int  `json:"child"`
+	Entry Mark `json:"entry"` // zero if unknown
+	// Time is that of the generation's last position before the split.
+	Time time.Time `json:"time"`
 }
 
 func (p Position) newer(other Position) bool {

@@ -34,7 +34,8 @@ type Point struct {
 	Consistent bool `json:"consistent"`
 
 	selection Selection
-	positions map[string]Position // nil if the log is not replayed
+	revision  uint64   // of the last seed in the log
+	logs      []branch // nil if the log is not replayed
 }
 
 // Describe says which writes p includes, as in "restored with ...".
@@ -51,7 +52,7 @@ func (p *Point) Describe() string {
 
 // Warning says what a restore of p cannot promise, or returns "".
 func (p *Point) Warning() string {
-	if p.Consistent || len(p.Backup.manifest.Shards) == 1 {
+	if p.Consistent || max(len(p.Backup.manifest.Shards), len(p.logs)) == 1 {
 		return ""
 	}
 	return "the shards are restored as of different moments, so a durable call between two objects can be lost or take effect twice; " +
@@ -127,21 +128,23 @@ func prefixed(prefix, value string) string {
 
 // point returns what b can restore for a selection, or nil.
 func (c *Catalog) point(b Backup, s Selection, now time.Time) *Point {
-	p := &Point{Backup: b, Complete: b.Started, selection: s, positions: c.positions}
-	switch {
-	case b.manifest == nil:
+	if b.manifest == nil {
 		return nil
+	}
+	p := &Point{Backup: b, Complete: b.Started, selection: s, logs: c.branches(b.manifest, s.Object)}
+	p.revision = c.positions[b.manifest.Shards[SeedShard].Generation].Revision
+	switch {
 	case !s.At.IsZero():
 		if p.Complete = s.At; s.At.Before(b.Finished) || s.At.After(c.until(b.manifest, s.Object)) {
 			return nil
 		}
 	case s.Backup != "":
-		p.positions = nil
+		p.logs = nil
 	default:
 		c.extend(p)
 	}
 	p.Misdated = p.Misdated || p.Complete.Sub(now) > MaxSkew
-	p.Consistent = !s.At.IsZero() || p.positions != nil && s.Object == nil && !p.Misdated && len(p.Lagging) == 0 &&
+	p.Consistent = !s.At.IsZero() || p.logs != nil && s.Object == nil && !p.Misdated && len(p.Lagging) == 0 &&
 		!p.Complete.Before(b.Finished) && !p.Complete.After(c.until(b.manifest, nil))
 	return p
 }
@@ -153,19 +156,19 @@ func (c *Catalog) extend(p *Point) {
 		p.Complete = shipped
 	}
 	var newest time.Time
-	for _, shard := range m.shardsFor(object) {
-		last := c.Newest(shard).Time
+	for _, b := range p.logs {
+		last := c.Newest(int(b.Shard)).Time
 		if last.After(newest) {
 			newest = last
 		}
-		p.Misdated = p.Misdated || c.positions[m.Shards[shard].Generation].Time.Sub(last) > MaxSkew && !last.IsZero()
+		p.Misdated = p.Misdated || b.position.Time.Sub(last) > MaxSkew && !last.IsZero()
 	}
 	if newest.Sub(p.Complete) <= time.Minute {
 		return
 	}
-	for _, shard := range m.shardsFor(object) {
-		if newest.Sub(c.positions[m.Shards[shard].Generation].Time) > time.Minute {
-			p.Lagging = append(p.Lagging, shard)
+	for _, b := range p.logs {
+		if newest.Sub(b.complete) > time.Minute {
+			p.Lagging = append(p.Lagging, int(b.Shard))
 		}
 	}
 }

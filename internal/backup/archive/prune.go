@@ -51,40 +51,57 @@ func (a *Archive) Prune(ctx context.Context, cluster string, shards int, ids []s
 	if err := c.add(ctx, a, cluster, nil); err != nil {
 		return err
 	}
+	bases := c.bases()
 	for shard := range shards {
 		generations, err := a.directories(ctx, generationsDir(cluster, shard))
 		if err != nil {
 			return err
 		}
 		for _, generation := range generations {
-			if err := a.pruneGeneration(ctx, c, Log{cluster, shard, generation}); err != nil {
+			// A shard's log may precede the position that tells how it continues its parent's.
+			if bases[generation].Manifest == nil && c.splitOffSinceBackup(shard) {
+				continue
+			}
+			if err := a.pruneGeneration(ctx, c, Log{cluster, shard, generation}, bases[generation]); err != nil {
 				return err
 			}
 		}
 	}
-	return a.pruneRecords(ctx, c, cluster)
+	return a.pruneRecords(ctx, c, cluster, bases)
 }
 
-// oldestOn returns the first scheduled backup that a generation continues, or nil.
-func (c *Catalog) oldestOn(shard int, generation string) *Manifest {
-	for _, m := range c.scheduled() {
-		if shard >= 0 && shard < len(m.Shards) && m.Shards[shard].Generation == generation {
-			return m
+// base is the first scheduled backup that a generation continues, and the entry after which it does.
+type base struct {
+	*Manifest
+
+	from uint64
+}
+
+// bases returns the base of each generation that has one.
+func (c *Catalog) bases() map[string]base {
+	bases := make(map[string]base)
+	for _, m := range slices.Backward(c.scheduled()) {
+		for _, b := range c.branches(m, nil) {
+			bases[b.generation] = base{m, b.from}
 		}
 	}
-	return nil
+	return bases
+}
+
+func (c *Catalog) splitOffSinceBackup(shard int) bool {
+	m := c.NewestScheduled()
+	return m != nil && !slices.ContainsFunc(m.Shards, func(s ShardSnapshot) bool { return s.Shard == shard })
 }
 
 // pruneGeneration deletes the segments and seeds that precede every backup that the generation
 // continues. The last of each stays until the generation has ended, because the next owner continues from it.
-func (a *Archive) pruneGeneration(ctx context.Context, c *Catalog, l Log) error {
+func (a *Archive) pruneGeneration(ctx context.Context, c *Catalog, l Log, base base) error {
 	index, revision := uint64(math.MaxUint64), uint64(math.MaxUint64)
-	base := c.oldestOn(l.Shard, l.Generation)
-	if base != nil {
-		index, revision = base.Shards[l.Shard].Index, base.Revision
+	if base.Manifest != nil {
+		index, revision = base.from, base.Revision
 	}
 	keep := 1
-	if base == nil && c.Newest(l.Shard).Generation != l.Generation &&
+	if base.Manifest == nil && c.Newest(l.Shard).Generation != l.Generation &&
 		slices.ContainsFunc(c.Gaps, func(gap Gap) bool { return gap.Generation == l.Generation }) {
 		keep = 0
 	}
@@ -107,7 +124,7 @@ func (a *Archive) pruneGeneration(ctx context.Context, c *Catalog, l Log) error 
 			names = append(names, s.Name)
 		}
 	}
-	if base == nil && len(names) > 0 {
+	if base.Manifest == nil && len(names) > 0 {
 		// A backup that begins after this check does not need the files that were listed before it.
 		if quiet, err := a.onlyComplete(ctx, c, l.Cluster); !quiet {
 			return err
@@ -126,20 +143,20 @@ func (a *Archive) onlyComplete(ctx context.Context, c *Catalog, cluster string) 
 }
 
 // pruneRecords deletes the gaps from before the oldest backup, and the positions that newer ones replace.
-func (a *Archive) pruneRecords(ctx context.Context, c *Catalog, cluster string) error {
+func (a *Archive) pruneRecords(ctx context.Context, c *Catalog, cluster string, bases map[string]base) error {
 	kept := c.scheduled()
 	if len(kept) == 0 {
 		return nil
 	}
 	var names []string
 	for _, gap := range c.Gaps {
-		if gap.Detected.Before(kept[0].Started) && c.oldestOn(gap.Shard, gap.Generation) == nil {
+		if gap.Detected.Before(kept[0].Started) && bases[gap.Generation].Manifest == nil {
 			names = append(names, gapsDir(cluster)+gap.Generation+".json")
 		}
 	}
 	for node, positions := range c.byNode {
 		if !slices.ContainsFunc(positions, func(p Position) bool {
-			return !c.Newest(p.Shard).newer(p) || c.oldestOn(p.Shard, p.Generation) != nil
+			return !c.Newest(p.Shard).newer(p) || bases[p.Generation].Manifest != nil
 		}) {
 			names = append(names, positionsDir(cluster)+node+".json")
 		}

@@ -8,14 +8,13 @@ import (
 	"io"
 	"iter"
 	"math"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // How many files of a shard are read in advance. Segments are usually much smaller than parts.
@@ -34,7 +33,7 @@ func (a *Archive) Seed(ctx context.Context, p *Point) (cluster.Seed, error) {
 }
 
 // Restore builds a state store with the given number of shards in the empty directory cfg.Dir, as
-// cluster.SeedFunc requires. It sets cfg.ShardOf. After an error the caller must delete the directory.
+// cluster.SeedFunc requires. It sets cfg.InitialShards. After an error the caller must delete the directory.
 // progress may be nil.
 func (a *Archive) Restore(ctx context.Context, p *Point, cfg store.Config, shards int, progress func(Progress)) error {
 	return a.build(ctx, p, cfg, shards, progress, func(b *store.Builder) error { return b.Finish(cluster.SeedIndex) })
@@ -56,8 +55,8 @@ func (a *Archive) build(ctx context.Context, p *Point, cfg store.Config, shards 
 	if _, err := r.seed(ctx); err != nil { // checks the feature level
 		return err
 	}
-	cfg.ShardOf = func(id actor.ID) uint32 { return uint32(placement.ShardOf(id, shards)) }
-	b, err := store.NewBuilder(cfg, shards, p.selection.Object)
+	cfg.InitialShards = shards
+	b, err := store.NewBuilder(cfg, p.selection.Object)
 	if err != nil {
 		return err
 	}
@@ -83,9 +82,13 @@ func (a *Archive) Verify(ctx context.Context, p *Point, progress func(Progress))
 	if err := r.checkSums(ctx, r.seeds); err != nil {
 		return false, err
 	}
-	return false, r.eachShard(ctx, func(ctx context.Context, shard int) error {
+	return false, r.eachBranch(ctx, func(ctx context.Context, i int) error {
 		defer r.meter.add(1, 0)
-		return errors.Join(r.checkSums(ctx, r.manifest.Shards[shard].Parts), r.checkSums(ctx, filesOf(r.logs[shard])))
+		files := filesOf(r.logs[i])
+		if snapshot := r.branches[i].snapshot; snapshot != nil {
+			files = slices.Concat(snapshot.Parts, files)
+		}
+		return r.checkSums(ctx, files)
 	})
 }
 
@@ -116,8 +119,8 @@ func (checker) Replay(batches [][]byte) error {
 type reading struct {
 	archive  *Archive
 	manifest *Manifest
-	shards   []int       // to read
-	logs     [][]segment // by shard
+	branches []branch    // to read
+	logs     [][]segment // by branch
 	seeds    []File      // the backup's, and perhaps a later one
 	until    int64       // entries with a later time are not replayed
 	meter    progressMeter
@@ -126,20 +129,22 @@ type reading struct {
 // newReading lists the files to read. It fails if a log segment is missing.
 func (a *Archive) newReading(ctx context.Context, p *Point, progress func(Progress)) (*reading, error) {
 	m := p.Backup.manifest
-	r := &reading{
-		archive: a, manifest: m, shards: m.shardsFor(p.selection.Object), logs: make([][]segment, len(m.Shards)),
-		until: math.MaxInt64,
+	r := &reading{archive: a, manifest: m, branches: p.logs, until: math.MaxInt64}
+	if p.logs == nil {
+		r.branches = m.snapshots(p.selection.Object)
 	}
-	r.meter.report, r.meter.now.Shards = progress, len(r.shards)
-	if err := r.findSeeds(ctx, p); err != nil || p.positions == nil {
+	r.logs = make([][]segment, len(r.branches))
+	r.meter.report, r.meter.now.Shards = progress, len(r.branches)
+	if err := r.findSeeds(ctx, p); err != nil || p.logs == nil {
 		return r, err
 	}
 	if p.Consistent {
 		r.until = p.Complete.UnixNano()
 	}
-	return r, r.eachShard(ctx, func(ctx context.Context, shard int) (err error) {
-		if generation := m.Shards[shard].Generation; generation != "" {
-			r.logs[shard], err = r.chain(ctx, Log{m.Cluster, shard, generation}, p.positions[generation].Index)
+	reached := make([]uint64, len(r.branches))
+	return r, r.eachBranch(ctx, func(ctx context.Context, i int) (err error) {
+		if b := r.branches[i]; b.generation != "" && (b.snapshot != nil || reached[b.parent] >= b.from) {
+			r.logs[i], reached[i], err = r.chain(ctx, Log{m.Cluster, int(b.Shard), b.generation}, b.from, b.position.Index)
 		}
 		return err
 	})
@@ -148,7 +153,7 @@ func (a *Archive) newReading(ctx context.Context, p *Point, progress func(Progre
 // findSeeds selects the backup's seed, and the last later one up to p.Complete, by which time its bundles are stored.
 func (r *reading) findSeeds(ctx context.Context, p *Point) error {
 	m := r.manifest
-	if r.seeds = []File{m.Seed}; p.positions == nil {
+	if r.seeds = []File{m.Seed}; p.logs == nil {
 		return nil
 	}
 	l, reached := Log{m.Cluster, SeedShard, m.Shards[SeedShard].Generation}, m.Revision
@@ -162,33 +167,33 @@ func (r *reading) findSeeds(ctx context.Context, p *Point) error {
 		}
 		reached = max(reached, s.revision)
 	}
-	if known := p.positions[l.Generation].Revision; reached < known && (len(all) == 0 || !all[len(all)-1].at.After(p.Complete)) {
+	if known := p.revision; reached < known && (len(all) == 0 || !all[len(all)-1].at.After(p.Complete)) {
 		return r.archive.damaged(l.seedsDir(), fmt.Errorf("the metadata of revision %016x is missing; select a full backup by its ID", known))
 	}
 	return nil
 }
 
-// chain returns the segments that continue a shard's snapshot without a hole. known is an index that
+// chain returns the segments that follow an entry without a hole, and their last index. known is an index that
 // the generation must reach.
-func (r *reading) chain(ctx context.Context, l Log, known uint64) (chain []segment, err error) {
-	reached := r.manifest.Shards[l.Shard].Index
+func (r *reading) chain(ctx context.Context, l Log, from, known uint64) (chain []segment, reached uint64, err error) {
+	reached = from
 	all, err := r.archive.segments(ctx, l, reached+1)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	for _, s := range all {
 		if known = max(known, s.last.Index); s.after > reached || s.last.Index <= reached {
 			continue
 		}
 		if chain, reached = append(chain, s), s.last.Index; s.at > r.until {
-			return chain, nil
+			return chain, reached, nil
 		}
 	}
 	if reached < known {
-		return nil, r.archive.damaged(l.dir(),
+		return nil, 0, r.archive.damaged(l.dir(),
 			fmt.Errorf("the log segment that follows entry %016x is missing; select an earlier time, or a full backup by its ID", reached))
 	}
-	return chain, nil
+	return chain, reached, nil
 }
 
 func filesOf(segments []segment) []File {
@@ -217,24 +222,45 @@ func (r *reading) seed(ctx context.Context) (newest cluster.Seed, err error) {
 	return newest, nil
 }
 
-func (r *reading) eachShard(ctx context.Context, do func(ctx context.Context, shard int) error) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(concurrency)
-	for _, shard := range r.shards {
-		group.Go(func() error { return do(ctx, shard) })
+// eachBranch calls do for the branches concurrently, but for a child only after its parent.
+func (r *reading) eachBranch(ctx context.Context, do func(ctx context.Context, branch int) error) error {
+	for first := 0; first < len(r.branches); {
+		group, ctx := errgroup.WithContext(ctx)
+		group.SetLimit(concurrency)
+		end := first
+		for ; end < len(r.branches) && (r.branches[end].snapshot != nil || r.branches[end].parent < first); end++ {
+			i := end
+			group.Go(func() error { return do(ctx, i) })
+		}
+		if err := group.Wait(); err != nil {
+			return err
+		}
+		first = end
 	}
-	return group.Wait()
+	return nil
 }
 
 func (r *reading) run(ctx context.Context, to receiver) error {
-	if err := r.eachShard(ctx, func(ctx context.Context, shard int) error { return r.load(ctx, shard, to) }); err != nil {
+	if err := r.eachBranch(ctx, func(ctx context.Context, i int) error { return r.load(ctx, i, to) }); err != nil {
 		return err
 	}
-	return r.eachShard(ctx, func(ctx context.Context, shard int) error { return r.replay(ctx, shard, to) })
+	applied := make([]uint64, len(r.branches))
+	return r.eachBranch(ctx, func(ctx context.Context, i int) (err error) {
+		if len(r.logs[i]) > 0 || r.branches[i].snapshot == nil {
+			defer r.meter.add(1, 0)
+		}
+		if b := r.branches[i]; b.snapshot != nil || applied[b.parent] >= b.from {
+			applied[i], err = r.replay(ctx, b, r.logs[i], to)
+		}
+		return err
+	})
 }
 
-func (r *reading) load(ctx context.Context, shard int, to receiver) error {
-	want := r.manifest.Shards[shard]
+func (r *reading) load(ctx context.Context, i int, to receiver) error {
+	want := r.branches[i].snapshot
+	if want == nil {
+		return nil
+	}
 	next, stop := iter.Pull2(r.archive.readAll(ctx, want.Parts, partsAhead))
 	defer stop()
 	parts := &partReader{next: next, meter: &r.meter}
@@ -242,13 +268,13 @@ func (r *reading) load(ctx context.Context, shard int, to receiver) error {
 	if parts.err != nil {
 		return parts.err
 	}
-	if err == nil && (got.Index != want.Index || got.Objects != want.Objects) {
+	if err == nil && (got.Index != want.Index || got.Depth != want.Depth || got.Objects != want.Objects) {
 		err = errors.New("the snapshot does not match the manifest")
 	}
 	if err != nil {
-		return fmt.Errorf("shard %d of %s: %w", shard, r.archive.store.Describe(backupDir(r.manifest.Cluster, r.manifest.ID)), err)
+		return fmt.Errorf("shard %d of %s: %w", want.Shard, r.archive.store.Describe(backupDir(r.manifest.Cluster, r.manifest.ID)), err)
 	}
-	if len(r.logs[shard]) == 0 {
+	if len(r.logs[i]) == 0 {
 		r.meter.add(1, 0)
 	}
 	return nil
@@ -275,56 +301,53 @@ func (p *partReader) Read(into []byte) (int, error) {
 	return n, p.err
 }
 
-func (r *reading) replay(ctx context.Context, shard int, to receiver) error {
-	segments, snapshot := r.logs[shard], r.manifest.Shards[shard]
-	if len(segments) == 0 {
-		return nil
-	}
-	defer r.meter.add(1, 0)
-	applied := snapshot.Index
+// replay returns the index of the last entry that it has applied.
+func (r *reading) replay(ctx context.Context, b branch, segments []segment, to receiver) (applied uint64, _ error) {
+	applied = b.from
 	for data, err := range r.archive.readAll(ctx, filesOf(segments), segmentsAhead) {
 		if err != nil {
-			return err
+			return 0, err
 		}
 		s := segments[0]
-		batches, reachedEnd, err := s.batches(data, snapshot.Generation, applied, r.until)
-		if err == nil {
+		var batches [][]byte
+		if batches, applied, err = s.batches(data, b.generation, applied, r.until); err == nil {
 			err = to.Replay(batches)
 		}
 		if err != nil {
-			return r.archive.damaged(s.Name, err)
+			return 0, r.archive.damaged(s.Name, err)
 		}
-		if r.meter.add(0, len(data)); reachedEnd {
+		if r.meter.add(0, len(data)); applied < s.last.Index {
 			break
 		}
-		segments, applied = segments[1:], s.last.Index
+		segments = segments[1:]
 	}
-	return nil
+	return applied, nil
 }
 
 // batches checks a segment's content against its name. It returns the batches of the entries that
-// follow the index applied, up to the first entry whose time is after until, and whether there is one.
-func (s segment) batches(data []byte, generation string, applied uint64, until int64) (batches [][]byte, reachedEnd bool, err error) {
+// follow the index applied, up to the first entry whose time is after until, and the last index before that.
+func (s segment) batches(data []byte, generation string, applied uint64, until int64) (batches [][]byte, reached uint64, err error) {
+	reached, reachedEnd := applied, false
 	entries, ok := bytes.CutPrefix(data, segmentHeader(generation, s.after))
 	if !ok {
-		return nil, false, errors.New("the log segment has an unknown format version or belongs to another log")
+		return nil, 0, errors.New("the log segment has an unknown format version or belongs to another log")
 	}
 	last, at := Mark{Index: s.after, Time: s.last.Time}, s.at
 	for e, err := range Entries(entries) {
 		if err != nil || e.Index <= last.Index {
-			return nil, false, errSegment
+			return nil, 0, errSegment
 		}
 		if last, at = e.Mark, e.At; e.Index <= applied {
 			continue
 		}
 		if reachedEnd = reachedEnd || e.At > until; !reachedEnd {
-			batches = append(batches, e.Batches...)
+			batches, reached = append(batches, e.Batches...), e.Index
 		}
 	}
 	if last != s.last || at != s.at {
-		return nil, false, errSegment
+		return nil, 0, errSegment
 	}
-	return batches, reachedEnd, nil
+	return batches, reached, nil
 }
 
 func (r *reading) checkSums(ctx context.Context, files []File) error {

@@ -136,14 +136,15 @@ func DecodeResponse(body []byte) (r Response, err error) {
 // AppendError encodes a KindError message.
 func AppendError(dst []byte, e Error) []byte {
 	dst = appendHeader(append(dst, KindError), e.Header)
-	return binary.AppendUvarint(field.AppendText(dst, e.Hint.Node), e.Hint.Ownership)
+	dst = binary.AppendUvarint(field.AppendText(dst, e.Hint.Node), e.Hint.Ownership)
+	return binary.AppendUvarint(dst, uint64(e.Hint.Shard))
 }
 
 // DecodeError decodes a KindError message.
 func DecodeError(body []byte) (e Error, err error) {
 	d := newHeadDecoder(body)
 	e.Header = d.header()
-	e.Hint = link.OwnerHint{Node: d.text(), Ownership: d.Uvarint()}
+	e.Hint = link.OwnerHint{Node: d.text(), Ownership: d.Uvarint(), Shard: uint32(min(d.Uvarint(), math.MaxUint32))}
 	return e, d.end()
 }
 

@@ -31,8 +31,9 @@ function group(events) {
   })
   const groups = []
   const open = new Map()
-  // A transfer step is already listed as a move.
-  for (const event of moves.filter((event) => !joined.has(event) && event.detail !== "transfer")) {
+  // A transfer step is already listed as a move, and a split by the end of its epoch.
+  const listed = (event) => event.detail === "transfer" || (event.detail === "split" && event.kind !== "ownership_ended")
+  for (const event of moves.filter((event) => !joined.has(event) && !listed(event))) {
     const key = `${event.kind} ${event.node} ${event.detail}`
     if (event.kind === "node_state" || !(event.time - open.get(key)?.time < nearby)) {
       groups.push({ ...event, shards: [] })
@@ -46,6 +47,7 @@ function group(events) {
 /** Returns the tone, the label and the sentence for a group. */
 function describe(group, name) {
   const [node, which] = [name(group.node), shards(group.shards)]
+  if (group.detail === "split") return ["neutral", "Split", [node, ` split ${which}`]]
   switch (group.kind) {
     case "node_state":
       return [group.tone, "Node", [node, ` ${group.detail.match(/^(Disk|Data)/) ? "reports" : "is"} ${group.detail.toLowerCase()}`]]

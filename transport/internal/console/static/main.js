@@ -88,6 +88,12 @@ function rebalanceNotice({ copied_bytes: copied, total_bytes: total, seconds_lef
     left === null ? "." : `, about ${duration(left * 1000)} left.`)
 }
 
+function shardsNotice({ shards, wanted_shards: wanted, too_few_shards: tooFew, nodes }) {
+  if (shards.length < wanted) return h("p.notice", {}, h("b", {}, "Splitting shards."), ` ${shards.length} of ${wanted} exist.`)
+  return tooFew && h("p.notice", {}, h("b", {}, "Too few shards."), ` ${wanted} shards cannot spread the load evenly over ${nodes.length} nodes. Run `,
+    h("code", {}, "holdfast shards double"), ".")
+}
+
 function drawStatus(cluster) {
   const { overview, stale, overviewFreshness: { updated } } = cluster
   const [tone, label] = !overview ? ["neutral", "Connecting"] : stale ? ["neutral", "Stale"] : condition(overview.state)
@@ -96,6 +102,7 @@ function drawStatus(cluster) {
   render($("#source"), overview && `${overview.seen_by} · ${stale ? `updated ${duration(Date.now() - updated)} ago` : "live"}`)
   render($("#banner"), banner(cluster))
   render($("#rebalance"), !stale && overview?.rebalance && rebalanceNotice(overview.rebalance))
+  render($("#splitting"), !stale && overview && shardsNotice(overview))
   document.title = `${$("#title").textContent} · ${label} · Holdfast`
 }
 
