@@ -186,6 +186,10 @@ sim-efficiency: ## count the simulation runs needed to detect BUGS, with and wit
 sim-detection: ## measure the share of ten simulation runs that detect each injected bug
 	$(SIM) -test.run='TestDetectionRates' -bug-seeds=10
 
+.PHONY: scale-growth
+scale-growth: ## simulate one cluster that grows from 3 nodes and 16 shards through the sizes in GROWTH
+	$(SIM) -test.run='TestClusterGrowsOnline$$' -nodes=$(or $(GROWTH),10,30,100) -objects=20000
+
 .PHONY: scale
 scale: ## simulate zone loss and resizing with NODES, SHARDS and OBJECTS
 	$(SIM) -test.run='TestLargeCluster$$' -nodes=$(NODES) -shards=$(SHARDS) -objects=$(OBJECTS)
@@ -249,6 +253,12 @@ chaos-restore: ## kill nodes during backups, restore into other clusters, and ch
 	for restore in $(RESTORES); do \
 		$(MAKE) chaos chaos-js CHAOS="--faults kill --duration 15s $$restore $(CHAOS)" || exit; \
 	done
+
+.PHONY: chaos-split
+chaos-split: ## split shards with 600 MB while nodes fail, add nodes, and restore to a time during splits
+	$(MAKE) chaos CHAOS="--data-mb 600 --max-heal 5m --schedule cmd/holdfast-chaos/split.schedule $(CHAOS)"
+	$(MAKE) chaos CHAOS="--data-mb 600 --schedule cmd/holdfast-chaos/split-restore.schedule --restore-nodes 3 \
+		--node-flag=--backup-interval=1h $(CHAOS)"
 
 .PHONY: soak
 soak: ## run chaos with twenty seeds for ten minutes each

@@ -54,6 +54,7 @@ type clusterOptions struct {
 	upgradeTo string
 	nodes     int
 	shards    int
+	dataMB    int
 	flags     []string
 	env       []string
 
@@ -96,13 +97,14 @@ func (o *options) add(cmd *cobra.Command) {
 	flags.StringVar(&c.upgradeTo, "upgrade-to", c.upgradeTo, "node binary that the upgrade fault switches to")
 	flags.IntVar(&c.nodes, "nodes", c.nodes, "number of nodes")
 	flags.IntVar(&c.shards, "shards", c.shards, "number of shards, a power of two")
+	flags.IntVar(&c.dataMB, "data-mb", c.dataMB, "megabytes to store before the run and read back after it; needs the class EventStore")
 	flags.StringArrayVar(&c.flags, "node-flag", c.flags, "flag for every node, such as --node-flag=--idle-timeout=5s; may be repeated")
 	flags.IntVar(&c.restoreNodes, "restore-nodes", c.restoreNodes,
 		"back up during the run, then destroy the cluster, and check one with this many nodes that starts from the backup")
 	flags.IntVar(&c.restoreShards, "restore-shards", c.restoreShards, "number of shards of the restored cluster (default --shards)")
 	c.external.add(flags)
 	for _, running := range []string{"commands", "kubernetes"} {
-		for _, started := range []string{"binary", "upgrade-to", "nodes", "shards", "node-flag", "restore-nodes"} {
+		for _, started := range []string{"binary", "upgrade-to", "nodes", "shards", "data-mb", "node-flag", "restore-nodes"} {
 			cmd.MarkFlagsMutuallyExclusive(running, started)
 		}
 	}

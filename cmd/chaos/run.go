@@ -24,7 +24,7 @@ import (
 
 const (
 	formTimeout   = 2 * time.Minute  // for the nodes to form a cluster
-	readTimeout   = 3 * time.Minute  // for the final reads
+	readTimeout   = 3 * time.Minute  // for each final check
 	shortTimeout  = 15 * time.Second // used in place of the longer timeouts after a failed recovery or Ctrl-C
 	faultInterval = time.Second / 2  // pause before each fault
 	sampleEvery   = 500 * time.Millisecond
@@ -121,6 +121,11 @@ func (r *runner) execute(ctx context.Context) {
 		r.result.Decide()
 		return
 	}
+	if err := r.writeData(ctx); err != nil {
+		r.result.Untested = append(r.result.Untested, "the data of --data-mb could not be stored: "+err.Error())
+		r.result.Decide()
+		return
+	}
 	if owners, _ := r.target.Monitor().Owners(ctx); len(owners) > 0 {
 		r.result.Shards = len(owners)
 	} else {
@@ -159,9 +164,9 @@ func (r *runner) restore(ctx context.Context) {
 	}
 	r.setPhase("restore")
 	record, shards := report.Fault{Start: r.load.Now()}, cmp.Or(o.restoreShards, o.shards)
-	base, err := started.Restore(ctx, o.restoreNodes, shards)
-	record.What = fmt.Sprintf("%s into %d nodes and %d shards, from backup %s, which took %v", restoreFault, o.restoreNodes, shards,
-		base.ID, base.Finished.Sub(base.Started).Round(time.Millisecond))
+	base, during, err := started.Restore(ctx, o.restoreNodes, shards)
+	record.What = fmt.Sprintf("%s into %d nodes and %d shards%s, from backup %s, which took %v", restoreFault, o.restoreNodes, shards,
+		map[bool]string{true: " during splits"}[during], base.ID, base.Finished.Sub(base.Started).Round(time.Millisecond))
 	if record.Undone = r.load.Now(); err == nil {
 		record.Recovered = record.Undone
 	} else {
@@ -223,7 +228,7 @@ func (r *runner) faults(ctx context.Context) (next func(n int, late bool) (plan.
 		if len(r.options.faults) > 0 && !slices.Contains(r.options.faults, kind.Name) {
 			continue
 		}
-		if len(r.options.faults) == 0 && kind.Disaster() {
+		if len(r.options.faults) == 0 && kind.OnRequest() {
 			r.result.Skipped = append(r.result.Skipped, report.SkippedItem{What: kind.Name, Why: "runs only if --faults names it"})
 			continue
 		}
@@ -315,10 +320,15 @@ func (r *runner) conclude(ctx context.Context) {
 	if faults := r.result.Faults; len(faults) > 0 && faults[len(faults)-1].Recovered == 0 {
 		timeout = shortTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	r.result.Check(ctx, r.load, r.workloads)
-	r.checkDatabases(ctx)
+	checks := []func(context.Context){func(ctx context.Context) { r.result.Check(ctx, r.load, r.workloads) }, r.checkData, r.checkDatabases}
+	if _, started := r.target.(*local.Cluster); started && timeout == readTimeout {
+		checks = append(checks, r.compareReplicas)
+	}
+	for _, check := range checks {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		check(ctx)
+		cancel()
+	}
 	r.mu.Lock()
 	r.result.Samples = slices.DeleteFunc(slices.Clone(r.samples), func(s report.ShardOwnersSample) bool { return s.At > r.result.Length })
 	r.mu.Unlock()

@@ -45,6 +45,7 @@ func benchmarks() []benchmark {
 		{"state", "20 Hz rooms with state sync on three nodes with TLS", setUpStateRooms},
 		{"restart", "the time between two ticks of a game room during a rolling restart", setUpRestart},
 		{"resize", "the latency of writes while a cluster with data grows from three nodes to six", measureResize},
+		{"split", "the latency of writes while shards are split, and the throughput afterwards", setUpSplit},
 		{"js", "JavaScript classes against Go classes and workerd", setUpJS},
 		{"sql", "SQL against key-value storage and workerd", setUpSQL},
 		{"memory", "resident memory per object, database and socket", measureMemory},
@@ -71,7 +72,7 @@ func run(ctx context.Context, args []string, out io.Writer) (err error) {
 	flags.DurationVar(&o.slice, "slice", 2*time.Second, "measured time per trial and round")
 	flags.Float64Var(&o.scale, "scale", 1, "factor for the number of clients, and so for the load")
 	flags.BoolVar(&o.saturate, "saturate", false, "make each client send its next request as soon as it has a response")
-	flags.IntVar(&o.dataMB, "data-mb", 600, "megabytes of data for the resize benchmark, which needs four times as much disk space")
+	flags.IntVar(&o.dataMB, "data-mb", 600, "megabytes of data for the resize and split benchmarks, which need four times as much disk space")
 	flags.StringVar(&o.workerd, "workerd", "", "path of workerd, Cloudflare's runtime (npm install workerd); left out if empty")
 	flags.StringVar(&o.centrifuge, "centrifuge", "", "build of ./cmd/holdfast-bench/centrifuge (make centrifuge); left out if empty")
 	flags.Usage = func() {

@@ -172,7 +172,8 @@ func (n processCluster) balanced(ctx context.Context) (bool, error) {
 	unbalanced := func(node cluster.NodeOverview) bool {
 		return node.Preferred == 0 || node.Owned == nil || *node.Owned != node.Preferred
 	}
-	return o.State == cluster.ConditionOK && len(o.Nodes) == len(n) && !slices.ContainsFunc(o.Nodes, unbalanced), nil
+	return o.State == cluster.ConditionOK && len(o.Nodes) == len(n) && len(o.Shards) == o.WantedShards &&
+		!slices.ContainsFunc(o.Nodes, unbalanced), nil
 }
 
 // failovers counts the ownerships that have ended without a handover.

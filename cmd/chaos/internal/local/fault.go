@@ -40,6 +40,8 @@ func injectors() map[string]faultInjector {
 		"replace":       replaceNode,
 		"restart-all":   restartAll,
 		"grow":          grow,
+		"scale-out":     scaleOut,
+		"split":         splitShards,
 		"rotate-key":    rotateKey,
 		"upgrade":       upgrade,
 		"quorum-lost":   loseQuorum,

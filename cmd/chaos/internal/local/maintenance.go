@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
 	"github.com/holdfast-dev/holdfast/internal/retry"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // settleTimeout limits each step of a maintenance operation.
@@ -66,6 +67,20 @@ func grow(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 		return undo, err
 	}
 	return undo, c.settle(ctx)
+}
+
+func scaleOut(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
+	_, err := grow(ctx, c, nil)
+	return noUndo, err
+}
+
+// maxShardGrowth keeps a long run from splitting until the machine is overloaded.
+const maxShardGrowth = 4
+
+func splitShards(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	return noUndo, c.monitor.DoubleShards(ctx, min(maxShardGrowth*c.cfg.Shards, placement.MaxShards))
 }
 
 // replaceNode adds a node and decommissions the victim.

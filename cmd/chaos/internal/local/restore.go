@@ -29,15 +29,17 @@ func BackupFlags(dir string) ([]string, error) {
 
 // Restore kills all nodes, and replaces them with a new cluster that has every write acknowledged before
 // the call. The nodes must have BackupFlags. Of the full backups whose logs have those writes, Restore
-// uses and returns the one that took longest, which faults have disturbed most.
-func (c *Cluster) Restore(ctx context.Context, nodes, shards int) (archive.Backup, error) {
+// uses and returns the one that took longest, which faults have disturbed most. It also reports whether shards were
+// still being split at the restored time.
+func (c *Cluster) Restore(ctx context.Context, nodes, shards int) (base archive.Backup, splitting bool, err error) {
 	location := filepath.Join(c.cfg.Dir, backupsDir)
-	base, err := awaitBackup(ctx, location, time.Now())
-	if err != nil {
-		return base, err
+	if base, err = awaitBackup(ctx, location, time.Now()); err != nil {
+		return base, false, err
 	}
+	view, _ := c.monitor.Overview(ctx) // only for the report
+	splitting = len(view.Shards) < view.WantedShards
 	if err := plan.Parallel(c.all(), func(n *node) error { return errors.Join(n.kill(), n.remove()) }); err != nil {
-		return base, err
+		return base, splitting, err
 	}
 	c.updateNodes(func([]*node) []*node { return nil })
 	c.cfg.Nodes, c.cfg.Shards = nodes, shards
@@ -46,13 +48,13 @@ func (c *Cluster) Restore(ctx context.Context, nodes, shards int) (archive.Backu
 	})
 	for range nodes {
 		if _, err := c.add(); err != nil {
-			return base, err
+			return base, splitting, err
 		}
 	}
 	if err := plan.Parallel(c.all(), func(n *node) error { return n.start() }); err != nil {
-		return base, err
+		return base, splitting, err
 	}
-	return base, c.settle(ctx)
+	return base, splitting, c.settle(ctx)
 }
 
 // awaitBackup waits until some backups reach a time, and returns the slowest. If a crash of all nodes has

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/internal/retry"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 const (
@@ -96,11 +97,58 @@ func (m *Monitor) OwnerOf(ctx context.Context, class, name string) (string, erro
 }
 
 // WaitHealthy waits until the cluster has at least the given number of nodes, all of them respond,
-// and every shard has an owner and all its replicas.
+// and every shard has an owner and all its replicas. It does not wait for splits.
 func (m *Monitor) WaitHealthy(ctx context.Context, nodes int) error {
 	return m.await(ctx, "the cluster is not healthy", func(view cluster.Overview) bool {
-		return view.State == cluster.ConditionOK && len(view.Nodes) >= nodes && up(view) == len(view.Nodes) && fullyReplicated(view)
+		unsettled := func(s cluster.ShardOverview) bool {
+			other := func(r cluster.ReplicaOverview) bool { return r.Role != cluster.RoleVoter }
+			splitting := len(view.Shards) < view.WantedShards && s.State == cluster.ConditionMoving &&
+				len(s.Replicas) == len(s.Wanted) && !slices.ContainsFunc(s.Replicas, other)
+			return s.State != cluster.ConditionOK && !splitting
+		}
+		return !slices.ContainsFunc(view.Shards, unsettled) && len(view.Nodes) >= nodes && up(view) == len(view.Nodes) && fullyReplicated(view)
 	})
+}
+
+// DoubleShards raises the number of shards that the cluster wants to twice as many, but not above limit. It
+// does not wait for the splits.
+func (m *Monitor) DoubleShards(ctx context.Context, limit int) error {
+	view, err := m.Overview(ctx)
+	if err != nil {
+		return err
+	}
+	path := fmt.Sprint("/shards/double?to=", min(placement.Doubled(view.WantedShards), limit))
+	for {
+		err := m.tryEach(ctx, func(ctx context.Context, node *adminclient.Client) error {
+			return node.Call(ctx, http.MethodPost, path, &struct{}{})
+		})
+		if err == nil || !retry.Sleep(ctx, pollInterval) { // a shard that is being split has no owner for a moment
+			return err
+		}
+	}
+}
+
+// WaitSplit waits until no shard remains to be split or moved, and returns their number.
+func (m *Monitor) WaitSplit(ctx context.Context) (shards int, _ error) {
+	err := m.await(ctx, "shards are still being split", func(view cluster.Overview) bool {
+		shards = len(view.Shards)
+		return shards == view.WantedShards && view.State == cluster.ConditionOK
+	})
+	return shards, err
+}
+
+// Verify compares the replicas of a shard. It repeats a comparison that is incomplete.
+func (m *Monitor) Verify(ctx context.Context, shard int) (v cluster.Verification, err error) {
+	const attempts = 3
+	for range attempts {
+		err = m.tryEach(ctx, func(_ context.Context, node *adminclient.Client) error { // a large shard takes long
+			return node.Call(ctx, http.MethodPost, fmt.Sprintf("/shards/%d/verify", shard), &v)
+		})
+		if err == nil && v.Outcome != cluster.VerifyIncomplete {
+			return v, nil
+		}
+	}
+	return v, errors.Join(fmt.Errorf("the replicas of shard %d could not be compared", shard), err)
 }
 
 // Decommission decommissions a node and waits until it has left.

@@ -67,9 +67,11 @@ type Kind struct {
 	Network     bool             // needs network fault injection
 }
 
-// Disaster reports whether the fault takes the whole cluster down and destroys data. Such a fault
-// is injected only if it is asked for by name.
+// Disaster reports whether the fault takes the whole cluster down and destroys data.
 func (k Kind) Disaster() bool { return k.Name == "quorum-lost" || k.Name == "rollback" }
+
+// OnRequest reports whether the fault is injected only if it is asked for by name.
+func (k Kind) OnRequest() bool { return k.Disaster() || k.Name == "scale-out" }
 
 // Kinds returns all kinds of faults.
 func Kinds() []Kind {
@@ -94,6 +96,9 @@ func Kinds() []Kind {
 		{"replace", "add a node and decommission the victim", []VictimSelector{Any}, 0, false},
 		{"restart-all", "rolling restart", []VictimSelector{ClusterWide}, 0, false},
 		{"grow", "add a node, then decommission it", []VictimSelector{ClusterWide}, short, false},
+		{"scale-out", "add a node, which stays", []VictimSelector{ClusterWide}, 0, false},
+		{"split", "double the shards, up to four times their initial number; the splits continue during the next faults",
+			[]VictimSelector{ClusterWide}, 0, false},
 		{"rotate-key", "cluster key rotation", []VictimSelector{ClusterWide}, 0, false},
 		{"upgrade", "rolling upgrade to the binary of --upgrade-to", []VictimSelector{ClusterWide}, 0, false},
 		{"quorum-lost", "all nodes but one lose their disks; then holdfast recover", []VictimSelector{Majority}, short, false},
