@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -301,6 +302,17 @@ func (rb *Rebalancer) collectReports(ctx context.Context) {
 	wg.Wait()
 }
 
+// awaitLog gives a responsive member a moment to receive the whole log. That is its last chance to learn that it has left.
+func (rb *Rebalancer) awaitLog(ctx context.Context, id raft.ServerID) {
+	const patience, interval = 3 * time.Second, 20 * time.Millisecond
+	last := rb.group.raft.LastIndex()
+	for range patience / interval {
+		if healthy, at := rb.group.port.Follower(id); !healthy || at >= last || !retry.Sleep(ctx, interval) {
+			return
+		}
+	}
+}
+
 // stepControl makes at most one change to the control group's configuration.
 func (rb *Rebalancer) stepControl(ctx context.Context) (placement.StepKind, error) {
 	r := rb.group.raft
@@ -320,6 +332,8 @@ func (rb *Rebalancer) stepControl(ctx context.Context) (placement.StepKind, erro
 	case placement.StepTransfer:
 		rb.log.Info("transferring control group leadership", "to", id)
 		return kind, rb.group.transferLeadership(ctx, id)
+	case placement.StepRemove:
+		rb.awaitLog(ctx, id)
 	default:
 	}
 	rb.log.Info("changing control group membership", "step", kind, "replica", id)
