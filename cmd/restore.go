@@ -21,7 +21,6 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 	"github.com/holdfast-dev/holdfast/internal/node"
-	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
@@ -66,7 +65,7 @@ time is restored. If JavaScript projects have secrets, give the new cluster's ke
 	cmd.Flags().SortFlags = false
 	dir := cmd.Flags().String("data", "", "data directory to create; it must be missing or empty")
 	name := cmd.Flags().String("name", "", "name of the node")
-	shards := cmd.Flags().Int("shards", 0, "number of shards of the new cluster, a power of two (default: that of the backup)")
+	shards := cmd.Flags().Int("shards", 0, "number of shards of the new cluster, a power of two (default: the most that the backup has)")
 	var flags pointFlags
 	flags.add(cmd.Flags())
 	keyFile := cmd.Flags().String("cluster-key-file", "",
@@ -98,7 +97,7 @@ time is restored. If JavaScript projects have secrets, give the new cluster's ke
 			return err
 		}
 		if *shards == 0 {
-			*shards = placement.Doubled(point.Backup.Shards - 1) // a backup during splits has a number in between
+			*shards = point.Shards()
 		}
 		restored, err := node.RestoreConfig{
 			Key: (*link.Credentials)(options.Key), OldKey: (*link.Credentials)(options.OldKey), SkipSecrets: options.SkipSecrets,

@@ -317,11 +317,7 @@ func (s *shipper) attach(ctx context.Context, shard int, now time.Time, recorded
 	tail := s.buffer.tail(shard)
 	if _, ok := tail.after(end); found && ok {
 		l.generation, l.cursor, l.revision = previous.Generation, end, previous.Revision
-		l.start, l.splits = previous.Start, slices.Clip(previous.Splits)
-		for c := (placement.Coverage{Shard: placement.ShardID(shard), Depth: previous.Depth}); c.Depth < l.depth; c.Depth++ {
-			child := int(c.Child())
-			l.splits = append(l.splits, archive.Split{Child: child, Entry: s.buffer.tail(child).origin, Time: previous.Time})
-		}
+		l.start, l.splits = previous.Start, slices.Concat(previous.Splits, s.splitsSince(shard, previous.Depth, previous.Time))
 		return nil
 	}
 	if previous.Generation != "" {
@@ -336,12 +332,22 @@ func (s *shipper) attach(ctx context.Context, shard int, now time.Time, recorded
 	if err := s.archive.PutSegment(ctx, s.logOf(shard, generation), tail.start.Index, tail.start, 0, nil); err != nil {
 		return err
 	}
-	l.start, l.splits = tail.start, nil
+	// The shard may have been split since tail.start. Listing earlier splits too is harmless.
+	l.start, l.splits = tail.start, s.splitsSince(shard, placement.CoverageOf(placement.ShardID(shard), 0).Depth, time.Time{})
 	if l.generation, l.cursor, l.ended = generation, tail.start, false; previous.Generation != "" {
 		s.gaps.Add(1)
 		s.log.Warn("continuous backup has a gap, which the next full backup ends", "shard", shard, "since", previous.Time)
 	}
 	return nil
+}
+
+// splitsSince returns the splits of a shard since it had the given depth. before is archive.Split.Time.
+func (s *shipper) splitsSince(shard, depth int, before time.Time) (splits []archive.Split) {
+	for c := (placement.Coverage{Shard: placement.ShardID(shard), Depth: depth}); c.Depth < s.shards[shard].depth; c.Depth++ {
+		child := int(c.Child())
+		splits = append(splits, archive.Split{Child: child, Entry: s.buffer.tail(child).origin, Time: before})
+	}
+	return splits
 }
 
 func (s *shipper) publish() {

@@ -2,10 +2,12 @@ package backup_test
 
 import (
 	"io"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/internal/backup/archive"
 )
 
 func (c testCluster) split(shards int) {
@@ -57,6 +59,35 @@ func TestContinuousBackupAcrossSplits(t *testing.T) {
 		}
 		if got := restored(t, holdfast.RestoreConfig{Location: location}); got != last {
 			t.Errorf("the newest journals have %v, want %v", got, last)
+		}
+	})
+}
+
+// The shards that are split twice while the archive is down first report their positions after both splits.
+func TestSplitsDuringOutage(t *testing.T) {
+	inBubble(t, func(t *testing.T, location string) {
+		t.Helper()
+		c := startCluster(t, "a", 1, continuously(location))
+		time.Sleep(2 * rpo)
+		if err := os.Rename(location, location+".away"); err != nil {
+			t.Fatal(err)
+		}
+		c.writeAll()
+		c.split(16)
+		time.Sleep(30 * time.Second)
+		if err := os.Rename(location+".away", location); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * rpo)
+		want, at := c.writeAll(), time.Now().Add(time.Second)
+		time.Sleep(2 * rpo)
+		c.Close()
+		point, err := openArchive(t, location).Resolve(t.Context(), archive.Selection{At: at})
+		if err != nil || point.Backup.Shards != 1 || point.Shards() != 16 {
+			t.Errorf("Resolve = %+v, %v, want 16 shards from the backup of one", point, err)
+		}
+		if got := restored(t, holdfast.RestoreConfig{Location: location, At: at}); got != want {
+			t.Errorf("the journals have %v, want %v", got, want)
 		}
 	})
 }

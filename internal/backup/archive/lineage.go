@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -40,20 +41,37 @@ func (m *Manifest) snapshots(object *actor.ID) (all []branch) {
 func (c *Catalog) branches(m *Manifest, object *actor.ID) []branch {
 	all := m.snapshots(object)
 	for i := 0; i < len(all); i++ {
-		p := c.positions[all[i].generation]
-		if all[i].position = p; p.Time.After(all[i].complete) {
-			all[i].complete = p.Time
-		}
-		for _, split := range p.Splits {
-			child := placement.CoverageOf(placement.ShardID(split.Child), 0)
-			if child.Depth > all[i].Depth && (object == nil || child.Has(*object)) {
-				all = append(all, branch{
-					Coverage: child, parent: i, from: split.Entry.Index, generation: c.origins[origin{split.Child, split.Entry}], complete: split.Time,
-				})
+		p, began := c.positions[all[i].generation], all[i].complete
+		all[i].position, all[i].complete = p, later(began, p.Time)
+		// The depth tells which children exist. One that the position does not list has no generation.
+		for rest := all[i].Coverage; rest.Depth < p.Depth && rest.Child() < placement.MaxShards; {
+			var child placement.Coverage
+			if rest, child = rest.Split(); object != nil && !child.Has(*object) {
+				continue
 			}
+			split := p.splitOf(int(child.Shard))
+			all = append(all, branch{
+				Coverage: child, parent: i, from: split.Entry.Index, generation: c.origins[origin{split.Child, split.Entry}],
+				complete: later(began, split.Time),
+			})
 		}
 	}
 	return all
+}
+
+// splitOf returns the split that created a child, or the zero Split.
+func (p Position) splitOf(child int) Split {
+	if i := slices.IndexFunc(p.Splits, func(s Split) bool { return s.Child == child }); i >= 0 {
+		return p.Splits[i]
+	}
+	return Split{}
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
 }
 
 // Generations returns the generations that continue a backup by shard, including the shards that were split off

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // Selection says what to restore. The zero value selects the newest data.
@@ -48,6 +49,16 @@ func (p *Point) Describe() string {
 		return "all writes before " + complete + ", but later ones only in part: " + p.DescribeLagging()
 	}
 	return "all writes before " + complete
+}
+
+// Shards returns the number of shards that the cluster had reached, as far as the backup and its logs tell,
+// rounded up to a power of two.
+func (p *Point) Shards() int {
+	shards := p.Backup.Shards
+	for _, b := range p.logs {
+		shards = max(shards, int(b.Shard)+1)
+	}
+	return placement.Doubled(shards - 1)
 }
 
 // Warning says what a restore of p cannot promise, or returns "".
