@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/internal/retry"
@@ -187,7 +188,7 @@ func (l *Connector) serveConn(entry *connlimit.PreAuthConn) {
 		err = connlimit.ErrEvicted
 	case errors.Is(err, net.ErrClosed):
 		return // the link is closing
-	case errors.Is(err, io.EOF):
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return // the peer has given up its dial, as it does when the request is canceled
 	}
 	l.rejections.Record(connlimit.RemoteAddr(entry.Conn), "error", err)

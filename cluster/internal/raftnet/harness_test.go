@@ -339,7 +339,7 @@ func newFakeReplica(t *testing.T, m *Mux, group wire.GroupID, number uint64, sta
 	target.accessors.Store(&raftAccessors{
 		state:       func() raft.RaftState { return raft.RaftState(p.is.Load()) },
 		term:        p.inTerm.Load,
-		commitIndex: func() uint64 { return 0 },
+		commitIndex: func() uint64 { return 0 }, appliedIndex: func() uint64 { return fakeApplied },
 		leader:      func() raft.ServerID { return *p.led.Load() },
 		lastContact: func() time.Time { return *p.contact.Load() },
 		configuration: func() raft.Configuration {
@@ -405,3 +405,6 @@ func needsFaults(t *testing.T) {
 		t.Skip("injected bugs need -tags=faults")
 	}
 }
+
+// fakeApplied is the applied index of a fakeReplica.
+const fakeApplied = 50

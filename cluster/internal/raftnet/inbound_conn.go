@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"runtime"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -39,6 +41,9 @@ func (m *Mux) receive(conn net.Conn) error {
 	}
 	r := bufio.NewReader(conn)
 	data, err := wire.ReadFrame(r, nil, wire.MaxHelloBytes)
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		return nil // the peer has given up its dial
+	}
 	if err != nil {
 		return fmt.Errorf("%w: read hello: %w", wire.ErrProtocol, err)
 	}

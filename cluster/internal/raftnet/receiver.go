@@ -1,6 +1,7 @@
 package raftnet
 
 import (
+	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -90,10 +91,21 @@ func (r *rpcReceiver) processAppend(in *inboundRequest) wire.Response {
 			return wire.Response{Rejected: rejected}
 		}
 	}
+	if in.snapshot != nil && same && in.message.Index <= r.state.Load().appliedIndex() {
+		return skipSnapshot(in)
+	}
 	if in.message.Kind == wire.MessageSnapshot && r.history != nil {
 		return r.deliverSnapshot(in, same)
 	}
 	return r.deliver(in, nil, same)
+}
+
+// skipSnapshot accepts a snapshot of entries that the replica already has. A leader that has missed the response
+// to a snapshot sends it again. The replica cannot install it, so an error would repeat until the log grows.
+func skipSnapshot(in *inboundRequest) wire.Response {
+	in.snapshot.request = new(raft.InstallSnapshotRequest)
+	_, err := io.Copy(io.Discard, in.snapshot)
+	return wire.Response{OK: err == nil, Term: in.message.Term}
 }
 
 // processVote rejects vote requests in four cases that Raft does not cover:

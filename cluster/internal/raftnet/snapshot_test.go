@@ -86,6 +86,23 @@ func TestMuxSnapshot(t *testing.T) {
 	})
 }
 
+// A leader that has missed the response to a snapshot learns from its next attempt that the follower has it.
+func TestRepeatedSnapshotSucceeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pair := newMuxPair(t)
+		defer pair.close()
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		b.follow(a.me.ServerID())
+		var response raft.InstallSnapshotResponse
+		request := &raft.InstallSnapshotRequest{SnapshotVersion: 1, Term: 5, LastLogIndex: fakeApplied}
+		err := a.InstallSnapshot(b.me.ServerID(), "", request, &response, bytes.NewReader(make([]byte, 1<<20)))
+		if err != nil || !response.Success || response.Term != 5 {
+			t.Errorf("InstallSnapshot = %+v, %v, want success without Raft's help", response, err)
+		}
+	})
+}
+
 // snapshotTraffic sends snapshots between fake replicas, which take a second to restore each.
 type snapshotTraffic struct {
 	t       *testing.T
@@ -102,7 +119,7 @@ func (s *snapshotTraffic) send(from, to *Mux, size int) {
 	a, b := newFakeReplica(s.t, from, group, 1, raft.Leader, 5), newFakeReplica(s.t, to, group, 2, raft.Follower, 5)
 	s.running.Go(func() {
 		var response raft.InstallSnapshotResponse
-		request := &raft.InstallSnapshotRequest{SnapshotVersion: 1, Term: 5}
+		request := &raft.InstallSnapshotRequest{SnapshotVersion: 1, Term: 5, LastLogIndex: 100}
 		if err := a.InstallSnapshot(b.me.ServerID(), "", request, &response, bytes.NewReader(make([]byte, size))); err != nil || !response.Success {
 			s.t.Errorf("InstallSnapshot = %+v, %v", response, err)
 		}
@@ -169,7 +186,7 @@ func TestShutdownInterruptsSnapshot(t *testing.T) {
 		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		done := make(chan error)
 		go func() {
-			request := &raft.InstallSnapshotRequest{SnapshotVersion: 1, Term: 5}
+			request := &raft.InstallSnapshotRequest{SnapshotVersion: 1, Term: 5, LastLogIndex: 100}
 			done <- a.InstallSnapshot(b.me.ServerID(), "", request, new(raft.InstallSnapshotResponse), bytes.NewReader(make([]byte, 1<<20)))
 		}()
 		rpc := b.next(t)

@@ -33,6 +33,7 @@ type raftAccessors struct {
 	state         func() raft.RaftState
 	term          func() uint64
 	commitIndex   func() uint64
+	appliedIndex  func() uint64
 	leader        func() raft.ServerID
 	lastContact   func() time.Time
 	configuration func() raft.Configuration
@@ -55,6 +56,7 @@ func (t *Transport) Attach(r *raft.Raft) {
 			return id
 		},
 		commitIndex:   r.CommitIndex,
+		appliedIndex:  r.AppliedIndex,
 		lastContact:   r.LastContact,
 		configuration: func() raft.Configuration { return r.GetConfiguration().Configuration() },
 	})
