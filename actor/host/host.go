@@ -161,7 +161,7 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.calls = durable.New(durable.Config{
 		Store: cfg.Store, Committer: cfg.Committer, Router: h.network, Post: h.postAttempt, Now: cfg.Clock.Earliest,
-		Budget: h.budget, Events: h.events, Log: cfg.Log, Fault: cfg.fault,
+		ShardOf: cfg.ShardOf, Budget: h.budget, Events: h.events, Log: cfg.Log, Fault: cfg.fault,
 	})
 	h.sockets = &GatewayAPI{
 		host: h, gateways: h.gateways, undelivered: new(undeliveredCloses), objects: newObjectGateway(h, record.ObjectGateway(cfg.Start)),

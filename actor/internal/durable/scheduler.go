@@ -38,7 +38,6 @@ type task struct {
 	// Immutable.
 	taskID
 	scheduler *scheduler
-	shard     uint32
 	lanes     []laneID // acquired in this order; the last is the scheduler's own
 
 	// Guarded by scheduler.mu.
@@ -85,6 +84,7 @@ type scheduler struct {
 	// Immutable.
 	policy
 	store    *store.Store
+	shardOf  func(actor.ID) uint32
 	now      func() time.Time
 	stopping context.Context
 	log      *slog.Logger
@@ -102,7 +102,7 @@ type scheduler struct {
 
 func (s *Service) newScheduler(now func() time.Time, p policy) *scheduler {
 	c := &scheduler{
-		policy: p, store: s.cfg.Store, now: now, stopping: s.stopping, log: s.cfg.Log, timer: schedule.NewTimer(),
+		policy: p, store: s.cfg.Store, shardOf: s.cfg.ShardOf, now: now, stopping: s.stopping, log: s.cfg.Log, timer: schedule.NewTimer(),
 		slow: semaphore.NewWeighted(slowBytes), logErrors: rate.Sometimes{Interval: time.Minute},
 		tasks: make(map[taskID]*task), all: make(map[laneID]*lane),
 	}
@@ -191,7 +191,7 @@ func (c *scheduler) offer(shard uint32, job store.DueJob) bool {
 			return i < len(lanes)-1
 		}
 	}
-	c.tasks[id] = &task{taskID: id, scheduler: c, shard: shard, lanes: lanes}
+	c.tasks[id] = &task{taskID: id, scheduler: c, lanes: lanes}
 	c.acquireLocked(c.tasks[id])
 	return true
 }
@@ -242,7 +242,7 @@ func (c *scheduler) releaseLocked(t *task, keep int) {
 
 func (c *scheduler) run(t *task, rest func(context.Context) (bool, error)) {
 	more, err := rest(c.stopping)
-	if err != nil && c.timer.Owns(t.shard) { // the next owner scans the shard
+	if err != nil && c.timer.Owns(c.shardOf(t.object)) { // the next owner scans the shard
 		c.report(err)
 		select {
 		case <-time.After(errorDelay):
@@ -257,7 +257,7 @@ func (c *scheduler) run(t *task, rest func(context.Context) (bool, error)) {
 		delete(c.tasks, t.taskID)
 		return
 	}
-	next := &task{taskID: t.taskID, scheduler: c, shard: t.shard, lanes: t.lanes}
+	next := &task{taskID: t.taskID, scheduler: c, lanes: t.lanes}
 	c.tasks[t.taskID] = next
 	c.acquireLocked(next)
 	c.timer.Wake()

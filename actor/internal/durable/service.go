@@ -30,6 +30,8 @@ type Committer interface {
 type Config struct {
 	Store     *store.Store
 	Committer Committer
+	// ShardOf returns an object's shard, which changes when that is split.
+	ShardOf func(actor.ID) uint32
 	// Router reaches the owner of any object. That owner must pass deliveries to [Service.Serve].
 	Router record.Router
 	// Post queues an attempt in the mailbox of a local object, without blocking. The class of the target is
