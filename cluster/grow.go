@@ -68,6 +68,8 @@ func (o Overview) problem() string {
 		switch {
 		case !node.Responded && node.Replicas > 0:
 			return fmt.Sprintf("node %s does not respond", node.Name)
+		case node.Responded && *node.Draining && node.Replicas > 0:
+			return fmt.Sprintf("node %s is drained", node.Name)
 		case node.Responded && *node.StorageFull:
 			return fmt.Sprintf("the disk of node %s is full", node.Name)
 		}

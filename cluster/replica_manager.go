@@ -42,9 +42,10 @@ type replicaManager struct {
 	running sync.WaitGroup
 
 	// Used first by Node.Start, and afterwards only by the run goroutine.
-	savedIndex    uint64                    // index of the last table saved to disk
-	savedRevision uint64                    // revision of the last metadata saved to disk
-	empty         [placement.MaxShards]bool // by shard: cached result of isEmpty
+	savedIndex    uint64                          // index of the last table saved to disk
+	savedRevision uint64                          // revision of the last metadata saved to disk
+	empty         [placement.MaxShards]bool       // by shard: cached result of isEmpty
+	deleting      [placement.MaxShards]chan error // by shard: receives the result of a deletion in the background
 }
 
 func (m *replicaManager) notify() { wake(m.wake) }
@@ -199,6 +200,15 @@ func (m *replicaManager) reconcile(t *table.Table) []error {
 
 // plan returns the work that a shard needs, or nil.
 func (m *replicaManager) plan(t *table.Table, shard placement.ShardID) func() error {
+	if result := m.deleting[shard]; result != nil {
+		if len(result) == 0 {
+			return nil
+		}
+		m.deleting[shard] = nil
+		if err := <-result; err != nil {
+			return func() error { return err }
+		}
+	}
 	if _, covered := m.coveredBy(shard); covered {
 		m.empty[shard] = false // a split may create its log
 		return nil
@@ -214,9 +224,20 @@ func (m *replicaManager) plan(t *table.Table, shard placement.ShardID) func() er
 		return nil
 	}
 	m.empty[shard] = false
-	return func() error {
+	work := func() error {
 		return codec.RecoverCorrupt(m.dir.Join(datadir.LogDir), func() error { return m.reconcileShard(t, shard, g) })
 	}
+	if started, rejoining := m.cancel != nil, m.dir.Identity().Replaces != 0; wanted || !started || rejoining {
+		return work
+	}
+	// Deleting a large replica takes long, and must not delay the opening of a shard that has just been split off.
+	result := make(chan error, 1)
+	m.deleting[shard] = result
+	m.running.Go(func() {
+		result <- work()
+		m.notify()
+	})
+	return nil
 }
 
 // isEmpty reports whether the node has no log for a shard. Only reconcileShard can create a log for a shard
