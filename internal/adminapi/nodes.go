@@ -78,18 +78,17 @@ func (a *API) handleDecommission(r *http.Request) (admin.DecommissionStatus, err
 // Decommission starts moving all replicas off a node.
 func (a *API) Decommission(ctx context.Context, node string, force bool) (admin.DecommissionStatus, error) {
 	id := placement.NodeID(node)
-	return a.changeMembership(id, func() error { return a.Cluster.Decommission(ctx, id, force) })
+	return a.changeMembership(id, "leaving", func() error { return a.Cluster.Decommission(ctx, id, force) })
 }
 
 // Recommission cancels a decommission in progress.
 func (a *API) Recommission(ctx context.Context, node string) (admin.DecommissionStatus, error) {
 	id := placement.NodeID(node)
-	return a.changeMembership(id, func() error { return a.Cluster.Recommission(ctx, id) })
+	return a.changeMembership(id, "in", func() error { return a.Cluster.Recommission(ctx, id) })
 }
 
-// changeMembership calls change and returns the node's decommission status. The status comes from
-// the local copy of the cluster table, so it may not reflect the change yet.
-func (a *API) changeMembership(node placement.NodeID, change func() error) (admin.DecommissionStatus, error) {
+// changeMembership calls change, which puts the node into the given state, and returns its decommission status.
+func (a *API) changeMembership(node placement.NodeID, state string, change func() error) (admin.DecommissionStatus, error) {
 	if _, known := a.decommissionStatus(node); !known {
 		return admin.DecommissionStatus{}, &admin.Error{
 			Status: http.StatusNotFound, Code: "unknown_node",
@@ -107,6 +106,9 @@ func (a *API) changeMembership(node placement.NodeID, change func() error) (admi
 		return admin.DecommissionStatus{}, noControlLeader(err)
 	}
 	status, _ := a.decommissionStatus(node)
+	if status.State == "in" || status.State == "leaving" { // the local table may not have the change yet
+		status.State = state
+	}
 	return status, nil
 }
 
