@@ -191,7 +191,8 @@ func (o *OwnerLocator) Holders(shard placement.ShardID) []string {
 
 // Learn records a hint from a peer's response. Invalid hints are ignored.
 func (o *OwnerLocator) Learn(hint OwnerHint) {
-	if int64(hint.Shard) < max(o.shards.Load(), int64(o.table().WantedShards)) && hint.Ownership > 0 && replica.ValidateName(string(hint.Node)) == nil {
+	known := int64(hint.Shard) < max(o.shards.Load(), int64(o.table().WantedShards))
+	if known && hint.Ownership > 0 && replica.ValidateName(string(hint.Node)) == nil {
 		o.hints.Learn(hint)
 	}
 }

@@ -56,7 +56,8 @@ undone. Nothing changes if the cluster is unhealthy or has 1,024 shards.`,
 			if g.Shards >= g.WantedShards {
 				return writeSections(w, fmt.Sprintf("The cluster has %d shards.\n", g.Shards))
 			}
-			return writeSections(w, fmt.Sprintf("Splitting %d shards into %d. Run 'holdfast status' to follow the progress.\n", g.Shards, g.WantedShards))
+			return writeSections(w, fmt.Sprintf("Splitting %d shards into %d. Run 'holdfast status' to follow the progress.\n",
+				g.Shards, g.WantedShards))
 		})
 	})
 }

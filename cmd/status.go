@@ -251,10 +251,12 @@ func (s clusterSummary) write(w io.Writer) error {
 	t.Add("nodes", fmt.Sprintf("%d of %d up", s.NodesUp, s.Nodes))
 	t.Add("shards", fmt.Sprintf("%d: %s", s.Shards, strings.Join(states, ", ")))
 	if s.WantedShards > s.Shards {
-		t.Add("splitting", fmt.Sprintf("%d of %d shards; shard %d is next", s.Shards, s.WantedShards, placement.Parent(placement.ShardID(s.Shards))))
+		next := placement.Parent(placement.ShardID(s.Shards))
+		t.Add("splitting", fmt.Sprintf("%d of %d shards; shard %d is next", s.Shards, s.WantedShards, next))
 	}
 	if s.TooFewShards {
-		t.Add("advice", fmt.Sprintf("%d shards cannot spread the load evenly over %d nodes; run 'holdfast shards double'", s.WantedShards, s.Nodes))
+		t.Add("advice", fmt.Sprintf("%d shards cannot spread the load evenly over %d nodes; run 'holdfast shards double'",
+			s.WantedShards, s.Nodes))
 	}
 	if s.Rebalance != nil {
 		t.Add("rebalance", describeRebalance(*s.Rebalance))

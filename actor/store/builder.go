@@ -185,7 +185,8 @@ func (b *Builder) Finish(index uint64) error {
 	for shard := range uint32(len(b.replays)) {
 		quarantines := appendKindKey(nil, shard, kindQuarantine)
 		err = errors.Join(err, b.store.Recovered(shard), out.DeleteRange(quarantines, prefixEnd(quarantines), nil),
-			out.Delete(appendLocalKey(nil, localPosition, shard), nil), out.Set(b.store.appendPositionKey(nil, shard), appendPosition(nil, index, nil), nil))
+			out.Delete(appendLocalKey(nil, localPosition, shard), nil),
+			out.Set(b.store.appendPositionKey(nil, shard), appendPosition(nil, index, nil), nil))
 	}
 	if err == nil {
 		err = out.Commit(pebble.Sync)

@@ -69,7 +69,8 @@ func (s *Store) JobTotals(id actor.ID) (record.JobTotals, error) {
 // DueJobs visits the shard's jobs of one kind that are due at or after from, earliest first, until visit
 // returns false. A recent from makes it cheap, because it need not skip the entries of deleted jobs.
 func (s *Store) DueJobs(shard uint32, kind record.JobKind, from int64, visit func(DueJob) bool) error {
-	return s.scanShard(shard, []byte{kindJobDue, byte(kind)}, binary.BigEndian.AppendUint64(nil, uint64(from)), func(key, _ []byte) (bool, error) {
+	start := binary.BigEndian.AppendUint64(nil, uint64(from))
+	return s.scanShard(shard, []byte{kindJobDue, byte(kind)}, start, func(key, _ []byte) (bool, error) {
 		job, ok := splitJobDueKey(key)
 		if !ok {
 			return false, fmt.Errorf("%w: job index key %x", record.ErrCorrupt, key)

@@ -40,27 +40,32 @@ func dataEvent(object, event int) string {
 	return base64.RawURLEncoding.EncodeToString(random)
 }
 
-// eachDataObject calls do with the URL of each object's events.
-func (r *runner) eachDataObject(ctx context.Context, do func(ctx context.Context, object int, url string) error) error {
+type dataSender func(method, body string) (content []byte, err error)
+
+// eachDataObject calls do with a function that sends a request for each object's events.
+func (r *runner) eachDataObject(ctx context.Context, do func(object int, send dataSender) error) error {
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: dataRequests}}
+	defer client.CloseIdleConnections()
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(dataRequests)
 	endpoints := r.target.Endpoints()
 	for object := 0; object < r.options.cluster.dataMB*dataObjectsPerMB && ctx.Err() == nil; object++ {
 		group.Go(func() error {
-			return do(ctx, object, fmt.Sprintf("%s/objects/EventStore/data-%d/events", endpoints[object%len(endpoints)].URL, object))
+			url := fmt.Sprintf("%s/objects/EventStore/data-%d/events", endpoints[object%len(endpoints)].URL, object)
+			return do(object, func(method, body string) ([]byte, error) { return dataRequest(ctx, client, method, url, body) })
 		})
 	}
 	return group.Wait()
 }
 
 // dataRequest retries, so a write may be stored twice.
-func dataRequest(ctx context.Context, method, url, body string) (content []byte, err error) {
+func dataRequest(ctx context.Context, client *http.Client, method, url, body string) (content []byte, err error) {
 	send := func() ([]byte, error) {
 		request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 		if err != nil {
 			return nil, err
 		}
-		response, err := http.DefaultClient.Do(request)
+		response, err := client.Do(request)
 		if err != nil {
 			return nil, err
 		}
@@ -79,10 +84,9 @@ func dataRequest(ctx context.Context, method, url, body string) (content []byte,
 }
 
 func (r *runner) writeData(ctx context.Context) error {
-	defer http.DefaultClient.CloseIdleConnections()
-	return r.eachDataObject(ctx, func(ctx context.Context, object int, url string) error {
+	return r.eachDataObject(ctx, func(object int, send dataSender) error {
 		for event := range dataEvents {
-			if _, err := dataRequest(ctx, http.MethodPost, url, `{"eventType":"data","data":"`+dataEvent(object, event)+`"}`); err != nil {
+			if _, err := send(http.MethodPost, `{"eventType":"data","data":"`+dataEvent(object, event)+`"}`); err != nil {
 				return err
 			}
 		}
@@ -94,9 +98,8 @@ var errDataLost = errors.New("an event of --data-mb is missing")
 
 // checkData reads the data of --data-mb back.
 func (r *runner) checkData(ctx context.Context) {
-	defer http.DefaultClient.CloseIdleConnections()
-	err := r.eachDataObject(ctx, func(ctx context.Context, object int, url string) error {
-		content, err := dataRequest(ctx, http.MethodGet, url, "")
+	err := r.eachDataObject(ctx, func(object int, send dataSender) error {
+		content, err := send(http.MethodGet, "")
 		for event := 0; event < dataEvents && err == nil; event++ {
 			if !bytes.Contains(content, []byte(dataEvent(object, event))) {
 				err = fmt.Errorf("%w from data-%d", errDataLost, object)

@@ -55,7 +55,9 @@ func (a *API) Handlers(extra map[string]admin.Operation) map[string]admin.Operat
 			return a.Recommission(r.Context(), r.PathValue("name"))
 		}),
 		"POST /shards/double": admin.JSON(operate, "Split every shard in two", a.handleDoubleShards,
-			admin.Parameter{Name: "to", Description: "the number of shards to reach, which makes the request idempotent; default: the next power of two"}),
+			admin.Parameter{
+				Name: "to", Description: "the number of shards to reach, which makes the request idempotent; default: the next power of two",
+			}),
 		"POST /shards/{shard}/recover": admin.JSON(operate, "Restart a shard that has lost its quorum", a.handleRecoverShard,
 			admin.Parameter{Name: "source", Description: "the number of the replica to restart from, or 0 for none", Required: true}),
 		"POST /shards/{shard}/verify": {

@@ -58,7 +58,8 @@ func (a *API) handleDoubleShards(r *http.Request) (ShardGrowth, error) {
 		if to, err = strconv.Atoi(text); err != nil || placement.ValidateShards(to) != nil || to < shards {
 			return ShardGrowth{}, &admin.Error{
 				Status: http.StatusBadRequest, Code: "bad_shards",
-				Message: fmt.Sprintf("to must be a power of two from %d to %d. Shards cannot be merged.", placement.Doubled(shards-1), placement.MaxShards),
+				Message: fmt.Sprintf("to must be a power of two from %d to %d. Shards cannot be merged.",
+					placement.Doubled(shards-1), placement.MaxShards),
 			}
 		}
 	}

@@ -104,7 +104,9 @@ func newClassCluster(t *testing.T, nodes map[string]*classNode) *classCluster {
 			}
 			return all
 		}
-		f.of[name] = NewClassDirectory(links[name], node, MembershipView{Node: name, Shards: func() int { return 2 * len(nodes) }, Others: others, Absent: absent})
+		f.of[name] = NewClassDirectory(links[name], node, MembershipView{
+			Node: name, Shards: func() int { return 2 * len(nodes) }, Others: others, Absent: absent,
+		})
 	}
 	served := make(chan error, len(links))
 	for _, link := range links {

@@ -235,7 +235,8 @@ func (s *State) Restore(shard uint32, content io.Reader) error {
 	}
 	first := field.NewReader(data)
 	depth, _ := s.Depth(shard)
-	if key, value := first.Bytes(field.NoLimit), first.Bytes(field.NoLimit); bytes.Equal(key, stateKey(shard, 'd', 0)) && int(value[0]) < depth {
+	key, value := first.Bytes(field.NoLimit), first.Bytes(field.NoLimit)
+	if bytes.Equal(key, stateKey(shard, 'd', 0)) && int(value[0]) < depth {
 		return placement.ErrCoverage
 	}
 	if err := s.db.DeleteRange(stateKey(shard, 'p', 0), stateKey(shard, 'w', 0), pebble.NoSync); err != nil {

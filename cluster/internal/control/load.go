@@ -146,7 +146,8 @@ func (b *loadBalancer) isBusy(node placement.NodeID, wanted [][]placement.NodeID
 func (rb *Rebalancer) balanceLoad(progress *RebalanceProgress) error {
 	t, b := rb.group.Table(), rb.state.load
 	unavailable := func(m placement.Member) bool { return !rb.state.eligible[string(m.ID)] }
-	if rb.cfg.IgnoreLoad || len(b.work) != len(t.Shards) || !b.observe(rb.state.loads, time.Now()) || !progress.Settled || slices.ContainsFunc(t.Members(), unavailable) {
+	if rb.cfg.IgnoreLoad || len(b.work) != len(t.Shards) || !b.observe(rb.state.loads, time.Now()) ||
+		!progress.Settled || slices.ContainsFunc(t.Members(), unavailable) {
 		return nil
 	}
 	c := placeShards(t, b.balance(t.Wanted(), time.Now()))
