@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// settleTimeout limits each step of a maintenance operation.
-const settleTimeout = 2 * time.Minute
+// settleTimeout limits each step of a maintenance operation. With --data-mb, a step may copy all the data twice.
+const settleTimeout = 5 * time.Minute
 
 func noUndo(context.Context) error { return nil }
 
