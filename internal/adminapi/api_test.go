@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// Every endpoint declares a role and a summary, and has a row with that role in the operations guide.
+// Every endpoint declares a role and a summary, and has a row with that role in the reference.
 func TestEndpointsAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/operations/operating.md")
+	text, err := os.ReadFile("../../docs/reference/admin-api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +27,7 @@ func TestEndpointsAreDocumented(t *testing.T) {
 		}
 		row := regexp.MustCompile("(?m)^\\|[^|]*`" + regexp.QuoteMeta(pattern) + "`[^|]*\\| " + operation.Role.String() + " \\|")
 		if !row.Match(text) {
-			t.Errorf("docs/operations/operating.md has no row for %q with the role %s", pattern, operation.Role)
+			t.Errorf("docs/reference/admin-api.md has no row for %q with the role %s", pattern, operation.Role)
 		}
 	}
 }

@@ -7,5 +7,5 @@
 //
 // Only the node that receives a client's connection sees the credential. Other nodes receive the
 // resulting actor.Identity over the authenticated peer link. docs/operations/security.md has the
-// threat model.
+// threat model, and DESIGN.md lists the attacks that the tests carry out.
 package auth
