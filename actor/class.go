@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 )
@@ -88,10 +89,15 @@ type Class struct {
 	// Protected keeps operators from deleting the objects of the class and from importing data into them.
 	Protected bool
 
+	// Channels lists the channels, of any publisher, to which the class subscribes its sockets. It only
+	// serves to generate types for clients, so a channel that is not listed works too.
+	Channels []AnyChannel
+
 	// Example, if not nil, is shown on the node's home page.
 	Example *Example
 
 	internalMethods map[string]bool // by method name; see MethodOf.Internal
+	publicMethods   []MethodInfo    // sorted by name
 	methodsErr      error           // invalid arguments of ClassOf, reported by Validate
 	methodTypes     []reflect.Type  // of the typed methods, with their receivers
 }
@@ -141,6 +147,13 @@ func (c *Class) Validate(name string) error {
 		"ResumeWindow is %v, want 0 for the default, or %v to %v", c.ResumeWindow, MinResumeWindow, MaxResumeWindow,
 	)
 	check(c.MemoryBytes < 0, "MemoryBytes is %d, want 0 for the default, or more", c.MemoryBytes)
+	listed := make(map[string]bool)
+	for _, channel := range c.Channels {
+		if check(channel == nil, "Channels has a nil element"); channel != nil {
+			check(listed[channel.Name()], "Channels lists %q twice", channel.Name())
+			listed[channel.Name()] = true
+		}
+	}
 	return errors.Join(all...)
 }
 
@@ -151,6 +164,15 @@ func validClassName(name string) bool {
 		}
 	}
 	return true
+}
+
+// PublicMethods returns the typed methods that clients may call, sorted by name. Only a class made by
+// [ClassOf] has any.
+func (c *Class) PublicMethods() []MethodInfo {
+	if c.Internal {
+		return nil
+	}
+	return slices.Clone(c.publicMethods)
 }
 
 // AllowsClient reports whether an external client may send r. It is false for internal classes and methods.

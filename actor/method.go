@@ -33,9 +33,15 @@ func (m MethodRef[In, Out]) Call(ctx context.Context, object Caller, in In) (Out
 	return Invoke[Out](ctx, object, string(m), in)
 }
 
+// MethodInfo describes a typed method.
+type MethodInfo struct {
+	Name    string
+	In, Out reflect.Type // of the argument and the result
+}
+
 // MethodOf is a typed method of objects of type T, made by [Method].
 type MethodOf[T any] struct {
-	name     string
+	info     MethodInfo
 	call     func(object T, ctx context.Context, body []byte) (reply any, err error)
 	function reflect.Type
 	internal bool
@@ -68,9 +74,11 @@ func Method[T, In, Out any](name MethodRef[In, Out], method func(object T, ctx c
 		if err := decodeArgument(body, &in); err != nil {
 			return nil, err
 		}
-		return method(object, ctx, in)
+		out, err := method(object, ctx, in)
+		return &out, err // encoding/json calls a MarshalJSON method with a pointer receiver only on addressable values
 	}
-	return MethodOf[T]{name: string(name), function: reflect.TypeOf(method), call: call}
+	info := MethodInfo{Name: string(name), In: reflect.TypeFor[In](), Out: reflect.TypeFor[Out]()}
+	return MethodOf[T]{info: info, function: reflect.TypeOf(method), call: call}
 }
 
 // ClassOf returns a class with the constructor start and the given typed methods. If T implements
@@ -80,22 +88,24 @@ func Method[T, In, Out any](name MethodRef[In, Out], method func(object T, ctx c
 func ClassOf[T any](start func(ctx context.Context, state State) (T, error), methods ...MethodOf[T]) Class {
 	table, internal := make(map[string]MethodOf[T], len(methods)), make(map[string]bool)
 	var names []string
+	var public []MethodInfo
 	var types []reflect.Type
 	var errs []error
 	for _, m := range methods {
 		types = append(types, m.function)
-		if !methodName.MatchString(m.name) {
-			errs = append(errs, fmt.Errorf("method %q: the name must be a letter followed by up to 63 letters, digits, '-' or '_'", m.name))
+		if !methodName.MatchString(m.info.Name) {
+			errs = append(errs, fmt.Errorf("method %q: the name must be a letter followed by up to 63 letters, digits, '-' or '_'", m.info.Name))
 		}
-		if _, duplicate := table[m.name]; duplicate {
-			errs = append(errs, fmt.Errorf("method %q is declared twice", m.name))
+		if _, duplicate := table[m.info.Name]; duplicate {
+			errs = append(errs, fmt.Errorf("method %q is declared twice", m.info.Name))
 		}
-		table[m.name], internal[m.name] = m, m.internal
+		table[m.info.Name], internal[m.info.Name] = m, m.internal
 		if !m.internal {
-			names = append(names, m.name)
+			names, public = append(names, m.info.Name), append(public, m.info)
 		}
 	}
 	slices.Sort(names)
+	slices.SortFunc(public, func(a, b MethodInfo) int { return strings.Compare(a.Name, b.Name) })
 	construct := func(ctx context.Context, state State) (http.Handler, error) {
 		object, err := start(ctx, state)
 		if err != nil {
@@ -104,7 +114,7 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 		handler, _ := any(object).(http.Handler)
 		return &methodHandler[T]{object: object, state: state, methods: table, names: names, fallback: handler}, nil
 	}
-	class := Class{New: construct, internalMethods: internal, methodTypes: types}
+	class := Class{New: construct, internalMethods: internal, publicMethods: public, methodTypes: types}
 	class.methodsErr = errors.Join(append(errs, class.ValidateType(reflect.TypeFor[T]()))...)
 	return class
 }
