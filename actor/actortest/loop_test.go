@@ -59,3 +59,23 @@ func TestMoveReloadAndFailover(t *testing.T) {
 		}
 	})
 }
+
+// A move waits for background work, and keeps its writes although no output waits for them.
+func TestMoveKeepsWritesOfBackgroundWork(t *testing.T) {
+	class := actor.Class{New: func(ctx context.Context, state actor.State) (http.Handler, error) {
+		_, err := state.AfterFunc(ctx, 100*time.Millisecond, func(ctx context.Context) error {
+			return actor.Put(ctx, state.Storage(), "done", true)
+		})
+		return http.NotFoundHandler(), err
+	}}
+	synctest.Test(t, func(t *testing.T) {
+		o := actortest.NewObject(t, class, nil)
+		if _, _, err := o.Call(http.MethodGet, "/", ""); err != nil {
+			t.Fatal(err)
+		}
+		o.Move()
+		if got := o.Stored()["done"]; got != "true" {
+			t.Errorf("done = %q, want true", got)
+		}
+	})
+}

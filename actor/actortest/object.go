@@ -171,6 +171,7 @@ func (o *Object) Move() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	o.node.host.Host.Shards().Leave(ctx, hosttest.ShardOf(o.target.ID))
+	o.node.host.Committer.Flush()
 	o.Failover()
 }
 

@@ -50,7 +50,8 @@ type Committer struct {
 	failedEpoch  uint64 // latest ownership epoch in which a commit failed
 	queue        []*PendingCommit
 	index        map[uint32]uint64
-	steps        int // number of batches that Step has allowed through despite Hold
+	steps        int  // number of batches that Step has allowed through despite Hold
+	applying     bool // a batch has left the queue, and its outcome has not been reported yet
 	crashed      bool
 	closed       bool
 	wg           sync.WaitGroup
@@ -144,8 +145,10 @@ func (c *Committer) run() {
 			c.steps--
 		}
 		outcome := c.outcomeLocked(next)
+		c.applying = true
 		c.mu.Unlock()
 		next.done(c.execute(next, outcome))
+		c.set(func() { c.applying = false })
 	}
 }
 
@@ -236,6 +239,16 @@ func (c *Committer) Pending() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.queue)
+}
+
+// Flush waits until every batch has an outcome or is held. Call it between a drain and the end of the
+// ownership epoch: in a cluster, submitted batches precede the handover in the log.
+func (c *Committer) Flush() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.applying || len(c.queue) > 0 && (!c.held || c.steps > 0) {
+		c.cond.Wait()
+	}
 }
 
 func (c *Committer) crash() { c.set(func() { c.crashed, c.held = true, false }) }

@@ -653,6 +653,7 @@ func TestHandoverWaitsForBackgroundWork(t *testing.T) {
 			began := time.Now()
 			for shard := range uint32(256) {
 				n.Host.Shards().Leave(ctx, shard)
+				n.Committer.Flush()
 				n.Host.Shards().Stay(shard)
 			}
 			if took := time.Since(began); took > time.Second/2 {

@@ -94,6 +94,7 @@ func TestHookWaitsForSleepingTick(t *testing.T) {
 			for shard := range uint32(4) {
 				n.Host.Shards().Leave(n.t.Context(), shard)
 			}
+			n.Committer.Flush()
 			n.failover()
 			return nil
 		},
