@@ -49,9 +49,9 @@ func TestCodeInPagesIsCompiled(t *testing.T) {
 	}
 }
 
-// The guide's table of limits matches the code.
-func TestLimitsInTheGuide(t *testing.T) {
-	text, err := os.ReadFile("../guides/classes.md")
+// The reference's table of limits matches the code.
+func TestLimitsInTheReference(t *testing.T) {
+	text, err := os.ReadFile("../reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ func TestNamesInPages(t *testing.T) {
 		declared(t, folder, known)
 	}
 	seen := 0
-	for _, page := range []string{"../guides/classes.md", "../guides/channels.md", "../guides/cloudflare.md"} {
+	for _, page := range []string{"../guides/classes.md", "../guides/channels.md", "../guides/cloudflare.md", "../reference/limits.md"} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
