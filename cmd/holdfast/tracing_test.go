@@ -325,7 +325,7 @@ func TestSlowRequestGuide(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	blocks := doctest.Blocks(t, "../../docs/operations/operating.md", "console")
+	blocks := doctest.Blocks(t, "../../docs/operations/tracing.md", "console")
 	at := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, "OTEL_TRACES_EXPORTER") })
 	if at < 0 {
 		t.Fatal("the guide has no commands for tracing")
