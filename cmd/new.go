@@ -1,13 +1,12 @@
 package cmd
 
 import (
-	"bytes"
 	"context"
-	"embed"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"go/format"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -15,7 +14,6 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,51 +22,58 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 )
 
-// moduleTemplate holds the files that "holdfast new" writes. The template is also a package of this
-// module, so it is compiled and tested with the rest.
-//
-//go:embed newmodule
-var moduleTemplate embed.FS
-
 const (
 	holdfastModule = "github.com/holdfast-dev/holdfast"
-	templateName   = "newmodule"
 	minGoVersion   = "1.26.0"
-	// sourceCopyDir is where a generated module keeps its copy of an unpublished Holdfast version. The
-	// original checkout cannot be used, because Docker builds and other machines cannot reach it.
-	sourceCopyDir = "third_party/holdfast"
+	// namePlaceholder stands for the program's name in the files of a template.
+	namePlaceholder = "newmodule"
+	// basicTemplateDir also holds the files that all templates share.
+	basicTemplateDir = "cmd/newmodule"
 )
+
+// templateDirs maps the values of --template to directories of Holdfast's source. They are packages,
+// so they are compiled and tested with the rest. They are read from the source that the new module
+// depends on, so they always match its API.
+func templateDirs() map[string]string {
+	return map[string]string{"basic": basicTemplateDir, "game": "objects/demos/arena"}
+}
 
 var modulePathPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*)*$`)
 
 func newNewCommand(s IOStreams, p Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "new MODULE",
-		Short: "Create a Go module with your own class",
-		Long: `Create a Go module with an example class, a server program, tests, a Dockerfile and Helm
-values. MODULE is a module path such as quiz or example.com/games/quiz. Its last element names
-the new directory and the program.
+		Short: "Create a Go module with your own classes",
+		Long: `Create a Go module with classes, a server program, tests, a Dockerfile and Helm values.
+MODULE is a module path such as visits or example.com/games/mygame. Its last element names the
+new directory and the program. The templates are:
 
-If this binary was built from a checkout, the module gets a copy of that source in
-` + sourceCopyDir + `, so that it builds anywhere. Otherwise it requires the published version.`,
-		Example: `  holdfast new quiz
-  cd quiz && go test ./... && go run .`,
+  basic  one small class
+  game   a multiplayer game with sign-in and a browser page
+
+If this binary was built from a clone of Holdfast, go.mod refers to that clone with a replace
+directive. Otherwise it requires the published version.`,
+		Example: `  holdfast new visits
+  holdfast new --template game example.com/games/mygame`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || !modulePathPattern.MatchString(args[0]) {
-				return command.Usage(errors.New("new requires a module path, such as quiz or example.com/games/quiz"))
+				return command.Usage(errors.New("new requires a module path, such as visits or example.com/games/mygame"))
 			}
 			return nil
 		},
 	}
 	var g moduleGenerator
+	template := cmd.Flags().String("template", "basic", "what to generate: basic or game")
 	cmd.Flags().StringVar(&g.version, "version", "", "published Holdfast version to require")
-	cmd.Flags().StringVar(&g.source, "source", "", "Holdfast checkout to copy (default: detected)")
+	cmd.Flags().StringVar(&g.source, "source", "", "clone of Holdfast to refer to (default: detected)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		switch {
+		switch g.templateDir = templateDirs()[*template]; {
+		case g.templateDir == "":
+			return command.Usage(fmt.Errorf("--template is %q: want basic or game", *template))
 		case g.version != "" && g.source != "":
 			return command.Usage(errors.New("--version cannot be combined with --source"))
 		case g.source != "" && !isCheckout(g.source):
-			return command.Usage(fmt.Errorf("--source is %q: want the root of a Holdfast checkout", g.source))
+			return command.Usage(fmt.Errorf("--source is %q: want the root of a clone of Holdfast", g.source))
 		case g.version == "" && g.source == "":
 			info, _ := debug.ReadBuildInfo()
 			g.version, g.source = detectOrigin(info, p.Version, checkoutHints())
@@ -124,12 +129,16 @@ func isCheckout(dir string) bool {
 
 type moduleGenerator struct {
 	modulePath, dir string
+	templateDir     string // relative to the root of Holdfast's source
 	version, source string // exactly one is set
 	stderr          io.Writer
 }
 
 // run creates g.dir, which must not exist. It removes the directory again on failure.
 func (g moduleGenerator) run(ctx context.Context) (err error) {
+	if _, err := exec.LookPath("go"); err != nil {
+		return fmt.Errorf("%w; install Go %s or later from https://go.dev/dl", err, minGoVersion)
+	}
 	if err := os.Mkdir(g.dir, 0o755); err != nil {
 		return fmt.Errorf("%w; choose another name or directory", err)
 	}
@@ -138,82 +147,82 @@ func (g moduleGenerator) run(ctx context.Context) (err error) {
 			err = errors.Join(err, os.RemoveAll(g.dir))
 		}
 	}()
-	if err := g.writeTemplate(); err != nil {
+	root, err := g.requireHoldfast(ctx)
+	if err != nil {
 		return err
 	}
-	if g.source != "" {
-		if err := g.copySource(ctx); err != nil {
-			return err
-		}
-	} else if _, err := g.runGo(ctx, g.dir, "get", holdfastModule+"@"+g.version); err != nil {
-		return fmt.Errorf("%w; to use a checkout of Holdfast instead, pass --source", err)
+	if err := g.copyTemplate(os.DirFS(root)); err != nil {
+		return fmt.Errorf("copy the template from %s: %w", root, err)
 	}
-	_, err = g.runGo(ctx, g.dir, "mod", "tidy")
+	_, err = g.runGo(ctx, "mod", "tidy")
 	return err
 }
 
-func (g moduleGenerator) writeTemplate() error {
-	entries, err := moduleTemplate.ReadDir(templateName)
-	if err != nil {
-		return err
+// requireHoldfast writes go.mod, and returns the directory of the source that it refers to.
+func (g moduleGenerator) requireHoldfast(ctx context.Context) (string, error) {
+	goMod := fmt.Appendf(nil, "module %s\n\ngo %s\n", g.modulePath, minGoVersion)
+	if g.source == "" {
+		if err := g.writeFile("go.mod", goMod); err != nil {
+			return "", err
+		}
+		if _, err := g.runGo(ctx, "get", holdfastModule+"@"+g.version); err != nil {
+			return "", fmt.Errorf("cannot download Holdfast %s: %w\nName a published version with --version, or use a clone:\n\n"+
+				"  git clone https://%s\n  holdfast new --source holdfast %s", g.version, err, holdfastModule, g.modulePath)
+		}
+		return g.runGo(ctx, "list", "-m", "-f", "{{.Dir}}", holdfastModule)
 	}
-	for _, entry := range entries {
-		name := entry.Name()
-		text, err := moduleTemplate.ReadFile(path.Join(templateName, name))
+	root, err := filepath.Abs(g.source) // so that the module can be moved
+	if err != nil {
+		return "", err
+	}
+	sums, err := os.ReadFile(filepath.Join(root, "go.sum")) // reused to avoid lookups in the checksum database
+	if err != nil {
+		return "", err
+	}
+	goMod = fmt.Appendf(goMod, "\nrequire %s v0.0.0\n\nreplace %[1]s => %s\n", holdfastModule, modfile.AutoQuote(root))
+	return root, errors.Join(g.writeFile("go.mod", goMod), g.writeFile("go.sum", sums))
+}
+
+// copyTemplate copies the shared files and then the template, which may replace them.
+func (g moduleGenerator) copyTemplate(source fs.FS) error {
+	for _, name := range []string{"Dockerfile", "Makefile", ".gitignore", "local-cluster"} {
+		if err := g.copyFile(source, path.Join(basicTemplateDir, name), name); err != nil {
+			return err
+		}
+	}
+	return fs.WalkDir(source, g.templateDir, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		if strings.HasSuffix(name, "ignore") {
-			name = "." + name
-		}
-		if err := g.writeFile(name, bytes.ReplaceAll(text, []byte(templateName), []byte(g.dir))); err != nil {
+		info, err := entry.Info()
+		switch {
+		case err != nil:
 			return err
+		case entry.IsDir() && outputDirPattern.MatchString(entry.Name()):
+			return fs.SkipDir
+		case !info.Mode().IsRegular() || info.Size() > maxTemplateFileBytes:
+			return nil
 		}
-	}
-	goMod := fmt.Appendf(nil, "module %s\n\ngo %s\n", g.modulePath, minGoVersion)
-	if g.source != "" {
-		goMod = fmt.Appendf(goMod, "\nrequire %s v0.0.0\n\nreplace %[1]s => ./%s\n", holdfastModule, sourceCopyDir)
-	}
-	return g.writeFile("go.mod", goMod)
+		return g.copyFile(source, name, strings.TrimPrefix(name, g.templateDir+"/"))
+	})
 }
 
-// copySource copies the files that Holdfast's library packages need to build on any platform. It copies only
-// the files that "go list" reports, because a checkout may also hold data directories and keys.
-func (g moduleGenerator) copySource(ctx context.Context) error {
-	const fields = "Name,ImportPath,GoFiles,IgnoredGoFiles,EmbedFiles"
-	list, err := g.runGo(ctx, g.source, "list", "-e", "-find", "-json="+fields, "./...")
+// Running or building a template inside a clone leaves data, keys and executables, which are not copied.
+var outputDirPattern = regexp.MustCompile(`^(\..*|holdfast-.*|bin|node_modules|chaos-report)$`)
+
+const maxTemplateFileBytes = 4 << 20
+
+// copyFile copies a file of a template, and gives it the module's import path and name.
+func (g moduleGenerator) copyFile(source fs.FS, from, to string) error {
+	data, err := fs.ReadFile(source, from)
 	if err != nil {
 		return err
 	}
-	files := []string{"go.mod", "go.sum", "LICENSE"}
-	for decoder := json.NewDecoder(bytes.NewReader(list)); decoder.More(); {
-		var pkg struct {
-			Name, ImportPath                    string
-			GoFiles, IgnoredGoFiles, EmbedFiles []string
+	data = []byte(strings.NewReplacer(path.Join(holdfastModule, g.templateDir), g.modulePath, namePlaceholder, g.dir).Replace(string(data)))
+	if path.Ext(to) == ".go" {
+		if data, err = format.Source(data); err != nil { // sorts the imports
+			return fmt.Errorf("%s: %w", from, err)
 		}
-		if err := decoder.Decode(&pkg); err != nil {
-			return fmt.Errorf("parse the output of go list: %w", err)
-		}
-		if pkg.Name == "main" {
-			continue
-		}
-		otherPlatforms := slices.DeleteFunc(pkg.IgnoredGoFiles, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-		for _, name := range slices.Concat(pkg.GoFiles, otherPlatforms, pkg.EmbedFiles) {
-			files = append(files, filepath.Join(strings.TrimPrefix(pkg.ImportPath, holdfastModule), name))
-		}
-	}
-	for _, name := range files {
-		if err := g.copyFile(name, filepath.Join(sourceCopyDir, name)); err != nil {
-			return err
-		}
-	}
-	return g.copyFile("go.sum", "go.sum") // reuse Holdfast's checksums, to avoid lookups in the checksum database
-}
-
-func (g moduleGenerator) copyFile(from, to string) error {
-	data, err := os.ReadFile(filepath.Join(g.source, from))
-	if err != nil {
-		return err
 	}
 	return g.writeFile(to, data)
 }
@@ -226,13 +235,14 @@ func (g moduleGenerator) writeFile(name string, data []byte) error {
 	return os.WriteFile(name, data, 0o644)
 }
 
-func (g moduleGenerator) runGo(ctx context.Context, dir string, args ...string) ([]byte, error) {
+// runGo runs the go command in the new module and returns its output.
+func (g moduleGenerator) runGo(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir, cmd.Stderr = dir, g.stderr
+	cmd.Dir, cmd.Stderr = g.dir, g.stderr
 	cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("go %s: %w", strings.Join(args, " "), err)
+		return "", fmt.Errorf("go %s: %w", args[0], err)
 	}
-	return out, nil
+	return strings.TrimSpace(string(out)), nil
 }

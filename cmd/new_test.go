@@ -1,66 +1,47 @@
 package cmd
 
 import (
+	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
-// By default, "holdfast new" creates a module that needs no files outside its own directory, so
-// that it can be built in a container. The resulting program has the JavaScript commands.
+// runIn runs a program in the current directory and returns its output.
+func runIn(t *testing.T, name string, args ...string) string {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// By default, a module refers to the clone and holds none of its source. It can be moved.
 func TestNewFromCheckout(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a program")
-	}
-	checkout, err := filepath.Abs("..")
-	if err != nil {
-		t.Fatal(err)
 	}
 	t.Chdir(t.TempDir())
 	if code, _, stderr := runCommand(t, nil, "new", "example.com/games/quiz"); code != 0 {
 		t.Fatalf("new = %d, %s", code, stderr)
 	}
-	if err := os.Rename("quiz", "context"); err != nil {
+	moved := filepath.Join(t.TempDir(), "moved")
+	if err := os.Rename("quiz", moved); err != nil {
 		t.Fatal(err)
 	}
-	t.Chdir("context")
-	runGo := func(goos string, args ...string) string {
-		t.Helper()
-		cmd := exec.CommandContext(t.Context(), "go", args...)
-		cmd.Env = append(cmd.Environ(), "GOOS="+goos)
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("go %v: %v\n%s", args, err, out)
-		}
-		return strings.TrimSpace(string(out))
+	t.Chdir(moved)
+	const want = ".gitignore Dockerfile Makefile README.md go.mod go.sum local-cluster main.go values.yaml visits.go visits_test.go"
+	if got, err := filepath.Glob("*"); err != nil || strings.Join(got, " ") != want {
+		t.Errorf("the module has %v, %v; want %s", got, err, want)
 	}
-	if dir := runGo("", "list", "-m", "-f", "{{.Replace.Path}}", holdfastModule); !filepath.IsLocal(dir) {
-		t.Errorf("Holdfast is at %s, outside the build context", dir)
-	}
-
-	// The build cache depends on the directory, so compiling the copy would take minutes. The test
-	// instead checks that the compiler would get the same files as from the checkout.
-	inputs := func() (all []string) {
-		const format = "{{.ImportPath}} {{.GoFiles}} {{.SFiles}} {{.EmbedFiles}}"
-		for _, goos := range []string{"linux", "darwin"} {
-			all = slices.AppendSeq(all, strings.Lines(runGo(goos, "list", "-deps", "-test", "-f", format, "./...")))
-		}
-		return all
-	}
-	copied := inputs()
-	runGo("", "mod", "edit", "-replace", holdfastModule+"="+checkout)
-	for _, want := range inputs() {
-		if !slices.Contains(copied, want) {
-			t.Errorf("the copy lacks files of %s", want)
-		}
-	}
-
-	runGo("", "test", "-vet=off", "./...")
-	help := runGo("", "run", ".", "--help")
+	runIn(t, "go", "test", "-vet=off", "./...")
+	help := runIn(t, "go", "run", ".", "--help")
 	for _, name := range []string{"status", "dev", "build", "deploy", "rollback", "secret"} {
 		if !strings.Contains(help, "\n  "+name+" ") {
 			t.Errorf("the program has no %s command:\n%s", name, help)
@@ -68,14 +49,61 @@ func TestNewFromCheckout(t *testing.T) {
 	}
 }
 
-func TestNewFailureLeavesNothing(t *testing.T) {
+func TestCopyTemplate(t *testing.T) {
+	const dir = "objects/demos/arena"
+	source := fstest.MapFS{
+		basicTemplateDir + "/Dockerfile":    {Data: []byte("shared")},
+		basicTemplateDir + "/local-cluster": {},
+		basicTemplateDir + "/.gitignore":    {Data: []byte("shared")},
+		basicTemplateDir + "/Makefile":      {Data: []byte("newmodule:devel")},
+		basicTemplateDir + "/visits.go":     {Data: []byte("package main")},
+
+		dir + "/.gitignore":          {Data: []byte("own")},
+		dir + "/main.go":             {Data: []byte("package main\nimport (\n\"fmt\"\n\"" + holdfastModule + "/" + dir + "/game\"\n)")},
+		dir + "/game/web/index.html": {Data: []byte("page")},
+
+		dir + "/arena":                        {Data: make([]byte, maxTemplateFileBytes+1)},
+		dir + "/holdfast-cluster/cluster.key": {},
+		dir + "/.holdfast/cluster.key":        {},
+	}
+	g := moduleGenerator{modulePath: "example.com/quiz", dir: "quiz", templateDir: dir}
 	t.Chdir(t.TempDir())
-	t.Setenv("PATH", "") // makes the go command fail
-	for _, args := range [][]string{{"new", "quiz"}, {"new", "quiz", "--version", "v1.0.0"}} {
-		code, _, stderr := runCommand(t, nil, args...)
-		if left, err := os.ReadDir("."); code != exitFailure || err != nil || len(left) != 0 {
-			t.Errorf("%v = %d, %q, and left %v, %v; want a failure and no files", args, code, stderr, left, err)
+	if err := g.copyTemplate(source); err != nil {
+		t.Fatal(err)
+	}
+	got := map[string]string{}
+	err := fs.WalkDir(os.DirFS(g.dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			var data []byte
+			data, err = os.ReadFile(filepath.Join(g.dir, name))
+			got[name] = string(data)
 		}
+		return err
+	})
+	want := map[string]string{
+		"Dockerfile": "shared", ".gitignore": "own", "Makefile": "quiz:devel", "game/web/index.html": "page", "local-cluster": "",
+		"main.go": "package main\n\nimport (\n\t\"example.com/quiz/game\"\n\t\"fmt\"\n)\n",
+	}
+	if err != nil || !maps.Equal(got, want) {
+		t.Errorf("the module has %q, %v; want %q", got, err, want)
+	}
+}
+
+// A failure says what to do, and leaves no files.
+func TestNewFailures(t *testing.T) {
+	for _, tc := range []struct{ variable, value, flag, want string }{
+		{"PATH", "", "--template=basic", "install Go"},
+		{"GOPROXY", "off", "--version=v1.0.0", "holdfast new --source holdfast quiz"},
+		{"GOPROXY", "off", "--template=chess", "want basic or game"},
+	} {
+		t.Run(tc.flag, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			t.Setenv(tc.variable, tc.value)
+			code, _, stderr := runCommand(t, nil, "new", "quiz", tc.flag)
+			if left, err := os.ReadDir("."); code == 0 || !strings.Contains(stderr, tc.want) || err != nil || len(left) != 0 {
+				t.Errorf("new = %d, %q, and left %v, %v; want a failure with %q and no files", code, stderr, left, err, tc.want)
+			}
+		})
 	}
 }
 

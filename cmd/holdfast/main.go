@@ -1,8 +1,6 @@
 package main
 
 import (
-	_ "golang.org/x/crypto/x509roots/fallback" // CA roots for systems that have none, such as the container image
-
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/objects"
 )

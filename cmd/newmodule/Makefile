@@ -1,3 +1,7 @@
+IMAGE  ?= newmodule:devel
+ARCH   ?= $(shell go env GOARCH)
+DOCKER ?= $(shell command -v docker || command -v podman)
+
 .PHONY: run
 run: ## start a node on 127.0.0.1:8080 with its data in ./holdfast-data
 	go run .
@@ -11,6 +15,18 @@ cluster: ## start three nodes on 127.0.0.1:8080, :8180 and :8280 with their data
 test: ## run the tests
 	go test ./...
 
+# The program is compiled outside the container, because go.mod may refer to a clone of Holdfast.
 .PHONY: image
-image: ## build the container image that values.yaml refers to
-	docker build -t newmodule:devel .
+image: ## build the container image IMAGE; without DOCKER, write it to bin/image.tar
+	mkdir -p bin/image/data
+	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) go build -trimpath -ldflags '-s -w' -o bin/image/holdfast .
+	chmod 755 bin/image/holdfast
+ifneq ($(DOCKER),)
+	$(DOCKER) build --platform linux/$(ARCH) --file Dockerfile --tag $(IMAGE) bin/image
+else
+	$(PACK) -binary '$(CURDIR)/bin/image/holdfast' -arch $(ARCH) -name $(IMAGE) -o '$(CURDIR)/bin/image.tar'
+endif
+
+# Holdfast's image builder, from the same clone or version as the library. It ignores the Dockerfile.
+PACK = $(shell go list -m -f '{{if .Replace}}go -C "{{.Dir}}/deploy/image" run .{{else}}go run {{.Path}}/deploy/image@{{.Version}}{{end}}' \
+	github.com/holdfast-dev/holdfast)

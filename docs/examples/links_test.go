@@ -46,7 +46,7 @@ func repositoryFiles(t *testing.T, extension string) (files []string) {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && slices.Contains([]string{".git", "bin", "node_modules", "third_party"}, entry.Name()):
+		case entry.IsDir() && slices.Contains([]string{".git", "bin", "node_modules"}, entry.Name()):
 			return fs.SkipDir
 		case filepath.Ext(path) == extension:
 			files = append(files, path)
