@@ -142,7 +142,7 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	root.SilenceUsage = true
 	root.SuggestionsMinimumDistance = 2
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return command.Usage(err) })
-	addGroup(root, "Running a node", newServeCommand(s, p), newNewCommand(s, p))
+	addGroup(root, "Running a node", newServeCommand(s, p), newNewCommand(s, p), newTypesCommand(s, p))
 	addGroup(root, "Cluster state",
 		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newCheckCommand(s), newVerifyCommand(s))
 	addGroup(root, "Cluster changes",

@@ -2,7 +2,6 @@ package cardgame
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"math/rand/v2"
 
@@ -34,20 +33,17 @@ func (m *Match) Deal(ctx context.Context, player string) (none struct{}, err err
 		notify.Send(ctx, m.state.Object("Player", player), "You have joined "+m.state.Name()))
 }
 
+const (
+	table actor.ChannelRef[map[string]int] = "table"
+	hand  actor.ChannelRef[[]int]          = "hand"
+)
+
 // publishViews shows everybody how many cards the players hold, and each player their own.
 func (m *Match) publishViews(ctx context.Context) (err error) {
 	counts := make(map[string]int)
-	for player, hand := range m.hands {
-		counts[player] = len(hand)
-		err = errors.Join(err, m.publish(ctx, "hand/"+player, hand))
+	for player, cards := range m.hands {
+		counts[player] = len(cards)
+		err = errors.Join(err, hand.For(player).PublishState(ctx, m.state, cards, actor.StateOptions{}))
 	}
-	return errors.Join(err, m.publish(ctx, "table", counts))
-}
-
-func (m *Match) publish(ctx context.Context, channel string, view any) error {
-	data, err := json.Marshal(view)
-	if err != nil {
-		return err
-	}
-	return m.state.Channel(channel).PublishState(ctx, actor.Message{Kind: actor.Text, Data: data}, actor.StateOptions{})
+	return errors.Join(err, table.PublishState(ctx, m.state, counts, actor.StateOptions{}))
 }

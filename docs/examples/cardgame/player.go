@@ -16,6 +16,7 @@ func Classes() map[string]actor.Class {
 		actor.Method("join", (*Player).Join),
 		actor.Method("read", (*Player).Read),
 		actor.Method(notify, (*Player).Notify).Internal())
+	player.Channels = []actor.AnyChannel{table, hand}
 	player.ResumeWindow = 2 * time.Minute // phones change networks
 	return map[string]actor.Class{
 		"Player": player,
@@ -94,8 +95,8 @@ func (p *Player) watchMatch(ctx context.Context, socket actor.Socket) error {
 	}
 	match := p.state.Object("Match", p.saved.Match)
 	return errors.Join(
-		socket.Subscribe(ctx, match, "table", actor.SubscribeOptions{}),
-		socket.Subscribe(ctx, match, "hand/"+p.state.Name(), actor.SubscribeOptions{As: "hand"}))
+		table.Subscribe(ctx, socket, match, actor.SubscribeOptions{}),
+		hand.For(p.state.Name()).Subscribe(ctx, socket, match, actor.SubscribeOptions{As: "hand"}))
 }
 
 const notify actor.MethodRef[string, actor.Position] = "notify"

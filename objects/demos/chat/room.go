@@ -22,10 +22,14 @@ var userName = regexp.MustCompile(`^\P{Cc}{1,24}$`)
 // Class returns the class of a room. A user opens a WebSocket to /?name=ada, and sends {"text":"hi"},
 // or {} while typing. The room publishes both on the channel "chat", with "name" and "time" added.
 func Class() actor.Class {
-	return actor.ClassOf(func(_ context.Context, state actor.State) (*room, error) { return &room{state}, nil })
+	class := actor.ClassOf(func(_ context.Context, state actor.State) (*room, error) { return &room{state}, nil })
+	class.Channels = []actor.AnyChannel{posts}
+	return class
 }
 
 type room struct{ state actor.State }
+
+const posts actor.ChannelRef[post] = "chat"
 
 type post struct {
 	Name string `json:"name"`
@@ -41,7 +45,7 @@ func (r *room) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "The user (?name=) needs a name of up to 24 printable characters.", http.StatusBadRequest)
 	} else if socket, err := r.state.AcceptSocket(w, req, actor.SocketOptions{Tags: []string{name}}); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
-	} else if err := socket.Subscribe(req.Context(), nil, "chat", listed); err != nil {
+	} else if err := posts.Subscribe(req.Context(), socket, nil, listed); err != nil {
 		panic(err) // discards the handler's writes; the client connects again
 	}
 }
@@ -53,14 +57,10 @@ func (r *room) SocketMessage(ctx context.Context, socket actor.Socket, message a
 		return socket.Close(ctx, closeInvalid, `Send {"text":"…"} of up to 8 KiB.`)
 	}
 	p.Name, p.Time = socket.Tags()[0], time.Now().UnixMilli()
-	data, err := json.Marshal(p)
-	if err != nil {
-		return err
-	}
 	var opt actor.PublishOptions // that somebody is typing is not worth a write
 	if p.Text != "" {
 		opt.History = history
 	}
-	_, err = r.state.Channel("chat").Publish(ctx, actor.Message{Kind: actor.Text, Data: data}, opt)
+	_, err := posts.Publish(ctx, r.state, p, opt)
 	return err
 }

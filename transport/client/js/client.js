@@ -38,7 +38,7 @@ export class Client {
     this.#cluster = new Cluster(options);
   }
   /**
-   * Returns the object with a name. It sends nothing. `Methods` describes the class for `call`:
+   * Returns the object with a name. It sends nothing. Without generated types, `Methods` can describe the class:
    *
    *     client.object<{ increment(input: { by: number }): { value: number } }>("Counter", "clicks")
    */
@@ -355,6 +355,13 @@ export class Socket {
     const listeners = this.#listeners.get(name) ?? /* @__PURE__ */ new Set();
     this.#listeners.set(name, listeners.add(listener));
     return () => void listeners.delete(listener);
+  }
+  /** Selects the events of the subscription with that name, now and in the future. Only the object can subscribe the socket. */
+  channel(channel) {
+    const parse = (data) => JSON.parse(typeof data === "string" ? data : decoder.decode(data));
+    return {
+      on: (name, listener) => this.on(name, (event) => event.channel === channel && listener("data" in event ? parse(event.data) : event, event))
+    };
   }
   /**
    * Sends a message, and keeps it until the object acknowledges it. It throws a BufferFullError if

@@ -263,3 +263,19 @@ test("follows subscriptions across connections, and drops them with the session"
   assert.deepEqual(third.sent, [])
   socket.close()
 })
+
+test("gives the listeners of a channel only its events, with parsed data", async (t) => {
+  const { socket, first } = await setup(t)
+  const seen = []
+  const chat = socket.channel("chat")
+  const unlisten = chat.on("publication", (line, { offset }) => seen.push([line, offset]))
+  chat.on("value", (state) => seen.push(state))
+  chat.on("presence", ({ count }) => seen.push(count))
+  first.hello("s")
+  first.receive('S0 chat\n{"id":1,"epoch":7,"offset":0}', 'S0 raw\n{"id":2,"epoch":7,"offset":0}', "U1 raw\nnot JSON")
+  first.receive('U1 chat\n{"text":"hi"}', new TextEncoder().encode('V1 chat\n["é"]').buffer, 'W1 chat\n{"count":2}')
+  unlisten()
+  first.receive("U2 chat\n{}")
+  assert.deepEqual(seen, [[{ text: "hi" }, 1], ["é"], 2])
+  socket.close()
+})

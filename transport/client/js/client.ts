@@ -86,8 +86,11 @@ function parseError(body: string): { code: string; message: string } {
   }
 }
 
-/** A client of one cluster. It holds no resources besides its open sockets. */
-export class Client {
+/**
+ * A client of one cluster. It holds no resources besides its open sockets. `Classes` is the type of that
+ * name which the `types` command of a Go program generates.
+ */
+export class Client<Classes extends AnyClasses = AnyClasses> {
   readonly #cluster: Cluster
 
   constructor(options: ClientOptions = {}) {
@@ -95,11 +98,11 @@ export class Client {
   }
 
   /**
-   * Returns the object with a name. It sends nothing. `Methods` describes the class for `call`:
+   * Returns the object with a name. It sends nothing. Without generated types, `Methods` can describe the class:
    *
    *     client.object<{ increment(input: { by: number }): { value: number } }>("Counter", "clicks")
    */
-  object<Methods = AnyMethods>(className: string, name: string): DurableObject<Methods> {
+  object<Methods = never, Name extends Key<Classes> = Key<Classes>>(className: Name, name: string): ObjectOf<Classes[Name], Methods> {
     if (name === "" || name === "." || name === "..") {
       throw new RangeError(`holdfast: the object name "${name}" cannot be part of a URL`)
     }
@@ -107,17 +110,21 @@ export class Client {
   }
 
   /** Returns the object with an ID. It sends nothing. */
-  objectById<Methods = AnyMethods>(className: string, id: string): DurableObject<Methods> {
+  objectById<Methods = never, Name extends Key<Classes> = Key<Classes>>(className: Name, id: string): ObjectOf<Classes[Name], Methods> {
     return new DurableObject(this.#cluster, `/ids/${encodeURIComponent(className)}/${encodeURIComponent(id)}`)
   }
 }
 
 type AnyMethods = Record<string, (input?: any) => any>
+type AnyChannels = Record<string, any>
+type AnyClasses = Record<string, { methods: AnyMethods; channels: AnyChannels }>
+type Key<T> = keyof T & string
+type ObjectOf<Class extends AnyClasses[string], Methods> = DurableObject<[Methods] extends [never] ? Class["methods"] : Methods, Class["channels"]>
 type Input<Method> = Method extends (...input: infer I) => unknown ? (I extends [] ? [input?: undefined] : I) : never
 type Result<Method> = Method extends (...input: never) => infer R ? Awaited<R> : never
 
 /** A reference to one object. */
-export class DurableObject<Methods = AnyMethods> {
+export class DurableObject<Methods = AnyMethods, Channels = AnyChannels> {
   readonly #cluster: Cluster
   readonly #path: string
 
@@ -128,7 +135,7 @@ export class DurableObject<Methods = AnyMethods> {
   }
 
   /** Sends `input` as JSON to a method or path, and returns the decoded result. It throws a CallError. */
-  async call<Name extends keyof Methods & string>(
+  async call<Name extends Key<Methods>>(
     method: Name,
     ...rest: [...Input<Methods[Name]>, options?: CallOptions]
   ): Promise<Result<Methods[Name]>> {
@@ -150,7 +157,7 @@ export class DurableObject<Methods = AnyMethods> {
   }
 
   /** Opens a socket in the background. `path` is relative to the object and may have a query. */
-  connect(path = "", options: SocketOptions = {}): Socket {
+  connect(path = "", options: SocketOptions = {}): Socket<Channels> {
     return new Socket(this.#cluster, join(this.#path, path), options)
   }
 }
@@ -434,6 +441,26 @@ export interface SocketEvents {
   presence: { channel: string } & Presence
 }
 
+type ChannelEvent = "subscribed" | "unsubscribed" | "publication" | "gap" | "value" | "presence"
+
+/** The events of one subscription, whose publications and states are JSON values of type `T`. */
+export interface Channel<T = any> {
+  /**
+   * Adds a listener, and returns a function that removes it. For a publication or a value, the listener
+   * gets the parsed data and then the socket's event. For the others, it gets the socket's event.
+   */
+  on<Name extends ChannelEvent>(
+    name: Name,
+    listener: (value: Name extends "publication" | "value" ? T : SocketEvents[Name], event: SocketEvents[Name]) => void,
+  ): () => void
+}
+
+/** The type of a channel "hand" is also that of "hand/ada". */
+type ChannelName<Channels> = Key<Channels> | `${Key<Channels>}/${string}`
+type Payload<Channels, Name> = Name extends keyof Channels
+  ? Channels[Name]
+  : { [Prefix in Key<Channels>]: Name extends `${Prefix}/${string}` ? Channels[Prefix] : never }[Key<Channels>]
+
 /** The connected subscribers of a channel. */
 export interface Presence<Info = any> {
   /** The number of subscriptions, whether they are listed or not. */
@@ -529,7 +556,7 @@ const maxHeaderBytes = 18
  * A WebSocket session that outlives its connections. Messages whose handlers write are handled
  * exactly once and in order, and so are the messages that those handlers send.
  */
-export class Socket {
+export class Socket<Channels = AnyChannels> {
   readonly #cluster: Cluster
   readonly #path: string
   readonly #options: Required<SocketOptions>
@@ -597,6 +624,15 @@ export class Socket {
     const listeners = this.#listeners.get(name) ?? new Set()
     this.#listeners.set(name, listeners.add(listener))
     return () => void listeners.delete(listener)
+  }
+
+  /** Selects the events of the subscription with that name, now and in the future. Only the object can subscribe the socket. */
+  channel<Name extends ChannelName<Channels>>(channel: Name): Channel<Payload<Channels, Name>> {
+    const parse = (data: Data) => JSON.parse(typeof data === "string" ? data : decoder.decode(data))
+    return {
+      on: (name, listener) =>
+        this.on(name, (event) => event.channel === channel && listener("data" in event ? parse(event.data) : event, event)),
+    }
   }
 
   /**

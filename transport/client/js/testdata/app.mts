@@ -19,6 +19,7 @@ export async function typed(): Promise<number> {
   await counter.call("increment", { by: "1" })
   const socket = counter.connect()
   socket.on("state", (state: SocketState) => state)
+  socket.channel("any").on("value", (value) => value.anything)
   socket.on("reset", ({ unconfirmed }) => unconfirmed.forEach((data: Data) => socket.send(data)))
   return (await counter.call("increment", { by: 1 })).value
 }
