@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
@@ -15,13 +16,24 @@ import (
 )
 
 // AuthConfig selects how clients are authenticated and authorized. Unless Disabled is set, it needs
-// RulesFile and at least one of JWT, KeysFile and Authenticator. See docs/guides/authentication.md.
+// rules and at least one of Guests, IssuedTokens, JWT, KeysFile and Authenticator. See docs/guides/authentication.md.
 type AuthConfig struct {
 	// Disabled lets every client call every object. No other field may be set.
 	Disabled bool
 
-	// RulesFile is the path of the authorization rules. It is reloaded when it changes.
+	// Rules holds the authorization rules as JSON.
+	Rules string
+	// RulesFile is the path of rules that replace Rules. It is reloaded when it changes.
 	RulesFile string
+
+	// Guests lets anyone sign in with a random secret, which determines a subject that starts with "guest:".
+	// It implies IssuedTokens.
+	Guests bool
+	// IssuedTokens accepts the tokens of [Node.IssueToken].
+	IssuedTokens bool
+	// TokenLifetime is how long those tokens and the tokens of guests are valid, from 5 s to 24 hours.
+	// Default: 15 minutes.
+	TokenLifetime time.Duration
 	// JWT, if set, accepts JSON Web Tokens.
 	JWT *JWTConfig
 	// KeysFile is the path of the hashed API keys. It is reloaded when it changes.
@@ -84,7 +96,10 @@ func (c *AuthConfig) authConfig() *auth.Config {
 	if c == nil {
 		return nil
 	}
-	a := &auth.Config{Disabled: c.Disabled, RulesFile: c.RulesFile, JWT: (*auth.JWTConfig)(c.JWT), KeysFile: c.KeysFile, Cookie: c.Cookie}
+	a := &auth.Config{
+		Disabled: c.Disabled, Rules: c.Rules, RulesFile: c.RulesFile, Guests: c.Guests, IssuedTokens: c.IssuedTokens,
+		TokenLifetime: c.TokenLifetime, JWT: (*auth.JWTConfig)(c.JWT), KeysFile: c.KeysFile, Cookie: c.Cookie,
+	}
 	if c.Authenticator != nil {
 		a.Authenticator = func(r *http.Request, token string) (auth.Credential, error) {
 			credential, err := c.Authenticator(r, token)
@@ -98,9 +113,40 @@ func (c *AuthConfig) authConfig() *auth.Config {
 // is down. The client gets status 503 instead of 401.
 var ErrAuthUnavailable = problem.ErrAuthUnavailable
 
+// ErrRevoked means that a subject has been revoked; see [Node.Revoke].
+var ErrRevoked = problem.ErrTokenRevoked
+
+// ClusterIssuer is the issuer in the identity of a guest, and of a client with a token of [Node.IssueToken].
+const ClusterIssuer = auth.ClusterIssuer
+
+// IssueToken returns a token for a subject, which all nodes accept for AuthConfig.TokenLifetime. It requires
+// AuthConfig.Guests or IssuedTokens, and does no I/O. If the subject is a guest's, the token has that guest's
+// identity. Rules and handlers see the claims, which may be nil and may take 2 KiB as JSON.
+//
+// Rules do not tell equal subjects of different issuers apart, so never let a client choose the subject.
+// The error wraps [ErrRevoked] for a revoked guest, and [actor.ErrIdentity] for an invalid or reserved subject.
+func (n *Node) IssueToken(subject string, claims map[string]any) (string, error) {
+	token, err := n.node().Auth().IssueToken(subject, claims)
+	if err != nil {
+		return "", fmt.Errorf("holdfast: issue a token: %w", err)
+	}
+	return token, nil
+}
+
+// VerifyToken returns the identity of a token or API key that the client of r has sent in addition to its own
+// credential, for example to link two accounts. It applies the checks of a bearer token, but no rules. The error
+// wraps [ErrAuthUnavailable] if the node cannot decide, and never quotes the token.
+func (n *Node) VerifyToken(r *http.Request, token string) (actor.Identity, error) {
+	id, err := n.node().Auth().VerifyToken(r, token)
+	if err != nil {
+		return id, fmt.Errorf("holdfast: verify a token: %w", err)
+	}
+	return id, nil
+}
+
 // Revoke rejects the credentials that a subject has been issued so far, and closes the subject's
 // WebSockets on all nodes. The revocation is durable when Revoke returns. The subject of an API key is
-// "key:NAME", and any other subject is a user.
+// "key:NAME", and any other subject is a user. A key or guest stays revoked until an operator undoes that.
 func (n *Node) Revoke(ctx context.Context, subject string) error {
 	_, err := n.node().Admin().Revoke(ctx, subject, true)
 	return err

@@ -256,6 +256,16 @@ type HTTPConfig struct {
 	// DiscloseNodes tells every user of a client library the names of its socket's gateway and owner.
 	// Otherwise only trusted backends learn them.
 	DiscloseNodes bool
+	// Routes, if set, adds the program's own routes to the public listener. It is called once, while the node
+	// starts, and must only register handlers. They can call objects through node, find their client with
+	// [actor.IdentityOf], and use [Node.IssueToken].
+	//
+	// Hosts, Origins, CORS and all limits apply as they do to objects. If authentication is enabled, a rule must
+	// allow each request, as in {"who": "anyone", "routes": ["GET /*"]}. A handler's calls to objects carry its
+	// client's identity, and are not checked by rules. Idempotency keys do not apply to handlers.
+	//
+	// No pattern matches a path under /objects/, /ids/ or /holdfast/, or a request that Route takes.
+	Routes func(node *Node, mux *http.ServeMux)
 	// Route, if set, can intercept client requests. It returns the handler for r, or nil to
 	// route r to an object by its path. The handler reaches objects with [Object.Do] or
 	// [Object.Start]. Intercepted requests are not checked against Origins, so the handler must
@@ -320,6 +330,9 @@ type RateLimits struct {
 	// AuthFailures limits the invalid tokens per second from one address, with a burst of five times
 	// as many. Above it, only tokens that the node has already verified are accepted. Default: 10.
 	AuthFailures int
+	// SignIns limits the guest sign-ins per second from one address, with a burst of ten times as many. A guest
+	// that renews a valid token counts against Identity instead. Default: 100.
+	SignIns int
 }
 
 // ClientLimits are the limits of one client. Each rate allows a burst of twice as many.
@@ -464,7 +477,8 @@ func (c Config) Validate() error {
 		errs = append(errs, checkRange(field+"Requests", limit.Requests, -1, maxRate),
 			checkRange(field+"Sockets", limit.Sockets, -1, maxRate), checkRange(field+"Messages", limit.Messages, -1, maxRate))
 	}
-	errs = append(errs, checkRange("Limits.Rates.AuthFailures", l.Rates.AuthFailures, -1, maxRate))
+	errs = append(errs, checkRange("Limits.Rates.AuthFailures", l.Rates.AuthFailures, -1, maxRate),
+		checkRange("Limits.Rates.SignIns", l.Rates.SignIns, -1, maxRate))
 	if l.MemoryBytes != 0 {
 		errs = append(errs, checkRange("Limits.MemoryBytes", l.MemoryBytes, node.MinMemoryBytes, 1<<50))
 	}
@@ -614,7 +628,10 @@ func (c Config) nodeConfig() *node.Config {
 	n.HTTP.BodyBytes = l.BodyBytes
 	n.HTTP.Rates = transport.RateLimits{
 		Identity: transport.ClientLimits(l.Rates.Identity), Anonymous: transport.ClientLimits(l.Rates.Anonymous),
-		AuthFailures: l.Rates.AuthFailures,
+		AuthFailures: l.Rates.AuthFailures, SignIns: l.Rates.SignIns,
+	}
+	if routes := c.HTTP.Routes; routes != nil {
+		n.Routes = func(started *node.Node, mux *http.ServeMux) { routes((*Node)(started), mux) }
 	}
 	if k := c.Cluster; k != nil {
 		n.Cluster.Network = &cluster.Network{

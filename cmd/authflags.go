@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -14,16 +15,29 @@ import (
 
 // authFlags holds the flags of client authentication.
 type authFlags struct {
-	modes  []string
-	config holdfast.AuthConfig // without JWT; its Authenticator is that of the Program
-	jwt    holdfast.JWTConfig
+	modes, defaults []string
+	config          holdfast.AuthConfig // without JWT; its Rules and Authenticator are those of the Program
+	jwt             holdfast.JWTConfig
 }
 
+func newAuthFlags(p Program) authFlags {
+	modes := strings.FieldsFunc(p.Auth, func(r rune) bool { return r == ',' || r == ' ' })
+	if p.Authenticator != nil && !slices.Contains(modes, "custom") {
+		modes = append(modes, "custom")
+	}
+	return authFlags{defaults: modes, config: holdfast.AuthConfig{Rules: p.Rules, Authenticator: p.Authenticator}}
+}
+
+const authModes = "none, or a list of guests, issued, jwt, keys and custom"
+
 func (f *authFlags) add(flags *pflag.FlagSet) {
-	flags.StringSliceVar(&f.modes, "auth", nil,
-		"how clients are authenticated: none, or a list of jwt, keys and custom; "+
+	flags.StringSliceVar(&f.modes, "auth", f.defaults,
+		"how clients are authenticated: "+authModes+"; "+
 			"required unless --http is a loopback address without --public-host and --trusted-proxies")
-	flags.StringVar(&f.config.RulesFile, "auth-rules", "", "JSON file of rules that allow access to objects; reloaded on change")
+	flags.StringVar(&f.config.RulesFile, "auth-rules", "",
+		"JSON file of rules that allow access to objects, in place of the program's own; reloaded on change")
+	flags.DurationVar(&f.config.TokenLifetime, "auth-token-lifetime", 0,
+		"lifetime of the tokens that the nodes issue with --auth guests or issued (default 15m)")
 	flags.StringVar(&f.jwt.Issuer, "auth-issuer", "",
 		"iss claim of accepted tokens; without --auth-jwks and --auth-secret-file, also the URL for OpenID Connect discovery")
 	flags.StringVar(&f.jwt.Audience, "auth-audience", "", "aud claim of accepted tokens")
@@ -38,6 +52,7 @@ func (f *authFlags) add(flags *pflag.FlagSet) {
 
 // authChoices follows the flag name in the error for a missing --auth.
 const authChoices = `is required, because other machines can reach the node through %s. Choose one:
+  --auth guests --auth-rules FILE                                       anyone can sign in, and gets a stable identity
   --auth jwt --auth-issuer URL --auth-audience NAME --auth-rules FILE   tokens of an OpenID Connect provider
   --auth jwt --auth-secret-file FILE --auth-rules FILE                  tokens that your backend signs
   --auth keys --auth-keys-file FILE --auth-rules FILE                   API keys for backends
@@ -57,8 +72,8 @@ func explainMissingAuth(err error, exposure string) error {
 // because the operator evidently expects it to protect the node.
 func (f *authFlags) nodeConfig() (*holdfast.AuthConfig, error) {
 	modes, config := f.modes, f.config
-	if len(modes) == 0 && config.Authenticator != nil {
-		modes = []string{"custom"}
+	if len(modes) == 0 {
+		modes = f.defaults
 	}
 	has := func(mode string) bool { return slices.Contains(modes, mode) }
 	var errs []error
@@ -68,8 +83,8 @@ func (f *authFlags) nodeConfig() (*holdfast.AuthConfig, error) {
 		}
 	}
 	for _, mode := range modes {
-		known := slices.Contains([]string{"none", "jwt", "keys", "custom"}, mode)
-		check(!known, fmt.Sprintf("--auth has %q: want none, or a list of jwt, keys and custom", mode))
+		known := slices.Contains([]string{"none", "guests", "issued", "jwt", "keys", "custom"}, mode)
+		check(!known, fmt.Sprintf("--auth has %q: want %s", mode, authModes))
 	}
 	enabled, jwt := len(modes) > 0 && !has("none"), f.jwt
 	check(has("none") && len(modes) > 1, "--auth none cannot be combined with other modes")
@@ -78,7 +93,10 @@ func (f *authFlags) nodeConfig() (*holdfast.AuthConfig, error) {
 	check(!has("jwt") && (jwt.Issuer+jwt.Audience+jwt.JWKS+jwt.SecretFile != "" || len(jwt.Claims) > 0),
 		"--auth-issuer, --auth-audience, --auth-jwks, --auth-secret-file and --auth-claims require --auth jwt")
 	check(has("keys") != (config.KeysFile != ""), "--auth keys and --auth-keys-file must be set together")
-	check(!enabled && config.RulesFile+config.Cookie != "", "--auth-rules and --auth-cookie require --auth jwt, keys or custom")
+	check(!enabled && config.RulesFile+config.Cookie != "", "--auth-rules and --auth-cookie require --auth with a mode other than none")
+	config.Guests, config.IssuedTokens = has("guests"), has("issued")
+	check(!config.Guests && !config.IssuedTokens && config.TokenLifetime != 0, "--auth-token-lifetime requires --auth guests or issued")
+	check(len(modes) == 0 && config.Rules != "", "--auth is required, because this program has rules: set it, or cmd.Program.Auth")
 	check(has("jwt") && jwt.MaxLifetime == 0, "--auth-max-token-lifetime is 0: omit the flag to use the default")
 	switch {
 	case len(errs) > 0 || has("none"):

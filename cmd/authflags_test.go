@@ -7,8 +7,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/spf13/pflag"
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
@@ -27,13 +30,16 @@ func TestUnsafeAuthFlagsAreRejected(t *testing.T) {
 		"--auth none,jwt":                  "cannot be combined",
 		"--auth custom":                    "cmd.Program.Authenticator",
 		"--auth-secret-file f":             "require --auth jwt",
-		"--auth none --auth-rules f":       "require --auth jwt, keys or custom",
+		"--auth none --auth-rules f":       "require --auth with a mode other than none",
+		"--auth guests":                    "--auth-rules is required",
+		"--auth-token-lifetime 1m":         "requires --auth guests or issued",
 		"--auth keys --auth-rules f":       "must be set together",
 		"--auth jwt --auth-secret-file f":  "--auth-rules is required",
 		"--auth jwt --auth-jwks f":         "--auth-audience is required",
 		"--auth jwt --auth-audience a":     "--auth-issuer is required",
 		"--auth jwt --auth-jwks http://h/": "--auth-jwks is \"http://h/\": want an https URL",
 
+		"--auth guests --auth-token-lifetime 48h":                    "--auth-token-lifetime is 48h",
 		"--auth jwt --auth-jwks f --auth-secret-file f":              "--auth-jwks cannot be combined",
 		"--auth jwt --auth-secret-file f --auth-cookie c --origin *": "--auth-cookie cannot be used",
 	} {
@@ -48,6 +54,27 @@ func TestUnsafeAuthFlagsAreRejected(t *testing.T) {
 		if err := (holdfast.Config{Classes: map[string]actor.Class{}, HTTPAddr: address}).Validate(); err != nil {
 			t.Errorf("%s without authentication: %v", address, err)
 		}
+	}
+}
+
+func TestFlagsOverrideTheProgram(t *testing.T) {
+	for args, want := range map[string]holdfast.AuthConfig{
+		"":               {Guests: true, Rules: "built in"},
+		"--auth=":        {Guests: true, Rules: "built in"},
+		"--auth issued":  {IssuedTokens: true, Rules: "built in"},
+		"--auth-rules f": {Guests: true, Rules: "built in", RulesFile: "f"},
+		"--auth none":    {Disabled: true},
+	} {
+		f, flags := newAuthFlags(Program{Auth: "guests", Rules: "built in"}), pflag.NewFlagSet("", pflag.PanicOnError)
+		f.add(flags)
+		flags.Parse(strings.Fields(args))
+		if got, err := f.nodeConfig(); err != nil || !reflect.DeepEqual(got, &want) {
+			t.Errorf("%q gives %+v, %v, want %+v", args, got, err, want)
+		}
+	}
+	f := newAuthFlags(Program{Rules: "built in"})
+	if _, err := f.nodeConfig(); err == nil {
+		t.Error("a program's rules are ignored without --auth")
 	}
 }
 

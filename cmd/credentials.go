@@ -145,6 +145,8 @@ func newRevokeCommand(s IOStreams) *cobra.Command {
 on all nodes. The revocation survives restarts. Tokens that are issued later are accepted, so
 also disable the account at your identity provider.
 
+A guest (guest:...) cannot sign in again until the revocation is undone.
+
 The subject key:NAME blocks all API keys with that name until the revocation is undone. The bare name
 of a key is refused, unless --user confirms that it also names a user.`,
 		Example: `  holdfast revoke alice

@@ -328,6 +328,7 @@ func addRateFlags(flags *pflag.FlagSet, rates *holdfast.RateLimits) {
 	add(&rates.Anonymous.Sockets, "max-anonymous-sockets", "open anonymous WebSockets from one address", "256"+public)
 	add(&rates.Anonymous.Messages, "max-anonymous-message-rate", "anonymous WebSocket messages per second from one address", "500"+public)
 	add(&rates.AuthFailures, "max-auth-failure-rate", "invalid tokens per second from one address", "10"+public)
+	add(&rates.SignIns, "max-sign-in-rate", "guest sign-ins per second from one address, not counting renewals", "100 for public addresses)")
 }
 
 // setFromEnvironment sets each flag from its environment variable, unless the flag was given on the
@@ -363,6 +364,7 @@ func flagsByField() map[string]string {
 		"Name":                    "name",
 		"Auth":                    "auth",
 		"Auth.RulesFile":          "auth-rules",
+		"Auth.TokenLifetime":      "auth-token-lifetime",
 		"Auth.KeysFile":           "auth-keys-file",
 		"Auth.Cookie":             "auth-cookie",
 		"Auth.JWT.Issuer":         "auth-issuer",
@@ -405,5 +407,6 @@ func flagsByField() map[string]string {
 		"Limits.Rates.Anonymous.Sockets":  "max-anonymous-sockets",
 		"Limits.Rates.Anonymous.Messages": "max-anonymous-message-rate",
 		"Limits.Rates.AuthFailures":       "max-auth-failure-rate",
+		"Limits.Rates.SignIns":            "max-sign-in-rate",
 	}
 }

@@ -35,7 +35,13 @@ type Program struct {
 	Name    string // shown in help texts; default "holdfast"
 	Classes map[string]actor.Class
 	Version string // default: the module version
-	// Authenticator, if set, identifies clients. --auth then defaults to custom, and must include it.
+	// Auth is the default of --auth, such as "guests" or "guests,jwt".
+	Auth string
+	// Rules holds the authorization rules as JSON, usually from an embedded file. --auth-rules replaces them.
+	Rules string
+	// Routes, if set, adds HTTP routes to the public listener; see holdfast.HTTPConfig.Routes.
+	Routes func(node *holdfast.Node, mux *http.ServeMux)
+	// Authenticator, if set, identifies clients. The default of --auth then includes custom, as any value must.
 	Authenticator holdfast.Authenticator
 	// Middleware, if set, wraps the handler of the public listener; see holdfast.HTTPConfig.Middleware.
 	Middleware func(next http.Handler) http.Handler
@@ -151,7 +157,8 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	addGroup(root, "Objects", newObjectsCommand(s), newCallsCommand(s), newTopCommand(s), newClassesCommand(s), newSQLCommand(s))
 	addGroup(root, "Backups", newBackupCommand(s), newRestoreCommand(s))
 	addGroup(root, "Credentials",
-		newTokenCommand(s), newAPIKeyCommand(s), newRevokeCommand(s), newRulesCommand(s), newAdminTokenCommand(s), newMakeSecretCommand(s))
+		newTokenCommand(s), newAPIKeyCommand(s), newRevokeCommand(s), newRulesCommand(s, p),
+		newAdminTokenCommand(s), newMakeSecretCommand(s))
 	root.AddCommand(newVersionCommand(s, p))
 	if p.Extend != nil {
 		for _, extra := range p.Extend(p, s).Commands() {

@@ -18,7 +18,7 @@ import (
 // errDenied makes the program exit with exitNegative.
 var errDenied = errors.New("the rules deny the request")
 
-func newRulesCommand(s IOStreams) *cobra.Command {
+func newRulesCommand(s IOStreams, p Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rules",
 		Short: "Check authorization rules and explain their decisions",
@@ -26,7 +26,7 @@ func newRulesCommand(s IOStreams) *cobra.Command {
 		Args:  command.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newCheckRulesCommand(s), newExplainRulesCommand(s))
+	cmd.AddCommand(newCheckRulesCommand(s), newExplainRulesCommand(s, p))
 	return cmd
 }
 
@@ -67,7 +67,7 @@ func newCheckRulesCommand(s IOStreams) *cobra.Command {
 // indent puts each text on a new, indented line.
 func indent(texts []string) string { return strings.Join(append([]string{""}, texts...), "\n  ") }
 
-func newExplainRulesCommand(s IOStreams) *cobra.Command {
+func newExplainRulesCommand(s IOStreams, p Program) *cobra.Command {
 	var subject, worker string
 	var claimTexts []string
 	cmd := &cobra.Command{
@@ -100,6 +100,9 @@ can still refuse a request that the rules allow.`,
 			err = errors.New("--claim requires --subject")
 		}
 		resource, malformed := transport.ResourceOf(args[1], args[2], worker)
+		if p.Routes != nil && errors.Is(malformed, problem.ErrNoRoute) {
+			resource, malformed = transport.ResourceOf(args[1], args[2], auth.RoutesWorker)
+		}
 		if malformed != nil {
 			malformed = fmt.Errorf("PATH is %q: %s For a Worker's path, set --worker", args[2], problem.Of(malformed).Message)
 		}
@@ -126,9 +129,12 @@ func printExplanation(p command.Printer, resource auth.Resource, e auth.Explanat
 		decision, denied = "Denied", errDenied
 	}
 	target := fmt.Sprintf("the %s named %q", resource.Class, resource.Name)
-	if resource.Worker != "" {
+	switch {
+	case resource.Worker == auth.RoutesWorker:
+		target = "the program's routes"
+	case resource.Worker != "":
 		target = "the Worker of " + resource.Worker
-	} else if resource.Name == "" {
+	case resource.Name == "":
 		target = "a " + resource.Class + " by ID"
 	}
 	return cmp.Or(p.Print(result, func(w io.Writer) error {

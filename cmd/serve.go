@@ -28,8 +28,8 @@ An object is addressed by class and name, and is created by its first request:
   curl %s
 
 By default the node listens on loopback and does not authenticate clients. Any other address,
---public-host and --trusted-proxies require --auth, which selects JSON Web Tokens, API keys or,
-explicitly, none.
+--public-host and --trusted-proxies require --auth, which selects guests, JSON Web Tokens, API keys
+or, explicitly, none.
 
 Every flag has an environment variable, such as HOLDFAST_MAX_BODY_BYTES for
 --max-body-bytes. Flags take precedence. The standard OTEL_* variables enable tracing.
@@ -44,7 +44,7 @@ const serveExamples = `  holdfast                                     # standalo
 func newServeCommand(s IOStreams, p Program) *cobra.Command {
 	cfg := defaultConfig()
 	cfg.node.Classes, cfg.node.Build, cfg.node.TracerProvider = p.Classes, p.build(), p.TracerProvider
-	cfg.auth.config.Authenticator, cfg.node.HTTP.Middleware = p.Authenticator, p.Middleware
+	cfg.auth, cfg.node.HTTP.Routes, cfg.node.HTTP.Middleware = newAuthFlags(p), p.Routes, p.Middleware
 	var extension Extension
 	if p.Extend != nil {
 		extension = p.Extend(p, s)

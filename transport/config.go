@@ -69,6 +69,9 @@ type ServerConfig struct {
 	// [gateway.Gateway.ServeRouted]. Idempotency keys do not apply to the handler, so it
 	// never gets a client library's retry of a request whose outcome is unknown.
 	Route func(r *http.Request) http.Handler
+	// Routes, if set, serves the requests that match one of its patterns, unless Route takes them or their path
+	// is the server's own. It is like a handler of Route, but the server checks origins and implements CORS.
+	Routes *http.ServeMux
 	// Middleware, if set, wraps the server's handler. It gets normalized requests before all limits and
 	// checks, and must not hijack connections.
 	Middleware func(http.Handler) http.Handler

@@ -9,14 +9,15 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+	"github.com/holdfast-dev/holdfast/transport/auth"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
 // RateLimits limits what one client may ask of one node; see holdfast.RateLimits.
 type RateLimits struct {
-	Identity, Anonymous ClientLimits
-	AuthFailures        int
+	Identity, Anonymous   ClientLimits
+	AuthFailures, SignIns int
 }
 
 // ClientLimits are the limits of one client; see holdfast.ClientLimits.
@@ -53,11 +54,12 @@ const (
 	limitSockets      = "sockets"
 	limitMessages     = "messages"
 	limitAuthFailures = "auth_failures"
+	limitSignIns      = "sign_ins"
 )
 
 // RateLimitNames returns the names of all limits.
 func RateLimitNames() []string {
-	return []string{limitRequests, limitSockets, limitMessages, limitAuthFailures}
+	return []string{limitRequests, limitSockets, limitMessages, limitAuthFailures, limitSignIns}
 }
 
 // limitedClient returns the client against which a request counts: its identity, or else its address.
@@ -93,12 +95,35 @@ func (c *clientRequest) count(r *http.Request) error {
 	if c.counted {
 		return nil
 	}
-	c.counted = true
-	if client := c.limitedClient(r); !c.server.rates.AllowRequest(client, c.limitsOf(client)) {
+	return c.countFor(c.limitedClient(r))
+}
+
+func (c *clientRequest) countFor(client connlimit.Client) error {
+	if c.counted = true; !c.server.rates.AllowRequest(client, c.limitsOf(client)) {
 		c.server.cfg.Events.RateLimited(limitRequests)
 		return problem.ErrRateLimited
 	}
 	return nil
+}
+
+// defaultSignInRate, with its burst of 1,000, lets 4,000 guests behind one address sign in at one node within
+// the client libraries' timeout of 30 s.
+const defaultSignInRate = 100
+
+// countSignIn counts a renewal as a request of its guest, so that any number of guests can stay signed in behind
+// one address. Any other sign-in may create a guest, and counts against the address.
+func (c *clientRequest) countSignIn(r *http.Request, in auth.SignIn) error {
+	if in.Renewal {
+		return c.countFor(connlimit.Client{Issuer: in.Guest.Issuer, Subject: in.Guest.Subject})
+	}
+	c.counted = true
+	s, from := c.server, requestmeta.ClientIP(r.Context())
+	limit := resolveLimit(s.cfg.Rates.SignIns, defaultSignInRate, isPublic(from))
+	if !from.IsValid() || s.backends.contains(c.address) || s.signIns.AllowSignIn(connlimit.Client{Address: from}, limit) {
+		return nil
+	}
+	s.cfg.Events.RateLimited(limitSignIns)
+	return problem.ErrRateLimited
 }
 
 // limitClient counts a request. For a handshake, it also reserves c.socket and adds it to the request's

@@ -34,7 +34,8 @@ type clientRequest struct {
 	request *http.Request // as received
 	class   string        // empty until the class is known to exist
 	problem string        // the runtime's error code, if it responded with an error
-	routed  bool          // a handler of ServerConfig.Route serves the request
+	routed  bool          // a handler of ServerConfig.Route or Routes serves the request
+	ownCORS bool          // that handler implements CORS
 	direct  bool          // the client asks for the owner of object
 	object  actor.ID      // zero until the request is routed
 
@@ -73,7 +74,7 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpio.TimeoutBod
 
 // FinishHeaders implements httpio.HeaderEditor.
 func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
-	if !c.routed {
+	if !c.ownCORS {
 		c.server.policy.setHeaders(h, c.request)
 	}
 	if c.object != (actor.ID{}) && h[problem.Header] == nil {
@@ -153,9 +154,10 @@ func (c *clientRequest) serve(r *http.Request) error {
 	crossOrigin := s.policy.checkOrigin(r)
 	c.dropUntrustedHeaders(r)
 	r = c.withLocator(r)
-	if s.cfg.Route != nil && r.URL.EscapedPath() != clientModulePath {
+	path := r.URL.EscapedPath()
+	if s.cfg.Route != nil && path != clientModulePath && (path != signInPath || !s.cfg.Auth.AcceptsGuests()) {
 		if handler := s.cfg.Route(r); handler != nil {
-			return c.serveRouted(r, handler)
+			return c.serveRouted(r, handler, true)
 		}
 	}
 	if crossOrigin != nil {
@@ -164,17 +166,29 @@ func (c *clientRequest) serve(r *http.Request) error {
 	if isPreflight(r) {
 		return c.servePreflight(r)
 	}
-	rt, err := parseRoute(r.URL.EscapedPath())
-	if err != nil {
-		return err
+	if s.cfg.Routes != nil && !isReserved(path) {
+		if _, pattern := s.cfg.Routes.Handler(r); pattern != "" {
+			return c.serveRouted(r, Worker{Handler: s.cfg.Routes, Name: auth.RoutesWorker}, false)
+		}
 	}
-	if rt.class == "" {
+	return c.serveOwn(r, path)
+}
+
+// serveOwn serves an object or another of the node's own paths.
+func (c *clientRequest) serveOwn(r *http.Request, path string) error {
+	rt, err := parseRoute(path)
+	switch {
+	case err != nil:
+		return err
+	case rt.kind == routeSignIn:
+		return c.signIn(r)
+	case rt.class == "":
 		return c.servePage(r, rt.kind)
 	}
 	if r, err = c.authorize(r, rt.resource()); err != nil {
 		return err
 	}
-	ids, err := s.lookupClass(r.Context(), rt.class)
+	ids, err := c.server.lookupClass(r.Context(), rt.class)
 	if err != nil {
 		return err
 	}
@@ -258,7 +272,7 @@ func (c *clientRequest) serveObject(r *http.Request, rt parsedRoute, ids record.
 	return c.finish(r, err, target)
 }
 
-func (c *clientRequest) serveRouted(r *http.Request, handler http.Handler) (err error) {
+func (c *clientRequest) serveRouted(r *http.Request, handler http.Handler, ownCORS bool) (err error) {
 	allowed := r
 	if _, rejects := handler.(Rejection); rejects {
 		err = c.count(r)
@@ -273,7 +287,7 @@ func (c *clientRequest) serveRouted(r *http.Request, handler http.Handler) (err 
 	case idempotency.IsRetry(r):
 		return idempotency.ErrNotRepeatable
 	}
-	r, c.routed = allowed, true
+	r, c.routed, c.ownCORS = allowed, true, ownCORS
 	if r.ContentLength > c.server.cfg.BodyBytes {
 		return problem.ErrBodyLarge
 	}

@@ -21,6 +21,7 @@ const (
 	routeIndex                             // /
 	routeClasses                           // /objects
 	routeClientModule                      // /holdfast/client.js
+	routeSignIn                            // /holdfast/guest
 )
 
 // parsedRoute is a parsed path. Its class may not exist.
@@ -42,6 +43,11 @@ func classPrefix(path string) string {
 	return ""
 }
 
+// isReserved reports whether a path belongs to the node, so that ServerConfig.Routes cannot hide it.
+func isReserved(path string) bool {
+	return path == "/objects" || classPrefix(path) != "" || strings.HasPrefix(path, "/holdfast/")
+}
+
 // parseRoute splits a normal path without cleaning it. http.ServeMux cannot be used because it
 // cleans paths, and an object name may be "." or ".." or contain "%2F".
 func parseRoute(escaped string) (parsedRoute, error) {
@@ -53,6 +59,8 @@ func parseRoute(escaped string) (parsedRoute, error) {
 		return parsedRoute{kind: routeClasses}, nil
 	case escaped == clientModulePath:
 		return parsedRoute{kind: routeClientModule}, nil
+	case escaped == signInPath:
+		return parsedRoute{kind: routeSignIn}, nil
 	case strings.HasPrefix(escaped, "/objects/"):
 		rt.kind = routeNamed
 		escaped = escaped[len("/objects/"):]

@@ -37,6 +37,7 @@ type Server struct {
 	backends   networks
 	limiter    *requestLimiter
 	rates      connlimit.RateLimiter
+	signIns    connlimit.RateLimiter
 	denials    *denialLog
 
 	trustedHeaders []string

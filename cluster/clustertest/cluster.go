@@ -19,6 +19,10 @@ type Options struct {
 	// Nodes is the number of nodes, at most 26. They are named a, b, c and so on.
 	Nodes   int
 	Classes map[string]actor.Class
+	// Auth and Routes are as in [holdfast.Config] and [holdfast.HTTPConfig]. They apply to clients that connect
+	// to a Node.URL, and not to calls through [Cluster.Any].
+	Auth   *holdfast.AuthConfig
+	Routes func(node *holdfast.Node, mux *http.ServeMux)
 	// Heartbeat is the Raft heartbeat timeout; the default is 500 ms. With a longer timeout, an idle cluster
 	// takes less CPU to simulate, but failover is slower. Use 10 minutes for tests that cover days.
 	Heartbeat time.Duration
@@ -44,7 +48,7 @@ func RunWith(t *testing.T, o Options, test func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	clustersim.Bubble(t, func(t *testing.T) {
 		sim := clustersim.New(t, o.Seed, func(node string, config *holdfast.Config) {
-			config.Classes = o.Classes
+			config.Classes, config.Auth, config.HTTP.Routes = o.Classes, o.Auth, o.Routes
 			config.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", node)
 			if o.Configure != nil {
 				o.Configure(node, config)

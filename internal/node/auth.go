@@ -13,17 +13,31 @@ import (
 // openAuth reads the files that authentication needs. It runs before the node joins its cluster, so
 // that a mistake in them is reported at once.
 func (n *nodeBuilder) openAuth() (err error) {
+	issued := n.metrics.TokensIssued()
 	if !n.cfg.Auth.Enabled() {
 		return nil
 	}
 	n.auth, err = auth.New(*n.cfg.Auth, auth.Options{
 		Log: n.log, Throttle: transport.NewAuthThrottle(n.cfg.HTTP.Rates, n.metrics.CountRateLimited),
+		Secrets: n.tokenSecrets, Issued: issued,
 	})
 	if invalid, ok := errors.AsType[*auth.FieldError](err); ok {
 		return &ConfigError{Field: "Auth." + invalid.Field, Err: invalid.Err}
 	}
 	n.api.Auth = n.auth
 	return err
+}
+
+// tokenSecrets implements auth.SecretSource. It prefers the cluster key, because that can be rotated and is in
+// no data directory or backup.
+func (n *nodeBuilder) tokenSecrets() (clusterID string, secrets [][]byte) {
+	if p := n.cfg.Peers; p != nil && p.ClusterKey != nil {
+		secrets = p.ClusterKey.GossipKeys()
+	}
+	if len(secrets) == 0 {
+		secrets = [][]byte{n.cluster.IDSecret()}
+	}
+	return n.cluster.ClusterID(), secrets
 }
 
 // startAuth must run before the public listener serves.
@@ -44,6 +58,9 @@ func (n *nodeBuilder) logOpenAccess() {
 	cfg, open := n.cfg, n.servers.listeners
 	if open.public != nil {
 		serves := `the index page, the client library, and what rules with "who": "anyone" allow`
+		if n.auth.AcceptsGuests() {
+			serves += `; anyone can sign in as a guest, and is then "authenticated" in rules`
+		}
 		if n.auth == nil {
 			home := homePage(cfg, nil)
 			serves = "everything: all Workers, the classes of projects without a Worker, and the Go classes [" +

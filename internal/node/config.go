@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -32,6 +33,9 @@ type Config struct {
 	Auth    *auth.Config
 	Backup  *backup.Schedule
 	Restore *RestoreConfig
+
+	// Routes, if set, fills HTTP.Routes before the node serves.
+	Routes func(*Node, *http.ServeMux)
 
 	Public, Admin Listener
 	Peers         *PeerConfig // nil on a standalone node

@@ -138,6 +138,9 @@ func (n *Node) Objects() *objectclient.Client { return n.objects }
 // Admin returns the admin API.
 func (n *Node) Admin() *adminapi.API { return n.api }
 
+// Auth returns the service that authenticates clients, or nil.
+func (n *Node) Auth() *auth.Service { return n.auth }
+
 // Clock returns the monitor of the wall clock.
 func (n *Node) Clock() *clock.Monitor { return n.clock }
 

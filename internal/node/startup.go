@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"net/http"
 	"slices"
 	"time"
 
@@ -302,6 +303,10 @@ func (n *nodeBuilder) openServer() (err error) {
 	public.Locate = func(object actor.ID) (self, owner string) {
 		at, _, _ := owners.Owner(object)
 		return n.cluster.Name(), at.Node
+	}
+	if cfg.Routes != nil {
+		public.Routes = http.NewServeMux()
+		cfg.Routes(n.Node, public.Routes)
 	}
 	n.server, err = transport.NewServer(public, n.router, n.gateway, n.log)
 	return err

@@ -13,12 +13,14 @@ import (
 
 // Config selects how clients are authenticated and authorized; see holdfast.AuthConfig.
 type Config struct {
-	Disabled      bool
-	RulesFile     string
-	JWT           *JWTConfig
-	KeysFile      string
-	Authenticator Authenticator
-	Cookie        string
+	Disabled             bool
+	Rules, RulesFile     string
+	Guests, IssuedTokens bool
+	TokenLifetime        time.Duration
+	JWT                  *JWTConfig
+	KeysFile             string
+	Authenticator        Authenticator
+	Cookie               string
 }
 
 // JWTConfig describes the tokens to accept; see holdfast.JWTConfig.
@@ -61,6 +63,8 @@ type Throttle interface {
 // Enabled reports whether c, which may be nil, authenticates clients.
 func (c *Config) Enabled() bool { return c != nil && !c.Disabled }
 
+func (c *Config) issuesTokens() bool { return c.Guests || c.IssuedTokens }
+
 // FieldError reports an invalid field of a Config.
 type FieldError struct {
 	Field string // such as "JWT.Issuer"
@@ -79,19 +83,23 @@ func (c *Config) Check() (errs []*FieldError) {
 	if c == nil {
 		return nil
 	}
-	hasMethod := c.JWT != nil || c.KeysFile != "" || c.Authenticator != nil
+	hasMethod := c.issuesTokens() || c.JWT != nil || c.KeysFile != "" || c.Authenticator != nil
 	if c.Disabled {
-		if hasMethod || c.RulesFile != "" || c.Cookie != "" {
+		if hasMethod || c.Rules+c.RulesFile != "" || c.TokenLifetime != 0 || c.Cookie != "" {
 			errs = append(errs, fieldError("Disabled", "is true, but other fields are set: want one or the other"))
 		}
 		return errs
 	}
 	if !hasMethod {
-		errs = append(errs, fieldError("Disabled", "is false, but there is no way to authenticate: set JWT, KeysFile or Authenticator"))
+		errs = append(errs, fieldError("Disabled", "is false, but there is no way to authenticate: "+
+			"set Guests, IssuedTokens, JWT, KeysFile or Authenticator"))
 	}
-	if c.RulesFile == "" {
+	if c.Rules+c.RulesFile == "" {
 		errs = append(errs, fieldError("RulesFile", "is required, because access is denied unless a rule allows it. "+
 			`To let every authenticated client call every object, use a file with {"rules": [{"class": "*", "name": "*"}]}`))
+	}
+	if d := c.TokenLifetime; d != 0 && (d < minTokenLifetime || d > maxTokenLifetime) {
+		errs = append(errs, fieldError("TokenLifetime", "is %v: want %v to %v", d, minTokenLifetime, maxTokenLifetime))
 	}
 	if c.Cookie != "" && (&http.Cookie{Name: c.Cookie}).Valid() != nil {
 		errs = append(errs, fieldError("Cookie", "is %q: want the name of a cookie", c.Cookie))

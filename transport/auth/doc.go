@@ -5,6 +5,9 @@
 // the revocation list and the rules, and returns a [Grant]. A WebSocket keeps its Grant, which is
 // checked again when it expires and whenever the rules, keys or revocations change.
 //
+// A Service also issues tokens, to guests and for the embedding program. That takes no state: a guest's
+// subject is a hash of its secret, and the signing key derives from a secret that the nodes share.
+//
 // Only the node that receives a client's connection sees the credential. Other nodes receive the
 // resulting actor.Identity over the authenticated peer link. docs/operations/security.md has the
 // threat model, and DESIGN.md lists the attacks that the tests carry out.

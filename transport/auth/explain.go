@@ -96,5 +96,5 @@ func (r *Rules) explain(p *principal, res *Resource) Explanation {
 
 // Explain says how the current rules decide the grant's request. It leaves Explanation.Rules empty.
 func (g *Grant) Explain() Explanation {
-	return g.service.rules.Get().explain(g.principal.Load(), &g.resource)
+	return g.service.rules().explain(g.principal.Load(), &g.resource)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,6 +28,7 @@ const (
 type jwtVerifier struct {
 	cfg    JWTConfig
 	parser *jwt.Parser
+	own    bool // the tokens are the cluster's own, so handlers see all their claims
 	// keys returns the current keys, or nil if there are none. unknownKey, which must not block,
 	// reports that a token names a key that is not among them.
 	keys       func() *keySet
@@ -34,11 +36,16 @@ type jwtVerifier struct {
 	cache      tokenCache
 }
 
-func newJWTVerifier(cfg JWTConfig, keys func() *keySet, unknownKey func()) *jwtVerifier {
-	algorithms := []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
-	if cfg.SecretFile != "" {
-		algorithms = []string{"HS256"}
+func hmacAlgorithms() []string { return []string{"HS256"} }
+
+func (c JWTConfig) algorithms() []string {
+	if c.SecretFile != "" {
+		return hmacAlgorithms()
 	}
+	return []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
+}
+
+func newJWTVerifier(cfg JWTConfig, algorithms []string, keys func() *keySet, unknownKey func()) *jwtVerifier {
 	return &jwtVerifier{cfg: cfg, keys: keys, unknownKey: unknownKey, parser: jwt.NewParser(
 		jwt.WithValidMethods(algorithms), jwt.WithAudience(cfg.Audience), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
 		jwt.WithLeeway(clockSkew), jwt.WithStrictDecoding(), jwt.WithJSONNumber(),
@@ -140,14 +147,17 @@ func (v *jwtVerifier) principalOf(claims jwt.MapClaims) (*principal, error) {
 		return nil, invalid("its lifetime exceeds --auth-max-token-lifetime")
 	}
 	selected := make(map[string]any)
-	for _, name := range v.cfg.Claims {
-		if value, ok := claims[name]; ok {
+	for name, value := range claims {
+		if v.own && !isRegisteredClaim(name) || slices.Contains(v.cfg.Claims, name) {
 			selected[name] = value
 		}
 	}
 	if len(selected) > 0 {
 		text, _ := json.Marshal(selected) // decoded JSON always encodes, with its keys sorted
 		p.Identity.Claims = actor.Claims(text)
+	}
+	if v.own {
+		return p, nil // checked when it was issued
 	}
 	return p, checkIdentity(p.Identity)
 }
@@ -159,7 +169,7 @@ func parseSecret(text string) (*keySet, error) {
 		return nil, fmt.Errorf("the secret has %d bytes, want at least %d; create one with: head -c 32 /dev/urandom | base64",
 			len(secret), minSecretBytes)
 	}
-	return &keySet{secret: []byte(secret)}, nil
+	return &keySet{secrets: [][]byte{[]byte(secret)}}, nil
 }
 
 // TokenRequest describes a token for [SignToken].
@@ -181,5 +191,5 @@ func SignToken(secret string, t TokenRequest) (string, error) {
 	maps.Copy(claims, jwt.MapClaims{
 		"iss": t.Issuer, "aud": t.Audience, "sub": t.Subject, "iat": now.Unix(), "exp": now.Add(t.Lifetime).Unix(), "jti": rand.Text(),
 	})
-	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(keys.secret)
+	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(keys.secrets[0])
 }

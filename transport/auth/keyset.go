@@ -14,11 +14,12 @@ import (
 	"strings"
 
 	"github.com/go-jose/go-jose/v4"
+	"github.com/golang-jwt/jwt/v5"
 )
 
-// keySet holds the keys that verify signatures: one shared secret, or public keys. It is immutable.
+// keySet holds the keys that verify signatures: shared secrets, or public keys. It is immutable.
 type keySet struct {
-	secret  []byte
+	secrets [][]byte // the first one signs
 	public  []publicKey
 	invalid []error // why keys of a JWKS could not be decoded
 }
@@ -31,8 +32,12 @@ type publicKey struct {
 
 // find returns the key for a token, or nil. A token may omit the key ID only if there is one key.
 func (s *keySet) find(id, algorithm string) any {
-	if s.secret != nil {
-		return s.secret
+	if s.secrets != nil {
+		var all jwt.VerificationKeySet
+		for _, secret := range s.secrets {
+			all.Keys = append(all.Keys, secret)
+		}
+		return all
 	}
 	for _, k := range s.public {
 		if (k.id == id || id == "" && len(s.public) == 1) && slices.Contains(k.algorithms, algorithm) {

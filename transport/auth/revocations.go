@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// Revocation rejects the credentials of a subject that were issued at or before a time. Its JSON
-// encoding is stable.
+// Revocation rejects the credentials of a subject that were issued at or before a time, and all
+// credentials of a guest, whose secret would otherwise get it new ones. Its JSON encoding is stable.
 type Revocation struct {
 	Subject string    `json:"subject"`
 	Time    time.Time `json:"time"`
 	// Expires is when all affected credentials have expired, so that the entry can be dropped. It is
-	// zero if their lifetime is unknown.
+	// zero if their lifetime is unknown, and for a guest.
 	Expires time.Time `json:"expires,omitzero"`
 }
 
@@ -87,7 +87,7 @@ func (l Revocations) Without(subject string) Revocations {
 
 func (l Revocations) covers(c *Credential) bool {
 	r, ok := l.Find(c.Identity.Subject)
-	return ok && c.IssuedAt.Unix() <= r.Time.Unix() // iat has whole seconds
+	return ok && (isGuest(r.Subject) || c.IssuedAt.Unix() <= r.Time.Unix()) // iat has whole seconds
 }
 
 // CheckSubject returns an error if revoking a subject would not have the effect that an operator
@@ -101,7 +101,7 @@ func (s *Service) CheckSubject(subject string, user bool) error {
 	case named || user:
 	case isKey(keySubjectPrefix + subject):
 		return fmt.Errorf("%q is the name of an API key: revoke %s%s, or add --user if you mean a user", subject, keySubjectPrefix, subject)
-	case s.jwt == nil && s.cfg.Authenticator == nil:
+	case s.jwt == nil && s.issuer == nil && s.cfg.Authenticator == nil:
 		return fmt.Errorf("this node accepts only API keys, and has none named %q: revoke %sNAME", subject, keySubjectPrefix)
 	}
 	return nil
@@ -110,8 +110,15 @@ func (s *Service) CheckSubject(subject string, user bool) error {
 // NewRevocation returns the entry that revokes the credentials that a subject was issued until now.
 func (s *Service) NewRevocation(subject string, now time.Time) Revocation {
 	r := Revocation{Subject: subject, Time: now.UTC().Truncate(time.Second)}
-	if s.jwt != nil && s.cfg.Authenticator == nil && !strings.HasPrefix(subject, keySubjectPrefix) {
-		r.Expires = r.Time.Add(s.jwt.cfg.MaxLifetime + clockSkew)
+	var lifetime time.Duration
+	if s.jwt != nil {
+		lifetime = s.jwt.cfg.MaxLifetime
+	}
+	if s.issuer != nil {
+		lifetime = max(lifetime, maxTokenLifetime)
+	}
+	if lifetime > 0 && s.cfg.Authenticator == nil && !strings.HasPrefix(subject, keySubjectPrefix) && !isGuest(subject) {
+		r.Expires = r.Time.Add(lifetime + clockSkew)
 	}
 	return r
 }

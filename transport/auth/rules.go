@@ -29,6 +29,9 @@ type Resource struct {
 // MethodWebSocket is the method of a WebSocket handshake in rules.
 const MethodWebSocket = "WEBSOCKET"
 
+// RoutesWorker is the Worker of a request for one of the program's routes. No project can have this name.
+const RoutesWorker = "(routes)"
+
 // maxRules bounds the cost of a request, which is linear in the number of rules.
 const maxRules = 1000
 
@@ -52,7 +55,7 @@ const (
 	wildcard         = "*"
 )
 
-// ruleJSON is a rule in the file. docs/guides/authentication.md describes the fields.
+// ruleJSON is a rule in the file. docs/reference/authentication.md describes the fields.
 type ruleJSON struct {
 	Who     *string           `json:"who"`
 	Claims  map[string]string `json:"claims"`
@@ -60,6 +63,7 @@ type ruleJSON struct {
 	Class   string            `json:"class"`
 	Name    string            `json:"name"`
 	Methods []string          `json:"methods"`
+	Routes  []string          `json:"routes"`
 }
 
 // parseRules rejects unknown fields, because a misspelled restriction would otherwise allow more
@@ -124,6 +128,12 @@ func checkMembers(d *json.Decoder, name string, fold func(string) string) error 
 }
 
 func parseRule(j *ruleJSON) (r rule, err error) {
+	if j.Routes != nil {
+		if len(j.Routes) == 0 || j.Worker != nil || j.Class+j.Name != "" || j.Methods != nil {
+			return r, errors.New(`"routes" needs an entry such as "GET /*", and cannot be combined with "class", "name", "worker" or "methods"`)
+		}
+		j.Worker, j.Methods = RoutesWorker, j.Routes
+	}
 	r = rule{who: whoAuthenticated, claims: j.Claims, class: j.Class, summary: "objects " + j.Class + "/" + j.Name}
 	r.worker, _ = j.Worker.(string)
 	if j.Who != nil {
@@ -139,10 +149,12 @@ func parseRule(j *ruleJSON) (r rule, err error) {
 		return r, errors.New(`"worker" cannot be combined with "class" or "name"`)
 	case j.Worker != nil && (r.worker == "" || r.worker != wildcard && strings.Contains(r.worker, wildcard)):
 		return r, fmt.Errorf(`"worker" is %#v: want the name of a project, or "*" for all projects`, j.Worker)
+	case j.Routes != nil:
+		r.summary = "routes"
 	case j.Worker != nil:
 		r.summary = "Worker " + r.worker
 	case j.Class == "" || j.Name == "":
-		return r, errors.New(`want "class" and "name", or "worker"; each may be "*"`)
+		return r, errors.New(`want "class" and "name", or "worker"; each may be "*". For the program's routes, want "routes"`)
 	case j.Class != wildcard && (strings.Contains(j.Class, wildcard) || url.PathEscape(j.Class) != j.Class):
 		return r, fmt.Errorf(`"class" is %q: want the name of a class as it appears in URLs, or "*"`, j.Class)
 	default:

@@ -25,7 +25,9 @@ type Service struct {
 	cfg      Config
 	log      *slog.Logger
 	throttle Throttle // may be nil
-	rules    *reload.Files[Rules]
+	issued   func(reason string)
+	rules    func() *Rules
+	issuer   *tokenIssuer           // nil unless the cluster issues tokens
 	apiKeys  *reload.Files[apiKeys] // nil unless API keys are accepted
 	jwt      *jwtVerifier           // nil unless JWTs are accepted
 	remote   *remoteKeys            // nil unless the signing keys have a URL
@@ -44,6 +46,10 @@ type Options struct {
 	Throttle Throttle
 	// Transport, if set, fetches the signing keys.
 	Transport http.RoundTripper
+	// Secrets is required if the cluster issues tokens.
+	Secrets SecretSource
+	// Issued, if set, is called for each token that the node issues, with one of IssueReasons.
+	Issued func(reason string)
 }
 
 // principal is an authenticated client. It is immutable.
@@ -58,10 +64,16 @@ type principal struct {
 // New reads the files of cfg, which must be enabled and pass Check. Its errors have type *FieldError.
 // The service rejects all credentials until it is started.
 func New(cfg Config, opt Options) (*Service, error) {
-	s := &Service{cfg: cfg, log: opt.Log, throttle: opt.Throttle, stop: func() {}}
-	var err error
-	if s.rules, err = loadFile(s, "RulesFile", "authorization rules", cfg.RulesFile, parseRules); err != nil {
+	s := &Service{cfg: cfg, log: opt.Log, throttle: opt.Throttle, issued: opt.Issued, stop: func() {}}
+	if s.issued == nil {
+		s.issued = func(string) {}
+	}
+	err := s.openRules()
+	if err != nil {
 		return nil, err
+	}
+	if cfg.issuesTokens() {
+		s.issuer = newTokenIssuer(cfg.TokenLifetime, opt.Secrets)
 	}
 	if cfg.KeysFile != "" {
 		if s.apiKeys, err = loadFile(s, "KeysFile", "API keys", cfg.KeysFile, parseAPIKeys); err != nil {
@@ -76,6 +88,20 @@ func New(cfg Config, opt Options) (*Service, error) {
 	return s, nil
 }
 
+func (s *Service) openRules() error {
+	if s.cfg.RulesFile != "" {
+		file, err := loadFile(s, "RulesFile", "authorization rules", s.cfg.RulesFile, parseRules)
+		s.rules = file.Get
+		return err
+	}
+	rules, err := parseRules(s.cfg.Rules)
+	if err != nil {
+		return fieldError("Rules", "cannot be used: %w", err)
+	}
+	s.rules = func() *Rules { return rules }
+	return nil
+}
+
 func (s *Service) openJWT(cfg JWTConfig, opt Options) (err error) {
 	var file *reload.Files[keySet]
 	switch {
@@ -85,10 +111,10 @@ func (s *Service) openJWT(cfg JWTConfig, opt Options) (err error) {
 		file, err = loadFile(s, "JWT.JWKS", "JWKS", cfg.JWKS, jwksParser(opt.Log))
 	default:
 		s.remote = newRemoteKeys(cfg, opt.Transport, opt.Log)
-		s.jwt = newJWTVerifier(cfg, s.remote.current, s.remote.requestRefresh)
+		s.jwt = newJWTVerifier(cfg, cfg.algorithms(), s.remote.current, s.remote.requestRefresh)
 		return nil
 	}
-	s.jwt = newJWTVerifier(cfg, file.Get, func() {})
+	s.jwt = newJWTVerifier(cfg, cfg.algorithms(), file.Get, func() {})
 	return err
 }
 
@@ -201,7 +227,7 @@ func (s *Service) identify(r *http.Request, g *Grant, trustedOrigin bool) (p *pr
 		token = cookie
 	}
 	// A public Worker may have tokens of its own, and a stale cookie must not block a public page.
-	optional := (ambient || g.resource.Worker != "") && s.rules.Get().allow(nil, &g.resource)
+	optional := (ambient || g.resource.Worker != "") && s.rules().allow(nil, &g.resource)
 	p, err = s.authenticate(r, token, g.client, optional)
 	if !optional {
 		return p, cookie, err
@@ -220,6 +246,11 @@ func (s *Service) identify(r *http.Request, g *Grant, trustedOrigin bool) (p *pr
 func (s *Service) authenticate(r *http.Request, token string, client netip.Addr, optional bool) (*principal, error) {
 	if token == "" && s.cfg.Authenticator == nil {
 		return nil, nil //nolint:nilnil // anonymous
+	}
+	// Checking these tokens is cheap and guessing them is hopeless. Without the throttle, one client cannot
+	// lock out the guests that share its address.
+	if s.issuer.recognizes(token) {
+		return s.issuer.verify(token)
 	}
 	hash := hashToken(token)
 	if p := s.known(token, hash); p != nil {
@@ -291,11 +322,13 @@ func customPrincipal(c Credential) (*principal, error) {
 	return p, nil
 }
 
-// checkIdentity validates an identity that is not that of an API key.
+// checkIdentity validates an identity that is neither that of an API key nor issued by the cluster.
 func checkIdentity(id actor.Identity) error {
 	switch {
 	case strings.HasPrefix(id.Subject, keySubjectPrefix):
 		return invalid("subjects that start with key: are reserved for API keys")
+	case isGuest(id.Subject + ":"): // the rule "{sub}:*" would give the subject "guest" the objects of all guests
+		return invalid("the subject guest and those that start with guest: are reserved for guests")
 	case id.Validate() != nil:
 		return invalid(fmt.Sprintf("its subject exceeds %d bytes, or its claims exceed %d", actor.MaxSubjectBytes, actor.MaxClaimsBytes))
 	}
@@ -315,7 +348,7 @@ func (s *Service) permit(p *principal, res *Resource) error {
 
 func (s *Service) checkRules(p *principal, res *Resource) error {
 	switch {
-	case s.rules.Get().allow(p, res):
+	case s.rules().allow(p, res):
 		return nil
 	case p == nil:
 		return problem.ErrUnauthenticated

@@ -5,7 +5,8 @@ import "slices"
 // SharedSettings returns what decides whether a node accepts a credential, apart from the content of
 // files, by the name of its flag. c must be enabled.
 func (c *Config) SharedSettings() map[string]any {
-	settings := map[string]any{"auth": [...]bool{c.JWT != nil, c.KeysFile != "", c.Authenticator != nil}, "auth-cookie": c.Cookie}
+	modes := [...]bool{c.Guests, c.issuesTokens(), c.JWT != nil, c.KeysFile != "", c.Authenticator != nil}
+	settings := map[string]any{"auth": modes, "auth-cookie": c.Cookie}
 	if c.JWT == nil {
 		return settings
 	}

@@ -50,7 +50,7 @@ func (w *policyWatcher) update() (changed bool) {
 			s.log.Error("cannot read the revocation list; rejecting all credentials", "error", err)
 		}
 	}
-	if now := s.rules.Get(); now != w.rules {
+	if now := s.rules(); now != w.rules {
 		w.rules, changed = now, true
 		s.log.Info("reachable without credentials", "listener", "public", "rules", now.Anonymous())
 	}

@@ -126,6 +126,7 @@ type call struct {
 	body         []byte
 	safe         bool // a second execution is harmless
 	generated    bool // the library chooses the key
+	signIn       bool // the request asks for a token, so it has none
 
 	key     string // without paramRetry; may be empty
 	unsure  bool   // an attempt has an unknown outcome
@@ -148,6 +149,7 @@ func (c *call) run(ctx context.Context) (*http.Response, error) {
 			routes.learn(c.object, base, response.Header.Get(headerOwnerURL))
 			return response, nil
 		}
+		failure.Unknown = failure.Unknown && !c.signIn // a sign-in has no effect
 		result = c.report(result, failure)
 		delay := backoff(attempts)
 		if attempts > 1 { // the first retry goes to another node
@@ -186,13 +188,33 @@ func (c *call) report(previous, failure *Error) *Error {
 	return failure
 }
 
+// getToken sets c.token.
+func (c *call) getToken(ctx context.Context) *Error {
+	if c.signIn {
+		return nil
+	}
+	token, err := c.client.tokens.Load().get(ctx, c.refused)
+	if refusal, ok := errors.AsType[*signInRefusal](err); ok {
+		c.token = "" // another sign-in would not help
+		return refusal.response
+	}
+	if err != nil {
+		return &Error{Err: err, temporary: true}
+	}
+	c.token = token.text
+	return nil
+}
+
 // attempt sends the request to one node.
 func (c *call) attempt(ctx context.Context, base string) (*http.Response, *Error) {
-	ctx, cancel := context.WithTimeout(ctx, c.client.cfg.AttemptTimeout)
+	timeout := c.client.cfg.AttemptTimeout
+	if c.signIn {
+		timeout /= 2 // it is part of another attempt, and must have the time to leave a node that hangs
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	token, err := c.client.tokens.get(ctx, c.refused)
-	if err != nil {
-		return nil, &Error{Err: err, temporary: true}
+	if failure := c.getToken(ctx); failure != nil {
+		return nil, failure
 	}
 	// A request can have an effect as soon as it has a connection. If that connection breaks, net/http
 	// may repeat a safe request on another.
@@ -214,7 +236,7 @@ func (c *call) attempt(ctx context.Context, base string) (*http.Response, *Error
 		r.Header.Del("X-" + headerKey)
 		r.Header[strings.ToLower("X-"+headerKey)] = values
 	}
-	if c.token = token.text; c.token != "" {
+	if c.token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	response, err := c.client.cfg.Transport.RoundTrip(r)

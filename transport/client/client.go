@@ -22,6 +22,7 @@ type Config struct {
 	Endpoints []string
 	// Token returns a JWT or an API key. The client caches a JWT for 80 % of its lifetime, and asks
 	// again after status 401 and before a socket reconnects. Calls of Token do not overlap.
+	// For a guest, leave it nil and call [Client.SignInAsGuest].
 	Token func(ctx context.Context) (string, error)
 
 	// Timeout limits a call, including its retries. Default 30 s.
@@ -44,7 +45,7 @@ type Config struct {
 type Client struct {
 	cfg    Config
 	routes *routeTable
-	tokens *tokenCache
+	tokens atomic.Pointer[tokenCache] // replaced by SignInAsGuest
 
 	clockOffset atomic.Int64 // milliseconds to add to the local time in generated keys
 }
@@ -61,7 +62,12 @@ func New(cfg Config) (*Client, error) {
 			MaxIdleConnsPerHost: 256, IdleConnTimeout: 90 * time.Second,
 		}
 	}
-	c := &Client{cfg: cfg, routes: newRouteTable(), tokens: newTokenCache(cfg.Token)}
+	c := &Client{cfg: cfg, routes: newRouteTable()}
+	var source tokenSource
+	if cfg.Token != nil {
+		source = func(ctx context.Context, _ string) (string, error) { return cfg.Token(ctx) }
+	}
+	c.tokens.Store(newTokenCache(source, false))
 	if err := c.SetEndpoints(cfg.Endpoints); err != nil {
 		return nil, err
 	}
@@ -108,6 +114,12 @@ func (c *Client) NewID(ctx context.Context, class string) (string, error) {
 		return "", &Error{Status: response.StatusCode, Message: "the response has no ID of class " + class}
 	}
 	return created.ID, nil
+}
+
+// Do is like [Object.Do] for a path of the node, such as a route of a Go program or a Worker. Idempotency keys do
+// not apply there, so a write whose outcome is unknown is reported and not repeated.
+func (c *Client) Do(ctx context.Context, r *http.Request) (*http.Response, error) {
+	return Object{client: c, noKeys: true}.Do(ctx, r)
 }
 
 // WithoutKeys returns a reference whose calls get no automatic idempotency key. Their bodies may exceed

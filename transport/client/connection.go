@@ -71,9 +71,11 @@ func (s *Socket) connect(ctx context.Context, endpoint string) error {
 	if os.IsTimeout(err) {
 		s.patience = min(s.patience+1, maxPatience)
 	}
-	if closed, ok := errors.AsType[*websocket.CloseError](err); ok && !mayReconnect(closed) {
+	closed, ok := errors.AsType[*websocket.CloseError](err)
+	if ok && !mayReconnect(closed) {
 		return &CloseError{Code: closed.Code, Reason: closed.Text}
 	}
+	s.tokenEnded = ok && closed.Code == closeUnauthorized
 	return err
 }
 
@@ -119,11 +121,18 @@ func (s *Socket) dial(ctx context.Context, endpoint string, protocols ...string)
 	deadline := time.Now().Add(cfg.AttemptTimeout)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	token, err := s.client.tokens.get(ctx, s.token)
+	tokens, used := s.client.tokens.Load(), s.token
+	if tokens.reuse && !s.unauthorized && !s.tokenEnded {
+		used = ""
+	}
+	token, err := tokens.get(ctx, used)
+	if refusal, ok := errors.AsType[*signInRefusal](err); ok {
+		return nil, token, &CloseError{Status: refusal.response.Status, Problem: refusal.response.Code, Reason: refusal.response.Message}
+	}
 	if err != nil {
 		return nil, token, err
 	}
-	s.token = token.text
+	s.token, s.tokenEnded = token.text, false
 	ctx, cancel = context.WithDeadline(s.alive, deadline)
 	defer cancel()
 	header := http.Header{}
@@ -168,7 +177,7 @@ func (s *Socket) dial(ctx context.Context, endpoint string, protocols ...string)
 func (s *Socket) refusal(response *http.Response) error {
 	body, _ := io.ReadAll(response.Body) // the library has read it already
 	status, code, message := response.StatusCode, response.Header.Get(headerProblem), messageOf(response, body)
-	nextToken := status == http.StatusUnauthorized && s.client.cfg.Token != nil && !s.unauthorized && code != "token_revoked"
+	nextToken := status == http.StatusUnauthorized && s.client.tokens.Load().source != nil && !s.unauthorized && code != "token_revoked"
 	s.unauthorized = status == http.StatusUnauthorized
 	if status < http.StatusInternalServerError && !isTemporary(status) && !nextToken {
 		return &CloseError{Status: status, Problem: code, Reason: message}
@@ -359,7 +368,7 @@ func (c *connection) send(kind envelope.Kind, number uint64, m actor.Message) er
 func (c *connection) refreshTokens(ctx context.Context, token accessToken) {
 	for !token.staleAt.IsZero() && retry.Sleep(ctx, time.Until(token.staleAt)) {
 		attempt, cancel := context.WithTimeout(ctx, c.socket.client.cfg.AttemptTimeout)
-		next, err := c.socket.client.tokens.get(attempt, token.text)
+		next, err := c.socket.client.tokens.Load().get(attempt, token.text)
 		cancel()
 		if err != nil { // if the token expires meanwhile, the reconnect reports the error
 			token.staleAt = time.Now().Add(time.Second)

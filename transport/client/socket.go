@@ -112,6 +112,7 @@ type Socket struct {
 	lastReceived  uint64
 	subscriptions subscriptions
 	token         string // the last one sent; during a connection, refreshTokens owns it
+	tokenEnded    bool   // the last connection was closed because of its token
 	reached       bool   // an attempt may have reached the object, which may thus have a session
 	unauthorized  bool   // the last attempt got status 401
 	failures      int    // connections and attempts since the last sign of progress

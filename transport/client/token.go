@@ -16,14 +16,19 @@ type accessToken struct {
 	staleAt time.Time
 }
 
-// tokenCache calls Config.Token only when necessary.
+// tokenSource returns a token to replace last, which may be empty.
+type tokenSource func(ctx context.Context, last string) (string, error)
+
+// tokenCache calls its source only when necessary.
 type tokenCache struct {
-	source func(ctx context.Context) (string, error) // may be nil
-	token  chan accessToken                          // holds the last token, except while it is being replaced
+	source tokenSource // may be nil
+	// reuse lets a socket reconnect with the cached token, so that a restart causes no surge of sign-ins.
+	reuse bool
+	token chan accessToken // holds the last token, except while it is being replaced
 }
 
-func newTokenCache(source func(ctx context.Context) (string, error)) *tokenCache {
-	c := &tokenCache{source: source, token: make(chan accessToken, 1)}
+func newTokenCache(source tokenSource, reuse bool) *tokenCache {
+	c := &tokenCache{source: source, reuse: reuse, token: make(chan accessToken, 1)}
 	c.token <- accessToken{}
 	return c
 }
@@ -43,9 +48,10 @@ func (c *tokenCache) get(ctx context.Context, used string) (token accessToken, e
 	if token.text != "" && token.text != used && (token.staleAt.IsZero() || time.Now().Before(token.staleAt)) {
 		return token, nil
 	}
-	text, err := c.source(ctx)
+	text, err := c.source(ctx, token.text)
 	if err != nil {
-		return accessToken{}, fmt.Errorf("get a token: %w", err)
+		token.staleAt = time.Now() // keeps the text for the next call of the source
+		return token, fmt.Errorf("get a token: %w", err)
 	}
 	return accessToken{text: text, staleAt: staleAt(text, time.Now())}, nil
 }

@@ -44,6 +44,8 @@ var (
 	ErrTokenExpired        = errors.New("transport: the token has expired")
 	ErrTokenRevoked        = errors.New("transport: the token has been revoked")
 	ErrClaimsChanged       = errors.New("transport: the refreshed token has other claims")
+	ErrNoGuests            = errors.New("transport: guest sign-in is disabled")
+	ErrSignIn              = errors.New("transport: malformed sign-in or weak secret")
 	ErrAuthUnavailable     = errors.New("transport: credentials cannot be verified")
 )
 

@@ -80,6 +80,8 @@ func TestOf(t *testing.T) {
 		{ErrMultipleCredentials, 400, "multiple_credentials"},
 		{actor.ErrForbidden, 403, "forbidden"},
 		{ErrAuthUnavailable, 503, "auth_unavailable"},
+		{ErrNoGuests, 404, "guests_disabled"},
+		{ErrSignIn, 400, "bad_secret"},
 		{errors.New("anything else"), 500, "internal"},
 	} {
 		err := fmt.Errorf("actor: dispatch: %w", tc.err)

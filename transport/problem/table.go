@@ -252,7 +252,7 @@ func routingErrors() []errorMapping {
 			err: ErrNoRoute, status: http.StatusNotFound, code: "not_found",
 			message: "Objects are at /objects/{class}/{name}/ and /ids/{class}/{id}/.",
 		},
-		{err: ErrMethod, status: method, code: "method_not_allowed", message: "Use POST to create a new ID."},
+		{err: ErrMethod, status: method, code: "method_not_allowed", message: "This path supports only POST."},
 		{
 			err: ErrReadOnly, status: method, code: "method_not_allowed",
 			message: "This path is read-only. Objects are at /objects/{class}/{name}/.",
@@ -282,6 +282,14 @@ func authErrors() []errorMapping {
 		{err: ErrTokenExpired, status: unauthorized, code: "token_expired", message: "The token has expired. Retry with a new one."},
 		{err: ErrTokenRevoked, status: unauthorized, code: "token_revoked", message: "The token has been revoked."},
 		{err: ErrClaimsChanged, status: unauthorized, code: "claims_changed", message: "The token's claims have changed. Reconnect."},
+		{
+			err: ErrNoGuests, status: http.StatusNotFound, code: "guests_disabled",
+			message: "Guests cannot sign in. The operator can allow that with --auth guests.",
+		},
+		{
+			err: ErrSignIn, status: http.StatusBadRequest, code: "bad_secret",
+			message: `Send {"secret": "..."} with at least 128 random bits, as 26 to 128 visible ASCII characters.`,
+		},
 		{
 			err: ErrMultipleCredentials, status: http.StatusBadRequest, code: "multiple_credentials",
 			message: "The request has more than one token. Send only one.",

@@ -38,6 +38,29 @@ export class Client {
     this.#cluster = new Cluster(options);
   }
   /**
+   * Signs in as the guest that `secret` stands for, and returns the guest's subject. The nodes need `--auth guests`.
+   * The client then renews its tokens by itself. Call it before anything else; it throws a CallError.
+   *
+   * By default the secret is generated once and kept in localStorage. A secret of your own must have at least
+   * 128 random bits, as 26 to 128 visible ASCII characters. Whoever has the secret is the guest.
+   */
+  async signInAsGuest(secret = storedSecret()) {
+    const cluster = this.#cluster;
+    const { subject, token } = await signIn(cluster, secret, "");
+    let last = token;
+    let pending;
+    const renew = () => pending ??= signIn(cluster, secret, last).then((result) => last = result.token).finally(() => pending = void 0);
+    cluster.tokens = new TokenCache(renew, token);
+    return { subject };
+  }
+  /**
+   * Like an object's `fetch`, for a path of the node, such as a route of a Go program or a Worker. Idempotency keys
+   * do not apply there, so a write whose outcome is unknown is reported and not repeated.
+   */
+  fetch(path, options = {}) {
+    return send(this.#cluster, join("", path), { idempotencyKey: false, ...options });
+  }
+  /**
    * Returns the object with a name. It sends nothing. Without generated types, `Methods` can describe the class:
    *
    *     client.object<{ increment(input: { by: number }): { value: number } }>("Counter", "clicks")
@@ -118,8 +141,14 @@ class TokenCache {
   #source;
   #token;
   #staleAt = Infinity;
-  constructor(source) {
+  /** A guest's socket reconnects with the cached token, so that a restart causes no surge of sign-ins. */
+  guest;
+  constructor(source, guestToken) {
     this.#source = source;
+    this.guest = guestToken !== void 0;
+    if (guestToken === void 0) return;
+    this.#token = Promise.resolve(guestToken);
+    this.#staleAt = Date.now() + refreshDelay(guestToken);
   }
   get renewable() {
     return typeof this.#source === "function";
@@ -139,6 +168,28 @@ class TokenCache {
     }
     return this.#token;
   }
+}
+const secretItem = "holdfast.guest";
+function storedSecret() {
+  try {
+    if (!localStorage.getItem(secretItem)) localStorage.setItem(secretItem, randomKey());
+    return localStorage.getItem(secretItem);
+  } catch (cause) {
+    throw new TypeError("holdfast: localStorage is not available: pass a secret to signInAsGuest, and keep it yourself", { cause });
+  }
+}
+async function signIn(cluster, secret, last) {
+  const response = await send(cluster, "/holdfast/guest", { method: "POST", body: JSON.stringify({ secret, token: last }) }, true);
+  const body = await response.text();
+  try {
+    const { subject, token } = JSON.parse(body);
+    if (typeof subject === "string" && typeof token === "string") return { subject, token };
+  } catch {
+  }
+  throw new CallError("rejected", { status: response.status, body });
+}
+function isSignInRefusal(cluster, error) {
+  return cluster.tokens.guest && error instanceof CallError && ["token_revoked", "guests_disabled"].includes(error.code);
 }
 function refreshDelay(token) {
   try {
@@ -185,10 +236,10 @@ function sleep(ms, signal) {
   });
 }
 const retryParam = ";retry";
-function send(cluster, path, options) {
+function send(cluster, path, options, signingIn = false) {
   return withTimeout(options.signal, options.timeout ?? cluster.timeout, async (signal) => {
     const method = (options.method ?? "GET").toUpperCase();
-    const safe = ["GET", "HEAD", "OPTIONS"].includes(method);
+    const safe = signingIn || ["GET", "HEAD", "OPTIONS"].includes(method);
     const headers = new Headers(options.headers);
     const keyed = !safe && options.idempotencyKey !== false;
     const chosen = keyed && (options.idempotencyKey || headers.get("Idempotency-Key")) || void 0;
@@ -198,7 +249,7 @@ function send(cluster, path, options) {
     if (key) headers.set("Idempotency-Key", key);
     new Request(cluster.endpoint + path, { method, headers, body: options.body });
     let reported;
-    let renewed = false;
+    let renewed = signingIn;
     for (let failures = 0; ; failures++) {
       if (keyed) {
         key ??= `${randomKey()};t=${Date.now() + cluster.clockOffset}`;
@@ -208,15 +259,16 @@ function send(cluster, path, options) {
       const result = await withTimeout(
         signal,
         cluster.attemptTimeout,
-        (signal2) => attempt(cluster, endpoint + path, { method, headers, body: options.body, signal: signal2 }, safe, unsure)
+        (signal2) => attempt(cluster, endpoint + path, { method, headers, body: options.body, signal: signal2 }, safe, unsure, signingIn)
       );
       if (result instanceof Response) return result;
       const { error } = result;
+      if (signingIn) error.outcome = "rejected";
       if (!unsure || !reported || error.outcome === "unknown") reported = error;
       unsure ||= error.outcome === "unknown";
       if (unsure) reported.outcome = "unknown";
       reported.idempotencyKey = unsure && key?.includes(";t=") ? key + retryParam : key;
-      if (error.status === 401 && cluster.tokens.renewable && !renewed) {
+      if (error.status === 401 && cluster.tokens.renewable && !renewed && !result.noToken) {
         renewed = true;
         cluster.tokens.get(true).catch(() => {
         });
@@ -235,11 +287,14 @@ function send(cluster, path, options) {
     }
   });
 }
-async function attempt(cluster, url, init, safe, unsure) {
+async function attempt(cluster, url, init, safe, unsure, signingIn) {
   try {
-    const token = await abortable(cluster.tokens.get(false), init.signal);
+    const token = signingIn ? "" : await abortable(cluster.tokens.get(false), init.signal);
     if (token) init.headers.set("Authorization", `Bearer ${token}`);
   } catch (cause) {
+    if (isSignInRefusal(cluster, cause)) {
+      return { error: new CallError("rejected", { status: cause.status, body: cause.body }), temporary: false, noToken: true };
+    }
     return { error: new CallError("rejected", { cause }), temporary: true };
   }
   let response;
@@ -310,6 +365,8 @@ export class Socket {
   #reached = false;
   /** The last attempt got status 401. */
   #unauthorized = false;
+  /** The last connection was closed because of its token. */
+  #tokenEnded = false;
   #closedMessage = "holdfast: the socket is closed";
   /** Multiplies the timeouts. It doubles at each timeout, so that a large message crosses a slow link in the end. */
   #patience = 1;
@@ -459,8 +516,9 @@ export class Socket {
     this.#connection = c;
     c.timer = setTimeout(() => this.#lost(c, "the handshake timed out"), cluster.attemptTimeout);
     try {
-      const token = await cluster.tokens.get(again);
+      const token = await cluster.tokens.get(again && (!cluster.tokens.guest || this.#unauthorized || this.#tokenEnded));
       if (c !== this.#connection) return;
+      this.#tokenEnded = false;
       const ws = c.ws = this.#dial(c.endpoint, token);
       ws.binaryType = "arraybuffer";
       ws.onmessage = (event) => c === this.#connection && this.#receive(c, event.data);
@@ -470,6 +528,9 @@ export class Socket {
     } catch (cause) {
       if (c !== this.#connection) return;
       if (cause instanceof InvalidHandshake) return this.#finish(closeRefused, cause.message);
+      if (isSignInRefusal(cluster, cause)) {
+        return this.#finish(closeRefused, cause.message, new RefusedError(cause.status, cause.code, cause.body));
+      }
       this.#lost(c, `cannot get a token: ${String(cause)}`, cause);
     }
   }
@@ -634,6 +695,7 @@ export class Socket {
   }
   #closed(c, code, reason) {
     if (c !== this.#connection) return;
+    this.#tokenEnded = code === closeUnauthorized;
     const expired = code === closeUnauthorized && reason !== "token_revoked" && (this.#cluster.tokens.renewable || reason !== "token_expired");
     if (expired || temporaryCloses.includes(code)) return this.#lost(c, `closed with ${code} ${reason}`.trim());
     this.#finish(code, reason);

@@ -8,7 +8,7 @@ import { test } from "node:test"
 import { BufferFullError, Client, RefusedError, SessionEndedError } from "./client.js"
 
 /** Connects a socket to fake WebSockets, and records its events. */
-async function setup(t, clientOptions = {}, socketOptions = {}) {
+async function setup(t, clientOptions = {}, socketOptions = {}, guestSecret = undefined) {
   t.mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"] })
   const connections = []
   class FakeWebSocket {
@@ -41,6 +41,7 @@ async function setup(t, clientOptions = {}, socketOptions = {}) {
     }
   }
   const client = new Client({ endpoints: ["http://a", "https://b"], WebSocket: FakeWebSocket, ...clientOptions })
+  if (guestSecret) await client.signInAsGuest(guestSecret)
   const socket = client.object("Room", "r 1").connect("?x=1", socketOptions)
   const events = []
   const unlisten = {}
@@ -52,7 +53,7 @@ async function setup(t, clientOptions = {}, socketOptions = {}) {
     }
     return connections.at(-1)
   }
-  return { socket, events, unlisten, advance, first: await advance(0) }
+  return { client, socket, events, unlisten, advance, first: await advance(0) }
 }
 
 test("resends within the window, and drops replayed messages", async (t) => {
@@ -278,4 +279,55 @@ test("gives the listeners of a channel only its events, with parsed data", async
   first.receive("U2 chat\n{}")
   assert.deepEqual(seen, [[{ text: "hi" }, 1], ["é"], 2])
   socket.close()
+})
+
+/** Replaces fetch with a node at which guests sign in. `answers` overrides the next responses. */
+function fakeSignIn(t, answers = []) {
+  const requests = []
+  t.mock.method(globalThis, "fetch", async (url, { body, headers }) => {
+    if (!url.endsWith("/holdfast/guest")) return Response.json(`${url} ${headers.get("Authorization")} ${headers.get("Idempotency-Key")}`)
+    requests.push({ url, ...JSON.parse(body) })
+    const [status, code] = answers.shift() ?? []
+    if (status) return Response.json({ error: { code } }, { status, headers: { "Holdfast-Problem": code } })
+    const iat = Math.floor(Date.now() / 1000)
+    return Response.json({ subject: "guest:x", token: `${requests.length}.${btoa(JSON.stringify({ iat, exp: iat + 10 }))}.s` })
+  })
+  return requests
+}
+
+test("a guest keeps its secret, and retries at the next endpoint", async (t) => {
+  const requests = fakeSignIn(t, [[429, "rate_limited"]])
+  const client = new Client({ endpoints: ["http://a", "http://b"] })
+  const stored = new Map()
+  const storage = { getItem: (key) => stored.get(key) ?? null, setItem: (key, value) => stored.set(key, value) }
+  Object.defineProperty(globalThis, "localStorage", { value: undefined, configurable: true })
+  await assert.rejects(client.signInAsGuest(), /pass a secret/)
+  Object.defineProperty(globalThis, "localStorage", { value: storage, configurable: true })
+  assert.deepEqual(await client.signInAsGuest(), { subject: "guest:x" })
+  assert.match(await (await client.fetch("/link", { method: "POST" })).json(), /^http:\/\/b\/link Bearer 2\.\S+ null$/)
+  await client.signInAsGuest()
+  assert.deepEqual(requests.map((r) => r.url[7] + r.secret), ["a", "b", "b"].map((node) => node + stored.get("holdfast.guest")))
+  assert.match(requests[0].secret, /^[0-9a-f]{48}$/)
+})
+
+test("a guest's socket reuses and renews its token, and stops when the guest is revoked", async (t) => {
+  const answers = []
+  const requests = fakeSignIn(t, answers)
+  const { client, events, advance, first } = await setup(t, {}, { heartbeat: 60_000 }, "secret")
+  const tokenOf = (connection) => connection.protocols.at(-1).slice("holdfast.bearer.".length)
+  first.hello("s")
+  first.onclose({ code: 1012, reason: "" })
+  const second = await advance(200)
+  second.hello("s")
+  assert.notEqual(second, first)
+  assert.equal(tokenOf(second), tokenOf(first))
+  await advance(8500)
+  assert.match(second.sent.at(-1), /^holdfast\.refresh\.2\./)
+  assert.equal(requests[1].token, tokenOf(first))
+  answers.push([401, "token_revoked"], [401, "token_revoked"])
+  second.onclose({ code: 3000, reason: "token_expired" })
+  await advance(500)
+  assert.equal(events.at(-1).error.problem, "token_revoked")
+  await assert.rejects(client.object("A", "a").call("m"), { outcome: "rejected", code: "token_revoked" })
+  assert.equal(requests.length, 4)
 })

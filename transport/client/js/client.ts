@@ -9,7 +9,7 @@ export type TokenSource = () => string | Promise<string>
 export interface ClientOptions {
   /** Base URLs of nodes or load balancers. After a failure, the client tries the next. Default: the page's origin. */
   endpoints?: readonly string[]
-  /** A JWT or API key, or a function that returns one. */
+  /** A JWT or API key, or a function that returns one. For a guest, omit it and call `signInAsGuest`. */
   token?: string | TokenSource
   /** Milliseconds after which a call gives up, including its retries. Default 30,000. */
   timeout?: number
@@ -98,6 +98,34 @@ export class Client<Classes extends AnyClasses = AnyClasses> {
   }
 
   /**
+   * Signs in as the guest that `secret` stands for, and returns the guest's subject. The nodes need `--auth guests`.
+   * The client then renews its tokens by itself. Call it before anything else; it throws a CallError.
+   *
+   * By default the secret is generated once and kept in localStorage. A secret of your own must have at least
+   * 128 random bits, as 26 to 128 visible ASCII characters. Whoever has the secret is the guest.
+   */
+  async signInAsGuest(secret: string = storedSecret()): Promise<{ subject: string }> {
+    const cluster = this.#cluster
+    const { subject, token } = await signIn(cluster, secret, "")
+    let last = token
+    let pending: Promise<string> | undefined
+    const renew = () =>
+      (pending ??= signIn(cluster, secret, last)
+        .then((result) => (last = result.token))
+        .finally(() => (pending = undefined)))
+    cluster.tokens = new TokenCache(renew, token)
+    return { subject }
+  }
+
+  /**
+   * Like an object's `fetch`, for a path of the node, such as a route of a Go program or a Worker. Idempotency keys
+   * do not apply there, so a write whose outcome is unknown is reported and not repeated.
+   */
+  fetch(path: string, options: FetchOptions = {}): Promise<Response> {
+    return send(this.#cluster, join("", path), { idempotencyKey: false, ...options })
+  }
+
+  /**
    * Returns the object with a name. It sends nothing. Without generated types, `Methods` can describe the class:
    *
    *     client.object<{ increment(input: { by: number }): { value: number } }>("Counter", "clicks")
@@ -171,7 +199,7 @@ class Cluster {
   readonly timeout: number
   readonly attemptTimeout: number
   readonly WebSocket: typeof WebSocket | undefined
-  readonly tokens: TokenCache
+  tokens: TokenCache
   /** Milliseconds to add to the local time in generated keys. */
   clockOffset = 0
   readonly #endpoints: string[]
@@ -203,9 +231,15 @@ class TokenCache {
   readonly #source: string | TokenSource | undefined
   #token: Promise<string> | undefined
   #staleAt = Infinity
+  /** A guest's socket reconnects with the cached token, so that a restart causes no surge of sign-ins. */
+  readonly guest: boolean
 
-  constructor(source: string | TokenSource | undefined) {
+  constructor(source: string | TokenSource | undefined, guestToken?: string) {
     this.#source = source
+    this.guest = guestToken !== undefined
+    if (guestToken === undefined) return
+    this.#token = Promise.resolve(guestToken)
+    this.#staleAt = Date.now() + refreshDelay(guestToken)
   }
 
   get renewable(): boolean {
@@ -227,6 +261,36 @@ class TokenCache {
     }
     return this.#token
   }
+}
+
+const secretItem = "holdfast.guest"
+
+/** Returns this browser's secret for the page's origin, and creates it if there is none. */
+function storedSecret(): string {
+  try {
+    if (!localStorage.getItem(secretItem)) localStorage.setItem(secretItem, randomKey())
+    return localStorage.getItem(secretItem)!
+  } catch (cause) {
+    throw new TypeError("holdfast: localStorage is not available: pass a secret to signInAsGuest, and keep it yourself", { cause })
+  }
+}
+
+/** Exchanges a secret for a token. With the guest's last token, the request does not count as a new guest of its address. */
+async function signIn(cluster: Cluster, secret: string, last: string): Promise<{ subject: string; token: string }> {
+  const response = await send(cluster, "/holdfast/guest", { method: "POST", body: JSON.stringify({ secret, token: last }) }, true)
+  const body = await response.text()
+  try {
+    const { subject, token } = JSON.parse(body)
+    if (typeof subject === "string" && typeof token === "string") return { subject, token }
+  } catch {
+    // A Worker or a proxy has responded.
+  }
+  throw new CallError("rejected", { status: response.status, body })
+}
+
+/** Reports whether the cluster has refused to renew a guest's token, and would do so again. */
+function isSignInRefusal(cluster: Cluster, error: unknown): error is CallError {
+  return cluster.tokens.guest && error instanceof CallError && ["token_revoked", "guests_disabled"].includes(error.code)
 }
 
 /** Returns 80 % of a JWT's remaining lifetime in milliseconds, and Infinity for other tokens. */
@@ -292,15 +356,17 @@ interface Failure {
   retryAfter?: number
   /** In Unix milliseconds, if the server has refused the time in a key. */
   serverTime?: number
+  /** The cluster has refused to issue a token. */
+  noToken?: boolean
 }
 
 /** Follows a key once an attempt has an unknown outcome. */
 const retryParam = ";retry"
 
-function send(cluster: Cluster, path: string, options: FetchOptions): Promise<Response> {
+function send(cluster: Cluster, path: string, options: FetchOptions, signingIn = false): Promise<Response> {
   return withTimeout(options.signal, options.timeout ?? cluster.timeout, async (signal) => {
     const method = (options.method ?? "GET").toUpperCase()
-    const safe = ["GET", "HEAD", "OPTIONS"].includes(method)
+    const safe = signingIn || ["GET", "HEAD", "OPTIONS"].includes(method)
     const headers = new Headers(options.headers)
     const keyed = !safe && options.idempotencyKey !== false
     const chosen = (keyed && (options.idempotencyKey || headers.get("Idempotency-Key"))) || undefined
@@ -311,7 +377,7 @@ function send(cluster: Cluster, path: string, options: FetchOptions): Promise<Re
     new Request(cluster.endpoint + path, { method, headers, body: options.body }) // throws for invalid arguments, which no retry would fix
 
     let reported: CallError | undefined
-    let renewed = false
+    let renewed = signingIn
     for (let failures = 0; ; failures++) {
       if (keyed) {
         key ??= `${randomKey()};t=${Date.now() + cluster.clockOffset}`
@@ -319,15 +385,16 @@ function send(cluster: Cluster, path: string, options: FetchOptions): Promise<Re
       }
       const endpoint = cluster.endpoint
       const result = await withTimeout(signal, cluster.attemptTimeout, (signal) =>
-        attempt(cluster, endpoint + path, { method, headers, body: options.body, signal }, safe, unsure),
+        attempt(cluster, endpoint + path, { method, headers, body: options.body, signal }, safe, unsure, signingIn),
       )
       if (result instanceof Response) return result
       const { error } = result
+      if (signingIn) error.outcome = "rejected" // a sign-in has no effect
       if (!unsure || !reported || error.outcome === "unknown") reported = error // a rejection says nothing about earlier attempts
       unsure ||= error.outcome === "unknown"
       if (unsure) reported.outcome = "unknown"
       reported.idempotencyKey = unsure && key?.includes(";t=") ? key + retryParam : key
-      if (error.status === 401 && cluster.tokens.renewable && !renewed) {
+      if (error.status === 401 && cluster.tokens.renewable && !renewed && !result.noToken) {
         renewed = true
         cluster.tokens.get(true).catch(() => {}) // the next attempt waits for the token
         continue
@@ -352,11 +419,15 @@ async function attempt(
   init: RequestInit & { headers: Headers; signal: AbortSignal },
   safe: boolean,
   unsure: boolean,
+  signingIn: boolean,
 ): Promise<Response | Failure> {
   try {
-    const token = await abortable(cluster.tokens.get(false), init.signal)
+    const token = signingIn ? "" : await abortable(cluster.tokens.get(false), init.signal)
     if (token) init.headers.set("Authorization", `Bearer ${token}`)
   } catch (cause) {
+    if (isSignInRefusal(cluster, cause)) {
+      return { error: new CallError("rejected", { status: cause.status, body: cause.body }), temporary: false, noToken: true }
+    }
     return { error: new CallError("rejected", { cause }), temporary: true }
   }
   let response: Response
@@ -572,6 +643,8 @@ export class Socket<Channels = AnyChannels> {
   #reached = false
   /** The last attempt got status 401. */
   #unauthorized = false
+  /** The last connection was closed because of its token. */
+  #tokenEnded = false
   #closedMessage = "holdfast: the socket is closed"
   /** Multiplies the timeouts. It doubles at each timeout, so that a large message crosses a slow link in the end. */
   #patience = 1
@@ -740,8 +813,9 @@ export class Socket<Channels = AnyChannels> {
     this.#connection = c
     c.timer = setTimeout(() => this.#lost(c, "the handshake timed out"), cluster.attemptTimeout)
     try {
-      const token = await cluster.tokens.get(again)
+      const token = await cluster.tokens.get(again && (!cluster.tokens.guest || this.#unauthorized || this.#tokenEnded))
       if (c !== this.#connection) return
+      this.#tokenEnded = false
       const ws = (c.ws = this.#dial(c.endpoint, token))
       ws.binaryType = "arraybuffer"
       ws.onmessage = (event) => c === this.#connection && this.#receive(c, event.data)
@@ -751,6 +825,9 @@ export class Socket<Channels = AnyChannels> {
     } catch (cause) {
       if (c !== this.#connection) return
       if (cause instanceof InvalidHandshake) return this.#finish(closeRefused, cause.message)
+      if (isSignInRefusal(cluster, cause)) {
+        return this.#finish(closeRefused, cause.message, new RefusedError(cause.status, cause.code, cause.body))
+      }
       this.#lost(c, `cannot get a token: ${String(cause)}`, cause)
     }
   }
@@ -931,6 +1008,7 @@ export class Socket<Channels = AnyChannels> {
 
   #closed(c: Connection, code: number, reason: string): void {
     if (c !== this.#connection) return
+    this.#tokenEnded = code === closeUnauthorized
     const expired = code === closeUnauthorized && reason !== "token_revoked" && (this.#cluster.tokens.renewable || reason !== "token_expired")
     if (expired || temporaryCloses.includes(code)) return this.#lost(c, `closed with ${code} ${reason}`.trim())
     this.#finish(code, reason)

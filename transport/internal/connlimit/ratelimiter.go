@@ -29,11 +29,13 @@ const (
 	burstSeconds = 2
 	// failureBurstSeconds is the same for failed authentications.
 	failureBurstSeconds = 5
+	// signInBurstSeconds is the same for sign-ins.
+	signInBurstSeconds = 10
 	// maxIdleClients limits the tracked clients that have no socket. At the limit, the least recently
 	// seen one is forgotten, which refills its buckets but never affects another client.
 	maxIdleClients = 1 << 16
 	// forgetAfter is long enough for any bucket to refill.
-	forgetAfter = 2 * failureBurstSeconds * time.Second
+	forgetAfter = max(burstSeconds, failureBurstSeconds, signInBurstSeconds) * time.Second
 )
 
 // RateLimiter keeps token buckets and a socket count for each client. The zero value is ready to use,
@@ -84,6 +86,11 @@ func (l *RateLimiter) forgetLocked(now time.Time) {
 // AllowRequest reports whether the client may send a request now, and counts it if so.
 func (l *RateLimiter) AllowRequest(client Client, limits Rates) bool {
 	return limits.Requests == 0 || l.allow(client, limits.Requests, burstSeconds)
+}
+
+// AllowSignIn is like AllowRequest with a larger burst. A limiter must be used for only one of the two.
+func (l *RateLimiter) AllowSignIn(client Client, perSecond int) bool {
+	return perSecond == 0 || l.allow(client, perSecond, signInBurstSeconds)
 }
 
 func (l *RateLimiter) allow(client Client, perSecond, seconds int) bool {
