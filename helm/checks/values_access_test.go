@@ -74,6 +74,27 @@ networkPolicy: {admin: [{podSelector: {}}]}`,
 			alone:  true,
 		},
 		{
+			name:   "guests with the rules of the program",
+			values: `{service: {type: LoadBalancer}, auth: {guests: true}, config: {maxSignInRate: 7}}`,
+			want: []string{
+				node + "env HOLDFAST_AUTH value = guests", node + `env HOLDFAST_MAX_SIGN_IN_RATE value = "7"`,
+				"Pod/holdfast-check spec containers holdfast args = [status]",
+			},
+			alone: true,
+		},
+		{
+			name:   "issued tokens with rules for routes",
+			values: `auth: {issued: true, tokenLifetime: 5m, rules: [{who: anyone, routes: [POST /login]}]}`,
+			want:   []string{node + "env HOLDFAST_AUTH value = issued", node + "env HOLDFAST_AUTH_TOKEN_LIFETIME value = 5m"},
+			alone:  true,
+		},
+		{
+			name:   "JWT with the rules of the program",
+			values: `auth: {jwt: {existingSecret: my-jwt}, programRules: true}`,
+			want:   []string{node + "env HOLDFAST_AUTH value = jwt"},
+			alone:  true,
+		},
+		{
 			name:   "shared JWT secret",
 			values: `auth: {jwt: {existingSecret: my-jwt}, custom: true, ` + someRule + `}`,
 			want: []string{
@@ -155,6 +176,11 @@ func TestInvalidAccessValues(t *testing.T) {
 	const jwt = "jwt: {existingSecret: my-jwt}, "
 	for _, row := range []struct{ values, want string }{
 		{`auth: {` + someRule + `}`, "would have no effect"},
+		{`auth: {programRules: true}`, "would have no effect"},
+		{`auth: {guests: true, programRules: true, ` + someRule + `}`, "either auth.rules or auth.programRules"},
+		{`auth: {guests: true, disabled: true}`, "cannot be combined"},
+		{`auth: {tokenLifetime: 5m}`, "requires auth.guests"},
+		{`auth: {guests: true, rules: [{routes: []}]}`, "routes"},
 		{`ingress: {enabled: true, hosts: [a.example]}`, "ingress.enabled exposes the cluster"},
 		{`httpRoute: {enabled: true, parentRefs: [{name: a}], hostnames: [a.example]}`, "httpRoute.enabled exposes"},
 		{`service: {type: LoadBalancer}`, "service.type exposes"},

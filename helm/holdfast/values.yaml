@@ -65,6 +65,8 @@ config:
   maxAnonymousMessageRate: null
   # -- Invalid tokens per second from one address at one node, or -1
   maxAuthFailureRate: null
+  # -- Guest sign-ins per second from one address at one node, or -1
+  maxSignInRate: null
   # -- Built-in classes to serve, such as `[Counter]` or `[none]`. Defaults to all
   builtinClasses: []
   # -- Additional allowed host names, such as `example.com`, `"*.example.com"` or `"*"`; see
@@ -86,11 +88,17 @@ config:
   # -- Log format: text or json
   logFormat: json
 
-# Client authentication. It is disabled unless jwt, apiKeys or custom is set.
+# Client authentication. It is disabled unless guests, issued, jwt, apiKeys or custom is set.
 auth:
   # -- Confirm that every client may call every object. An exposed cluster needs either this or a
   # method below; see [Authentication](#authentication)
   disabled: false
+  # -- Let anyone sign in as a guest. Unless `rules` is set, the rules of the Go program in the image apply
+  guests: false
+  # -- Accept the tokens that the Go program in the image issues. `guests` implies it
+  issued: false
+  # -- Lifetime of the tokens of `guests` and `issued`. Defaults to 15m
+  tokenLifetime: ""
   jwt:
     # -- `iss` claim of accepted tokens. On its own, it is also the URL for OpenID Connect discovery;
     # see [Authentication](#authentication)
@@ -115,6 +123,8 @@ auth:
   cookie: ""
   # -- Authorization rules, such as `[{class: Counter, name: "{sub}"}]`. Everything else is denied
   rules: []
+  # -- Use the rules of the Go program in the image instead of `rules`
+  programRules: false
 
 # -- Named admin tokens from `holdfast admin-token`, such as
 # `[{name: alice, roles: [operate], sha256: …}]`; see [Secrets](#secrets)

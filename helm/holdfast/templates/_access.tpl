@@ -8,6 +8,11 @@ Authentication, admin tokens and TLS. These templates accept values that lack th
 {{- $auth := default dict .Values.auth -}}
 {{- $jwt := default dict $auth.jwt -}}
 {{- $modes := list -}}
+{{- if $auth.guests }}{{ $modes = append $modes "guests" }}{{ end -}}
+{{- if $auth.issued }}{{ $modes = append $modes "issued" }}{{ end -}}
+{{- if and $auth.tokenLifetime (not $modes) -}}
+{{- fail "auth.tokenLifetime requires auth.guests or auth.issued" -}}
+{{- end -}}
 {{- if or $jwt.issuer $jwt.existingSecret -}}
 {{- $modes = append $modes "jwt" -}}
 {{- if and $jwt.existingSecret (or $jwt.jwksURL $jwt.jwks) | or (and $jwt.jwksURL $jwt.jwks) -}}
@@ -20,15 +25,17 @@ Authentication, admin tokens and TLS. These templates accept values that lack th
 {{- end -}}
 {{- if $auth.apiKeys }}{{ $modes = append $modes "keys" }}{{ end -}}
 {{- if $auth.custom }}{{ $modes = append $modes "custom" }}{{ end -}}
-{{- if and $modes (not $auth.rules) -}}
-{{- fail "auth.rules is empty, so every request would be denied: add a rule such as {class: Counter, name: \"{sub}\"}" -}}
-{{- else if and (not $modes) (or $auth.rules $auth.cookie) -}}
-{{- fail "auth.rules and auth.cookie would have no effect: set auth.jwt, auth.apiKeys or auth.custom" -}}
+{{- if and $modes (not (or $auth.rules $auth.programRules $auth.guests)) -}}
+{{- fail "auth.rules is empty, so every request would be denied: add a rule such as {class: Counter, name: \"{sub}\"}, or set auth.programRules" -}}
+{{- else if and $auth.rules $auth.programRules -}}
+{{- fail "auth.rules would replace the rules of the program: set either auth.rules or auth.programRules" -}}
+{{- else if and (not $modes) (or $auth.rules $auth.programRules $auth.cookie) -}}
+{{- fail "auth.rules, auth.programRules and auth.cookie would have no effect: set auth.guests, auth.issued, auth.jwt, auth.apiKeys or auth.custom" -}}
 {{- end -}}
 {{- if and $modes $auth.disabled -}}
-{{- fail "auth.disabled cannot be combined with auth.jwt, auth.apiKeys or auth.custom" -}}
+{{- fail "auth.disabled cannot be combined with auth.guests, auth.issued, auth.jwt, auth.apiKeys or auth.custom" -}}
 {{- else if and (include "holdfast.exposure" .) (not (or $modes $auth.disabled)) -}}
-{{- fail (printf "%s exposes the cluster, so choose how clients are authenticated: set auth.jwt, auth.apiKeys or auth.custom, or set auth.disabled=true to let everyone call every object" (include "holdfast.exposure" .)) -}}
+{{- fail (printf "%s exposes the cluster, so choose how clients are authenticated: set auth.guests, auth.issued, auth.jwt, auth.apiKeys or auth.custom, or set auth.disabled=true to let everyone call every object" (include "holdfast.exposure" .)) -}}
 {{- end -}}
 {{- $modes | join "," | default "none" -}}
 {{- end -}}
@@ -72,6 +79,7 @@ admin-tokens: |
 {{- $jwt := default dict $auth.jwt -}}
 HOLDFAST_AUTH: {{ include "holdfast.authModes" . }}
 HOLDFAST_AUTH_RULES: {{ if $auth.rules }}/etc/holdfast/access/rules.json{{ end }}
+HOLDFAST_AUTH_TOKEN_LIFETIME: {{ $auth.tokenLifetime | quote }}
 HOLDFAST_AUTH_KEYS_FILE: {{ if $auth.apiKeys }}/etc/holdfast/access/api-keys{{ end }}
 HOLDFAST_AUTH_COOKIE: {{ $auth.cookie | quote }}
 HOLDFAST_AUTH_ISSUER: {{ $jwt.issuer | quote }}
