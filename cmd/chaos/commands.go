@@ -94,6 +94,7 @@ func usedWorkloads(workloads []workload.Workload, history []workload.Op) []workl
 
 func newReplayCommand(p Program) *cobra.Command {
 	o := defaultOptions()
+	o.cluster.auth = p.Auth
 	cmd := &cobra.Command{
 		Use:   "replay DIRECTORY",
 		Short: "Recheck a run, then repeat it with the same faults, seed and flags",

@@ -83,6 +83,7 @@ func execute(ctx context.Context, p Program) report.Verdict {
 
 func newCommand(p Program) *cobra.Command {
 	o := defaultOptions()
+	o.cluster.auth = p.Auth
 	root := &cobra.Command{
 		Use:   p.Name,
 		Short: "Inject faults into a cluster and check its guarantees",

@@ -57,6 +57,7 @@ type clusterOptions struct {
 	dataMB    int
 	flags     []string
 	env       []string
+	auth      string // Program.Auth
 
 	restoreNodes, restoreShards int
 }

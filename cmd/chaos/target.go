@@ -66,7 +66,7 @@ func nodeProgram(o *options) []string {
 func startLocal(o *options, dir string) (*local.Cluster, error) {
 	cfg := local.Config{
 		Command: nodeProgram(o), Flags: o.cluster.flags, Env: o.cluster.env, Nodes: o.cluster.nodes, Shards: o.cluster.shards, Dir: dir,
-		Instrumented: o.cluster.binary == "" && o.cluster.upgradeTo == "",
+		Instrumented: o.cluster.binary == "" && o.cluster.upgradeTo == "", Auth: o.cluster.auth,
 	}
 	if o.cluster.upgradeTo != "" {
 		cfg.Upgrade = []string{o.cluster.upgradeTo}

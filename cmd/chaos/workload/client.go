@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -37,6 +38,7 @@ type Client struct {
 	random *rand.Rand
 	final  bool
 
+	secret   string // of the guest as whom the client acts; empty for an anonymous client
 	endpoint int
 	done     int                       // responses received
 	requests int                       // requests sent
@@ -65,6 +67,41 @@ func (c *Client) Object(ctx context.Context, class string, number int) (string, 
 	return c.run.object(ctx, c, fmt.Sprint(c.name, " ", class, " ", number), class)
 }
 
+// namePrefix distinguishes a name from an ID in Op.Object.
+const namePrefix = "@"
+
+// Named returns the object with a name, as "Class/@NAME". Use it where the rules give no access by ID. Unlike the
+// objects of [Client.Object], it may exist before the run, and it does not count for the outages of its shard.
+func Named(class, name string) string { return class + "/" + namePrefix + name }
+
+// reference resolves the result of Client.Object or Named.
+func reference(node *client.Client, object string) client.Object {
+	class, id, _ := strings.Cut(object, "/")
+	if name, ok := strings.CutPrefix(id, namePrefix); ok {
+		return node.Object(class, name)
+	}
+	return node.ObjectByID(class, id)
+}
+
+// SignInAsGuest makes the client act as a guest in its later requests and sockets, and returns the guest's subject.
+// Each run has new guests. Within a workload the same number gives the same guest, so Workload.Read can act as any
+// of them. It retries until ctx ends, unless the nodes refuse the guest.
+func (c *Client) SignInAsGuest(ctx context.Context, number int) (subject string, err error) {
+	c.close()
+	clear(c.nodes)
+	c.secret = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, c.run.guestSeed, c.name, " ", number)))
+	for {
+		if _, subject, err = c.newNode(ctx); err == nil {
+			return subject, nil
+		}
+		c.endpoint++
+		failure, _ := errors.AsType[*client.Error](err)
+		if failure == nil || failure.Err == nil && outcomeOfStatus(failure.Status) == Done || !retry.Sleep(ctx, retryPause) {
+			return "", fmt.Errorf("sign in as a guest: %w", err)
+		}
+	}
+}
+
 // Objects returns the objects that the workload has used so far, sorted.
 func (c *Client) Objects() []string {
 	called := make(map[string]bool)
@@ -79,7 +116,7 @@ func (c *Client) Objects() []string {
 func (c *Client) newObject(ctx context.Context, class string) (string, error) {
 	for {
 		var id string
-		node, err := c.node()
+		node, err := c.node(ctx)
 		if err == nil {
 			id, err = node.NewID(ctx, class)
 		}
@@ -147,18 +184,26 @@ func (c *Client) send(ctx context.Context, o Op) Op {
 func (c *Client) attempt(ctx context.Context, o *Op) {
 	method, path, _ := strings.Cut(o.Request, " ")
 	r, err := http.NewRequestWithContext(ctx, method, path, strings.NewReader(o.Body))
-	node, invalid := c.node()
-	if err = errors.Join(err, invalid); err != nil {
+	if err != nil {
 		o.Outcome, o.Cause = Rejected, err.Error()
+		return
+	}
+	node, err := c.node(ctx)
+	if err != nil {
+		o.Outcome, o.Cause = Rejected, c.Cause(err)
 		return
 	}
 	if o.Key != "" {
 		r.Header.Set("Idempotency-Key", o.Key)
 	}
-	class, id, _ := strings.Cut(o.Object, "/")
-	response, err := node.ObjectByID(class, id).WithoutKeys().Do(ctx, r)
+	response, err := reference(node, o.Object).WithoutKeys().Do(ctx, r)
 	if failure, ok := errors.AsType[*client.Error](err); ok {
 		o.Outcome, o.Status, o.Response, o.Cause = outcomeOf(failure), failure.Status, string(failure.Body), c.Cause(err)
+		if c.secret != "" && failure.Status == http.StatusUnauthorized { // the next request signs in again
+			o.Outcome = Rejected
+			c.close()
+			clear(c.nodes)
+		}
 		return
 	}
 	defer response.Body.Close()
@@ -223,6 +268,7 @@ func (c *Client) Cause(err error) string {
 
 // Connect opens a socket that reconnects and resends by itself, beginning at the current endpoint.
 // The caller must close it. onStatus runs on the socket's goroutine, and gets the node of the status.
+// A guest first signs in, and gets an error if no node answers for 30 s.
 func (c *Client) Connect(object, path string, onStatus func(node string, s client.Status)) (*client.Socket, error) {
 	first := c.endpoint
 	if c.run.cfg.Sticky {
@@ -238,9 +284,17 @@ func (c *Client) Connect(object, path string, onStatus func(node string, s clien
 		}
 		return all
 	}
-	cluster, err := client.New(client.Config{Endpoints: urls(), AttemptTimeout: c.Timeout()})
+	cluster, err := client.New(client.Config{
+		Endpoints: urls(), AttemptTimeout: c.Timeout(),
+		Transport: &http.Transport{DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DisableKeepAlives: true},
+	})
 	if err != nil {
 		return nil, err
+	}
+	if c.secret != "" {
+		if _, err := cluster.SignInAsGuest(context.Background(), c.secret); err != nil {
+			return nil, fmt.Errorf("sign in as a guest: %w", err)
+		}
 	}
 	report := func(s client.Status) {
 		if s.Err != nil {
@@ -254,8 +308,7 @@ func (c *Client) Connect(object, path string, onStatus func(node string, s clien
 		}
 		onStatus(node, s)
 	}
-	class, id, _ := strings.Cut(object, "/")
-	return cluster.ObjectByID(class, id).Connect(client.SocketOptions{Path: path, Heartbeat: c.Timeout() / 3, OnStatus: report}), nil
+	return reference(cluster, object).Connect(client.SocketOptions{Path: path, Heartbeat: c.Timeout() / 3, OnStatus: report}), nil
 }
 
 // Record adds an operation to the history. Use it for operations other than HTTP requests, such as
@@ -296,23 +349,36 @@ const requestsPerConnection = 50
 // node returns the library client for the current endpoint. It makes one attempt per call, so that
 // the history has every rejection and every unknown outcome. It does not route to the owner, so that
 // requests also reach nodes that wrongly believe they are the owner.
-func (c *Client) node() (node *client.Client, err error) {
+func (c *Client) node(ctx context.Context) (node *client.Client, err error) {
 	if c.requests++; c.requests%requestsPerConnection == 0 {
 		c.close()
 	}
-	url := c.Endpoint().URL
-	if c.nodes[url] != nil {
-		return c.nodes[url], nil
+	if node = c.nodes[c.Endpoint().URL]; node == nil {
+		node, _, err = c.newNode(ctx)
 	}
-	dialer := &net.Dialer{Timeout: 2 * time.Second}
+	return node, err
+}
+
+const dialTimeout = 2 * time.Second
+
+// newNode creates the library client for the current endpoint, and signs it in if c is a guest.
+func (c *Client) newNode(ctx context.Context) (node *client.Client, subject string, err error) {
+	url, dialer := c.Endpoint().URL, &net.Dialer{Timeout: dialTimeout}
 	node, err = client.New(client.Config{
 		Endpoints: []string{url}, Timeout: c.Timeout(), AttemptTimeout: c.Timeout(), MaxAttempts: 1, NoDirectRouting: true,
 		Transport: &http.Transport{DialContext: dialer.DialContext, MaxConnsPerHost: 1, IdleConnTimeout: 90 * time.Second},
 	})
-	if err == nil {
-		c.nodes[url] = node
+	if err != nil {
+		return nil, "", err
 	}
-	return node, err
+	if c.secret != "" {
+		if subject, err = node.SignInAsGuest(ctx, c.secret); err != nil {
+			node.CloseIdleConnections()
+			return nil, "", err
+		}
+	}
+	c.nodes[url] = node
+	return node, subject, nil
 }
 
 func (c *Client) close() {

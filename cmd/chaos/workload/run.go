@@ -34,8 +34,9 @@ type Config struct {
 
 // Run drives the clients of a set of workloads and records their history.
 type Run struct {
-	cfg   Config
-	start time.Time
+	cfg       Config
+	start     time.Time
+	guestSeed string // from which the secrets of guests derive
 
 	mu      sync.Mutex // guards the following fields
 	history []Op
@@ -54,7 +55,7 @@ type sharedObject struct {
 // NewRun returns a run whose clock starts now.
 func NewRun(cfg Config) *Run {
 	return &Run{
-		cfg: cfg, start: time.Now(),
+		cfg: cfg, start: time.Now(), guestSeed: client.NewGuestSecret(),
 		pending: make(map[*Client]Op), objects: make(map[string]*sharedObject), missing: make(map[string]error),
 	}
 }

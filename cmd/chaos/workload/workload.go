@@ -46,7 +46,7 @@ type Op struct {
 	Workload string        `json:"workload"`
 	Client   int           `json:"client"`
 	Node     string        `json:"node"`    // the node that the client was connected to
-	Object   string        `json:"object"`  // class and ID
+	Object   string        `json:"object"`  // class, and ID or name
 	Request  string        `json:"request"` // method and path, or the name of a socket operation
 	Body     string        `json:"body,omitempty"`
 	Key      string        `json:"key,omitempty"` // Idempotency-Key

@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"strings"
@@ -11,7 +12,63 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/objects"
+	"github.com/holdfast-dev/holdfast/transport/client"
 )
+
+// ownCounters lets each client increment the counter of its guest. Read acts as each guest in turn.
+type ownCounters struct{ counterWorkload }
+
+func (ownCounters) Run(ctx context.Context, c *workload.Client) {
+	subject, _ := c.SignInAsGuest(ctx, c.Number())
+	c.Do(ctx, workload.Named("Counter", subject), "POST", "/increment", "")
+}
+
+func (ownCounters) Read(ctx context.Context, c *workload.Client) error {
+	for number := range c.Number() {
+		subject, err := c.SignInAsGuest(ctx, number)
+		if err != nil {
+			return err
+		}
+		c.Do(ctx, workload.Named("Counter", subject), "GET", "/get", "")
+		socket, err := c.Connect(workload.Named("DocumentEditor", subject), "/", func(string, client.Status) {})
+		if err != nil {
+			return err
+		}
+		_, err = socket.Receive(ctx)
+		if err = errors.Join(err, socket.Close(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func TestClientsActAsGuests(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a node on a real disk")
+	}
+	node, err := holdfast.Start(t.Context(), holdfast.Config{
+		Dir: t.TempDir(), HTTPAddr: "127.0.0.1:0", Shards: 1, Classes: objects.Classes(), Log: slog.New(slog.DiscardHandler),
+		Auth: &holdfast.AuthConfig{Guests: true, Rules: `{"rules": [{"class": "*", "name": "{sub}"}]}`},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer node.Close()
+	endpoints := []workload.Endpoint{{Node: "down", URL: "http://127.0.0.1:1"}, {Node: "node", URL: "http://" + node.HTTPAddr().String()}}
+	run := workload.NewRun(workload.Config{
+		Workloads: []workload.Workload{ownCounters{}}, Clients: 2, Every: time.Millisecond, Timeout: 10 * time.Second,
+		Endpoints: func() []workload.Endpoint { return endpoints },
+	})
+	run.RunClients(t.Context())
+	if err := run.Read(t.Context()); err != nil || len(run.History()) != 4 {
+		t.Fatalf("Read: %v, with the history %+v, want 4 operations", err, run.History())
+	}
+	for _, o := range run.History() {
+		if !o.OK() || strings.TrimSpace(o.Response) != `{"value":1}` {
+			t.Errorf("%s %s = %d %s %s, want the value 1", o.Object, o.Request, o.Status, o.Response, o.Cause)
+		}
+	}
+}
 
 // Without faults, every workload gets responses and finds no violation.
 func TestWorkloads(t *testing.T) {

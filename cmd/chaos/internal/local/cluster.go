@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -30,6 +31,7 @@ type Config struct {
 	Upgrade []string // command that the upgrade fault switches the nodes to; optional
 	Flags   []string // additional flags
 	Env     []string // additional environment variables
+	Auth    string   // value of --auth, unless Flags has one; default none
 	Nodes   int
 	Shards  int
 	Dir     string // existing directory for data, logs and secrets
@@ -120,7 +122,7 @@ func (c *Cluster) add() (*node, error) {
 	n.conditions.Links = make(map[string]netfault.LinkImpairments)
 	n.env = append([]string{
 		DiskModeVariable + "=" + n.diskModeFile(), ConditionsVariable + "=" + n.conditionsFile(),
-		"HOLDFAST_AUTH=none", // addresses in a network namespace are not loopback addresses
+		"HOLDFAST_AUTH=" + cmp.Or(c.cfg.Auth, "none"), // addresses in a network namespace are not loopback addresses
 	}, c.cfg.Env...)
 	if c.cfg.Network == nil {
 		n.env = append(n.env, ProxyVariable+"="+n.hostPort(gossipPort))
