@@ -45,7 +45,7 @@ var rules = []rule{
 	{packages: "transport", only: "actor placement", never: "github.com/hashicorp"},
 	{packages: "objects", only: "actor placement"},
 	{packages: ". internal", never: "cmd github.com/spf13"},
-	{packages: "docs", except: "docs/examples/auction", only: "actor placement"},
+	{packages: "docs", except: "docs/examples/auction docs/examples/accounts", only: "actor placement"},
 
 	// The root and cmd packages must not pull in the built-in classes or the JavaScript engine. A
 	// program that wants those imports them itself.
