@@ -195,7 +195,16 @@ func TestSignInRateLimit(t *testing.T) {
 			t.Errorf("%d guests of a private address and %d of another public one signed in, want 1100 and 1", private, other)
 		}
 	})
-	limited := func(config *holdfast.Config) { config.Auth.Guests, config.Limits.Rates.SignIns = true, 2 }
+	limited := func(config *holdfast.Config) {
+		behindProxy(config)
+		config.Limits.Rates.SignIns = 2
+		config.HTTP.Middleware = func(next http.Handler) http.Handler { // simulated clients have no address
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				r.RemoteAddr, r.Header["X-Forwarded-For"] = "10.0.0.99:1", []string{"192.168.0.1"}
+				next.ServeHTTP(w, r)
+			})
+		}
+	}
 	inAuthBubble(t, oneNode, limited, func(t *testing.T, c *authCluster) {
 		start := time.Now()
 		var crowd sync.WaitGroup
