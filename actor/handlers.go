@@ -22,8 +22,9 @@ type AlarmInfo struct {
 // socket are handled one at a time, in order; different sockets interleave at yield points. A
 // returned error is only logged. If an object lacks this method, a message closes its socket with 1003.
 //
-// After a failover a message is redelivered unless its handler has written or made an outgoing call.
-// A handler that does all of its writing between two yield points therefore takes effect exactly once.
+// After a failover a message is redelivered unless its handler has written or made an outgoing call
+// that is not [Repeatable]. A handler that does all of its writing between two yield points therefore takes
+// effect exactly once.
 type SocketMessageHandler interface {
 	SocketMessage(ctx context.Context, socket Socket, message Message) error
 }

@@ -45,6 +45,7 @@ type MethodOf[T any] struct {
 	call     func(object T, ctx context.Context, body []byte) (reply any, err error)
 	function reflect.Type
 	internal bool
+	open     func(object T, ctx context.Context, socket Socket) error // set instead of call by OnSocket
 }
 
 // Internal returns a copy of the method that only other objects may call. Clients get
@@ -81,6 +82,17 @@ func Method[T, In, Out any](name MethodRef[In, Out], method func(object T, ctx c
 	return MethodOf[T]{info: info, function: reflect.TypeOf(method), call: call}
 }
 
+// OnSocket makes a class accept WebSockets at the path "/", and declares the method that receives each new one:
+//
+//	actor.ClassOf(NewPlayer, actor.OnSocket((*Player).Connect))
+//
+// The method does not run when a session resumes. If it returns an error, its writes are kept, the error is
+// logged, and the socket is closed with 1011, so that a client library connects again. To see the request, to
+// refuse it or to set [SocketOptions], implement http.Handler and call [State.AcceptSocket] instead.
+func OnSocket[T any](method func(object T, ctx context.Context, socket Socket) error) MethodOf[T] {
+	return MethodOf[T]{function: reflect.TypeOf(method), open: method}
+}
+
 // ClassOf returns a class with the constructor start and the given typed methods. If T implements
 // http.Handler, it receives all other requests. Otherwise an unknown path gets a 404 that lists the
 // methods, except for internal ones. So does a POST that the handler takes for a failed WebSocket
@@ -91,8 +103,16 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 	var public []MethodInfo
 	var types []reflect.Type
 	var errs []error
+	var open func(T, context.Context, Socket) error
 	for _, m := range methods {
 		types = append(types, m.function)
+		if m.open != nil {
+			if open != nil || m.internal {
+				errs = append(errs, errors.New("OnSocket must be declared once, and cannot be internal"))
+			}
+			open = m.open
+			continue
+		}
 		if !methodName.MatchString(m.info.Name) {
 			errs = append(errs, fmt.Errorf("method %q: the name must be a letter followed by up to 63 letters, digits, '-' or '_'", m.info.Name))
 		}
@@ -112,7 +132,7 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 			return nil, err
 		}
 		handler, _ := any(object).(http.Handler)
-		return &methodHandler[T]{object: object, state: state, methods: table, names: names, fallback: handler}, nil
+		return &methodHandler[T]{object: object, state: state, methods: table, names: names, open: open, fallback: handler}, nil
 	}
 	class := Class{New: construct, internalMethods: internal, publicMethods: public, methodTypes: types}
 	class.methodsErr = errors.Join(append(errs, class.ValidateType(reflect.TypeFor[T]()))...)
@@ -125,8 +145,9 @@ type methodHandler[T any] struct {
 	object   T
 	state    State
 	methods  map[string]MethodOf[T]
-	names    []string     // sorted names of the methods that are not internal
-	fallback http.Handler // nil unless the object is an http.Handler
+	names    []string                               // sorted names of the methods that are not internal
+	open     func(T, context.Context, Socket) error // nil without OnSocket
+	fallback http.Handler                           // nil unless the object is an http.Handler
 }
 
 // Unwrap returns the object, so that the runtime can check it for the optional handler interfaces.
@@ -144,6 +165,8 @@ func (h *methodHandler[T]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			reply, err = method.call(h.object, r.Context(), body)
 		}
 		h.respond(w, name, reply, err)
+	case name == "" && h.open != nil && r.Method == http.MethodGet:
+		h.accept(w, r)
 	case h.fallback != nil:
 		h.fallback.ServeHTTP(w, r)
 		// A misspelled call has reached a handler that expects only WebSockets.
@@ -157,6 +180,25 @@ func (h *methodHandler[T]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.respond(w, name, nil, h.unknown(name))
 	}
 }
+
+func (h *methodHandler[T]) accept(w http.ResponseWriter, r *http.Request) {
+	socket, err := h.state.AcceptSocket(w, r, SocketOptions{})
+	switch {
+	case errors.Is(err, ErrNotUpgrade) && h.fallback != nil:
+		h.fallback.ServeHTTP(w, r)
+	case errors.Is(err, ErrNotUpgrade):
+		h.respond(w, "", nil, rejectCall(http.StatusBadRequest, "websocket_required", "This path accepts only WebSockets."))
+	case err != nil:
+		h.respond(w, "", nil, rejectCall(http.StatusServiceUnavailable, "socket_refused", "The object cannot accept a WebSocket now."))
+	default:
+		if err := h.open(h.object, r.Context(), socket); err != nil {
+			h.state.Log().Error("socket method failed", "error", err)
+			_ = socket.Close(r.Context(), closeInternalError, "") // fails only if the socket has ended already
+		}
+	}
+}
+
+const closeInternalError = 1011 // RFC 6455, section 7.4.1
 
 func (h *methodHandler[T]) unknown(name string) error {
 	return rejectCall(http.StatusNotFound, "unknown_method", "Unknown method %.100q. Available methods: %q.", name, h.names)
@@ -227,6 +269,12 @@ type Caller interface {
 func WithIdempotencyKey(ctx context.Context, key string) context.Context {
 	return requestmeta.WithCallKey(ctx, key)
 }
+
+// Repeatable returns a context for calls that do no harm if they run twice, such as one that passes on a player's
+// direction. Such a call does not count as an effect of the calling handler. It therefore need not wait for the
+// handler's message number or idempotency key to commit, and a handler that does nothing else costs no commit.
+// After a failover, the handler may run again, or be reported as rejected, although the call has arrived.
+func Repeatable(ctx context.Context) context.Context { return requestmeta.WithRepeatable(ctx) }
 
 // Invoke calls a typed method of a Go or JavaScript object and waits for the result. Prefer
 // [MethodRef.Call], which lets the compiler check the types.

@@ -102,7 +102,7 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 	}
 	s.act.mu.Unlock()
 	if err == nil {
-		err = s.act.emit(ctx, true, c.send)
+		err = s.act.emit(ctx, !requestmeta.IsRepeatable(ctx), c.send)
 	}
 	if err != nil {
 		c.pipe.Span().End(err)

@@ -111,6 +111,16 @@ func CallKey(ctx context.Context) string {
 	return key
 }
 
+type repeatableKey struct{}
+
+// WithRepeatable implements actor.Repeatable.
+func WithRepeatable(ctx context.Context) context.Context {
+	return context.WithValue(ctx, repeatableKey{}, true)
+}
+
+// IsRepeatable reports whether ctx comes from WithRepeatable.
+func IsRepeatable(ctx context.Context) bool { return ctx.Value(repeatableKey{}) != nil }
+
 // CallKeyOf returns the key in HeaderCallKey, and whether r has that header.
 func CallKeyOf(r *http.Request) (key string, ok bool) {
 	values := r.Header[HeaderCallKey]
