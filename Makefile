@@ -97,8 +97,7 @@ samples: ## rewrite the data directories and the backup that the compatibility t
 	$(GO) test -count=1 ./cmd/holdfast -run TestWriteDataDirectories -archive-datadirs $(SAMPLE)
 
 .PHONY: examples
-examples: ## vet and test the modules in deploy: the example and the image builder
-	cd deploy/examples/quiz && $(GO) vet ./... && $(TEST) ./...
+examples: ## vet and test the image builder, which is a module of its own
 	cd deploy/image && $(GO) vet ./... && $(TEST) ./...
 
 BROWSER_TESTS ?= *.test.js

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/javascript"
 	"github.com/holdfast-dev/holdfast/objects/demos"
-	"github.com/holdfast-dev/holdfast/objects/demos/arena"
+	"github.com/holdfast-dev/holdfast/objects/demos/arena/game"
 	"github.com/holdfast-dev/holdfast/objects/demos/chat"
 )
 
@@ -63,7 +63,7 @@ func (e *demoExtension) Configure(config *holdfast.Config) (cmd.RunningExtension
 		return nil, fmt.Errorf("--demo-endpoints: %w", err)
 	}
 	config.Classes = maps.Clone(config.Classes)
-	maps.Copy(config.Classes, arena.Classes())
+	maps.Copy(config.Classes, game.Classes())
 	config.Classes["Chat"] = chat.Class()
 	config.HTTP.Origins = slices.Concat(config.HTTP.Origins, e.endpoints)
 	config.HTTP.DiscloseNodes = e.mode == "on" // loopback clients always learn the names

@@ -107,8 +107,8 @@ func TestDemosInTheBinary(t *testing.T) {
 			if page, err := tryRequest(client, request); err != nil || !strings.Contains(string(page), tc.want) {
 				t.Errorf("GET / = %s, %v, want %s", page, err, tc.want)
 			}
-			if room, err := tryHTTP(t.Context(), client, http.MethodPost, p.url+"/objects/ArenaLobby/main/match", ""); (err == nil) != tc.arena {
-				t.Errorf("match = %s, %v, want success: %t", room, err, tc.arena)
+			if me, err := tryHTTP(t.Context(), client, http.MethodPost, p.url+"/objects/ArenaPlayer/a/profile", ""); (err == nil) != tc.arena {
+				t.Errorf("profile = %s, %v, want success: %t", me, err, tc.arena)
 			}
 		})
 	}

@@ -43,7 +43,7 @@ var rules = []rule{
 	{packages: "actor", only: "placement", never: "github.com/hashicorp github.com/gorilla"},
 	{packages: "cluster", except: "cluster/clustertest cluster/clustersim", only: "placement"},
 	{packages: "transport", only: "actor placement", never: "github.com/hashicorp"},
-	{packages: "objects", only: "actor placement"},
+	{packages: "objects", except: "objects/demos/arena$ objects/demos/arena/chaos", only: "actor placement"},
 	{packages: ". internal", never: "cmd github.com/spf13"},
 	{packages: "docs", except: "docs/examples/auction docs/examples/accounts", only: "actor placement"},
 

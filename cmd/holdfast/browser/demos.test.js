@@ -240,7 +240,7 @@ test("arena lobby", async () => {
 })
 
 test("the tutorial's client plays", async () => {
-  const tutorial = readFileSync(new URL("../../../docs/guides/game.md", import.meta.url), "utf8")
+  const tutorial = readFileSync(new URL("../../../docs/getting-started/game.md", import.meta.url), "utf8")
   await ada.goto(`${cluster.nodes[0].url}/demos/arena`)
   await ada.evaluate(`(async () => {
     ${tutorial.match(/```js\n(.*?)```/s)[1]}
