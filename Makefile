@@ -259,6 +259,13 @@ chaos-split: ## split shards with 600 MB while nodes fail, add nodes, and restor
 	$(MAKE) chaos CHAOS="--data-mb 600 --schedule cmd/holdfast-chaos/split-restore.schedule --restore-nodes 3 \
 		--node-flag=--backup-interval=1h $(CHAOS)"
 
+BOTS   ?= 120
+LAUNCH ?= 30m
+
+.PHONY: rehearsal
+rehearsal: ## run the game template for a simulated week, then for LAUNCH with BOTS players, kills, an upgrade and resizing
+	$(FULL) -count=1 -timeout=120m ./cmd/internal/rehearsal -days=7 -launch=$(LAUNCH) -bots=$(BOTS) -v
+
 .PHONY: soak
 soak: ## run chaos with twenty seeds for ten minutes each
 	for seed in $$(seq 20); do $(MAKE) chaos CHAOS="--seed $$seed --duration 10m --output bin/soak/$$seed $(CHAOS)" || exit; done
