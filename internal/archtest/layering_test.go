@@ -35,6 +35,9 @@ const nothing = "-"
 // leaves are the packages that every layer may use. They depend on nothing else in this module.
 const leaves = "internal/draft internal/field internal/retry internal/peerrpc"
 
+// gameCommands are the programs of the game template. Nothing imports them.
+const gameCommands = "objects/demos/arena$ objects/demos/arena/chaos"
+
 var rules = []rule{
 	{packages: leaves, only: nothing},
 
@@ -43,7 +46,7 @@ var rules = []rule{
 	{packages: "actor", only: "placement", never: "github.com/hashicorp github.com/gorilla"},
 	{packages: "cluster", except: "cluster/clustertest cluster/clustersim", only: "placement"},
 	{packages: "transport", only: "actor placement", never: "github.com/hashicorp"},
-	{packages: "objects", except: "objects/demos/arena$ objects/demos/arena/chaos", only: "actor placement"},
+	{packages: "objects", except: gameCommands, only: "actor placement"},
 	{packages: ". internal", never: "cmd github.com/spf13"},
 	{packages: "docs", except: "docs/examples/auction docs/examples/accounts", only: "actor placement"},
 
@@ -53,7 +56,7 @@ var rules = []rule{
 	{packages: "cmd/chaos", never: "objects/js github.com/evanw"},
 
 	// Only the commands choose an OpenTelemetry SDK. A program that embeds a node brings its own.
-	{packages: ".$ actor cluster transport objects", never: "go.opentelemetry.io/otel/sdk go.opentelemetry.io/otel$"},
+	{packages: ".$ actor cluster transport objects", except: gameCommands, never: "go.opentelemetry.io/otel/sdk go.opentelemetry.io/otel$"},
 
 	// Black-box checks do not depend on the code that they check.
 	{packages: "objects/suite cmd/internal/history", only: nothing},
