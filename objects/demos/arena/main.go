@@ -1,4 +1,4 @@
-// Command newmodule serves the game. Run "newmodule --help" for usage.
+// Command arena serves the game. Run it with --help for usage.
 package main
 
 import (
