@@ -44,9 +44,7 @@ run: ## start a node on 127.0.0.1:8080 with its data in ./holdfast-data
 
 .PHONY: cluster
 cluster: build ## start three nodes on 127.0.0.1:8080, :8180 and :8280 (data in ./holdfast-cluster)
-	deploy/local-cluster bin/holdfast ./holdfast-cluster 3 \
-		--demo-endpoints http://127.0.0.1:8080,http://127.0.0.1:8180,http://127.0.0.1:8280 \
-		--origin http://localhost:8080,http://localhost:8180,http://localhost:8280
+	bin/holdfast demo
 
 .PHONY: image
 image: ## build a container image of PROGRAM for ARCH in bin/, without Docker

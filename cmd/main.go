@@ -58,6 +58,7 @@ type Program struct {
 // Extension adds commands, flags and behavior to a Program.
 type Extension interface {
 	// Commands returns the additional commands. The help lists each under its GroupID, if it has one.
+	// A command replaces the built-in one of the same name.
 	Commands() []*cobra.Command
 	// AddFlags adds flags to the serve command. Each can also be set by an environment variable.
 	AddFlags(flags *pflag.FlagSet)
@@ -114,7 +115,7 @@ type IOStreams struct {
 	Stdin     io.Reader
 	Stdout    io.Writer // results
 	Stderr    io.Writer // logs and errors
-	Die       func()    // called after a fatal disk error; must exit the process immediately
+	Die       func()    // must exit the process immediately; called, for example, after a fatal disk error
 }
 
 // Run runs one command line and returns its exit code; see [Main]. Canceling ctx shuts a running
@@ -148,7 +149,7 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	root.SilenceUsage = true
 	root.SuggestionsMinimumDistance = 2
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return command.Usage(err) })
-	addGroup(root, "Running a node", newServeCommand(s, p), newNewCommand(s, p), newTypesCommand(s, p))
+	addGroup(root, "Running a node", newServeCommand(s, p), newDevCommand(s), newNewCommand(s, p), newTypesCommand(s, p))
 	addGroup(root, "Cluster state",
 		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newCheckCommand(s), newVerifyCommand(s))
 	addGroup(root, "Cluster changes",
@@ -162,6 +163,12 @@ func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	root.AddCommand(newVersionCommand(s, p))
 	if p.Extend != nil {
 		for _, extra := range p.Extend(p, s).Commands() {
+			for _, builtIn := range root.Commands() {
+				if builtIn.Name() == extra.Name() {
+					extra.GroupID = builtIn.GroupID
+					root.RemoveCommand(builtIn)
+				}
+			}
 			addGroup(root, extra.GroupID, extra)
 		}
 	}

@@ -82,7 +82,7 @@ directive. Otherwise it requires the published version.`,
 		if err := g.run(cmd.Context()); err != nil {
 			return fmt.Errorf("create module %s: %w", g.dir, err)
 		}
-		_, err := fmt.Fprintf(s.Stdout, "Created %s. Next:\n\n  cd %[1]s\n  go test ./...\n  go run .\n", g.dir)
+		_, err := fmt.Fprintf(s.Stdout, "Created %s. Next:\n\n  cd %[1]s\n  go test ./...\n  go run . dev\n", g.dir)
 		return err
 	}
 	return cmd
@@ -185,7 +185,7 @@ func (g moduleGenerator) requireHoldfast(ctx context.Context) (string, error) {
 
 // copyTemplate copies the shared files and then the template, which may replace them.
 func (g moduleGenerator) copyTemplate(source fs.FS) error {
-	for _, name := range []string{"Dockerfile", "Makefile", ".gitignore", "local-cluster"} {
+	for _, name := range []string{"Dockerfile", "Makefile", ".gitignore"} {
 		if err := g.copyFile(source, path.Join(basicTemplateDir, name), name); err != nil {
 			return err
 		}

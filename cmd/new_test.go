@@ -36,7 +36,7 @@ func TestNewFromCheckout(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(moved)
-	const want = ".gitignore Dockerfile Makefile README.md go.mod go.sum local-cluster main.go values.yaml visits.go visits_test.go"
+	const want = ".gitignore Dockerfile Makefile README.md go.mod go.sum main.go values.yaml visits.go visits_test.go"
 	if got, err := filepath.Glob("*"); err != nil || strings.Join(got, " ") != want {
 		t.Errorf("the module has %v, %v; want %s", got, err, want)
 	}
@@ -52,11 +52,10 @@ func TestNewFromCheckout(t *testing.T) {
 func TestCopyTemplate(t *testing.T) {
 	const dir = "objects/demos/arena"
 	source := fstest.MapFS{
-		basicTemplateDir + "/Dockerfile":    {Data: []byte("shared")},
-		basicTemplateDir + "/local-cluster": {},
-		basicTemplateDir + "/.gitignore":    {Data: []byte("shared")},
-		basicTemplateDir + "/Makefile":      {Data: []byte("newmodule:devel")},
-		basicTemplateDir + "/visits.go":     {Data: []byte("package main")},
+		basicTemplateDir + "/Dockerfile": {Data: []byte("shared")},
+		basicTemplateDir + "/.gitignore": {Data: []byte("shared")},
+		basicTemplateDir + "/Makefile":   {Data: []byte("newmodule:devel")},
+		basicTemplateDir + "/visits.go":  {Data: []byte("package main")},
 
 		dir + "/.gitignore":          {Data: []byte("own")},
 		dir + "/main.go":             {Data: []byte("package main\nimport (\n\"fmt\"\n\"" + holdfastModule + "/" + dir + "/game\"\n)")},
@@ -81,7 +80,7 @@ func TestCopyTemplate(t *testing.T) {
 		return err
 	})
 	want := map[string]string{
-		"Dockerfile": "shared", ".gitignore": "own", "Makefile": "quiz:devel", "game/web/index.html": "page", "local-cluster": "",
+		"Dockerfile": "shared", ".gitignore": "own", "Makefile": "quiz:devel", "game/web/index.html": "page",
 		"main.go": "package main\n\nimport (\n\t\"example.com/quiz/game\"\n\t\"fmt\"\n)\n",
 	}
 	if err != nil || !maps.Equal(got, want) {

@@ -59,6 +59,7 @@ func newServeCommand(s IOStreams, p Program) *cobra.Command {
 			if err := setFromEnvironment(cmd.Flags(), s.LookupEnv); err != nil {
 				return command.Usage(err)
 			}
+			exitWithSupervisor(s)
 			return serve(cmd.Context(), cfg, p.Configure, extension, s)
 		},
 	}

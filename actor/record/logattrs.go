@@ -1,5 +1,7 @@
 package record
 
+import "log/slog"
+
 // LogKeyName is the log attribute with an object's name. It is not "name", which classes use themselves.
 const LogKeyName = "object_name"
 
@@ -9,4 +11,10 @@ func LogAttrs(class, name, id string) []any {
 		return []any{"class", class, "object", id}
 	}
 	return []any{"class", class, LogKeyName, name, "object", id}
+}
+
+// ShowAttr reports whether console output includes a log attribute. The version and the event are
+// shown only for errors.
+func ShowAttr(a slog.Attr, level slog.Level) bool {
+	return level >= slog.LevelError || a.Key != "version" && a.Key != "event"
 }

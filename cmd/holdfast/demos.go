@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-dev/holdfast"
@@ -19,16 +20,22 @@ import (
 
 // extend adds JavaScript support, the choice of built-in classes and the demos to the program.
 func extend(p cmd.Program, s cmd.IOStreams) cmd.Extension {
-	return &demoExtension{Extension: javascript.Extend(p, s)}
+	return &demoExtension{Extension: javascript.Extend(p, s), streams: s}
 }
 
 // demoExtension adds the demos to another extension, whose routes take precedence.
 type demoExtension struct {
 	cmd.Extension
 
+	streams   cmd.IOStreams
 	classes   []string // --builtin-classes
 	mode      string   // on, off or auto
 	endpoints []string
+}
+
+// Commands implements cmd.Extension.
+func (e *demoExtension) Commands() []*cobra.Command {
+	return append(e.Extension.Commands(), newDemoCommand(e.streams))
 }
 
 // AddFlags implements cmd.Extension.
@@ -58,7 +65,8 @@ func (e *demoExtension) Configure(config *holdfast.Config) (cmd.RunningExtension
 	if !enabled {
 		return e.Extension.Configure(config)
 	}
-	site, err := demos.New(config.Classes, e.endpoints)
+	killURL, _ := e.streams.LookupEnv(killURLVariable)
+	site, err := demos.New(config.Classes, e.endpoints, killURL)
 	if err != nil {
 		return nil, fmt.Errorf("--demo-endpoints: %w", err)
 	}

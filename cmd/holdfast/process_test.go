@@ -262,14 +262,3 @@ func (c *processCluster) logs(except int) string {
 	}
 	return words.String()
 }
-
-// addresses returns a replacer that turns the addresses used by "make cluster" into this cluster's
-// addresses.
-func (c *processCluster) addresses() *strings.Replacer {
-	var pairs []string
-	for i, p := range c.nodes {
-		pairs = append(pairs, fmt.Sprintf("http://127.0.0.1:%d", 8080+100*i), p.url,
-			fmt.Sprintf("http://127.0.0.1:%d", 8081+100*i), p.adminURL)
-	}
-	return strings.NewReplacer(pairs...)
-}

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/internal/doctest"
@@ -40,19 +42,32 @@ func TestReadmeTour(t *testing.T) {
 	}
 }
 
-// The README's cluster commands work on three processes.
+// The README's cluster commands work on the cluster of "make cluster".
 func TestReadmeCluster(t *testing.T) {
 	t.Parallel()
-	c := startProcesses(t, 3)
+	dir, client := t.TempDir(), newClient(t, nil)
+	demo := startSupervisor(t, dir, "demo")
+	demo.await(t, "The cluster is ready", 1)
 	seen := 0
 	for _, block := range readmeBlocks(t, "console") {
 		if strings.Contains(block, ":8180") {
-			doctest.Check(t, newClient(t, nil), c.addresses(), block)
+			doctest.Check(t, client, strings.NewReplacer("127.0.0.1", demo.host), block)
 			seen++
 		}
 	}
 	if seen == 0 {
 		t.Error("the README does not talk to a second node")
+	}
+
+	output(t, dir, "sh", "-c", "kill -9 $(cat holdfast-cluster/node-1/PID)")
+	demo.await(t, "enter 1 to restart it", 1)
+	if _, err := fmt.Fprintln(demo.stdin, 1); err != nil {
+		t.Fatal(err)
+	}
+	poll(t, "node-1 is back", func() bool { return demo.listens(0) })
+
+	if err := errors.Join(demo.Signal(syscall.SIGINT), demo.Wait()); err != nil || demo.listens(0) || demo.listens(1) || demo.listens(2) {
+		t.Errorf("after Ctrl-C the command exits with %v, want success and no nodes left", err)
 	}
 }
 

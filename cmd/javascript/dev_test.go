@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/cmd/internal/devscript"
 	"github.com/holdfast-dev/holdfast/cmd/internal/devserver"
 	"github.com/holdfast-dev/holdfast/internal/deployments"
 )
@@ -191,7 +192,10 @@ func TestUnknownClassListsDeployedClasses(t *testing.T) {
 
 func TestDevRejectsNonProject(t *testing.T) {
 	dir := t.TempDir()
-	d := &devserver.Server{Stdout: io.Discard, Stderr: io.Discard, Projects: []devserver.Source{{Dir: dir}}, HTTPAddr: "127.0.0.1:0", Nodes: 1}
+	d := &devscript.Server{
+		Options:  devserver.Options{Stdout: io.Discard, Stderr: io.Discard, HTTPAddr: "127.0.0.1:0", Nodes: 1},
+		Projects: []devscript.Source{{Dir: dir}},
+	}
 	if err := d.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "is not a Wrangler project") {
 		t.Errorf("dev in an empty directory: %v", err)
 	}

@@ -37,13 +37,13 @@ type extension struct {
 // Commands implements cmd.Extension.
 func (e *extension) Commands() []*cobra.Command {
 	commands := []*cobra.Command{
-		newBuildCommand(e.streams), newDevCommand(e.program, e.streams), newDeployCommand(e.streams),
+		newBuildCommand(e.streams), newDeployCommand(e.streams),
 		newVersionsCommand(e.streams), newRollbackCommand(e.streams), newSecretCommand(e.streams), newTailCommand(e.streams),
 	}
 	for _, c := range commands {
 		c.GroupID = "JavaScript"
 	}
-	return commands
+	return append(commands, newDevCommand(e.program, e.streams))
 }
 
 // AddFlags implements cmd.Extension.

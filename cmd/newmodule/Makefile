@@ -3,13 +3,12 @@ ARCH   ?= $(shell go env GOARCH)
 DOCKER ?= $(shell command -v docker || command -v podman)
 
 .PHONY: run
-run: ## start a node on 127.0.0.1:8080 with its data in ./holdfast-data
-	go run .
+run: ## run a node on 127.0.0.1:8080, and rebuild it on every change
+	go run . dev
 
 .PHONY: cluster
-cluster: ## start three nodes on 127.0.0.1:8080, :8180 and :8280 with their data in ./holdfast-cluster
-	go build -o bin/newmodule .
-	bash local-cluster bin/newmodule ./holdfast-cluster 3
+cluster: ## the same with three nodes, on 127.0.0.1:8080, :8180 and :8280
+	go run . dev --nodes 3
 
 .PHONY: test
 test: ## run the tests

@@ -8,7 +8,7 @@ import (
 )
 
 func main() {
-	// Extend adds JavaScript support: dev, deploy and related commands. Omit it for a smaller binary.
+	// Extend adds JavaScript support: deploy and related commands. Omit it for a smaller binary.
 	cmd.Main(cmd.Program{Name: "newmodule", Classes: classes(), Extend: javascript.Extend})
 }
 

@@ -307,7 +307,7 @@ func (h *logCaptureHandler) record(r slog.Record) {
 		case record.LogKeyName:
 			e.Name = a.Value.String()
 		default:
-			if ShowAttr(a, r.Level) {
+			if record.ShowAttr(a, r.Level) {
 				e.Text += "  " + a.String()
 			}
 		}
@@ -320,10 +320,4 @@ func (h *logCaptureHandler) record(r slog.Record) {
 	if project != "" {
 		h.capture.add(project, &e)
 	}
-}
-
-// ShowAttr reports whether console output includes a log attribute. The version and the event are
-// shown only for errors.
-func ShowAttr(a slog.Attr, level slog.Level) bool {
-	return level >= slog.LevelError || a.Key != "version" && a.Key != "event"
 }

@@ -37,6 +37,7 @@ type file struct {
 type pageData struct {
 	Page      string // the file's name without its extension
 	Endpoints string // separated by spaces
+	KillURL   string
 	Classes   []classExample
 }
 
@@ -50,11 +51,22 @@ type classExample struct {
 // IPv6 addresses.
 var endpointPattern = regexp.MustCompile(`^https?://[a-z0-9.-]+(:[0-9]{1,5})?$`)
 
+var killURLPattern = regexp.MustCompile(`^http://127\.0\.0\.1:[0-9]{1,5}$`)
+
 // New renders the site. The home page lists the classes that have an example. Endpoints are the
 // public URLs of the cluster's nodes, to which a page reconnects if its own node fails; those nodes
 // must accept the page's origin. New fails if an endpoint is not a scheme and a host.
-func New(classes map[string]actor.Class, endpoints []string) (*Site, error) {
+//
+// If killURL is set, the pages have buttons that ask the supervisor of a local cluster, at that URL, to
+// kill a node.
+func New(classes map[string]actor.Class, endpoints []string, killURL string) (*Site, error) {
 	connect := []string{"'self'"}
+	if killURL != "" {
+		if !killURLPattern.MatchString(killURL) {
+			return nil, fmt.Errorf("demos: supervisor %q: want http://127.0.0.1:PORT", killURL)
+		}
+		connect = append(connect, killURL)
+	}
 	for _, endpoint := range endpoints {
 		if !endpointPattern.MatchString(endpoint) {
 			return nil, fmt.Errorf("demos: endpoint %q: want a scheme and a lowercase host name or IPv4 address, "+
@@ -69,7 +81,7 @@ func New(classes map[string]actor.Class, endpoints []string) (*Site, error) {
 		policy: "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src " + strings.Join(connect, " ") +
 			"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
 	}
-	data := pageData{Endpoints: strings.Join(endpoints, " ")}
+	data := pageData{Endpoints: strings.Join(endpoints, " "), KillURL: killURL}
 	for _, name := range slices.Sorted(maps.Keys(classes)) {
 		if class := classes[name]; class.Example != nil && !class.Internal {
 			data.Classes = append(data.Classes, classExample{class.Example, name})

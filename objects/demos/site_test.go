@@ -15,7 +15,7 @@ func newSite(t *testing.T) *Site {
 	s, err := New(map[string]actor.Class{
 		"Room":   {Example: &actor.Example{Description: "Rooms <b>", Method: "POST", Path: "lobby/say", Body: "{}"}},
 		"Secret": {Internal: true, Example: &actor.Example{}},
-	}, []string{"https://b.example:8443"})
+	}, []string{"https://b.example:8443"}, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestRoute(t *testing.T) {
 
 func TestInvalidEndpoints(t *testing.T) {
 	for _, endpoint := range []string{"", "a.example", "ws://a.example", "http://a.example/", "http://*", "http://a; script-src *"} {
-		if _, err := New(nil, []string{endpoint}); err == nil {
+		if _, err := New(nil, []string{endpoint}, ""); err == nil {
 			t.Errorf("New accepts the endpoint %q", endpoint)
 		}
 	}
@@ -93,5 +93,20 @@ func TestReferences(t *testing.T) {
 	}
 	if seen < 15 {
 		t.Errorf("found only %d references: the pattern no longer matches the files", seen)
+	}
+}
+
+func TestKillButtonsNeedLocalSupervisor(t *testing.T) {
+	for killURL, want := range map[string]bool{"": false, "http://127.0.0.1:4000": true} {
+		s, err := New(nil, []string{"http://127.0.0.1:8180"}, killURL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Contains(string(s.files["/demos/chat"].body), "Kill the owner"); got != want {
+			t.Errorf("with the supervisor %q, the page has the buttons: %v, want %v", killURL, got, want)
+		}
+	}
+	if _, err := New(nil, nil, "http://10.0.0.1:4000"); err == nil {
+		t.Error("New accepts a supervisor on another machine")
 	}
 }

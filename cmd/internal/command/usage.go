@@ -47,6 +47,15 @@ func NoArgs(cmd *cobra.Command, args []string) error {
 	return Usage(err)
 }
 
+// SplitAtDash returns the arguments before and after "--".
+func SplitAtDash(cmd *cobra.Command, args []string) (before, after []string) {
+	n := cmd.ArgsLenAtDash()
+	if n < 0 {
+		n = len(args)
+	}
+	return args[:n:n], args[n:]
+}
+
 // CheckAddress returns an error unless address has the form HOST:PORT.
 func CheckAddress(flag, address string) error {
 	_, port, err := net.SplitHostPort(address)

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/netip"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,159 +18,253 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
+	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
-	"github.com/holdfast-dev/holdfast/internal/deployments"
-	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
-// MaxNodes limits Server.Nodes. Each kind of listener gets this many consecutive ports.
-const MaxNodes = 9
+// SupervisedVariable is set in the environment of a Cluster's nodes. Such a node must exit at the end
+// of its standard input, which means that the supervisor has died.
+const SupervisedVariable = "HOLDFAST_SUPERVISED"
 
-// stopTimeout limits the graceful stop of the nodes. It includes the 2 s of BeforeDeactivate.
-const stopTimeout = 10 * time.Second
+const (
+	// stopTimeout limits the graceful stop of a node. It includes the 2 s of BeforeDeactivate.
+	stopTimeout  = 10 * time.Second
+	readyTimeout = 2 * time.Minute
+	probeTimeout = 5 * time.Second
+)
 
-// localCluster runs nodes as child processes that watch one bundle file per project. Nodes are numbered from 1.
-type localCluster struct {
+// Program describes what a Cluster's nodes run.
+type Program struct {
+	Path  string   // read again at every start
+	Dir   string   // the working directory; empty for the current one
+	Flags []string // of the serve command, besides addresses and directories
+	Env   []string // added to this process's environment
+}
+
+// Cluster runs nodes as child processes. A node that exits stays down until it is started again.
+// It is safe for concurrent use.
+type Cluster struct {
 	out        io.Writer
-	files      []string
-	newCommand func(number int) *exec.Cmd
+	members    []localnode.Member
+	newCommand func(i int) *exec.Cmd
+	probe      func(ctx context.Context, i int) error // returns why a node is not ready
 
-	mu      sync.Mutex           // guards the following fields
-	running []*localnode.Process // by node number
-	started bool
-	closing atomic.Bool // also read without mu
+	mu      sync.Mutex           // guards running, and orders starts before Close
+	running []*localnode.Process // nil while a node is down or being stopped
+	closing atomic.Bool          // also read without mu
 	wg      sync.WaitGroup
 }
 
-// newLocalCluster prepares the nodes without starting them. The first successful Run starts them.
-func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluster, error) {
-	program, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("locate the executable: %w", err)
-	}
-	key := filepath.Join(data, "cluster.key")
-	if err := localnode.EnsureKey(key); err != nil {
+// NewCluster prepares nodes with their data in dir, and prints their addresses. It does not start them.
+// The caller must call Close.
+func NewCluster(o Options, dir string, p Program) (*Cluster, error) {
+	c := &Cluster{out: o.Stdout, members: o.members(dir), running: make([]*localnode.Process, o.Nodes)}
+	if err := c.prepare(dir, o.Fresh); err != nil {
 		return nil, err
 	}
-	if strings.HasSuffix(s.HTTPAddr, ":0") || strings.HasSuffix(s.AdminAddr, ":0") {
-		return nil, errors.New("with --nodes, --http and --admin need fixed ports, not port 0")
+	c.newCommand = func(i int) *exec.Cmd {
+		child := exec.Command(p.Path, slices.Concat([]string{"serve"}, c.flags(i), p.Flags)...) //nolint:noctx // stopped by Close
+		child.Dir, child.Env = p.Dir, slices.Concat(os.Environ(), p.Env, []string{SupervisedVariable + "=1"})
+		child.Stderr = newChildLogWriter(o.Stderr, c.members[i].Name, &c.closing)
+		child.Stdout, child.SysProcAttr = child.Stderr, childProcAttr()
+		child.WaitDelay = time.Second // a process that the node has started may keep the output open
+		return child
 	}
-	// Four consecutive port ranges are used: public, admin (by default), peer and gossip.
-	admin, peer, gossip := s.adminAddr(), addToPort(s.HTTPAddr, 2*MaxNodes), addToPort(s.HTTPAddr, 3*MaxNodes)
-	lc := &localCluster{out: s.Stdout, running: make([]*localnode.Process, s.Nodes+1)}
-	common := []string{
-		"serve", "--shards", "16", "--log-format", "json",
-		"--bootstrap-expect", strconv.Itoa(s.Nodes), "--auth", "none",
+	c.probe = func(ctx context.Context, i int) error { return probeReady(ctx, c.members[i].Admin) }
+	for i, m := range c.members {
+		printf(c.out, "%s  %s  admin %s  console http://%[3]s/\n", m.Name, o.URLs()[i], command.Dialable(m.Admin))
 	}
-	for i := range s.Projects {
-		lc.files = append(lc.files, filepath.Join(data, fmt.Sprintf("script-%d.bundle", i+1)))
-		common = append(common, "--script", lc.files[i])
-	}
-	for _, network := range allow {
-		common = append(common, "--js-fetch-allow", network.String())
-	}
-	for i := range s.Nodes {
-		common = append(common, "--join", addToPort(gossip, i))
-		printf(s.Stdout, "node %d  http://%s  admin %s  console http://%[3]s/\n", i+1, addToPort(s.HTTPAddr, i), addToPort(admin, i))
-	}
-	lc.newCommand = func(number int) *exec.Cmd {
-		name, i := strconv.Itoa(number), number-1
-		member := localnode.Member{
-			Name: "node-" + name, Data: filepath.Join(data, "cluster", name), KeyFile: key,
-			HTTP: addToPort(s.HTTPAddr, i), Admin: addToPort(admin, i), Peer: addToPort(peer, i), Gossip: addToPort(gossip, i),
-		}
-		c := exec.Command(program, slices.Concat(common, member.Flags())...) //nolint:noctx // stopped by close
-		c.Stderr, c.SysProcAttr = newChildLogWriter(s.Stderr, "node "+name, &lc.closing), childProcAttr()
-		return c
-	}
-	printf(s.Stdout, "Enter a node's number to kill it, and again to restart it. Ctrl-C stops all nodes.\n")
-	return lc, nil
+	printf(c.out, "Enter a node's number to kill it, and again to restart it. Ctrl-C stops all nodes.\n")
+	return c, nil
 }
 
-// Run implements bundleRunner.
-func (lc *localCluster) Run(ctx context.Context, bundles ...*bundle.Bundle) error {
-	err := deployments.CheckDistinct(bundles)
-	packed := make([][]byte, len(bundles))
-	for i := 0; err == nil && i < len(bundles); i++ {
-		if err = deployments.Validate(ctx, bundles[i]); err == nil {
-			packed[i], err = bundles[i].Pack()
+func (c *Cluster) prepare(dir string, fresh bool) error {
+	// If another server had a node's port, it would answer the node's readiness probe.
+	for _, m := range c.members {
+		for _, address := range []string{m.HTTP, m.Admin} {
+			if strings.HasSuffix(address, ":0") {
+				return command.Usage(errors.New("--http and --admin need fixed ports, not port 0, because nodes are restarted"))
+			}
+			listener, err := net.Listen("tcp", address) //nolint:noctx // does not block
+			if err == nil {
+				err = listener.Close()
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w; stop the server that uses the port, or choose other ports with --http", m.Name, err)
+			}
 		}
 	}
-	for i := 0; err == nil && i < len(bundles); i++ {
-		err = deployments.WriteFile(lc.files[i], packed[i])
+	if fresh {
+		if err := os.RemoveAll(dir); err != nil {
+			return fmt.Errorf("remove the data of earlier runs: %w", err)
+		}
 	}
-	if err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil || len(c.members) == 1 {
 		return err
 	}
-	lc.mu.Lock()
-	defer lc.mu.Unlock()
-	if lc.started {
-		return nil // the nodes reload the files
+	return localnode.EnsureKey(c.members[0].KeyFile)
+}
+
+func (c *Cluster) flags(i int) []string {
+	m, flags := c.members[i], []string{"--log-format", "json"}
+	if len(c.members) == 1 {
+		return append(flags, "--data", m.Data, "--http", m.HTTP, "--admin", m.Admin)
 	}
-	lc.started = true
-	for number := 1; number < len(lc.running); number++ {
-		if err := lc.startLocked(number); err != nil {
+	for _, peer := range c.members {
+		flags = append(flags, "--join", peer.Gossip)
+	}
+	return slices.Concat(flags, m.Flags(), []string{"--bootstrap-expect", strconv.Itoa(len(c.members))})
+}
+
+func probeReady(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	response, err := adminclient.New(command.Dialable(address), "").Do(ctx, http.MethodGet, "/readyz")
+	if err != nil {
+		return errors.New("its admin listener does not respond")
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK {
+		return nil
+	}
+	reason, err := io.ReadAll(io.LimitReader(response.Body, 1024))
+	return errors.Join(errors.New(strings.TrimSpace(string(reason))), err)
+}
+
+// Restart makes all nodes run the program's current executable, and returns when they are ready. It
+// begins with those that are not ready, such as all of a new cluster, and then restarts the others one
+// at a time, so that a quorum remains. It stops at the first node that fails.
+func (c *Cluster) Restart(ctx context.Context) error {
+	var ready, others []int
+	for i := range c.members {
+		if c.process(i).Running() && c.probe(ctx, i) == nil {
+			ready = append(ready, i)
+		} else {
+			others = append(others, i)
+		}
+	}
+	if err := c.restart(ctx, others...); err != nil {
+		return err
+	}
+	for _, i := range ready {
+		printf(c.out, "restarting %s\n", c.members[i].Name)
+		if err := c.restart(ctx, i); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (lc *localCluster) startLocked(number int) error {
-	c, err := localnode.Start(lc.newCommand(number))
-	if err != nil {
-		return fmt.Errorf("start node %d: %w", number, err)
+// restart stops nodes gracefully, starts them, and waits until they are ready.
+func (c *Cluster) restart(ctx context.Context, nodes ...int) error {
+	for _, i := range nodes {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		c.stop(i)
+		if err := c.start(i); err != nil {
+			return err
+		}
 	}
-	lc.running[number] = c
-	lc.wg.Go(func() {
-		err := c.Wait()
-		lc.mu.Lock()
-		defer lc.mu.Unlock()
-		lc.running[number] = nil
-		if !lc.closing.Load() {
-			printf(lc.out, "node %d exited: %v\n", number, err)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	for {
+		var notReady error
+		for _, i := range nodes {
+			if !c.process(i).Running() {
+				return fmt.Errorf("%s exited before it was ready", c.members[i].Name)
+			}
+			if err := c.probe(ctx, i); err != nil {
+				notReady = fmt.Errorf("%s is not ready after %v: %w", c.members[i].Name, readyTimeout, err)
+			}
+		}
+		if notReady == nil || !retry.Sleep(ctx, 50*time.Millisecond) {
+			return notReady
+		}
+	}
+}
+
+func (c *Cluster) process(i int) *localnode.Process {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.running[i]
+}
+
+// start starts a node, unless it runs or the cluster is closed.
+func (c *Cluster) start(i int) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closing.Load() || c.running[i].Running() {
+		return nil
+	}
+	child := c.newCommand(i)
+	_, err := child.StdinPipe() // stays open until the node or this process exits
+	if err == nil {
+		c.running[i], err = localnode.Start(child)
+	}
+	if err != nil {
+		return fmt.Errorf("start %s: %w", c.members[i].Name, err)
+	}
+	p := c.running[i]
+	c.wg.Go(func() {
+		if _ = p.Wait(); c.process(i) == p { // the state says more than the error
+			printf(c.out, "%s exited (%v); enter %d to restart it\n", c.members[i].Name, p.Cmd.ProcessState, i+1)
 		}
 	})
 	return nil
 }
 
-// toggle kills a running node, or starts a stopped one.
-func (lc *localCluster) toggle(number int) error {
-	lc.mu.Lock()
-	defer lc.mu.Unlock()
-	switch c := lc.running[number]; {
-	case lc.closing.Load() || !lc.started:
-		return nil
-	case c != nil:
-		return c.Signal(syscall.SIGKILL)
-	}
-	printf(lc.out, "starting node %d\n", number)
-	return lc.startLocked(number)
+// take returns a node's process, whose exit is then expected. The result is nil if it was already taken.
+func (c *Cluster) take(i int) *localnode.Process {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.running[i]
+	c.running[i] = nil
+	return p
 }
 
-// close stops all nodes gracefully, so that objects can save their state in BeforeDeactivate. It kills
-// the nodes that still run after stopTimeout.
-func (lc *localCluster) close() {
-	lc.mu.Lock()
-	lc.closing.Store(true)
-	running := slices.Clone(lc.running)
-	lc.mu.Unlock()
-	for _, c := range running {
-		lc.wg.Go(func() { _ = errors.Join(stopChild(c), c.KillAfter(stopTimeout)) }) // nothing more can be done
+// stop stops a node gracefully, so that objects can save their state in BeforeDeactivate. It kills the
+// node after stopTimeout.
+func (c *Cluster) stop(i int) {
+	p := c.take(i)
+	if err := errors.Join(p.Signal(syscall.SIGTERM), p.KillAfter(stopTimeout)); err != nil {
+		printf(c.out, "%s: %v\n", c.members[i].Name, err)
 	}
-	lc.wg.Wait()
 }
 
-// readCommands reads one node number per line, and kills or restarts that node.
-func (lc *localCluster) readCommands(in io.Reader) {
+// Close stops all nodes and waits for their exit.
+func (c *Cluster) Close() {
+	c.mu.Lock()
+	c.closing.Store(true)
+	c.mu.Unlock()
+	for i := range c.members {
+		c.wg.Go(func() { c.stop(i) })
+	}
+	c.wg.Wait()
+}
+
+// ReadCommands reads one node number per line, and kills or restarts that node. It does nothing if in is
+// nil. A terminal read cannot be canceled, so the goroutine that calls it runs until the process exits.
+func (c *Cluster) ReadCommands(in io.Reader) {
+	if in == nil {
+		return
+	}
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		number, err := strconv.Atoi(strings.TrimSpace(lines.Text()))
-		if err != nil || number < 1 || number >= len(lc.running) {
-			printf(lc.out, "enter a node number from 1 to %d\n", len(lc.running)-1)
+		if err != nil || number < 1 || number > len(c.members) {
+			printf(c.out, "enter a node number from 1 to %d\n", len(c.members))
 			continue
 		}
-		if err := lc.toggle(number); err != nil {
-			printf(lc.out, "%v\n", err)
+		if p := c.process(number - 1); p.Running() {
+			err = p.Kill()
+		} else {
+			printf(c.out, "starting %s\n", c.members[number-1].Name)
+			err = c.start(number - 1)
+		}
+		if err != nil {
+			printf(c.out, "%v\n", err)
 		}
 	}
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/mattn/go-isatty"
 
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/internal/deployments"
 )
 
 // consoleHandler is a slog.Handler for terminals. Each line begins with its source (node, Worker or
@@ -47,7 +46,8 @@ func NewConsoleLogger(to io.Writer) *slog.Logger {
 	return slog.New(&consoleHandler{out: &consoleWriter{to: to, color: color}, level: slog.LevelDebug})
 }
 
-func warningsOnly(log *slog.Logger) *slog.Logger {
+// WarningsOnly returns a logger that drops the lower levels, if log is a console logger.
+func WarningsOnly(log *slog.Logger) *slog.Logger {
 	console, ok := log.Handler().(*consoleHandler)
 	if !ok {
 		return log
@@ -81,7 +81,7 @@ func (l *consoleHandler) Handle(_ context.Context, r slog.Record) error {
 				name = strconv.Quote(name) // clients choose names
 			}
 		default:
-			if deployments.ShowAttr(a, r.Level) {
+			if record.ShowAttr(a, r.Level) {
 				rest = append(rest, fmt.Sprintf("%s=%v", a.Key, a.Value))
 			}
 		}
@@ -115,12 +115,14 @@ func (l *consoleWriter) colorize(source string) string {
 }
 
 // childLogWriter converts the JSON log of a child process to console output. It prints everything
-// that scripts log, and the spans of OTEL_TRACES_EXPORTER=console. The node's other messages are printed
-// only if they are warnings or errors.
+// that classes and scripts log, and the spans of OTEL_TRACES_EXPORTER=console. The node's other messages
+// are printed only if they are warnings or errors, and its banner is not.
 type childLogWriter struct {
 	to   io.Writer
 	log  slog.Handler
 	part []byte // an incomplete line
+	// inBanner is set from the first line of the node's banner until its last.
+	inBanner bool
 	// stopping is set once all nodes stop. Their warnings about each other are then expected.
 	stopping *atomic.Bool
 }
@@ -154,11 +156,15 @@ func (l *childLogWriter) print(line []byte) error {
 		return s
 	}
 	if err := d.Decode(&entry); err != nil || level.UnmarshalText([]byte(text("level"))) != nil {
+		if l.inBanner || bytes.HasPrefix(line, []byte("Holdfast node ")) {
+			l.inBanner = !bytes.HasPrefix(line, []byte("  try "))
+			return nil
+		}
 		_, err := l.to.Write(append(slices.Clone(line), '\n')) // not a log record; for example, a panic
 		return err
 	}
-	quiet := level < slog.LevelWarn || level == slog.LevelWarn && l.stopping.Load() && entry["class"] == nil
-	if quiet && entry["script"] == nil && entry["span_id"] == nil && !strings.Contains(text("class"), "/") {
+	quiet := level < slog.LevelWarn || level == slog.LevelWarn && l.stopping.Load()
+	if quiet && entry["script"] == nil && entry["span_id"] == nil && entry["class"] == nil {
 		return nil
 	}
 	at, err := time.Parse(time.RFC3339Nano, text("time"))

@@ -11,8 +11,8 @@ func TestConsoleLogger(t *testing.T) {
 	var out bytes.Buffer
 	log := NewConsoleLogger(&out)
 	log.With("class", "chat/Room", "object", strings.Repeat("ab", 32)).Info("hello", "n", 1)
-	warningsOnly(log).Info("nobody wants to know")
-	warningsOnly(log).Warn("trouble")
+	WarningsOnly(log).Info("nobody wants to know")
+	WarningsOnly(log).Warn("trouble")
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if len(lines) != 2 || !strings.HasSuffix(lines[0], "  chat/Room abababab  hello  n=1") || !strings.HasSuffix(lines[1], "WARN  trouble") {
 		t.Errorf("the log is %q", lines)
@@ -24,6 +24,7 @@ func TestChildLogWriter(t *testing.T) {
 	var stopping atomic.Bool
 	l := newChildLogWriter(&out, "node 2", &stopping)
 	for _, part := range []string{
+		"Holdfast node node-2 is up. Stop it with Ctrl-C.\n  admin      http://127.0.0.1:8181\n  try        curl http://127.0.0.1:8180/\n",
 		`{"time":"2026-12-24T21:52:37Z","level":"INFO","msg":"node is up"}` + "\n" + `{"time":"2026-12-24T21:52:38.5Z","level":"INFO","msg":"hel`,
 		`lo","class":"chat/Room","object":"0123456789ab"}` + "\n",
 		`{"time":"2026-12-24T21:52:39Z","level":"INFO","msg":"span","name":"commit","span_id":"00f0"}` + "\n",

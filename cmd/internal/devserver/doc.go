@@ -1,3 +1,6 @@
-// Package devserver implements 'holdfast dev'. It builds a JavaScript project, runs it on one
-// in-process node or on a cluster of child processes, and reloads it when a source file changes.
+// Package devserver runs programs for development. It supervises a cluster of child processes,
+// rebuilds a Go module when its sources change, and formats logs for a terminal.
+//
+// 'holdfast dev' and 'holdfast demo' use it. It does not depend on the JavaScript engine; package
+// devscript adds that.
 package devserver

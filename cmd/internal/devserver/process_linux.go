@@ -1,16 +1,9 @@
 package devserver
 
-import (
-	"syscall"
+import "syscall"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/localnode"
-)
-
-// childProcAttr shields a child from the terminal's signals, and has the kernel kill it when this
-// process dies.
+// childProcAttr shields a child from the terminal's signals. The kernel kills the child when this
+// process dies, even if the child is frozen or has not begun to watch its standard input.
 func childProcAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
-
-// stopChild starts a child's graceful shutdown.
-func stopChild(p *localnode.Process) error { return p.Signal(syscall.SIGTERM) }

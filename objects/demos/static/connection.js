@@ -119,11 +119,28 @@ function showNodes({ gateway, owner }) {
   if (!owner) return
   if (lastOwner && owner !== lastOwner) logEvent(`Owner: ${lastOwner} → ${owner}`)
   lastOwner = owner
-  if ($("kill")) setText($("kill"), `kill -9 $(cat holdfast-cluster/${owner}/PID)`)
 }
+
+// The buttons exist only under `holdfast demo`, whose supervisor kills and restarts the node.
+$("kill")?.addEventListener("click", async ({ target, currentTarget: buttons }) => {
+  const node = target.value && $(target.value).textContent
+  if (!node || node === "…" || buttons.ariaBusy === "true") return
+  buttons.ariaBusy = "true"
+  try {
+    // The header arrives after the kill, and the body after the restart.
+    const response = await fetch(`${buttons.dataset.url}/kill?${new URLSearchParams({ node })}`, { method: "POST" })
+    if (response.ok) logEvent(`Killed ${node}`)
+    const result = await response.text()
+    logEvent(!response.ok ? `Not killed: ${result}` : result === "ok" ? `Restarted ${node}` : result)
+  } catch {
+    logEvent("The cluster's supervisor does not respond. Reload the page.")
+  } finally {
+    buttons.ariaBusy = "false"
+  }
+})
 
 function logEvent(text) {
   const time = new Date().toLocaleTimeString("en-GB")
   $("events").prepend(element("li", {}, element("time", {}, time), text))
-  $("events").children[4]?.remove()
+  $("events").children[5]?.remove()
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
@@ -80,16 +81,22 @@ func generatedConfigDir(dir string) (string, error) {
 	return filepath.Dir(filepath.Join(filepath.Dir(pointer), filepath.FromSlash(to.ConfigPath))), nil
 }
 
+// HasConfig reports whether dir has a Wrangler configuration file.
+func HasConfig(dir string) bool {
+	return slices.ContainsFunc(configFileNames(), func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	})
+}
+
 // FindRoot returns the nearest ancestor directory of file that has a configuration file, and the
 // path of file relative to it. If there is none, it uses the file's own directory.
 func FindRoot(file string) (dir, main string) {
 	dir = filepath.Dir(file)
 	for at := dir; ; at = filepath.Dir(at) {
-		for _, name := range configFileNames() {
-			if _, err := os.Stat(filepath.Join(at, name)); err == nil {
-				main, _ = filepath.Rel(at, file) // cannot fail: at is an ancestor of file
-				return at, filepath.ToSlash(main)
-			}
+		if HasConfig(at) {
+			main, _ = filepath.Rel(at, file) // cannot fail: at is an ancestor of file
+			return at, filepath.ToSlash(main)
 		}
 		if at == filepath.Dir(at) {
 			return dir, filepath.Base(file)
