@@ -86,7 +86,7 @@ type Class struct {
 	// tables unless the operator explicitly asks for them.
 	PrivateTables []string
 
-	// Protected keeps operators from deleting the objects of the class and from importing data into them.
+	// Protected keeps operators from deleting the objects of the class, importing data into them and calling them.
 	Protected bool
 
 	// Channels lists the channels, of any publisher, to which the class subscribes its sockets. It only

@@ -54,6 +54,12 @@ func (a *API) objectHandlers() map[string]admin.Operation {
 			Role: data, Summary: "List an object's channels", Do: a.atOwner(inspect.OpChannels),
 			Query: []admin.Parameter{limit, cursor}, Response: inspect.ChannelList{},
 		},
+		"GET /object/methods": admin.JSON(read, "List the public methods of an object's class", a.handleMethods),
+		"POST /object/invoke": {
+			Role: data, Summary: "Call a method of an object", Do: func(r *http.Request) (any, error) { return a.handleInvoke(r) },
+			Query:    []admin.Parameter{{Name: "method", Description: "the name of the method", Required: true}},
+			Consumes: "application/json", Response: MethodResult{},
+		},
 		"DELETE /object": {Role: operate | data, Summary: "Delete an object", Do: a.atOwner(inspect.OpDelete), Response: admin.ObjectRef{}},
 		"POST /object/evict": {
 			Role: operate, Summary: "Remove an object from memory", Do: a.atOwner(inspect.OpEvict), Response: inspect.Eviction{},

@@ -198,6 +198,26 @@ test("an object with a hostile name and hostile data is inspected and deleted", 
   await until("the other objects remain", async () => (await status("ada")) === 200)
 })
 
+test("a method is called", async () => {
+  await openCart(alice, "grace")
+  const invoke = (method, argument, want) => until(`${method} shows ${want}`, async () => {
+    await alice.getByLabel("Method", { exact: true }).fill(method)
+    await alice.getByLabel("Argument").fill(argument)
+    await button(alice, "Call").click()
+    await Promise.all([alice.waitForResponse(/\/invoke\?/), alice.getByRole("dialog").getByRole("button", { name: "Call" }).click()])
+    await shows(alice, "#invoke .result", /^(?!Waiting)./)
+    return (await alice.locator("#invoke .result").textContent()).includes(want)
+  })
+  await invoke("missing", "", "The method was not run.")
+  await invoke("gift", '"socks"', "no gifts, such as socks")
+  await invoke("label", JSON.stringify(markup), `"text": ${JSON.stringify(markup)}`)
+  await shows(alice, "#keys bdi", /^label$/, () => button(alice, "Refresh").click())
+  await review(alice, "invoke")
+  await alice.setViewportSize({ width: 390, height: 844 })
+  await review(alice, "invoke-phone")
+  await alice.setViewportSize(viewport)
+})
+
 test("objects are searched by prefix, paged and evicted", async () => {
   const names = Array.from({ length: 51 }, (_, i) => `page-${100 + i}`)
   await Promise.all(names.map((name) =>

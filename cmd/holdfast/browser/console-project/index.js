@@ -19,6 +19,11 @@ export class Cart extends DurableObject {
     return new Response("added")
   }
 
+  async label(text) {
+    await this.ctx.storage.put("label", text)
+    return { text }
+  }
+
   gift(item) {
     throw Object.assign(new Error(`no gifts, such as ${item}`), { retryable: false })
   }

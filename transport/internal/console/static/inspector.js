@@ -4,15 +4,8 @@ import { call, latestOnly } from "./api.js"
 import { callsCard } from "./calls.js"
 import { h, render } from "./dom.js"
 import { bytes, count, dateTime, plural, time } from "./format.js"
-import { card, changeFailure, confirm, empty, failure, literal, needsRole, numeric, objectName, pill, table } from "./widgets.js"
-
-/** Longer values are cut off, because they would make the page unresponsive. */
-const shownCharacters = 200_000
-
-function code(text) {
-  const rest = text.length - shownCharacters
-  return h("pre", { tabindex: 0 }, text.slice(0, shownCharacters), rest > 0 && `\n… ${plural(rest, "more character")}`)
-}
+import { invokeCard } from "./invoke.js"
+import { card, changeFailure, code, confirm, empty, failure, literal, needsRole, numeric, objectName, pill, table } from "./widgets.js"
 
 /** Returns an element and a function that fills it with the result of a task, or with its error. */
 function region(signal, attributes) {
@@ -127,6 +120,7 @@ export function inspector({ object, operator, onDelete, signal }) {
   const outcome = h("div", { id: "outcome", role: "status" })
   const loaded = h("span.soft")
   const contents = h("div.stack")
+  const invoke = can("data") && invokeCard({ object, operator, signal, onCall: () => refresh() })
   let reading = new AbortController()
 
   function clear() {
@@ -143,7 +137,7 @@ export function inspector({ object, operator, onDelete, signal }) {
     const parts = AbortSignal.any([signal, reading.signal])
     render(loaded, `Read at ${time(Date.now())}`)
     if (can("data")) contents.append(...[info.sql_bytes > 0 && sqlCard, keysCard, channelsCard, callsCard, errorsCard].filter(Boolean).map((part) => part(object, parts, operator)))
-    else contents.append(h("div.card", {}, needsRole("data", "Reading keys, tables and errors")))
+    else contents.append(h("div.card", {}, needsRole("data", "Reading data and calling methods")))
     return facts(info)
   })
 
@@ -176,6 +170,7 @@ export function inspector({ object, operator, onDelete, signal }) {
       effect: "Its keys, database and alarms are erased, and its sockets are closed. This cannot be undone. Backups keep the data until they expire.",
       then() {
         clear()
+        if (invoke) invoke.remove() // a call would create the object again
         loadSummary(() => [])
         onDelete()
       },
@@ -185,5 +180,5 @@ export function inspector({ object, operator, onDelete, signal }) {
   return h("div.stack", {},
     h("section.card", { id: "object", "aria-label": "Object" },
       h("div.card-head", {}, h("h2.target", {}, h("span.soft", {}, object.class), objectName(object)), loaded, buttons), outcome, summary),
-    contents)
+    invoke, contents)
 }

@@ -1,6 +1,7 @@
 // Elements that several pages use.
 
 import { h } from "./dom.js"
+import { plural } from "./format.js"
 
 /** tone is good, warning, bad or neutral. */
 export const pill = (tone, text) => h(`span.pill.${tone}`, {}, text)
@@ -21,6 +22,14 @@ export function changeFailure(error, noun, participle) {
 }
 
 export const needsRole = (role, what) => empty(`${what} needs a token with the role `, h("code", {}, role), ".")
+
+/** Longer values are cut off, because they would make the page unresponsive. */
+const shownCharacters = 200_000
+
+export function code(text) {
+  const rest = text.length - shownCharacters
+  return h("pre", { tabindex: 0 }, text.slice(0, shownCharacters), rest > 0 && `\n… ${plural(rest, "more character")}`)
+}
 
 /** Marks the title of a column that holds numbers. */
 export const numeric = (title) => ({ title })
