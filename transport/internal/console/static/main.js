@@ -84,13 +84,13 @@ function banner(cluster) {
 }
 
 function rebalanceNotice({ copied_bytes: copied, total_bytes: total, seconds_left: left }) {
-  return h("p.notice", {}, h("b", {}, "Rebalancing."), ` ${bytes(copied)} of ${bytes(total)} copied`,
+  return h("p.notice.info", {}, h("b", {}, "Rebalancing."), ` ${bytes(copied)} of ${bytes(total)} copied`,
     left === null ? "." : `, about ${duration(left * 1000)} left.`)
 }
 
 function shardsNotice({ shards, wanted_shards: wanted, too_few_shards: tooFew, nodes }) {
-  if (shards.length < wanted) return h("p.notice", {}, h("b", {}, "Splitting shards."), ` ${shards.length} of ${wanted} exist.`)
-  return tooFew && h("p.notice", {}, h("b", {}, "Too few shards."), ` ${wanted} shards cannot spread the load evenly over ${nodes.length} nodes. Run `,
+  if (shards.length < wanted) return h("p.notice.info", {}, h("b", {}, "Splitting shards."), ` ${shards.length} of ${wanted} exist.`)
+  return tooFew && h("p.notice.info", {}, h("b", {}, "Too few shards."), ` ${wanted} shards cannot spread the load evenly over ${nodes.length} nodes. Run `,
     h("code", {}, "holdfast shards double"), ".")
 }
 
