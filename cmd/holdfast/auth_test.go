@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/rand"
+	"encoding/json"
 	"io"
 	"net/http"
 	"os"
@@ -152,12 +154,18 @@ func TestAuthenticationWithTheBinary(t *testing.T) {
 	alice, mallory := run("token", "--secret-file", secret, "--subject", "alice"), run("token", "--secret-file", secret, "--subject", "mallory")
 	run("build", "../../deploy/examples/typescript", "--output", bundle)
 	flags := []string{
-		"--auth", "jwt,keys", "--auth-secret-file", secret, "--auth-keys-file", keys, "--auth-rules", rules,
+		"--auth", "guests,jwt,keys", "--auth-secret-file", secret, "--auth-keys-file", keys, "--auth-rules", rules,
 		"--shards", "2", "--log-level", "debug",
 	}
 
 	scripted := startProcess(t, filepath.Join(dir, "scripted"), append(flags, "--script", bundle)...)
 	checkBuiltInUsers(t, authClient{t, scripted.url + "/api/objects", alice}, authClient{t, scripted.url + "/api/objects", mallory})
+	var guest struct{ Subject, Token string }
+	signedIn := authClient{t, scripted.url, ""}.expect("POST /holdfast/guest", `{"secret":"`+rand.Text()+`"}`, `"guest:`)
+	if err := json.Unmarshal([]byte(signedIn), &guest); err != nil {
+		t.Fatal(err)
+	}
+	authClient{t, scripted.url + "/api/objects", guest.Token}.expect("POST /UserSession/g/session", `{}`, `"userId":"`+guest.Subject+`"`)
 
 	p := startProcess(t, filepath.Join(dir, "data"), flags...)
 	as := func(token string) authClient { return authClient{t, p.url + "/objects", token} }
