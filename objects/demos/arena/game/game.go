@@ -23,6 +23,7 @@ func Classes() map[string]actor.Class {
 		"ArenaPlayer": player,
 		"ArenaLobby":  actor.ClassOf(newLobby, actor.Method(reserve, (*Lobby).Reserve).Internal()),
 		"ArenaRoom": actor.ClassOf(newRoom,
+			actor.OnSocket((*Room).Watch),
 			actor.Method(join, (*Room).Join).Internal(),
 			actor.Method(steer, (*Room).Steer).Internal(),
 			actor.Method(finish, (*Room).Finish).Internal()),

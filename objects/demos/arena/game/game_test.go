@@ -181,6 +181,17 @@ func TestSilentPlayerIsReconnecting(t *testing.T) {
 	})
 }
 
+func TestSpectator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := actortest.NewNode(t, Classes())
+		spectator := node.Object("ArenaRoom", play(t, node, "ada")[0].profile().Place.Room).Dial("/")
+		time.Sleep(time.Second)
+		if w := decode[World](t, spectator.State("world")); w.Pawns[0].Name != "ada" {
+			t.Errorf("a spectator sees %+v", w)
+		}
+	})
+}
+
 func TestChat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := actortest.NewNode(t, Classes())

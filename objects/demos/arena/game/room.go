@@ -73,6 +73,11 @@ func (r *Room) Join(ctx context.Context, ticket Ticket) (_ none, err error) {
 	return none{}, errors.Join(err, seat.Send(ctx, r.state.Object("ArenaPlayer", ticket.Player), place), r.save(ctx))
 }
 
+// Watch shows the match to a spectator. To admit spectators, add a rule for this class to rules.json.
+func (r *Room) Watch(ctx context.Context, socket actor.Socket) error {
+	return world.Subscribe(ctx, socket, nil, actor.SubscribeOptions{})
+}
+
 // Steer records a player's input for the next tick.
 func (r *Room) Steer(_ context.Context, input Input) (none, error) {
 	r.match.World.Pawns[input.Seat].steer(input.Direction)
