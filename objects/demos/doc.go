@@ -1,7 +1,7 @@
 // Package demos serves the demo pages of the holdfast binary. It is not a stable API.
 //
 //	/                 the home page, with the demos and the node's classes
-//	/demos/arena      a real-time game on the classes of package arena
+//	/demos/arena      the game template in arena, with its own page
 //	/demos/chat       a chat on the class of package chat
 //	/demos/tictactoe  a game on GameSession
 //	/demos/document   a shared text on DocumentEditor

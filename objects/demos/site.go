@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"embed"
+	"errors"
 	"fmt"
 	"html/template"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/objects/demos/arena/game"
 )
 
 //go:embed pages static
@@ -39,6 +41,7 @@ type pageData struct {
 	Endpoints string // separated by spaces
 	KillURL   string
 	Classes   []classExample
+	Game      template.HTML // the markup of the game template's page
 }
 
 type classExample struct {
@@ -90,13 +93,24 @@ func New(classes map[string]actor.Class, endpoints []string, killURL string) (*S
 	if err := s.addPages(data); err != nil {
 		return nil, fmt.Errorf("demos: render the pages: %w", err)
 	}
-	if err := s.addAssets(); err != nil {
+	if err := errors.Join(s.addAssets("/demos/", sources, "static/*"), s.addAssets("/demos/static/arena/", game.Web(), "*")); err != nil {
 		return nil, fmt.Errorf("demos: load the assets: %w", err)
 	}
 	return s, nil
 }
 
+var mainElement = regexp.MustCompile(`(?s)<main>(.*)</main>`)
+
 func (s *Site) addPages(data pageData) error {
+	index, err := fs.ReadFile(game.Web(), "index.html")
+	if err != nil {
+		return err
+	}
+	match := mainElement.FindSubmatch(index)
+	if match == nil {
+		return errors.New("the game's index.html has no <main> element")
+	}
+	data.Game = template.HTML(match[1]) //nolint:gosec // embedded in the program
 	for url, name := range map[string]string{
 		"/": "home", "/demos/arena": "arena", "/demos/chat": "chat", "/demos/tictactoe": "tictactoe", "/demos/document": "document",
 	} {
@@ -114,19 +128,22 @@ func (s *Site) addPages(data pageData) error {
 	return nil
 }
 
-func (s *Site) addAssets() error {
+// addAssets adds the scripts, styles and images among the files that match pattern.
+func (s *Site) addAssets(prefix string, files fs.FS, pattern string) error {
 	// Package mime is not used, because its types depend on the machine.
 	types := map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml"}
-	names, err := fs.Glob(sources, "static/*")
+	names, err := fs.Glob(files, pattern)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		body, err := sources.ReadFile(name)
+		body, err := fs.ReadFile(files, name)
 		if err != nil {
 			return err
 		}
-		s.add("/demos/"+name, types[path.Ext(name)], body)
+		if contentType, found := types[path.Ext(name)]; found {
+			s.add(prefix+name, contentType, body)
+		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package demos
 import (
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -23,9 +24,9 @@ func newSite(t *testing.T) *Site {
 }
 
 // serve returns nil if the site declines the request. header lists names and values.
-func serve(t *testing.T, s *Site, method, path string, header ...string) *httptest.ResponseRecorder {
+func serve(t *testing.T, s *Site, method, url string, header ...string) *httptest.ResponseRecorder {
 	t.Helper()
-	r := httptest.NewRequestWithContext(t.Context(), method, path, nil)
+	r := httptest.NewRequestWithContext(t.Context(), method, url, nil)
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
@@ -74,18 +75,19 @@ func TestInvalidEndpoints(t *testing.T) {
 	}
 }
 
-// Every file has a content type, and everything that it loads is on the node.
+// Everything that a file loads is on the node.
 func TestReferences(t *testing.T) {
 	s := newSite(t)
 	reference := regexp.MustCompile(`(?:src=|<link [^>]*href=|\bfrom |url\()"([^"]*)"`)
+	typeImport := regexp.MustCompile(`/\*\* @import .*`)
 	seen := 0
 	for url, f := range s.files {
-		if f.contentType == "" {
-			t.Errorf("%s has no content type", url)
-		}
-		for _, match := range reference.FindAllStringSubmatch(string(f.body), -1) {
+		for _, match := range reference.FindAllStringSubmatch(typeImport.ReplaceAllString(string(f.body), ""), -1) {
 			seen++
-			target := strings.Replace(match[1], "./", "/demos/static/", 1)
+			target := match[1]
+			if !path.IsAbs(target) {
+				target = path.Join(path.Dir(url), target)
+			}
 			if _, found := s.files[target]; !found && target != "/holdfast/client.js" {
 				t.Errorf("%s loads %s, which the node does not serve", url, match[1])
 			}

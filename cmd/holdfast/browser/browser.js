@@ -54,8 +54,8 @@ export async function checkAccessibility(page) {
   assert.deepEqual(serious, [], `axe-core found problems on ${page.url()}`)
 }
 
-/** Saves a screenshot as bin/screenshots/NAME.png. */
-export async function screenshot(page, name) {
+/** Saves a screenshot as bin/screenshots/NAME.png. options are those of Playwright's screenshot. */
+export async function screenshot(page, name, options = {}) {
   mkdirSync(screenshots, { recursive: true })
-  await page.screenshot({ path: join(screenshots, `${name}.png`), fullPage: true })
+  await page.screenshot({ path: join(screenshots, `${name}.png`), fullPage: true, ...options })
 }

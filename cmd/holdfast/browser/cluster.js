@@ -16,9 +16,9 @@ export const binary = process.env.HOLDFAST_BINARY ?? fileURLToPath(new URL("../.
 export const deadline = 120_000
 
 /** Calls condition until it returns a truthy value without throwing, and returns that value. */
-export async function until(description, condition) {
+export async function until(description, condition, timeout = deadline) {
   let cause
-  for (const end = Date.now() + deadline; Date.now() < end; await sleep(25)) {
+  for (const end = Date.now() + timeout; Date.now() < end; await sleep(25)) {
     try {
       const value = await condition()
       if (value) return value
@@ -33,21 +33,30 @@ export async function until(description, condition) {
  * Returns an unused port. It is below the range from which the kernel picks ports, so that no
  * outgoing connection takes it while its node is down.
  */
-export async function freePort() {
+export async function freePort(offsets = [0]) {
   for (;;) {
     const port = randomInt(10_000, 30_000)
-    if (usedPorts.has(port)) continue
-    usedPorts.add(port)
-    const server = createServer().listen(port, "127.0.0.1")
-    try {
-      await once(server, "listening")
-    } catch (error) {
-      if (error.code === "EADDRINUSE") continue
-      throw error
-    }
-    await once(server.close(), "close")
-    return port
+    if ((await Promise.all(offsets.map((offset) => claim(port + offset)))).every(Boolean)) return port
   }
+}
+
+/** Returns a port for --http of `holdfast dev` or `holdfast demo`, which derive the ports of three nodes from it. */
+export function freeDevPort() {
+  return freePort([0, 100, 200].flatMap((node) => [node, node + 1, node + 2, node + 3]))
+}
+
+async function claim(port) {
+  if (usedPorts.has(port)) return false
+  usedPorts.add(port)
+  const server = createServer().listen(port, "127.0.0.1")
+  try {
+    await once(server, "listening")
+  } catch (error) {
+    if (error.code === "EADDRINUSE") return false
+    throw error
+  }
+  await once(server.close(), "close")
+  return true
 }
 
 const usedPorts = new Set()
@@ -145,4 +154,25 @@ export async function startCluster({ size = 3, flags = [] } = {}) {
     throw error
   }
   return { nodes, stop }
+}
+
+/** Starts `holdfast demo` in a new directory, and returns when its three nodes are ready. The caller must call stop. */
+export async function startDemo() {
+  const directory = mkdtempSync(join(tmpdir(), "holdfast-demo-"))
+  const port = await freeDevPort()
+  const demo = spawn(binary, ["demo", "--http", `127.0.0.1:${port}`], { cwd: directory, stdio: ["ignore", "pipe", "inherit"] })
+  process.once("exit", () => demo.kill("SIGKILL"))
+  const stop = async () => {
+    if (demo.kill("SIGINT")) await once(demo, "exit")
+    rmSync(directory, { recursive: true, force: true })
+  }
+  let output = ""
+  demo.stdout.on("data", (text) => (output += text))
+  try {
+    await until("the cluster is ready", () => output.includes("The cluster is ready"))
+  } catch (error) {
+    await stop()
+    throw error
+  }
+  return { directory, urls: [0, 100, 200].map((offset) => `http://127.0.0.1:${port + offset}`), stop }
 }

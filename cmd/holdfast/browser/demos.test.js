@@ -2,9 +2,8 @@
 // user's gateway is killed.
 
 import assert from "node:assert/strict"
-import { readFileSync } from "node:fs"
 import { after, before, test } from "node:test"
-import { isDeepStrictEqual } from "node:util"
+import { watchGame } from "./arena.js"
 import { checkAccessibility, launchBrowser, newUser, screenshot } from "./browser.js"
 import { healthy, ownerOf, startCluster, until } from "./cluster.js"
 
@@ -52,14 +51,14 @@ async function open(path, object, opened = async () => {}) {
 }
 
 /**
- * Kills the owner and then Ada's gateway. For each, with round 0 and 1, it calls:
+ * Kills the owner of the object that Ada's page names, and then her gateway. For each, with round 0 and 1, it calls:
  *
  *   during  while the node is frozen just before the kill, so that messages are certainly in flight
  *   check   after both pages have recovered, while the node is still down
  */
-async function surviveKills(object, { during, check }) {
+async function surviveKills({ during, check }) {
   await both((page) => page.evaluate(() => (window.notReloaded = true)))
-  const owner = () => ownerOf(cluster.nodes, object)
+  const owner = async (page = ada) => ownerOf(cluster.nodes, await text(page, "#object"))
   const gateway = () => until("Ada has a gateway", async () => {
     const name = await text(ada, "#gateway")
     return cluster.nodes.find((node) => node.name === name)
@@ -74,7 +73,7 @@ async function surviveKills(object, { during, check }) {
       await both((page) => until("the page shows a running gateway and the current owner", async () => {
         const [state, shownGateway, shownOwner] = await texts(page, "#state, #gateway, #owner")
         const running = cluster.nodes.some((node) => node.running && node.name === shownGateway)
-        return state === "Connected" && running && shownOwner === (await owner()).name
+        return state === "Connected" && running && shownOwner === (await owner(page)).name
       }))
       await check(round)
     } finally {
@@ -140,7 +139,7 @@ test("chat", async () => {
     await shows(ada, "#people bdi", ["Ada", hostile])
   }
   await say(bob, hostile)
-  await surviveKills("Chat/lobby", {
+  await surviveKills({
     during: (round) => talk(`During kill ${round + 1}`),
     async check(round) {
       await talk(`After kill ${round + 1}`)
@@ -169,7 +168,7 @@ test("tic-tac-toe", async () => {
     assert.deepEqual(gameState.moves.map((move) => move.position), moves)
   }
   await shows(ada, "#turn", "Your turn")
-  await surviveKills("GameSession/table-1", {
+  await surviveKills({
     during: (round) => play(ada, [0, 4][round]),
     async check(round) {
       await play(bob, [1, 5][round])
@@ -208,7 +207,7 @@ test("document", async () => {
   await bob.locator("#text").fill(middle)
   await checkText()
   await ada.locator("#text").press("Control+Home")
-  await surviveKills("DocumentEditor/notes", {
+  await surviveKills({
     during: (round) => write(["Kill the owner. ", "Kill a gateway. "][round], ["Still here 😀 ", "And again 😁 "][round]),
     async check() {
       await write("Done. ", "Good. ")
@@ -223,94 +222,24 @@ test("document", async () => {
   await inspect("document")
 })
 
-test("arena lobby", async () => {
-  await open("/demos/arena", "ArenaLobby/main")
-  await ada.getByRole("button", { name: "Play now" }).press("Enter")
-  await ada.waitForURL(/room=/)
-  const room = new URL(ada.url()).searchParams.get("room")
-  await shows(bob, "#rooms bdi", "Ada")
-  await screenshot(bob, "lobby-phone-dark")
-  await checkAccessibility(bob)
-  await bob.getByRole("link", { name: `Join room ${room}` }).tap()
-  await until("Ada sees Bob", async () => (await texts(ada, "#scores bdi")).includes(hostile))
-  await ada.getByRole("link", { name: "Leave" }).press("Enter")
-  await shows(ada, "#rooms bdi", hostile)
-  await screenshot(ada, "lobby-desktop-light")
-  await checkAccessibility(ada)
-})
-
-test("the tutorial's client plays", async () => {
-  const tutorial = readFileSync(new URL("../../../docs/getting-started/game.md", import.meta.url), "utf8")
-  await ada.goto(`${cluster.nodes[0].url}/demos/arena`)
-  await ada.evaluate(`(async () => {
-    ${tutorial.match(/```js\n(.*?)```/s)[1]}
-    socket.on("value", ({ data }) => (window.moving ||= JSON.parse(data).players[seat].velocity.x))
-  })()`)
-  await until("the robot moves", () => ada.evaluate(() => window.moving))
-  await ada.locator("#rooms", { hasText: "Robot" }).waitFor()
-})
-
+// template.test.js covers the game itself.
 test("arena", async () => {
-  await open("/demos/arena?room=final", "Arena/final", (page) => page.locator("#scores .own").waitFor())
-  await shows(ada, "#players text", ["Ada", hostile, "Bot 3", "Bot 4"])
-  // Record every scoreboard that a page shows.
-  await both((page) => page.evaluate(() => {
-    window.boards = []
-    const record = () => window.boards.push({
-      round: document.querySelector("#round").textContent,
-      scores: [0, 1, 2, 3].map((seat) => Number(document.querySelector(`#scores [data-seat="${seat}"] b`).textContent)),
-    })
-    new MutationObserver(record).observe(document.querySelector("#scores"), { childList: true })
-    record()
-  }))
-  const boards = (page) => page.evaluate(() => window.boards)
-  const xOf = (page, seat) => page.$eval(`#players .seat-${seat}`, (player) => new DOMMatrix(player.style.transform).e)
-
-  // Each user crosses the middle of the field, Ada by keyboard and Bob by pointer, and the other sees it.
-  const cross = () => Promise.all([[ada, bob], [bob, ada]].map(async ([page, other], seat) => {
-    const right = (await xOf(other, seat)) < 400
-    const key = right ? "ArrowRight" : "a"
-    if (page === ada) {
-      await page.keyboard.down(key)
-    } else {
-      const field = await page.locator("#field").boundingBox()
-      await page.mouse.move(field.x + field.width * (right ? 0.9 : 0.1), field.y + field.height * 0.8)
-      await page.mouse.down()
-    }
-    await until("the player has crossed the middle", async () => (right ? 1 : -1) * ((await xOf(other, seat)) - 400) > 60)
-    await (page === ada ? page.keyboard.up(key) : page.mouse.up())
-  }))
+  await healthy(cluster.nodes)
+  for (const [i, page] of [ada, bob].entries()) {
+    await page.goto(`${cluster.nodes[i].url}/demos/arena`)
+    await eventually("the player has the user's name", () => page.locator("#nickname").inputValue(), page === ada ? "Ada" : hostile)
+    await page.evaluate(watchGame)
+  }
+  // On a slow machine, the test outlasts a match.
+  await both((page) => page.evaluate(() => setInterval(() => document.querySelector('[data-phase="menu"] #play')?.click(), 200)))
   const somebodyScores = () => both(async (page) => {
-    const last = (await boards(page)).at(-1)
-    await until("somebody scores", async () => !isDeepStrictEqual((await boards(page)).at(-1), last))
+    const points = () => page.evaluate(() => window.seen.points)
+    const before = await points()
+    await until("somebody scores", async () => (await points()) > before + 1)
   })
   await somebodyScores()
-  await surviveKills("Arena/final", { during() {}, check: () => Promise.all([cross(), somebodyScores()]) })
-
-  // Bob's connection breaks, and Ada sees that until he has resumed.
-  await healthy(cluster.nodes)
-  await shows(ada, "#scores small", "you")
-  await bob.evaluate(() => {
-    const { send } = WebSocket.prototype
-    window.restore = () => (WebSocket.prototype.send = send)
-    // The gateway keeps the session after 4012, and the client reconnects after 1006.
-    WebSocket.prototype.send = function () { this.close(4012) }
-    Object.defineProperty(CloseEvent.prototype, "code", { get: () => 1006 })
-  })
-  await shows(ada, '#scores [data-seat="1"] small', "reconnecting…")
-  await screenshot(ada, "arena-reconnecting")
-  await bob.evaluate(() => window.restore())
-  await shows(bob, "#state", "Connected")
-  await shows(ada, "#scores small", "you")
-
-  await both(async (page) => {
-    assert.deepEqual(await texts(page, "#players text"), ["Ada", hostile, "Bot 3", "Bot 4"])
-    assert.deepEqual(await texts(page, "#players .own text"), [page === ada ? "Ada" : hostile])
-    const all = await boards(page)
-    all.slice(1).forEach((board, i) => {
-      const rewound = board.round === all[i].round && board.scores.some((score, seat) => score < all[i].scores[seat])
-      assert.ok(!rewound, `the scores went from ${all[i].scores} to ${board.scores}`)
-    })
-  })
+  await ada.locator("#object", { hasText: "ArenaRoom/" }).waitFor()
+  await surviveKills({ during() {}, check: somebodyScores })
+  await both(async (page) => assert.deepEqual(await page.evaluate(() => window.seen.wrong), []))
   await inspect("arena")
 })

@@ -1,31 +1,23 @@
 // A visitor of `holdfast demo` kills nodes with the page's buttons. Another site cannot.
 
 import assert from "node:assert/strict"
-import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
 import { checkAccessibility, launchBrowser, newUser, screenshot } from "./browser.js"
-import { binary, freePort, until } from "./cluster.js"
+import { startDemo, until } from "./cluster.js"
 
 test("the buttons kill and restart the gateway and the owner", async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "holdfast-demo-"))
-  const port = await freePort()
-  const demo = spawn(binary, ["demo", "--http", `127.0.0.1:${port}`], { cwd: directory, stdio: ["ignore", "pipe", "inherit"] })
-  const exited = once(demo, "exit")
-  t.after(() => (demo.kill("SIGINT"), exited.finally(() => rmSync(directory, { recursive: true, force: true }))))
-  let output = ""
-  demo.stdout.on("data", (text) => (output += text))
+  const { directory, urls, stop } = await startDemo()
+  t.after(stop)
   const browser = await launchBrowser()
   t.after(() => browser.close())
-  await until("the cluster is ready", () => output.includes("The cluster is ready"))
   const pidOf = (node) => readFileSync(join(directory, "holdfast-cluster", node, "PID"), "utf8")
 
   const page = await newUser(browser)
-  await page.goto(`http://localhost:${port}/demos/chat`)
+  await page.goto(`${urls[0].replace("127.0.0.1", "localhost")}/demos/chat`)
   const shown = (role) => until(`the page shows its ${role}`, async () => (await page.locator(`#${role}`).textContent()).match(/node-\d/)?.[0])
   for (const role of ["gateway", "owner"]) {
     const node = await shown(role)

@@ -1,5 +1,5 @@
-// Records the arena on three real nodes while its owner is killed, as an animated WebP that plays
-// in real time. The script steers the two players, and adds only the caption.
+// Records the arena on three real nodes while the node that runs the match is killed, as an animated WebP
+// that plays in real time. The script steers three players and presses the page's button, and adds only the caption.
 //
 //   node record.js OUTPUT
 
@@ -9,51 +9,46 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
+import { chaseGems } from "./arena.js"
 import { launchBrowser, newUser } from "./browser.js"
-import { healthy, ownerOf, startCluster } from "./cluster.js"
+import { startDemo } from "./cluster.js"
 
 const output = process.argv[2]
 const maxBytes = 1_500_000
-const object = "Arena/friday"
-
-/** Runs in the page, and holds the arrow keys that lead to the nearest gem. */
-function chaseGems() {
-  setInterval(() => {
-    const { e: x, f: y } = new DOMMatrix(document.querySelector(".player.own").style.transform)
-    const ways = [...document.querySelectorAll("#gems use")].map((gem) => gem.transform.baseVal[0].matrix).map(({ e, f }) => [e - x, f - y])
-    const [dx, dy] = ways.sort((a, b) => Math.hypot(...a) - Math.hypot(...b))[0]
-    for (const [code, down] of Object.entries({ ArrowLeft: dx < -20, ArrowRight: dx > 20, ArrowUp: dy < -20, ArrowDown: dy > 20 })) {
-      document.querySelector("#field").dispatchEvent(new KeyboardEvent(down ? "keydown" : "keyup", { code }))
-    }
-  }, 80)
-}
+const lines = { Ada: "Good luck, everyone!", Grace: "That pot is mine.", Linus: "Try killing the server." }
 
 function showCaption(text) {
-  const caption = document.querySelector("#caption") ?? document.querySelector("#field").appendChild(document.createElement("code"))
-  Object.assign(caption, { id: "caption", className: "banner", textContent: text })
-  Object.assign(caption.style, { top: "auto", bottom: "1rem", fontSize: "1.125rem", background: "var(--warning)", color: "var(--on-warning)" })
+  const caption = document.querySelector("#field").appendChild(document.createElement("code"))
+  Object.assign(caption, { className: "pill stalled", textContent: text })
+  Object.assign(caption.style, { top: "auto", bottom: "1rem", fontSize: "1.125rem", background: "var(--gold)" })
 }
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-recording-"))
-const cluster = await startCluster({ flags: (_, nodes) => ["--demo-endpoints", nodes.map((node) => node.url).join()] })
+const demo = await startDemo()
 const browser = await launchBrowser()
 try {
-  await healthy(cluster.nodes)
-  const owner = await ownerOf(cluster.nodes, object)
-  const gateways = cluster.nodes.filter((node) => node !== owner)
   const pages = []
-  for (const [i, name] of ["Ada", "Grace"].entries()) {
+  for (const name of Object.keys(lines)) {
     // Reduced motion turns interpolation off, so each tick is one frame.
-    const page = await newUser(browser, { colorScheme: "dark", reducedMotion: "reduce", viewport: { width: 980, height: 660 } })
-    await page.addInitScript((name) => sessionStorage.setItem("name", name), name)
-    await page.goto(`${gateways[i].url}/demos/arena?room=friday`)
-    await page.locator(".player.own").waitFor()
-    await page.evaluate(chaseGems)
+    const page = await newUser(browser, { colorScheme: "dark", reducedMotion: "reduce", viewport: { width: 1040, height: 680 } })
+    await page.addInitScript((name) => Object.assign(sessionStorage, { name, player: name }), name)
+    await page.goto(`${demo.urls[0]}/demos/arena`)
+    await page.waitForFunction((name) => document.querySelector("#nickname").value === name, name)
+    await page.locator("#line").fill(lines[name])
+    await page.keyboard.press("Enter")
     pages.push(page)
   }
-  const [page, other] = pages
-  await other.evaluate(() => (document.body.hidden = true)) // saves the time to draw it
-  await sleep(3000)
+  await Promise.all(pages.map((page) => page.locator("#play").click()))
+  const [page, ...others] = pages
+  await page.locator("#object", { hasText: "ArenaRoom" }).waitFor()
+  const owner = await page.locator("#owner", { hasText: "node-" }).textContent()
+  if (owner === "node-1") await Promise.all(pages.map((page) => page.goto(`${demo.urls[1]}/demos/arena`))) // the gateway stays up
+  await Promise.all(pages.map((page) => page.evaluate(chaseGems)))
+  await Promise.all(others.map((page) => page.evaluate(() => (document.body.hidden = true)))) // saves the time to draw them
+  await page.evaluate(() => document.querySelectorAll(".top, .heading, .keys").forEach((node) => (node.hidden = true)))
+  await page.evaluate(() => Object.assign(document.body.style, { padding: 0, background: "#0b0e24" }))
+  await page.locator('[data-period="play"]').waitFor()
+  await sleep(4000)
 
   const frames = []
   const session = await page.context().newCDPSession(page)
@@ -63,9 +58,9 @@ try {
   })
   await session.send("Page.startScreencast", { format: "png" })
   await sleep(3000)
-  await page.evaluate(showCaption, `$ kill -9 ${owner.name}  # the owner`)
-  await owner.kill()
-  await page.getByText(`Owner: ${owner.name} →`).waitFor()
+  await page.evaluate(showCaption, `$ kill -9 ${owner}`)
+  await page.getByRole("button", { name: "Kill the owner" }).dispatchEvent("click")
+  await page.getByText(`Owner: ${owner} →`).waitFor()
   await sleep(4500)
   await session.send("Page.stopScreencast")
   await browser.close()
@@ -80,6 +75,6 @@ try {
   console.log(`${output}: ${frames.length} frames, ${size} bytes`)
   assert.ok(size < maxBytes, `the recording is larger than ${maxBytes} bytes`)
 } finally {
-  await Promise.all([browser.close(), cluster.stop()])
+  await Promise.all([browser.close(), demo.stop()])
   rmSync(directory, { recursive: true, force: true })
 }

@@ -9,6 +9,7 @@ const others = document.body.dataset.endpoints.split(" ").filter((url) => url &&
 export const client = new Client({ endpoints: [location.origin, ...others] })
 
 const greetingTimeout = 10_000
+const heartbeat = 1000 // its reply names the owner
 
 /**
  * A JSON WebSocket to one object. The client library reconnects it and resumes its session, so
@@ -25,17 +26,35 @@ export class Connection {
   #socket
   #unsubscribe
   #greetingTimer
+  #name
+  #followed // { name, socket } of the object that the panel shows instead
 
   constructor(className, name, options) {
     this.#options = options
     this.object = client.object(className, name)
-    $("object").textContent = `${className}/${name}`
+    $("object").textContent = this.#name = `${className}/${name}`
     $("user").textContent = userName()
     $("invite").href = (others[0] ?? "") + location.pathname + location.search
     this.#open()
     // Without a Close frame, the object would keep the user's place for another 30 s.
     addEventListener("pagehide", () => this.close())
     addEventListener("pageshow", (event) => event.persisted && location.reload())
+  }
+
+  get socket() {
+    return this.#socket
+  }
+
+  /** Shows the owner of another object, [class, name], by opening a socket to it. Without one, it shows this object's again. */
+  follow(object) {
+    const name = object?.join("/")
+    if (name === this.#followed?.name) return
+    this.#followed?.socket.close()
+    this.#followed = object && { name, socket: client.object(...object).connect("", { heartbeat }) }
+    this.#followed?.socket.on("nodes", () => this.#showNodes())
+    $("object").textContent = name ?? this.#name
+    lastOwner = ""
+    this.#showNodes()
   }
 
   /** Sends a message exactly once, even if it has to wait for a new connection. */
@@ -58,12 +77,17 @@ export class Connection {
     clearTimeout(this.#greetingTimer)
     for (const unsubscribe of this.#unsubscribe) unsubscribe()
     this.#socket.close()
+    this.follow()
     showState("closed")
+  }
+
+  #showNodes() {
+    if (this.#socket.state === "open") showNodes(this.#socket.nodes.gateway, (this.#followed?.socket ?? this.#socket).nodes.owner)
   }
 
   #open() {
     const { path = "", greeting, onMessage, onOpen, onReset, onClose, channels = {} } = this.#options
-    const socket = (this.#socket = this.object.connect(path, { heartbeat: 1000 }))
+    const socket = (this.#socket = this.object.connect(path, { heartbeat }))
     showState("connecting")
     this.#unsubscribe = [
       ...Object.entries(channels).map(([event, listener]) => socket.on(event, listener)),
@@ -83,10 +107,10 @@ export class Connection {
           this.#greetingTimer = setTimeout(() => this.restart(), greetingTimeout)
         }
         logEvent(`${resumed ? "Resumed" : "Connected"} through ${socket.nodes.gateway || new URL(socket.endpoint).host}`)
-        showNodes(socket.nodes)
+        this.#showNodes()
         onOpen?.({ resumed })
       }),
-      socket.on("nodes", (nodes) => socket.state === "open" && showNodes(nodes)),
+      socket.on("nodes", () => this.#showNodes()),
       socket.on("reset", (event) => {
         logEvent("The session expired")
         onReset?.(event)
@@ -112,7 +136,7 @@ function showState(state) {
   }
 }
 
-function showNodes({ gateway, owner }) {
+function showNodes(gateway, owner) {
   setText($("gateway"), gateway || "…")
   setText($("owner"), owner || "…")
   setText($("summary"), owner ? `Owner: ${owner}` : "Connected")
