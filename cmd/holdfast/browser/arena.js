@@ -1,5 +1,18 @@
 // Functions that run in the page of the game template, for its test, the demos' test and the recording.
 
+/** Lets the page draw five frames per second, because a browser without a GPU needs much of a core for twenty. */
+export function drawSlowly() {
+  const callbacks = new Map()
+  let last = 0
+  window.requestAnimationFrame = (callback) => (callbacks.set(++last, callback), last)
+  window.cancelAnimationFrame = (id) => callbacks.delete(id)
+  setInterval(() => {
+    const due = [...callbacks.values()]
+    callbacks.clear()
+    for (const callback of due) callback(performance.now())
+  }, 200)
+}
+
 /** Holds the arrow keys that lead to the nearest gem. */
 export function chaseGems() {
   const positionOf = ({ style }) => ["--x", "--y"].map((name) => Number(style.getPropertyValue(name)))

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict"
 import { after, before, test } from "node:test"
-import { watchGame } from "./arena.js"
+import { drawSlowly, watchGame } from "./arena.js"
 import { checkAccessibility, launchBrowser, newUser, screenshot } from "./browser.js"
 import { healthy, ownerOf, startCluster, until } from "./cluster.js"
 
@@ -228,6 +228,7 @@ test("arena", async () => {
   for (const [i, page] of [ada, bob].entries()) {
     await page.goto(`${cluster.nodes[i].url}/demos/arena`)
     await eventually("the player has the user's name", () => page.locator("#nickname").inputValue(), page === ada ? "Ada" : hostile)
+    await page.evaluate(drawSlowly)
     await page.evaluate(watchGame)
   }
   // On a slow machine, the test outlasts a match.

@@ -6,13 +6,29 @@ import { $, element, setText } from "./dom.js"
 
 /** @type {World | undefined} */
 let previous
+let frame = 0
 let stallTimer = 0
+
+/**
+ * Draws a world in the next frame, unless a newer one arrives first. A slow device therefore does not fall behind.
+ * @param {World} world
+ * @param {number} ownSeat
+ */
+export function showWorld(world, ownSeat) {
+  cancelAnimationFrame(frame)
+  frame = requestAnimationFrame(() => draw(world, ownSeat))
+
+  // The ticks stop while the room moves to another node.
+  $("stalled").hidden = true
+  clearTimeout(stallTimer)
+  stallTimer = setTimeout(() => ($("stalled").hidden = false), 400)
+}
 
 /**
  * @param {World} world
  * @param {number} ownSeat
  */
-export function drawField(world, ownSeat) {
+function draw(world, ownSeat) {
   const seconds = world.warmUp || world.seconds
   setText($("period"), world.warmUp ? "Warm-up" : "Time left")
   setText($("clock"), `${Math.floor(seconds / 60)}:${`${seconds % 60}`.padStart(2, "0")}`)
@@ -28,11 +44,6 @@ export function drawField(world, ownSeat) {
     else $("gems").append(gem)
   })
   previous = world
-
-  // The ticks stop while the room moves to another node.
-  $("stalled").hidden = true
-  clearTimeout(stallTimer)
-  stallTimer = setTimeout(() => ($("stalled").hidden = false), 400)
 }
 
 export function clearField() {
@@ -40,6 +51,7 @@ export function clearField() {
   delete $("field").dataset.period
   $("stalled").hidden = true
   clearTimeout(stallTimer)
+  cancelAnimationFrame(frame)
   previous = undefined
 }
 

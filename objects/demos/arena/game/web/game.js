@@ -7,7 +7,7 @@
 
 import { watchControls } from "./controls.js"
 import { $, element, setText } from "./dom.js"
-import { clearField, drawField } from "./field.js"
+import { clearField, showWorld } from "./field.js"
 
 const closeReplaced = 4000 // see Player.Connect
 const nickname = /** @type {HTMLInputElement} */ ($("nickname"))
@@ -22,7 +22,7 @@ let me
  */
 export function startGame(player, socket) {
   socket.channel("profile").on("value", showProfile)
-  socket.channel("world").on("value", (world) => me?.place && drawField(world, me.place.seat))
+  socket.channel("world").on("value", (world) => me?.place && showWorld(world, me.place.seat))
   socket.channel("leaders").on("value", (records) => showLeaders(records ?? []))
 
   const chat = socket.channel("chat")
