@@ -53,8 +53,10 @@ func (g *generator) module(classes map[string]actor.Class) (string, error) {
 		}
 	}
 	var text strings.Builder
-	fmt.Fprintf(&text, "%s\n/** The type argument of the client library's Client. */\nexport type %s = %s\n", Header, rootName, object(members))
-	for _, d := range slices.SortedFunc(slices.Values(g.found), func(a, b declaration) int { return strings.Compare(g.names[a], g.names[b]) }) {
+	text.WriteString(Header + "\n/** The type argument of the client library's Client. */\n")
+	fmt.Fprintf(&text, "export type %s = %s\n", rootName, object(members))
+	byName := func(a, b declaration) int { return strings.Compare(g.names[a], g.names[b]) }
+	for _, d := range slices.SortedFunc(slices.Values(g.found), byName) {
 		fmt.Fprintf(&text, "\nexport type %s = %s\n", g.names[d], g.bodies[d])
 	}
 	return text.String(), errors.Join(g.errs...)
