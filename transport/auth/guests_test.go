@@ -86,6 +86,7 @@ func TestGuestSubjectsCannotBeForged(t *testing.T) {
 	}
 	byProvider := func(claims jwt.MapClaims) string { return sign(t, jwt.SigningMethodHS256, []byte(secret), "", claims) }
 	asCluster := byProvider(jwt.MapClaims{"iss": ClusterIssuer, "aud": ClusterIssuer, "sub": deviceSubject})
+	restored := startService(t, Config{Guests: true}, Options{Secrets: secrets("copy", "a")})
 	parts, other := strings.Split(own, "."), strings.Split(guestToken(t, s, deviceSecret+"2"), ".")
 	for name, token := range map[string]string{
 		"a provider's token for the subject": byProvider(jwt.MapClaims{"sub": deviceSubject}),
@@ -94,7 +95,7 @@ func TestGuestSubjectsCannotBeForged(t *testing.T) {
 		"the same with the cluster's header": issuedPrefix + strings.SplitN(asCluster, ".", 2)[1],
 		"another guest's signature":          issuedPrefix + parts[1] + "." + other[2],
 		"no signature":                       issuedPrefix + parts[1] + ".",
-		"a token of a restored copy":         guestToken(t, startService(t, Config{Guests: true}, Options{Secrets: secrets("copy", "a")}), deviceSecret),
+		"a token of a restored copy":         guestToken(t, restored, deviceSecret),
 	} {
 		if got := outcome(s, anyObject, bearer(token)); got != "token_invalid" {
 			t.Errorf("%s: %s, want token_invalid", name, got)

@@ -55,7 +55,7 @@ func (c *Client) signIn(ctx context.Context, secret, last string) (result signIn
 	}
 	defer response.Body.Close()
 	if json.NewDecoder(response.Body).Decode(&result) != nil || result.Subject == "" || result.Token == "" {
-		return result, &Error{Status: response.StatusCode, Message: "the response has no token: check that the endpoint is a node with --auth guests"}
+		return result, &Error{Status: response.StatusCode, Message: "the response has no token: is the endpoint a node with --auth guests?"}
 	}
 	return result, nil
 }
