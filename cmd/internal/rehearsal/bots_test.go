@@ -70,8 +70,9 @@ func (c *crowd) signIn(ctx context.Context, secret string) (*device, error) {
 	return &device{crowd: c, player: library.Object("ArenaPlayer", subject), close: library.CloseIdleConnections}, nil
 }
 
-// visit is one session of a new or, in half of all cases, a returning player.
-func (c *crowd) visit(matches int) {
+// visit is one session of a new or, in half of all cases, a returning player. When running ends, the
+// player leaves after the current match.
+func (c *crowd) visit(running context.Context, matches int) {
 	secret := rand.Text()
 	c.update(func() {
 		if c.counts.Visits++; len(c.offline) > 0 && mathrand.IntN(2) == 0 {
@@ -87,7 +88,7 @@ func (c *crowd) visit(matches int) {
 	d, err := c.signIn(ctx, secret)
 	if err == nil {
 		defer d.close()
-		err = d.session(ctx, matches)
+		err = d.session(ctx, running, matches)
 	}
 	if err != nil {
 		c.t.Errorf("%s: a visit failed: %v", time.Now().Format(time.TimeOnly), err)
@@ -112,13 +113,13 @@ func (d *device) connect() *client.Socket {
 	}})
 }
 
-func (d *device) session(ctx context.Context, matches int) error {
+func (d *device) session(ctx, running context.Context, matches int) error {
 	if err := d.call(ctx, "rename", "bot "+rand.Text()[:6]); err != nil {
 		return err
 	}
 	socket := d.connect()
 	var err error
-	for i := 0; i < matches && err == nil; i++ {
+	for i := 0; i < matches && err == nil && running.Err() == nil; i++ {
 		err = d.play(ctx, socket, i == matches-1 && mathrand.IntN(4) == 0)
 	}
 	return errors.Join(err, socket.Close(ctx))

@@ -30,6 +30,11 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/retry"
 )
 
+const (
+	shards      = 32       // after the doubling
+	maxLogBytes = 24 << 20 // of a replica; see docs/operations/sizing.md
+)
+
 // TestLaunch runs the template's server with its default settings, TLS and continuous backup. The cluster changes
 // in the first 60% of the time. In the rest, its use of resources must level off.
 func TestLaunch(t *testing.T) {
@@ -55,7 +60,7 @@ func TestLaunch(t *testing.T) {
 	for range *launchBots {
 		bots.Go(func() {
 			for pause := time.Minute; retry.Sleep(running, mathrand.N(pause)); pause = time.Second {
-				players.visit(1 + mathrand.IntN(3))
+				players.visit(running, 1 + mathrand.IntN(3))
 			}
 		})
 	}
@@ -68,7 +73,7 @@ func TestLaunch(t *testing.T) {
 		{16, "kill node 1", func() { c.crash(1) }},
 		{24, "upgrade", func() { c.upgrade(upgraded) }},
 		{34, "add node 3", func() { c.start(3); c.await("node 3 to join", "status") }},
-		{42, "double the shards", func() { c.await("the splits", "shards", "double", "--to", "32", "--wait", "5m") }},
+		{42, "double the shards", func() { c.await("the splits", "shards", "double", "--to", strconv.Itoa(shards), "--wait", "5m") }},
 		{50, "kill node 2", func() { c.crash(2) }},
 		{56, "remove node 3", func() { c.await("node 3 to leave", "decommission", "node-3", "--wait"); c.stop(3) }},
 	} {
@@ -138,7 +143,7 @@ func checkLevel(t *testing.T, samples []sample) {
 	before, after := samples[:len(samples)/2], samples[len(samples)/2:]
 	players := float64(after[len(after)/2].players) / float64(before[len(before)/2].players)
 	for name, limit := range map[string]float64{
-		"go_goroutines": 1.1, "holdfast_memory_used_bytes": 1.2, "holdfast_state_disk_bytes": 1.2 * players, "holdfast_log_disk_bytes": 1.2,
+		"go_goroutines": 1.1, "holdfast_memory_used_bytes": 1.2, "holdfast_state_disk_bytes": 1.2 * players,
 	} {
 		growth := mean(after, name) / mean(before, name)
 		if t.Logf("%s: mean %.0f, then %.0f", name, mean(before, name), mean(after, name)); !(growth <= limit) { // or is NaN
@@ -146,6 +151,10 @@ func checkLevel(t *testing.T, samples []sample) {
 		}
 	}
 	first, last := samples[0], samples[len(samples)-1]
+	// At this load a shard takes hours to fill its log, so the log has only a bound.
+	if limit := 3 * shards * maxLogBytes; last.metrics["holdfast_log_disk_bytes"] > float64(limit) {
+		t.Errorf("the logs take %.0f bytes, want at most %d", last.metrics["holdfast_log_disk_bytes"], limit)
+	}
 	for _, name := range []string{
 		"process_cpu_seconds_total", "holdfast_batch_bytes_count", "holdfast_log_written_bytes_total", "holdfast_socket_frame_bytes_total",
 	} {
