@@ -218,7 +218,11 @@ func (g moduleGenerator) copyFile(source fs.FS, from, to string) error {
 	if err != nil {
 		return err
 	}
-	data = []byte(strings.NewReplacer(path.Join(holdfastModule, g.templateDir), g.modulePath, namePlaceholder, g.dir).Replace(string(data)))
+	data = []byte(strings.NewReplacer(
+		path.Join(holdfastModule, g.templateDir), g.modulePath,
+		namePlaceholder, g.dir,
+		"// Command "+path.Base(g.templateDir)+" ", "// Command "+g.dir+" ",
+	).Replace(string(data)))
 	if path.Ext(to) == ".go" {
 		if data, err = format.Source(data); err != nil { // sorts the imports
 			return fmt.Errorf("%s: %w", from, err)

@@ -49,6 +49,27 @@ func TestNewFromCheckout(t *testing.T) {
 	}
 }
 
+// The game has no dependency on its original, or on anything that only this module may import.
+func TestNewGame(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a program")
+	}
+	t.Chdir(t.TempDir())
+	if code, _, stderr := runCommand(t, nil, "new", "--template", "game", "example.com/mygame"); code != 0 {
+		t.Fatalf("new = %d, %s", code, stderr)
+	}
+	t.Chdir("mygame")
+	if deps := runIn(t, "go", "list", "-deps", "-test", "./..."); strings.Contains(deps, holdfastModule+"/objects") {
+		t.Errorf("the module depends on Holdfast's copy of the game:\n%s", deps)
+	}
+	for name, want := range map[string]string{"Makefile": "mygame:devel", "values.yaml": "repository: mygame", "main.go": "Command mygame "} {
+		if text, err := os.ReadFile(name); !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %q: %v", name, want, err)
+		}
+	}
+	runIn(t, "go", "test", "-vet=off", "./...")
+}
+
 func TestCopyTemplate(t *testing.T) {
 	const dir = "objects/demos/arena"
 	source := fstest.MapFS{
