@@ -45,7 +45,11 @@ export function startGame(player, socket) {
   setInterval(steer, 1000)
 
   $("play").addEventListener("click", () => act(() => player.call("play")))
-  nickname.addEventListener("keydown", ({ key, isComposing }) => key === "Enter" && !isComposing && $("play").focus())
+  nickname.addEventListener("keydown", (event) => {
+    if (event.key !== "Enter" || event.isComposing) return
+    event.preventDefault() // or the same key would press the button
+    $(me?.place ? "field" : "play").focus()
+  })
   nickname.addEventListener("change", async () => {
     const name = nickname.value.trim()
     if (!(await act(() => player.call("rename", name)))) nickname.value = me?.name ?? ""
