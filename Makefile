@@ -102,7 +102,7 @@ BROWSER_TESTS ?= *.test.js
 
 .PHONY: browser
 browser: build browser-tools ## run the browser tests on real nodes, with screenshots in bin/screenshots (needs npm; installs Chromium)
-	cd cmd/holdfast/browser && node --test --test-concurrency=1 --test-reporter=spec $(BROWSER_TESTS)
+	cd cmd/holdfast/browser && GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 node --test --test-concurrency=1 --test-reporter=spec $(BROWSER_TESTS)
 
 .PHONY: recording
 recording: build browser-tools ## record the arena and the console during a failover for the README (installs img2webp)

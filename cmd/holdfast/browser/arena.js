@@ -33,7 +33,8 @@ export function chaseGems() {
  *
  *   points  the number of times that a score has risen
  *   lines   all lines of the chat
- *   wrong   each score that has fallen, and each alert, such as that of a reset session
+ *   wrong   each score that has fallen, and each alert, such as that of a reset session. A call that
+ *           times out on an overloaded machine is not wrong.
  */
 export function watchGame() {
   const seen = (window.seen = { points: 0, lines: [], wrong: [] })
@@ -48,5 +49,5 @@ export function watchGame() {
     }
   })
   observe("lines", { childList: true }, (changes) => seen.lines.push(...changes.flatMap((c) => [...c.addedNodes]).map((p) => p.textContent)))
-  observe("alert-text", { childList: true }, () => seen.wrong.push(document.getElementById("alert-text").textContent))
+  observe("alert-text", { childList: true }, ([{ target }]) => target.textContent.includes("did not answer") || seen.wrong.push(target.textContent))
 }

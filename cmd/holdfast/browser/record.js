@@ -70,7 +70,7 @@ try {
     writeFileSync(join(directory, `${i}.png`), data, "base64")
     return ["-d", `${Math.max(20, Math.round(frames[i + 1].time - time))}`, join(directory, `${i}.png`)]
   })
-  execFileSync("img2webp", ["-loop", "0", "-kmax", "0", "-lossless", "-q", "40", "-m", "2", ...args, "-o", output], { stdio: "inherit" })
+  execFileSync("img2webp", ["-loop", "0", "-kmax", "0", "-lossy", "-q", "85", "-m", "4", ...args, "-o", output], { stdio: "inherit" })
   const { size } = statSync(output)
   console.log(`${output}: ${frames.length} frames, ${size} bytes`)
   assert.ok(size < maxBytes, `the recording is larger than ${maxBytes} bytes`)
