@@ -188,7 +188,9 @@ func TestIssueToken(t *testing.T) {
 }
 
 func TestRulesForRoutes(t *testing.T) {
-	rules, err := parseRules(`{"rules": [{"who": "anyone", "routes": ["GET /*"]}, {"routes": ["POST /link"]}]}`)
+	rules, err := parseRules(`{"rules": [
+		{"who": "anyone", "routes": ["GET /*"]}, {"routes": ["POST /link"]}, {"who": "anyone", "worker": "*", "methods": ["POST"]}
+	]}`)
 	if err != nil {
 		t.Fatal(err)
 	}

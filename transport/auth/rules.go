@@ -201,8 +201,11 @@ func (r *rule) judge(p *principal, res *Resource) verdict {
 	return allows
 }
 
-// covers reports whether a rule's class or Worker includes that of a request.
-func covers(pattern, name string) bool { return name != "" && (pattern == name || pattern == wildcard) }
+// covers reports whether a rule's class or Worker includes that of a request. The wildcard excludes the program's
+// routes: Workers that authenticate clients themselves are open to anyone, whereas routes rely on their rules.
+func covers(pattern, name string) bool {
+	return name != "" && (pattern == name || pattern == wildcard && name != RoutesWorker)
+}
 
 func (r *rule) coversClaims(p *principal) bool {
 	for name, want := range r.claims {
