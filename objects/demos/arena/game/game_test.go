@@ -1,14 +1,17 @@
 package game
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
@@ -160,6 +163,51 @@ func TestPrizeIsPaidExactlyOnce(t *testing.T) {
 			}
 		})
 	}
+}
+
+// overloaded is the state of an object whose node is at its memory limit for as long as *full is set.
+type overloaded struct {
+	actor.State
+
+	full *atomic.Bool
+}
+
+func (o overloaded) Channel(name string) actor.Channel {
+	if o.full.Load() {
+		return refusing{o.State.Channel(name)}
+	}
+	return o.State.Channel(name)
+}
+
+type refusing struct{ actor.Channel }
+
+func (refusing) PublishState(context.Context, actor.Message, actor.StateOptions) error {
+	return actor.ErrOverloaded
+}
+
+// A durable call that fails after it has written is not retried, and an operator who retries it pays twice.
+func TestOverloadOnlyDelaysTheResult(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		classes, full := Classes(), new(atomic.Bool)
+		for _, name := range []string{"ArenaPlayer", "ArenaHall"} {
+			class, start := classes[name], classes[name].New
+			class.New = func(ctx context.Context, state actor.State) (http.Handler, error) {
+				return start(ctx, overloaded{state, full})
+			}
+			classes[name] = class
+		}
+		ada := play(t, actortest.NewNode(t, classes), "ada")[0]
+		full.Store(true)
+		time.Sleep(matchTime + 5*time.Second)
+		full.Store(false)
+		time.Sleep(time.Minute)
+		if shown := decode[Profile](t, ada.socket.State("profile")); shown.Playing || shown.Coins != StartingCoins || shown != ada.profile() {
+			t.Errorf("the player sees %+v, and is %+v", shown, ada.profile())
+		}
+		if top := decode[[]Record](t, ada.socket.State("leaders")); len(top) != 1 {
+			t.Errorf("the leaders are %v, want one", top)
+		}
+	})
 }
 
 func TestSilentPlayerIsReconnecting(t *testing.T) {

@@ -46,7 +46,7 @@ func (h *Hall) Rank(ctx context.Context, record Record) (none, error) {
 	}
 	top = append(top[:min(len(top), 9)], record)
 	slices.SortStableFunc(top, func(a, b Record) int { return b.Score - a.Score })
-	return none{}, errors.Join(
-		actor.Put(ctx, h.state.Storage(), "top", top),
-		leaders.PublishState(ctx, h.state, top, actor.StateOptions{}))
+	return none{}, h.state.Storage().Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
+		return errors.Join(actor.Put(ctx, tx, "top", top), leaders.PublishState(ctx, h.state, top, actor.StateOptions{}))
+	})
 }

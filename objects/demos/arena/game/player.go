@@ -76,6 +76,19 @@ func (p *Player) save(ctx context.Context) error {
 		profile.PublishState(ctx, p.state, p.me, actor.StateOptions{}))
 }
 
+// update runs change and saves the profile. After an error, such as that of a node at its memory limit, neither
+// storage nor memory has changed, so a durable call can be retried.
+func (p *Player) update(ctx context.Context, change func() error) (none, error) {
+	before := p.me
+	err := p.state.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
+		return errors.Join(change(), p.save(ctx))
+	})
+	if err != nil {
+		p.me = before
+	}
+	return none{}, err
+}
+
 // Profile returns the profile, which a socket also gets after each change.
 func (p *Player) Profile(context.Context, none) (Profile, error) { return p.me, nil }
 
@@ -84,8 +97,10 @@ func (p *Player) Rename(ctx context.Context, name string) (none, error) {
 	if n := utf8.RuneCountInString(name); n < 1 || n > 24 {
 		return none{}, refuse("bad_name", "A name has 1 to 24 characters.")
 	}
-	p.me.Name = name
-	return none{}, p.save(ctx)
+	return p.update(ctx, func() error {
+		p.me.Name = name
+		return nil
+	})
 }
 
 // Play pays the stake and asks for a seat. The payment and the call commit together.
@@ -94,24 +109,27 @@ func (p *Player) Play(ctx context.Context, _ none) (none, error) {
 		return none{}, nil
 	}
 	ticket := Ticket{Player: p.state.Name(), Name: p.me.Name, Stake: min(Stake, p.me.Coins)}
-	if err := reserve.Send(ctx, p.state.Object("ArenaLobby", "main"), ticket); err != nil {
-		return none{}, err
-	}
-	p.me.Coins, p.me.Playing = p.me.Coins-ticket.Stake, true
-	return none{}, p.save(ctx)
+	return p.update(ctx, func() error {
+		p.me.Coins, p.me.Playing = p.me.Coins-ticket.Stake, true
+		return reserve.Send(ctx, p.state.Object("ArenaLobby", "main"), ticket)
+	})
 }
 
 // Seat takes the player to a match.
 func (p *Player) Seat(ctx context.Context, place Place) (none, error) {
-	p.me.Place = place
-	return none{}, p.save(ctx)
+	return p.update(ctx, func() error {
+		p.me.Place = place
+		return nil
+	})
 }
 
 // Settle pays the prize, whether or not the player is still connected.
 func (p *Player) Settle(ctx context.Context, result Result) (none, error) {
-	p.me.Coins += result.Prize
-	p.me.Playing, p.me.Place, p.me.Last = false, Place{}, result
-	return none{}, p.save(ctx)
+	return p.update(ctx, func() error {
+		p.me.Coins += result.Prize
+		p.me.Playing, p.me.Place, p.me.Last = false, Place{}, result
+		return nil
+	})
 }
 
 // SocketMessage passes a direction such as {"x":1,"y":0} on to the player's room.
