@@ -4,7 +4,6 @@ package cardgame
 import (
 	"context"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -13,6 +12,7 @@ import (
 // Classes returns the game's classes. Clients reach only their own Player.
 func Classes() map[string]actor.Class {
 	player := actor.ClassOf(newPlayer,
+		actor.OnSocket((*Player).Connect),
 		actor.Method("join", (*Player).Join),
 		actor.Method("read", (*Player).Read),
 		actor.Method(notify, (*Player).Notify).Internal())
@@ -51,21 +51,13 @@ func (p *Player) Authorize(_ context.Context, access actor.Access) error {
 	return nil
 }
 
-// ServeHTTP accepts the user's only socket, and subscribes it to all that the user may see.
-func (p *Player) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	socket, err := p.state.AcceptSocket(w, r, actor.SocketOptions{})
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	ctx, hall := r.Context(), p.state.Object("Hall", "main")
-	err = errors.Join(
+// Connect subscribes the user's only socket to all that the user may see.
+func (p *Player) Connect(ctx context.Context, socket actor.Socket) error {
+	hall := p.state.Object("Hall", "main")
+	return errors.Join(
 		socket.Subscribe(ctx, hall, "chat", actor.SubscribeOptions{Presence: []byte(`"online"`), WatchPresence: true}),
 		socket.Subscribe(ctx, nil, "inbox", actor.SubscribeOptions{After: p.saved.Read}), // nil is this object
 		p.watchMatch(ctx, socket))
-	if err != nil {
-		panic(err) // discards the handler's writes; the client connects again
-	}
 }
 
 // SocketMessage passes a line of chat on to the hall.
