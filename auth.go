@@ -133,15 +133,14 @@ func (n *Node) IssueToken(subject string, claims map[string]any) (string, error)
 	return token, nil
 }
 
-// VerifyToken returns the identity of a token or API key that the client of r has sent in addition to its own
-// credential, for example to link two accounts. It applies the checks of a bearer token, but no rules. The error
-// wraps [ErrAuthUnavailable] if the node cannot decide, and never quotes the token.
-func (n *Node) VerifyToken(r *http.Request, token string) (actor.Identity, error) {
-	id, err := n.node().Auth().VerifyToken(r, token)
+// GuestSubject returns the subject of the guest that has a device secret. Require the secret for what must not
+// be possible with a stolen token, such as linking an account. It fails if sign-in would refuse the secret.
+func GuestSubject(secret string) (string, error) {
+	subject, err := auth.GuestSubject(secret)
 	if err != nil {
-		return id, fmt.Errorf("holdfast: verify a token: %w", err)
+		return "", fmt.Errorf("holdfast: invalid device secret: %w", err)
 	}
-	return id, nil
+	return subject, nil
 }
 
 // Revoke rejects the credentials that a subject has been issued so far, and closes the subject's

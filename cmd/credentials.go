@@ -184,6 +184,9 @@ of a key is refused, unless --user confirms that it also names a user.`,
 		if err := node.Call(ctx, http.MethodPost, path, &entry); err != nil {
 			return err
 		}
+		if strings.HasPrefix(entry.Subject, "guest:") {
+			return node.Printf(entry, "Revoked %q, who cannot sign in until that is undone.\n", entry.Subject)
+		}
 		return node.Printf(entry, "Revoked the credentials that were issued to %q until %s.\n", entry.Subject, entry.Time.Format(time.RFC3339))
 	})
 }

@@ -22,9 +22,9 @@ const (
 	minGuestSymbols = 8
 )
 
-// guestSubject returns the subject of a device secret. Users' objects are named after it, so the function must
+// GuestSubject returns the subject of a device secret. Users' objects are named after it, so the function must
 // never change. It has no key, so that subjects stay the same in any cluster to which the objects move.
-func guestSubject(secret string) (string, error) {
+func GuestSubject(secret string) (string, error) {
 	symbols := make(map[rune]bool)
 	for _, r := range secret {
 		if r <= ' ' || r > '~' {
@@ -62,7 +62,7 @@ func (s *Service) ParseSignIn(body []byte) (SignIn, error) {
 	if json.Unmarshal(body, &request) != nil {
 		return SignIn{}, problem.ErrSignIn // the decoder's error may quote the secret
 	}
-	subject, err := guestSubject(request.Secret)
+	subject, err := GuestSubject(request.Secret)
 	if err != nil {
 		return SignIn{}, err
 	}

@@ -3,7 +3,6 @@ package auth
 import (
 	"encoding/json"
 	"errors"
-	"net/http/httptest"
 	"net/netip"
 	"regexp"
 	"strings"
@@ -55,8 +54,8 @@ func guestToken(tb testing.TB, s *Service, secret string) string {
 
 // Users' objects are named after the subject, so the expected value must never be updated.
 func TestGuestSubjectIsStable(t *testing.T) {
-	if got, err := guestSubject(deviceSecret); got != deviceSubject || err != nil {
-		t.Errorf("guestSubject(%q) = %q, %v, want %q", deviceSecret, got, err, deviceSubject)
+	if got, err := GuestSubject(deviceSecret); got != deviceSubject || err != nil {
+		t.Errorf("GuestSubject(%q) = %q, %v, want %q", deviceSecret, got, err, deviceSubject)
 	}
 }
 
@@ -71,8 +70,8 @@ func TestWeakSecretsAreRefused(t *testing.T) {
 		"3f2b8c1e-9d4a-4b7f-a6c5-0e1d2f3a4b5c": true,
 		"q8Zr+0x/Lw3mN5vT1yKp7sHd9BfGcE2a4uJ=": true,
 	} {
-		if _, err := guestSubject(secret); (err == nil) != strong {
-			t.Errorf("guestSubject(%q): error %v, want accepted = %v", secret, err, strong)
+		if _, err := GuestSubject(secret); (err == nil) != strong {
+			t.Errorf("GuestSubject(%q): error %v, want accepted = %v", secret, err, strong)
 		}
 	}
 }
@@ -164,16 +163,6 @@ func TestIssueToken(t *testing.T) {
 	token, err := s.IssueToken("alice", map[string]any{"role": "editor"})
 	if got := outcome(s, anyObject, bearer(token)); got != "alice" || err != nil {
 		t.Fatalf("an issued token: %s, %v, want alice", got, err)
-	}
-	r := httptest.NewRequest("GET", "/", nil)
-	want := actor.Identity{Issuer: ClusterIssuer, Subject: "alice", Claims: `{"role":"editor"}`}
-	if got, err := s.VerifyToken(r, token); got != want || err != nil {
-		t.Errorf("VerifyToken = %v, %v, want %v", got, err, want)
-	}
-	for _, bad := range []string{"", "junk", token + "A"} {
-		if id, err := s.VerifyToken(r, bad); err == nil {
-			t.Errorf("VerifyToken(%q) = %v, want an error", bad, id)
-		}
 	}
 	for subject, claims := range map[string]map[string]any{
 		"": nil, "key:billing": nil, "guest": nil, "a": {"sub": "b"}, "b": {"exp": 1}, "c": {"f": t.Name}, "d": {"s": strings.Repeat("x", 2048)},

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -18,8 +17,6 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/requestmeta"
-	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
 const (
@@ -150,22 +147,4 @@ func (s *Service) IssueToken(subject string, claims map[string]any) (string, err
 		return "", fmt.Errorf("%w: the subject %q is reserved", actor.ErrIdentity, subject)
 	}
 	return s.issue(subject, claims, issuedProgram)
-}
-
-// VerifyToken implements holdfast.Node.VerifyToken. s may be nil.
-func (s *Service) VerifyToken(r *http.Request, token string) (actor.Identity, error) {
-	if s == nil {
-		return actor.Identity{}, errors.New("this node does not authenticate clients: start it with --auth")
-	}
-	if token == "" { // an Authenticator would identify the client of r instead
-		return actor.Identity{}, problem.ErrUnauthenticated
-	}
-	p, err := s.authenticate(r, token, requestmeta.ClientIP(r.Context()), false)
-	if err == nil {
-		err = s.checkValid(p)
-	}
-	if err != nil {
-		return actor.Identity{}, err
-	}
-	return p.Identity, nil
 }

@@ -28,6 +28,7 @@ type Account struct{ state actor.State }
 
 const (
 	link    actor.MethodRef[string, string]   = "link"
+	unlink  actor.MethodRef[struct{}, bool]   = "unlink"
 	guestOf actor.MethodRef[struct{}, string] = "guest"
 )
 
@@ -39,6 +40,11 @@ func (a *Account) Link(ctx context.Context, guest string) (string, error) {
 	return guest, actor.Put(ctx, a.state.Storage(), "guest", guest)
 }
 
+// Unlink forgets the guest, and reports whether there was one.
+func (a *Account) Unlink(ctx context.Context, _ struct{}) (bool, error) {
+	return a.state.Storage().Delete(ctx, "guest")
+}
+
 // Guest returns the guest's subject, or "".
 func (a *Account) Guest(ctx context.Context, _ struct{}) (string, error) {
 	guest, _, err := actor.Get[string](ctx, a.state.Storage(), "guest")
@@ -48,29 +54,32 @@ func (a *Account) Guest(ctx context.Context, _ struct{}) (string, error) {
 func classes() map[string]actor.Class {
 	newAccount := func(_ context.Context, state actor.State) (*Account, error) { return &Account{state}, nil }
 	return map[string]actor.Class{
-		"Account": actor.ClassOf(newAccount, actor.Method(link, (*Account).Link), actor.Method(guestOf, (*Account).Guest)),
+		"Account": actor.ClassOf(newAccount,
+			actor.Method(link, (*Account).Link), actor.Method(unlink, (*Account).Unlink), actor.Method(guestOf, (*Account).Guest)),
 		"Counter": objects.Classes()["Counter"], // stands for the player's data
 	}
 }
 
 func routes(node *holdfast.Node, mux *http.ServeMux) {
 	mux.HandleFunc("POST /link", func(w http.ResponseWriter, r *http.Request) { serveLink(node, w, r) })
+	mux.HandleFunc("POST /unlink", func(w http.ResponseWriter, r *http.Request) {
+		if _, err := unlink.Call(r.Context(), node.Object("Account", actor.IdentityOf(r.Context()).Key()), struct{}{}); err != nil {
+			http.Error(w, "Try again.", http.StatusServiceUnavailable)
+		}
+	})
 	mux.HandleFunc("POST /sign-in", func(w http.ResponseWriter, r *http.Request) { serveSignIn(node, w, r) })
 }
 
-// serveLink is called by a guest, with the provider's token as the body.
+// serveLink is called with the provider's token, and the guest's device secret as the body. A guest's token would
+// not do: whoever stole one could link an account, and keep the guest after the token has expired.
 func serveLink(node *holdfast.Node, w http.ResponseWriter, r *http.Request) {
-	token, _ := io.ReadAll(io.LimitReader(r.Body, 16<<10)) // a truncated token is invalid
-	account, err := node.VerifyToken(r, string(token))
-	switch {
-	case errors.Is(err, holdfast.ErrAuthUnavailable):
-		http.Error(w, "Try again.", http.StatusServiceUnavailable)
-		return
-	case err != nil || account.Issuer == holdfast.ClusterIssuer:
-		http.Error(w, "Send a valid token of the identity provider.", http.StatusBadRequest)
+	account := actor.IdentityOf(r.Context())
+	secret, readErr := io.ReadAll(io.LimitReader(r.Body, 1<<10))
+	guest, err := holdfast.GuestSubject(string(secret))
+	if readErr != nil || err != nil || account.Issuer == holdfast.ClusterIssuer {
+		http.Error(w, "Send a token of the identity provider, and the device secret.", http.StatusBadRequest)
 		return
 	}
-	guest := actor.IdentityOf(r.Context()).Subject
 	switch linked, err := link.Call(r.Context(), node.Object("Account", account.Key()), guest); {
 	case err != nil: // the outcome may be unknown, but linking twice is harmless
 		http.Error(w, "Try again.", http.StatusServiceUnavailable)

@@ -33,9 +33,9 @@ func TestLinkedAccountOnAnotherDevice(t *testing.T) {
 			d, _ := client.New(cfg)
 			return d
 		}
-		guest := func() (*client.Client, string) {
+		guest := func(secret string) (*client.Client, string) {
 			d := device("a", "")
-			subject, err := d.SignInAsGuest(ctx, client.NewGuestSecret())
+			subject, err := d.SignInAsGuest(ctx, secret)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -59,16 +59,19 @@ func TestLinkedAccountOnAnotherDevice(t *testing.T) {
 		}
 		alice, _ := auth.SignToken(secret, auth.TokenRequest{Issuer: provider.Issuer, Audience: "game", Subject: "alice", Lifetime: time.Hour})
 
-		phone, subject := guest()
+		phoneSecret, strangerSecret := client.NewGuestSecret(), client.NewGuestSecret()
+		phone, subject := guest(phoneSecret)
 		increment := "/objects/Counter/" + subject + "/increment"
 		post(phone, increment, "", http.StatusOK)
 		post(device("b", alice), "/sign-in", "", http.StatusNotFound)
-		post(device("b", alice), "/link", alice, http.StatusForbidden)
-		post(phone, "/link", alice+"x", http.StatusBadRequest)
-		post(phone, "/link", alice, http.StatusOK)
-		post(phone, "/link", alice, http.StatusOK)
-		stranger, _ := guest()
-		post(stranger, "/link", alice, http.StatusConflict)
+		post(phone, "/link", phoneSecret, http.StatusBadRequest)
+		post(device("b", alice), "/link", "weak", http.StatusBadRequest)
+		post(device("b", alice), "/link", strangerSecret, http.StatusOK) // by somebody who has stolen her token
+		post(device("b", alice), "/link", phoneSecret, http.StatusConflict)
+		post(device("b", alice), "/unlink", "", http.StatusOK)
+		post(device("b", alice), "/link", phoneSecret, http.StatusOK)
+		post(device("b", alice), "/link", phoneSecret, http.StatusOK)
+		stranger, _ := guest(strangerSecret)
 		post(stranger, "/sign-in", "", http.StatusNotFound)
 		post(stranger, "/objects/Account/x/link", `"me"`, http.StatusForbidden)
 
@@ -76,7 +79,8 @@ func TestLinkedAccountOnAnotherDevice(t *testing.T) {
 		if got := post(device("c", token), increment, "", http.StatusOK); got != `{"value":2}` {
 			t.Errorf("the other device increments the guest's counter to %s, want 2", got)
 		}
-		post(stranger, "/link", token, http.StatusBadRequest)
+		thief, _ := auth.SignToken(secret, auth.TokenRequest{Issuer: provider.Issuer, Audience: "game", Subject: "thief", Lifetime: time.Hour})
+		post(device("b", thief), "/link", token, http.StatusBadRequest) // the guest's token does not suffice
 
 		if err := c.Any().Revoke(ctx, subject); err != nil {
 			t.Fatal(err)

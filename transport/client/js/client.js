@@ -44,7 +44,7 @@ export class Client {
    * By default the secret is generated once and kept in localStorage. A secret of your own must have at least
    * 128 random bits, as 26 to 128 visible ASCII characters. Whoever has the secret is the guest.
    */
-  async signInAsGuest(secret = storedSecret()) {
+  async signInAsGuest(secret = deviceSecret()) {
     const cluster = this.#cluster;
     const { subject, token } = await signIn(cluster, secret, "");
     let last = token;
@@ -170,7 +170,7 @@ class TokenCache {
   }
 }
 const secretItem = "holdfast.guest";
-function storedSecret() {
+export function deviceSecret() {
   try {
     if (!localStorage.getItem(secretItem)) localStorage.setItem(secretItem, randomKey());
     return localStorage.getItem(secretItem);

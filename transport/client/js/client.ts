@@ -104,7 +104,7 @@ export class Client<Classes extends AnyClasses = AnyClasses> {
    * By default the secret is generated once and kept in localStorage. A secret of your own must have at least
    * 128 random bits, as 26 to 128 visible ASCII characters. Whoever has the secret is the guest.
    */
-  async signInAsGuest(secret: string = storedSecret()): Promise<{ subject: string }> {
+  async signInAsGuest(secret: string = deviceSecret()): Promise<{ subject: string }> {
     const cluster = this.#cluster
     const { subject, token } = await signIn(cluster, secret, "")
     let last = token
@@ -265,8 +265,8 @@ class TokenCache {
 
 const secretItem = "holdfast.guest"
 
-/** Returns this browser's secret for the page's origin, and creates it if there is none. */
-function storedSecret(): string {
+/** Returns the guest's secret that this browser keeps for the page's origin, and creates it if there is none. */
+export function deviceSecret(): string {
   try {
     if (!localStorage.getItem(secretItem)) localStorage.setItem(secretItem, randomKey())
     return localStorage.getItem(secretItem)!
