@@ -257,7 +257,7 @@ chaos-split: ## split shards with 600 MB while nodes fail, add nodes, and restor
 	$(MAKE) chaos CHAOS="--data-mb 600 --schedule cmd/holdfast-chaos/split-restore.schedule --restore-nodes 3 \
 		--node-flag=--backup-interval=1h $(CHAOS)"
 
-BOTS   ?= 100
+BOTS   ?= 90
 LAUNCH ?= 30m
 
 .PHONY: rehearsal

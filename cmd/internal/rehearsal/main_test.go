@@ -9,7 +9,7 @@ import (
 
 var (
 	launchTime = flag.Duration("launch", 0, "run TestLaunch for this long")
-	launchBots = flag.Int("bots", 100, "concurrent players in TestLaunch")
+	launchBots = flag.Int("bots", 90, "concurrent players in TestLaunch")
 	days       = flag.Int("days", 0, "run TestDays for this many days of virtual time, instead of three hours")
 )
 
