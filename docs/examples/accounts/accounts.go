@@ -62,11 +62,7 @@ func classes() map[string]actor.Class {
 
 func routes(node *holdfast.Node, mux *http.ServeMux) {
 	mux.HandleFunc("POST /link", func(w http.ResponseWriter, r *http.Request) { serveLink(node, w, r) })
-	mux.HandleFunc("POST /unlink", func(w http.ResponseWriter, r *http.Request) {
-		if _, err := unlink.Call(r.Context(), node.Object("Account", actor.IdentityOf(r.Context()).Key()), struct{}{}); err != nil {
-			http.Error(w, "Try again.", http.StatusServiceUnavailable)
-		}
-	})
+	mux.HandleFunc("POST /unlink", func(w http.ResponseWriter, r *http.Request) { serveUnlink(node, w, r) })
 	mux.HandleFunc("POST /sign-in", func(w http.ResponseWriter, r *http.Request) { serveSignIn(node, w, r) })
 }
 
@@ -85,6 +81,13 @@ func serveLink(node *holdfast.Node, w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Try again.", http.StatusServiceUnavailable)
 	case linked != guest:
 		http.Error(w, "The account belongs to another player.", http.StatusConflict)
+	}
+}
+
+// serveUnlink is called with the provider's token. It lets the user undo a link that a thief of that token has made.
+func serveUnlink(node *holdfast.Node, w http.ResponseWriter, r *http.Request) {
+	if _, err := unlink.Call(r.Context(), node.Object("Account", actor.IdentityOf(r.Context()).Key()), struct{}{}); err != nil {
+		http.Error(w, "Try again.", http.StatusServiceUnavailable)
 	}
 }
 
