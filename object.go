@@ -10,7 +10,8 @@ import (
 )
 
 // Object is a handle through which the embedding program reaches one object, on whichever node
-// owns it. Creating a handle does no I/O; the first request activates the object.
+// owns it. Creating a handle does no I/O; the first request activates the object. Like a client, it
+// cannot reach internal classes and methods.
 type Object struct {
 	node   *node.Node
 	handle *objectclient.Object

@@ -57,7 +57,7 @@ directive. Otherwise it requires the published version.`,
   holdfast new --template game example.com/games/mygame`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || !modulePathPattern.MatchString(args[0]) {
-				return command.Usage(errors.New("new requires a module path, such as visits or example.com/games/mygame"))
+				return command.Usage(errors.New("new requires a module path, not a directory, such as visits or example.com/games/mygame"))
 			}
 			return nil
 		},

@@ -199,8 +199,8 @@ func (o *Object) Reload(class actor.Class) {
 	}
 }
 
-// LoseNextBatch drops the object's next batch of writes, as a failover might. The request that made
-// the writes fails with [actor.ErrOutcomeUnknown].
+// LoseNextBatch drops the next batch of writes of any object on the node, as a failover might. The request
+// that made the writes fails with [actor.ErrOutcomeUnknown].
 func (o *Object) LoseNextBatch() {
 	o.node.host.Committer.SetOutcome(func(*hosttest.PendingCommit) hosttest.CommitOutcome {
 		if o.node.lost.Swap(true) {

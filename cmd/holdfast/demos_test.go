@@ -49,6 +49,7 @@ func TestDemosAreOnlyOnLoopbackByDefault(t *testing.T) {
 }
 
 func TestBuiltinClassesFlag(t *testing.T) {
+	streams := cmd.IOStreams{LookupEnv: func(string) (string, bool) { return "", false }}
 	for args, want := range map[string]string{
 		"":                                   "ArenaLobby",
 		"--builtin-classes none":             "[]",
@@ -58,7 +59,7 @@ func TestBuiltinClassesFlag(t *testing.T) {
 		"--builtin-classes Countr":           "want all, none",
 		"--builtin-classes none --demos on":  "--demos on requires --builtin-classes all",
 	} {
-		e, flags := extend(cmd.Program{}, cmd.IOStreams{}), pflag.NewFlagSet("", pflag.ContinueOnError)
+		e, flags := extend(cmd.Program{}, streams), pflag.NewFlagSet("", pflag.ContinueOnError)
 		e.AddFlags(flags)
 		if err := flags.Parse(strings.Fields(args)); err != nil {
 			t.Fatal(err)

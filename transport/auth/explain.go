@@ -22,7 +22,7 @@ const (
 func (v verdict) String() string {
 	return [...]string{
 		otherTarget: "is for another class or Worker",
-		otherName:   `does not match the object's name; only "*" matches an ID`,
+		otherName:   `does not match the object's name (if the request has an ID instead, only "*" does)`,
 		otherClient: `is for other clients; see "who"`,
 		otherClaims: "needs claims that the client lacks",
 		otherMethod: "does not list this method and path",

@@ -55,6 +55,7 @@ type Cluster struct {
 	running []*localnode.Process // nil while a node is down or being stopped
 	closing atomic.Bool          // also read without mu
 	wg      sync.WaitGroup
+	invite  sync.Once
 }
 
 // NewCluster prepares nodes with their data in dir, and prints their addresses. It does not start them.
@@ -76,7 +77,6 @@ func NewCluster(o Options, dir string, p Program) (*Cluster, error) {
 	for i, m := range c.members {
 		printf(c.out, "%s  %s  admin %s  console http://%[3]s/\n", m.Name, o.URLs()[i], command.Dialable(m.Admin))
 	}
-	printf(c.out, "Enter a node's number to kill it, and again to restart it. Ctrl-C stops all nodes.\n")
 	return c, nil
 }
 
@@ -154,6 +154,9 @@ func (c *Cluster) Restart(ctx context.Context) error {
 			return err
 		}
 	}
+	c.invite.Do(func() { // not earlier, because a node that exits during the first start fails it
+		printf(c.out, "Enter a node's number to kill it, and again to restart it. Ctrl-C stops all nodes.\n")
+	})
 	return nil
 }
 

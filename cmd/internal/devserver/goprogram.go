@@ -67,7 +67,6 @@ func RunGo(ctx context.Context, o Options, dir string, flags []string) error {
 	}
 	defer cluster.Close()
 	go cluster.ReadCommands(o.Stdin)
-	printf(o.Stdout, "building %s\n", dir)
 	b.run(ctx, cluster)
 	return nil
 }
@@ -93,6 +92,7 @@ func (b *goBuilder) run(ctx context.Context, cluster *Cluster) {
 	var running [sha256.Size]byte // the executable that all nodes run; zero if there is none
 	failed := false
 	for ctx.Err() == nil {
+		printf(cluster.out, "building %s\n", b.dir)
 		began := time.Now()
 		watched := b.watch(ctx)
 		built, err := b.build(ctx)
