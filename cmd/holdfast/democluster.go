@@ -64,7 +64,7 @@ func runDemoCluster(ctx context.Context, o devserver.Options) error {
 	if err != nil {
 		return err
 	}
-	defer listener.Close()
+	defer listener.Close() //nolint:errcheck // the server has usually closed it
 	cluster, err := devserver.NewCluster(o, o.DataDir(), devserver.Program{
 		Path:  executable,
 		Flags: []string{"--demo-endpoints", strings.Join(o.URLs(), ","), "--origin", strings.Join(o.Origins(), ",")},
@@ -76,7 +76,7 @@ func runDemoCluster(ctx context.Context, o devserver.Options) error {
 	defer cluster.Close()
 	if err := cluster.Restart(ctx); err != nil {
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // stopped by the user
+			return nil // stopped by the user
 		}
 		return err
 	}

@@ -70,7 +70,8 @@ func newDevCommand(p cmd.Program, s cmd.IOStreams) *cobra.Command {
 	flags := c.Flags()
 	server.AddFlags(flags)
 	flags.Lookup("http").Usage += " (default: " + wranglerAddr + " for JavaScript, " + devserver.DefaultHTTPAddr + " for Go)"
-	flags.StringVar(&auth, "auth", "", "must be none if --http is not a loopback address, because a Wrangler project runs without authentication")
+	flags.StringVar(&auth, "auth", "",
+		"must be none if --http is not a loopback address, because a Wrangler project runs without authentication")
 	flags.StringVarP(&options.Environment, "env", "e", "", "environment in the Wrangler configuration")
 	addFetchFlag(flags, &fetchAllow)
 	return c

@@ -109,7 +109,7 @@ func TestInvoke(t *testing.T) {
 		r, _ := http.NewRequestWithContext(t.Context(), method, "http://"+node.AdminAddr().String()+admin.Prefix+path, strings.NewReader(c.body))
 		r.Header.Set("Authorization", "Bearer "+c.role+"-token-of-a-test")
 		r.Close = true
-		response, err := http.DefaultClient.Do(r)
+		response, err := (&http.Client{Transport: new(http.Transport)}).Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}

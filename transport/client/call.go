@@ -194,7 +194,7 @@ func (c *call) getToken(ctx context.Context) *Error {
 		return nil
 	}
 	token, err := c.client.tokens.Load().get(ctx, c.refused)
-	if refusal, ok := errors.AsType[*signInRefusal](err); ok {
+	if refusal, ok := errors.AsType[*signInRefusedError](err); ok {
 		c.token = "" // another sign-in would not help
 		return refusal.response
 	}

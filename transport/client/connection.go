@@ -126,7 +126,7 @@ func (s *Socket) dial(ctx context.Context, endpoint string, protocols ...string)
 		used = ""
 	}
 	token, err := tokens.get(ctx, used)
-	if refusal, ok := errors.AsType[*signInRefusal](err); ok {
+	if refusal, ok := errors.AsType[*signInRefusedError](err); ok {
 		return nil, token, &CloseError{Status: refusal.response.Status, Problem: refusal.response.Code, Reason: refusal.response.Message}
 	}
 	if err != nil {

@@ -29,7 +29,7 @@ func (c *Client) SignInAsGuest(ctx context.Context, secret string) (subject stri
 		case failure == nil:
 			return next.Token, nil
 		case failure.Code == "token_revoked", failure.Code == "guests_disabled":
-			return "", &signInRefusal{failure}
+			return "", &signInRefusedError{failure}
 		}
 		return "", failure
 	}, true)
@@ -60,8 +60,8 @@ func (c *Client) signIn(ctx context.Context, secret, last string) (result signIn
 	return result, nil
 }
 
-// signInRefusal means that the cluster has refused to renew a guest's token, and would do so again.
-type signInRefusal struct{ response *Error }
+// signInRefusedError means that the cluster has refused to renew a guest's token, and would do so again.
+type signInRefusedError struct{ response *Error }
 
 // Error implements error.
-func (e *signInRefusal) Error() string { return e.response.Error() }
+func (e *signInRefusedError) Error() string { return e.response.Error() }

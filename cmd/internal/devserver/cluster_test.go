@@ -105,6 +105,9 @@ func (m messages) Write(p []byte) (int, error) {
 func TestClusterTogglesNodeByNumber(t *testing.T) {
 	output := make(messages, 16)
 	f := newFakeCluster(t, output)
+	if got := <-output; !strings.Contains(got, "Enter a node's number") {
+		t.Errorf("once the nodes are ready, the output is %q", got)
+	}
 	for _, step := range []struct {
 		line, want string
 		running    bool

@@ -140,7 +140,8 @@ func (b *goBuilder) watch(ctx context.Context) WatchSet {
 // listInputs returns the files and directories of the packages that the program needs, except those
 // that cannot change: the standard library and downloaded modules.
 func (b *goBuilder) listInputs(ctx context.Context) (inputs []string, err error) {
-	list, err := b.command(ctx, "go", "list", "-e", "-deps", "-buildvcs=false", "-json=Dir,Module,GoFiles,CgoFiles,IgnoredGoFiles,EmbedFiles", ".")
+	const fields = "Dir,Module,GoFiles,CgoFiles,IgnoredGoFiles,EmbedFiles"
+	list, err := b.command(ctx, "go", "list", "-e", "-deps", "-buildvcs=false", "-json="+fields, ".")
 	if err != nil {
 		return nil, err
 	}

@@ -282,7 +282,9 @@ func (c *crowd) check() {
 			c.t.Fatal("nobody has played a whole match and said a line")
 		}
 		slices.Sort(c.pauses)
-		quantile := func(q float64) time.Duration { return c.pauses[int(q*float64(len(c.pauses)-1))].Round(time.Millisecond) }
+		quantile := func(q float64) time.Duration {
+			return c.pauses[int(q*float64(len(c.pauses)-1))].Round(time.Millisecond)
+		}
 		c.t.Logf("%d players with %d coins, %d lines, %+v", len(c.accounts), coins, len(c.lines), c.counts)
 		c.t.Logf("longest pause in a match: p50 %v, p90 %v, p99 %v, max %v", quantile(0.5), quantile(0.9), quantile(0.99), quantile(1))
 	})

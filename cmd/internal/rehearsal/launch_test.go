@@ -60,7 +60,7 @@ func TestLaunch(t *testing.T) {
 	for range *launchBots {
 		bots.Go(func() {
 			for pause := time.Minute; retry.Sleep(running, mathrand.N(pause)); pause = time.Second {
-				players.visit(running, 1 + mathrand.IntN(3))
+				players.visit(running, 1+mathrand.IntN(3))
 			}
 		})
 	}

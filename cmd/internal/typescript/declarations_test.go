@@ -26,7 +26,7 @@ type tags struct {
 	Skipped func()  `json:"-"`
 	Dash    int     `json:"-,"`   //nolint:staticcheck // names the field "-"
 	Invalid int     `json:"a\\b"` //nolint:staticcheck // encoding/json ignores the name
-	private int
+	private int     //nolint:unused // is not encoded
 
 	Empty       []int     `json:",omitempty"`
 	EmptyStruct struct{}  `json:",omitempty"` //nolint:modernize // has no effect
@@ -78,8 +78,8 @@ type (
 	embedding struct {
 		left
 		*right
-		*embedding
-		Point `json:"at"`
+		*embedding //nolint:unused // makes the type recursive
+		Point      `json:"at"`
 
 		Hidden bool
 	}
@@ -104,6 +104,7 @@ type card struct{ Rank rank }
 
 type classes struct{ Hands map[string]card }
 
+//nolint:revive // the first parameter is the object
 func echo[T any](_ struct{}, _ context.Context, in T) (T, error) { return in, nil }
 
 func classOf(methods ...actor.MethodOf[struct{}]) actor.Class {
@@ -193,7 +194,7 @@ func TestEncodedValuesHaveTheirTypes(t *testing.T) {
 		for depth := range 4 {
 			value := reflect.New(channel.Type())
 			fill(value.Elem(), depth)
-			if k, ok := value.Interface().(*kinds); ok && depth > 0 {
+			if k, ok := reflect.TypeAssert[*kinds](value); ok && depth > 0 {
 				k.Raw = json.RawMessage("[true]")
 			}
 			add(channel.Name(), value.Interface())

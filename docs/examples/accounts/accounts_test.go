@@ -26,6 +26,7 @@ func TestLinkedAccountOnAnotherDevice(t *testing.T) {
 		Nodes: 3, Classes: classes(), Routes: routes, Auth: &holdfast.AuthConfig{Guests: true, JWT: provider, Rules: rules},
 	}
 	clustertest.RunWith(t, options, func(t *testing.T, c *clustertest.Cluster) {
+		t.Helper()
 		ctx := t.Context()
 		device := func(node, token string) *client.Client {
 			cfg := client.Config{Endpoints: []string{c.Node(node).URL()}, Transport: &http.Transport{DialContext: c.Dial, DisableKeepAlives: true}}

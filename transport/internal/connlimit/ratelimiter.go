@@ -35,7 +35,8 @@ const (
 	// seen one is forgotten, which refills its buckets but never affects another client.
 	maxIdleClients = 1 << 16
 	// forgetAfter is long enough for any bucket to refill.
-	forgetAfter = max(burstSeconds, failureBurstSeconds, signInBurstSeconds) * time.Second
+	forgetAfter    = longestSeconds * time.Second
+	longestSeconds = max(burstSeconds, failureBurstSeconds, signInBurstSeconds)
 )
 
 // RateLimiter keeps token buckets and a socket count for each client. The zero value is ready to use,

@@ -47,8 +47,8 @@ func Web() fs.FS {
 	return web
 }
 
-// none is the argument or result of a method that has none.
-type none = struct{}
+// None is the argument or result of a method that has none.
+type None = struct{}
 
 func refuse(code, message string) error {
 	return &actor.Error{Status: http.StatusBadRequest, Code: code, Message: message}

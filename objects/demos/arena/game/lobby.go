@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-const reserve actor.MethodRef[Ticket, none] = "reserve"
+const reserve actor.MethodRef[Ticket, None] = "reserve"
 
 // Ticket is a player's request for a seat. It carries the stake.
 type Ticket struct {
@@ -30,17 +30,17 @@ type openRoom struct {
 func newLobby(_ context.Context, state actor.State) (*Lobby, error) { return &Lobby{state}, nil }
 
 // Reserve gives the ticket a seat. The lobby handles one event at a time, so no room is overbooked.
-func (l *Lobby) Reserve(ctx context.Context, ticket Ticket) (none, error) {
+func (l *Lobby) Reserve(ctx context.Context, ticket Ticket) (None, error) {
 	room, _, err := actor.Get[openRoom](ctx, l.state.Storage(), "open")
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	if room.Free == 0 || time.Now().After(room.Until) {
 		room = openRoom{Name: rand.Text(), Free: seats, Until: time.Now().Add(warmUpSeconds * time.Second)}
 	}
 	if err := join.Send(ctx, l.state.Object("ArenaRoom", room.Name), ticket); err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	room.Free--
-	return none{}, actor.Put(ctx, l.state.Storage(), "open", room)
+	return None{}, actor.Put(ctx, l.state.Storage(), "open", room)
 }

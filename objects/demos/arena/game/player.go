@@ -18,8 +18,8 @@ const (
 
 const (
 	profile actor.ChannelRef[Profile]     = "profile"
-	seat    actor.MethodRef[Place, none]  = "seat"
-	settle  actor.MethodRef[Result, none] = "settle"
+	seat    actor.MethodRef[Place, None]  = "seat"
+	settle  actor.MethodRef[Result, None] = "settle"
 )
 
 // Player is the object of one user. Its name is the subject of the user's token.
@@ -78,7 +78,7 @@ func (p *Player) save(ctx context.Context) error {
 
 // update runs change and saves the profile. After an error, such as that of a node at its memory limit, neither
 // storage nor memory has changed, so a durable call can be retried.
-func (p *Player) update(ctx context.Context, change func() error) (none, error) {
+func (p *Player) update(ctx context.Context, change func() error) (None, error) {
 	before := p.me
 	err := p.state.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
 		return errors.Join(change(), p.save(ctx))
@@ -86,16 +86,16 @@ func (p *Player) update(ctx context.Context, change func() error) (none, error) 
 	if err != nil {
 		p.me = before
 	}
-	return none{}, err
+	return None{}, err
 }
 
 // Profile returns the profile, which a socket also gets after each change.
-func (p *Player) Profile(context.Context, none) (Profile, error) { return p.me, nil }
+func (p *Player) Profile(context.Context, None) (Profile, error) { return p.me, nil }
 
 // Rename sets the name that other players see.
-func (p *Player) Rename(ctx context.Context, name string) (none, error) {
+func (p *Player) Rename(ctx context.Context, name string) (None, error) {
 	if n := utf8.RuneCountInString(name); n < 1 || n > 24 {
-		return none{}, refuse("bad_name", "A name has 1 to 24 characters.")
+		return None{}, refuse("bad_name", "A name has 1 to 24 characters.")
 	}
 	return p.update(ctx, func() error {
 		p.me.Name = name
@@ -104,9 +104,9 @@ func (p *Player) Rename(ctx context.Context, name string) (none, error) {
 }
 
 // Play pays the stake and asks for a seat. The payment and the call commit together.
-func (p *Player) Play(ctx context.Context, _ none) (none, error) {
+func (p *Player) Play(ctx context.Context, _ None) (None, error) {
 	if p.me.Playing {
-		return none{}, nil
+		return None{}, nil
 	}
 	ticket := Ticket{Player: p.state.Name(), Name: p.me.Name, Stake: min(Stake, p.me.Coins)}
 	return p.update(ctx, func() error {
@@ -116,7 +116,7 @@ func (p *Player) Play(ctx context.Context, _ none) (none, error) {
 }
 
 // Seat takes the player to a match.
-func (p *Player) Seat(ctx context.Context, place Place) (none, error) {
+func (p *Player) Seat(ctx context.Context, place Place) (None, error) {
 	return p.update(ctx, func() error {
 		p.me.Place = place
 		return nil
@@ -124,7 +124,7 @@ func (p *Player) Seat(ctx context.Context, place Place) (none, error) {
 }
 
 // Settle pays the prize, whether or not the player is still connected.
-func (p *Player) Settle(ctx context.Context, result Result) (none, error) {
+func (p *Player) Settle(ctx context.Context, result Result) (None, error) {
 	return p.update(ctx, func() error {
 		p.me.Coins += result.Prize
 		p.me.Playing, p.me.Place, p.me.Last = false, Place{}, result
@@ -143,10 +143,10 @@ func (p *Player) SocketMessage(ctx context.Context, _ actor.Socket, message acto
 }
 
 // Say posts a line in the chat of all players.
-func (p *Player) Say(ctx context.Context, text string) (none, error) {
+func (p *Player) Say(ctx context.Context, text string) (None, error) {
 	if n := utf8.RuneCountInString(text); n < 1 || n > 200 || time.Since(p.saidAt) < time.Second {
-		return none{}, refuse("bad_line", "You can say up to 200 characters, once per second.")
+		return None{}, refuse("bad_line", "You can say up to 200 characters, once per second.")
 	}
 	p.saidAt = time.Now()
-	return none{}, post.Send(ctx, p.state.Object("ArenaHall", "main"), Line{Name: p.me.Name, Text: text})
+	return None{}, post.Send(ctx, p.state.Object("ArenaHall", "main"), Line{Name: p.me.Name, Text: text})
 }

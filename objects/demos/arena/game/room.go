@@ -10,9 +10,9 @@ import (
 
 const (
 	world  actor.ChannelRef[World]       = "world"
-	join   actor.MethodRef[Ticket, none] = "join"
-	steer  actor.MethodRef[Input, none]  = "steer"
-	finish actor.MethodRef[none, none]   = "finish"
+	join   actor.MethodRef[Ticket, None] = "join"
+	steer  actor.MethodRef[Input, None]  = "steer"
+	finish actor.MethodRef[None, None]   = "finish"
 )
 
 // Place is a seat in a room.
@@ -58,19 +58,19 @@ func newRoom(ctx context.Context, state actor.State) (*Room, error) {
 }
 
 // Join seats a player in place of a bot. The first one starts the match.
-func (r *Room) Join(ctx context.Context, ticket Ticket) (_ none, err error) {
+func (r *Room) Join(ctx context.Context, ticket Ticket) (_ None, err error) {
 	m := &r.match
 	if r.ticker == nil {
 		*m = match{World: newWorld(), End: time.Now().Add((warmUpSeconds + playSeconds) * time.Second)}
 		r.ticker, err = r.state.Every(ctx, time.Second/ticksPerSecond, r.tick)
 		// Unlike the ticker, an alarm is stored: the match is paid out even if nobody stays.
-		err = errors.Join(err, finish.Schedule(ctx, r.state.Storage(), "finish", m.End, none{}))
+		err = errors.Join(err, finish.Schedule(ctx, r.state.Storage(), "finish", m.End, None{}))
 	}
 	place := Place{Room: r.state.Name(), Seat: len(m.Tickets)}
 	m.Tickets = append(m.Tickets, ticket)
 	m.World.Pot += ticket.Stake
 	m.World.Pawns[place.Seat] = Pawn{Name: ticket.Name, Position: m.World.Pawns[place.Seat].Position}
-	return none{}, errors.Join(err, seat.Send(ctx, r.state.Object("ArenaPlayer", ticket.Player), place), r.save(ctx))
+	return None{}, errors.Join(err, seat.Send(ctx, r.state.Object("ArenaPlayer", ticket.Player), place), r.save(ctx))
 }
 
 // Watch shows the match to a spectator. To admit spectators, add a rule for this class to rules.json.
@@ -79,9 +79,9 @@ func (r *Room) Watch(ctx context.Context, socket actor.Socket) error {
 }
 
 // Steer records a player's input for the next tick.
-func (r *Room) Steer(_ context.Context, input Input) (none, error) {
+func (r *Room) Steer(_ context.Context, input Input) (None, error) {
 	r.match.World.Pawns[input.Seat].steer(input.Direction)
-	return none{}, nil
+	return None{}, nil
 }
 
 // tick saves before it publishes. Holdfast holds the state until the write has committed, so a score
@@ -109,7 +109,7 @@ func (r *Room) save(ctx context.Context) error {
 }
 
 // Finish pays the pot to the best player. The payments commit together with the match's deletion.
-func (r *Room) Finish(ctx context.Context, _ none) (none, error) {
+func (r *Room) Finish(ctx context.Context, _ None) (None, error) {
 	w, best := &r.match.World, r.match.World.winner()
 	winner := Record{Name: w.Pawns[best].Name, Score: w.Pawns[best].Score}
 	err := r.state.Storage().Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
@@ -127,5 +127,5 @@ func (r *Room) Finish(ctx context.Context, _ none) (none, error) {
 		r.ticker.Stop()
 		r.ticker = nil
 	}
-	return none{}, err
+	return None{}, err
 }
