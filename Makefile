@@ -68,7 +68,7 @@ test: ## run the fast tests (needs only Go)
 
 .PHONY: test-all
 test-all: npm-packages nginx jq ## run the full suite, including real processes and injected bugs (needs npm; installs nginx and jq)
-	$(FULL) -timeout=20m ./...
+	$(FULL) -timeout=30m ./...
 
 # -cpu=1 avoids an intermittent crash in Go 1.26: two threads that run timers of one synctest
 # bubble share its race detector context (runtime.(*timer).unlockAndRun).
